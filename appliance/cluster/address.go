@@ -21,11 +21,11 @@ const (
 	guessAgain   = time.Minute // between two trials of a host name that the other nodes could not reach
 )
 
-// A verdict is what the other nodes have found out about the address of this node. The zero verdict means that no node
-// has answered yet.
-type verdict struct {
+// An addressCheck is what the other nodes have found out about the address of this node. The zero value means that no
+// node has answered yet.
+type addressCheck struct {
 	address string // the address to record; empty if there is none
-	trouble string // otherwise the cause and the remedy
+	problem string // otherwise the cause and the remedy
 }
 
 // advertised returns the address of this node for other nodes. guessed is true if the address comes from the host name,
@@ -99,7 +99,7 @@ func (c *Cluster) recordAddress(ctx context.Context) {
 	}
 }
 
-// tryAddress asks the nodes to connect to this one, and keeps the verdict.
+// tryAddress asks the nodes to connect to this one, and keeps the result.
 func (c *Cluster) tryAddress(ctx context.Context, nodes []meta.Node) {
 	addresses := []string{c.address}
 	if recorded := c.addressOf(c.Server); recorded != "" && recorded != c.address {
@@ -115,35 +115,35 @@ func (c *Cluster) tryAddress(ctx context.Context, nodes []meta.Node) {
 	}
 	calls.Wait()
 	v := c.judge(nodes, trials, errs)
-	if v == (verdict{}) || *c.verdict.Swap(&v) == v {
+	if v == (addressCheck{}) || *c.verdict.Swap(&v) == v {
 		return
 	}
-	if v.trouble != "" {
-		c.Log.WarnContext(ctx, "other nodes cannot reach this node", "because", v.trouble)
+	if v.problem != "" {
+		c.Log.WarnContext(ctx, "other nodes cannot reach this node", "because", v.problem)
 	} else if v.address != c.address {
 		c.Log.WarnContext(ctx, "other nodes cannot reach this node by its host name, using the address that they see; "+
 			"set advertise if this address can change", "name", c.address, "address", v.address)
 	}
 }
 
-// judge returns the verdict from the answers of the nodes.
-func (c *Cluster) judge(nodes []meta.Node, trials []peer.Trial, errs []error) (v verdict) {
+// judge returns the result from the answers of the nodes.
+func (c *Cluster) judge(nodes []meta.Node, trials []peer.Trial, errs []error) (v addressCheck) {
 	untried := false // an older version has answered
 	for i, t := range trials {
 		switch {
 		case errs[i] != nil:
 			untried = untried || errors.Is(errs[i], peer.ErrUnknownCall)
 		case t.Address == c.address:
-			return verdict{address: c.address}
+			return addressCheck{address: c.address}
 		case t.Address != "" && c.guessed:
-			v = verdict{address: t.Address}
+			v = addressCheck{address: t.Address}
 		case v.address == "":
-			v.trouble = fmt.Sprintf("%s cannot reach this node at %s: %s. Start this node with --advertise HOST:PORT, "+
+			v.problem = fmt.Sprintf("%s cannot reach this node at %s: %s. Start this node with --advertise HOST:PORT, "+
 				"an address at which the other nodes reach it, and open this port in the firewall",
 				nodes[i].Name, c.address, t.Cause)
 		}
 	}
-	if untried && v == (verdict{}) {
+	if untried && v == (addressCheck{}) {
 		v.address = c.address
 	}
 	return v

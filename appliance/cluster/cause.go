@@ -15,9 +15,9 @@ import (
 	"skerry.dev/skerry/tls"
 )
 
-// A cause is why a node cannot be reached. Its texts stay the same while the cause does, so they have no times and no
-// local ports.
-type cause struct {
+// An unreachableCause is why a node cannot be reached. Its texts stay the same while the cause does, so they have no
+// times and no local ports.
+type unreachableCause struct {
 	text    string
 	remedy  string // NODE stands for the name of the node
 	answers bool   // a process answers at the address, so the node must not be taken for lost
@@ -29,7 +29,7 @@ type cause struct {
 const moved = "If NODE has a new address, list the present addresses of all nodes in the setting peers, and restart"
 
 // causeOf returns the cause of a failed request to a node.
-func causeOf(err error) cause {
+func causeOf(err error) unreachableCause {
 	if c, ok := refusalOf(err); ok {
 		return c
 	}
@@ -38,42 +38,48 @@ func causeOf(err error) cause {
 	case errors.As(err, &lookup):
 		return lookupCause(lookup)
 	case errors.As(err, new(*net.AddrError)):
-		return cause{text: "the address is invalid", remedy: "Start NODE with --advertise HOST:PORT"}
+		return unreachableCause{text: "the address is invalid", remedy: "Start NODE with --advertise HOST:PORT"}
 	case errors.Is(err, tls.ErrOtherServer):
 		_, other, _ := strings.Cut(err.Error(), tls.ErrOtherServer.Error()+": it is ")
-		return cause{text: "another node responds there (" + other + ")", remedy: moved + ". If its disk is lost, " + remove}
+		return unreachableCause{
+			text: "another node responds there (" + other + ")", remedy: moved + ". If its disk is lost, " + remove,
+		}
 	case errors.Is(err, tls.ErrNoCluster):
-		return cause{
+		return unreachableCause{
 			text:   "a node without data responds there",
 			remedy: "If its data directory is not mounted, mount it and restart NODE. If its disk is lost, " + remove,
 		}
 	case errors.Is(err, tls.ErrBusy):
-		return cause{text: "the node is starting or stopping", remedy: "If that lasts, read the log of NODE"}
+		return unreachableCause{text: "the node is starting or stopping", remedy: "If that lasts, read the log of NODE"}
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return cause{text: "connection refused", remedy: "Start NODE. " + moved}
+		return unreachableCause{text: "connection refused", remedy: "Start NODE. " + moved}
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		return cause{text: "no route to the host", remedy: "Check the machine of NODE and the network. " + moved}
+		return unreachableCause{text: "no route to the host", remedy: "Check the machine of NODE and the network. " + moved}
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		return cause{text: "timeout", remedy: "Check the machine of NODE, the network and the firewall. " + moved}
+		return unreachableCause{text: "timeout", remedy: "Check the machine of NODE, the network and the firewall. " + moved}
 	}
-	return cause{text: "the connection breaks", remedy: "Read the log of NODE, and check proxies and firewalls on the way"}
+	return unreachableCause{
+		text: "the connection breaks", remedy: "Read the log of NODE, and check proxies and firewalls on the way",
+	}
 }
 
 // remove is the remedy for a node that is lost.
 const remove = "run skerry cluster remove --force NODE"
 
 // lookupCause describes a failed lookup. The text of the error may have local ports.
-func lookupCause(err *net.DNSError) cause {
+func lookupCause(err *net.DNSError) unreachableCause {
 	const instead = "/etc/hosts, or start NODE with --advertise and its IP address"
 	text := "the lookup of the name " + plain.Line(err.Name) + " fails"
 	if err.IsNotFound {
-		return cause{text: text + " (no such host)", remedy: "Add the name to DNS or " + instead}
+		return unreachableCause{text: text + " (no such host)", remedy: "Add the name to DNS or " + instead}
 	}
-	return cause{text: text + " (DNS: no response from the name server)", remedy: "Repair DNS, add the name to " + instead}
+	return unreachableCause{
+		text: text + " (DNS: no response from the name server)", remedy: "Repair DNS, add the name to " + instead,
+	}
 }
 
 // refusalOf returns the cause if a process has answered a request, but refused it or was refused.
-func refusalOf(err error) (c cause, ok bool) {
+func refusalOf(err error) (c unreachableCause, ok bool) {
 	var remote *peer.RemoteError
 	switch {
 	case errors.Is(err, tls.ErrBusy), errors.Is(err, tls.ErrNoCluster):
@@ -113,7 +119,7 @@ func refusalOf(err error) (c cause, ok bool) {
 }
 
 // remedyFor returns the remedy with the name of the node.
-func (c cause) remedyFor(n meta.Node) string {
+func (c unreachableCause) remedyFor(n meta.Node) string {
 	return strings.ReplaceAll(c.remedy, "NODE", plain.Command(n.Name))
 }
 

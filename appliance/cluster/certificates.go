@@ -14,11 +14,11 @@ import (
 
 // Certificates returns the storage that all nodes share for the certificates of an ACME server. Its locks belong to the
 // node with this ID.
-func (c *Cluster) Certificates(node string) tls.Storage { return certificates{c.Meta, node} }
+func (c *Cluster) Certificates(node string) tls.Storage { return certificateStore{c.Meta, node} }
 
-// certificates stores the certificates of an ACME server as secrets in the metadata. The packages tls and meta do
+// certificateStore stores the certificates of an ACME server as secrets in the metadata. The packages tls and meta do
 // not know each other; this type connects them.
-type certificates struct {
+type certificateStore struct {
 	meta *meta.Store
 	node string
 }
@@ -27,7 +27,7 @@ type certificates struct {
 const secretsACME = "acme/"
 
 // Load implements tls.Storage.
-func (c certificates) Load(_ context.Context, name string) ([]byte, error) {
+func (c certificateStore) Load(_ context.Context, name string) ([]byte, error) {
 	b, err := c.meta.Secret(secretsACME + name)
 	if errors.Is(err, meta.ErrNotFound) {
 		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
@@ -36,17 +36,17 @@ func (c certificates) Load(_ context.Context, name string) ([]byte, error) {
 }
 
 // Store implements tls.Storage.
-func (c certificates) Store(ctx context.Context, name string, value []byte) error {
+func (c certificateStore) Store(ctx context.Context, name string, value []byte) error {
 	return c.meta.PutSecret(ctx, secretsACME+name, value)
 }
 
 // Delete implements tls.Storage.
-func (c certificates) Delete(ctx context.Context, name string) error {
+func (c certificateStore) Delete(ctx context.Context, name string) error {
 	return ignoreError(meta.ErrNotFound, c.meta.DeleteSecret(ctx, secretsACME+name))
 }
 
 // List implements tls.Storage.
-func (c certificates) List(_ context.Context, prefix string) ([]string, error) {
+func (c certificateStore) List(_ context.Context, prefix string) ([]string, error) {
 	names, err := c.meta.Secrets(secretsACME + prefix)
 	for i := range names {
 		names[i] = strings.TrimPrefix(names[i], secretsACME)
@@ -55,13 +55,13 @@ func (c certificates) List(_ context.Context, prefix string) ([]string, error) {
 }
 
 // Lock implements tls.Storage.
-func (c certificates) Lock(ctx context.Context, name string, d time.Duration) (bool, error) {
+func (c certificateStore) Lock(ctx context.Context, name string, d time.Duration) (bool, error) {
 	err := c.meta.TakeLock(ctx, secretsACME+name, c.node, d)
 	return err == nil, ignoreError(meta.ErrConflict, err)
 }
 
 // Unlock implements tls.Storage.
-func (c certificates) Unlock(ctx context.Context, name string) error {
+func (c certificateStore) Unlock(ctx context.Context, name string) error {
 	return ignoreError(meta.ErrNotFound, c.meta.DropLock(ctx, secretsACME+name, c.node))
 }
 

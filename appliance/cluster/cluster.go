@@ -71,23 +71,23 @@ type Cluster struct {
 	Opened    atomic.Bool             // set by the caller when the whole node is open
 	following atomic.Bool             // Meta is set
 	duplicate chan error              // gets the error if another process has the same server ID
-	removal   removal                 // see Removed
+	removal   removalNotice           // see Removed
 	known     atomic.Pointer[meta.DB] // db, for connections that arrive before db is open; nil until then
 	Inbound   remote.Link             // limits the traffic into this zone, from other zones and other registries
 	Activity  wait.Signal             // notified every second while this node has requests, changes or trouble
 
-	secret        clusterSecret              // with which nodes may join
-	keys          nodeKeys                   // by which the nodes know each other
-	routes        *routes                    // where the other nodes answer
-	names         names                      // how they are found without DNS
-	pods          pods                       // the StatefulSet of this node
-	savedPeers    peerList                   // owned by savePeerList
-	savedPosition uint64                     // owned by savePosition
-	restartLog    atomic.Bool                // see ReopenCause
-	stopSearch    func()                     // ends the search for other nodes; nil if it was not started
-	verdict       atomic.Pointer[verdict]    // on the address of this node; never nil
-	splitCheck    atomic.Pointer[splitCheck] // with other registries among the peers; never nil
-	pollNow       chan struct{}              // gets a value if the next poll should not wait
+	secret        clusterSecret                // with which nodes may join
+	keys          nodeKeys                     // by which the nodes know each other
+	routes        *routeTable                  // where the other nodes answer
+	names         hostResolver                 // how they are found without DNS
+	pods          statefulSetCache             // the StatefulSet of this node
+	savedPeers    peerList                     // owned by savePeerList
+	savedPosition uint64                       // owned by savePosition
+	restartLog    atomic.Bool                  // see ReopenCause
+	stopSearch    func()                       // ends the search for other nodes; nil if it was not started
+	verdict       atomic.Pointer[addressCheck] // on the address of this node; never nil
+	splitCheck    atomic.Pointer[splitCheck]   // with other registries among the peers; never nil
+	pollNow       chan struct{}                // gets a value if the next poll should not wait
 
 	refusedRead atomic.Pointer[time.Time] // see RefusesReads
 
@@ -98,8 +98,9 @@ type Cluster struct {
 // New returns a Cluster that is not open yet.
 func New(cfg Config) *Cluster {
 	c := &Cluster{
-		Config: cfg, duplicate: make(chan error, 1), routes: newRoutes(), pollNow: make(chan struct{}, 1),
-		seen: map[meta.NodeID]NodeStatus{}, names: names{resolve: net.DefaultResolver.LookupHost, last: map[string]string{}},
+		Config: cfg, duplicate: make(chan error, 1), routes: newRouteTable(), pollNow: make(chan struct{}, 1),
+		seen:  map[meta.NodeID]NodeStatus{},
+		names: hostResolver{resolve: net.DefaultResolver.LookupHost, last: map[string]string{}},
 	}
 	if cfg.Waiting == nil {
 		c.Waiting = func(context.Context, string) {}
@@ -107,7 +108,7 @@ func New(cfg Config) *Cluster {
 	if cfg.Kube != nil {
 		c.pods.api = cfg.Kube
 	}
-	c.verdict.Store(new(verdict))
+	c.verdict.Store(new(addressCheck))
 	c.splitCheck.Store(c.firstSplitCheck())
 	return c
 }

@@ -11,16 +11,18 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A comparison is what the polls have shown about the metadata of another node (I10, I14). It stays as it is while the
-// node is unreachable or sends no checksum.
-type comparison struct {
+// A checksumComparison is what the polls have shown about the metadata of another node (I10, I14). It stays as it is
+// while the node is unreachable or sends no checksum.
+type checksumComparison struct {
 	differs bool
 	ahead   peer.Total // a state that this node had not reached at the last poll
 }
 
 // next compares the checksum of a response with the one that this node had at the same index.
-func (c comparison) next(theirs peer.Total, applied uint64, totalAt func(uint64) (uint64, bool)) comparison {
-	result := comparison{differs: c.differs}
+func (c checksumComparison) next(
+	theirs peer.Total, applied uint64, totalAt func(uint64) (uint64, bool),
+) checksumComparison {
+	result := checksumComparison{differs: c.differs}
 	for _, t := range []peer.Total{c.ahead, theirs} {
 		if t.Index == 0 {
 			continue

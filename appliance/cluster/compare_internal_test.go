@@ -12,7 +12,7 @@ import (
 )
 
 func TestOnlyACommonIndexDecidesAComparison(t *testing.T) {
-	var c comparison
+	var c checksumComparison
 	for _, poll := range []struct {
 		name                string
 		applied, index, sum uint64
@@ -54,7 +54,7 @@ func TestAReadOnlyNodeDoesNotDifferFromPeersThatHaveGoneOn(t *testing.T) {
 
 	// Entry 1 is a command on the peer. Here it is the entry that has made this node standalone.
 	own, _ := c.db.TotalAt(1)
-	if new(comparison).next(peer.Total{Index: 1, Sum: own + 1}, 1, c.totalAt).differs {
+	if new(checksumComparison).next(peer.Total{Index: 1, Sum: own + 1}, 1, c.totalAt).differs {
 		t.Error("the node reports a difference")
 	}
 }

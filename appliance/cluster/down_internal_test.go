@@ -20,13 +20,13 @@ func TestANodeIsDownAfterTheTimeForARestartOrDuringADrain(t *testing.T) {
 		}
 	}
 	check("before a poll", false)
-	s.seen[dead] = NodeStatus{At: time.Now().Add(-seenWithin), cause: &cause{}}
+	s.seen[dead] = NodeStatus{At: time.Now().Add(-seenWithin), cause: &unreachableCause{}}
 	check("after a long silence", true)
-	s.seen[dead] = NodeStatus{At: time.Now().Add(time.Hour), cause: &cause{}}
+	s.seen[dead] = NodeStatus{At: time.Now().Add(time.Hour), cause: &unreachableCause{}}
 	check("during a restart", false)
 	s.must(s.Meta.SetNodeState(t.Context(), other, meta.NodeDraining, "test"))
 	check("during a drain", true)
-	s.seen[dead] = NodeStatus{cause: &cause{}}
-	s.seen[other] = NodeStatus{cause: &cause{}}
+	s.seen[dead] = NodeStatus{cause: &unreachableCause{}}
+	s.seen[other] = NodeStatus{cause: &unreachableCause{}}
 	check("without a quorum", false)
 }

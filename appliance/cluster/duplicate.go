@@ -18,16 +18,16 @@ var errCopied = errors.New("another process runs with a copy of this data direct
 
 // ErrNotMember is the error of a node that was removed from the cluster. Its text must not change, because nodes
 // recognize it in the answers of other versions.
-var ErrNotMember error = notMember{}
+var ErrNotMember error = notMemberError{}
 
-// notMember is also [meta.ErrNode].
-type notMember struct{}
+// notMemberError is also [meta.ErrNode].
+type notMemberError struct{}
 
-func (notMember) Error() string {
+func (notMemberError) Error() string {
 	return "this node was removed from the cluster: give it a new data directory and join again"
 }
 
-func (notMember) Is(target error) bool { return target == meta.ErrNode }
+func (notMemberError) Is(target error) bool { return target == meta.ErrNode }
 
 // checkDuplicate returns errCopied if the original of this data directory is in use. A single node skips the check,
 // because there is no majority to protect.

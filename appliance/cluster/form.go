@@ -28,7 +28,7 @@ func (c *Cluster) form(ctx context.Context) error {
 		},
 		Peers: c.Settings.Peers.Addresses, Log: c.Log, Resolve: c.lookup,
 		Waiting: func(why string) { c.Waiting(ctx, "its peers: "+why) },
-		Meet:    c.meet,
+		Meet:    c.sendHello,
 	})
 	defer c.answer(r.Hello)()
 	c.Log.InfoContext(ctx, "looking for a cluster",

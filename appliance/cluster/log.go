@@ -46,7 +46,7 @@ func (c *Cluster) logConfig() raft.Config {
 		return c.dialPeer(ctx, tls.ProtocolRaft, to.Address, to.ID)
 	}
 	cfg.Peers = raftPeers{c.Client}
-	cfg.Roster = roster{c}
+	cfg.Roster = raftMembers{c}
 	return cfg
 }
 
@@ -82,7 +82,7 @@ func (c *Cluster) startLog(ctx context.Context) (err error) {
 		return c.withRemedy(err)
 	}
 	c.atStart, _ = c.Node.Leadership()
-	c.Meta = meta.NewStore(c.db, sealed{proposer{c.Node}, c}, meta.StoreConfig{
+	c.Meta = meta.NewStore(c.db, readOnlyProposer{proposer{c.Node}, c}, meta.StoreConfig{
 		Grace: c.Settings.Grace, Self: c.Self, Now: c.Clock.Now, Place: c.Location,
 		Spread: c.Spread,
 	})
@@ -218,13 +218,13 @@ func notSent(err error) error {
 	return err
 }
 
-// roster tells the log about the nodes in the metadata.
-type roster struct{ cluster *Cluster }
+// raftMembers tells the log about the nodes in the metadata.
+type raftMembers struct{ cluster *Cluster }
 
-var _ raft.Roster = roster{}
+var _ raft.Roster = raftMembers{}
 
 // ServerInfo implements [raft.Roster].
-func (r roster) ServerInfo(server string) (raft.ServerInfo, bool) {
+func (r raftMembers) ServerInfo(server string) (raft.ServerInfo, bool) {
 	n, err := r.cluster.db.Node(server)
 	if err != nil {
 		return raft.ServerInfo{}, false

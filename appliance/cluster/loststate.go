@@ -29,8 +29,8 @@ var (
 // positionEvery is the least time between two writes of the file position.
 const positionEvery = 5 * time.Second
 
-// An evidence shows that a data directory has had the log up to an index.
-type evidence struct {
+// A logEvidence shows that a data directory has had the log up to an index.
+type logEvidence struct {
 	index uint64 // 0 if there is no evidence
 	text  string
 }
@@ -49,22 +49,22 @@ func registryFile(d *datadir.Dir) string {
 }
 
 // newestEvidence returns the highest index that the files outside of meta/ and raft/ show.
-func (c *Cluster) newestEvidence() evidence {
+func (c *Cluster) newestEvidence() logEvidence {
 	position, file := c.readPosition(), registryFile(c.Dir)
 	_, copied := spare.Find(c.Dir.Join(datadir.Spare))
 	switch {
 	case position > copied:
-		return evidence{position, fmt.Sprintf("had reached log entry %d", position)}
+		return logEvidence{position, fmt.Sprintf("had reached log entry %d", position)}
 	case copied > 0:
-		return evidence{copied, fmt.Sprintf("has a spare copy up to log entry %d", copied)}
+		return logEvidence{copied, fmt.Sprintf("has a spare copy up to log entry %d", copied)}
 	case file != "":
-		return evidence{1, fmt.Sprintf("has files of a registry, such as %q", file)}
+		return logEvidence{1, fmt.Sprintf("has files of a registry, such as %q", file)}
 	case c.Member != nil && !c.Member.Joining:
-		return evidence{1, "belongs to a member of a cluster"}
+		return logEvidence{1, "belongs to a member of a cluster"}
 	case c.Member == nil && blobstore.HasBlobs(c.Dir.Join(datadir.Storage)):
-		return evidence{1, "has blobs, and a new registry needs an empty storage/"}
+		return logEvidence{1, "has blobs, and a new registry needs an empty storage/"}
 	}
-	return evidence{}
+	return logEvidence{}
 }
 
 // checkStateKept returns errStateLost if neither the log nor a database at this index reaches the newest evidence.

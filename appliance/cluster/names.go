@@ -19,10 +19,10 @@ import (
 // Nodes must find each other without DNS (I8), because the name server may itself need an image of this registry. So
 // the API server resolves the names of pods, and each node keeps the last IP addresses of the others on its disk.
 
-// names has what a node knows about the host names of other nodes. It is safe for concurrent use.
-type names struct {
+// hostResolver has what a node knows about the host names of other nodes. It is safe for concurrent use.
+type hostResolver struct {
 	resolve func(ctx context.Context, host string) ([]string, error) // asks DNS; immutable
-	trouble atomic.Pointer[string]                                   // why DNS fails; nil if it works or is not needed
+	failure atomic.Pointer[string]                                   // why DNS fails; nil if it works or is not needed
 
 	mu      sync.Mutex        // guards the fields below
 	last    map[string]string // the IP address and port of the last connection, by server
@@ -55,7 +55,7 @@ func (c *Cluster) expectedAt(server string) string {
 	if ips := c.pods.last.Load().Lookup(host); len(ips) == 1 && c.pods.readWithin(seenWithin) {
 		return withHost(ips[0], address)
 	}
-	if address != "" && c.names.trouble.Load() != nil {
+	if address != "" && c.names.failure.Load() != nil {
 		address, _ = c.routeTo(server, address)
 	}
 	return address
@@ -146,10 +146,10 @@ func (c *Cluster) checkDNS(ctx context.Context) {
 	case errors.As(err, &lookup) && !lookup.IsNotFound:
 		trouble := "DNS does not respond, so the nodes reach each other by their IP addresses. " +
 			"Repair the name servers in /etc/resolv.conf; in Kubernetes, check the pods of the cluster's DNS"
-		if c.names.trouble.Swap(&trouble) == nil {
+		if c.names.failure.Swap(&trouble) == nil {
 			c.Log.WarnContext(ctx, "DNS does not respond, using the IP addresses of other nodes", "err", err)
 		}
-	case c.names.trouble.Swap(nil) != nil && c.bypassedName() != "":
+	case c.names.failure.Swap(nil) != nil && c.bypassedName() != "":
 		c.Log.InfoContext(ctx, "DNS responds again")
 	}
 }

@@ -51,17 +51,17 @@ func (offlineProposer) Propose(context.Context, []byte) ([]byte, error) {
 	return nil, fmt.Errorf("%w: %w", meta.ErrUnavailable, errOffline)
 }
 
-// A sealed proposer refuses the commands of a read-only node as soon as the node is open. Commands before that are part
-// of the start, and change only the copy.
-type sealed struct {
+// A readOnlyProposer refuses the commands of a read-only node as soon as the node is open. Commands before that are
+// part of the start, and change only the copy.
+type readOnlyProposer struct {
 	proposer
 	cluster *Cluster
 }
 
 // Propose implements [meta.Proposer].
-func (s sealed) Propose(ctx context.Context, command []byte) ([]byte, error) {
-	if s.cluster.Dir.ReadOnly() && s.cluster.Opened.Load() {
-		return nil, fmt.Errorf("%w: %w", meta.ErrFull, s.cluster.Dir.Unwritable())
+func (p readOnlyProposer) Propose(ctx context.Context, command []byte) ([]byte, error) {
+	if p.cluster.Dir.ReadOnly() && p.cluster.Opened.Load() {
+		return nil, fmt.Errorf("%w: %w", meta.ErrFull, p.cluster.Dir.Unwritable())
 	}
-	return s.proposer.Propose(ctx, command)
+	return p.proposer.Propose(ctx, command)
 }

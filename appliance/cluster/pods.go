@@ -19,15 +19,15 @@ import (
 // A node in a StatefulSet asks the API server where the other pods are, and why one is missing (ADR 70). It works
 // without an answer (I8).
 
-// setAPI reads and scales the StatefulSet of this pod. [kube.Cluster] implements it.
-type setAPI interface {
+// statefulSetAPI reads and scales the StatefulSet of this pod. [kube.Cluster] implements it.
+type statefulSetAPI interface {
 	OwnSet(ctx context.Context) (*kube.Set, error)
 	Resume(ctx context.Context, s *kube.Set, replicas int) error
 }
 
-// pods has the StatefulSet of this pod. It is safe for concurrent use.
-type pods struct {
-	api  setAPI                   // nil without Kubernetes; immutable
+// statefulSetCache has the StatefulSet of this pod. It is safe for concurrent use.
+type statefulSetCache struct {
+	api  statefulSetAPI           // nil without Kubernetes; immutable
 	last atomic.Pointer[kube.Set] // nil if the last reading has failed
 
 	readAt atomic.Pointer[time.Time] // of last; nil before the first reading
@@ -35,29 +35,29 @@ type pods struct {
 }
 
 // readWithin reports whether the last reading is younger than d.
-func (p *pods) readWithin(d time.Duration) bool {
-	at := p.readAt.Load()
+func (c *statefulSetCache) readWithin(d time.Duration) bool {
+	at := c.readAt.Load()
 	return at != nil && time.Since(*at) < d
 }
 
 // read returns the present StatefulSet, or nil if there is none or the API server does not answer within searchMax.
-func (p *pods) read(ctx context.Context) *kube.Set {
-	if p.api == nil {
+func (c *statefulSetCache) read(ctx context.Context) *kube.Set {
+	if c.api == nil {
 		return nil
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.readWithin(searchAgain / 2) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.readWithin(searchAgain / 2) {
 		asking, cancel := context.WithTimeout(ctx, searchMax)
 		defer cancel()
-		set, _ := p.api.OwnSet(asking) // DNS remains, and package kube reports an API server that does not answer
+		set, _ := c.api.OwnSet(asking) // DNS remains, and package kube reports an API server that does not answer
 		if ctx.Err() == nil {
 			now := time.Now()
-			p.last.Store(set)
-			p.readAt.Store(&now)
+			c.last.Store(set)
+			c.readAt.Store(&now)
 		}
 	}
-	return p.last.Load()
+	return c.last.Load()
 }
 
 // OnlyPod reports whether this node is a pod, and no other pod of its StatefulSet is ready. It reads only memory.
@@ -122,7 +122,7 @@ func (c *Cluster) resume(ctx context.Context) error {
 }
 
 // causeFor returns the cause of a failed request to n. If n is a pod, the remedy is that for pods.
-func (c *Cluster) causeFor(n meta.Node, err error) cause {
+func (c *Cluster) causeFor(n meta.Node, err error) unreachableCause {
 	why, set := causeOf(err), c.pods.last.Load()
 	if set == nil || why.answers || errors.Is(err, tls.ErrBusy) {
 		return why

@@ -36,9 +36,9 @@ type NodeStatus struct {
 	Problems                  []peer.Problem    // nil after a failed poll
 	Local                     []problem.Problem // the same
 
-	failures int    // polls in a row without a response
-	cause    *cause // why the last poll failed; nil if it did not
-	dialed   string // the address of that poll
+	failures int               // polls in a row without a response
+	cause    *unreachableCause // why the last poll failed; nil if it did not
+	dialed   string            // the address of that poll
 	// NeverAnswered is set if the node was recorded, but there is no sign that it ever took part. It does not count for
 	// the copies of blobs.
 	NeverAnswered bool
@@ -49,7 +49,7 @@ type NodeStatus struct {
 	Evicted    peer.Evictions
 	Stuck      string // why the node cannot leave the cluster; "" unless it is trying to
 	Integrity  []peer.Problem
-	metadata   comparison
+	metadata   checksumComparison
 
 	TriggersError string // see [peer.Status]
 }
@@ -273,7 +273,7 @@ func (c *Cluster) AddStatus(m *api.Member, n meta.Node) {
 		m.Seen = time.Now()
 		m.Reachable = true
 		m.ClockAhead = c.Clock.MachineAhead().Seconds()
-		m.Problem = c.verdict.Load().trouble
+		m.Problem = c.verdict.Load().problem
 		if usage, err := c.Usage(); err == nil {
 			m.Free, m.Capacity = usage.Free, usage.Total
 			m.FreeUnknown = !usage.Measured()

@@ -8,10 +8,10 @@ func (c *Cluster) Problems() (all []problem.Problem) {
 	if len(others) == 0 {
 		return nil
 	}
-	if trouble := c.verdict.Load().trouble; trouble != "" {
+	if trouble := c.verdict.Load().problem; trouble != "" {
 		all = append(all, problem.AddressUnreachable.New(trouble))
 	}
-	if trouble := c.names.trouble.Load(); trouble != nil {
+	if trouble := c.names.failure.Load(); trouble != nil {
 		all = append(all, problem.DNSUnavailable.New(*trouble))
 	}
 	leaderless := !c.HasLeader()

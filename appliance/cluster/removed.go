@@ -17,8 +17,8 @@ import (
 // A node that was removed while it was down never gets that entry of the log. It only learns of the removal when a peer
 // rejects its connection. A file keeps this for later starts: it has the server IDs of this node and of that peer.
 
-// A removal is the report of a peer that this node was removed. It is safe for concurrent use.
-type removal struct {
+// A removalNotice is the report of a peer that this node was removed. It is safe for concurrent use.
+type removalNotice struct {
 	by atomic.Pointer[string] // the server ID of the peer; nil if there is no report
 
 	mu    sync.Mutex // held while by and the file are changed; guards saved

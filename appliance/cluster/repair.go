@@ -21,7 +21,7 @@ import (
 type Repair struct {
 	cluster  *Cluster
 	cause    error
-	sources  []*source              // owned by Run
+	sources  []*repairSource        // owned by Run
 	obstacle atomic.Pointer[string] // why the last round failed, with the remedy; nil before its end
 }
 
@@ -40,7 +40,7 @@ func (c *Cluster) OpenRepair(ctx context.Context, cause error) (*Repair, error) 
 	}
 	if c.hadPeers() {
 		c.loadAddresses()
-		r.sources = append(r.sources, &source{name: "a peer", restore: c.restoreFromPeers, pauseMax: pollEvery})
+		r.sources = append(r.sources, &repairSource{name: "a peer", restore: c.restoreFromPeers, pauseMax: pollEvery})
 	}
 	return r, nil
 }

@@ -88,16 +88,16 @@ func (c *Cluster) restoreFromPeers(ctx context.Context) error {
 	})
 }
 
-// A replacement is the part of its state that a node takes from a peer. All but the first need a barrier of the leader.
-type replacement int
+// A repairScope is the part of its state that a node takes from a peer. All but the first need a barrier of the leader.
+type repairScope int
 
 const (
-	replaceDatabase replacement = iota
+	replaceDatabase repairScope = iota
 	replaceDatabaseAndLog
 	replaceAll // the vote, too
 )
 
-func (c *Cluster) restoreFromPeer(ctx context.Context, n peer.Node, what replacement) error {
+func (c *Cluster) restoreFromPeer(ctx context.Context, n peer.Node, what repairScope) error {
 	info, body, err := c.Client.Snapshot(ctx, n, what != replaceDatabase)
 	if err != nil {
 		return err
@@ -130,7 +130,7 @@ func (c *Cluster) adopt(info peer.SnapshotInfo, install func() error) error {
 // haltedLogLoop replaces a corrupt log by a snapshot of the leader. Pulls continue meanwhile, because the database is
 // intact. The loop returns an error when the node must reopen to start the log again.
 func (c *Cluster) haltedLogLoop(ctx context.Context) error {
-	leader := source{restore: c.replaceLog, pauseMax: pollEvery}
+	leader := repairSource{restore: c.replaceLog, pauseMax: pollEvery}
 	var logged string
 	pacer := wait.NewPacer(time.Second, c.Node.Trouble)
 	for next := !c.Dir.ReadOnly() && ctx.Err() == nil; next; next = pacer.Next(ctx, true) {

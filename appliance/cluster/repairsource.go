@@ -17,8 +17,8 @@ import (
 // The pause after a failed attempt doubles from retryMin. For the own disk, it ends at retryDiskMax.
 const retryMin, retryDiskMax = 500 * time.Millisecond, 5 * time.Minute
 
-// A source is a place from which the metadata may be restored.
-type source struct {
+// A repairSource is a place from which the metadata may be restored.
+type repairSource struct {
 	name     string
 	restore  func(context.Context) error
 	pauseMax time.Duration
@@ -30,7 +30,7 @@ type source struct {
 
 // try calls restore if an attempt is due. Otherwise it returns the last result. A slow attempt extends the pause,
 // because it may have copied the entire database.
-func (s *source) try(ctx context.Context) error {
+func (s *repairSource) try(ctx context.Context) error {
 	if begun := time.Now(); !begun.Before(s.next) {
 		s.err = s.restore(ctx)
 		s.pause = min(max(2*s.pause, retryMin), s.pauseMax)
@@ -39,11 +39,11 @@ func (s *source) try(ctx context.Context) error {
 	return s.err
 }
 
-func (s *source) failure() string { return "from " + s.name + ": " + withoutRemedy(s.err) }
+func (s *repairSource) failure() string { return "from " + s.name + ": " + withoutRemedy(s.err) }
 
 // localSources returns the sources on the own disk, the last checkpoint first. Each gives the exact state.
-func (c *Cluster) localSources() []*source {
-	return []*source{
+func (c *Cluster) localSources() []*repairSource {
+	return []*repairSource{
 		{name: "the last checkpoint", restore: c.verifyCheckpoint, pauseMax: retryDiskMax},
 		{name: "the spare copy", restore: c.restoreFromSpare, pauseMax: retryDiskMax},
 		{name: "the log", restore: c.restoreFromLog, pauseMax: retryDiskMax},
@@ -135,7 +135,7 @@ func (c *Cluster) repairStopped(ctx context.Context) (repaired bool, err error) 
 	if err := c.openWithoutMetadata(ctx); err != nil {
 		return false, err
 	}
-	sources := append(c.localSources(), &source{name: "the database file", restore: func(ctx context.Context) error {
+	sources := append(c.localSources(), &repairSource{name: "the database file", restore: func(ctx context.Context) error {
 		return meta.RebuildFromFile(ctx, c.metaDir, c.replayInto)
 	}})
 	cause := c.withCheckpoint(ctx, func(db *meta.DB) error {

@@ -24,8 +24,8 @@ type route struct {
 	recorded string // the address in the metadata at that time
 }
 
-// routes has the routes to the other servers, in memory only. It is safe for concurrent use.
-type routes struct {
+// routeTable has the routes to the other servers, in memory only. It is safe for concurrent use.
+type routeTable struct {
 	wanted chan struct{} // gets a value when missed is not empty; immutable
 
 	mu      sync.Mutex // guards the fields below
@@ -36,16 +36,16 @@ type routes struct {
 	changed chan struct{}        // closed and replaced when a route gets another address
 }
 
-func newRoutes() *routes {
-	return &routes{
+func newRouteTable() *routeTable {
+	return &routeTable{
 		wanted: make(chan struct{}, 1), changed: make(chan struct{}),
 		to: map[string]route{}, missed: map[string]string{}, failed: map[string]error{},
 		dialed: map[string]time.Time{},
 	}
 }
 
-// miss asks for a search for a server.
-func (r *routes) miss(server, address string) {
+// requestSearch asks for a search for a server.
+func (r *routeTable) requestSearch(server, address string) {
 	r.mu.Lock()
 	r.missed[server] = address
 	r.mu.Unlock()
@@ -53,34 +53,34 @@ func (r *routes) miss(server, address string) {
 }
 
 // fail records why a dial has failed, and asks for a search.
-func (r *routes) fail(server, address string, err error) {
+func (r *routeTable) fail(server, address string, err error) {
 	r.mu.Lock()
 	r.failed[server] = err
 	r.mu.Unlock()
-	r.miss(server, address)
+	r.requestSearch(server, address)
 }
 
 // failure returns the error of the last dial to a server, or nil if the server has answered since.
-func (r *routes) failure(server string) error {
+func (r *routeTable) failure(server string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.failed[server]
 }
 
-func (r *routes) noteDial(server string) {
+func (r *routeTable) noteDial(server string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.dialed[server] = time.Now()
 }
 
-func (r *routes) lastDial(server string) time.Time {
+func (r *routeTable) lastDial(server string) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.dialed[server]
 }
 
 // takeMissed returns the servers to search for, and forgets them.
-func (r *routes) takeMissed() map[string]string {
+func (r *routeTable) takeMissed() map[string]string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	missed := r.missed
@@ -180,7 +180,7 @@ func (c *Cluster) dialRoute(ctx context.Context, protocol, given, server string)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	slow := time.AfterFunc(slowDial, func() { // ends with the dial
-		c.routes.miss(server, given)
+		c.routes.requestSearch(server, given)
 		for ctx.Err() == nil {
 			now, changed := c.routeTo(server, given)
 			if now != address {

@@ -73,13 +73,13 @@ func (c *Cluster) splitCheckLoop(ctx context.Context) error {
 		return nil
 	}
 	foreign := map[string]foreignPeer{} // by name
-	var hellos []meeting
+	var hellos []helloResponse
 	for next := true; next; next = wait.Tick(ctx, pollEvery) {
-		hellos = c.meetPeers(ctx, hellos)
+		hellos = c.sendHellos(ctx, hellos)
 		own := c.origin()
 		maps.DeleteFunc(foreign, func(name string, r foreignPeer) bool {
 			return time.Since(r.seen) > foreignMemory ||
-				slices.ContainsFunc(hellos, func(h meeting) bool { return h.Name == name })
+				slices.ContainsFunc(hellos, func(h helloResponse) bool { return h.Name == name })
 		})
 		for _, h := range hellos {
 			if h.Origin.Differs(own) {

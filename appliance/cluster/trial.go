@@ -59,11 +59,11 @@ func (c *Cluster) TryMember(ctx context.Context, server string, addresses []stri
 	return t
 }
 
-// An attempt returns an error if a node does not answer at an address.
-type attempt func(ctx context.Context, address string) error
+// A probeFunc returns an error if a node does not answer at an address.
+type probeFunc func(ctx context.Context, address string) error
 
 // answersAs returns an attempt that succeeds if identify finds the server.
-func answersAs(server string, identify func(context.Context, string) (string, error)) attempt {
+func answersAs(server string, identify func(context.Context, string) (string, error)) probeFunc {
 	return func(ctx context.Context, address string) error {
 		got, err := identify(ctx, address)
 		if err == nil && got != server {
@@ -88,7 +88,7 @@ func tryMachine(ctx context.Context, address string) error {
 
 // firstAnswering tries all addresses at once, and returns the first one in the list that works, or "". The error is
 // that of addresses[0], also if a later address works.
-func firstAnswering(ctx context.Context, addresses []string, try attempt) (address string, first error) {
+func firstAnswering(ctx context.Context, addresses []string, try probeFunc) (address string, first error) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithTimeout(ctx, trialMax)

@@ -21,18 +21,18 @@ const (
 	requestReadMax = 5 * time.Second  // while a user waits
 )
 
-// readingsKind is the kind in the metadata for the leader's last readings, by the name of the reference.
-const readingsKind record.Kind[map[string]reading] = "KubernetesReferences"
+// lookupResultsKind is the kind in the metadata for the leader's last lookup results, by the name of the reference.
+const lookupResultsKind record.Kind[map[string]lookupResult] = "KubernetesReferences"
 
-// A reading is the result of a search in the Kubernetes cluster. It is zero if the object was found and copied.
-type reading struct {
+// A lookupResult is the result of a search in the Kubernetes cluster. It is zero if the object was found and copied.
+type lookupResult struct {
 	Problem   string `json:"problem,omitempty"`   // why the object could not be read or copied
 	Namespace string `json:"namespace,omitempty"` // where to create an object that the cluster lacks
 	Orphan    uint64 `json:"orphan,omitempty"`    // the version of a copy whose original is gone
 }
 
-func (o *Objects) lastReadings() (all map[string]reading, err error) {
-	err = readingsKind.Load(o.Meta.DB, "", resource.SingleName, &all)
+func (o *Objects) lastReadings() (all map[string]lookupResult, err error) {
+	err = lookupResultsKind.Load(o.Meta.DB, "", resource.SingleName, &all)
 	return all, err
 }
 
@@ -46,7 +46,7 @@ func (o *Objects) FollowReferences(
 		return nil, err
 	}
 	deadline := time.Now().Add(roundReadMax)
-	readings := map[string]reading{}
+	readings := map[string]lookupResult{}
 	states := map[resource.Reference]resource.ReferenceStatus{}
 	for _, q := range searches {
 		got, err := o.refresh(ctx, q, deadline)
@@ -58,16 +58,16 @@ func (o *Objects) FollowReferences(
 			return nil, err
 		}
 	}
-	return states, o.noteReadings(ctx, readings)
+	return states, o.storeLookupResults(ctx, readings)
 }
 
-// noteReadings stores the readings for all nodes, and logs what has become worse.
-func (o *Objects) noteReadings(ctx context.Context, readings map[string]reading) error {
+// storeLookupResults stores the lookup results for all nodes, and logs what has become worse.
+func (o *Objects) storeLookupResults(ctx context.Context, readings map[string]lookupResult) error {
 	last, err := o.lastReadings()
 	if err != nil || maps.Equal(last, readings) {
 		return err
 	}
-	if err := readingsKind.Put(ctx, o.Meta, "", resource.SingleName, readings); err != nil {
+	if err := lookupResultsKind.Put(ctx, o.Meta, "", resource.SingleName, readings); err != nil {
 		return err
 	}
 	for object, now := range readings {
@@ -113,28 +113,28 @@ func (o *Objects) followNamed(ctx context.Context, k resource.Kind, doc []byte) 
 }
 
 // refresh copies an object if the Kubernetes cluster has it. Otherwise the stored object stays in force.
-func (o *Objects) refresh(ctx context.Context, q resource.Search, deadline time.Time) (reading, error) {
+func (o *Objects) refresh(ctx context.Context, q resource.Search, deadline time.Time) (lookupResult, error) {
 	have, found, err := o.compare(ctx, q, deadline)
 	switch {
 	case err != nil, found.Doc == nil && found.Problem != "":
-		return reading{Problem: found.Problem}, err
+		return lookupResult{Problem: found.Problem}, err
 	case found.Doc == nil && have.Copied():
-		return reading{Namespace: found.At.Namespace, Orphan: have.Version}, nil
+		return lookupResult{Namespace: found.At.Namespace, Orphan: have.Version}, nil
 	case found.Doc == nil:
-		return reading{Namespace: found.At.Namespace}, nil
+		return lookupResult{Namespace: found.At.Namespace}, nil
 	}
 	err = o.copy(ctx, have, found)
 	if errors.Is(err, api.ErrInvalid) {
-		return reading{Problem: plain.Line(fmt.Sprintf("correct %s %s: %v", q.Kind, found.At, err))}, nil
+		return lookupResult{Problem: plain.Line(fmt.Sprintf("correct %s %s: %v", q.Kind, found.At, err))}, nil
 	}
-	return reading{Problem: found.Problem}, err
+	return lookupResult{Problem: found.Problem}, err
 }
 
 // compare returns the registry's object and the cluster's object for a reference. A failure of the cluster is in
 // found.Problem.
 func (o *Objects) compare(
 	ctx context.Context, q resource.Search, deadline time.Time,
-) (have target, found resource.Found, err error) {
+) (have referencedObject, found resource.Found, err error) {
 	if have, err = o.target(q.Reference); err != nil {
 		return have, found, err
 	}
@@ -150,7 +150,7 @@ func (o *Objects) compare(
 
 // copy stores an object of the Kubernetes cluster in place of have. Even an invalid image policy is stored: it then
 // rejects images, and the status reports why.
-func (o *Objects) copy(ctx context.Context, have target, found resource.Found) error {
+func (o *Objects) copy(ctx context.Context, have referencedObject, found resource.Found) error {
 	origin := resource.Origin{From: found.At, Replaced: have.Replaced}
 	if have.Doc != nil && !have.Copied() {
 		would, err := o.Apply(ctx, found.Doc, true)

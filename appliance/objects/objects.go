@@ -73,7 +73,7 @@ type Objects struct {
 	loaded      uint64                    // the generation of the objects that are in force; guarded by loading
 	caches      loader                    // guarded by loading
 	quotas      quotas                    // guarded by loading
-	transitions transitions               // of the conditions
+	transitions transitionTimes           // of the conditions
 }
 
 // New returns Objects without any configuration. The caller must call [Objects.Init] to load them.

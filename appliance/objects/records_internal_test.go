@@ -10,5 +10,5 @@ func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, ClusterObjectsKind)
 	recordtest.Frozen(t, ClusterLimitsKind)
 	recordtest.Frozen(t, inForceKind)
-	recordtest.Frozen(t, readingsKind)
+	recordtest.Frozen(t, lookupResultsKind)
 }

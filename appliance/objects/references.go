@@ -66,17 +66,17 @@ func (o *Objects) namedBy(k resource.Kind) (all []resource.Reference, err error)
 	return all, nil
 }
 
-// A target is the stored object for a reference. It is zero if there is none.
-type target struct {
+// A referencedObject is the stored object for a reference. It is zero if there is none.
+type referencedObject struct {
 	meta.Resource
 	resource.Origin
 }
 
-func (o *Objects) target(r resource.Reference) (t target, err error) {
+func (o *Objects) target(r resource.Reference) (t referencedObject, err error) {
 	k, _ := resource.KindOf(r.Kind)
 	t.Resource, err = o.stored(k, r.Name)
 	if errors.Is(err, meta.ErrNotFound) {
-		return target{}, nil
+		return referencedObject{}, nil
 	}
 	if err == nil {
 		t.Origin, err = resource.OriginOf(t.Doc)
@@ -107,8 +107,8 @@ func (o *Objects) References() (all []resource.ReferenceStatus, namespace string
 	return all, o.Kubernetes.Home(), nil
 }
 
-// referenceStatus combines the stored object with the last reading of the cluster.
-func (o *Objects) referenceStatus(r resource.Reference, last reading) (resource.ReferenceStatus, error) {
+// referenceStatus combines the stored object with the last lookup in the cluster.
+func (o *Objects) referenceStatus(r resource.Reference, last lookupResult) (resource.ReferenceStatus, error) {
 	have, err := o.target(r)
 	s := resource.ReferenceStatus{Object: r.String(), Origin: have.Origin}
 	switch {

@@ -8,17 +8,17 @@ import (
 
 // A Set has values by name, in the order of the names. It is immutable, and the zero value is empty. A changed set
 // shares nearly all memory with the old one, so a change takes logarithmic time.
-type Set[T any] struct{ root *branch }
+type Set[T any] struct{ root *treapNode }
 
-// A branch is a node of a treap: a search tree by name, and a heap by rank. The rank is a hash of the name, so the tree
-// is balanced, and its shape does not depend on the order of the changes. It is not generic, because each package that
-// can reach a [Set] would compile its methods again.
-type branch struct {
+// A treapNode is a node of a treap: a search tree by name, and a heap by rank. The rank is a hash of the name, so the
+// tree is balanced, and its shape does not depend on the order of the changes. It is not generic, because each package
+// that can reach a [Set] would compile its methods again.
+type treapNode struct {
 	name          string
 	value         any
 	rank          uint64
 	size          int // number of nodes, with this one
-	before, after *branch
+	before, after *treapNode
 }
 
 // Len returns the number of values.
@@ -43,7 +43,7 @@ func (s Set[T]) Get(name string) (value T, is bool) {
 // All returns the names and values, in the order of the names.
 func (s Set[T]) All() iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
-		s.root.each(func(b *branch) bool {
+		s.root.each(func(b *treapNode) bool {
 			value, _ := b.value.(T)
 			return yield(b.name, value)
 		})
@@ -53,7 +53,7 @@ func (s Set[T]) All() iter.Seq2[string, T] {
 // With returns a set in which name has value.
 func (s Set[T]) With(name string, value T) Set[T] {
 	hash := sha256.Sum256([]byte(name))
-	added := &branch{name: name, value: value, rank: binary.BigEndian.Uint64(hash[:]), size: 1}
+	added := &treapNode{name: name, value: value, rank: binary.BigEndian.Uint64(hash[:]), size: 1}
 	before, after := s.root.split(name)
 	return Set[T]{before.join(added).join(after)}
 }
@@ -64,48 +64,48 @@ func (s Set[T]) Without(name string) Set[T] {
 	return Set[T]{before.join(after)}
 }
 
-func (b *branch) len() int {
-	if b == nil {
+func (n *treapNode) len() int {
+	if n == nil {
 		return 0
 	}
-	return b.size
+	return n.size
 }
 
-func (b *branch) each(yield func(*branch) bool) bool {
-	return b == nil || b.before.each(yield) && yield(b) && b.after.each(yield)
+func (n *treapNode) each(yield func(*treapNode) bool) bool {
+	return n == nil || n.before.each(yield) && yield(n) && n.after.each(yield)
 }
 
 // split returns the trees of the names before and after name.
-func (b *branch) split(name string) (before, after *branch) {
+func (n *treapNode) split(name string) (before, after *treapNode) {
 	switch {
-	case b == nil:
+	case n == nil:
 		return nil, nil
-	case name == b.name:
-		return b.before, b.after
-	case name < b.name:
-		before, after = b.before.split(name)
-		return before, b.between(after, b.after)
+	case name == n.name:
+		return n.before, n.after
+	case name < n.name:
+		before, after = n.before.split(name)
+		return before, n.withChildren(after, n.after)
 	default:
-		before, after = b.after.split(name)
-		return b.between(b.before, before), after
+		before, after = n.after.split(name)
+		return n.withChildren(n.before, before), after
 	}
 }
 
-// join returns one tree of two. All names of b must come before those of next.
-func (b *branch) join(next *branch) *branch {
+// join returns one tree of two. All names of n must come before those of next.
+func (n *treapNode) join(next *treapNode) *treapNode {
 	switch {
-	case b == nil:
+	case n == nil:
 		return next
 	case next == nil:
-		return b
-	case b.rank >= next.rank:
-		return b.between(b.before, b.after.join(next))
+		return n
+	case n.rank >= next.rank:
+		return n.withChildren(n.before, n.after.join(next))
 	default:
-		return next.between(b.join(next.before), next.after)
+		return next.withChildren(n.join(next.before), next.after)
 	}
 }
 
-// between returns a copy of the node with other children.
-func (b *branch) between(before, after *branch) *branch {
-	return &branch{b.name, b.value, b.rank, before.len() + 1 + after.len(), before, after}
+// withChildren returns a copy of the node with other children.
+func (n *treapNode) withChildren(before, after *treapNode) *treapNode {
+	return &treapNode{n.name, n.value, n.rank, before.len() + 1 + after.len(), before, after}
 }

@@ -14,12 +14,13 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
-// transitions records since when each condition has its status. If a condition has the same status before and after a
-// restart, it counts as unchanged in between. The zero value is empty and ready to use. It is safe for concurrent use.
+// transitionTimes records since when each condition has its status. If a condition has the same status before and after
+// a restart, it counts as unchanged in between. The zero value is empty and ready to use. It is safe for concurrent
+// use.
 //
 // The record is a small file in the data directory, not in the metadata. The conditions are the view of one node, and
 // many of them are set just when the metadata cannot be changed.
-type transitions struct {
+type transitionTimes struct {
 	mu      sync.Mutex // guards seen and changed
 	seen    map[string]transition
 	changed bool // since seen was last saved
@@ -34,7 +35,7 @@ type transition struct {
 }
 
 // of returns the recorded times for the conditions of one kind. It records a new status in memory only.
-func (t *transitions) of(object string) resource.Since {
+func (t *transitionTimes) of(object string) resource.Since {
 	return func(condition, status string) time.Time {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -51,7 +52,7 @@ func (t *transitions) of(object string) resource.Since {
 }
 
 // take returns the record to save, or nil if it has not changed since the last call.
-func (t *transitions) take() map[string]transition {
+func (t *transitionTimes) take() map[string]transition {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.changed {
@@ -62,14 +63,14 @@ func (t *transitions) take() map[string]transition {
 }
 
 // putBack marks the record as changed again after a failed save.
-func (t *transitions) putBack() {
+func (t *transitionTimes) putBack() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.changed = true
 }
 
-// recall loads the record of an earlier process. It drops times that are zero or in the future.
-func (t *transitions) recall(seen map[string]transition, now time.Time) {
+// load loads the record of an earlier process. It drops times that are zero or in the future.
+func (t *transitionTimes) load(seen map[string]transition, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	maps.DeleteFunc(seen, func(_ string, was transition) bool {
@@ -92,7 +93,7 @@ func (o *Objects) recallTransitions(ctx context.Context) {
 		}
 		seen = nil // do not use a partial result
 	}
-	o.transitions.recall(seen, time.Now())
+	o.transitions.load(seen, time.Now())
 }
 
 // NoteTransitions saves the times of the conditions if they have changed. Only one call may run at a time.

@@ -5,19 +5,19 @@ import (
 	"net/http"
 )
 
-// A finding is what a failed request shows about the requested object. ADR 136 has the reasons.
-type finding int
+// A failureKind is what a failed request shows about the requested object. ADR 136 has the reasons.
+type failureKind int
 
 const (
-	undecided finding = iota // the login, the connection or the registry has failed
-	blocked                  // the object exists, but a policy forbids to read it
-	forbidden                // the registry accepts the login, but not the request
-	concealed                // the repository does not exist, or the accepted login may not know of it
+	undecided failureKind = iota // the login, the connection or the registry has failed
+	blocked                      // the object exists, but a policy forbids to read it
+	forbidden                    // the registry accepts the login, but not the request
+	concealed                    // the repository does not exist, or the accepted login may not know of it
 	notFound
 )
 
 // findingOf is the only function that interprets the status of a failed read.
-func findingOf(err error) finding {
+func findingOf(err error) failureKind {
 	e, is := errors.AsType[*Error](err)
 	switch {
 	case !is || !Rejected(e):

@@ -35,17 +35,17 @@ func destinations(ip netip.Addr) []netip.Addr {
 	return all
 }
 
-// A scope describes from where an address can be reached.
-type scope int
+// An addressScope describes from where an address can be reached.
+type addressScope int
 
 const (
-	public  scope = iota // from everywhere
-	private              // from this site
-	own                  // from this machine
+	public  addressScope = iota // from everywhere
+	private                     // from this site
+	own                         // from this machine
 )
 
 // scopeOf returns the least public scope of the addresses that a connection to ip may arrive at.
-func scopeOf(ip netip.Addr) (s scope) {
+func scopeOf(ip netip.Addr) (s addressScope) {
 	for _, ip := range destinations(ip) {
 		switch {
 		case ip.IsLoopback(), ip.IsUnspecified():

@@ -7,7 +7,7 @@ import (
 
 func TestTheAddressInsideAnAddressCounts(t *testing.T) {
 	for address, want := range map[string]struct {
-		scope  scope
+		scope  addressScope
 		closed bool
 	}{
 		"64:ff9b::169.254.169.254":     {public, true},

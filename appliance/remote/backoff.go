@@ -22,79 +22,79 @@ const (
 	pauseMax    = time.Minute
 	// busyMax is the longest pause that a host can demand.
 	busyMax = time.Hour
-	// hostsMax is how many hosts and questions are remembered.
+	// hostsMax is how many hosts and keys are remembered.
 	hostsMax = 1024
 )
 
 // backoff remembers which requests are paused.
 type backoff struct {
 	mu    sync.Mutex
-	hosts lru.Cache[question, pausing] // guarded by mu, because entries are read, changed and written back
+	hosts lru.Cache[backoffKey, backoffState] // guarded by mu, because entries are read, changed and written back
 }
 
-// A question stands for the requests that pause together. A question with only a host stands for all requests to that
+// A backoffKey stands for the requests that pause together. A key with only a host stands for all requests to that
 // host.
-type question struct {
+type backoffKey struct {
 	host  string // with its scheme
 	login Login
 	kind  string // the method and the kind of object; empty for requests that are not for objects of a repository
 	path  string // of one object
 }
 
-// questions are the questions that a request belongs to.
-type questions struct {
-	host question
+// backoffKeys are the keys that a request belongs to.
+type backoffKeys struct {
+	host backoffKey
 	// rate is what registries count for their rate limits. For example, Docker Hub counts manifests, but not blobs, for
 	// each account and for each anonymous address.
-	rate question
+	rate backoffKey
 	// object keeps one damaged image from pausing all others. It is host if the request is for no object.
-	object question
+	object backoffKey
 	// delta is whether the request asks for a delta of the object.
 	delta bool
 }
 
-// questionsOf returns the questions of a request that is sent with a login.
-func questionsOf(r *http.Request, login Login) questions {
-	host := question{host: r.URL.Scheme + "://" + r.URL.Host}
-	object := question{host: host.host, path: r.URL.Path}
+// backoffKeysOf returns the keys of a request that is sent with a login.
+func backoffKeysOf(r *http.Request, login Login) backoffKeys {
+	host := backoffKey{host: r.URL.Scheme + "://" + r.URL.Host}
+	object := backoffKey{host: host.host, path: r.URL.Path}
 	switch kind := path.Base(path.Dir(r.URL.Path)); {
 	case slices.Contains([]string{"manifests", "blobs", "referrers", "tags"}, kind):
-		rate := question{host: host.host, login: login, kind: r.Method + " " + kind}
-		return questions{host, rate, object, strings.HasPrefix("?"+r.URL.RawQuery, deltaQuery)}
+		rate := backoffKey{host: host.host, login: login, kind: r.Method + " " + kind}
+		return backoffKeys{host, rate, object, strings.HasPrefix("?"+r.URL.RawQuery, deltaQuery)}
 	case r.Response != nil: // redirected
-		return questions{host, object, object, false}
+		return backoffKeys{host, object, object, false}
 	}
-	return questions{host, question{host: host.host, login: login}, host, false}
+	return backoffKeys{host, backoffKey{host: host.host, login: login}, host, false}
 }
 
-// hit returns the question that a failure concerns. status is 0 if there was no answer because of err.
-func (q questions) hit(status int, err error) question {
+// forFailure returns the key that a failure concerns. status is 0 if there was no answer because of err.
+func (k backoffKeys) forFailure(status int, err error) backoffKey {
 	var op *net.OpError
 	switch {
 	case status == http.StatusTooManyRequests:
-		return q.rate
+		return k.rate
 	case errors.As(err, &op) && (op.Op == "dial" || op.Op == "proxyconnect"):
-		return q.host
+		return k.host
 	}
-	return q.object
+	return k.object
 }
 
-// pausing has the failures of a question since the last good answer.
-type pausing struct {
+// backoffState has the failures of a key since the last good answer.
+type backoffState struct {
 	failures int
 	since    time.Time // of the first failure
 	last     Error
-	until    time.Time // when the question may be asked again
+	until    time.Time // when the requests may be sent again
 	// ofDelta means that the last failure was that of a delta. Then the whole layer may be asked for at once. If that
 	// fails too, the failures count together, so a short outage does not replace a delta by the whole layer.
 	ofDelta bool
 }
 
 // paused returns the failure because of which a request must not be sent yet, or nil.
-func (p *backoff) paused(of questions) (e *Error) {
+func (p *backoff) paused(of backoffKeys) (e *Error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, q := range []question{of.host, of.rate, of.object} {
+	for _, q := range []backoffKey{of.host, of.rate, of.object} {
 		h, _ := p.hosts.Get(q)
 		if h.ofDelta && !of.delta {
 			continue
@@ -109,13 +109,13 @@ func (p *backoff) paused(of questions) (e *Error) {
 
 // failed records a failure, and completes e with the pause. e.RetryAfter is the pause that the host demands, or 0. No
 // other pause is much longer than the failures have lasted, because one short failure breaks many requests at once.
-func (p *backoff) failed(of questions, e *Error) {
+func (p *backoff) failed(of backoffKeys, e *Error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	q, now := of.hit(e.Status, e.Err), time.Now()
+	q, now := of.forFailure(e.Status, e.Err), time.Now()
 	h, _ := p.hosts.Get(q)
 	if now.Sub(h.until) > pauseMax { // earlier failures say nothing about this one
-		h = pausing{since: now}
+		h = backoffState{since: now}
 	}
 	h.failures++
 	beyond := h.failures - failuresMax
@@ -137,7 +137,7 @@ func (p *backoff) failed(of questions, e *Error) {
 }
 
 // answered records that a request was answered, which ends all pauses for it.
-func (p *backoff) answered(of questions) {
+func (p *backoff) answered(of backoffKeys) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.hosts.Remove(of.host)

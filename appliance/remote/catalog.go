@@ -18,7 +18,7 @@ const CatalogName = "_catalog"
 //
 // The registry chooses the page size, because Distribution rejects one above its configured limit.
 func (c *Client) Catalog(ctx context.Context, r Repository) ([]string, error) {
-	l := listing{client: c, from: r, path: CatalogName, decode: decodeCatalog}
+	l := lister{client: c, from: r, path: CatalogName, decode: decodeCatalog}
 	return l.all(ctx, "")
 }
 
@@ -60,22 +60,22 @@ func (q request) scopes() []string {
 	return []string{q.at.Scope(transport.PullScope)}
 }
 
-// basicForCatalog repeats a request for the catalog with the password, if the registry rejects the token and asks for
-// that. Harbor does so, although it uses tokens for everything else.
-type basicForCatalog struct{ guard *guard }
+// catalogAuthTransport repeats a request for the catalog with the password, if the registry rejects the token and asks
+// for that. Harbor does so, although it uses tokens for everything else.
+type catalogAuthTransport struct{ guard *guardTransport }
 
 // RoundTrip implements [http.RoundTripper].
-func (b basicForCatalog) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := b.guard.RoundTrip(r)
+func (t catalogAuthTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.guard.RoundTrip(r)
 	if err != nil || r.URL.Path != "/v2/"+CatalogName || r.Response != nil {
 		return response, err
 	}
 	challenge := strings.ToLower(response.Header.Get("WWW-Authenticate"))
-	if !strings.HasPrefix(challenge, "basic") || containsLogin(r) || b.guard.login == (Login{}) {
+	if !strings.HasPrefix(challenge, "basic") || containsLogin(r) || t.guard.login == (Login{}) {
 		return response, nil
 	}
 	_ = response.Body.Close()
 	r = r.Clone(r.Context())
-	b.guard.login.SetAuthHeader(r)
-	return b.guard.RoundTrip(r)
+	t.guard.login.SetAuthHeader(r)
+	return t.guard.RoundTrip(r)
 }

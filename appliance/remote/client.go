@@ -52,7 +52,7 @@ type Config struct {
 type Client struct {
 	cfg       Config
 	backoff   backoff
-	contacts  contacts
+	statuses  hostStatuses
 	sessions  lru.Cache[sessionKey, session]
 	admitted  lru.Cache[string, Login]  // for each repository, the login of the last successful request
 	formats   lru.Cache[string, string] // for each registry, the format of its deltas; "" if it has none
@@ -80,8 +80,8 @@ func New(cfg Config) (*Client, error) {
 		cfg: cfg, sessions: lru.New[sessionKey, session](sessionsMax), admitted: lru.New[string, Login](sessionsMax),
 		formats: lru.New[string, string](hostsMax), referring: lru.New[string, bool](hostsMax),
 	}
-	c.contacts.hosts = lru.New[string, contact](hostsMax)
-	c.backoff.hosts = lru.New[question, pausing](hostsMax)
+	c.statuses.hosts = lru.New[string, hostStatus](hostsMax)
+	c.backoff.hosts = lru.New[backoffKey, backoffState](hostsMax)
 	return c, nil
 }
 
@@ -269,7 +269,7 @@ func (c *Client) ask(
 		return nil, err
 	}
 	q := request{at, r, method, what, head}
-	var tried attempts
+	var tried loginFailures
 	for _, login := range append(r.Logins.Of(at.RegistryStr(), at.RepositoryStr()), Login{}) {
 		if login.unusable != nil {
 			tried.unusable = cmp.Or(tried.unusable, login.unusable)
@@ -288,7 +288,7 @@ func (c *Client) ask(
 		c.note(q, login, e)
 		if e == nil {
 			c.admitted.Add(at.Name(), login)
-			c.contacts.letIn(at, login)
+			c.statuses.recordAccepted(at, login)
 			return answer, nil
 		}
 		tried.add(q, login, e, c.worked(at, login))
@@ -297,7 +297,7 @@ func (c *Client) ask(
 		}
 	}
 	worst := tried.result(q)
-	c.contacts.shutOut(at, tried.turned, worst)
+	c.statuses.recordRejected(at, tried.firstRejected, worst)
 	return nil, worst
 }
 
@@ -306,7 +306,7 @@ func (c *Client) note(q request, login Login, e *Error) {
 	if e != nil && c.cfg.Trust != nil && errors.As(e, new(x509.UnknownAuthorityError)) {
 		e.Err = fmt.Errorf("%w; %s", e.Err, c.cfg.Trust(Called(q.at.RegistryStr())))
 	}
-	c.contacts.note(q, login, e)
+	c.statuses.record(q, login, e)
 }
 
 // worked reports whether the last successful request to a repository used the login.

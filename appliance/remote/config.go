@@ -31,7 +31,7 @@ func ReadConfig(file string, text []byte) (k Keyring, err error) {
 		Store   string                     `json:"credsStore"`
 		Helpers map[string]string          `json:"credHelpers"`
 	}
-	from := place{file, headAuths}
+	from := loginSource{file, headAuths}
 	switch {
 	case len(text) == 0:
 	case path.Base(file) == dockerConfig:
@@ -44,7 +44,7 @@ func ReadConfig(file string, text []byte) (k Keyring, err error) {
 		from.head = ""
 	}
 	for _, at := range slices.Sorted(maps.Keys(config.Helpers)) {
-		key := newKey(at, authn.AuthConfig{})
+		key := newKeyringEntry(at, authn.AuthConfig{})
 		key.ask = askHelper(file, config.Helpers[at])
 		k = append(k, key)
 	}
@@ -56,7 +56,7 @@ func ReadConfig(file string, text []byte) (k Keyring, err error) {
 		k = append(k, key)
 	}
 	if config.Store != "" {
-		k = append(k, key{ask: askHelper(file, config.Store)})
+		k = append(k, keyringEntry{ask: askHelper(file, config.Store)})
 	}
 	for i := range k {
 		k[i].from = from

@@ -48,18 +48,18 @@ type Network struct {
 	// Log receives the downloads that stall. It may be replaced before the first request.
 	Log *slog.Logger
 
-	scopes lru.Cache[string, scope] // of registries, by host without port
+	scopes lru.Cache[string, addressScope] // of registries, by host without port
 	dial   func(d *net.Dialer, ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // NewNetwork returns a Network without connections.
 func NewNetwork() *Network {
-	return &Network{slog.New(slog.DiscardHandler), lru.New[string, scope](hostsMax), (*net.Dialer).DialContext}
+	return &Network{slog.New(slog.DiscardHandler), lru.New[string, addressScope](hostsMax), (*net.Dialer).DialContext}
 }
 
 // of returns the scope of the address by which a registry was last reached. If the address is unknown, for example
 // behind a proxy, the registry counts as public.
-func (n *Network) of(registry string) scope {
+func (n *Network) of(registry string) addressScope {
 	host := hostname(server(registry))
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return scopeOf(ip)
@@ -83,10 +83,10 @@ func (n *Network) note(registry string, at net.Addr) {
 
 // A route describes the hosts that a transport connects to.
 type route struct {
-	by       string // the registry that redirects to the host; empty if the configuration names the host
-	insecure bool   // whether the host may have an invalid certificate
-	blobs    bool   // whether the requests are for blobs
-	within   *scope // the least public scope that the host may have; nil if only by limits it
+	by       string        // the registry that redirects to the host; empty if the configuration names the host
+	insecure bool          // whether the host may have an invalid certificate
+	blobs    bool          // whether the requests are for blobs
+	within   *addressScope // the least public scope that the host may have; nil if only by limits it
 }
 
 // refuse returns an error if no connection may go to ip, which is the address of host. A registry may redirect to

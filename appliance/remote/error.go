@@ -113,21 +113,21 @@ func Rejected(err error) bool {
 		e.Status >= http.StatusBadRequest && e.Status < http.StatusInternalServerError
 }
 
-// A refusal is an Error that ranks above others. If plain HTTP is allowed, both schemes are tried. Then a failed
+// A priorityError is an Error that ranks above others. If plain HTTP is allowed, both schemes are tried. Then a failed
 // connection with TLS says least, because the registry may have no TLS.
-type refusal struct{ said *Error }
+type priorityError struct{ err *Error }
 
 // Error implements error.
-func (r refusal) Error() string { return r.said.Error() }
+func (e priorityError) Error() string { return e.err.Error() }
 
 // Unwrap returns the Error.
-func (r refusal) Unwrap() error { return r.said }
+func (e priorityError) Unwrap() error { return e.err }
 
 // asError returns err as an Error about the repository from. Its text does not have the secrets.
 func asError(from string, err error, secrets ...string) *Error {
-	known, refused := (*Error)(nil), refusal{}
+	known, refused := (*Error)(nil), priorityError{}
 	if errors.As(err, &refused) {
-		err = refused.said
+		err = refused.err
 	}
 	if errors.As(err, &known) {
 		e := *known

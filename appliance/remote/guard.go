@@ -12,9 +12,9 @@ import (
 // errPlain is returned instead of sending a login, or fetching an image, over an unencrypted connection.
 var errPlain = errors.New("registry uses plain HTTP; to allow that, mark it as insecure where it is configured")
 
-// A guard checks every request before it is sent: to a registry, to its token service, and to the hosts that it
-// redirects to.
-type guard struct {
+// A guardTransport checks every request before it is sent: to a registry, to its token service, and to the hosts that
+// it redirects to.
+type guardTransport struct {
 	patience *backoff
 	host     string // of the registry
 	insecure bool
@@ -25,7 +25,7 @@ type guard struct {
 	link     func() *Link           // returns the link that counts the bytes, or nil
 	knows    func(host string) bool // reports whether the login may be sent to this token service
 	deltas   func(format string)    // records the format of deltas that the registry announces
-	tokens   tokens
+	tokens   recentTokens
 	proven   atomic.Int64 // the age of the session at its last success
 	// doubted ends the session after an object has failed. The next login shows whether the whole registry fails.
 	doubted atomic.Bool
@@ -34,21 +34,23 @@ type guard struct {
 }
 
 // secrets returns the secrets that the hosts have seen, and that their answers may repeat.
-func (g *guard) secrets() []string { return append(g.login.secrets(), g.tokens.all()...) }
+func (g *guardTransport) secrets() []string { return append(g.login.secrets(), g.tokens.all()...) }
 
 // RoundTrip implements [http.RoundTripper]. It returns an [Error] if the host is busy or fails.
-func (g *guard) RoundTrip(r *http.Request) (*http.Response, error) { return withNames(r, g.pass) }
+func (g *guardTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	return withNames(r, g.send)
+}
 
-// pass sends a request, unless the host is pausing or must not see the login.
-func (g *guard) pass(r *http.Request) (*http.Response, error) {
+// send sends a request, unless the host is pausing or must not see the login.
+func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 	if r.URL.Scheme != "https" && !g.insecure {
 		return nil, &Error{From: r.URL.Host, Err: errPlain}
 	}
 	if containsLogin(r) && r.URL.Host != g.host && !g.knows(r.URL.Host) {
 		why := &withheldError{g.host, r.URL.Host, g.login.from}
-		return nil, refusal{&Error{From: r.URL.Host, Status: http.StatusUnauthorized, Err: why}}
+		return nil, priorityError{&Error{From: r.URL.Host, Status: http.StatusUnauthorized, Err: why}}
 	}
-	q := questionsOf(r, g.login)
+	q := backoffKeysOf(r, g.login)
 	if e := g.patience.paused(q); e != nil {
 		return nil, ranked(r, e)
 	}
@@ -66,7 +68,7 @@ func (g *guard) pass(r *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		if !isPermanent(err) {
-			err = brokenError{err}
+			err = transientError{err}
 		}
 		// During the pause, requests with other logins get this error, too.
 		return nil, g.failed(r, q, &Error{From: r.URL.Host, Err: redactError(err, g.secrets())})
@@ -74,7 +76,7 @@ func (g *guard) pass(r *http.Request) (*http.Response, error) {
 	if r.URL.Path == "/v2/" && (answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusUnauthorized) {
 		g.deltas(answer.Header.Get(HeadDeltas))
 	}
-	answer.Body = breakable{answer.Body}
+	answer.Body = transientErrorBody{answer.Body}
 	if link := g.link(); link != nil {
 		answer.Body = link.Count(answer.Body)
 	}
@@ -89,7 +91,7 @@ func (g *guard) pass(r *http.Request) (*http.Response, error) {
 }
 
 // failed records the failure of a request, and returns it with the pause.
-func (g *guard) failed(r *http.Request, q questions, e *Error) error {
+func (g *guardTransport) failed(r *http.Request, q backoffKeys, e *Error) error {
 	if untrusted(e) { // without a pause, the right CA takes effect at once
 		e.general = true
 		return e
@@ -101,10 +103,10 @@ func (g *guard) failed(r *http.Request, q questions, e *Error) error {
 	return ranked(r, e)
 }
 
-// ranked returns e, as a [refusal] unless it is only a failed connection with TLS.
+// ranked returns e, as a [priorityError] unless it is only a failed connection with TLS.
 func ranked(r *http.Request, e *Error) error {
 	if e.Status != 0 || r.URL.Scheme == "http" {
-		return refusal{e}
+		return priorityError{e}
 	}
 	return e
 }

@@ -24,7 +24,7 @@ import (
 type Login struct {
 	auth     authn.AuthConfig
 	unusable *unusableError // why the login cannot be used, or nil
-	from     place          // where the login is stored, for errors
+	from     loginSource    // where the login is stored, for errors
 }
 
 // same reports whether two logins are equal, even if they are stored in different places.
@@ -38,19 +38,19 @@ func (l Login) SetAuthHeader(r *http.Request) {
 }
 
 // A Keyring is a list of logins, each with the repositories that it is for.
-type Keyring []key
+type Keyring []keyringEntry
 
-// A key is a login with the repositories that it is for.
-type key struct {
+// A keyringEntry is a login with the repositories that it is for.
+type keyringEntry struct {
 	host, path string // for example registry.example:5000 and team/; host may contain *, and "" fits all hosts
 	login      Login
 	ask        func(host string) Login // if not nil, returns the login
 	sameAs     string                  // a registry that may send its login to host, if it names host for its tokens
-	from       place
+	from       loginSource
 }
 
-// A place is where logins are stored.
-type place struct {
+// A loginSource is where logins are stored.
+type loginSource struct {
 	name string // as errors name it
 	head string // the text in front of the entries for hosts; empty if there are no entries yet
 }
@@ -95,16 +95,18 @@ func ReadKeyring(secret map[string][]byte) (k Keyring, err error) {
 			err = errors.Join(err, fmt.Errorf("credentials for %s: %w", at, wrong))
 			continue
 		}
-		key.from = place{"the pull secret", head}
+		key.from = loginSource{"the pull secret", head}
 		k = append(k, key)
 	}
 	// A map has no order, but one Secret must always give one result.
-	slices.SortFunc(k, func(a, b key) int { return cmp.Or(cmp.Compare(a.host, b.host), cmp.Compare(a.path, b.path)) })
+	slices.SortFunc(k, func(a, b keyringEntry) int {
+		return cmp.Or(cmp.Compare(a.host, b.host), cmp.Compare(a.path, b.path))
+	})
 	return k, err
 }
 
 // readKey parses an entry for a host. In addition to docker's fields, it may have sameAs, which names a registry.
-func readKey(at string, text []byte) (key, error) {
+func readKey(at string, text []byte) (keyringEntry, error) {
 	var auth authn.AuthConfig
 	var ours struct {
 		SameAs string `json:"sameAs"`
@@ -113,20 +115,21 @@ func readKey(at string, text []byte) (key, error) {
 	if err == nil {
 		err = json.Unmarshal(text, &ours)
 	}
-	k := newKey(at, auth)
+	k := newKeyringEntry(at, auth)
 	k.sameAs = ours.SameAs
 	return k, err
 }
 
-// newKey parses the host of an entry, as Docker and Kubernetes write it. It may have a path, or be the URL of an API.
-func newKey(at string, auth authn.AuthConfig) key {
+// newKeyringEntry parses the host of an entry, as Docker and Kubernetes write it. It may have a path, or be the URL of
+// an API.
+func newKeyringEntry(at string, auth authn.AuthConfig) keyringEntry {
 	at = strings.TrimPrefix(strings.TrimPrefix(at, "https://"), "http://")
 	host, rest, _ := strings.Cut(at, "/")
 	rest = strings.Trim(rest, "/")
 	if rest == "v1" || rest == "v2" {
 		rest = ""
 	}
-	return key{host: keyHost(host), path: rest, login: Login{auth: auth}}
+	return keyringEntry{host: keyHost(host), path: rest, login: Login{auth: auth}}
 }
 
 // keyHost cleans the host of an entry. A pattern keeps its port, because the name alone could match any port.
@@ -139,13 +142,13 @@ func keyHost(host string) string {
 
 // Of returns the logins for a repository, given as host and path. The login with the longest path comes first.
 func (k Keyring) Of(host, repository string) (logins []Login) {
-	var fit []key
+	var fit []keyringEntry
 	for _, key := range k {
-		if key.fits(host, repository) {
+		if key.matches(host, repository) {
 			fit = append(fit, key)
 		}
 	}
-	slices.SortStableFunc(fit, func(a, b key) int { return len(b.path) - len(a.path) })
+	slices.SortStableFunc(fit, func(a, b keyringEntry) int { return len(b.path) - len(a.path) })
 	for _, key := range fit {
 		login := key.login
 		if key.ask != nil {
@@ -163,8 +166,8 @@ func (k Keyring) Of(host, repository string) (logins []Login) {
 // may be sent if host is in the same domain, if the login is also for host, or if an entry for host has sameAs.
 // Otherwise a registry could send its logins anywhere.
 func (k Keyring) maySendLogin(l Login, registry, host string) bool {
-	same := func(key key) bool {
-		return key.sameAs != "" && naming.SameHost(key.sameAs, registry) && key.fits(host, key.path)
+	same := func(key keyringEntry) bool {
+		return key.sameAs != "" && naming.SameHost(key.sameAs, registry) && key.matches(host, key.path)
 	}
 	return sameDomain(registry, host) || slices.ContainsFunc(k.Of(host, ""), l.same) || slices.ContainsFunc(k, same)
 }
@@ -173,7 +176,7 @@ func (k Keyring) maySendLogin(l Login, registry, host string) bool {
 // explains how to allow that.
 type withheldError struct {
 	registry, realm string
-	from            place // of the login
+	from            loginSource // of the login
 }
 
 // Error implements error.
@@ -218,9 +221,9 @@ func privateSuffix(domain string) bool {
 	return domain == "home.arpa" || domain != "" && domain == suffix && !listed && !strings.Contains(domain, ".")
 }
 
-// fits reports whether the key is for a repository. It follows the rules of Kubernetes: a * in the host matches within
-// one label, and a path matches whole directories.
-func (k key) fits(host, repository string) bool {
+// matches reports whether the key is for a repository. It follows the rules of Kubernetes: a * in the host matches
+// within one label, and a path matches whole directories.
+func (k keyringEntry) matches(host, repository string) bool {
 	if k.path != "" && k.path != repository && !strings.HasPrefix(repository, k.path+"/") {
 		return false
 	}

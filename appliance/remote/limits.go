@@ -29,24 +29,24 @@ func (l Limits) bound() bool { return l.Rate > 0 || l.Monthly > 0 || len(l.Windo
 
 const week = 7 * 24 * 60 // minutes
 
-// now has the Limits that apply at one time.
-type now struct {
+// activeLimits has the Limits that apply at one time.
+type activeLimits struct {
 	open bool
 	rate int64
 }
 
 // at returns the limits that apply at t.
-func (l Limits) at(t time.Time) now {
+func (l Limits) at(t time.Time) activeLimits {
 	for _, w := range l.Windows {
 		if (minute(t)-w.From+week)%week >= w.For {
 			continue
 		}
 		if w.Rate > 0 {
-			return now{true, w.Rate}
+			return activeLimits{true, w.Rate}
 		}
-		return now{true, l.Rate}
+		return activeLimits{true, l.Rate}
 	}
-	return now{len(l.Windows) == 0, l.Rate}
+	return activeLimits{len(l.Windows) == 0, l.Rate}
 }
 
 // part returns this node's part of the rate in bytes per second. 0 means no limit.
@@ -111,14 +111,14 @@ type LinkState struct {
 // Takes estimates how long a mirror needs from now on to fetch n bytes, if they come over all these links. It takes
 // account of rates, windows and monthly budgets. ok is false if neither a rate nor a speed is known.
 func Takes(n int64, over ...LinkState) (s Estimate, ok bool) {
-	return chain(slices.Clone(over)).takes(time.Now(), n)
+	return linkChain(slices.Clone(over)).transferTime(time.Now(), n)
 }
 
-// A chain is a sequence of links. Its rate is that of its slowest link.
-type chain []LinkState
+// A linkChain is a sequence of links. Its rate is that of its slowest link.
+type linkChain []LinkState
 
-// takes is [Takes] from t on. It changes the usage of the links.
-func (w chain) takes(t time.Time, n int64) (s Estimate, ok bool) {
+// transferTime is [Takes] from t on. It changes the usage of the links.
+func (c linkChain) transferTime(t time.Time, n int64) (s Estimate, ok bool) {
 	if n <= 0 {
 		return s, true
 	}
@@ -126,11 +126,11 @@ func (w chain) takes(t time.Time, n int64) (s Estimate, ok bool) {
 		at := t.Add(d)
 		if m := MonthOf(at); m != month {
 			month = m
-			for i := range w {
-				w[i].Used = 0
+			for i := range c {
+				c[i].Used = 0
 			}
 		}
-		wait, rate, left := w.at(at)
+		wait, rate, left := c.at(at)
 		if wait > 0 {
 			d += wait
 			continue
@@ -140,8 +140,8 @@ func (w chain) takes(t time.Time, n int64) (s Estimate, ok bool) {
 		}
 		next := at.Truncate(time.Minute).Add(time.Minute).Sub(at) // nothing changes within a minute
 		piece := min(n, left, max(int64(float64(rate)*next.Seconds()), 1))
-		for i := range w {
-			w[i].Used += piece
+		for i := range c {
+			c[i].Used += piece
 		}
 		s.Busy += transferTime(piece, rate)
 		if n -= piece; n == 0 {
@@ -156,9 +156,9 @@ func (w chain) takes(t time.Time, n int64) (s Estimate, ok bool) {
 
 // at returns how long downloads must wait from t on. If wait is 0, rate is the rate in bytes per second, or 0 if it is
 // unknown, and left is the remaining budget of the month.
-func (w chain) at(t time.Time) (wait time.Duration, rate, left int64) {
+func (c linkChain) at(t time.Time) (wait time.Duration, rate, left int64) {
 	left = math.MaxInt64
-	for _, l := range w {
+	for _, l := range c {
 		if l.Monthly > 0 {
 			left = min(left, l.Monthly-l.Used)
 		}

@@ -48,7 +48,7 @@ type Link struct {
 	month  Month            // of date
 	here   Usage            // bytes that this node received
 	others Usage            // bytes that other nodes received
-	back   stepBack         // the step into month; zero if it has moved no bytes
+	back   clockStepBack    // the step into month; zero if it has moved no bytes
 	bodies int              // how many bodies are open
 	since  time.Time        // when the counts were last updated, by the clock of the machine
 	busy   time.Duration    // how long bodies were open recently
@@ -195,7 +195,7 @@ func (l *Link) settleLocked(now time.Time) {
 		if jumped && m == l.back.from && now.Sub(l.back.at) < undoFor {
 			l.back.undo(l.here)
 		}
-		l.month, l.back = m, stepBack{}
+		l.month, l.back = m, clockStepBack{}
 		l.refileLocked(now)
 	}
 	l.date = date
@@ -215,7 +215,7 @@ func (l *Link) settleLocked(now time.Time) {
 func (l *Link) refileLocked(now time.Time) {
 	for month, n := range l.here {
 		if n > 0 && month > max(l.month, l.back.from) {
-			l.back = stepBack{from: month, to: l.month, had: l.here[l.month], at: now}
+			l.back = clockStepBack{from: month, to: l.month, had: l.here[l.month], at: now}
 		}
 	}
 	l.here = l.here.AsOf(l.month)
@@ -292,25 +292,25 @@ func (l *Link) Under(limits Limits) LinkState {
 // Count returns body, and counts what is read from it. The caller must close it.
 func (l *Link) Count(body io.ReadCloser) io.ReadCloser {
 	l.addOpenBodies(1)
-	return &counted{ReadCloser: body, link: l}
+	return &countingBody{ReadCloser: body, link: l}
 }
 
-// counted is a body whose bytes a link counts.
-type counted struct {
+// countingBody is a body whose bytes a link counts.
+type countingBody struct {
 	io.ReadCloser
 	link   *Link
 	closed atomic.Bool
 }
 
 // Read implements [io.Reader].
-func (c *counted) Read(p []byte) (int, error) {
+func (c *countingBody) Read(p []byte) (int, error) {
 	n, err := c.ReadCloser.Read(p)
 	c.link.fresh.Add(int64(n))
 	return n, err
 }
 
 // Close implements [io.Closer].
-func (c *counted) Close() error {
+func (c *countingBody) Close() error {
 	if !c.closed.Swap(true) {
 		c.link.addOpenBodies(-1)
 	}

@@ -21,9 +21,9 @@ var errPage = errors.New("is truncated")
 // Partial reports whether err came with a list that is usable, but may lack names.
 func Partial(err error) bool { return errors.Is(err, ErrStale) || errors.Is(err, ErrTruncated) }
 
-// A listing reads the tags of a repository, or a catalog. Some registries cut such a list without a link to the next
+// A lister reads the tags of a repository, or a catalog. Some registries cut such a list without a link to the next
 // page, and some of those ignore the parameter last. ADR 137 has the rules.
-type listing struct {
+type lister struct {
 	client *Client
 	from   Repository
 	path   string
@@ -35,8 +35,8 @@ type listing struct {
 	stale error // of any page
 }
 
-// A reading describes the response to one query, with the pages that it links to.
-type reading struct {
+// A queryResult describes the response to one query, with the pages that it links to.
+type queryResult struct {
 	pages int
 	count int    // the names of the last page
 	last  string // the last of those
@@ -44,15 +44,15 @@ type reading struct {
 }
 
 // mayBeCut reports whether the list may continue without a link. That is so if its length is a likely page size.
-func (r reading) mayBeCut() bool {
+func (r queryResult) mayBeCut() bool {
 	return r.pages == 1 && r.count >= 10 && (r.count%5 == 0 || bits.OnesCount(uint(r.count)) == 1)
 }
 
 // looksCut is like mayBeCut, but sure enough for an error.
-func (r reading) looksCut() bool { return r.mayBeCut() && r.count%50 == 0 }
+func (r queryResult) looksCut() bool { return r.mayBeCut() && r.count%50 == 0 }
 
 // all returns the sorted names of the list that begins with the response to query.
-func (l *listing) all(ctx context.Context, query string) ([]string, error) {
+func (l *lister) all(ctx context.Context, query string) ([]string, error) {
 	first, err := l.read(ctx, query)
 	if err != nil {
 		return nil, err
@@ -60,8 +60,8 @@ func (l *listing) all(ctx context.Context, query string) ([]string, error) {
 	return l.complete(ctx, first)
 }
 
-// take returns a function that adds a page to l and to got.
-func (l *listing) take(got *reading) func([]byte) error {
+// pageCollector returns a function that adds a page to l and to got.
+func (l *lister) pageCollector(got *queryResult) func([]byte) error {
 	return func(text []byte) error {
 		page, err := l.decode(text, len(l.names))
 		l.size += len(text)
@@ -75,9 +75,9 @@ func (l *listing) take(got *reading) func([]byte) error {
 }
 
 // read adds the response to a query, and the pages that it links to.
-func (l *listing) read(ctx context.Context, query string) (got reading, err error) {
+func (l *lister) read(ctx context.Context, query string) (got queryResult, err error) {
 	before := l.sort()
-	err = l.client.list(ctx, l.from, l.path+"?"+query, l.take(&got))
+	err = l.client.list(ctx, l.from, l.path+"?"+query, l.pageCollector(&got))
 	if got.pages > 0 && errors.Is(err, ErrStale) && !errors.Is(err, errPage) {
 		l.stale, err = err, nil
 	}
@@ -86,14 +86,14 @@ func (l *listing) read(ctx context.Context, query string) (got reading, err erro
 }
 
 // sort sorts the names, removes repeated ones, and returns their number.
-func (l *listing) sort() int {
+func (l *lister) sort() int {
 	slices.Sort(l.names)
 	l.names = slices.Compact(l.names)
 	return len(l.names)
 }
 
 // complete asks for the names after got, as long as the list may continue. It returns all names.
-func (l *listing) complete(ctx context.Context, got reading) ([]string, error) {
+func (l *lister) complete(ctx context.Context, got queryResult) ([]string, error) {
 	for pages := 1; got.mayBeCut(); pages++ {
 		if pages >= listPages || l.size >= listBytesMax {
 			return nil, &Error{From: l.from.Name, Err: plain.Limitf("the list %s has no end", l.path)}
@@ -103,7 +103,7 @@ func (l *listing) complete(ctx context.Context, got reading) ([]string, error) {
 		case unsupportedQuery(err), err == nil && next.added == 0 && next.count > 1:
 			return l.withoutLast(ctx, got)
 		case err != nil:
-			return nil, l.broken(err)
+			return nil, l.continuationError(err)
 		}
 		got = next
 	}
@@ -111,7 +111,7 @@ func (l *listing) complete(ctx context.Context, got reading) ([]string, error) {
 }
 
 // withoutLast completes a list that may be cut after got, although the registry ignores or rejects the parameter last.
-func (l *listing) withoutLast(ctx context.Context, got reading) ([]string, error) {
+func (l *lister) withoutLast(ctx context.Context, got queryResult) ([]string, error) {
 	var one []string
 	link, err := l.client.page(ctx, l.from, l.path+"?n=1", func(text []byte) (err error) {
 		one, err = l.decode(text, 0)
@@ -121,13 +121,13 @@ func (l *listing) withoutLast(ctx context.Context, got reading) ([]string, error
 		return l.names, l.stale
 	}
 	if err != nil && !unsupportedQuery(err) && !errors.Is(err, ErrStale) {
-		return nil, l.broken(err)
+		return nil, l.continuationError(err)
 	}
 	for _, query := range []string{"", "n=" + strconv.Itoa(tagsMax)} {
 		more, err := l.read(ctx, query)
 		switch {
 		case err != nil && !unsupportedQuery(err):
-			return nil, l.broken(err)
+			return nil, l.continuationError(err)
 		case err == nil && more.added > 0:
 			got = more
 		}
@@ -142,8 +142,8 @@ func (l *listing) withoutLast(ctx context.Context, got reading) ([]string, error
 // unsupportedQuery reports whether a registry that has sent a list fails for other parameters.
 func unsupportedQuery(err error) bool { return Declined(err) || internalError(err) }
 
-// broken returns the error for a list whose continuation has failed with err.
-func (l *listing) broken(err error) error {
+// continuationError returns the error for a list whose continuation has failed with err.
+func (l *lister) continuationError(err error) error {
 	if !Rejected(err) {
 		return err
 	}

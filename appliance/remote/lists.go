@@ -54,8 +54,8 @@ func (c *Client) Tags(ctx context.Context, r Repository) ([]string, error) {
 // reports whether the repository may have other tags.
 func (c *Client) TagPage(ctx context.Context, r Repository) (tags []string, more bool, err error) {
 	l := c.tagListing(r)
-	var first reading
-	next, err := c.page(ctx, r, l.path+"?"+firstTags(), l.take(&first))
+	var first queryResult
+	next, err := c.page(ctx, r, l.path+"?"+firstTags(), l.pageCollector(&first))
 	if more = next != nil || first.count == listPage; more || err != nil {
 		return l.names, more, err
 	}
@@ -68,8 +68,8 @@ func (c *Client) TagPage(ctx context.Context, r Repository) (tags []string, more
 // firstTags returns the query for the first page of tags.
 func firstTags() string { return "n=" + strconv.Itoa(listPage) }
 
-func (c *Client) tagListing(r Repository) *listing {
-	return &listing{client: c, from: r, path: "tags/list", decode: decodeTags}
+func (c *Client) tagListing(r Repository) *lister {
+	return &lister{client: c, from: r, path: "tags/list", decode: decodeTags}
 }
 
 // decodeTags returns the tags of a page. It fails if they and the earlier ones are too many.

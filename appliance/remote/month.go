@@ -55,15 +55,15 @@ func (u Usage) AsOf(current Month) Usage {
 // undoFor is how long after a step back a jump to the former month shows that the step was wrong.
 const undoFor = 24 * time.Hour
 
-// A stepBack is a step of the clock that has moved bytes into an earlier month.
-type stepBack struct {
+// A clockStepBack is a step of the clock that has moved bytes into an earlier month.
+type clockStepBack struct {
 	from, to Month
 	had      int64     // the bytes of the earlier month before the step
 	at       time.Time // by the monotonic clock
 }
 
 // undo returns the moved bytes to their month, together with the bytes that came since the step.
-func (s stepBack) undo(u Usage) {
+func (s clockStepBack) undo(u Usage) {
 	u[s.from] += u[s.to] - s.had
 	u[s.to] = s.had
 }

@@ -22,8 +22,8 @@ type Outage struct {
 	Refused bool `json:"refused,omitempty"`
 }
 
-// A contact has the last results of the requests to a registry.
-type contact struct {
+// A hostStatus has the last results of the requests to a registry.
+type hostStatus struct {
 	Outage             // zero if the last request was answered
 	answered bool      // whether any request was answered
 	settled  time.Time // from then on, a successful login ends the outage
@@ -32,21 +32,21 @@ type contact struct {
 	refusal  loginRefusal
 }
 
-// contacts has the contacts of registries, by their hosts.
-type contacts struct {
+// hostStatuses has the statuses of registries, by their hosts.
+type hostStatuses struct {
 	mu    sync.Mutex
-	hosts lru.Cache[string, contact] // guarded by mu, because entries are read, changed and written back
+	hosts lru.Cache[string, hostStatus] // guarded by mu, because entries are read, changed and written back
 }
 
-// note records the result of a request. e is nil after a success. A registry that refuses a request, or redirects it
+// record records the result of a request. e is nil after a success. A registry that refuses a request, or redirects it
 // to another host, has answered.
-func (cs *contacts) note(q request, login Login, e *Error) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
+func (s *hostStatuses) record(q request, login Login, e *Error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	host := naming.Host(q.at.RegistryStr())
-	c, _ := cs.hosts.Get(host)
+	c, _ := s.hosts.Get(host)
 	if e == nil || e.By != "" || !Temporary(e) && (e.Status != 0 || !e.general) {
-		cs.hosts.Add(host, contact{answered: true, refusal: c.refusal})
+		s.hosts.Add(host, hostStatus{answered: true, refusal: c.refusal})
 		return
 	}
 	if c.Since.IsZero() {
@@ -61,21 +61,21 @@ func (cs *contacts) note(q request, login Login, e *Error) {
 	if !e.general || e.Status == http.StatusTooManyRequests { // a login would succeed all the same
 		c.settled = time.Now().Add(unconfirmedFor)
 	}
-	cs.hosts.Add(host, c)
+	s.hosts.Add(host, c)
 }
 
-func (cs *contacts) of(host string) contact {
-	c, _ := cs.hosts.Get(naming.Host(host))
+func (s *hostStatuses) of(host string) hostStatus {
+	c, _ := s.hosts.Get(naming.Host(host))
 	return c
 }
 
 // Answered reports whether the registry called host has answered a request of this Client.
-func (c *Client) Answered(host string) bool { return c.contacts.of(host).answered }
+func (c *Client) Answered(host string) bool { return c.statuses.of(host).answered }
 
 // Outage returns the outage of the registry called host, or else its refusal of a login. failing is false if there is
 // neither.
 func (c *Client) Outage(host string) (o Outage, failing bool) {
-	last := c.contacts.of(host)
+	last := c.statuses.of(host)
 	o = cmp.Or(last.Outage, last.refusal.Outage)
 	return o, !o.Since.IsZero()
 }
@@ -83,7 +83,7 @@ func (c *Client) Outage(host string) (o Outage, failing bool) {
 // Probe logs in to a registry that has an [Outage], to find out whether the outage is over. It asks no other registry.
 // It does not repeat a refused login, because registries lock an account after some attempts.
 func (c *Client) Probe(ctx context.Context, host string) {
-	last := c.contacts.of(host)
+	last := c.statuses.of(host)
 	if last.Since.IsZero() || time.Now().Before(last.settled) {
 		return
 	}

@@ -55,7 +55,7 @@ func (p *Pusher) Do(r Repository, q *http.Request) (*http.Response, error) {
 	q = q.Clone(ctx)
 	q.Header["Accept"] = accepted()["Accept"]
 	if q.ContentLength != 0 {
-		body := &lentBody{from: q.Body, silent: silent}
+		body := &detachableBody{from: q.Body, silent: silent}
 		defer body.Close()
 		q.Body = body
 	} else {
@@ -152,16 +152,16 @@ func (p *Pusher) scopes(at name.Repository, q *http.Request) []string {
 	return scopes
 }
 
-// A lentBody gives a reader back to its owner when it is closed. A transport may still read a body after an early
+// A detachableBody gives a reader back to its owner when it is closed. A transport may still read a body after an early
 // response.
-type lentBody struct {
+type detachableBody struct {
 	mu     sync.Mutex
 	from   io.Reader   // guarded by mu; nil after Close
 	silent *time.Timer // each read restarts it
 }
 
 // Read implements [io.Reader].
-func (b *lentBody) Read(p []byte) (int, error) {
+func (b *detachableBody) Read(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.from == nil {
@@ -172,7 +172,7 @@ func (b *lentBody) Read(p []byte) (int, error) {
 }
 
 // Close implements [io.Closer].
-func (b *lentBody) Close() error {
+func (b *detachableBody) Close() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.from = nil

@@ -19,8 +19,8 @@ type loginRefusal struct {
 	anonymous  bool // the registry wants a login, and there was none
 }
 
-// turnedAway is a login that a registry has refused, with the answer.
-type turnedAway struct {
+// rejectedLogin is a login that a registry has refused, with the answer.
+type rejectedLogin struct {
 	login  Login
 	answer *Error
 }
@@ -62,32 +62,32 @@ func (c *Client) logInOnly(ctx context.Context, q request, login Login) *Error {
 	return e
 }
 
-// attempts has the failures of one request with several logins.
-type attempts struct {
-	worst    *Error      // the most informative one
-	turned   *turnedAway // the first login that the status must warn of
-	rejected *Error      // the first failure of credentials themselves
-	informed bool        // a login that may see the repository has got a response
-	withheld *withheldError
-	unusable *unusableError
+// loginFailures has the failures of one request with several logins.
+type loginFailures struct {
+	worst         *Error         // the most informative one
+	firstRejected *rejectedLogin // the first login that the status must warn of
+	rejected      *Error         // the first failure of credentials themselves
+	informed      bool           // a login that may see the repository has got a response
+	withheld      *withheldError
+	unusable      *unusableError
 }
 
 // add records a failure. worked reports whether the last successful request to the repository used the login.
-func (a *attempts) add(q request, login Login, e *Error, worked bool) {
+func (f *loginFailures) add(q request, login Login, e *Error, worked bool) {
 	anonymous := login == Login{}
-	if a.turned == nil && (!anonymous || a.worst == nil) && isOfLogin(e, worked && !isAttachmentRequest(q.what)) {
-		a.turned = &turnedAway{login, e}
+	if f.firstRejected == nil && (!anonymous || f.worst == nil) && isOfLogin(e, worked && !isAttachmentRequest(q.what)) {
+		f.firstRejected = &rejectedLogin{login, e}
 	}
 	switch {
-	case anonymous && a.worst != nil && e.general && Rejected(e): // the registry serves no anonymous clients
+	case anonymous && f.worst != nil && e.general && Rejected(e): // the registry serves no anonymous clients
 		return
 	case Missing(e) || !e.general:
-		a.informed = a.informed || !anonymous || worked
+		f.informed = f.informed || !anonymous || worked
 	case !anonymous && Rejected(e):
-		a.rejected = cmp.Or(a.rejected, e)
+		f.rejected = cmp.Or(f.rejected, e)
 	}
-	errors.As(e, &a.withheld)
-	a.worst = e.orBetter(a.worst)
+	errors.As(e, &f.withheld)
+	f.worst = e.orBetter(f.worst)
 }
 
 // isOfLogin reports whether e is about the login itself. Many registries also answer 401 or 403 for a repository that
@@ -99,57 +99,58 @@ func isOfLogin(e *Error, worked bool) bool {
 
 // result returns the error of the request. If credentials were rejected or not used, the response to an anonymous
 // client says nothing about the object, unless such a client has read the repository before.
-func (a *attempts) result(q request) *Error {
-	e := *a.worst
-	switch uninformed := !a.informed && e.refused() && Rejected(&e); {
-	case uninformed && a.rejected != nil:
-		e = *a.rejected
-	case uninformed && a.unusable != nil:
+func (f *loginFailures) result(q request) *Error {
+	e := *f.worst
+	switch uninformed := !f.informed && e.refused() && Rejected(&e); {
+	case uninformed && f.rejected != nil:
+		e = *f.rejected
+	case uninformed && f.unusable != nil:
 		e.general, e.nameUnknown = true, false
 	case e.Status == http.StatusUnauthorized:
-		e.conceals = a.turned == nil && a.rejected == nil && e.By == ""
+		e.conceals = f.firstRejected == nil && f.rejected == nil && e.By == ""
 	case Missing(&e):
-		e.despite = a.rejected
+		e.despite = f.rejected
 	case e.Status == http.StatusForbidden && !e.general && isAttachmentRequest(q.what):
-		e.Status, e.despite = http.StatusNotFound, a.rejected
+		e.Status, e.despite = http.StatusNotFound, f.rejected
 	}
 	switch { // a login that was not used may be the reason
-	case a.withheld != nil && e.despite == nil:
-		e.Err = a.withheld
-	case a.unusable != nil && e.refused():
-		e.Err = a.unusable
+	case f.withheld != nil && e.despite == nil:
+		e.Err = f.withheld
+	case f.unusable != nil && e.refused():
+		e.Err = f.unusable
 	}
 	return &e
 }
 
-// shutOut records the refusal of a login in a request that has failed with worst. turned may be nil. A refusal does not
-// count if another login was accepted, and only the object is missing.
-func (cs *contacts) shutOut(at name.Repository, turned *turnedAway, worst *Error) {
-	if turned == nil || worst.Status != http.StatusUnauthorized && worst.Status != http.StatusForbidden {
+// recordRejected records the refusal of a login in a request that has failed with worst. rejected may be nil. A refusal
+// does not count if another login was accepted, and only the object is missing.
+func (s *hostStatuses) recordRejected(at name.Repository, rejected *rejectedLogin, worst *Error) {
+	if rejected == nil || worst.Status != http.StatusUnauthorized && worst.Status != http.StatusForbidden {
 		return
 	}
-	anonymous := turned.login == Login{}
-	remedy := "correct the credentials in " + cmp.Or(turned.login.from.name, "the pull secret")
+	anonymous := rejected.login == Login{}
+	remedy := "correct the credentials in " + cmp.Or(rejected.login.from.name, "the pull secret")
 	if anonymous {
 		remedy = "add credentials for this registry to the pull secret"
 	}
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	host := naming.Host(at.RegistryStr())
-	c, _ := cs.hosts.Get(host)
-	o := Outage{Since: cmp.Or(c.refusal.Since, time.Now()), Error: turned.answer.Error() + "; " + remedy, Refused: true}
+	c, _ := s.hosts.Get(host)
+	o := Outage{Since: cmp.Or(c.refusal.Since, time.Now()), Error: rejected.answer.Error() + "; " + remedy, Refused: true}
 	c.refusal = loginRefusal{o, at.Name(), anonymous}
-	cs.hosts.Add(host, c)
+	s.hosts.Add(host, c)
 }
 
-// letIn ends a refusal after a successful request. A public image of another repository says nothing about a login.
-func (cs *contacts) letIn(at name.Repository, login Login) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
+// recordAccepted ends a refusal after a successful request. A public image of another repository says nothing about a
+// login.
+func (s *hostStatuses) recordAccepted(at name.Repository, login Login) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	host := naming.Host(at.RegistryStr())
-	c, _ := cs.hosts.Get(host)
+	c, _ := s.hosts.Get(host)
 	if r := c.refusal; r.Refused && (login != Login{} || r.anonymous || r.repository == at.Name()) {
 		c.refusal = loginRefusal{}
-		cs.hosts.Add(host, c)
+		s.hosts.Add(host, c)
 	}
 }

@@ -29,7 +29,7 @@ func Temporary(err error) bool {
 	if errors.As(err, &e) && e.Status != 0 {
 		return temporaryStatus(e.Status)
 	}
-	return errors.As(err, new(brokenError))
+	return errors.As(err, new(transientError))
 }
 
 func temporaryStatus(status int) bool {
@@ -82,11 +82,11 @@ func (r *Retry) Again(ctx context.Context, err error, most time.Duration) bool {
 	return wait.For(ctx, pause)
 }
 
-// A brokenError is the failure of a connection that the next connection may not have.
-type brokenError struct{ error }
+// A transientError is the failure of a connection that the next connection may not have.
+type transientError struct{ error }
 
 // Unwrap returns the cause.
-func (e brokenError) Unwrap() error { return e.error }
+func (e transientError) Unwrap() error { return e.error }
 
 // A Lasting error of a transport is not [Temporary].
 type Lasting struct{ Err error }
@@ -114,14 +114,14 @@ func untrusted(err error) bool {
 		errors.As(err, new(x509.CertificateInvalidError))
 }
 
-// A breakable body returns its failures as brokenError.
-type breakable struct{ io.ReadCloser }
+// A transientErrorBody returns its failures as transientError.
+type transientErrorBody struct{ io.ReadCloser }
 
 // Read implements [io.Reader].
-func (b breakable) Read(p []byte) (int, error) {
+func (b transientErrorBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && err != io.EOF {
-		err = brokenError{err}
+		err = transientError{err}
 	}
 	return n, err
 }

@@ -80,14 +80,14 @@ func (l Login) secrets() []string {
 	return all
 }
 
-// tokens are the last tokens that a session has sent. The zero value is empty. It is safe for concurrent use.
-type tokens struct {
+// recentTokens are the last tokens that a session has sent. The zero value is empty. It is safe for concurrent use.
+type recentTokens struct {
 	mu   sync.Mutex // guards last
 	last []string
 }
 
 // note records the token of a request, if it has one.
-func (t *tokens) note(r *http.Request) {
+func (t *recentTokens) note(r *http.Request) {
 	token, is := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !is {
 		return
@@ -100,7 +100,7 @@ func (t *tokens) note(r *http.Request) {
 }
 
 // all returns a copy of the tokens.
-func (t *tokens) all() []string {
+func (t *recentTokens) all() []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Clone(t.last)

@@ -37,7 +37,7 @@ type sessionKey struct {
 // A session is a transport that has logged in.
 type session struct {
 	logged http.RoundTripper
-	guard  *guard
+	guard  *guardTransport
 	at     name.Repository
 	began  time.Time
 }
@@ -173,13 +173,13 @@ func (c *Client) logIn(ctx context.Context, q request, login Login, scopes ...st
 	if login != (Login{}) {
 		auth = authn.FromConfig(login.auth)
 	}
-	g := &guard{
+	g := &guardTransport{
 		patience: &c.backoff, host: host, insecure: r.Insecure, login: login, via: c.via(), next: next, sent: sent,
 		link:   func() *Link { return c.cfg.Link(host) },
 		deltas: func(format string) { c.formats.Add(host, format) },
 		knows:  func(realm string) bool { return r.Logins.maySendLogin(login, host, realm) },
 	}
-	guarded := transport.NewUserAgent(basicForCatalog{g}, c.cfg.Agent)
+	guarded := transport.NewUserAgent(catalogAuthTransport{g}, c.cfg.Agent)
 	logged, err := transport.NewWithContext(ctx, at.Registry, auth, guarded, scopes)
 	g.doubted.Store(false) // one of the two schemes may have failed
 	return session{logged, g, at, time.Now()}, err

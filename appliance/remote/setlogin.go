@@ -38,7 +38,7 @@ func withEntry(auths []byte, host, user, password string) ([]byte, error) {
 	}
 	host = naming.Host(host)
 	maps.DeleteFunc(entries, func(at string, _ json.RawMessage) bool {
-		k := newKey(at, authn.AuthConfig{})
+		k := newKeyringEntry(at, authn.AuthConfig{})
 		return k.host == host && k.path == ""
 	})
 	if user != "" {

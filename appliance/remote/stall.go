@@ -78,7 +78,7 @@ func (b watchedBody) Read(p []byte) (int, error) {
 // registry that fetches the blob first, see [BlobMax]. So the first request stays open, while a second one is sent over
 // a new connection after each silenceMax.
 func (t *Transport) download(r *http.Request) (*http.Response, error) {
-	first, second := t.attempt(r), &attempt{}
+	first, second := t.attempt(r), &blobAttempt{}
 	defer func() {
 		first.abandon()
 		second.abandon()
@@ -105,8 +105,8 @@ func (t *Transport) download(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// An attempt is one request for a blob.
-type attempt struct {
+// A blobAttempt is one request for a blob.
+type blobAttempt struct {
 	cancel context.CancelCauseFunc
 	done   chan struct{} // closed when answer or err is set; nil after take and abandon
 	answer *http.Response
@@ -114,9 +114,9 @@ type attempt struct {
 }
 
 // attempt sends r, and waits for the first byte of the response in the background.
-func (t *Transport) attempt(r *http.Request) *attempt {
+func (t *Transport) attempt(r *http.Request) *blobAttempt {
 	ctx, cancel := context.WithCancelCause(r.Context())
-	a := &attempt{cancel: cancel, done: make(chan struct{})}
+	a := &blobAttempt{cancel: cancel, done: make(chan struct{})}
 	go func() { // take and abandon wait for it
 		defer close(a.done)
 		a.answer, a.err = t.send(t.pool.Load(), r.WithContext(ctx)) //nolint:bodyclose // see take and abandon
@@ -130,14 +130,14 @@ func (t *Transport) attempt(r *http.Request) *attempt {
 }
 
 // take passes the response to the caller.
-func (a *attempt) take() (*http.Response, error) {
+func (a *blobAttempt) take() (*http.Response, error) {
 	<-a.done
 	a.done = nil
 	return a.answer, a.err
 }
 
 // abandon ends the request, unless its response was taken.
-func (a *attempt) abandon() {
+func (a *blobAttempt) abandon() {
 	if a.done == nil {
 		return
 	}

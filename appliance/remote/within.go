@@ -26,12 +26,12 @@ var (
 // of t. It connects only to addresses in reach, and never to a link-local address or a metadata service. A proxy may
 // have any address.
 func (n *Network) Within(t *http.Transport, reach Reach) *Transport {
-	limit := scope(reach)
+	limit := addressScope(reach)
 	return n.transport(t, route{within: &limit})
 }
 
 // refuseBeyond returns an error if ip is less public than limit.
-func refuseBeyond(limit scope, ip netip.Addr) error {
+func refuseBeyond(limit addressScope, ip netip.Addr) error {
 	switch at := scopeOf(ip); {
 	case at <= limit:
 		return nil

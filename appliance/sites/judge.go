@@ -29,7 +29,7 @@ const uncheckedSite = "upgrade this site: it does not notice lost layers, ignore
 type Judge struct {
 	revisions *Revisions
 	withdrawn map[Ref]bool
-	counts    map[countKey]count             // most sites report the same
+	counts    map[countKey]readyCount        // most sites report the same
 	repos     map[digest.Digest]Repositories // by revision
 }
 
@@ -39,8 +39,8 @@ type countKey struct {
 	missing, platforms string
 }
 
-// A count compares a report with the wanted revision.
-type count struct {
+// A readyCount compares a report with the wanted revision.
+type readyCount struct {
 	ready, images int
 	toCome        int64
 	missing       []string
@@ -50,7 +50,7 @@ type count struct {
 // NewJudge returns a Judge. Withdrawn images count for no site.
 func NewJudge(revisions *Revisions, withdrawals []api.Withdrawal) *Judge {
 	j := &Judge{
-		revisions: revisions, withdrawn: map[Ref]bool{}, counts: map[countKey]count{},
+		revisions: revisions, withdrawn: map[Ref]bool{}, counts: map[countKey]readyCount{},
 		repos: map[digest.Digest]Repositories{},
 	}
 	for _, w := range withdrawals {
@@ -184,7 +184,7 @@ func Worsen(row *api.SiteStatus, state, problem string) {
 // Rank returns a lower number for a more serious state of a site.
 func Rank(state string) int { return slices.Index(api.SiteStates(), state) }
 
-func judgeRollout(want Rollout, got RolloutReport, c count) api.SiteRollout {
+func judgeRollout(want Rollout, got RolloutReport, c readyCount) api.SiteRollout {
 	one := api.SiteRollout{
 		Name: want.Name, Revision: got.Revision, State: api.StateWaiting, Ready: c.ready, Images: c.images,
 		Missing: c.missing,
@@ -209,7 +209,7 @@ func judgeRollout(want Rollout, got RolloutReport, c count) api.SiteRollout {
 }
 
 // count counts the images of the wanted revision that a site has. The site may have reported on another revision.
-func (j *Judge) count(wanted digest.Digest, got RolloutReport, platforms []string) (c count) {
+func (j *Judge) count(wanted digest.Digest, got RolloutReport, platforms []string) (c readyCount) {
 	key := countKey{wanted, got.Revision, string(got.Missing), strings.Join(platforms, " ")}
 	if c, known := j.counts[key]; known {
 		return c
@@ -217,7 +217,7 @@ func (j *Judge) count(wanted digest.Digest, got RolloutReport, platforms []strin
 	defer func() { j.counts[key] = c }()
 	revision, err := j.revisions.Get(wanted)
 	if err != nil {
-		return count{err: err}
+		return readyCount{err: err}
 	}
 	has := j.has(wanted, got)
 	for n, i := range revision.Images {

@@ -158,7 +158,7 @@ func (read Reader) Collect(d digest.Digest, docs Documents) error {
 }
 
 // Lists are the stored lists of a centre or of a site. They are safe for concurrent use.
-type Lists struct{ records }
+type Lists struct{ recordStore }
 
 // Or returns a Reader that calls read for the documents that are not stored.
 func (s Lists) Or(read Reader) Reader {

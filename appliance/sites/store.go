@@ -17,14 +17,14 @@ import (
 // RecordBytesMax limits a record and a revision before compression.
 const RecordBytesMax = record.BytesMax
 
-// records are the records of one kind that are named by the digests of their JSON.
-type records struct {
+// A recordStore has the records of one kind that are named by the digests of their JSON.
+type recordStore struct {
 	meta *meta.Store
 	kind record.Kind[record.Text]
 }
 
 // Put stores a document, unless it is there. It returns [meta.ErrName] if the document is too large.
-func (s records) Put(ctx context.Context, doc []byte) error {
+func (s recordStore) Put(ctx context.Context, doc []byte) error {
 	d := digest.FromBytes(doc)
 	if s.Has(d) {
 		return nil
@@ -33,13 +33,13 @@ func (s records) Put(ctx context.Context, doc []byte) error {
 }
 
 // Has reports whether a document is stored.
-func (s records) Has(d digest.Digest) bool {
+func (s recordStore) Has(d digest.Digest) bool {
 	_, err := s.kind.Stored(s.meta.DB, "", d.String())
 	return err == nil
 }
 
 // JSON returns a document as it travels, or [meta.ErrNotFound].
-func (s records) JSON(d digest.Digest) ([]byte, error) {
+func (s recordStore) JSON(d digest.Digest) ([]byte, error) {
 	doc, err := s.kind.Get(s.meta.DB, "", d.String())
 	if err != nil {
 		return nil, fmt.Errorf("%s %.80s: %w", s.kind, d, err)
@@ -48,13 +48,13 @@ func (s records) JSON(d digest.Digest) ([]byte, error) {
 }
 
 // Sweep deletes all documents except those in keep.
-func (s records) Sweep(ctx context.Context, keep map[digest.Digest]bool) error {
+func (s recordStore) Sweep(ctx context.Context, keep map[digest.Digest]bool) error {
 	return s.kind.Sweep(ctx, s.meta, func(_, name string) bool { return keep[digest.Digest(name)] })
 }
 
 // Revisions are the stored revisions of a centre or of a site. They are safe for concurrent use.
 type Revisions struct {
-	records
+	recordStore
 	Lists  Lists
 	parsed lru.Cache[digest.Digest, *Revision]
 	listed lru.Cache[[2]digest.Digest, []Image] // by revision and list
@@ -65,7 +65,7 @@ type Revisions struct {
 func NewRevisions(store *meta.Store, kind record.Kind[record.Text]) *Revisions {
 	const parsedMax, listedMax = 64, 16
 	return &Revisions{
-		records: records{store, kind}, Lists: Lists{records{store, kind + "Attachments"}},
+		recordStore: recordStore{store, kind}, Lists: Lists{recordStore{store, kind + "Attachments"}},
 		parsed: lru.New[digest.Digest, *Revision](parsedMax), listed: lru.New[[2]digest.Digest, []Image](listedMax),
 	}
 }

@@ -22,29 +22,29 @@ const (
 	compareTimeout = 20 * time.Second
 )
 
-// A comparer verifies blobs of this node as soon as there is a reason for doubt, instead of at the next scrub. Reasons
-// are a client that asks again for a blob that it got, and another node that got wrong bytes. It is safe for concurrent
-// use.
-type comparer struct {
+// A blobComparer verifies blobs of this node as soon as there is a reason for doubt, instead of at the next scrub.
+// Reasons are a client that asks again for a blob that it got, and another node that got wrong bytes. It is safe for
+// concurrent use.
+type blobComparer struct {
 	store   *Store
-	good    lru.Cache[digest.Digest, comparison]
+	good    lru.Cache[digest.Digest, lastComparison]
 	running singleflight.Group
 }
 
-// A comparison is the last successful one of a blob.
-type comparison struct {
+// A lastComparison is the last successful one of a blob.
+type lastComparison struct {
 	file blobstore.Info
 	at   time.Time
 }
 
-func newComparer(s *Store) *comparer {
-	return &comparer{store: s, good: lru.New[digest.Digest, comparison](comparedMax)}
+func newBlobComparer(s *Store) *blobComparer {
+	return &blobComparer{store: s, good: lru.New[digest.Digest, lastComparison](comparedMax)}
 }
 
 // Compare verifies the blob d. When it returns, the bytes are correct or in quarantine. In quarantine, the next reader
 // gets the blob from another node or registry. If ctx ends or compareTimeout is over, Compare returns early, and the
 // comparison continues in the background.
-func (c *comparer) Compare(ctx context.Context, d digest.Digest) {
+func (c *blobComparer) Compare(ctx context.Context, d digest.Digest) {
 	late := time.NewTimer(compareTimeout)
 	defer late.Stop()
 	select {
@@ -55,28 +55,28 @@ func (c *comparer) Compare(ctx context.Context, d digest.Digest) {
 }
 
 // startComparison starts a comparison of d without waiting for it.
-func (c *comparer) startComparison(ctx context.Context, d digest.Digest) { _ = c.begin(ctx, d) }
+func (c *blobComparer) startComparison(ctx context.Context, d digest.Digest) { _ = c.begin(ctx, d) }
 
 // begin starts a comparison of d, unless one is running or has succeeded lately. The result is readable when the
 // comparison is over.
-func (c *comparer) begin(ctx context.Context, d digest.Digest) <-chan singleflight.Result {
+func (c *blobComparer) begin(ctx context.Context, d digest.Digest) <-chan singleflight.Result {
 	done := make(chan singleflight.Result)
 	close(done)
 	file, err := c.store.Blobs.Stat(ctx, d)
 	if err != nil {
 		return done // the blob is not here, and is verified when it is fetched
 	}
-	if c.verified(d, file) {
+	if c.recentlyVerified(d, file) {
 		return done
 	}
 	return c.running.DoChan(d.String(), func() (any, error) {
-		if c.verified(d, file) {
+		if c.recentlyVerified(d, file) {
 			return nil, nil //nolint:nilnil // the comparison for another caller has just ended
 		}
 		ctx := context.WithoutCancel(ctx) // other callers may wait for the result, too
 		switch err := c.read(ctx, d); {
 		case err == nil:
-			c.good.Add(d, comparison{file, time.Now()})
+			c.good.Add(d, lastComparison{file, time.Now()})
 		case errors.Is(err, blobstore.ErrDigest):
 			c.store.Heal(ctx, d)
 		case !errors.Is(err, blobstore.ErrNotFound):
@@ -86,15 +86,15 @@ func (c *comparer) begin(ctx context.Context, d digest.Digest) <-chan singleflig
 	})
 }
 
-// verified reports whether this file of the blob d was verified lately.
-func (c *comparer) verified(d digest.Digest, file blobstore.Info) bool {
+// recentlyVerified reports whether this file of the blob d was verified lately.
+func (c *blobComparer) recentlyVerified(d digest.Digest, file blobstore.Info) bool {
 	last, known := c.good.Get(d)
 	return known && last.file == file && time.Since(last.at) < comparedFor
 }
 
 // read verifies the bytes as a client gets them, which can come from the page cache. If they are wrong, it verifies the
 // bytes on the disk.
-func (c *comparer) read(ctx context.Context, d digest.Digest) error {
+func (c *blobComparer) read(ctx context.Context, d digest.Digest) error {
 	f, err := c.store.Blobs.Open(ctx, d)
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ func (s *Store) openCopies() (err error) {
 	if s.Offline {
 		return nil
 	}
-	s.Comparer = newComparer(s)
+	s.Comparer = newBlobComparer(s)
 	s.Copies, err = replicate.New(replicate.Config{
 		Meta: s.Meta, Bytes: s.Blobs, Peers: blobPeers{s.Cluster}, Self: s.Cluster.Self, Log: s.Log,
 		Policy: s.CopyPolicy, Condition: s.condition, Refresh: s.Cluster.Refresh, Confirm: s.Cluster.Node.ReadIndex,
@@ -154,8 +154,8 @@ func (p blobPeers) SendBlobs(
 	return p.cluster.Client.SendBlobs(ctx, cluster.PeerOf(n), blobs)
 }
 
-// An availability is the state of a node as far as it decides where copies belong.
-type availability struct {
+// A nodeAvailability is the state of a node as far as it decides where copies belong.
+type nodeAvailability struct {
 	node                      meta.NodeID
 	away, full, neverAnswered bool
 	machine                   string
@@ -164,11 +164,11 @@ type availability struct {
 // NodesPolled lets the replicator check all blobs again if the state of a node has changed. It must be called after
 // each poll of the nodes, and not concurrently.
 func (s *Store) NodesPolled() {
-	var now []availability
+	var now []nodeAvailability
 	for _, n := range s.Meta.Nodes() {
 		if !n.Gone() {
 			c := s.condition(n.ID)
-			now = append(now, availability{n.ID, c.Away, c.Full, c.NeverAnswered, c.Machine})
+			now = append(now, nodeAvailability{n.ID, c.Away, c.Full, c.NeverAnswered, c.Machine})
 		}
 	}
 	if s.Copies != nil && !slices.Equal(now, s.availability) {

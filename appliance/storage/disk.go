@@ -106,11 +106,11 @@ func (s *Store) WatchDisk() error {
 	s.dirWatch.Begin()
 	usage, err := s.Blobs.Usage()
 	s.dirWatch.End()
-	s.presence.measured.Store(&measuredUsage{usage, err})
+	s.dirState.measured.Store(&measuredUsage{usage, err})
 	if err != nil {
 		return err
 	}
-	s.presence.shortage.Store(shortage(usage))
+	s.dirState.shortage.Store(shortage(usage))
 	if before := blobstore.Pressure(s.Pressure.Swap(int64(usage.State))); before != usage.State {
 		facts := []any{
 			"from", before.String(), "to", usage.State.String(), "free_bytes", usage.Free, "total_bytes", usage.Total,
@@ -128,7 +128,7 @@ func (s *Store) WatchDisk() error {
 
 // LastUsage returns the usage of the disk as of the last check. It reads only memory.
 func (s *Store) LastUsage() (blobstore.Usage, error) {
-	m := s.presence.measured.Load()
+	m := s.dirState.measured.Load()
 	return m.usage, m.err
 }
 
@@ -151,7 +151,7 @@ func shortage(usage blobstore.Usage) *problem.Problem {
 // Shortage returns the cause and the remedy if uploads are refused for lack of inodes, or because of a disk quota.
 // Otherwise it returns "".
 func (s *Store) Shortage() string {
-	if p := s.presence.shortage.Load(); p != nil {
+	if p := s.dirState.shortage.Load(); p != nil {
 		return p.Text
 	}
 	return ""

@@ -47,8 +47,8 @@ func (s *Store) Missing(ctx context.Context, known []digest.Digest) []digest.Dig
 	return all[:min(len(all), missingMax)]
 }
 
-// missingFile is the state of the file that keeps the missing blobs over a restart.
-type missingFile struct {
+// missingBlobsFile is the state of the file that keeps the missing blobs over a restart.
+type missingBlobsFile struct {
 	mu    sync.Mutex // held while the file is written
 	saved string
 }

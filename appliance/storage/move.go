@@ -14,8 +14,8 @@ import (
 // reopenPause is the pause before the next attempt, if the node was reopened for another location but could not use it.
 const reopenPause = time.Minute
 
-// A verdict is the result of the last check of a location that spec.storage asks for.
-type verdict struct {
+// A locationCheck is the result of the last check of a location that spec.storage asks for.
+type locationCheck struct {
 	want Location
 	move *resource.Move // nil if the location is in use
 }
@@ -63,7 +63,7 @@ func (s *Store) nextLocation(ctx context.Context) (*Location, error) {
 	if err != nil || ctx.Err() != nil {
 		return nil, err
 	}
-	if before := s.verdict.Swap(&verdict{want, move}); move != nil && !move.UnderWay &&
+	if before := s.verdict.Swap(&locationCheck{want, move}); move != nil && !move.UnderWay &&
 		(before == nil || before.move == nil || before.move.Text != move.Text) {
 		s.Log.WarnContext(ctx, "spec.storage is not in use", "reason", move.Reason, "err", move.Text)
 	}

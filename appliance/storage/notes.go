@@ -22,7 +22,7 @@ import (
 // also if they were started while another node was down.
 
 // noteKind is the kind of the notes in the metadata. Their names are the numbers of the nodes.
-const noteKind record.Kind[note] = "StorageNode"
+const noteKind record.Kind[placementNote] = "StorageNode"
 
 const (
 	// noteEvery is how often a node compares its note with the facts.
@@ -32,8 +32,8 @@ const (
 	machinesSettle = 10 * time.Minute
 )
 
-// A note is what other nodes must know to place copies.
-type note struct {
+// A placementNote is what other nodes must know to place copies.
+type placementNote struct {
 	Machine string `json:"machine,omitempty"` // see thisMachine
 	NoDisk  bool   `json:"noDisk,omitempty"`  // the disk for blobs is missing or fails
 }
@@ -49,8 +49,8 @@ func thisMachine() string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// notes are the notes of all nodes as far as they are in force. They are safe for concurrent use.
-type notes struct {
+// placementNotes are the notes of all nodes as far as they are in force. They are safe for concurrent use.
+type placementNotes struct {
 	machine string // of this node; immutable
 
 	mu       sync.Mutex                // guards the rest
@@ -61,7 +61,7 @@ type notes struct {
 }
 
 // update takes over the notes that were read at now. self is this node.
-func (n *notes) update(all map[meta.NodeID]note, self meta.NodeID, now time.Time) {
+func (n *placementNotes) update(all map[meta.NodeID]placementNote, self meta.NodeID, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	latest := map[meta.NodeID]string{}
@@ -92,7 +92,7 @@ func (n *notes) update(all map[meta.NodeID]note, self meta.NodeID, now time.Time
 }
 
 // of returns the machine of a node, and since when its disk is missing. The time is zero if the disk is there.
-func (n *notes) of(id meta.NodeID) (machine string, noDisk time.Time) {
+func (n *placementNotes) of(id meta.NodeID) (machine string, noDisk time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.machines[id], n.noDisk[id]
@@ -116,7 +116,7 @@ func (s *Store) noteLoop(ctx context.Context) error {
 // writeNote stores the note of this node if it has changed.
 func (s *Store) writeNote(ctx context.Context) error {
 	self := s.Cluster.Self()
-	want := note{Machine: s.notes.machine, NoDisk: s.DiskError() != nil}
+	want := placementNote{Machine: s.notes.machine, NoDisk: s.DiskError() != nil}
 	have, err := s.readNote(self)
 	if have == want || err != nil && !errors.Is(err, meta.ErrNotFound) {
 		return err
@@ -127,13 +127,13 @@ func (s *Store) writeNote(ctx context.Context) error {
 }
 
 // readNote returns the note of a node, or [meta.ErrNotFound]. Earlier versions write none.
-func (s *Store) readNote(id meta.NodeID) (note, error) {
+func (s *Store) readNote(id meta.NodeID) (placementNote, error) {
 	return noteKind.Get(s.Meta.DB, "", strconv.Itoa(int(id)))
 }
 
 // readNotes puts the notes in the metadata into force.
 func (s *Store) readNotes() {
-	all := map[meta.NodeID]note{}
+	all := map[meta.NodeID]placementNote{}
 	for _, node := range s.Meta.Nodes() {
 		if n, err := s.readNote(node.ID); err == nil && !node.Gone() {
 			all[node.ID] = n

@@ -9,10 +9,10 @@ import (
 
 // After a boot, the nodes of a machine write their notes one after the other. Copies must not move meanwhile.
 func TestABootDoesNotSplitAMachine(t *testing.T) {
-	n, now := notes{machine: "new"}, time.Now()
+	n, now := placementNotes{machine: "new"}, time.Now()
 	together := func(first, second string, after time.Duration) bool {
 		now = now.Add(after)
-		n.update(map[meta.NodeID]note{1: {Machine: first}, 2: {Machine: second}}, 1, now)
+		n.update(map[meta.NodeID]placementNote{1: {Machine: first}, 2: {Machine: second}}, 1, now)
 		a, _ := n.of(1)
 		b, _ := n.of(2)
 		return a == b

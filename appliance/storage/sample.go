@@ -11,16 +11,16 @@ import (
 	"skerry.dev/skerry/appliance/config/datadir"
 )
 
-// A finding is the result of looking for some of the blobs that the metadata expects on this disk.
-type finding struct{ expected, present int }
+// A sampleResult is the result of looking for some of the blobs that the metadata expects on this disk.
+type sampleResult struct{ expected, present int }
 
-func (f finding) mostMissing() bool { return 2*f.present < f.expected }
+func (r sampleResult) mostMissing() bool { return 2*r.present < r.expected }
 
 // sampleRuns is at how many places of the list of blobs a sample is taken, and sampleRun how many blobs at each.
 const sampleRuns, sampleRun = 16, 8
 
 // sample looks for blobs of all ages, including the newest. Its duration does not depend on the number of blobs.
-func (s *Store) sample() (f finding, err error) {
+func (s *Store) sample() (f sampleResult, err error) {
 	if s.Meta == nil {
 		if _, err := os.Stat(s.Dir.Join(datadir.Meta)); errors.Is(err, os.ErrNotExist) {
 			return f, nil // a new node
@@ -46,7 +46,7 @@ func (s *Store) sample() (f finding, err error) {
 }
 
 // lookFor adds one blob to f, unless it was collected in the meantime.
-func (s *Store) lookFor(d digest.Digest, f *finding) error {
+func (s *Store) lookFor(d digest.Digest, f *sampleResult) error {
 	present, err := s.local.Has(d)
 	expected := present
 	if err == nil && !present {

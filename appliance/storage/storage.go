@@ -54,14 +54,14 @@ type Store struct {
 	local    *blobstore.Store      // the directory on this disk; with a bucket, it has only uploads
 	Bucket   *object.Store         // the same as Blobs if they are in a bucket; nil otherwise
 	Copies   *replicate.Replicator // nil if Offline
-	Comparer *comparer             // nil if Offline
+	Comparer *blobComparer         // nil if Offline
 
 	checked chan struct{} // closed when the first check of the bucket has ended
 
 	credentials [2]string // see credentialFiles; as of New
 
-	presence presence
-	notes    notes
+	dirState blobDirState
+	notes    placementNotes
 	pacer    diskPacer
 	dirWatch dirWatch
 	checkDue atomic.Pointer[time.Time] // of the first check of the bucket; nil until ExpectCheck
@@ -73,11 +73,11 @@ type Store struct {
 	Pressure     atomic.Int64                    // the blobstore.Pressure of the disk, checked every second
 	removing     sync.RWMutex                    // read-locked to remove blobs, write-locked during a backup
 	missing      atomic.Pointer[[]digest.Digest] // blobs that the last scrub did not find; nil before it
-	missingFile  missingFile
-	Unreadable   datadir.UnreadableFiles // files that pulls cannot read
-	availability []availability          // as of the last poll of the nodes; owned by NodesPolled
-	reconsider   chan struct{}           // wakes moveLoop or credentialLoop after the objects were read
-	verdict      atomic.Pointer[verdict] // on spec.storage; nil until moveLoop has checked it
+	missingFile  missingBlobsFile
+	Unreadable   datadir.UnreadableFiles       // files that pulls cannot read
+	availability []nodeAvailability            // as of the last poll of the nodes; owned by NodesPolled
+	reconsider   chan struct{}                 // wakes moveLoop or credentialLoop after the objects were read
+	verdict      atomic.Pointer[locationCheck] // on spec.storage; nil until moveLoop has checked it
 }
 
 // New opens the disk, but not yet the location of the blobs. Every node needs the disk for uploads, and the metadata

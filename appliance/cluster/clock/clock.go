@@ -44,18 +44,18 @@ type Metadata interface {
 type Clock struct {
 	machine Machine
 	built   time.Time
-	view    atomic.Pointer[view] // never nil
+	view    atomic.Pointer[timeEstimate] // never nil
 
 	mu       sync.Mutex // guards the fields below; held while a view is made
 	others   Others
 	stepped  time.Duration // when this node saw the last step in the metadata
-	booted   *boot         // nil until the registry's time has met the shown one, and after a step
-	hole     hole
-	forwards []forward // of the machine's clock
+	booted   *downtime     // nil until the registry's time has met the shown one, and after a step
+	gap      changeGap
+	forwards []forwardStep // of the machine's clock
 }
 
-// A view is the result of one comparison of all times.
-type view struct {
+// A timeEstimate is the result of one comparison of all times.
+type timeEstimate struct {
 	db      Metadata      // nil before Follow
 	at      time.Duration // by the monotonic clock
 	wall    time.Time
@@ -69,17 +69,17 @@ type view struct {
 	doubted bool // the registry's time is the wrong one, not the shown time
 }
 
-// A boot is the time between the last change and the start of this process.
-type boot struct{ last, began time.Time }
+// A downtime is the time between the last change and the start of this process.
+type downtime struct{ last, began time.Time }
 
-// A forward is a step forward of the machine's clock.
-type forward struct{ at, by time.Duration }
+// A forwardStep is a step forward of the machine's clock.
+type forwardStep struct{ at, by time.Duration }
 
 // New returns a Clock that follows the machine until [Clock.Follow]. built is a time that has surely passed.
 func New(m Machine, built time.Time) *Clock {
 	c := &Clock{machine: m, built: built}
 	wall, at := m()
-	c.view.Store(&view{at: at, wall: wall, shown: wall, time: wall, starts: true})
+	c.view.Store(&timeEstimate{at: at, wall: wall, shown: wall, time: wall, starts: true})
 	return c
 }
 
@@ -149,8 +149,8 @@ func (c *Clock) FromMachine(t time.Time) time.Time {
 	return t
 }
 
-// currentView returns the view as of now. It takes no lock, unless the view is old or a time has stepped.
-func (c *Clock) currentView() view {
+// currentView returns the estimate as of now. It takes no lock, unless the estimate is old or a time has stepped.
+func (c *Clock) currentView() timeEstimate {
 	wall, at := c.machine()
 	v := *c.view.Load()
 	passed := at - v.at
@@ -162,36 +162,36 @@ func (c *Clock) currentView() view {
 	return c.compareLocked()
 }
 
-// current reports whether the view fits the metadata.
-func (v view) current() bool {
-	if v.db == nil {
+// current reports whether the estimate fits the metadata.
+func (e timeEstimate) current() bool {
+	if e.db == nil {
 		return true
 	}
-	now := v.db.Clock()
-	return now.Count == v.state.Count && now.Last.Sub(v.time) < stepLeast/2
+	now := e.db.Clock()
+	return now.Count == e.state.Count && now.Last.Sub(e.time) < stepLeast/2
 }
 
-// after returns the view after some time without a step.
-func (v view) after(d time.Duration) view {
+// after returns the estimate after some time without a step.
+func (e timeEstimate) after(d time.Duration) timeEstimate {
 	lived := d
-	if lead := v.time.Sub(v.shown); lead > 0 && lead <= slewMax {
+	if lead := e.time.Sub(e.shown); lead > 0 && lead <= slewMax {
 		lived = max(d/2, d-lead)
 	}
-	v.at = v.at + d
-	v.wall = v.wall.Add(d)
-	v.shown = v.shown.Add(d)
-	v.time = v.time.Add(lived)
-	v.floor = v.floor.Add(lived)
-	return v
+	e.at = e.at + d
+	e.wall = e.wall.Add(d)
+	e.shown = e.shown.Add(d)
+	e.time = e.time.Add(lived)
+	e.floor = e.floor.Add(lived)
+	return e
 }
 
 // compareLocked makes a new view.
-func (c *Clock) compareLocked() view {
+func (c *Clock) compareLocked() timeEstimate {
 	wall, at := c.machine()
 	old := c.view.Load()
 	v := old.after(at - old.at)
 	if by := wall.Sub(v.wall); by >= stepLeast {
-		c.forwards = append(c.forwards[max(0, len(c.forwards)-forwardsMax):], forward{at, by})
+		c.forwards = append(c.forwards[max(0, len(c.forwards)-forwardsMax):], forwardStep{at, by})
 	}
 	v.wall = wall
 	v.unheard = c.others.Exist && len(c.others.Clocks) == 0
@@ -216,7 +216,7 @@ func (c *Clock) compareLocked() view {
 const forwardsMax = 100
 
 // placeLocked finds the time of the registry.
-func (c *Clock) placeLocked(v *view) {
+func (c *Clock) placeLocked(v *timeEstimate) {
 	sets := v.db.CanSetClock()
 	v.floor = later(v.floor, later(v.state.Last, c.built))
 	switch leader := c.others.Leader; {
@@ -235,12 +235,12 @@ func (c *Clock) placeLocked(v *view) {
 		}
 	}
 	// Tokens must go on working if the metadata is ahead, and they must work on nodes with an older version.
-	v.doubted = v.time.Sub(v.shown) >= stepLeast && !v.shown.Before(c.built) && (!sets || c.holeLocked(*v))
+	v.doubted = v.time.Sub(v.shown) >= stepLeast && !v.shown.Before(c.built) && (!sets || c.inGapLocked(*v))
 }
 
 // startLocked finds the time of the registry if there is no earlier one to go on from. The shown time counts, unless it
 // is before the last change, or must be recorded as a step.
-func (c *Clock) startLocked(v *view, sets bool) {
+func (c *Clock) startLocked(v *timeEstimate, sets bool) {
 	lag := v.shown.Sub(later(v.state.Last, c.built))
 	last := v.state.LastStep()
 	waits := lag >= stepLeast && sets && !v.state.Last.IsZero() &&
@@ -252,7 +252,7 @@ func (c *Clock) startLocked(v *view, sets bool) {
 	}
 	v.floor = (time.Time{})
 	if sets && !v.unsure {
-		v.starts, c.booted = false, &boot{later(v.state.Last, c.built), v.shown}
+		v.starts, c.booted = false, &downtime{later(v.state.Last, c.built), v.shown}
 	}
 }
 

@@ -37,7 +37,7 @@ func (c *Clock) Hear(o Others) {
 
 // shownLocked returns the clock in the middle. So all nodes find nearly the same time, and one wrong clock has no
 // effect. Clocks that are surely wrong have no vote, unless all are.
-func (c *Clock) shownLocked(v view) time.Time {
+func (c *Clock) shownLocked(v timeEstimate) time.Time {
 	all := []time.Time{v.wall}
 	for _, r := range c.others.Clocks {
 		all = append(all, r.when(v.at))
@@ -58,7 +58,7 @@ func (c *Clock) shownLocked(v view) time.Time {
 
 // oneOfLocked chooses between the two clocks in the middle. It takes the one that is nearer to the time that the
 // registry has had. Without such a time it takes the later one, because a broken clock usually falls behind.
-func (c *Clock) oneOfLocked(v view, early, late time.Time) time.Time {
+func (c *Clock) oneOfLocked(v timeEstimate, early, late time.Time) time.Time {
 	known := v.time
 	switch leader := c.others.Leader; {
 	case late.Sub(early) < stepLeast:

@@ -12,8 +12,8 @@ import (
 const (
 	// settle is how long after a start a step back is taken for the correction of the clock.
 	settle = 24 * time.Hour
-	// holeLeast is how far all later changes must be ahead of a clock, so that the metadata is taken to be wrong.
-	holeLeast = 366 * 24 * time.Hour
+	// gapMin is how far all later changes must be ahead of a clock, so that the metadata is taken to be wrong.
+	gapMin = 366 * 24 * time.Hour
 )
 
 // Due returns the step that the leader must record before it stamps another command, and the count for
@@ -42,7 +42,7 @@ func (c *Clock) Due() (step meta.Step, count uint64, due bool) {
 
 // back returns the step for clocks that are behind the registry's time. They are believed only if the registry has not
 // lived through the time that they show.
-func (c *Clock) back(v view) meta.Step {
+func (c *Clock) back(v timeEstimate) meta.Step {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	lead := v.time.Sub(v.shown)
@@ -54,8 +54,8 @@ func (c *Clock) back(v view) meta.Step {
 		return meta.Step{From: v.time, To: to, Since: g.To, Floor: g.From, Cause: meta.CauseReturn}
 	case b != nil && v.at < settle && lead < b.began.Sub(b.last):
 		return stepBack(v, b.last, meta.CauseBack)
-	case c.holeLocked(v):
-		return stepBack(v, c.hole.before, meta.CauseBack)
+	case c.inGapLocked(v):
+		return stepBack(v, c.gap.before, meta.CauseBack)
 	}
 	if v.starts && lead > slewMax && v.state.LastStep().Cause != meta.CauseBehind {
 		return meta.Step{From: v.time, To: v.time, Cause: meta.CauseBehind}
@@ -64,7 +64,7 @@ func (c *Clock) back(v view) meta.Step {
 }
 
 // stepBack returns the step to the shown time that moves all changes after the time right.
-func stepBack(v view, right time.Time, cause meta.Cause) meta.Step {
+func stepBack(v timeEstimate, right time.Time, cause meta.Cause) meta.Step {
 	since := later(right, time.UnixMilli(0)).Add(time.Millisecond)
 	return meta.Step{From: v.time, To: later(v.shown, since), Since: since, Floor: since, Cause: cause}
 }
@@ -91,25 +91,25 @@ func undoes(s meta.ClockState, by time.Duration) bool {
 	return last.Cause == meta.CauseBack && similarStep(by, -last.By()) && s.Last.Sub(last.To) < max(settle, -last.By())
 }
 
-// A hole has the stored changes before and after a shown time.
-type hole struct {
+// A changeGap has the stored changes before and after a shown time.
+type changeGap struct {
 	shown, before, after time.Time
 	count                uint64
 }
 
-// holeLocked reports whether all changes that are later than the shown time are far ahead of it. A clock that is behind
-// would show a time among the changes, or shortly before them.
-func (c *Clock) holeLocked(v view) bool {
-	if v.time.Sub(v.shown) < holeLeast {
+// inGapLocked reports whether all changes that are later than the shown time are far ahead of it. A clock that is
+// behind would show a time among the changes, or shortly before them.
+func (c *Clock) inGapLocked(v timeEstimate) bool {
+	if v.time.Sub(v.shown) < gapMin {
 		return false
 	}
-	if h := &c.hole; h.count != v.state.Count || v.shown.Sub(h.shown).Abs() > settle {
-		*h = hole{shown: v.shown, count: v.state.Count}
+	if h := &c.gap; h.count != v.state.Count || v.shown.Sub(h.shown).Abs() > settle {
+		*h = changeGap{shown: v.shown, count: v.state.Count}
 		if before, after, err := v.db.ChangesAround(v.shown); err == nil {
 			h.before, h.after = before, after
 		}
 	}
-	return c.hole.after.Sub(v.shown) >= holeLeast
+	return c.gap.after.Sub(v.shown) >= gapMin
 }
 
 // ErrNotAccepted is returned by [Clock.Accept] if the clock is surely wrong, or was not compared with other nodes.

@@ -12,13 +12,13 @@ import (
 	"skerry.dev/skerry/raft"
 )
 
-// joins answers nodes that ask to join.
-type joins struct{ *Manager }
+// joinHandler answers nodes that ask to join.
+type joinHandler struct{ *Manager }
 
-var _ peer.JoinBackend = joins{}
+var _ peer.JoinBackend = joinHandler{}
 
 // Leader implements [peer.JoinBackend].
-func (j joins) Leader(context.Context) (peer.Node, bool, error) {
+func (j joinHandler) Leader(context.Context) (peer.Node, bool, error) {
 	now, _ := j.Raft.Leadership()
 	if now.Leader.ID == "" {
 		return peer.Node{}, false, raft.ErrNoLeader
@@ -27,7 +27,7 @@ func (j joins) Leader(context.Context) (peer.Node, bool, error) {
 }
 
 // Invitation implements [peer.JoinBackend].
-func (j joins) Invitation(ctx context.Context, id string) (peer.Invitation, error) {
+func (j joinHandler) Invitation(ctx context.Context, id string) (peer.Invitation, error) {
 	if err := j.Raft.ReadIndex(ctx); err != nil {
 		return peer.Invitation{}, err
 	}
@@ -42,7 +42,7 @@ func (j joins) Invitation(ctx context.Context, id string) (peer.Invitation, erro
 }
 
 // Register implements [peer.JoinBackend].
-func (j joins) Register(ctx context.Context, m peer.Member, by string) (uint16, error) {
+func (j joinHandler) Register(ctx context.Context, m peer.Member, by string) (uint16, error) {
 	n := meta.Node{
 		Server: m.Server, Name: m.Name, Zone: m.Zone, Address: m.Address, Role: meta.NodeRole(m.Role),
 		Version: m.Version, Level: m.Level, Capacity: m.Capacity,
@@ -69,7 +69,7 @@ func (j joins) Register(ctx context.Context, m peer.Member, by string) (uint16, 
 
 // conflictError returns the error for a node that wants to join with the name or the address of the member n. It
 // advises to remove n only if n does not answer.
-func (j joins) conflictError(ctx context.Context, n meta.Node) error {
+func (j joinHandler) conflictError(ctx context.Context, n meta.Node) error {
 	const rename = "start the new node with --node and a name of its own, and with --advertise and an address of its own"
 	if n.Server != j.Server {
 		j.Nodes.Poll(ctx, n)
@@ -84,7 +84,7 @@ func (j joins) conflictError(ctx context.Context, n meta.Node) error {
 
 // AddNonvoter implements [peer.JoinBackend]. It first updates the members, because a removed node may still have the
 // same address.
-func (j joins) AddNonvoter(ctx context.Context, n peer.Node) error {
+func (j joinHandler) AddNonvoter(ctx context.Context, n peer.Node) error {
 	if err := j.updateVoters(ctx); err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (j joins) AddNonvoter(ctx context.Context, n peer.Node) error {
 }
 
 // Members implements [peer.JoinBackend].
-func (j joins) Members(context.Context) (all []peer.Member, err error) {
+func (j joinHandler) Members(context.Context) (all []peer.Member, err error) {
 	for _, n := range j.Meta.Nodes() {
 		if !n.Gone() {
 			all = append(all, peer.Member{
@@ -105,10 +105,10 @@ func (j joins) Members(context.Context) (all []peer.Member, err error) {
 }
 
 // Authority implements [peer.JoinBackend].
-func (j joins) Authority() (cert, key []byte, err error) { return j.Peers.Authority() }
+func (j joinHandler) Authority() (cert, key []byte, err error) { return j.Peers.Authority() }
 
 // ClusterID implements [peer.JoinBackend].
-func (j joins) ClusterID() string { return j.Config.ClusterID() }
+func (j joinHandler) ClusterID() string { return j.Config.ClusterID() }
 
 // inviteName is the prefix of the secrets that hold invitations.
 const inviteName = "join/"

@@ -95,7 +95,7 @@ func (m *Manager) leave(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d := departure{Manager: m, self: n, looked: time.Now(), progress: progress{advanced: time.Now()}}
+	d := leaveState{Manager: m, self: n, looked: time.Now(), progress: drainProgress{advanced: time.Now()}}
 	empty := func(ctx context.Context) error { return m.Empty(ctx, n.ID) }
 	if err := d.retrySteps(ctx, m.BeginLeaving, empty); err != nil {
 		return err
@@ -111,12 +111,12 @@ func (m *Manager) leave(ctx context.Context) error {
 		func(ctx context.Context) error { return m.removed(ctx, m.Server) })
 }
 
-// A departure is the state of a node while it leaves the cluster. Only one goroutine uses it.
-type departure struct {
+// A leaveState is the state of a node while it leaves the cluster. Only one goroutine uses it.
+type leaveState struct {
 	*Manager
 	self     meta.Node
 	looked   time.Time // when the StatefulSet was last read
-	progress progress
+	progress drainProgress
 	// final is set before the data directory is given up. From then on the node must leave even if its pod is wanted
 	// again, because the next start begins as a new node.
 	final bool
@@ -124,21 +124,21 @@ type departure struct {
 
 // retrySteps runs the steps in order, and repeats each one until it succeeds. It returns early if ctx ends, and with
 // errWanted if the pod is wanted again.
-func (d *departure) retrySteps(ctx context.Context, steps ...func(context.Context) error) error {
+func (s *leaveState) retrySteps(ctx context.Context, steps ...func(context.Context) error) error {
 	for len(steps) > 0 {
 		try, cancel := context.WithTimeout(ctx, stepMax)
 		err := steps[0](try)
 		cancel()
 		if err == nil {
-			steps, d.progress.advanced = steps[1:], time.Now()
+			steps, s.progress.advanced = steps[1:], time.Now()
 			continue
 		}
-		if time.Since(d.looked) >= lookEvery {
-			if d.wanted(ctx) {
+		if time.Since(s.looked) >= lookEvery {
+			if s.shouldStay(ctx) {
 				return errWanted
 			}
-			d.report(ctx, d.self, &d.progress, err)
-			d.looked = time.Now()
+			s.report(ctx, s.self, &s.progress, err)
+			s.looked = time.Now()
 		}
 		if !wait.For(ctx, leavePoll) {
 			return errors.Join(ctx.Err(), err)
@@ -147,12 +147,12 @@ func (d *departure) retrySteps(ctx context.Context, steps ...func(context.Contex
 	return nil
 }
 
-// wanted reports whether the node should stop leaving. If Kubernetes does not answer, the node goes on.
-func (d *departure) wanted(ctx context.Context) bool {
-	if d.final {
+// shouldStay reports whether the node should stop leaving. If Kubernetes does not answer, the node goes on.
+func (s *leaveState) shouldStay(ctx context.Context) bool {
+	if s.final {
 		return false
 	}
-	down, err := d.ScaledDown(ctx)
+	down, err := s.ScaledDown(ctx)
 	return err == nil && !down
 }
 

@@ -82,7 +82,7 @@ type Manager struct {
 func New(cfg Config) *Manager { return &Manager{Config: cfg} }
 
 // Joins returns the backend that answers nodes that ask to join.
-func (m *Manager) Joins() peer.JoinBackend { return joins{m} }
+func (m *Manager) Joins() peer.JoinBackend { return joinHandler{m} }
 
 // leadEvery is the interval at which the leader compares the members of the log with the nodes in the metadata.
 const leadEvery = time.Second

@@ -51,8 +51,8 @@ func (m *Manager) Problems() (all []problem.Problem) {
 	return all
 }
 
-// progress is the state of a node that is leaving, as of the last call of [Manager.report].
-type progress struct {
+// drainProgress is the state of a node that is leaving, as of the last call of [Manager.report].
+type drainProgress struct {
 	blobs    int       // that the node still holds
 	advanced time.Time // when that number last fell
 	reported time.Time // when the last event was created
@@ -60,7 +60,7 @@ type progress struct {
 
 // report explains why a node makes no progress: in the status, in the log, and in an event. failure is the error of
 // the current step.
-func (m *Manager) report(ctx context.Context, self meta.Node, p *progress, failure error) {
+func (m *Manager) report(ctx context.Context, self meta.Node, p *drainProgress, failure error) {
 	rest, err := m.remaining(self.ID)
 	if rest.blobs < p.blobs {
 		p.advanced = time.Now()
@@ -89,7 +89,7 @@ func (m *Manager) report(ctx context.Context, self meta.Node, p *progress, failu
 }
 
 // obstacles returns the known reasons why this node cannot leave.
-func (m *Manager) obstacles(rest remainder, failure error) (all []string) {
+func (m *Manager) obstacles(rest remainingBlobs, failure error) (all []string) {
 	if now, _ := m.Raft.Leadership(); now.Leader.ID == "" {
 		all = append(all, "there is no leader")
 	} else if !errors.Is(failure, errNotEmpty) {
@@ -119,8 +119,8 @@ func (m *Manager) obstacles(rest remainder, failure error) (all []string) {
 	return all
 }
 
-// A remainder describes the blobs that a node still holds.
-type remainder struct {
+// remainingBlobs describes the blobs that a node still holds.
+type remainingBlobs struct {
 	blobs   int
 	bytes   int64
 	first   []string              // digests, at most namedMax
@@ -128,8 +128,8 @@ type remainder struct {
 }
 
 // remaining returns the blobs that the metadata of this node lists for node n.
-func (m *Manager) remaining(n meta.NodeID) (remainder, error) {
-	r := remainder{largest: map[meta.NodeID]int64{}}
+func (m *Manager) remaining(n meta.NodeID) (remainingBlobs, error) {
+	r := remainingBlobs{largest: map[meta.NodeID]int64{}}
 	others := m.Nodes.Others()
 	err := m.eachHeld(n, func(c meta.BlobCopies) error {
 		if r.blobs, r.bytes = r.blobs+1, r.bytes+c.Size; r.blobs <= namedMax {
@@ -146,7 +146,7 @@ func (m *Manager) remaining(n meta.NodeID) (remainder, error) {
 }
 
 // String returns a sentence to append to a message, or "" if there are no blobs.
-func (r remainder) String() string {
+func (r remainingBlobs) String() string {
 	if r.blobs == 0 {
 		return ""
 	}

@@ -76,12 +76,12 @@ func (h *handler) blob(w http.ResponseWriter, r *http.Request) error {
 	defer func() { _ = f.Close() }() // nothing was written
 	w.Header().Set("ETag", etag(d))
 	w.Header().Set("Content-Type", "application/octet-stream")
-	http.ServeContent(bulk{w}, r, "", time.Time{}, f)
+	http.ServeContent(bulkWriter{w}, r, "", time.Time{}, f)
 	return nil
 }
 
-// A bulk writer copies in large pieces, because each piece costs a system call.
-type bulk struct{ http.ResponseWriter }
+// A bulkWriter copies in large pieces, because each piece costs a system call.
+type bulkWriter struct{ http.ResponseWriter }
 
 // bulkBytes is the size of these pieces.
 const bulkBytes = 256 << 10
@@ -90,7 +90,7 @@ const bulkBytes = 256 << 10
 var bulkBuffers = sync.Pool{New: func() any { return new([bulkBytes]byte) }}
 
 // ReadFrom implements [io.ReaderFrom].
-func (b bulk) ReadFrom(src io.Reader) (int64, error) {
+func (b bulkWriter) ReadFrom(src io.Reader) (int64, error) {
 	buf := bulkBuffers.Get().(*[bulkBytes]byte)
 	defer bulkBuffers.Put(buf)
 	return io.CopyBuffer(struct{ io.Writer }{b.ResponseWriter}, struct{ io.Reader }{src}, buf[:])
@@ -111,18 +111,18 @@ func parseDigest(s string) (digest.Digest, error) {
 	return d, nil
 }
 
-// wanted is the body of a request to fetch blobs.
-type wanted struct {
+// fetchRequest is the body of a request to fetch blobs.
+type fetchRequest struct {
 	Digests []string `json:"digests"`
 }
 
-// want passes a request to fetch blobs to Config.RequestFetch.
-func (h *handler) want(w http.ResponseWriter, r *http.Request) error {
+// requestFetch passes a request to fetch blobs to Config.RequestFetch.
+func (h *handler) requestFetch(w http.ResponseWriter, r *http.Request) error {
 	b, err := readBody(w, r, wantMax*256)
 	if err != nil {
 		return err
 	}
-	var body wanted
+	var body fetchRequest
 	if err := json.Unmarshal(b, &body); err != nil {
 		return fmt.Errorf("%w: %w", ErrRequest, err)
 	}
@@ -142,8 +142,8 @@ func (h *handler) want(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// yielded is the body of a request to lock a blob.
-type yielded struct {
+// lockBlobRequest is the body of a request to lock a blob.
+type lockBlobRequest struct {
 	Digest  string        `json:"digest"`
 	Longest time.Duration `json:"longest"` // nanoseconds
 }
@@ -154,7 +154,7 @@ func (h *handler) lockBlob(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var body yielded
+	var body lockBlobRequest
 	if err := json.Unmarshal(b, &body); err != nil {
 		return fmt.Errorf("%w: %w", ErrRequest, err)
 	}

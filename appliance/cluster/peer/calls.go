@@ -88,7 +88,7 @@ func (c *Client) Sweep(ctx context.Context, to Node) error { return c.tell(ctx, 
 func (c *Client) LockBlob(ctx context.Context, to Node, d digest.Digest, longest time.Duration) error {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	b, err := json.Marshal(yielded{d.String(), longest})
+	b, err := json.Marshal(lockBlobRequest{d.String(), longest})
 	if err != nil {
 		return fmt.Errorf("%w: encode request: %w", ErrNotSent, err)
 	}
@@ -119,7 +119,7 @@ func (c *Client) RequestFetch(ctx context.Context, to Node, digests []digest.Dig
 	defer cancel()
 	for len(digests) > 0 {
 		n := min(len(digests), wantMax)
-		body := wanted{Digests: make([]string, n)}
+		body := fetchRequest{Digests: make([]string, n)}
 		for i, d := range digests[:n] {
 			body.Digests[i] = d.String()
 		}

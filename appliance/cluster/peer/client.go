@@ -37,7 +37,7 @@ type ClientConfig struct {
 // their own, so that small requests never wait for a large blob. It is safe for concurrent use.
 type Client struct {
 	cfg           ClientConfig
-	errors        table
+	errors        sentinelTable
 	metrics       *metrics
 	control, bulk *http.Transport
 }
@@ -47,7 +47,7 @@ func NewClient(cfg ClientConfig) *Client {
 	if cfg.CommandMax == 0 {
 		cfg.CommandMax = commandMax
 	}
-	c := &Client{cfg: cfg, errors: newTable(cfg.Errors), metrics: newMetrics()}
+	c := &Client{cfg: cfg, errors: newSentinelTable(cfg.Errors), metrics: newMetrics()}
 	c.control, c.bulk = c.transport(controlConns), c.transport(bulkConns)
 	return c
 }
@@ -122,7 +122,7 @@ func markIdempotent(req *http.Request) { req.Header["Idempotency-Key"] = nil }
 // raw sends a request. If it fails, the error tells whether the other node may have acted on it. The caller must close
 // the body.
 func (c *Client) raw(t *http.Transport, req *http.Request, to Node) (resp *http.Response, err error) {
-	defer func(at time.Time) { c.metrics.ended(req, at, resp, err) }(time.Now())
+	defer func(at time.Time) { c.metrics.observe(req, at, resp, err) }(time.Now())
 	var begun atomic.Bool // atomic, because a connection of the transport may still write it
 	resp, err = trace.RoundTrip(t, req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{
 		// A node does not act on a request whose headers are incomplete.
@@ -148,7 +148,7 @@ func (c *Client) send(t *http.Transport, req *http.Request, to Node) (*http.Resp
 	}
 	if resp.StatusCode/100 != 2 {
 		defer func() { _ = resp.Body.Close() }()
-		return nil, c.errors.failure(to.Server, resp)
+		return nil, c.errors.readError(to.Server, resp)
 	}
 	return resp, nil
 }

@@ -33,7 +33,7 @@ func (c *Client) SendBlobs(
 	if err != nil {
 		return nil, err
 	}
-	var answer wanted
+	var answer fetchRequest
 	if err := json.Unmarshal(b, &answer); err != nil {
 		return nil, fmt.Errorf("%s: %w: stored blobs: %w", to.Server, ErrAnswer, err)
 	}
@@ -45,8 +45,8 @@ func (c *Client) SendBlobs(
 	return stored, nil
 }
 
-// copies passes small blobs to Config.Accept.
-func (h *handler) copies(w http.ResponseWriter, r *http.Request) error {
+// acceptCopies passes small blobs to Config.Accept.
+func (h *handler) acceptCopies(w http.ResponseWriter, r *http.Request) error {
 	b, err := readBody(w, r, copiesMax)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (h *handler) copies(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	answer := wanted{Digests: make([]string, len(stored))}
+	answer := fetchRequest{Digests: make([]string, len(stored))}
 	for i, d := range stored {
 		answer.Digests[i] = d.String()
 	}

@@ -63,12 +63,12 @@ func builtIn() []Sentinel {
 	}
 }
 
-// A table is a list of sentinels. Those of the caller come before those of this package.
-type table []Sentinel
+// A sentinelTable is a list of sentinels. Those of the caller come before those of this package.
+type sentinelTable []Sentinel
 
-// newTable returns the table of the caller's sentinels and those of this package.
-func newTable(more []Sentinel) table {
-	t := make(table, 0, len(more)+12)
+// newSentinelTable returns the table of the caller's sentinels and those of this package.
+func newSentinelTable(more []Sentinel) sentinelTable {
+	t := make(sentinelTable, 0, len(more)+12)
 	for _, s := range append(append(t, more...), builtIn()...) {
 		if s.Status == 0 {
 			s.Status = http.StatusServiceUnavailable
@@ -78,8 +78,8 @@ func newTable(more []Sentinel) table {
 	return t
 }
 
-// of returns the sentinel that err matches, or one without a code.
-func (t table) of(err error) Sentinel {
+// match returns the sentinel that err matches, or one without a code.
+func (t sentinelTable) match(err error) Sentinel {
 	for _, s := range t {
 		if errors.Is(err, s.Err) {
 			return s
@@ -88,9 +88,9 @@ func (t table) of(err error) Sentinel {
 	return Sentinel{Status: http.StatusInternalServerError}
 }
 
-// fail writes an answer with an error.
-func (t table) fail(w http.ResponseWriter, err error) {
-	s := t.of(err)
+// writeError writes an answer with an error.
+func (t sentinelTable) writeError(w http.ResponseWriter, err error) {
+	s := t.match(err)
 	h := w.Header()
 	if s.Code != "" {
 		h.Set(headerError, s.Code)
@@ -123,8 +123,8 @@ func (e *RemoteError) Error() string {
 // Unwrap returns the sentinel, or nil if this node does not know the code.
 func (e *RemoteError) Unwrap() error { return e.err }
 
-// failure reads an answer that fail has written. The caller must close the body.
-func (t table) failure(server string, resp *http.Response) error {
+// readError reads an answer that fail has written. The caller must close the body.
+func (t sentinelTable) readError(server string, resp *http.Response) error {
 	e := &RemoteError{Server: server, Status: resp.StatusCode, Code: resp.Header.Get(headerError)}
 	// If reading breaks off, the first part of the message suffices.
 	b, _ := io.ReadAll(io.LimitReader(resp.Body, messageMax))

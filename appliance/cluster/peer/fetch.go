@@ -40,7 +40,7 @@ func (c *Client) Blob(
 		_ = resp.Body.Close()
 		return nil, 0, fmt.Errorf("%s: %w", to.Server, err)
 	}
-	return &stream{body: resp.Body, ctx: ctx, cancel: cancel, late: late, server: to.Server}, size, nil
+	return &blobBody{body: resp.Body, ctx: ctx, cancel: cancel, late: late, server: to.Server}, size, nil
 }
 
 // sizeIn returns the size of the whole blob from the headers of an answer. It checks that the answer has the requested
@@ -63,8 +63,8 @@ func sizeIn(resp *http.Response, d digest.Digest, offset int64) (int64, error) {
 	return size, nil
 }
 
-// A stream is the body of a blob. Reading fails if no byte arrives within stallMax.
-type stream struct {
+// A blobBody is the body of a blob. Reading fails if no byte arrives within stallMax.
+type blobBody struct {
 	body   io.ReadCloser
 	ctx    context.Context //nolint:containedctx // its cause tells why reading failed; the transport does not return it
 	cancel context.CancelCauseFunc
@@ -73,23 +73,23 @@ type stream struct {
 }
 
 // Read implements io.Reader.
-func (s *stream) Read(b []byte) (int, error) {
-	s.late.Reset(stallMax)
-	n, err := s.body.Read(b)
-	s.late.Stop()
+func (bb *blobBody) Read(b []byte) (int, error) {
+	bb.late.Reset(stallMax)
+	n, err := bb.body.Read(b)
+	bb.late.Stop()
 	if err == nil || err == io.EOF {
 		return n, err
 	}
-	if cause := context.Cause(s.ctx); cause != nil {
-		return n, fmt.Errorf("%s: %w: %w", s.server, cause, err)
+	if cause := context.Cause(bb.ctx); cause != nil {
+		return n, fmt.Errorf("%s: %w: %w", bb.server, cause, err)
 	}
-	return n, fmt.Errorf("%s: %w", s.server, err)
+	return n, fmt.Errorf("%s: %w", bb.server, err)
 }
 
 // Close implements io.Closer. The connection is reused if the whole body was read.
-func (s *stream) Close() error {
-	err := s.body.Close()
-	s.late.Stop()
-	s.cancel(nil)
+func (bb *blobBody) Close() error {
+	err := bb.body.Close()
+	bb.late.Stop()
+	bb.cancel(nil)
 	return err
 }

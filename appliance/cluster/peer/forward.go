@@ -27,7 +27,7 @@ func (c *Client) Forward(
 	}
 	proxy := &httputil.ReverseProxy{
 		Rewrite:      func(p *httputil.ProxyRequest) { address(p, to, identity) },
-		Transport:    &forwarding{c, to},
+		Transport:    &forwardTransport{c, to},
 		ErrorHandler: failed,
 		// Clients wait for the headers, even if the body comes much later.
 		FlushInterval: time.Second,
@@ -60,22 +60,22 @@ func address(p *httputil.ProxyRequest, to Node, identity []byte) {
 	out.Header.Set(headerProto, proto)
 }
 
-// forwarding is the transport of forwarded requests. It returns an error if the answer is meant for this node and not
-// for the client.
-type forwarding struct {
+// forwardTransport is the transport of forwarded requests. It returns an error if the answer is meant for this node and
+// not for the client.
+type forwardTransport struct {
 	client *Client
 	to     Node
 }
 
 // RoundTrip implements http.RoundTripper.
-func (f *forwarding) RoundTrip(req *http.Request) (*http.Response, error) {
+func (f *forwardTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := f.client.raw(f.client.bulk, req, f.to)
 	if err != nil {
 		return nil, err
 	}
 	if resp.Header.Get(headerError) != "" {
 		defer func() { _ = resp.Body.Close() }()
-		return nil, f.client.errors.failure(f.to.Server, resp)
+		return nil, f.client.errors.readError(f.to.Server, resp)
 	}
 	return resp, nil
 }

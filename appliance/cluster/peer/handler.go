@@ -136,7 +136,7 @@ func Handler(cfg Config) http.Handler {
 	if cfg.Audit == nil {
 		cfg.Audit = func(context.Context, JoinRecord) {}
 	}
-	h := &handler{cfg: cfg, errors: newTable(cfg.Errors), joining: make(chan struct{}, joiningAtOnce)}
+	h := &handler{cfg: cfg, errors: newSentinelTable(cfg.Errors), joining: make(chan struct{}, joiningAtOnce)}
 	h.refused.pause, h.secrets.pause, h.rereads.pause = refusedLogWait, strangerLogWait, time.Second
 	h.refusedJoins.pause = refusedLogWait
 	return http.HandlerFunc(h.serve)
@@ -158,7 +158,7 @@ func Route(r *http.Request) (route, repository string) {
 // A handler answers the requests of other nodes.
 type handler struct {
 	cfg     Config
-	errors  table
+	errors  sentinelTable
 	joining chan struct{} // its capacity limits how many nodes join concurrently
 	refused logLimiter
 	secrets logLimiter // for nodes with another cluster secret
@@ -181,7 +181,7 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) {
 		h.cfg.Log.DebugContext(r.Context(), "request of a node failed", "server", id.server,
 			"method", r.Method, "path", r.URL.Path, "err", err)
 	}
-	h.errors.fail(w, err)
+	h.errors.writeError(w, err)
 }
 
 // admit returns an error if the sender is not a member. A node that joins may only send its two requests.
@@ -198,7 +198,7 @@ func (h *handler) admit(w http.ResponseWriter, id identity, r *http.Request) err
 	}
 	if err := h.cfg.Member(id.server); err != nil {
 		w.Header().Set("Connection", "close")
-		if h.refused.open(time.Now()) {
+		if h.refused.allow(time.Now()) {
 			h.cfg.Log.WarnContext(r.Context(), "node rejected", "server", id.server, "remote", r.RemoteAddr, "err", err)
 		}
 		return fmt.Errorf("%w: %w", ErrNotMember, err)
@@ -235,9 +235,9 @@ func (h *handler) route(path string) (call func(http.ResponseWriter, *http.Reque
 	case path == pathStatus:
 		call = h.status
 	case path == pathWant:
-		call, method = h.want, http.MethodPost
+		call, method = h.requestFetch, http.MethodPost
 	case path == pathCopies:
-		call, method = h.copies, http.MethodPost
+		call, method = h.acceptCopies, http.MethodPost
 	case path == pathRenew:
 		call, method = h.renew, http.MethodPost
 	case path == pathSweep:
@@ -253,7 +253,7 @@ func (h *handler) route(path string) (call func(http.ResponseWriter, *http.Reque
 	case path == pathScans:
 		call, method = h.scans, http.MethodPost
 	case path == pathPulled:
-		call, method = h.pulled, http.MethodPost
+		call, method = h.pullTimes, http.MethodPost
 	case path == pathDiagnose:
 		call, method = h.diagnose, http.MethodPost
 	case path == pathSnapshot:
@@ -299,8 +299,8 @@ type logLimiter struct {
 	next  atomic.Int64
 }
 
-// open reports whether the message may be logged now. If so, the next one may be logged after the pause.
-func (g *logLimiter) open(now time.Time) bool {
+// allow reports whether the message may be logged now. If so, the next one may be logged after the pause.
+func (g *logLimiter) allow(now time.Time) bool {
 	next := g.next.Load()
 	early := time.Unix(0, next).Sub(now) // more than the pause only if the clock was set back
 	return (early <= 0 || early > 2*g.pause) && g.next.CompareAndSwap(next, now.Add(g.pause).UnixNano())

@@ -38,7 +38,7 @@ func (h *handler) hello(w http.ResponseWriter, r *http.Request) error {
 // Meet asks a node for its Hello. If the secrets differ, it returns [ErrSecretWrong] or [ErrSecretNone], and neither
 // side learns anything about the other. dial comes from tls.DialBound.
 func Meet(ctx context.Context, dial Dial, secret Secret, known ...Sentinel) (hello Hello, err error) {
-	b, err := call{dial: dial, path: pathHello, secret: secret, known: known}.do(ctx)
+	b, err := singleRequest{dial: dial, path: pathHello, secret: secret, known: known}.do(ctx)
 	if err != nil {
 		return hello, err
 	}

@@ -83,8 +83,8 @@ type JoinRecord struct {
 	Err          error  // nil if the node has joined
 }
 
-// by returns what the node has shown to join, for the log and the record.
-func (j joinRequest) by() string {
+// credentialName returns what the node has shown to join, for the log and the record.
+func (j joinRequest) credentialName() string {
 	if j.proven {
 		return bySecret
 	}
@@ -108,19 +108,19 @@ func (h *handler) join(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	admission, asked, err := h.admission(ctx, w, r)
 	via := identityOf(r).server // the node that forwarded the request, if any
-	if err != nil && !h.refusedJoins.open(time.Now()) {
+	if err != nil && !h.refusedJoins.allow(time.Now()) {
 		return h.toldTo(via, err)
 	}
 	if via == "" {
-		h.cfg.Audit(ctx, JoinRecord{asked.Member.Name, asked.Member.Server, asked.by(), r.RemoteAddr, err})
+		h.cfg.Audit(ctx, JoinRecord{asked.Member.Name, asked.Member.Server, asked.credentialName(), r.RemoteAddr, err})
 	}
 	if err != nil {
-		h.cfg.Log.WarnContext(ctx, "join rejected", "server", asked.Member.Server, "token", asked.by(),
+		h.cfg.Log.WarnContext(ctx, "join rejected", "server", asked.Member.Server, "token", asked.credentialName(),
 			"remote", r.RemoteAddr, "via", via, "err", err)
 		return h.toldTo(via, err)
 	}
 	h.cfg.Log.InfoContext(ctx, "node joined", "server", asked.Member.Server, "address", asked.Member.Address,
-		"node", admission.ID, "token", asked.by(), "remote", r.RemoteAddr, "via", via)
+		"node", admission.ID, "token", asked.credentialName(), "remote", r.RemoteAddr, "via", via)
 	return writeJSON(w, admission)
 }
 
@@ -210,7 +210,7 @@ func (h *handler) addMember(ctx context.Context, asked joinRequest, origin strin
 		}
 	}
 	a.Cluster = h.cfg.Join.ClusterID()
-	if a.ID, err = h.cfg.Join.Register(ctx, m, "join/"+asked.by()); err != nil {
+	if a.ID, err = h.cfg.Join.Register(ctx, m, "join/"+asked.credentialName()); err != nil {
 		return a, fmt.Errorf("register %s: %w", m.Server, err)
 	}
 	if h.cfg.RecordKey != nil && m.Key != "" {
@@ -267,7 +267,7 @@ var errInternal = errors.New("the node that was asked has failed; see its log")
 // toldTo returns the error to answer with. Members get the error itself. Other nodes get it only if it is one of the
 // sentinels.
 func (h *handler) toldTo(member string, err error) error {
-	if member == "" && h.errors.of(err).Code == "" {
+	if member == "" && h.errors.match(err).Code == "" {
 		return errInternal
 	}
 	return err

@@ -20,17 +20,17 @@ type Dial func(context.Context) (net.Conn, error)
 // in known or belong to this package, for example [ErrTokenExpired]. Join can be repeated: a member gets the same
 // answer again.
 func Join(ctx context.Context, dial Dial, t Token, m Member, known ...Sentinel) (a Admission, err error) {
-	return join(ctx, call{dial: dial, known: known}, joinRequest{ID: t.ID, Secret: t.Secret, Member: m})
+	return join(ctx, singleRequest{dial: dial, known: known}, joinRequest{ID: t.ID, Secret: t.Secret, Member: m})
 }
 
 // JoinKnowing is like [Join], for a node that knows the cluster secret. It trusts any node that proves to know the
 // secret, too. dial comes from tls.DialBound.
 func JoinKnowing(ctx context.Context, dial Dial, s Secret, m Member, known ...Sentinel) (a Admission, err error) {
-	return join(ctx, call{dial: dial, secret: s, known: known}, joinRequest{Member: m})
+	return join(ctx, singleRequest{dial: dial, secret: s, known: known}, joinRequest{Member: m})
 }
 
 // join sends a request to join.
-func join(ctx context.Context, c call, what joinRequest) (a Admission, err error) {
+func join(ctx context.Context, c singleRequest, what joinRequest) (a Admission, err error) {
 	if c.body, err = json.Marshal(what); err != nil {
 		return a, fmt.Errorf("join: encode request: %w", err)
 	}
@@ -53,8 +53,8 @@ func join(ctx context.Context, c call, what joinRequest) (a Admission, err error
 // asked names the other node in errors, because its server ID is not known yet.
 const asked = "the node that was asked"
 
-// A call is one request to a node, on a connection of its own.
-type call struct {
+// A singleRequest is one request to a node, on a connection of its own.
+type singleRequest struct {
 	dial   Dial
 	path   string
 	body   []byte
@@ -63,21 +63,21 @@ type call struct {
 }
 
 // do sends the request and returns the body of the answer.
-func (c call) do(ctx context.Context) ([]byte, error) {
+func (r singleRequest) do(ctx context.Context) ([]byte, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	conn, err := c.dial(ctx)
+	conn, err := r.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = conn.Close() }() // either everything was read, or the call has failed
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://skerry"+c.path, bytes.NewReader(c.body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://skerry"+r.path, bytes.NewReader(r.body))
 	if err != nil {
 		return nil, err
 	}
 	trusted := func(*http.Response) bool { return true }
-	if c.secret != "" {
-		if trusted, err = c.secret.addProof(conn, req); err != nil { //nolint:bodyclose // there is no response yet
+	if r.secret != "" {
+		if trusted, err = r.secret.addProof(conn, req); err != nil { //nolint:bodyclose // there is no response yet
 			return nil, err
 		}
 	}
@@ -89,7 +89,7 @@ func (c call) do(ctx context.Context) ([]byte, error) {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		return nil, newTable(c.known).failure(asked, resp)
+		return nil, newSentinelTable(r.known).readError(asked, resp)
 	}
 	if !trusted(resp) {
 		return nil, fmt.Errorf("%w: %s does not know it, so its response was ignored", ErrSecretWrong, asked)
@@ -104,7 +104,7 @@ func (c call) do(ctx context.Context) ([]byte, error) {
 // addProof adds a proof to a request that this node knows the secret. It returns a function that checks the proof in
 // the answer.
 func (s Secret) addProof(conn net.Conn, req *http.Request) (trusted func(*http.Response) bool, err error) {
-	c, ok := conn.(bound)
+	c, ok := conn.(channelBinder)
 	if !ok {
 		return nil, errors.New("the secret cannot be proved on a connection without a binding")
 	}

@@ -56,8 +56,8 @@ func newMetrics() *metrics {
 	return m
 }
 
-// ended counts a request that was sent by this node.
-func (m *metrics) ended(req *http.Request, begun time.Time, resp *http.Response, err error) {
+// observe counts a request that was sent by this node.
+func (m *metrics) observe(req *http.Request, begun time.Time, resp *http.Response, err error) {
 	call := m.names[req.URL.Path]
 	for _, open := range []string{pathBlobs, pathPublic + "/"} { // the path continues with a digest, or the client's path
 		if strings.HasPrefix(req.URL.Path, open) {

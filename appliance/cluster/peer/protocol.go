@@ -182,17 +182,17 @@ type ForwardedClient struct {
 	Proto    string // http or https
 }
 
-// askerKey is the key of the ForwardedClient in a context.
-type askerKey struct{}
+// forwardedClientKey is the key of the ForwardedClient in a context.
+type forwardedClientKey struct{}
 
 // ForwardedClientOf returns the client of a request that another node has forwarded. The result is false for other
 // requests.
 func ForwardedClientOf(ctx context.Context) (ForwardedClient, bool) {
-	a, ok := ctx.Value(askerKey{}).(ForwardedClient)
+	a, ok := ctx.Value(forwardedClientKey{}).(ForwardedClient)
 	return a, ok
 }
 
 // withForwardedClient returns a context with the client of a forwarded request.
 func withForwardedClient(ctx context.Context, a ForwardedClient) context.Context {
-	return context.WithValue(ctx, askerKey{}, a)
+	return context.WithValue(ctx, forwardedClientKey{}, a)
 }

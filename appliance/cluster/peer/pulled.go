@@ -21,8 +21,8 @@ func (c *Client) Pulled(ctx context.Context, to Node) ([]byte, error) {
 	return b, err
 }
 
-// pulled answers with the pull times of this node.
-func (h *handler) pulled(w http.ResponseWriter, _ *http.Request) error {
+// pullTimes answers with the pull times of this node.
+func (h *handler) pullTimes(w http.ResponseWriter, _ *http.Request) error {
 	_, err := w.Write(h.cfg.Pulled())
 	return err
 }

@@ -17,8 +17,8 @@ type Released struct {
 // releasedMax is the largest answer, in bytes. It has room for some ten thousand repositories.
 const releasedMax = 4 << 20
 
-// releaseQuestion is the body of the request.
-type releaseQuestion struct {
+// releaseRequest is the body of the request.
+type releaseRequest struct {
 	DryRun bool `json:"dryRun,omitempty"`
 }
 
@@ -27,7 +27,7 @@ type releaseQuestion struct {
 func (c *Client) Release(ctx context.Context, to Node, dryRun bool) (r Released, err error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	b, err := json.Marshal(releaseQuestion{dryRun})
+	b, err := json.Marshal(releaseRequest{dryRun})
 	if err != nil {
 		return r, fmt.Errorf("%w: encode request: %w", ErrNotSent, err)
 	}
@@ -52,7 +52,7 @@ func (h *handler) release(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var q releaseQuestion
+	var q releaseRequest
 	if err := json.Unmarshal(b, &q); err != nil {
 		return fmt.Errorf("%w: %w", ErrRequest, err)
 	}

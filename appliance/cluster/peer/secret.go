@@ -80,8 +80,8 @@ func (s Secret) proven(says string, binding []byte, h http.Header) Secret {
 	return ""
 }
 
-// A bound connection has a binding that only its two ends know.
-type bound interface{ Binding() ([]byte, error) }
+// A channelBinder is a connection with a binding that only its two ends know.
+type channelBinder interface{ Binding() ([]byte, error) }
 
 // Sum returns the hash by which a revoked secret is recorded. It ignores the marks of an editor.
 func (s Secret) Sum() string {
@@ -106,7 +106,7 @@ func (h *handler) prove(w http.ResponseWriter, r *http.Request) (Secret, error) 
 	}
 	shared := h.cfg.Secret().proven(proofAsks, binding, r.Header)
 	admits := shared != "" && r.URL.Path == pathJoin
-	if h.cfg.RereadSecret != nil && (admits || shared == "" && h.rereads.open(time.Now())) {
+	if h.cfg.RereadSecret != nil && (admits || shared == "" && h.rereads.allow(time.Now())) {
 		if err := h.cfg.RereadSecret(r.Context()); err != nil && admits {
 			return "", err
 		}
@@ -114,7 +114,7 @@ func (h *handler) prove(w http.ResponseWriter, r *http.Request) (Secret, error) 
 	}
 	if shared == "" {
 		err := fmt.Errorf("%w: this node has another one", ErrSecretWrong)
-		if h.secrets.open(time.Now()) {
+		if h.secrets.allow(time.Now()) {
 			h.cfg.Log.WarnContext(r.Context(), "node rejected: it has another cluster secret", "remote", r.RemoteAddr)
 			if r.URL.Path != pathJoin { // which has its own record; a node that fails here never gets so far
 				h.cfg.Audit(r.Context(), JoinRecord{By: bySecret, From: r.RemoteAddr, Err: err})

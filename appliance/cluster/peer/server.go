@@ -27,7 +27,7 @@ func Server(h http.Handler, log *slog.Logger) *http.Server {
 			}); ok {
 				var id identity
 				id.protocol, id.server = p.Peer()
-				id.conn, _ = c.(bound)
+				id.conn, _ = c.(channelBinder)
 				return context.WithValue(ctx, identityKey{}, id)
 			}
 			return ctx // the handler refuses the request
@@ -38,7 +38,7 @@ func Server(h http.Handler, log *slog.Logger) *http.Server {
 // An identity describes the other end of a connection.
 type identity struct {
 	protocol, server string
-	conn             bound // nil if the connection has no binding
+	conn             channelBinder // nil if the connection has no binding
 }
 
 // identityKey is the key of the identity in a context.

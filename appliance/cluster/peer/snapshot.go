@@ -55,7 +55,7 @@ func (c *Client) Snapshot(ctx context.Context, to Node, barrier bool) (info Snap
 		return info, nil, fmt.Errorf("%s: %w: the snapshot has no position in the log", to.Server, ErrAnswer)
 	}
 	info = SnapshotInfo{Size: resp.ContentLength, Position: position, Barrier: index}
-	return info, &stream{body: resp.Body, ctx: ctx, cancel: cancel, late: late, server: to.Server}, nil
+	return info, &blobBody{body: resp.Body, ctx: ctx, cancel: cancel, late: late, server: to.Server}, nil
 }
 
 // snapshot responds with a copy of the metadata.
@@ -78,13 +78,13 @@ func (h *handler) snapshot(w http.ResponseWriter, r *http.Request) error {
 // Refusing returns a handler for a [Server] that responds to each request with the error of s. Only members get the
 // text of why.
 func Refusing(s Sentinel, why func() string) http.Handler {
-	codes := newTable([]Sentinel{s})
+	codes := newSentinelTable([]Sentinel{s})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close")
 		if identityOf(r).protocol != protocolPeer {
-			codes.fail(w, s.Err)
+			codes.writeError(w, s.Err)
 			return
 		}
-		codes.fail(w, fmt.Errorf("%w: %s", s.Err, why()))
+		codes.writeError(w, fmt.Errorf("%w: %s", s.Err, why()))
 	})
 }

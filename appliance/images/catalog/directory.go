@@ -13,9 +13,9 @@ import (
 // skimShare is about how many times cheaper it is to skim a manifest than to parse it.
 const skimShare = 8
 
-// addDirectory adds a split directory to the empty outline o, as one artifact with the files of all parts. A part that
+// addDirectory adds a split directory to the empty tree o, as one artifact with the files of all parts. A part that
 // is not read shows as a missing platform.
-func (c *Catalog) addDirectory(o *outline, repo meta.RepoName, index digest.Digest, parts fileset.Parts) error {
+func (c *Catalog) addDirectory(o *manifestTree, repo meta.RepoName, index digest.Digest, parts fileset.Parts) error {
 	config := ocispec.DescriptorEmptyJSON
 	o.blobs[config.Digest] = config.Size
 	whole := api.Platform{Digest: index, Layers: []api.Layer{}, Bytes: config.Size}

@@ -33,7 +33,7 @@ func (c *Catalog) Namespaces(ctx context.Context, v api.Viewer) (all []Namespace
 		return nil, err
 	}
 	defer done()
-	err = c.eachRepository(ctx, v, api.RepositoriesQuery{}, rank{}, func(repo meta.RepoName) (bool, error) {
+	err = c.eachRepository(ctx, v, api.RepositoriesQuery{}, sortKey{}, func(repo meta.RepoName) (bool, error) {
 		if n := len(all); n == 0 || all[n-1].Name != repo.Namespace() {
 			all = append(all, Namespace{Name: repo.Namespace()})
 		}
@@ -76,7 +76,7 @@ func (c *Catalog) Find(ctx context.Context, v api.Viewer, text string, limit int
 	if hash, is := hashOf(text); is {
 		text, look = hash, c.findDigests
 	}
-	err = c.eachRepository(limited, v, api.RepositoriesQuery{}, rank{}, func(repo meta.RepoName) (bool, error) {
+	err = c.eachRepository(limited, v, api.RepositoriesQuery{}, sortKey{}, func(repo meta.RepoName) (bool, error) {
 		here, err := look(limited, repo, text, limit+1-len(found))
 		for _, i := range here {
 			i.PushedBy = actor(v, i.PushedBy)
@@ -115,7 +115,7 @@ func (c *Catalog) findTags(ctx context.Context, repo meta.RepoName, text string,
 		text = text[i+1:]
 	}
 	q := api.TagsQuery{Repository: repo, Filter: api.Filter{Match: Containing(text), Limit: readMax}}
-	err = c.eachTag(ctx, q, rank{}, func(tag meta.Tag) (bool, error) {
+	err = c.eachTag(ctx, q, sortKey{}, func(tag meta.Tag) (bool, error) {
 		info, err := c.Meta.ResolveTag(repo, tag)
 		if err == nil {
 			found = append(found, api.TaggedImage{

@@ -177,7 +177,7 @@ func (c *Catalog) referrers(ctx context.Context, repo meta.RepoName, d digest.Di
 }
 
 // nodes counts the blobs of an image on each node; it returns nil on a single node.
-func (c *Catalog) nodes(o *outline) (all []api.NodeCopies, err error) {
+func (c *Catalog) nodes(o *manifestTree) (all []api.NodeCopies, err error) {
 	nodes := slices.DeleteFunc(c.Meta.Nodes(), meta.Node.Gone)
 	if len(nodes) < 2 {
 		return nil, nil
@@ -202,7 +202,7 @@ func (c *Catalog) nodes(o *outline) (all []api.NodeCopies, err error) {
 }
 
 // inUse reports whether the Kubernetes cluster names the image by its tag, or by the digest of any of its manifests.
-func (c *Catalog) inUse(ctx context.Context, i api.Image, o *outline) string {
+func (c *Catalog) inUse(ctx context.Context, i api.Image, o *manifestTree) string {
 	u, err := c.InUse(ctx)
 	switch {
 	case err != nil:

@@ -36,8 +36,8 @@ const (
 	osUnknown = "unknown"
 )
 
-// An outline is a manifest with everything below it.
-type outline struct {
+// A manifestTree is a manifest with everything below it.
+type manifestTree struct {
 	kind      string // of an artifact that is no image, else ""
 	label     string // its [api.ArtifactKind], without regard to tags
 	platforms []api.Platform
@@ -54,12 +54,13 @@ type platform struct {
 	config digest.Digest
 }
 
-// brief returns the platforms of an image that the registry holds. A page keeps only these for each of its images.
-func (o *outline) brief() (all []platform) {
-	for i, p := range o.platforms {
+// storedPlatforms returns the platforms of an image that the registry holds. A page keeps only these for each of its
+// images.
+func (t *manifestTree) storedPlatforms() (all []platform) {
+	for i, p := range t.platforms {
 		one := platform{name: p.Platform}
 		if one.name == "" {
-			one.config = o.configs[i]
+			one.config = t.configs[i]
 		}
 		if !p.Missing && len(all) < briefMax && !slices.Contains(all, one) {
 			all = append(all, one)
@@ -68,22 +69,22 @@ func (o *outline) brief() (all []platform) {
 	return all
 }
 
-func (o *outline) bytes() (sum int64) {
-	for _, n := range o.blobs {
+func (t *manifestTree) bytes() (sum int64) {
+	for _, n := range t.blobs {
 		sum += n
 	}
 	return sum
 }
 
 // outline reads a manifest, and the manifests of an index that the repository holds.
-func (c *Catalog) outline(ctx context.Context, repo meta.RepoName, m meta.Manifest) (*outline, error) {
-	o := &outline{blobs: map[digest.Digest]int64{}}
+func (c *Catalog) outline(ctx context.Context, repo meta.RepoName, m meta.Manifest) (*manifestTree, error) {
+	o := &manifestTree{blobs: map[digest.Digest]int64{}}
 	return o, c.add(ctx, o, repo, m, nil, nestedMax)
 }
 
 // add adds manifest m to o. listed is what the index says about m, or nil.
 func (c *Catalog) add(
-	ctx context.Context, o *outline, repo meta.RepoName, m meta.Manifest, listed *ocispec.Platform, depth int,
+	ctx context.Context, o *manifestTree, repo meta.RepoName, m meta.Manifest, listed *ocispec.Platform, depth int,
 ) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -136,7 +137,7 @@ func (c *Catalog) add(
 }
 
 func (c *Catalog) addIndex(
-	ctx context.Context, o *outline, repo meta.RepoName, children []ocispec.Descriptor, depth int,
+	ctx context.Context, o *manifestTree, repo meta.RepoName, children []ocispec.Descriptor, depth int,
 ) error {
 	for _, d := range children {
 		if o.parts++; o.parts > partsMax || o.partsBytes > partsBytesMax {

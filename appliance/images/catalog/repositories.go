@@ -11,13 +11,13 @@ import (
 
 // Repositories implements [api.ImagesOperator].
 func (c *Catalog) Repositories(ctx context.Context, v api.Viewer, q api.RepositoriesQuery) (api.RepositoryPage, error) {
-	p, err := newPage[*api.Repository](q.Filter)
+	p, err := newPageBuilder[*api.Repository](q.Filter)
 	if err != nil {
 		return api.RepositoryPage{}, err
 	}
 	if q.Prefix != "" {
 		err = c.eachRepository(ctx, v, q, p.after, func(name meta.RepoName) (bool, error) {
-			p.add(rank{0, string(name)}, &api.Repository{Name: name})
+			p.add(sortKey{0, string(name)}, &api.Repository{Name: name})
 			return !p.full(), nil
 		})
 	} else {
@@ -37,7 +37,7 @@ func (c *Catalog) Repositories(ctx context.Context, v api.Viewer, q api.Reposito
 }
 
 func (c *Catalog) addRepositories(
-	ctx context.Context, v api.Viewer, q api.RepositoriesQuery, p *page[*api.Repository],
+	ctx context.Context, v api.Viewer, q api.RepositoriesQuery, p *pageBuilder[*api.Repository],
 ) error {
 	if !indexSuffices(q.Filter) || q.Untagged {
 		done, err := c.scan(ctx)
@@ -52,7 +52,7 @@ func (c *Catalog) addRepositories(
 	}
 	return c.eachUsage(ctx, q, p.after, func(u meta.Usage) (bool, error) {
 		r := rankOf(q.Sort, u.Name, u.Bytes, u.Pushed)
-		if !has(q, u) || !idle(u.Pushed, u.Pulls) || !p.takes(r) {
+		if !has(q, u) || !idle(u.Pushed, u.Pulls) || !p.accepts(r) {
 			return true, nil
 		}
 		may, err := shows(ctx, v, q, meta.RepoName(u.Name))
@@ -84,7 +84,7 @@ func has(q api.RepositoriesQuery, u meta.Usage) bool {
 // eachUsage calls f for all repositories that can follow a place, until f returns false. They are sorted by size if the
 // query asks for that, otherwise by name.
 func (c *Catalog) eachUsage(
-	ctx context.Context, q api.RepositoriesQuery, from rank, f func(meta.Usage) (bool, error),
+	ctx context.Context, q api.RepositoriesQuery, from sortKey, f func(meta.Usage) (bool, error),
 ) error {
 	n := readMax
 	if indexSuffices(q.Filter) && !q.Untagged {
@@ -123,7 +123,7 @@ func (c *Catalog) eachUsage(
 // eachRepository calls f for the repositories that match and that the viewer may pull from, sorted by name, until f
 // returns false.
 func (c *Catalog) eachRepository(
-	ctx context.Context, v api.Viewer, q api.RepositoriesQuery, from rank, f func(meta.RepoName) (bool, error),
+	ctx context.Context, v api.Viewer, q api.RepositoriesQuery, from sortKey, f func(meta.RepoName) (bool, error),
 ) error {
 	prefix := cmp.Or(q.Prefix, q.Within)
 	last := startAfter(q.Filter, from, prefix)

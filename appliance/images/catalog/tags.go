@@ -32,13 +32,13 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 	if err := checkVisible(ctx, v, q.Repository); err != nil {
 		return api.TagPage{}, err
 	}
-	p, err := newPage[found](q.Filter)
+	p, err := newPageBuilder[listedImage](q.Filter)
 	if err != nil {
 		return api.TagPage{}, err
 	}
 	if q.Prefix != "" {
 		err = c.eachTag(ctx, q, p.after, func(tag meta.Tag) (bool, error) {
-			p.add(rank{0, string(tag)}, found{tag: tag})
+			p.add(sortKey{0, string(tag)}, listedImage{tag: tag})
 			return !p.full(), nil
 		})
 	} else {
@@ -76,53 +76,53 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 	return answer, nil
 }
 
-// A describer describes the images on one page. It reads each image once, however many tags it has.
-type describer struct {
+// An imageDescriber describes the images on one page. It reads each image once, however many tags it has.
+type imageDescriber struct {
 	*Catalog
 	tags  func(meta.Tag) (meta.ListedTag, error)
 	pulls func(meta.Tag, digest.Digest) (meta.Pulls, error)
-	known map[digest.Digest]summary
+	known map[digest.Digest]imageSummary
 	read  int // bytes of manifests
 }
 
-func (c *Catalog) newDescriber(repo meta.RepoName, images int) *describer {
-	d := &describer{Catalog: c, pulls: c.Meta.PullsIn(repo), known: make(map[digest.Digest]summary, images)}
-	d.tags = c.Meta.TagsIn(repo, d.wants)
+func (c *Catalog) newDescriber(repo meta.RepoName, images int) *imageDescriber {
+	d := &imageDescriber{Catalog: c, pulls: c.Meta.PullsIn(repo), known: make(map[digest.Digest]imageSummary, images)}
+	d.tags = c.Meta.TagsIn(repo, d.needsManifest)
 	return d
 }
 
-// wants reports whether the manifest of an image must be read.
-func (d *describer) wants(image digest.Digest) bool {
+// needsManifest reports whether the manifest of an image must be read.
+func (d *imageDescriber) needsManifest(image digest.Digest) bool {
 	_, known := d.known[image]
 	return !known && d.read < pageBytesMax
 }
 
 // lookUp reads the metadata of a tag, or of an image without a tag.
-func (d *describer) lookUp(i *api.TaggedImage) (t meta.ListedTag, err error) {
+func (d *imageDescriber) lookUp(i *api.TaggedImage) (t meta.ListedTag, err error) {
 	if i.Tag != "" {
 		return d.tags(i.Tag)
 	}
 	t.Digest, t.Time = i.Digest, i.Pushed
-	if t.Pulls, err = d.pulls("", i.Digest); err == nil && d.wants(i.Digest) {
+	if t.Pulls, err = d.pulls("", i.Digest); err == nil && d.needsManifest(i.Digest) {
 		t.Manifest, err = d.Meta.Manifest(i.Repository, i.Digest)
 	}
 	return t, err
 }
 
-// A summary is the part of an outline that a list shows.
-type summary struct {
+// An imageSummary is the part of a manifestTree that a list shows.
+type imageSummary struct {
 	kind, label, actor string
 	bytes              int64
 	platforms          []platform
 }
 
 // describe adds what a list shows of an image, except the platforms, which it returns for addPlatforms.
-func (d *describer) describe(ctx context.Context, i *api.TaggedImage) ([]platform, error) {
+func (d *imageDescriber) describe(ctx context.Context, i *api.TaggedImage) ([]platform, error) {
 	t, err := d.lookUp(i)
 	if err != nil {
 		return nil, err
 	}
-	if d.wants(t.Digest) {
+	if d.needsManifest(t.Digest) {
 		if d.known[t.Digest], err = d.summarize(ctx, i.Repository, t.Manifest); err != nil {
 			return nil, fmt.Errorf("read image %s in %s: %w", t.Digest, i.Repository, err)
 		}
@@ -146,18 +146,18 @@ type plainImage struct {
 }
 
 // summarize returns the summary of a manifest. It parses a plain image only once.
-func (d *describer) summarize(ctx context.Context, repo meta.RepoName, m meta.Manifest) (summary, error) {
+func (d *imageDescriber) summarize(ctx context.Context, repo meta.RepoName, m meta.Manifest) (imageSummary, error) {
 	if image, known := d.images.get(m.Digest); known {
 		d.read += len(m.Payload)
 		config := digest.Digest("sha256:" + hex.EncodeToString(image.config[:]))
-		return summary{actor: m.Actor, bytes: image.bytes, platforms: []platform{{config: config}}}, ctx.Err()
+		return imageSummary{actor: m.Actor, bytes: image.bytes, platforms: []platform{{config: config}}}, ctx.Err()
 	}
 	o, err := d.outline(ctx, repo, m)
 	if err != nil {
-		return summary{}, err
+		return imageSummary{}, err
 	}
 	d.read += o.partsBytes
-	s := summary{o.kind, o.label, m.Actor, o.bytes(), o.brief()}
+	s := imageSummary{o.kind, o.label, m.Actor, o.bytes(), o.storedPlatforms()}
 	if o.parts == 0 && len(o.configs) == 1 && strings.HasPrefix(o.configs[0].String(), "sha256:") {
 		config, _ := hex.DecodeString(o.configs[0].Encoded()) // the parser has checked the digest
 		d.images.add(m.Digest, plainImage{s.bytes, [sha256.Size]byte(config)})
@@ -182,15 +182,15 @@ func (c *Catalog) addPlatforms(ctx context.Context, items []api.TaggedImage, pla
 	readers.Wait()
 }
 
-// A found image is on a page, and everything else about it is still to be read.
-type found struct {
+// A listedImage is on a page, and everything else about it is still to be read.
+type listedImage struct {
 	tag    meta.Tag      // "" for an image without a tag
 	digest digest.Digest // only of an image without a tag
 	pushed time.Time
 }
 
 // addImages puts the tags on a page, or the images without a tag, if the query is about them.
-func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *page[found]) error {
+func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *pageBuilder[listedImage]) error {
 	if !indexSuffices(q.Filter) || q.Untagged {
 		done, err := c.scan(ctx)
 		if err != nil {
@@ -206,7 +206,7 @@ func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *page[found]
 		if (q.Larger == 0 || u.Bytes > q.Larger) && (q.Before.IsZero() || u.Pushed.Before(q.Before)) &&
 			idle(u.Pushed, u.Pulls) {
 			name := cmp.Or(string(u.Tag), u.Digest.String())
-			p.add(rankOf(q.Sort, name, u.Bytes, u.Pushed), found{u.Tag, u.Digest, u.Pushed})
+			p.add(rankOf(q.Sort, name, u.Bytes, u.Pushed), listedImage{u.Tag, u.Digest, u.Pushed})
 		}
 	}
 	if q.Untagged {
@@ -231,7 +231,7 @@ func indexSuffices(f api.Filter) bool {
 }
 
 // eachTag calls f for the tags that match, sorted by name, until f returns false.
-func (c *Catalog) eachTag(ctx context.Context, q api.TagsQuery, from rank, f func(meta.Tag) (bool, error)) error {
+func (c *Catalog) eachTag(ctx context.Context, q api.TagsQuery, from sortKey, f func(meta.Tag) (bool, error)) error {
 	last := startAfter(q.Filter, from, q.Prefix)
 	for more := true; more; {
 		var tags []meta.Tag
@@ -272,7 +272,7 @@ func (c *Catalog) TagNames(ctx context.Context, v api.Viewer, repo meta.RepoName
 	}
 	defer done()
 	q := api.TagsQuery{Repository: repo, Filter: api.Filter{Match: pattern, Limit: readMax}}
-	err = c.eachTag(ctx, q, rank{}, func(tag meta.Tag) (bool, error) {
+	err = c.eachTag(ctx, q, sortKey{}, func(tag meta.Tag) (bool, error) {
 		if more = len(tags) == limit; !more {
 			tags = append(tags, tag)
 		}
@@ -282,7 +282,7 @@ func (c *Catalog) TagNames(ctx context.Context, v api.Viewer, repo meta.RepoName
 }
 
 // startAfter returns the name after which to read: no item of the page stands before it.
-func startAfter(f api.Filter, from rank, prefix string) string {
+func startAfter(f api.Filter, from sortKey, prefix string) string {
 	if byName(f) && from.name > prefix {
 		return from.name
 	}

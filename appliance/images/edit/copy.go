@@ -49,8 +49,8 @@ func (e *Editor) CopyImage(r *http.Request, q api.CopyRequest) (i api.CopiedImag
 	}
 	i = api.CopiedImage{Repository: to, Tag: meta.Tag(target.tag), Digest: m.Digest}
 	if from != to {
-		c := copying{Editor: e, r: r, from: from, to: to, seen: map[digest.Digest]bool{}, image: &i}
-		if err := c.all(source.text); err != nil {
+		c := imageCopier{Editor: e, r: r, from: from, to: to, seen: map[digest.Digest]bool{}, image: &i}
+		if err := c.copyImage(source.text); err != nil {
 			return i, fmt.Errorf("copy %s to %s: %w", source.text, to, err)
 		}
 	}
@@ -65,7 +65,7 @@ func (e *Editor) CopyImage(r *http.Request, q api.CopyRequest) (i api.CopiedImag
 
 // setTag pushes a manifest, which the repository has already, with a tag. was is the condition, or nil.
 func (e *Editor) setTag(r *http.Request, repo meta.RepoName, t meta.Tag, m meta.Manifest, was *digest.Digest) error {
-	_, err := e.ask(r, question{
+	_, err := e.ask(r, registryRequest{
 		method: http.MethodPut, path: string(repo) + "/manifests/" + m.Digest.String(), query: url.Values{"tag": {string(t)}},
 		kind: m.MediaType, body: m.Payload, was: was,
 	})
@@ -75,8 +75,8 @@ func (e *Editor) setTag(r *http.Request, repo meta.RepoName, t meta.Tag, m meta.
 	return nil
 }
 
-// A copying copies an image from one repository to another.
-type copying struct {
+// An imageCopier copies an image from one repository to another.
+type imageCopier struct {
 	*Editor
 	r        *http.Request
 	from, to meta.RepoName
@@ -84,21 +84,22 @@ type copying struct {
 	image    *api.CopiedImage
 }
 
-// all copies the image with the given name, except its own tag. The image policy looks for signatures when that is set.
-func (c *copying) all(name string) error {
+// copyImage copies the image with the given name, except its own tag. The image policy looks for signatures when that
+// is set.
+func (c *imageCopier) copyImage(name string) error {
 	ctx := c.r.Context()
-	from := served{Stored: graph.Stored{DB: c.Meta.DB, Repo: c.from}, editor: c.Editor, r: c.r}
+	from := registrySource{Stored: graph.Stored{DB: c.Meta.DB, Repo: c.from}, editor: c.Editor, r: c.r}
 	g, err := graph.Walk(ctx, from, c.image.Digest, graph.Options{})
 	if err != nil {
 		return err
 	}
 	for _, n := range g.Nodes {
-		if err := c.node(&g, n); err != nil {
+		if err := c.copyManifest(&g, n); err != nil {
 			return err
 		}
 	}
 	for _, n := range g.Fallbacks { // the policy may forbid these tags; the referrers API lists the same manifests
-		if err := c.node(&g, n); err != nil && !errors.Is(err, api.ErrForbidden) {
+		if err := c.copyManifest(&g, n); err != nil && !errors.Is(err, api.ErrForbidden) {
 			return err
 		}
 	}
@@ -110,21 +111,21 @@ func (c *copying) all(name string) error {
 	return nil
 }
 
-// node copies one manifest with its blobs and its attachment tags.
-func (c *copying) node(g *graph.Graph, n graph.Node) error {
+// copyManifest copies one manifest with its blobs and its attachment tags.
+func (c *imageCopier) copyManifest(g *graph.Graph, n graph.Node) error {
 	for _, b := range n.Blobs {
-		if err := c.link(b.Digest); err != nil {
+		if err := c.linkBlob(b.Digest); err != nil {
 			return err
 		}
 	}
 	for _, b := range n.Optional {
-		if err := c.link(b.Digest); errors.Is(err, meta.ErrNotFound) {
+		if err := c.linkBlob(b.Digest); errors.Is(err, meta.ErrNotFound) {
 			g.MarkAbsent(n, b, err)
 		} else if err != nil {
 			return err
 		}
 	}
-	_, err := c.ask(c.r, question{
+	_, err := c.ask(c.r, registryRequest{
 		method: http.MethodPut, path: string(c.to) + "/manifests/" + n.Digest.String(), query: url.Values{"tag": n.Tags},
 		kind: n.MediaType, body: n.Payload,
 	})
@@ -134,9 +135,9 @@ func (c *copying) node(g *graph.Graph, n graph.Node) error {
 	return err
 }
 
-// link lets the target read a blob of the source. If the source is a cache that does not have the blob yet, the
+// linkBlob lets the target read a blob of the source. If the source is a cache that does not have the blob yet, the
 // registry fetches it first.
-func (c *copying) link(d digest.Digest) error {
+func (c *imageCopier) linkBlob(d digest.Digest) error {
 	if c.seen[d] {
 		return nil
 	}
@@ -149,7 +150,7 @@ func (c *copying) link(d digest.Digest) error {
 			return fmt.Errorf("fetch blob %s: %w", d, err)
 		}
 	}
-	a, err := c.ask(c.r, question{
+	a, err := c.ask(c.r, registryRequest{
 		method: http.MethodPost, path: string(c.to) + "/blobs/uploads/",
 		query: url.Values{"mount": {d.String()}, "from": {string(c.from)}},
 	})
@@ -159,7 +160,7 @@ func (c *copying) link(d digest.Digest) error {
 	if a.status != http.StatusCreated { // it began an upload instead
 		if at, err := url.Parse(a.head.Get("Location")); err == nil {
 			path := strings.TrimPrefix(at.Path, "/v2/")
-			_, _ = c.ask(c.r, question{method: http.MethodDelete, path: path, query: at.Query()})
+			_, _ = c.ask(c.r, registryRequest{method: http.MethodDelete, path: path, query: at.Query()})
 		}
 		return fmt.Errorf("%w: blob %s of %s is not on this registry's disks; pull the image once, then try again",
 			api.ErrConflict, d, c.from)

@@ -59,7 +59,9 @@ func (e *Editor) DeleteImages(
 }
 
 // plan decides what goes, without changing anything.
-func (e *Editor) plan(r *http.Request, all []*selection, report *api.ImagesReport) (plans []*deletion.Plan, err error) {
+func (e *Editor) plan(
+	r *http.Request, all []*imageSelector, report *api.ImagesReport,
+) (plans []*deletion.Plan, err error) {
 	used, err := e.Keep.FromDeletion(r.Context())
 	if err != nil {
 		return nil, fmt.Errorf("%w: nothing was deleted, because it is not known which images the Kubernetes cluster "+
@@ -104,9 +106,9 @@ func (e *Editor) plan(r *http.Request, all []*selection, report *api.ImagesRepor
 }
 
 // choice returns what the selections choose in a repository, and notes which of them have found something.
-func choice(all []*selection, repo meta.RepoName) deletion.Choice {
-	here := slices.DeleteFunc(slices.Clone(all), func(s *selection) bool { return !s.inRepo(repo) })
-	by := func(has func(*selection) bool) (chosen, exactly bool) {
+func choice(all []*imageSelector, repo meta.RepoName) deletion.Choice {
+	here := slices.DeleteFunc(slices.Clone(all), func(s *imageSelector) bool { return !s.inRepo(repo) })
+	by := func(has func(*imageSelector) bool) (chosen, exactly bool) {
 		for _, s := range here {
 			if has(s) {
 				s.found, chosen, exactly = true, true, exactly || s.exact()
@@ -115,13 +117,13 @@ func choice(all []*selection, repo meta.RepoName) deletion.Choice {
 		return chosen, exactly
 	}
 	return deletion.Choice{
-		Manifest: func(d digest.Digest) (bool, bool) { return by(func(s *selection) bool { return s.hasManifest(d) }) },
-		Tag:      func(t meta.Tag) (bool, bool) { return by(func(s *selection) bool { return s.hasTag(t) }) },
+		Manifest: func(d digest.Digest) (bool, bool) { return by(func(s *imageSelector) bool { return s.hasManifest(d) }) },
+		Tag:      func(t meta.Tag) (bool, bool) { return by(func(s *imageSelector) bool { return s.hasTag(t) }) },
 	}
 }
 
 // missing says why a name deletes nothing. Only repositories that the caller may see change the answer.
-func (e *Editor) missing(r *http.Request, s *selection) string {
+func (e *Editor) missing(r *http.Request, s *imageSelector) string {
 	below, _, err := e.Meta.Repositories(s.repo+"/", repositories)
 	if err == nil && s.isRepository() && slices.ContainsFunc(below, func(name meta.RepoName) bool {
 		return strings.HasPrefix(string(name), s.repo+"/") && e.sees(r, name)
@@ -151,7 +153,7 @@ func (e *Editor) delete(
 	}
 	run := deletion.Run{Meta: e.Meta, Actor: who.Name, DryRun: report.DryRun}
 	run.Via = func(ctx context.Context, repo meta.RepoName, reference string, was *digest.Digest) error {
-		q := question{method: http.MethodDelete, path: string(repo) + "/manifests/" + reference, was: was}
+		q := registryRequest{method: http.MethodDelete, path: string(repo) + "/manifests/" + reference, was: was}
 		_, err := e.ask(r.WithContext(ctx), q)
 		return err
 	}

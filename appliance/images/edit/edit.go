@@ -80,7 +80,7 @@ func (e *Editor) allow(r *http.Request, repo meta.RepoName, actions ...registry.
 	for i, a := range actions {
 		access[i] = registry.Access{Repo: repo, Action: a}
 	}
-	caller, err := e.Auth.Authorize(&answer{}, r, access...)
+	caller, err := e.Auth.Authorize(&responseRecorder{}, r, access...)
 	var limit *registry.LimitError
 	switch {
 	case errors.Is(err, registry.ErrUnauthorized), errors.Is(err, registry.ErrDenied):
@@ -131,39 +131,39 @@ func (e *Editor) record(r *http.Request, action registry.Action, who registry.Ca
 // answerMax bounds the body of an answer that is kept: a manifest has at most 4 MiB.
 const answerMax = 4 << 20
 
-// An answer is what the registry answers. It keeps the beginning of the body.
-type answer struct {
+// A responseRecorder is what the registry answers. It keeps the beginning of the body.
+type responseRecorder struct {
 	status int
 	head   http.Header
 	body   bytes.Buffer
 }
 
 // Header implements [http.ResponseWriter].
-func (a *answer) Header() http.Header {
-	if a.head == nil {
-		a.head = http.Header{}
+func (r *responseRecorder) Header() http.Header {
+	if r.head == nil {
+		r.head = http.Header{}
 	}
-	return a.head
+	return r.head
 }
 
 // WriteHeader implements [http.ResponseWriter].
-func (a *answer) WriteHeader(status int) {
-	if a.status == 0 {
-		a.status = status
+func (r *responseRecorder) WriteHeader(status int) {
+	if r.status == 0 {
+		r.status = status
 	}
 }
 
 // Write implements [http.ResponseWriter].
-func (a *answer) Write(p []byte) (int, error) {
-	a.WriteHeader(http.StatusOK)
-	if room := answerMax - a.body.Len(); room > 0 {
-		a.body.Write(p[:min(room, len(p))])
+func (r *responseRecorder) Write(p []byte) (int, error) {
+	r.WriteHeader(http.StatusOK)
+	if room := answerMax - r.body.Len(); room > 0 {
+		r.body.Write(p[:min(room, len(p))])
 	}
 	return len(p), nil
 }
 
-// A question is a request to the registry.
-type question struct {
+// A registryRequest is a request to the registry.
+type registryRequest struct {
 	method, path string // path is below /v2/
 	query        url.Values
 	kind         string // Content-Type of body
@@ -172,7 +172,7 @@ type question struct {
 }
 
 // ask sends a request to the registry as the caller of r. It returns an error for every status that is not 2xx.
-func (e *Editor) ask(r *http.Request, q question) (*answer, error) {
+func (e *Editor) ask(r *http.Request, q registryRequest) (*responseRecorder, error) {
 	own := r.Clone(r.Context())
 	own.Method = q.method
 	own.URL = &url.URL{Path: "/v2/" + q.path, RawQuery: q.query.Encode()}
@@ -191,7 +191,7 @@ func (e *Editor) ask(r *http.Request, q question) (*answer, error) {
 	if q.was != nil {
 		remote.SetCondition(own.Header, *q.was)
 	}
-	a := new(answer)
+	a := new(responseRecorder)
 	e.Registry.ServeHTTP(a, own)
 	if err := r.Context().Err(); err != nil {
 		return a, err
@@ -203,14 +203,14 @@ func (e *Editor) ask(r *http.Request, q question) (*answer, error) {
 }
 
 // err returns what the registry says, as an error of the control API.
-func (a *answer) err() error {
+func (r *responseRecorder) err() error {
 	var said struct{ Errors []struct{ Message string } }
-	text := http.StatusText(a.status)
-	if json.Unmarshal(a.body.Bytes(), &said) == nil && len(said.Errors) > 0 {
+	text := http.StatusText(r.status)
+	if json.Unmarshal(r.body.Bytes(), &said) == nil && len(said.Errors) > 0 {
 		text = said.Errors[0].Message
 	}
 	kind := meta.ErrUnavailable
-	switch a.status {
+	switch r.status {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		kind = api.ErrForbidden
 	case http.StatusNotFound:
@@ -227,7 +227,7 @@ func (a *answer) err() error {
 
 // manifest returns a manifest of a repository as the registry serves it, also from an upstream.
 func (e *Editor) manifest(r *http.Request, repo meta.RepoName, reference string) (m meta.Manifest, err error) {
-	a, err := e.ask(r, question{method: http.MethodGet, path: string(repo) + "/manifests/" + reference})
+	a, err := e.ask(r, registryRequest{method: http.MethodGet, path: string(repo) + "/manifests/" + reference})
 	if err != nil {
 		return m, err
 	}

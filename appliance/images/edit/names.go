@@ -23,8 +23,8 @@ const (
 	patternsMax = 100
 )
 
-// A selection is what one name stands for. Without tag and digest, that is a whole repository.
-type selection struct {
+// An imageSelector is what one name stands for. Without tag and digest, that is a whole repository.
+type imageSelector struct {
 	text   string
 	repo   string // may be a pattern
 	tag    string // may be a pattern
@@ -35,7 +35,7 @@ type selection struct {
 func isPattern(s string) bool { return strings.ContainsAny(s, "*?") }
 
 // parse reads a name as people write it.
-func parse(text string) (s selection, err error) {
+func parse(text string) (s imageSelector, err error) {
 	s.text = text
 	if s.repo, s.tag, s.digest, err = remote.Cut(text); err != nil {
 		return s, fmt.Errorf("%w: %w", api.ErrInvalid, err)
@@ -63,7 +63,7 @@ func parse(text string) (s selection, err error) {
 }
 
 // parseOne reads the name of one image.
-func parseOne(text string) (selection, error) {
+func parseOne(text string) (imageSelector, error) {
 	s, err := parse(text)
 	if err == nil && (isPattern(s.repo) || isPattern(s.tag)) {
 		err = fmt.Errorf("%w: image %s: name one image, without * and ?", api.ErrInvalid, text)
@@ -71,7 +71,7 @@ func parseOne(text string) (selection, error) {
 	return s, err
 }
 
-func parseAll(texts []string) (all []*selection, err error) {
+func parseAll(texts []string) (all []*imageSelector, err error) {
 	if len(texts) == 0 || len(texts) > namesMax {
 		return nil, fmt.Errorf("%w: name 1 to %d images", api.ErrInvalid, namesMax)
 	}
@@ -89,8 +89,8 @@ func parseAll(texts []string) (all []*selection, err error) {
 }
 
 // byRepo sorts selections into those that name one repository, and those with a pattern of repositories.
-func byRepo(all []*selection) (named map[meta.RepoName][]*selection, patterns []*selection) {
-	named = map[meta.RepoName][]*selection{}
+func byRepo(all []*imageSelector) (named map[meta.RepoName][]*imageSelector, patterns []*imageSelector) {
+	named = map[meta.RepoName][]*imageSelector{}
 	for _, s := range all {
 		if isPattern(s.repo) {
 			patterns = append(patterns, s)
@@ -102,20 +102,20 @@ func byRepo(all []*selection) (named map[meta.RepoName][]*selection, patterns []
 }
 
 // isRepository reports whether the selection is a whole repository.
-func (s *selection) isRepository() bool { return s.tag == "" && s.digest == "" }
+func (s *imageSelector) isRepository() bool { return s.tag == "" && s.digest == "" }
 
 // exact reports whether the selection names one tag or manifest, and not a pattern.
-func (s *selection) exact() bool { return !s.isRepository() && !isPattern(s.tag) }
+func (s *imageSelector) exact() bool { return !s.isRepository() && !isPattern(s.tag) }
 
-func (s *selection) inRepo(repo meta.RepoName) bool {
+func (s *imageSelector) inRepo(repo meta.RepoName) bool {
 	return s.repo == string(repo) || isPattern(s.repo) && meta.MatchGlob(s.repo, string(repo))
 }
 
-func (s *selection) hasTag(t meta.Tag) bool {
+func (s *imageSelector) hasTag(t meta.Tag) bool {
 	return s.tag != "" && meta.MatchGlob(s.tag, string(t)) || s.isRepository()
 }
 
-func (s *selection) hasManifest(d digest.Digest) bool { return s.digest == d || s.isRepository() }
+func (s *imageSelector) hasManifest(d digest.Digest) bool { return s.digest == d || s.isRepository() }
 
 // repositories is how many names are read at once.
 const repositories = 1000
@@ -123,14 +123,14 @@ const repositories = 1000
 // among returns those of the repositories that a selection names and in which the caller may do what is asked. If the
 // caller may not, a name without a pattern is refused, and a pattern passes over the repository.
 func (e *Editor) among(
-	r *http.Request, all []*selection, names []meta.RepoName, report *api.ImagesReport, actions ...registry.Action,
+	r *http.Request, all []*imageSelector, names []meta.RepoName, report *api.ImagesReport, actions ...registry.Action,
 ) (allowed []meta.RepoName, err error) {
 	named, patterns := byRepo(all)
 	for _, name := range names {
 		if err := r.Context().Err(); err != nil {
 			return nil, err
 		}
-		if named[name] == nil && !slices.ContainsFunc(patterns, func(s *selection) bool { return s.inRepo(name) }) {
+		if named[name] == nil && !slices.ContainsFunc(patterns, func(s *imageSelector) bool { return s.inRepo(name) }) {
 			continue
 		}
 		caller, err := e.allow(r, name, actions...)
@@ -156,7 +156,7 @@ func (e *Editor) among(
 
 // candidates returns the repositories that selections name, whether they exist or not, so that the answer for a hidden
 // name shows nothing. If a selection has a pattern, candidates adds those that list returns.
-func candidates(all []*selection, list func() ([]meta.RepoName, error)) (names []meta.RepoName, err error) {
+func candidates(all []*imageSelector, list func() ([]meta.RepoName, error)) (names []meta.RepoName, err error) {
 	named, patterns := byRepo(all)
 	if len(patterns) > 0 {
 		names, err = list()

@@ -25,8 +25,8 @@ import (
 // usedWithin is how long an image stays after the end of the last pod that used it, as with the default ImagePruner.
 const usedWithin = time.Hour
 
-// A retention is one run of [Editor.Retain].
-type retention struct {
+// A retentionRun is one run of [Editor.Retain].
+type retentionRun struct {
 	*Editor
 	r     *http.Request
 	q     api.RetentionRequest
@@ -60,7 +60,7 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	if err != nil {
 		return report, err
 	}
-	run := &retention{
+	run := &retentionRun{
 		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Keep.FromRetention(usedWithin), since: since,
 		chosen: map[meta.RepoName]map[meta.Tag]bool{}, dates: newest.NewDates(e.Meta.DB, e.Open),
 	}
@@ -75,7 +75,7 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 		return report, err
 	}
 	for _, name := range changing {
-		if err := run.change(r.Context(), name, &report); err != nil {
+		if err := run.deleteTags(r.Context(), name, &report); err != nil {
 			return report, fmt.Errorf("retention stopped after %d deleted tags: %w", report.Deleted, err)
 		}
 	}
@@ -96,13 +96,13 @@ func (e *Editor) rulesFor(ctx context.Context, q api.RetentionRequest) ([]resour
 
 // dryRun decides about every tag without any change, and returns the repositories in which tags must be deleted. After
 // a dry run, the report has all decisions. Otherwise it has those of the other repositories.
-func (n *retention) dryRun(ctx context.Context, report *api.RetentionReport) (changing []meta.RepoName, err error) {
+func (n *retentionRun) dryRun(ctx context.Context, report *api.RetentionReport) (changing []meta.RepoName, err error) {
 	gone := map[meta.RepoName][]digest.Digest{}
 	names, err := n.allRepositories()
 	if err != nil {
 		return nil, err
 	}
-	var left leftovers
+	var left skippedCounts
 	for _, name := range names {
 		p, all, err := n.plan(ctx, name)
 		if err != nil {
@@ -151,7 +151,7 @@ func count(all []api.RetainedTag) (deleted int) {
 }
 
 // plan decides about the tags of one repository. It returns no plan if no rule matches any of them.
-func (n *retention) plan(ctx context.Context, name meta.RepoName) (*deletion.Plan, []api.RetainedTag, error) {
+func (n *retentionRun) plan(ctx context.Context, name meta.RepoName) (*deletion.Plan, []api.RetainedTag, error) {
 	if !slices.ContainsFunc(n.rules, func(rule resource.RetentionRule) bool { return rule.Repo(name) }) {
 		return nil, nil, ctx.Err()
 	}
@@ -208,7 +208,7 @@ type candidate struct {
 }
 
 // applyRules applies the rules to the tags of a repository.
-func (n *retention) applyRules(
+func (n *retentionRun) applyRules(
 	ctx context.Context, p *deletion.Plan, pushes map[meta.Tag]meta.LastPush,
 ) (all []api.RetainedTag, err error) {
 	by, err := n.candidates(p, pushes)
@@ -238,7 +238,7 @@ func (n *retention) applyRules(
 }
 
 // candidates returns the tags of a repository for each rule.
-func (n *retention) candidates(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) ([][]candidate, error) {
+func (n *retentionRun) candidates(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) ([][]candidate, error) {
 	by := make([][]candidate, len(n.rules))
 	pullsOf := n.Meta.PullsIn(p.Repo)
 	for _, i := range p.Items {
@@ -266,7 +266,9 @@ func (n *retention) candidates(p *deletion.Plan, pushes map[meta.Tag]meta.LastPu
 }
 
 // apply decides about the tags of one rule. kept has the reasons for the newest tags and for mirrored tags.
-func (n *retention) apply(rule resource.RetentionRule, tags []candidate, kept map[meta.Tag]string) []api.RetainedTag {
+func (n *retentionRun) apply(
+	rule resource.RetentionRule, tags []candidate, kept map[meta.Tag]string,
+) []api.RetainedTag {
 	within := max(rule.Within, rule.Pulled)
 	all := make([]api.RetainedTag, len(tags))
 	young := func(t time.Time, age time.Duration) bool { return age > 0 && t.After(n.clock.Before(n.now, age)) }
@@ -344,8 +346,8 @@ func decide(p *deletion.Plan, all []api.RetainedTag, rollouts meta.InUse) []api.
 	return all
 }
 
-// change deletes tags of one repository. It decides again, because images may be pushed or started meanwhile.
-func (n *retention) change(ctx context.Context, name meta.RepoName, report *api.RetentionReport) error {
+// deleteTags deletes tags of one repository. It decides again, because images may be pushed or started meanwhile.
+func (n *retentionRun) deleteTags(ctx context.Context, name meta.RepoName, report *api.RetentionReport) error {
 	p, all, err := n.plan(ctx, name)
 	if err != nil || p == nil {
 		return err
@@ -356,7 +358,9 @@ func (n *retention) change(ctx context.Context, name meta.RepoName, report *api.
 			waiting[all[i].Tag] = &all[i]
 		}
 	}
-	run := deletion.Run{Meta: n.Meta, Actor: n.actor, Done: func(did deletion.Result) { n.done(name, did, waiting) }}
+	run := deletion.Run{
+		Meta: n.Meta, Actor: n.actor, Done: func(did deletion.Result) { n.recordDeleted(name, did, waiting) },
+	}
 	err = run.Do(ctx, p)
 	for _, t := range waiting {
 		if t.Delete {
@@ -369,8 +373,9 @@ func (n *retention) change(ctx context.Context, name meta.RepoName, report *api.
 	return err
 }
 
-// done records what was deleted, and takes it out of waiting. The other tags of the image stay, with the error.
-func (n *retention) done(repo meta.RepoName, did deletion.Result, waiting map[meta.Tag]*api.RetainedTag) {
+// recordDeleted records what was deleted, and takes it out of waiting. The other tags of the image stay, with the
+// error.
+func (n *retentionRun) recordDeleted(repo meta.RepoName, did deletion.Result, waiting map[meta.Tag]*api.RetainedTag) {
 	rule := "retention" // for a part that goes with its image
 	for _, t := range did.Removed {
 		if decision := waiting[t]; decision != nil {
@@ -378,11 +383,11 @@ func (n *retention) done(repo meta.RepoName, did deletion.Result, waiting map[me
 		}
 		delete(waiting, t)
 		if !did.Gone {
-			n.note(api.ChangedImage{Repository: repo, Tags: []meta.Tag{t}}, rule)
+			n.audit(api.ChangedImage{Repository: repo, Tags: []meta.Tag{t}}, rule)
 		}
 	}
 	if did.Gone {
-		n.note(api.ChangedImage{Repository: repo, Digest: did.Digest, Tags: did.Tags}, rule)
+		n.audit(api.ChangedImage{Repository: repo, Digest: did.Digest, Tags: did.Tags}, rule)
 	}
 	for _, t := range did.Remove {
 		if decision := waiting[t]; decision != nil && did.Err != nil {
@@ -392,7 +397,7 @@ func (n *retention) done(repo meta.RepoName, did deletion.Result, waiting map[me
 	}
 }
 
-// note writes a deletion into the audit log, with the rule that demanded it.
-func (n *retention) note(i api.ChangedImage, rule string) {
+// audit writes a deletion into the audit log, with the rule that demanded it.
+func (n *retentionRun) audit(i api.ChangedImage, rule string) {
 	n.record(n.r, registry.Delete, registry.Caller{Name: n.actor, How: rule}, i, nil)
 }

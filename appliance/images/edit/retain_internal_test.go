@@ -11,7 +11,7 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-func (n *retention) decideAll(t *testing.T, rule resource.RetentionRule, tags []candidate) []api.RetainedTag {
+func (n *retentionRun) decideAll(t *testing.T, rule resource.RetentionRule, tags []candidate) []api.RetainedTag {
 	t.Helper()
 	kept, err := n.amongNewest(t.Context(), tags, rule.Newest)
 	if err != nil {
@@ -55,7 +55,7 @@ func TestReasonsOfRetention(t *testing.T) {
 		{rule: rule{Newest: 1, Within: day, Suspend: true}, scheduled: true},
 		{rule: rule{Newest: 3, Suspend: true}, goes: map[meta.Tag]string{"again": "not among the newest 3"}},
 	} {
-		n := &retention{now: now, q: api.RetentionRequest{Scheduled: c.scheduled}}
+		n := &retentionRun{now: now, q: api.RetentionRequest{Scheduled: c.scheduled}}
 		for _, got := range n.decideAll(t, c.rule, append([]candidate(nil), all...)) {
 			if want, goes := c.goes[got.Tag]; got.Delete != goes || goes && got.Reason != want || got.Reason == "" {
 				t.Errorf("%+v: %s goes %v: %s, want %v %s", c.rule, got.Tag, got.Delete, got.Reason, goes, want)
@@ -83,7 +83,7 @@ func TestRetentionWaitsForTheCountOfPulls(t *testing.T) {
 		ago(23): "pulls are counted since 2001-09-08, not for 24h yet",
 		ago(24): "not among the newest 1, not pulled within 24h",
 	} {
-		n := &retention{now: now, since: since}
+		n := &retentionRun{now: now, since: since}
 		reasons := map[meta.Tag]string{
 			"newest": "among the newest 1", "again": "its image was pushed again within 24h",
 			"used": "pulled within 24h", "unused": want,
@@ -105,7 +105,7 @@ func TestNothingPushesOutTheNewestBuild(t *testing.T) {
 	}
 	signature := meta.AttachedTags(digest.FromString("pruned"))[1]
 	all := []candidate{tag("again", 1, 5), tag("old", 2, 2), tag("new", 3, 3), tag(signature, 4, 4)}
-	for _, got := range new(retention).decideAll(t, resource.RetentionRule{Newest: 1}, all) {
+	for _, got := range new(retentionRun).decideAll(t, resource.RetentionRule{Newest: 1}, all) {
 		if got.Delete != (got.Tag == "old") {
 			t.Errorf("%s goes %v: %s", got.Tag, got.Delete, got.Reason)
 		}
@@ -121,14 +121,16 @@ func TestAWrongClockDeletesNoTag(t *testing.T) {
 	}
 	byAge := resource.RetentionRule{Within: time.Hour}
 	for name, c := range map[string]struct {
-		run  retention
+		run  retentionRun
 		rule resource.RetentionRule
 		goes int
 	}{
-		"time has passed":  {retention{now: now}, byAge, 2},
-		"a wrong clock":    {retention{now: now, wrong: api.ErrConflict}, byAge, 0},
-		"a jump":           {retention{now: now, clock: meta.ClockState{Gaps: []meta.Gap{{From: then, To: now}}}}, byAge, 0},
-		"time stood still": {retention{now: now}, resource.RetentionRule{Newest: 1}, 1},
+		"time has passed": {retentionRun{now: now}, byAge, 2},
+		"a wrong clock":   {retentionRun{now: now, wrong: api.ErrConflict}, byAge, 0},
+		"a jump": {
+			retentionRun{now: now, clock: meta.ClockState{Gaps: []meta.Gap{{From: then, To: now}}}}, byAge, 0,
+		},
+		"time stood still": {retentionRun{now: now}, resource.RetentionRule{Newest: 1}, 1},
 	} {
 		got := c.run.decideAll(t, c.rule, []candidate{tag("f3a9c1e", 1), tag("07c2b11", 2)})
 		if count(got) != c.goes || got[0].Tag != "07c2b11" || got[0].Delete != (c.goes == 2) {

@@ -8,38 +8,38 @@ import (
 	"skerry.dev/skerry/appliance/registry/deletion"
 )
 
-// leftovers counts the images that retention leaves, although a user may expect their deletion.
-type leftovers struct {
+// skippedCounts counts the images that retention leaves, although a user may expect their deletion.
+type skippedCounts struct {
 	unordered, untagged int
 	example             string // the first unordered tag
 }
 
-// add counts the leftovers of one repository.
-func (l *leftovers) add(p *deletion.Plan, decisions []api.RetainedTag) {
+// add counts the skipped images of one repository.
+func (c *skippedCounts) add(p *deletion.Plan, decisions []api.RetainedTag) {
 	for _, t := range decisions {
 		if t.Reason != newest.Unordered {
 			continue
 		}
-		if l.unordered == 0 {
-			l.example = string(t.Repository) + ":" + string(t.Tag)
+		if c.unordered == 0 {
+			c.example = string(t.Repository) + ":" + string(t.Tag)
 		}
-		l.unordered++
+		c.unordered++
 	}
 	for _, i := range p.Items {
 		if i.Untagged() {
-			l.untagged++
+			c.untagged++
 		}
 	}
 }
 
 // explain adds the warning and the hint to a report.
-func (l *leftovers) explain(report *api.RetentionReport) {
-	if l.unordered > 0 {
+func (c *skippedCounts) explain(report *api.RetentionReport) {
+	if c.unordered > 0 {
 		report.Warning = fmt.Sprintf("Imported tags without a number or a build date are kept: %d, such as %s. "+
-			"Delete them with skerry rm, or match them with an earlier rule that has no count.", l.unordered, l.example)
+			"Delete them with skerry rm, or match them with an earlier rule that has no count.", c.unordered, c.example)
 	}
-	if l.untagged > 0 {
+	if c.untagged > 0 {
 		report.Hint = fmt.Sprintf("Retention does not delete old revisions of tags or other untagged images. "+
-			"These repositories have %d. An ImagePruner deletes them; preview that with skerry prune --dry-run.", l.untagged)
+			"These repositories have %d. An ImagePruner deletes them; preview that with skerry prune --dry-run.", c.untagged)
 	}
 }

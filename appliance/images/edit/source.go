@@ -16,15 +16,15 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// served is the [graph.Source] for a repository as the registry serves it to the caller of r. So the source of a copy
-// may be a cache that does not have all parts yet.
-type served struct {
+// registrySource is the [graph.Source] for a repository as the registry serves it to the caller of r. So the source of
+// a copy may be a cache that does not have all parts yet.
+type registrySource struct {
 	graph.Stored
 	editor *Editor
 	r      *http.Request
 }
 
-func (s served) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
+func (s registrySource) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
 	m, err := s.editor.manifest(s.r.WithContext(ctx), s.Repo, d.String())
 	if errors.Is(err, meta.ErrNotFound) {
 		err = graph.Absent(err)
@@ -32,7 +32,7 @@ func (s served) Manifest(ctx context.Context, d digest.Digest) (string, []byte, 
 	return m.MediaType, m.Payload, err
 }
 
-func (s served) Resolve(ctx context.Context, tag string) (digest.Digest, error) {
+func (s registrySource) Resolve(ctx context.Context, tag string) (digest.Digest, error) {
 	var stale error
 	if t := meta.Tag(tag); t != graph.FallbackTag(t.AttachedTo()) { // a cache reads that tag for its list of referrers
 		stale = s.refresh(ctx, "/manifests/"+tag)
@@ -44,7 +44,7 @@ func (s served) Resolve(ctx context.Context, tag string) (digest.Digest, error) 
 	return d, cmp.Or(stale, err)
 }
 
-func (s served) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
+func (s registrySource) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
 	stale := s.refresh(ctx, "/referrers/"+d.String())
 	all, err := s.Stored.Referrers(ctx, d)
 	return all, cmp.Or(err, stale)
@@ -52,11 +52,11 @@ func (s served) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descr
 
 // refresh makes a cache fetch a tag or a list of referrers. It returns [graph.ErrStale] if that fails, because a copy
 // of a cached image must not depend on the upstream.
-func (s served) refresh(ctx context.Context, path string) error {
+func (s registrySource) refresh(ctx context.Context, path string) error {
 	if !s.editor.Cache.Asks(s.Repo) {
 		return nil
 	}
-	a, err := s.editor.ask(s.r.WithContext(ctx), question{method: http.MethodGet, path: string(s.Repo) + path})
+	a, err := s.editor.ask(s.r.WithContext(ctx), registryRequest{method: http.MethodGet, path: string(s.Repo) + path})
 	switch {
 	case errors.Is(err, meta.ErrNotFound) && !remote.StaleAbsence(a.status, a.head):
 	case err != nil && !errors.Is(err, meta.ErrNotFound):
@@ -67,8 +67,8 @@ func (s served) refresh(ctx context.Context, path string) error {
 	return nil
 }
 
-// upstreamFailure returns a failed response of a cache as [graph.ErrStale]. It drops the kind that [answer.err] gives
-// to each 429 and 503, because that blames the metadata.
+// upstreamFailure returns a failed response of a cache as [graph.ErrStale]. It drops the kind that
+// [responseRecorder.err] gives to each 429 and 503, because that blames the metadata.
 func upstreamFailure(err error) error {
 	if text, is := strings.CutPrefix(err.Error(), meta.ErrUnavailable.Error()+": "); is {
 		err = errors.New(text)

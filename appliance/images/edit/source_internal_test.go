@@ -8,7 +8,7 @@ import (
 )
 
 func TestAFailedUpstreamDoesNotBlameTheMetadata(t *testing.T) {
-	a := answer{status: http.StatusTooManyRequests}
+	a := responseRecorder{status: http.StatusTooManyRequests}
 	if err := upstreamFailure(a.err()); !graph.Incomplete(err) || err.Error() != "Too Many Requests" {
 		t.Errorf("got %v", err)
 	}

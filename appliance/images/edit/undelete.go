@@ -43,7 +43,7 @@ func (e *Editor) UndeleteImages(
 		if err != nil && !meta.Absent(err) {
 			return report, err
 		}
-		u := &restoration{Editor: e, r: r, who: who, repo: repo, report: &report, seen: map[meta.Tag]bool{}}
+		u := &restorer{Editor: e, r: r, who: who, repo: repo, report: &report, seen: map[meta.Tag]bool{}}
 		if err := u.restoreAll(r.Context(), all, deleted, progress); err != nil {
 			return report, err
 		}
@@ -107,7 +107,7 @@ func (e *Editor) Undelete(ctx context.Context, q api.UndeleteRequest, actor stri
 }
 
 // notDeleted says why a name restores nothing. The caller may pull from the repository, unless that is a pattern.
-func (e *Editor) notDeleted(s *selection) string {
+func (e *Editor) notDeleted(s *imageSelector) string {
 	if s.exact() && s.tag != "" {
 		if at, err := e.Meta.ResolveTag(meta.RepoName(s.repo), meta.Tag(s.tag)); err == nil {
 			return "it is not deleted: the tag points to " + at.Digest.String()
@@ -116,8 +116,8 @@ func (e *Editor) notDeleted(s *selection) string {
 	return "nothing with this name can be restored; skerry deleted lists what can"
 }
 
-// A restoration restores images of one repository.
-type restoration struct {
+// A restorer restores images of one repository.
+type restorer struct {
 	*Editor
 	r      *http.Request
 	who    registry.Caller
@@ -128,26 +128,26 @@ type restoration struct {
 }
 
 // restoreAll restores what is selected, and then what belongs to it.
-func (u *restoration) restoreAll(
-	ctx context.Context, all []*selection, deleted []meta.Deleted, progress func(api.ImagesReport),
+func (r *restorer) restoreAll(
+	ctx context.Context, all []*imageSelector, deleted []meta.Deleted, progress func(api.ImagesReport),
 ) error {
 	for _, d := range deleted {
-		if err := u.restore(ctx, all, d); err != nil {
+		if err := r.restore(ctx, all, d); err != nil {
 			return err
 		}
-		if u.report.Done = len(u.report.Images); u.report.Done > 0 && u.report.Done%progressEvery == 0 {
-			progress(api.ImagesReport{Done: u.report.Done})
+		if r.report.Done = len(r.report.Images); r.report.Done > 0 && r.report.Done%progressEvery == 0 {
+			progress(api.ImagesReport{Done: r.report.Done})
 		}
 	}
-	return u.restoreParts(ctx)
+	return r.restoreParts(ctx)
 }
 
 // restore restores what of d is selected. An older deletion of a tag that came back already is passed over.
-func (u *restoration) restore(ctx context.Context, all []*selection, d meta.Deleted) error {
+func (r *restorer) restore(ctx context.Context, all []*imageSelector, d meta.Deleted) error {
 	manifest := false
 	var tags []meta.Tag
 	for _, s := range all {
-		if !s.inRepo(u.repo) {
+		if !s.inRepo(r.repo) {
 			continue
 		}
 		if s.hasManifest(d.Digest) {
@@ -160,82 +160,82 @@ func (u *restoration) restore(ctx context.Context, all []*selection, d meta.Dele
 		}
 	}
 	if manifest && d.Tag == "" {
-		return u.restoreManifest(ctx, d)
+		return r.restoreManifest(ctx, d)
 	}
 	if manifest {
 		tags = d.Tags
 	}
 	slices.Sort(tags)
 	for _, t := range slices.Compact(tags) {
-		if u.seen[t] {
+		if r.seen[t] {
 			continue
 		}
-		u.seen[t] = true
-		if err := u.restoreTag(ctx, t, d.Digest); err != nil {
+		r.seen[t] = true
+		if err := r.restoreTag(ctx, t, d.Digest); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (u *restoration) restoreManifest(ctx context.Context, d meta.Deleted) error {
+func (r *restorer) restoreManifest(ctx context.Context, d meta.Deleted) error {
 	var err error
-	if !u.report.DryRun {
-		_, err = u.Meta.UndeleteManifest(ctx, u.repo, d.Digest, u.who.Name)
+	if !r.report.DryRun {
+		_, err = r.Meta.UndeleteManifest(ctx, r.repo, d.Digest, r.who.Name)
 	}
 	if errors.Is(err, meta.ErrNotFound) {
 		return nil // it came back with a tag
 	}
 	tags := d.Tags
-	if err == nil && !u.report.DryRun { // a tag that was set again keeps its image
-		tags, err = u.Meta.TagsOn(u.repo, d.Digest)
+	if err == nil && !r.report.DryRun { // a tag that was set again keeps its image
+		tags, err = r.Meta.TagsOn(r.repo, d.Digest)
 	}
 	for _, t := range tags {
-		u.seen[t] = true
+		r.seen[t] = true
 	}
-	return u.done(api.ChangedImage{Repository: u.repo, Digest: d.Digest, Tags: tags}, err)
+	return r.recordRestored(api.ChangedImage{Repository: r.repo, Digest: d.Digest, Tags: tags}, err)
 }
 
-func (u *restoration) restoreTag(ctx context.Context, t meta.Tag, d digest.Digest) error {
+func (r *restorer) restoreTag(ctx context.Context, t meta.Tag, d digest.Digest) error {
 	var err error
-	if !u.report.DryRun {
-		_, err = u.Meta.UndeleteTag(ctx, u.repo, t, u.who.Name)
+	if !r.report.DryRun {
+		_, err = r.Meta.UndeleteTag(ctx, r.repo, t, r.who.Name)
 	}
 	if errors.Is(err, meta.ErrConflict) {
-		u.report.Refused = append(u.report.Refused, api.RefusedImage{
-			Image: string(u.repo) + ":" + string(t),
+		r.report.Refused = append(r.report.Refused, api.RefusedImage{
+			Image: string(r.repo) + ":" + string(t),
 			Reason: fmt.Sprintf("the tag exists again; to restore the deleted image beside it, run skerry undelete %s@%s",
-				u.repo, d),
+				r.repo, d),
 		})
 		return nil
 	}
-	return u.done(api.ChangedImage{Repository: u.repo, Digest: d, Tags: []meta.Tag{t}}, err)
+	return r.recordRestored(api.ChangedImage{Repository: r.repo, Digest: d, Tags: []meta.Tag{t}}, err)
 }
 
-// done records a restored image.
-func (u *restoration) done(i api.ChangedImage, err error) error {
-	if !u.report.DryRun {
-		u.record(u.r, "undelete", u.who, i, err)
+// recordRestored records a restored image.
+func (r *restorer) recordRestored(i api.ChangedImage, err error) error {
+	if !r.report.DryRun {
+		r.record(r.r, "undelete", r.who, i, err)
 	}
 	if err != nil {
 		return err
 	}
-	u.back = append(u.back, i.Digest)
-	u.report.Manifests++
-	u.report.Images = append(u.report.Images, i)
+	r.back = append(r.back, i.Digest)
+	r.report.Manifests++
+	r.report.Images = append(r.report.Images, i)
 	return nil
 }
 
 // restoreParts restores what belongs to the images that came back: the images for single platforms, signatures, and
 // other artifacts about them.
-func (u *restoration) restoreParts(ctx context.Context) error {
-	if u.report.DryRun {
+func (r *restorer) restoreParts(ctx context.Context) error {
+	if r.report.DryRun {
 		return nil
 	}
-	parts, err := deletion.Restore(ctx, u.Meta, u.repo, u.back, u.who.Name)
+	parts, err := deletion.Restore(ctx, r.Meta, r.repo, r.back, r.who.Name)
 	for _, m := range parts {
-		u.record(u.r, "undelete", u.who, api.ChangedImage{Repository: u.repo, Digest: m.Digest, Tags: m.Tags}, nil)
+		r.record(r.r, "undelete", r.who, api.ChangedImage{Repository: r.repo, Digest: m.Digest, Tags: m.Tags}, nil)
 	}
-	u.report.Manifests += len(parts)
+	r.report.Manifests += len(parts)
 	return err
 }

@@ -30,7 +30,7 @@ type Opener = func(context.Context, digest.Digest) (io.ReadSeekCloser, error)
 type Dates struct {
 	meta  *meta.DB
 	open  Opener
-	known lru.Cache[reference, dated]
+	known lru.Cache[reference, imageDate]
 }
 
 type reference struct {
@@ -38,15 +38,15 @@ type reference struct {
 	digest digest.Digest
 }
 
-// dated is the date of an image, or the entries of an index.
-type dated struct {
+// imageDate is the date of an image, or the entries of an index.
+type imageDate struct {
 	built    time.Time
 	children []digest.Digest
 }
 
 // NewDates returns a Dates that has read nothing yet.
 func NewDates(db *meta.DB, open Opener) *Dates {
-	return &Dates{db, open, lru.New[reference, dated](datesMax)}
+	return &Dates{db, open, lru.New[reference, imageDate](datesMax)}
 }
 
 // of returns the build date of an image, or the latest one of an index. It is zero if no stored part has a date.
@@ -70,7 +70,7 @@ func (d *Dates) of(ctx context.Context, repo meta.RepoName, root digest.Digest) 
 }
 
 // read returns [meta.ErrNotFound] if only an upstream has the manifest or its configuration.
-func (d *Dates) read(ctx context.Context, ref reference) (dated, error) {
+func (d *Dates) read(ctx context.Context, ref reference) (imageDate, error) {
 	result, known := d.known.Get(ref)
 	if known {
 		return result, nil

@@ -19,23 +19,23 @@ import (
 
 // An event is a change of a tag, or of the state of the registry, as it is stored in a queue.
 type event struct {
-	ID        string        `json:"id"` // the same whenever the change is read
-	Kind      string        `json:"kind"`
-	Repo      meta.RepoName `json:"repo"`
-	Tag       meta.Tag      `json:"tag"`
-	Digest    digest.Digest `json:"digest"`           // for a deletion, the manifest that the tag had
-	Before    digest.Digest `json:"before,omitempty"` // the manifest that a moved tag had
-	MediaType string        `json:"mediaType,omitempty"`
-	Size      int64         `json:"size,omitempty"` // of the manifest
-	Time      time.Time     `json:"time"`
-	Actor     string        `json:"actor,omitempty"`
-	Health    *health       `json:"health,omitempty"`  // only of the events without an image
-	Request   *request      `json:"request,omitempty"` // only of [resource.PullEvent]
-	Change    *change       `json:"change,omitempty"`  // only of [resource.ProblemEvent]
+	ID        string         `json:"id"` // the same whenever the change is read
+	Kind      string         `json:"kind"`
+	Repo      meta.RepoName  `json:"repo"`
+	Tag       meta.Tag       `json:"tag"`
+	Digest    digest.Digest  `json:"digest"`           // for a deletion, the manifest that the tag had
+	Before    digest.Digest  `json:"before,omitempty"` // the manifest that a moved tag had
+	MediaType string         `json:"mediaType,omitempty"`
+	Size      int64          `json:"size,omitempty"` // of the manifest
+	Time      time.Time      `json:"time"`
+	Actor     string         `json:"actor,omitempty"`
+	Health    *health        `json:"health,omitempty"`  // only of the events without an image
+	Request   *requestInfo   `json:"request,omitempty"` // only of [resource.PullEvent]
+	Change    *problemChange `json:"change,omitempty"`  // only of [resource.ProblemEvent]
 }
 
-// A request is the pull of a client, as the Distribution registry describes it.
-type request struct {
+// A requestInfo is the pull of a client, as the Distribution registry describes it.
+type requestInfo struct {
 	Address   string `json:"address,omitempty"`
 	UserAgent string `json:"userAgent,omitempty"`
 	Instance  string `json:"instance"` // identifies the process that served the client
@@ -58,8 +58,9 @@ func eventOf(c meta.TagChange) event {
 	return e
 }
 
-// described returns the event with the media type and the size of its manifest, unless the manifest is deleted already.
-func (e event) described(m *meta.Store) event {
+// withManifestInfo returns the event with the media type and the size of its manifest, unless the manifest is deleted
+// already.
+func (e event) withManifestInfo(m *meta.Store) event {
 	if found, size, err := m.StatManifest(e.Repo, e.Digest); err == nil {
 		e.MediaType, e.Size = found.MediaType, size
 	}

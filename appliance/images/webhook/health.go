@@ -18,21 +18,21 @@ type health struct {
 	Message string `json:"message,omitempty"`
 }
 
-// A watch finds out when the health has changed. It is owned by one goroutine.
-type watch struct {
+// A healthWatcher finds out when the health has changed. It is owned by one goroutine.
+type healthWatcher struct {
 	conditions func() ([]resource.Condition, error)
 	settles    time.Duration // how long the health must stay the same
 
-	looked, since time.Time
+	polled, since time.Time
 	seen          health
 }
 
-// look returns the health. settled is false as long as it may be temporary.
-func (h *watch) look() (now health, settled bool, err error) {
-	if time.Since(h.looked) < h.settles/healthLooks {
+// poll returns the health. settled is false as long as it may be temporary.
+func (h *healthWatcher) poll() (now health, settled bool, err error) {
+	if time.Since(h.polled) < h.settles/healthLooks {
 		return h.seen, false, nil
 	}
-	h.looked = time.Now()
+	h.polled = time.Now()
 	all, err := h.conditions()
 	if err != nil {
 		return h.seen, false, err
@@ -43,14 +43,14 @@ func (h *watch) look() (now health, settled bool, err error) {
 		}
 	}
 	if now.Reason != h.seen.Reason || h.since.IsZero() {
-		h.since = h.looked
+		h.since = h.polled
 	}
 	h.seen = now
-	return now, h.looked.Sub(h.since) >= h.settles, nil
+	return now, h.polled.Sub(h.since) >= h.settles, nil
 }
 
-// report adds an event to the queue if the webhook does not know this health.
-func (w *worker) report(ctx context.Context, hook resource.Webhook) error {
+// reportHealth adds an event to the queue if the webhook does not know this health.
+func (w *worker) reportHealth(ctx context.Context, hook resource.Webhook) error {
 	w.mu.Lock()
 	now := w.health
 	w.mu.Unlock()

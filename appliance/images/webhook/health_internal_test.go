@@ -12,7 +12,7 @@ import (
 func TestOnlyAHealthThatLastsIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var degraded []resource.Condition
-		h := watch{
+		h := healthWatcher{
 			conditions: func() ([]resource.Condition, error) { return degraded, nil },
 			settles:    config.Defaults().HealthTime,
 		}
@@ -33,7 +33,7 @@ func TestOnlyAHealthThatLastsIsReported(t *testing.T) {
 				degraded = []resource.Condition{{Type: "Degraded", Status: "True", Reason: step.reason}}
 			}
 			for range step.lasts / lookEvery {
-				if now, settled, _ := h.look(); settled {
+				if now, settled, _ := h.poll(); settled {
 					reported = now.Reason
 				}
 				<-time.After(lookEvery)

@@ -12,9 +12,9 @@ import (
 // pauseMax is the longest pause that a program can ask for.
 const pauseMax = 24 * time.Hour
 
-// A hold is the wish of a program to get no requests, for a time or for good. See section 2.2 of "HTTP 1.1 Web Hooks
-// for Event Delivery" of CloudEvents. The zero value holds nothing back.
-type hold struct {
+// A deliveryHold is the request of a program to get no requests, for a time or for good. See section 2.2 of "HTTP 1.1
+// Web Hooks for Event Delivery" of CloudEvents. The zero value holds nothing back.
+type deliveryHold struct {
 	URL   digest.Digest `json:"url"` // not the URL itself, which can contain a password
 	Since time.Time     `json:"since"`
 	Pause time.Duration `json:"pause,omitempty"`
@@ -22,16 +22,16 @@ type hold struct {
 }
 
 // holdOf returns the hold that the program at url asks for with a failure.
-func holdOf(failure error, url string, now time.Time) hold {
+func holdOf(failure error, url string, now time.Time) deliveryHold {
 	var status *statusError
 	if !errors.As(failure, &status) || status.code != http.StatusGone && status.pause == 0 {
-		return hold{}
+		return deliveryHold{}
 	}
-	return hold{URL: digest.FromString(url), Since: now, Pause: status.pause, Gone: status.code == http.StatusGone}
+	return deliveryHold{URL: digest.FromString(url), Since: now, Pause: status.pause, Gone: status.code == http.StatusGone}
 }
 
-// left returns how long no request may go to url, or 0.
-func (h hold) left(url string, now time.Time) time.Duration {
+// remaining returns how long no request may go to url, or 0.
+func (h deliveryHold) remaining(url string, now time.Time) time.Duration {
 	switch {
 	case h.URL != digest.FromString(url):
 		return 0
@@ -44,7 +44,7 @@ func (h hold) left(url string, now time.Time) time.Duration {
 }
 
 // advice returns the end of the problem in the status: the effect of the hold, and how to end it.
-func (h hold) advice() string {
+func (h deliveryHold) advice() string {
 	switch {
 	case h.Gone:
 		return "; the URL is gone, so it gets no more requests until you change spec.url or spec.sendAgain"

@@ -35,7 +35,7 @@ func TestAHoldEndsWithItsTimeOrItsURL(t *testing.T) {
 	gone := holdOf(&statusError{code: http.StatusGone}, "a", now)
 	for _, c := range []struct {
 		name        string
-		hold        hold
+		hold        deliveryHold
 		url         string
 		after, want time.Duration
 	}{
@@ -47,7 +47,7 @@ func TestAHoldEndsWithItsTimeOrItsURL(t *testing.T) {
 		{"another URL", gone, "b", 0, 0},
 		{"another failure", holdOf(&statusError{code: http.StatusTooManyRequests}, "a", now), "a", 0, 0},
 	} {
-		if got := c.hold.left(c.url, now.Add(c.after)); got != c.want {
+		if got := c.hold.remaining(c.url, now.Add(c.after)); got != c.want {
 			t.Errorf("%s: %s left, want %s", c.name, got, c.want)
 		}
 	}

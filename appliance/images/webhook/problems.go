@@ -18,34 +18,34 @@ import (
 // These keep the state of a webhook and its events below the size limit of a record.
 const reportedMax, problemTextMax = 200, 600
 
-// A change is the beginning or the end of a problem.
-type change struct {
+// A problemChange is the beginning or the end of a problem.
+type problemChange struct {
 	problem.Problem
 	Resolved bool `json:"resolved,omitempty"`
 }
 
-// A sighting has the serious problems of the last looks, each as it was when it first appeared.
-type sighting struct {
+// observedProblems has the serious problems of the last polls, each as it was when it first appeared.
+type observedProblems struct {
 	always []problem.Problem // in each look
 	ever   []problem.Problem // in any look
 }
 
 // changes returns what a webhook must learn if it knows the reported problems. A problem ends only when it is known to
 // be gone.
-func (s sighting) changes(reported []problem.Problem) (all []change) {
+func (o observedProblems) changes(reported []problem.Problem) (all []problemChange) {
 	for _, p := range reported {
 		remains := func(now problem.Problem) bool {
 			return now.Same(p) || now.Hides(p.Reason.Row().Topic) || now.Reason == problem.NodesAway && p.Node != ""
 		}
-		if !slices.ContainsFunc(s.ever, remains) {
-			all = append(all, change{p, true})
+		if !slices.ContainsFunc(o.ever, remains) {
+			all = append(all, problemChange{p, true})
 		}
 	}
 	room := reportedMax - len(reported) + len(all)
-	for _, p := range s.always {
+	for _, p := range o.always {
 		if room > 0 && !slices.ContainsFunc(reported, p.Same) {
 			p.Text = strings.ToValidUTF8(p.Text[:min(len(p.Text), problemTextMax)], "")
-			all = append(all, change{p, false})
+			all = append(all, problemChange{p, false})
 			room--
 		}
 	}
@@ -53,7 +53,7 @@ func (s sighting) changes(reported []problem.Problem) (all []change) {
 }
 
 // after returns the reported problems after some changes.
-func after(reported []problem.Problem, changes []change) []problem.Problem {
+func after(reported []problem.Problem, changes []problemChange) []problem.Problem {
 	reported = slices.Clone(reported)
 	for _, c := range changes {
 		if c.Resolved {
@@ -65,56 +65,58 @@ func after(reported []problem.Problem, changes []change) []problem.Problem {
 	return reported
 }
 
-// lasting finds the problems that last, and those that stay away. It is owned by one goroutine.
-type lasting struct {
+// problemWatcher finds the problems that last, and those that stay away. It is owned by one goroutine.
+type problemWatcher struct {
 	list    func(context.Context) []problem.Problem
 	settles time.Duration
 
-	looked time.Time
-	looks  [][]problem.Problem // the oldest first
-	last   sighting
+	polled time.Time
+	polls  [][]problem.Problem // the oldest first
+	last   observedProblems
 }
 
-// look returns the sighting. It returns false unless it is time for a look, and the looks cover the settling time.
-func (l *lasting) look(ctx context.Context) (s sighting, ok bool) {
-	if time.Since(l.looked) < l.settles/healthLooks {
+// poll returns the observed problems. It returns false unless it is time for a poll, and the polls cover the settling
+// time.
+func (pw *problemWatcher) poll(ctx context.Context) (s observedProblems, ok bool) {
+	if time.Since(pw.polled) < pw.settles/healthLooks {
 		return s, false
 	}
-	l.looked = time.Now()
-	l.looks = append(l.looks[max(0, len(l.looks)-healthLooks):], problem.Serious(l.list(ctx)))
-	for _, p := range slices.Concat(l.looks...) {
+	pw.polled = time.Now()
+	pw.polls = append(pw.polls[max(0, len(pw.polls)-healthLooks):], problem.Serious(pw.list(ctx)))
+	for _, p := range slices.Concat(pw.polls...) {
 		if slices.ContainsFunc(s.ever, p.Same) {
 			continue
 		}
-		if i := slices.IndexFunc(l.last.ever, p.Same); i >= 0 {
-			p = l.last.ever[i] // a changed text would wake the workers, and so end their backoff
+		if i := slices.IndexFunc(pw.last.ever, p.Same); i >= 0 {
+			p = pw.last.ever[i] // a changed text would wake the workers, and so end their backoff
 		}
 		s.ever = append(s.ever, p)
-		if !slices.ContainsFunc(l.looks, func(look []problem.Problem) bool { return !slices.ContainsFunc(look, p.Same) }) {
+		if !slices.ContainsFunc(pw.polls, func(look []problem.Problem) bool { return !slices.ContainsFunc(look, p.Same) }) {
 			s.always = append(s.always, p)
 		}
 	}
-	l.last = s
-	return s, len(l.looks) > healthLooks && ctx.Err() == nil
+	pw.last = s
+	return s, len(pw.polls) > healthLooks && ctx.Err() == nil
 }
 
-// spread gives the sighting to the workers that want it. Without such a worker, it does not ask for the problems.
-func (l *lasting) spread(ctx context.Context, workers map[string]*worker) {
+// notifyWorkers gives the observed problems to the workers that want them. Without such a worker, it does not ask for
+// the problems.
+func (pw *problemWatcher) notifyWorkers(ctx context.Context, workers map[string]*worker) {
 	wanting := slices.DeleteFunc(slices.Collect(maps.Values(workers)), func(w *worker) bool {
 		return !w.settings().WantsProblems()
 	})
 	if len(wanting) == 0 {
-		l.looks, l.last = nil, sighting{}
+		pw.polls, pw.last = nil, observedProblems{}
 		return
 	}
-	if s, ok := l.look(ctx); ok {
+	if s, ok := pw.poll(ctx); ok {
 		for _, w := range wanting {
 			w.setProblems(&s)
 		}
 	}
 }
 
-func (w *worker) setProblems(s *sighting) {
+func (w *worker) setProblems(s *observedProblems) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !reflect.DeepEqual(w.problems, s) {

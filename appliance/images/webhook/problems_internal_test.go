@@ -22,18 +22,18 @@ func TestProblemEventsFollowTheModel(t *testing.T) {
 		var open bool
 		var reported []problem.Problem
 		list := func(context.Context) []problem.Problem { return states[state] }
-		l, r := lasting{list: list, settles: healthLooks * time.Second}, rand.New(rand.NewPCG(1, 0))
+		l, r := problemWatcher{list: list, settles: healthLooks * time.Second}, rand.New(rand.NewPCG(1, 0))
 		for step := range 5000 {
 			if next := r.IntN(10); next < len(states) && next != state {
 				state, looks = next, 0
 			} else if r.IntN(30) == 0 { // another node leads
-				l, looks = lasting{list: list, settles: l.settles}, 0
+				l, looks = problemWatcher{list: list, settles: l.settles}, 0
 			}
 			if looks++; looks > healthLooks {
 				open = state == stale || open && state != gone
 			}
 			<-time.After(time.Second)
-			if s, ok := l.look(t.Context()); ok {
+			if s, ok := l.poll(t.Context()); ok {
 				reported = after(reported, s.changes(reported))
 			}
 			if slices.ContainsFunc(reported, states[stale][0].Same) != open {

@@ -31,53 +31,53 @@ const (
 	clientTextMax = 255             // bytes of a text that comes from the client
 )
 
-// notes are the events for pulls that are not stored yet, by the UID of the webhook.
-type notes struct {
+// A pullBuffer has the events for pulls that are not stored yet, by the UID of the webhook.
+type pullBuffer struct {
 	mu     sync.Mutex // guards events; never held across I/O
 	events map[string][]event
 }
 
 // add notes an event. It returns false if there are too many.
-func (n *notes) add(uid string, e event) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.events[uid]) >= pullsMax {
+func (b *pullBuffer) add(uid string, e event) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.events[uid]) >= pullsMax {
 		return false
 	}
-	if n.events == nil {
-		n.events = map[string][]event{}
+	if b.events == nil {
+		b.events = map[string][]event{}
 	}
-	n.events[uid] = append(n.events[uid], e)
+	b.events[uid] = append(b.events[uid], e)
 	return true
 }
 
 // first returns the oldest events.
-func (n *notes) first(uid string) []event {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	all := n.events[uid]
+func (b *pullBuffer) first(uid string) []event {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	all := b.events[uid]
 	return all[:min(len(all), pageMax)]
 }
 
 // drop removes the oldest events.
-func (n *notes) drop(uid string, count int) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.events[uid] = n.events[uid][count:]; len(n.events[uid]) == 0 {
-		delete(n.events, uid)
+func (b *pullBuffer) drop(uid string, count int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.events[uid] = b.events[uid][count:]; len(b.events[uid]) == 0 {
+		delete(b.events, uid)
 	}
 }
 
 // keep drops the events for all other webhooks.
-func (n *notes) keep(uids map[string]bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	maps.DeleteFunc(n.events, func(uid string, _ []event) bool { return !uids[uid] })
+func (b *pullBuffer) keep(uids map[string]bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	maps.DeleteFunc(b.events, func(uid string, _ []event) bool { return !uids[uid] })
 }
 
 // store writes the noted events into records, from which the leader takes them. While a webhook has too many records,
 // its events stay noted.
-func (n *notes) store(ctx context.Context, m *meta.Store, uid string) error {
+func (b *pullBuffer) store(ctx context.Context, m *meta.Store, uid string) error {
 	stored, err := pullsKind.List(m.DB)
 	if err != nil {
 		return err
@@ -89,18 +89,18 @@ func (n *notes) store(ctx context.Context, m *meta.Store, uid string) error {
 		}
 	}
 	for ; pages < pullPagesMax; pages++ {
-		events := slices.Clone(n.first(uid))
+		events := slices.Clone(b.first(uid))
 		if len(events) == 0 {
 			return nil
 		}
 		for i, e := range events {
-			events[i] = e.described(m)
+			events[i] = e.withManifestInfo(m)
 		}
 		name := pageName(time.Now().UnixNano()) + "-" + events[0].ID // other nodes may write at the same time
 		if err := pullsKind.Put(ctx, m, uid, name, events); err != nil {
 			return err
 		}
-		n.drop(uid, len(events))
+		b.drop(uid, len(events))
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (s *Sender) Pulled(r *http.Request, actor string, repo meta.RepoName, tag m
 		e := event{
 			ID: rand.Text(), Kind: resource.PullEvent, Repo: repo, Tag: tag, Digest: d,
 			Time: s.Cluster.Clock.Now().UTC(), Actor: clientText(actor),
-			Request: &request{Address: r.RemoteAddr, UserAgent: clientText(r.UserAgent()), Instance: s.instance},
+			Request: &requestInfo{Address: r.RemoteAddr, UserAgent: clientText(r.UserAgent()), Instance: s.instance},
 		}
 		if !s.pulls.add(hook.UID, e) {
 			s.metrics.dropped.WithLabelValues(name).Inc()

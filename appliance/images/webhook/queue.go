@@ -20,7 +20,7 @@ const (
 	// names are numbers that grow.
 	pageKind record.Kind[page] = "WebhookQueue"
 	// stateKind is the kind of the records with the state of the deliveries. The name of a record is the UID.
-	stateKind record.Kind[state] = "WebhookState"
+	stateKind record.Kind[deliveryState] = "WebhookState"
 
 	pageMax  = 200    // events in one record
 	queueMax = 10_000 // events in one queue; further ones wait in the histories of their tags
@@ -44,20 +44,20 @@ type position struct {
 	Steps uint64   `json:"steps,omitempty"` // of the registry's time, before Time was read
 }
 
-// A state has the result of the last deliveries.
-type state struct {
-	Problem      string    `json:"problem,omitempty"` // of the last delivery; "" if it succeeded
-	FailingSince time.Time `json:"failingSince,omitzero"`
-	SendAgain    string    `json:"sendAgain,omitempty"` // the setting when dead letters were last sent again
-	Degraded     string    `json:"degraded,omitempty"`  // the reason that was last reported; "" if there was none
-	Hold         hold      `json:"hold,omitzero"`
-	Dead         []dead    `json:"dead,omitempty"` // oldest first
+// A deliveryState has the result of the last deliveries.
+type deliveryState struct {
+	Problem      string       `json:"problem,omitempty"` // of the last delivery; "" if it succeeded
+	FailingSince time.Time    `json:"failingSince,omitzero"`
+	SendAgain    string       `json:"sendAgain,omitempty"` // the setting when dead letters were last sent again
+	Degraded     string       `json:"degraded,omitempty"`  // the reason that was last reported; "" if there was none
+	Hold         deliveryHold `json:"hold,omitzero"`
+	Dead         []deadLetter `json:"dead,omitempty"` // oldest first
 
 	Reported []problem.Problem `json:"reported,omitempty"` // the problems whose end was not reported yet
 }
 
-// A dead is an event that was given up.
-type dead struct {
+// A deadLetter is an event that was given up.
+type deadLetter struct {
 	event
 	Problem string `json:"problem"`
 }
@@ -72,7 +72,7 @@ type queue struct {
 	steps uint64          // of the position
 	seen  map[string]bool // ids of the changes at that time
 	size  int
-	state state
+	state deliveryState
 }
 
 // loadQueue reads a queue from the metadata. A new queue begins at the time created.
@@ -107,7 +107,7 @@ func loadQueue(m *meta.Store, uid string, created time.Time) (*queue, error) {
 }
 
 // loadState reads the state of the deliveries. It is zero if nothing failed yet.
-func loadState(db *meta.DB, uid string) (s state, err error) {
+func loadState(db *meta.DB, uid string) (s deliveryState, err error) {
 	err = stateKind.Load(db, "", uid, &s)
 	return s, err
 }
@@ -175,7 +175,7 @@ func (q *queue) collect(hook resource.Webhook, changes []meta.TagChange) {
 			continue
 		}
 		if e := eventOf(c); hook.Wants(e.Kind, e.Repo) {
-			q.add(e.described(q.meta))
+			q.add(e.withManifestInfo(q.meta))
 		}
 		if at > q.time {
 			q.time = at
@@ -229,7 +229,7 @@ func (q *queue) save(ctx context.Context) error {
 }
 
 // setState stores the state if it has changed.
-func (q *queue) setState(ctx context.Context, s state) error {
+func (q *queue) setState(ctx context.Context, s deliveryState) error {
 	doc, err := json.Marshal(s)
 	if err != nil {
 		return err
@@ -248,7 +248,7 @@ func (q *queue) setState(ctx context.Context, s state) error {
 func (q *queue) deadLetterOldest(ctx context.Context, problem string) error {
 	e, _ := q.first()
 	s := q.state
-	s.Dead = append(slices.Clone(s.Dead), dead{e, problem})
+	s.Dead = append(slices.Clone(s.Dead), deadLetter{e, problem})
 	s.Dead = s.Dead[max(0, len(s.Dead)-deadMax):]
 	if err := q.setState(ctx, s); err != nil {
 		return err
@@ -268,7 +268,7 @@ func (q *queue) requeueDeadLetters(ctx context.Context, sendAgain string) error 
 	s := q.state
 	s.Dead = nil
 	s.SendAgain = sendAgain
-	s.Hold = hold{}
+	s.Hold = deliveryHold{}
 	return q.setState(ctx, s)
 }
 

@@ -54,7 +54,7 @@ func (f *logFaults) before(context.Context) error {
 func TestPullsAreBounded(t *testing.T) {
 	var faults logFaults
 	store := metatest.OpenWith(t, metatest.Config{Before: faults.before})
-	var n notes
+	var n pullBuffer
 	added := 0
 	fill := func() {
 		for n.add("1234", event{ID: fmt.Sprintf("%06d", added), Kind: resource.PullEvent, Repo: "app", Tag: "v1"}) {
@@ -132,7 +132,7 @@ func TestAPullIsNotifiedAsByDistribution(t *testing.T) {
 	e := event{
 		ID: "1", Kind: resource.PullEvent, Repo: "team/app", Tag: "v1", Digest: digest.FromBytes(payload),
 		MediaType: ocispec.MediaTypeImageManifest, Size: int64(len(payload)), Time: time.Now(), Actor: "ci",
-		Request: &request{Address: r.RemoteAddr, UserAgent: r.UserAgent(), Instance: "2"},
+		Request: &requestInfo{Address: r.RemoteAddr, UserAgent: r.UserAgent(), Instance: "2"},
 	}
 	sent := make(chan []byte, 1)
 	program := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

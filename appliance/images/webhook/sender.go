@@ -44,7 +44,7 @@ type Sender struct {
 	network  *remote.Network
 	metrics  *metrics
 	instance string // identifies this process
-	pulls    notes
+	pulls    pullBuffer
 }
 
 // New returns a Sender. The caller must run it.
@@ -65,14 +65,14 @@ func (s *Sender) lead(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	workers := map[string]*worker{} // by UID
-	health := watch{conditions: s.Objects.Conditions, settles: s.Settings.HealthTime}
-	problems := lasting{list: s.Objects.Problems, settles: s.Settings.HealthTime}
+	health := healthWatcher{conditions: s.Objects.Conditions, settles: s.Settings.HealthTime}
+	problems := problemWatcher{list: s.Objects.Problems, settles: s.Settings.HealthTime}
 	pacer := wait.NewPacer(min(lookEvery, health.settles), s.Meta.Changed)
 	for first := true; first || pacer.Next(ctx, len(workers) == 0); first = false {
 		ended := s.follow(ctx, workers, &running) || first
 		if len(workers) > 0 {
 			s.spreadHealth(ctx, &health, workers)
-			problems.spread(ctx, workers)
+			problems.notifyWorkers(ctx, workers)
 		}
 		if ended {
 			if err := forget(ctx, s.Meta); err != nil && ctx.Err() == nil {
@@ -84,8 +84,8 @@ func (s *Sender) lead(ctx context.Context) error {
 }
 
 // spreadHealth gives the health to the workers if it has settled.
-func (s *Sender) spreadHealth(ctx context.Context, h *watch, workers map[string]*worker) {
-	if now, settled, err := h.look(); err != nil {
+func (s *Sender) spreadHealth(ctx context.Context, h *healthWatcher, workers map[string]*worker) {
+	if now, settled, err := h.poll(); err != nil {
 		s.Log.WarnContext(ctx, "cannot read the conditions for webhooks", "err", err)
 	} else if settled {
 		for _, w := range workers {
@@ -129,8 +129,8 @@ type worker struct {
 
 	mu       sync.Mutex // guards the next three fields
 	hook     resource.Webhook
-	health   *health   // nil until it is known; never changed, only replaced
-	problems *sighting // the same
+	health   *health           // nil until it is known; never changed, only replaced
+	problems *observedProblems // the same
 
 	// Only run uses these fields.
 	queue    *queue
@@ -188,7 +188,7 @@ func (w *worker) run(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		changes := w.Meta.Changed()
-		pause, err := w.round(ctx)
+		pause, err := w.runOnce(ctx)
 		if err != nil && ctx.Err() == nil {
 			w.Log.WarnContext(ctx, "cannot save the events of a webhook", "webhook", w.settings().Name, "err", err)
 			pause = retryFirst
@@ -234,8 +234,8 @@ func (w *worker) waitForChanges(ctx context.Context, changes <-chan struct{}, pa
 	}
 }
 
-// round reads new changes and sends all events. It returns the pause before the next attempt, or 0 if no event waits.
-func (w *worker) round(ctx context.Context) (pause time.Duration, err error) {
+// runOnce reads new changes and sends all events. It returns the pause before the next attempt, or 0 if no event waits.
+func (w *worker) runOnce(ctx context.Context) (pause time.Duration, err error) {
 	hook := w.settings()
 	if hook.SendAgain != w.queue.state.SendAgain {
 		if err := w.queue.requeueDeadLetters(ctx, hook.SendAgain); err != nil {
@@ -245,7 +245,7 @@ func (w *worker) round(ctx context.Context) (pause time.Duration, err error) {
 	if err := w.readEvents(hook); err != nil {
 		return 0, err
 	}
-	if err := w.report(ctx, hook); err != nil {
+	if err := w.reportHealth(ctx, hook); err != nil {
 		return 0, err
 	}
 	if err := w.reportProblems(ctx, hook); err != nil {
@@ -269,14 +269,14 @@ func (w *worker) deliver(ctx context.Context, hook resource.Webhook) (pause time
 			w.queue.drop()
 			continue
 		}
-		if left := w.queue.state.Hold.left(hook.URL, w.Cluster.Clock.Now()); left > 0 {
+		if left := w.queue.state.Hold.remaining(hook.URL, w.Cluster.Clock.Now()); left > 0 {
 			return w.postpone(ctx, hook, e, min(left, retryMax))
 		}
 		if failed := w.client.send(ctx, w.Sender, hook, e); failed != nil {
 			if ctx.Err() != nil { // this node stops, and the next attempt tells more
 				return 0, w.save(ctx, w.queue.state)
 			}
-			return w.failed(ctx, hook, e, failed)
+			return w.recordFailure(ctx, hook, e, failed)
 		}
 		w.metrics.sent(hook.Name, nil)
 		w.attempts = 0
@@ -292,19 +292,19 @@ func (w *worker) deliver(ctx context.Context, hook resource.Webhook) (pause time
 }
 
 // healthy returns the state after an event was accepted, or if none waits. A hold stays a problem as long as it lasts.
-func (w *worker) healthy(hook resource.Webhook) state {
+func (w *worker) healthy(hook resource.Webhook) deliveryState {
 	s := w.queue.state
-	if s.Hold.left(hook.URL, w.Cluster.Clock.Now()) == 0 {
+	if s.Hold.remaining(hook.URL, w.Cluster.Clock.Now()) == 0 {
 		s.Problem = ""
 		s.FailingSince = time.Time{}
-		s.Hold = hold{}
+		s.Hold = deliveryHold{}
 	}
 	return s
 }
 
 // save stores the queue and its state. A node that is being stopped does this, too. Otherwise it would send the events
 // again after the start. If another node leads already, the queue belongs to that one.
-func (w *worker) save(ctx context.Context, s state) error {
+func (w *worker) save(ctx context.Context, s deliveryState) error {
 	if now, _ := w.Cluster.Node.Leadership(); now.Leading {
 		ctx = context.WithoutCancel(ctx)
 	}
@@ -328,9 +328,11 @@ func (w *worker) readEvents(hook resource.Webhook) error {
 	return w.queue.addPulls()
 }
 
-// failed records a failure and returns the pause before the next attempt. If the event is refused too often, it becomes
-// a dead letter.
-func (w *worker) failed(ctx context.Context, hook resource.Webhook, e event, failure error) (time.Duration, error) {
+// recordFailure records a failure and returns the pause before the next attempt. If the event is refused too often, it
+// becomes a dead letter.
+func (w *worker) recordFailure(
+	ctx context.Context, hook resource.Webhook, e event, failure error,
+) (time.Duration, error) {
 	w.metrics.sent(hook.Name, failure)
 	w.attempts++
 	s, now := w.queue.state, w.Cluster.Clock.Now().UTC()

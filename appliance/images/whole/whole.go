@@ -47,7 +47,7 @@ type Upstream interface {
 func (c Checker) Lacks(
 	ctx context.Context, repo meta.RepoName, d digest.Digest, platforms []remote.Platform,
 ) (why string, err error) {
-	w := walk{Checker: c, repo: repo, platforms: platforms}
+	w := imageCheck{Checker: c, repo: repo, platforms: platforms}
 	var from graph.Source = graph.Stored{DB: c.Meta, Repo: repo}
 	if c.Upstream != nil {
 		from = c.Upstream
@@ -76,36 +76,36 @@ func (c Checker) Lacks(
 	return fmt.Sprintf("its index is here, but not the image for %.300s", strings.Join(absent, ", ")), nil
 }
 
-// A walk checks one image.
-type walk struct {
+// An imageCheck checks one image.
+type imageCheck struct {
 	Checker
 	repo      meta.RepoName
 	platforms []remote.Platform
 }
 
 // manifest checks the blobs and the platforms of one manifest. Clients download foreign layers from their URLs.
-func (w walk) manifest(ctx context.Context, n graph.Node) (string, error) {
+func (c imageCheck) manifest(ctx context.Context, n graph.Node) (string, error) {
 	unknown := slices.DeleteFunc(n.Optional, func(b ocispec.Descriptor) bool {
 		return manifest.IsForeign(b.MediaType) || manifest.IsManifest(b.MediaType)
 	})
 	for _, b := range slices.Concat(n.Blobs, unknown) {
-		if why, err := w.blob(ctx, b); why != "" || err != nil {
+		if why, err := c.blob(ctx, b); why != "" || err != nil {
 			return why, err
 		}
 	}
-	if len(w.platforms) == 0 {
+	if len(c.platforms) == 0 {
 		return "", nil
 	}
 	m := manifest.Stored(n.Payload)
 	if len(m.Manifests) > 0 || n.Parent != "" {
-		return w.unfit(m.Manifests), nil
+		return c.platformMismatch(m.Manifests), nil
 	}
-	return w.platform(ctx, m.Config)
+	return c.platform(ctx, m.Config)
 }
 
-// unfit returns a message if none of the images is for a wanted platform.
-func (w walk) unfit(images []ocispec.Descriptor) string {
-	has := remote.Lacks(images, w.platforms)
+// platformMismatch returns a message if none of the images is for a wanted platform.
+func (c imageCheck) platformMismatch(images []ocispec.Descriptor) string {
+	has := remote.Lacks(images, c.platforms)
 	if len(has) == 0 {
 		return ""
 	}
@@ -113,11 +113,11 @@ func (w walk) unfit(images []ocispec.Descriptor) string {
 }
 
 // platform checks the platform in the configuration of an image.
-func (w walk) platform(ctx context.Context, config *ocispec.Descriptor) (string, error) {
-	if w.Read == nil || config == nil || !manifest.IsImageConfig(config.MediaType) {
+func (c imageCheck) platform(ctx context.Context, config *ocispec.Descriptor) (string, error) {
+	if c.Read == nil || config == nil || !manifest.IsImageConfig(config.MediaType) {
 		return "", nil
 	}
-	text, err := w.Read(ctx, w.repo, config.Digest, manifest.ConfigBytesMax)
+	text, err := c.Read(ctx, c.repo, config.Digest, manifest.ConfigBytesMax)
 	if err != nil && !errors.Is(err, plain.ErrLimit) {
 		return "", err
 	}
@@ -125,15 +125,15 @@ func (w walk) platform(ctx context.Context, config *ocispec.Descriptor) (string,
 	if known := manifest.Decode(text, &p) == nil && p.OS != "" && p.Architecture != ""; !known {
 		return "", nil
 	}
-	return w.unfit([]ocispec.Descriptor{{Platform: &p}}), nil
+	return c.platformMismatch([]ocispec.Descriptor{{Platform: &p}}), nil
 }
 
-func (w walk) blob(ctx context.Context, part ocispec.Descriptor) (string, error) {
+func (c imageCheck) blob(ctx context.Context, part ocispec.Descriptor) (string, error) {
 	d := part.Digest
-	b, err := w.Meta.Blob(w.repo, d)
+	b, err := c.Meta.Blob(c.repo, d)
 	switch {
-	case w.Upstream != nil && (meta.Absent(err) || b.Remote):
-		return "", w.Upstream.StatBlob(ctx, part)
+	case c.Upstream != nil && (meta.Absent(err) || b.Remote):
+		return "", c.Upstream.StatBlob(ctx, part)
 	case meta.Absent(err):
 		return fmt.Sprintf("its blob %s is not here", d), nil
 	case err != nil:
@@ -141,7 +141,7 @@ func (w walk) blob(ctx context.Context, part ocispec.Descriptor) (string, error)
 	case b.Remote:
 		return fmt.Sprintf("its blob %s is only in the upstream", d), nil
 	}
-	if _, err = w.Stat(ctx, d); errors.Is(err, blobstore.ErrNotFound) {
+	if _, err = c.Stat(ctx, d); errors.Is(err, blobstore.ErrNotFound) {
 		return fmt.Sprintf("its blob %s is lost", d), nil
 	}
 	return "", err

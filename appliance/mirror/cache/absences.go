@@ -35,17 +35,17 @@ const (
 	overdueFor = time.Second
 )
 
-// A presence is the last definite response of an upstream about a tag.
-type presence int
+// A tagPresence is the last definite response of an upstream about a tag.
+type tagPresence int
 
 const (
-	tagUnknown presence = iota
+	tagUnknown tagPresence = iota
 	tagAbsent
 	tagPresent
 )
 
 // presenceOf returns what a lookup that has ended with err shows about its tag.
-func presenceOf(err error) presence {
+func presenceOf(err error) tagPresence {
 	if err == nil || errors.As(err, new(unstoredError)) {
 		return tagPresent
 	}
@@ -108,7 +108,7 @@ func (c *Cache) knownAbsent(repo meta.RepoName, tag meta.Tag) bool {
 }
 
 // recordPresence updates the records after the lookup of a tag. It ignores all but attachment tags.
-func (c *Cache) recordPresence(ctx context.Context, repo meta.RepoName, tag meta.Tag, l lookup) {
+func (c *Cache) recordPresence(ctx context.Context, repo meta.RepoName, tag meta.Tag, l lookupResult) {
 	subject := tag.AttachedTo()
 	if subject == "" || !c.holds(repo, subject) {
 		return

@@ -19,8 +19,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A claimed blob is a blob that a client has read.
-type claimed struct {
+// A repoBlob is a blob that a client has read.
+type repoBlob struct {
 	repo   meta.RepoName
 	digest digest.Digest
 }
@@ -42,7 +42,7 @@ func (c *Cache) Blob(r *http.Request, repo meta.RepoName, b meta.Blob) (io.ReadS
 	}
 	if b.Size >= prefetchMin {
 		select {
-		case c.prefetched <- claimed{repo, b.Digest}:
+		case c.prefetched <- repoBlob{repo, b.Digest}:
 		default: // the queue is full: the other blobs are fetched when clients read them
 		}
 	}
@@ -269,7 +269,7 @@ func (c *Cache) Lost(ctx context.Context, d digest.Digest, waited bool) *replica
 func (c *Cache) prefetchLoop(ctx context.Context) error {
 	again := time.NewTicker(prefetchAgain)
 	defer again.Stop()
-	var later []claimed // at most restMax
+	var later []repoBlob // at most restMax
 	for {
 		var due <-chan time.Time // nil on an idle node, so that the ticker does not wake it
 		if len(later) > 0 {
@@ -283,14 +283,14 @@ func (c *Cache) prefetchLoop(ctx context.Context) error {
 				later = append(later, read)
 			}
 		case <-due:
-			later = slices.DeleteFunc(later, func(read claimed) bool { return c.prefetch(ctx, read) })
+			later = slices.DeleteFunc(later, func(read repoBlob) bool { return c.prefetch(ctx, read) })
 		}
 	}
 }
 
 // prefetch fetches the other blobs of an image. It returns false if it must be called again, because the link is busy
 // or because a link with limits has not yet transferred everything.
-func (c *Cache) prefetch(ctx context.Context, read claimed) bool {
+func (c *Cache) prefetch(ctx context.Context, read repoBlob) bool {
 	if c.Links.Wait(read.repo, remote.ForImage) > 0 {
 		return false
 	}

@@ -28,24 +28,24 @@ type Cache struct {
 	Evictor *Evictor
 
 	credentials credentials
-	mirrors     mirrors
-	lookups     *lookups
+	mirrors     mirrorSets
+	lookups     *lookupCache
 	imports     singleflight.Group           // by repository, tag and digest
 	polls       singleflight.Group           // by node ID
-	prefetched  chan claimed                 // blobs whose images are to be fetched completely
+	prefetched  chan repoBlob                // blobs whose images are to be fetched completely
 	absent      lru.Cache[string, time.Time] // images that no stream names, and when that was checked
 	kubeSilent  atomic.Int64                 // when the Kubernetes cluster last did not answer, in Unix nanoseconds
 }
 
 // New returns the Cache of this node. It starts nothing; [Cache.Run] does.
 func New(cfg Config) (c *Cache, err error) {
-	c = &Cache{Config: cfg, prefetched: make(chan claimed, restMax)}
+	c = &Cache{Config: cfg, prefetched: make(chan repoBlob, restMax)}
 	c.Links = newLinks(&c.Config)
 	c.Evictor = newEvictor(c)
 	c.mirrors.cfg = &c.Config
 	c.credentials = newCredentials(&c.Config)
 	c.absent = lru.New[string, time.Time](absentMax)
-	c.lookups = newLookups()
+	c.lookups = newLookupCache()
 	if c.Client, err = c.newClient(c.credentials.transport); err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (c *Cache) Run(ctx context.Context) error {
 // zone, and lets failed lookups be repeated at once.
 func (c *Cache) ObjectsChanged() {
 	c.Links.LimitZone()
-	c.lookups.reconsider()
+	c.lookups.retryFailed()
 }
 
 // Collectors returns the metrics of evictions, and of the links to upstreams and into zones.

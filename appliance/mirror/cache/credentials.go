@@ -124,11 +124,11 @@ func (l credentials) transport(host string, insecure, sent bool) (http.RoundTrip
 	if err != nil {
 		return nil, err
 	}
-	return l.trusting(append(ca, l.centreCA(host)...), host, insecure, sent)
+	return l.transportWithCA(append(ca, l.centreCA(host)...), host, insecure, sent)
 }
 
-// trusting is [credentials.transport] with the given CA certificates.
-func (l credentials) trusting(ca []byte, host string, insecure, sent bool) (http.RoundTripper, error) {
+// transportWithCA is [credentials.transport] with the given CA certificates.
+func (l credentials) transportWithCA(ca []byte, host string, insecure, sent bool) (http.RoundTripper, error) {
 	key := transportKey{ca: string(ca), insecure: insecure}
 	if sent {
 		key.by = host

@@ -21,9 +21,9 @@ import (
 var errNothingToEvict = errors.New("nothing more can be evicted: the rest was pushed or imported, " +
 	"is mirrored or in use, was pulled in the last minute, or its upstream is offline or is unreachable")
 
-// An eviction frees space on some nodes, once. One goroutine uses it; mu guards what concurrent questions to upstreams
-// share.
-type eviction struct {
+// An evictionRun frees space on some nodes, once. One goroutine uses it; mu guards what concurrent questions to
+// upstreams share.
+type evictionRun struct {
 	evictor *Evictor
 	used    meta.InUse
 	rooms   map[meta.NodeID]peer.Excess // what still has to be freed, by node
@@ -35,7 +35,7 @@ type eviction struct {
 }
 
 // run evicts blobs page by page, until there is enough room or nothing more to evict.
-func (e *eviction) run(ctx context.Context) error {
+func (e *evictionRun) run(ctx context.Context) error {
 	e.evictor.pulls.forgetAfter(e.evictor.cfg.Now())
 	for len(e.rooms) > 0 {
 		done, mute := e.done, len(e.unresponsive)
@@ -54,14 +54,14 @@ func (e *eviction) run(ctx context.Context) error {
 			return err
 		}
 		if e.done == done && len(e.unresponsive) == mute {
-			return e.stuck()
+			return e.nothingToEvictError()
 		}
 	}
 	return nil
 }
 
 // evictPage evicts candidates in batches, until there is enough room. One scan of the metadata approves all of them.
-func (e *eviction) evictPage(ctx context.Context, all []meta.Evictable) error {
+func (e *evictionRun) evictPage(ctx context.Context, all []meta.Evictable) error {
 	approve := sync.OnceValue(func() error { return e.evictor.cfg.Meta.ApproveDeletion(ctx) })
 	for len(all) > 0 && len(e.rooms) > 0 {
 		var batch []meta.Evictable
@@ -80,8 +80,9 @@ func (e *eviction) evictPage(ctx context.Context, all []meta.Evictable) error {
 	return e.evictor.cfg.GC.Sweep(ctx)
 }
 
-// stuck returns errNothingToEvict. If the cluster has several nodes, the error names the nodes that are too full.
-func (e *eviction) stuck() error {
+// nothingToEvictError returns errNothingToEvict. If the cluster has several nodes, the error names the nodes that are
+// too full.
+func (e *evictionRun) nothingToEvictError() error {
 	if e.evictor.cfg.Nodes.SingleNode() {
 		return errNothingToEvict
 	}
@@ -91,7 +92,7 @@ func (e *eviction) stuck() error {
 
 // next returns the next batch of blobs that must be evicted, and the remaining blobs. It assumes that the upstreams
 // have the whole batch.
-func (e *eviction) next(all []meta.Evictable) (batch, rest []meta.Evictable) {
+func (e *evictionRun) next(all []meta.Evictable) (batch, rest []meta.Evictable) {
 	rooms := maps.Clone(e.rooms)
 	for n, b := range all {
 		if len(rooms) == 0 || len(batch) == evictBatch {
@@ -124,7 +125,7 @@ func makeRoom(rooms map[meta.NodeID]peer.Excess, b meta.Evictable) (needed bool)
 
 // evictable reports whether the blobs that repo has from an upstream may be evicted. The repo must be a cache of that
 // upstream, the upstream must be allowed to be asked, and the repo must not be mirrored ahead of pulls.
-func (e *eviction) evictable(repo meta.RepoName, from meta.Origin) bool {
+func (e *evictionRun) evictable(repo meta.RepoName, from meta.Origin) bool {
 	c, is := e.evictor.cache.cached(repo)
 	if !is || !sameRepository(c.At, from) || e.evictor.cache.Links.refuses(from.Name) != nil || e.unresponsive[from.Name] {
 		return false
@@ -133,13 +134,13 @@ func (e *eviction) evictable(repo meta.RepoName, from meta.Origin) bool {
 }
 
 // availableUpstream returns those of the blobs that all their upstreams still have.
-func (e *eviction) availableUpstream(ctx context.Context, all []meta.Evictable) (there []meta.Evictable) {
+func (e *evictionRun) availableUpstream(ctx context.Context, all []meta.Evictable) (there []meta.Evictable) {
 	has := make([]bool, len(all))
 	var asking errgroup.Group
 	asking.SetLimit(evictAsk)
 	for n, b := range all {
 		asking.Go(func() error {
-			has[n] = !slices.ContainsFunc(b.From, func(at meta.Origin) bool { return !e.has(ctx, at, b) })
+			has[n] = !slices.ContainsFunc(b.From, func(at meta.Origin) bool { return !e.upstreamHas(ctx, at, b) })
 			return nil
 		})
 	}
@@ -152,9 +153,9 @@ func (e *eviction) availableUpstream(ctx context.Context, all []meta.Evictable) 
 	return there
 }
 
-// has reports whether the upstream at still has b. If it does not, b counts as pulled now, so that it is considered
-// again only after all others.
-func (e *eviction) has(ctx context.Context, at meta.Origin, b meta.Evictable) (has bool) {
+// upstreamHas reports whether the upstream at still has b. If it does not, b counts as pulled now, so that it is
+// considered again only after all others.
+func (e *evictionRun) upstreamHas(ctx context.Context, at meta.Origin, b meta.Evictable) (has bool) {
 	e.mu.Lock()
 	mute := e.unresponsive[at.Name]
 	e.mu.Unlock()
@@ -180,7 +181,7 @@ func (e *eviction) has(ctx context.Context, at meta.Origin, b meta.Evictable) (h
 }
 
 // evict evicts blobs on all nodes.
-func (e *eviction) evict(ctx context.Context, all []meta.Evictable) error {
+func (e *evictionRun) evict(ctx context.Context, all []meta.Evictable) error {
 	ids := make([]uint64, 0, len(all))
 	for _, b := range all {
 		ids = append(ids, b.ID)

@@ -186,8 +186,8 @@ func (v *Evictor) evictFor(ctx context.Context, rooms map[meta.NodeID]peer.Exces
 	if err != nil {
 		return fmt.Errorf("cannot evict cached blobs: %w", err)
 	}
-	v.cfg.Nodes.LastPulls(ctx, v.pulls.join)
-	e := eviction{evictor: v, used: used, rooms: rooms, unresponsive: map[string]bool{}}
+	v.cfg.Nodes.LastPulls(ctx, v.pulls.merge)
+	e := evictionRun{evictor: v, used: used, rooms: rooms, unresponsive: map[string]bool{}}
 	err = e.run(ctx)
 	if e.done > 0 {
 		err = errors.Join(err, v.cfg.Storage.WatchDisk()) // so that this node keeps what it fetches from now on

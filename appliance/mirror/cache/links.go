@@ -29,8 +29,8 @@ type Links struct {
 	centre string                  // the host of the centre, whose link is in all; "" if there is none
 
 	// After New, only the usage loop uses these fields.
-	recorded usages // of this node, as last read or saved
-	current  bool   // whether recorded includes what this node saved before it was started
+	recorded usageByLink // of this node, as last read or saved
+	current  bool        // whether recorded includes what this node saved before it was started
 }
 
 // unnamedMax is for how many registries without an Upstream object the speed is remembered.

@@ -18,24 +18,24 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// lookups remembers what upstreams have answered about tags. When a client reads a tag of a cached repository, the
+// lookupCache remembers what upstreams have answered about tags. When a client reads a tag of a cached repository, the
 // upstream is asked for its current digest. If the upstream does not answer, the client gets the image that is here.
-type lookups struct {
+type lookupCache struct {
 	running singleflight.Group
-	writing singleflight.Group           // by kind, repository and name of a record
-	overdue lru.Cache[string, time.Time] // when a client last stopped waiting for an attachment tag
-	last    lru.Cache[string, lookup]    // by repository, and tag or subject
+	writing singleflight.Group              // by kind, repository and name of a record
+	overdue lru.Cache[string, time.Time]    // when a client last stopped waiting for an attachment tag
+	last    lru.Cache[string, lookupResult] // by repository, and tag or subject
 	lists   lru.Cache[meta.RepoName, tagList]
 }
 
-// lookup is the result of the last lookup of a tag, or of a list of referrers, in an upstream.
-type lookup struct {
+// lookupResult is the result of the last lookup of a tag, or of a list of referrers, in an upstream.
+type lookupResult struct {
 	known time.Time // when the upstream last answered; zero if it has not answered since this process started
 	err   error     // why the later lookups failed
 	next  time.Time // when to look again
 
-	referrers int      // how many were here afterwards
-	presence  presence // of a tag
+	referrers int         // how many were here afterwards
+	presence  tagPresence // of a tag
 }
 
 const (
@@ -55,9 +55,9 @@ var errNoLeader = errors.New("the cluster has no leader: a quorum of nodes must 
 // noLeaderFor is the pause before a tag is looked up again after errNoLeader.
 const noLeaderFor = time.Second
 
-func newLookups() *lookups {
-	return &lookups{
-		last: lru.New[string, lookup](looksMax), lists: lru.New[meta.RepoName, tagList](listsMax),
+func newLookupCache() *lookupCache {
+	return &lookupCache{
+		last: lru.New[string, lookupResult](looksMax), lists: lru.New[meta.RepoName, tagList](listsMax),
 		overdue: lru.New[string, time.Time](absentMax),
 	}
 }
@@ -87,7 +87,7 @@ func (c *Cache) Refresh(r *http.Request, repo meta.RepoName, tag meta.Tag) (age 
 
 // lookUpTag returns the last lookup of a tag while that is fresh, and otherwise a new one. If absent is true, the
 // caller has an earlier 404 to serve, and waits no longer than for a cached tag.
-func (c *Cache) lookUpTag(ctx context.Context, of cachedRepo, tag meta.Tag, absent bool) lookup {
+func (c *Cache) lookUpTag(ctx context.Context, of cachedRepo, tag meta.Tag, absent bool) lookupResult {
 	repo := of.At.Via
 	key := tagKey(repo, tag)
 	last, _ := c.lookups.last.Get(key)
@@ -95,7 +95,7 @@ func (c *Cache) lookUpTag(ctx context.Context, of cachedRepo, tag meta.Tag, abse
 		return last
 	}
 	_, missing := c.Meta.ResolveTag(repo, tag)
-	now, err := lookOnce(ctx, c.lookups, key, missing == nil || absent, func(ctx context.Context) lookup {
+	now, err := lookOnce(ctx, c.lookups, key, missing == nil || absent, func(ctx context.Context) lookupResult {
 		now, _ := c.lookups.last.Get(key) // the lookup for another client may have just ended
 		if !time.Now().Before(now.next) {
 			now = c.refreshTag(ctx, of, tag, absent, now)
@@ -108,7 +108,7 @@ func (c *Cache) lookUpTag(ctx context.Context, of cachedRepo, tag meta.Tag, abse
 		return last
 	}
 	if err != nil {
-		return lookup{err: err}
+		return lookupResult{err: err}
 	}
 	return now
 }
@@ -116,7 +116,7 @@ func (c *Cache) lookUpTag(ctx context.Context, of cachedRepo, tag meta.Tag, abse
 // lookOnce calls refreshTag, which asks an upstream, once for all concurrent callers with the same key. If here is
 // true, this registry has an older answer to serve; then lookOnce returns errSlow after staleAfter, and look goes on.
 func lookOnce[T any](
-	ctx context.Context, l *lookups, key string, here bool, look func(context.Context) T,
+	ctx context.Context, l *lookupCache, key string, here bool, look func(context.Context) T,
 ) (now T, err error) {
 	done := l.running.DoChan(key, func() (any, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), importMax) // other callers may wait, too
@@ -154,7 +154,7 @@ func (c *Cache) forgetDeleted(repo meta.RepoName, tag meta.Tag) {
 func tagKey(repo meta.RepoName, tag meta.Tag) string { return string(repo) + ":" + string(tag) }
 
 // age returns the time since the upstream last answered, or 0 if it has never answered.
-func (l lookup) age() time.Duration {
+func (l lookupResult) age() time.Duration {
 	if l.known.IsZero() {
 		return 0
 	}
@@ -162,7 +162,9 @@ func (l lookup) age() time.Duration {
 }
 
 // refreshTag updates a tag to the image that it names in the upstream, and returns the result for lookups.last.
-func (c *Cache) refreshTag(ctx context.Context, of cachedRepo, tag meta.Tag, absent bool, last lookup) lookup {
+func (c *Cache) refreshTag(
+	ctx context.Context, of cachedRepo, tag meta.Tag, absent bool, last lookupResult,
+) lookupResult {
 	repo := of.At.Via
 	err := c.follows(ctx, of, tag, absent)
 	if err != nil {
@@ -176,10 +178,10 @@ func (c *Cache) refreshTag(ctx context.Context, of cachedRepo, tag meta.Tag, abs
 }
 
 // after returns the state after another lookup, which has ended with err.
-func (l lookup) after(err error, freshFor time.Duration) lookup {
+func (l lookupResult) after(err error, freshFor time.Duration) lookupResult {
 	if err == nil {
 		now := time.Now()
-		return lookup{known: now, next: now.Add(freshFor)}
+		return lookupResult{known: now, next: now.Add(freshFor)}
 	}
 	var said *remote.Error
 	pause := absentFor
@@ -191,7 +193,7 @@ func (l lookup) after(err error, freshFor time.Duration) lookup {
 	case errors.Is(err, errNoLeader):
 		pause = noLeaderFor
 	}
-	return lookup{known: l.known, err: err, next: time.Now().Add(min(pause, cmp.Or(freshFor, pause)))}
+	return lookupResult{known: l.known, err: err, next: time.Now().Add(min(pause, cmp.Or(freshFor, pause)))}
 }
 
 // Resolve returns the digest that a tag has in the repository at, or in a mirror of that repository.
@@ -249,8 +251,8 @@ func (c *Cache) importTagged(ctx context.Context, of cachedRepo, tag meta.Tag, a
 	return err
 }
 
-// reconsider lets failed lookups be repeated at once, because the objects that made them fail may have changed.
-func (l *lookups) reconsider() {
+// retryFailed lets failed lookups be repeated at once, because the objects that made them fail may have changed.
+func (l *lookupCache) retryFailed() {
 	for _, key := range l.last.Keys() {
 		if last, known := l.last.Peek(key); known && last.err != nil {
 			last.next = time.Time{}

@@ -19,9 +19,9 @@ import (
 // mirrorsFor is how long the mirror sets of the Kubernetes cluster are used before they are read again.
 const mirrorsFor = 10 * time.Second
 
-// mirrors knows which repositories mirror those of other registries. It combines the mirror sets of this registry with
-// those of the Kubernetes cluster. The cluster is asked on demand, at most once in mirrorsFor.
-type mirrors struct {
+// mirrorSets knows which repositories mirror those of other registries. It combines the mirror sets of this registry
+// with those of the Kubernetes cluster. The cluster is asked on demand, at most once in mirrorsFor.
+type mirrorSets struct {
 	cfg *Config
 
 	mu    sync.Mutex       // held while the cluster is asked, because other callers need the answer, too
@@ -30,13 +30,13 @@ type mirrors struct {
 }
 
 // all returns the mirrors of this registry's objects, followed by those of the Kubernetes cluster.
-func (m *mirrors) all(ctx context.Context) resource.Mirrors {
+func (m *mirrorSets) all(ctx context.Context) resource.Mirrors {
 	return append(m.cfg.Objects.Effective().Mirrors(), m.ofCluster(ctx)...)
 }
 
 // ofCluster returns the mirrors of the Kubernetes cluster. If the cluster does not answer, the last known ones are
 // kept.
-func (m *mirrors) ofCluster(ctx context.Context) resource.Mirrors {
+func (m *mirrorSets) ofCluster(ctx context.Context) resource.Mirrors {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.cfg.Kubernetes.Unavailable() || time.Now().Before(m.next) {

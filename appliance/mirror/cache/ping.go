@@ -11,7 +11,7 @@ import (
 // failure neither delays pulls nor shows in the status.
 func (c *Cache) Ping(ctx context.Context, r remote.Repository, ca []byte) error {
 	client, err := c.newClient(func(host string, insecure, sent bool) (http.RoundTripper, error) {
-		return c.credentials.trusting(ca, host, insecure, sent)
+		return c.credentials.transportWithCA(ca, host, insecure, sent)
 	})
 	if err != nil {
 		return err

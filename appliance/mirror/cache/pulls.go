@@ -89,9 +89,9 @@ func (p *lastPulls) forgetAfter(now time.Time) {
 	}
 }
 
-// join merges the table of another node or of an earlier process. It ignores a table of another size, which is from
+// merge merges the table of another node or of an earlier process. It ignores a table of another size, which is from
 // another version.
-func (p *lastPulls) join(b []byte) {
+func (p *lastPulls) merge(b []byte) {
 	if len(b) != 4*pullPlaces {
 		return
 	}
@@ -126,7 +126,7 @@ func (v *Evictor) readPulls(ctx context.Context) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // then the oldest blobs are evicted first
 		v.cfg.Log.WarnContext(ctx, "pull times not read", "err", err)
 	}
-	v.pulls.join(b)
+	v.pulls.merge(b)
 }
 
 // pullsLoop saves the pull times every pullsEvery until ctx ends, and then once more.

@@ -90,20 +90,20 @@ func (c *Cache) signatures(
 // graphOf returns one repository of another registry as a source of attachments for repo.
 func (c *Cache) graphOf(r remote.Repository, repo meta.RepoName) graph.Source {
 	ask := func(_ context.Context, f func(remote.Repository) error) error { return f(r) }
-	return localFirst{
+	return localFirstSource{
 		Source: &source.Registry{Client: c.Client, Ask: ask, NoTagList: true},
 		local:  graph.Stored{DB: c.Meta.DB, Repo: repo},
 	}
 }
 
-// localFirst does not request the manifests that are here, because registries count such requests.
-type localFirst struct {
+// localFirstSource does not request the manifests that are here, because registries count such requests.
+type localFirstSource struct {
 	graph.Source
 	local graph.Stored
 }
 
 // Manifest implements [graph.Source].
-func (s localFirst) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
+func (s localFirstSource) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
 	if mediaType, payload, err := s.local.Manifest(ctx, d); err == nil {
 		return mediaType, payload, nil
 	}

@@ -28,13 +28,13 @@ type linkRecord struct {
 	Month remote.Month     `json:"month"`
 	Bytes map[string]int64 `json:"bytes"`
 	// Earlier has the months before Month. Older versions read and write only Month and Bytes.
-	Earlier usages `json:"earlier,omitempty"`
+	Earlier usageByLink `json:"earlier,omitempty"`
 }
 
-// usages has the usage of links by their names.
-type usages map[string]remote.Usage
+// usageByLink has the usage of links by their names.
+type usageByLink map[string]remote.Usage
 
-func (u usages) add(name string, more remote.Usage) {
+func (u usageByLink) add(name string, more remote.Usage) {
 	for month, n := range more {
 		if u[name] == nil {
 			u[name] = remote.Usage{}
@@ -43,7 +43,7 @@ func (u usages) add(name string, more remote.Usage) {
 	}
 }
 
-func (u usages) addRecord(rec linkRecord) {
+func (u usageByLink) addRecord(rec linkRecord) {
 	for name, n := range rec.Bytes {
 		u.add(name, remote.Usage{rec.Month: n})
 	}
@@ -53,8 +53,8 @@ func (u usages) addRecord(rec linkRecord) {
 }
 
 // record returns u in the form that is saved.
-func (u usages) record(current remote.Month) linkRecord {
-	rec := linkRecord{Month: current, Bytes: map[string]int64{}, Earlier: usages{}}
+func (u usageByLink) record(current remote.Month) linkRecord {
+	rec := linkRecord{Month: current, Bytes: map[string]int64{}, Earlier: usageByLink{}}
 	for name, usage := range u {
 		for month, n := range usage {
 			if month == current {
@@ -106,7 +106,7 @@ func (l *Links) recall() error {
 	if err != nil {
 		return err
 	}
-	own, others := usages{}, usages{}
+	own, others := usageByLink{}, usageByLink{}
 	for _, r := range stored {
 		rec, err := usageKind.Decode(r)
 		if err != nil {
@@ -124,7 +124,7 @@ func (l *Links) recall() error {
 }
 
 // apply adds to each link the usage from before this node was started, and the usage of other nodes.
-func (l *Links) apply(others usages) {
+func (l *Links) apply(others usageByLink) {
 	for _, u := range l.cfg.Objects.Effective().Upstreams.All() {
 		l.To(u.Registry) // creates the links that were not used yet
 		l.savings(u.Name)
@@ -162,7 +162,7 @@ func (l *Links) note(ctx context.Context) {
 	}
 	l.mu.Unlock()
 	month := remote.MonthOf(l.cfg.Now())
-	own := usages{}
+	own := usageByLink{}
 	for name, usage := range all {
 		own.add(name, usage.AsOf(month))
 	}

@@ -20,15 +20,15 @@ type reader struct {
 	texts  [sections][]byte
 
 	old           *oldLayer
-	refs          references
+	refs          addressPredictor
 	content       []byte
 	base          int64 // where content begins
-	parts         []part
+	parts         []segment
 	shift         int64 // of the last copy
-	runs, diff    fields
+	runs, diff    fieldReader
 	same, changed int // what is left of the run
 
-	model     *model
+	model     *tokenModel
 	tokens    []token // of the last block with tokens
 	codes     codes
 	encoding  encoding
@@ -93,20 +93,20 @@ func (r *reader) flush() error {
 	return err
 }
 
-// A head is the beginning of a frame.
-type head struct {
+// A frameHeader is the beginning of a frame.
+type frameHeader struct {
 	last          bool
 	size, blocks  int
 	plain, packed [sections]int
 }
 
 // head reads the head of a frame, and checks it against the limits.
-func (r *reader) head() (h head, err error) {
+func (r *reader) head() (h frameHeader, err error) {
 	b, err := r.in.Peek((3 + 2*sections) * binary.MaxVarintLen32)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return h, err
 	}
-	f, room := fields{b: b}, sectionsMax
+	f, room := fieldReader{b: b}, sectionsMax
 	h.last = f.uint(1) == 1
 	h.size = f.uint(frameMax)
 	h.blocks = f.uint(blocksMax)
@@ -123,7 +123,7 @@ func (r *reader) head() (h head, err error) {
 }
 
 // unpack reads the sections of a frame.
-func (r *reader) unpack(h head) error {
+func (r *reader) unpack(h frameHeader) error {
 	for i, n := range h.packed {
 		if cap(r.texts[i]) < h.plain[i] || cap(r.texts[i]) > h.plain[i]+frameMin {
 			r.texts[i] = make([]byte, h.plain[i])
@@ -167,7 +167,7 @@ func (r *reader) frame() (last bool, err error) {
 	}
 	m.extend(r.parts, r.content, r.base)
 	m.startReading(r.texts[sectionTokens])
-	text := fields{b: r.texts[sectionBlocks]}
+	text := fieldReader{b: r.texts[sectionBlocks]}
 	for range h.blocks {
 		if err = r.block(&text); err == nil && len(r.out.out) >= flushBytes {
 			err = r.flush()
@@ -184,7 +184,7 @@ func (r *reader) end() int64 { return r.base + int64(len(r.content)) }
 
 // readParts reads the parts of the next size bytes of content.
 func (r *reader) readParts(size int) error {
-	text := fields{b: r.texts[sectionParts]}
+	text := fieldReader{b: r.texts[sectionParts]}
 	at := r.end()
 	end := at + int64(size)
 	r.parts = r.parts[:0]
@@ -192,7 +192,7 @@ func (r *reader) readParts(size int) error {
 		fresh := text.uint(int(end - at))
 		at += int64(fresh)
 		if fresh > 0 {
-			r.parts = append(r.parts, part{at, none})
+			r.parts = append(r.parts, segment{at, none})
 		}
 		n := text.uint(int(end - at))
 		r.shift += text.int()
@@ -201,10 +201,10 @@ func (r *reader) readParts(size int) error {
 		}
 		r.refs.part(at+r.shift, n, -r.shift)
 		at += int64(n)
-		r.parts = append(r.parts, part{at, r.shift})
+		r.parts = append(r.parts, segment{at, r.shift})
 	}
 	if at < end {
-		r.parts = append(r.parts, part{end, none})
+		r.parts = append(r.parts, segment{end, none})
 	}
 	return nil
 }
@@ -214,9 +214,9 @@ func (r *reader) rebuild(size int) error {
 	if cap(r.content)-len(r.content) < size {
 		r.content = append(make([]byte, 0, len(r.content)+size+size/8), r.content...)
 	}
-	fresh := fields{b: r.texts[sectionNew]}
-	r.runs = fields{b: r.texts[sectionRuns]}
-	r.diff = fields{b: r.texts[sectionDiff]}
+	fresh := fieldReader{b: r.texts[sectionNew]}
+	r.runs = fieldReader{b: r.texts[sectionRuns]}
+	r.diff = fieldReader{b: r.texts[sectionDiff]}
 	r.same = 0
 	r.changed = 0
 	for _, p := range r.parts {
@@ -243,7 +243,7 @@ func (r *reader) rebuild(size int) error {
 // copy appends n bytes that are like those of the old content.
 func (r *reader) copy(n int, shift int64) error {
 	from := r.end() + shift
-	old, err := r.old.piece(from)
+	old, err := r.old.chunk(from)
 	if err != nil {
 		return err
 	}
@@ -287,15 +287,15 @@ func (r *reader) change(b, old []byte) {
 }
 
 // block writes a block of the layer.
-func (r *reader) block(text *fields) (err error) {
+func (r *reader) block(text *fieldReader) (err error) {
 	h := text.take(1)
 	if h == nil {
 		return ErrDamaged
 	}
-	b := block{kind: kind(h[0] & 7), final: h[0]&8 != 0}
+	b := block{kind: blockKind(h[0] & 7), final: h[0]&8 != 0}
 	switch {
 	case b.kind == fixed || b.kind == dynamic:
-		err = r.huffman(b, author(h[0]>>4), text)
+		err = r.huffman(b, huffmanVariant(h[0]>>4), text)
 	case b.kind == stored:
 		raw := r.take(text, 1<<16-1)
 		r.out.write(uint64(btoi(b.final)), 3)
@@ -323,7 +323,7 @@ func (r *reader) block(text *fields) (err error) {
 }
 
 // take returns the content of a block without tokens.
-func (r *reader) take(text *fields, sizeMax int) []byte {
+func (r *reader) take(text *fieldReader, sizeMax int) []byte {
 	m := r.model
 	raw := r.content[m.at-r.base:]
 	raw = raw[:text.uint(min(len(raw), sizeMax))]
@@ -332,7 +332,7 @@ func (r *reader) take(text *fields, sizeMax int) []byte {
 }
 
 // huffman writes a block with tokens.
-func (r *reader) huffman(b block, by author, text *fields) error {
+func (r *reader) huffman(b block, by huffmanVariant, text *fieldReader) error {
 	m := r.model
 	from, n := m.at, int64(len(r.tokens))+text.int()
 	if n < 0 || n > min(r.end()-from, blockMax) || text.short {
@@ -361,7 +361,7 @@ func (r *reader) huffman(b block, by author, text *fields) error {
 }
 
 // readCodes sets the codes of a dynamic block, whose tokens are known. It returns false if the delta is damaged.
-func (r *reader) readCodes(by author, text *fields) bool {
+func (r *reader) readCodes(by huffmanVariant, text *fieldReader) bool {
 	switch {
 	case by < authors:
 		r.codes.guess(r.tokens, by)

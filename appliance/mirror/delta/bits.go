@@ -48,9 +48,9 @@ func (w *bitWriter) all() []byte {
 
 // An encoding has the code words of a block. A missing word has no bits.
 type encoding struct {
-	lits  [2 * matchBit]word // by [token.litIndex]; the words of lengths include their extra bits
-	dists [32]distWord       // by [token.distIndex]
-	end   word
+	lits  [2 * matchBit]codeWord // by [token.litIndex]; the words of lengths include their extra bits
+	dists [32]distWord           // by [token.distIndex]
+	end   codeWord
 }
 
 // A distWord is the word of a distance. The extra bits are the lowest bits of the distance minus 1.
@@ -61,8 +61,8 @@ type distWord struct {
 
 // set computes the words from the lengths of the two codes.
 func (e *encoding) set(lit, dist []uint8) {
-	var lits [288]word
-	var dists [32]word
+	var lits [288]codeWord
+	var dists [32]codeWord
 	assign(lit, lits[:])
 	assign(dist, dists[:])
 	*e = encoding{end: lits[256]}
@@ -70,7 +70,7 @@ func (e *encoding) set(lit, dist []uint8) {
 	for i := range lengthMax - lengthMin + 1 {
 		s := lengthSymbol(lengthMin + i)
 		if c := lits[257+s]; c.n > 0 {
-			e.lits[matchBit+i] = word{c.bits | uint32(i-int(lengthBases[s]))<<c.n, c.n + lengthExtra[s]}
+			e.lits[matchBit+i] = codeWord{c.bits | uint32(i-int(lengthBases[s]))<<c.n, c.n + lengthExtra[s]}
 		}
 	}
 	for s, c := range dists[:distSymbols] {

@@ -42,7 +42,7 @@ func (c *codes) read(r *bitReader) error {
 	for i := range 4 + c.take(r, 4) {
 		lengths[lengthOrder[i]] = uint8(c.take(r, 3))
 	}
-	var t table
+	var t decodeTable
 	if c.lits > 286 || !t.build(lengths[:], stepEntry) {
 		return errDeflate
 	}
@@ -103,20 +103,20 @@ func (h *histogram) count(tokens []token) {
 	}
 }
 
-// An author is a program that made Huffman codes in its own way. All are optimal, but there are ties.
-type author uint8
+// A huffmanVariant is the way in which one program makes Huffman codes. All are optimal, but there are ties.
+type huffmanVariant uint8
 
 const (
-	byGo author = iota
+	byGo huffmanVariant = iota
 	byZlib
 	byKlauspost // as Go, but it goes on with the codes of the first 65535 bytes if they still fit
 	authors     // their number
 
-	byOther author = 15 // none of them, so that the delta has the codes
+	byOther huffmanVariant = 15 // none of them, so that the delta has the codes
 )
 
-// guess sets the codes that the author would write for the tokens.
-func (c *codes) guess(tokens []token, a author) {
+// guess sets the codes that the variant would write for the tokens.
+func (c *codes) guess(tokens []token, a huffmanVariant) {
 	if a == byKlauspost {
 		size, n := 0, 0
 		for n < len(tokens) && size < 1<<16-1 {
@@ -153,12 +153,12 @@ func used(counts []int32, least int) []int32 {
 	return counts
 }
 
-// A step is a symbol of the code for lengths, with extra bits.
-type step struct{ symbol, extra uint8 }
+// A lengthCode is a symbol of the code for lengths, with extra bits.
+type lengthCode struct{ symbol, extra uint8 }
 
-// write sets text to how the author would write the lengths.
-func (c *codes) write(a author) {
-	steps := make([]step, 0, len(c.lengths))
+// write sets text to how the variant would write the lengths.
+func (c *codes) write(a huffmanVariant) {
+	steps := make([]lengthCode, 0, len(c.lengths))
 	if a == byGo { // one sequence
 		steps = runs(steps, c.lengths[:c.lits+c.dists])
 	} else {
@@ -187,7 +187,7 @@ func (c *codes) write(a author) {
 	for i := range n {
 		w.write(uint64(lengths[lengthOrder[i]]), 3)
 	}
-	var words [19]word
+	var words [19]codeWord
 	assign(lengths[:], words[:])
 	for _, s := range steps {
 		w.write(uint64(words[s.symbol].bits), uint(words[s.symbol].n))
@@ -195,8 +195,8 @@ func (c *codes) write(a author) {
 	}
 }
 
-// runs appends the steps for lengths, with repetitions as all authors write them.
-func runs(steps []step, lengths []uint8) []step {
+// runs appends the symbols for lengths, with repetitions as all variants write them.
+func runs(steps []lengthCode, lengths []uint8) []lengthCode {
 	for i := 0; i < len(lengths); {
 		n := 1
 		for i+n < len(lengths) && lengths[i+n] == lengths[i] {
@@ -208,22 +208,22 @@ func runs(steps []step, lengths []uint8) []step {
 	return steps
 }
 
-// repeat appends the steps for n equal lengths.
-func repeat(steps []step, value uint8, n int) []step {
+// repeat appends the symbols for n equal lengths.
+func repeat(steps []lengthCode, value uint8, n int) []lengthCode {
 	if value != 0 {
-		steps = append(steps, step{symbol: value})
+		steps = append(steps, lengthCode{symbol: value})
 		for n--; n >= 3; n -= min(n, 6) {
-			steps = append(steps, step{16, uint8(min(n, 6) - 3)})
+			steps = append(steps, lengthCode{16, uint8(min(n, 6) - 3)})
 		}
 	}
 	for ; n >= 11; n -= min(n, 138) { // only zeros are left in such numbers
-		steps = append(steps, step{18, uint8(min(n, 138) - 11)})
+		steps = append(steps, lengthCode{18, uint8(min(n, 138) - 11)})
 	}
 	if n >= 3 {
-		return append(steps, step{17, uint8(n - 3)})
+		return append(steps, lengthCode{17, uint8(n - 3)})
 	}
 	for range n {
-		steps = append(steps, step{symbol: value})
+		steps = append(steps, lengthCode{symbol: value})
 	}
 	return steps
 }
@@ -243,7 +243,7 @@ func (c *codes) differ(text []byte, o *codes) []byte {
 }
 
 // change sets lengths as differ said.
-func (c *codes) change(text *fields) {
+func (c *codes) change(text *fieldReader) {
 	at := -1
 	for n := text.uint(len(c.lengths)); n > 0; n-- {
 		at += 1 + text.uint(len(c.lengths))

@@ -24,9 +24,9 @@
 //	runs     pairs: copied bytes that are as expected, and copied bytes that are not        refs.go
 //	diff     the values to add to the bytes that are not as expected
 //	new      the new bytes
-//	blocks   for each block: its kind, its number of tokens, the author of its codes        codes.go
+//	blocks   for each block: its kind, its number of tokens, the variant of its codes       codes.go
 //	tokens   the output of the range coder                                                  model.go
 //
-// Every prediction is part of the format, and so are the borders of the pieces in old.go. A change needs the next
+// Every prediction is part of the format, and so are the borders of the chunks in old.go. A change needs the next
 // [Format]. Deltas are never stored for a later release, so a release knows only one format (ADR 91).
 package delta

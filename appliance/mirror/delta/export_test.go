@@ -20,8 +20,8 @@ func HistoryMemory(layer *io.SectionReader) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	_, err = o.piece(1 << 40)
-	for _, m := range o.marks {
+	_, err = o.chunk(1 << 40)
+	for _, m := range o.checkpoints {
 		n += cap(m.history)
 	}
 	return n, err

@@ -49,14 +49,15 @@ func slide(content []byte, base, at int64) (rest []byte, newBase int64) {
 	return content[:copy(content, content[cut:])], base + int64(cut)
 }
 
-// fields are the unread rest of a section. After a missing or too large value, short is set and the results are zero.
-type fields struct {
+// A fieldReader reads the unread rest of a section. After a missing or too large value, short is set and the results
+// are zero.
+type fieldReader struct {
 	b     []byte
 	short bool
 }
 
 // uint reads a number of at most limit.
-func (f *fields) uint(limit int) int {
+func (f *fieldReader) uint(limit int) int {
 	v, n := binary.Uvarint(f.b)
 	if n <= 0 || v > uint64(limit) {
 		f.short = true
@@ -67,7 +68,7 @@ func (f *fields) uint(limit int) int {
 }
 
 // int reads a number with a sign.
-func (f *fields) int() int64 {
+func (f *fieldReader) int() int64 {
 	v, n := binary.Varint(f.b)
 	if n <= 0 {
 		f.short = true
@@ -78,7 +79,7 @@ func (f *fields) int() int64 {
 }
 
 // take reads n bytes.
-func (f *fields) take(n int) []byte {
+func (f *fieldReader) take(n int) []byte {
 	if n > len(f.b) {
 		f.short = true
 		return nil

@@ -9,15 +9,15 @@ import (
 // symbolsMax is the size of the largest alphabet for which a code is built.
 const symbolsMax = 286
 
-// A word is the code of a symbol, with its first bit the lowest.
-type word struct {
+// A codeWord is the code of a symbol, with its first bit the lowest.
+type codeWord struct {
 	bits uint32
 	n    uint8
 }
 
 // assign sets the words of the canonical code with such lengths. It returns how much of the 1<<15 code space is unused.
 // That is negative if the lengths make no code.
-func assign(lengths []uint8, words []word) (unused int) {
+func assign(lengths []uint8, words []codeWord) (unused int) {
 	var count, next [16]int
 	for _, n := range lengths {
 		count[n]++
@@ -28,7 +28,7 @@ func assign(lengths []uint8, words []word) (unused int) {
 		unused -= count[n] << (15 - n)
 	}
 	for s, n := range lengths {
-		words[s] = word{uint32(bits.Reverse16(uint16(next[n]))) >> (16 - n), n}
+		words[s] = codeWord{uint32(bits.Reverse16(uint16(next[n]))) >> (16 - n), n}
 		next[n]++
 	}
 	return unused

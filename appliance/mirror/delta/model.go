@@ -2,16 +2,17 @@ package delta
 
 import "slices"
 
-// A model codes tokens: the writer knows them, and the reader learns them. Both know the content, and the old layer.
-type model struct {
-	coder
-	search
+// A tokenModel codes tokens: the writer knows them, and the reader learns them. Both know the content, and the old
+// layer.
+type tokenModel struct {
+	rangeCoder
+	matchFinder
 	old     *oldLayer
 	cursor  cursor
 	content []byte // of the new layer, as far as it is known
 	base    int64  // where it begins
 	at      int64  // of the next token
-	parts   []part
+	parts   []segment
 
 	steady int    // how many tokens in a row were as in the old layer
 	trust  [2]int // how often old tokens and the search were right lately
@@ -21,7 +22,7 @@ type model struct {
 	all     [2]probability
 	kept    [5][2][64]probability // that the old token is right; see oldIsRight
 	stale   probability           // the same, if its match has changed
-	run     number
+	run     numberModel
 	right   [5][4][64]probability // by what was predicted: a literal, or how long a match
 	second  [2][64]probability
 	literal [4]probability
@@ -41,8 +42,8 @@ const noToken token = matchBit
 // searches and cost 1.6 % more bytes (BenchmarkPair).
 const sure probability = 95 << 16 / 100
 
-func newModel(old *oldLayer, m method) *model {
-	t := &model{old: old, stale: even}
+func newModel(old *oldLayer, m matchParams) *tokenModel {
+	t := &tokenModel{old: old, stale: even}
 	t.reset(m)
 	for _, p := range [][]probability{
 		t.all[:], t.second[0][:], t.second[1][:], t.literal[:], t.near[0][:], t.near[1][:], t.dist[0][:], t.dist[1][:],
@@ -64,7 +65,7 @@ func newModel(old *oldLayer, m method) *model {
 }
 
 // shift returns where the old content of the next token is, and up to which place this is so.
-func (m *model) shift() (int64, int64) {
+func (m *tokenModel) shift() (int64, int64) {
 	for len(m.parts) > 0 && m.parts[0].end <= m.at {
 		m.parts = m.parts[1:]
 	}
@@ -75,7 +76,7 @@ func (m *model) shift() (int64, int64) {
 }
 
 // extend adds the parts of a frame, and sets the content.
-func (m *model) extend(parts []part, content []byte, base int64) {
+func (m *tokenModel) extend(parts []segment, content []byte, base int64) {
 	m.shift() // drops the parts that have ended
 	m.parts = slices.Concat(m.parts, parts)
 	m.content = content
@@ -83,7 +84,7 @@ func (m *model) extend(parts []part, content []byte, base int64) {
 }
 
 // tokens codes the tokens of a block. The writer reads them from t, and the reader stores them there.
-func (m *model) tokens(t []token) error {
+func (m *tokenModel) tokens(t []token) error {
 	for len(t) > 0 {
 		old, end, err := m.oldTokens()
 		if err != nil {
@@ -109,7 +110,7 @@ func (m *model) tokens(t []token) error {
 
 // oldTokens returns the tokens of the old layer from the present place on, if one begins there. end is where the
 // present part ends.
-func (m *model) oldTokens() (old []token, end int64, err error) {
+func (m *tokenModel) oldTokens() (old []token, end int64, err error) {
 	shift, end := m.shift()
 	if shift == none {
 		return nil, end, nil
@@ -121,7 +122,7 @@ func (m *model) oldTokens() (old []token, end int64, err error) {
 }
 
 // runLength codes how many of most tokens are as in the old layer.
-func (m *model) runLength(n, most int) int {
+func (m *tokenModel) runLength(n, most int) int {
 	if m.bit(&m.all[0], btoi(n < most)) == 0 {
 		return most
 	}
@@ -130,7 +131,7 @@ func (m *model) runLength(n, most int) int {
 }
 
 // writeRun writes how many tokens of t are the old ones, and returns that number. Literals may have other values.
-func (m *model) writeRun(t, old []token, end int64) (n int) {
+func (m *tokenModel) writeRun(t, old []token, end int64) (n int) {
 	size := 0
 	for n < len(old) && int64(size) < end-m.at && old[n]&old[n].mask() == t[n]&t[n].mask() {
 		size += t[n].length()
@@ -142,7 +143,7 @@ func (m *model) writeRun(t, old []token, end int64) (n int) {
 }
 
 // readRun stores the tokens of a run in t, and returns their number.
-func (m *model) readRun(t, old []token) (int, error) {
+func (m *tokenModel) readRun(t, old []token) (int, error) {
 	n := m.runLength(0, len(old))
 	if n > len(old) {
 		return 0, ErrDamaged
@@ -165,7 +166,7 @@ func (m *model) readRun(t, old []token) (int, error) {
 // token codes one token. olds begins with the token of the old layer at this place, or is empty.
 //
 // The search takes most of the time. So it is left out where the old token was nearly always right in like cases.
-func (m *model) token(is token, olds []token) (_ token, err error) {
+func (m *tokenModel) token(is token, olds []token) (_ token, err error) {
 	if m.at >= m.base+int64(len(m.content)) {
 		return 0, ErrDamaged
 	}
@@ -198,7 +199,7 @@ func (m *model) token(is token, olds []token) (_ token, err error) {
 
 // oldIsRight returns the probability that the old token is right. It depends on whether its match is still as long, on
 // whether the content is still the same, and on the last tokens.
-func (m *model) oldIsRight(old token) *probability {
+func (m *tokenModel) oldIsRight(old token) *probability {
 	i, n := int(m.at-m.base), old.length()
 	here := m.content[i:min(len(m.content), i+n+4)]
 	was := m.cursor.content[m.cursor.at:]
@@ -210,8 +211,8 @@ func (m *model) oldIsRight(old token) *probability {
 }
 
 // predicted codes a token with the help of the search, and of the old token if there is one.
-func (m *model) predicted(is, old token) (_ token, err error) {
-	guess := m.search.next(m.content, m.base, m.at)
+func (m *tokenModel) predicted(is, old token) (_ token, err error) {
+	guess := m.matchFinder.next(m.content, m.base, m.at)
 	first := guess
 	second := guess
 	state := 0
@@ -258,7 +259,7 @@ func class(t token) int {
 }
 
 // explicit codes a token that was not predicted.
-func (m *model) explicit(is, wrong token) (token, error) {
+func (m *tokenModel) explicit(is, wrong token) (token, error) {
 	here := m.content[m.at-m.base:]
 	if !wrong.literal() && m.bit(&m.literal[0], btoi(!is.literal())) == 0 {
 		return token(here[0]), nil
@@ -276,7 +277,7 @@ func (m *model) explicit(is, wrong token) (token, error) {
 }
 
 // distance codes the distance of a match that was not predicted.
-func (m *model) distance(d int, wrong token) int {
+func (m *tokenModel) distance(d int, wrong token) int {
 	context := btoi(wrong.literal())
 	for i, near := range m.nearest(m.content, m.base, m.at) {
 		if near == 0 || near == wrong.distance() && !wrong.literal() {

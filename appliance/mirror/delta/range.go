@@ -1,9 +1,9 @@
 package delta
 
-// A coder is a binary range coder with adaptive probabilities. The same code drives it in both directions: [coder.bit]
-// returns the bit that it was given when it writes, and the bit that it reads when it reads. So a writer and a reader
-// cannot disagree about the model.
-type coder struct {
+// A rangeCoder is a binary range coder with adaptive probabilities. The same code drives it in both directions:
+// [rangeCoder.bit] returns the bit that it was given when it writes, and the bit that it reads when it reads. So a
+// writer and a reader cannot disagree about the model.
+type rangeCoder struct {
 	reading bool
 	span    uint32
 
@@ -24,16 +24,16 @@ type probability uint16
 
 const even probability = 1 << 15
 
-func (c *coder) startWriting() { *c = coder{span: 1<<32 - 1, held: 1, out: c.out[:0]} }
+func (c *rangeCoder) startWriting() { *c = rangeCoder{span: 1<<32 - 1, held: 1, out: c.out[:0]} }
 
-func (c *coder) startReading(in []byte) {
-	*c = coder{reading: true, span: 1<<32 - 1, in: in}
+func (c *rangeCoder) startReading(in []byte) {
+	*c = rangeCoder{reading: true, span: 1<<32 - 1, in: in}
 	for range 5 {
 		c.code = c.code<<8 | uint32(c.next())
 	}
 }
 
-func (c *coder) next() byte {
+func (c *rangeCoder) next() byte {
 	if len(c.in) == 0 {
 		c.over++
 		return 0
@@ -44,7 +44,7 @@ func (c *coder) next() byte {
 }
 
 // bit codes one bit, and adapts its probability.
-func (c *coder) bit(p *probability, b int) int {
+func (c *rangeCoder) bit(p *probability, b int) int {
 	bound := (c.span >> 16) * uint32(*p)
 	if c.reading {
 		b = 0
@@ -76,7 +76,7 @@ func (c *coder) bit(p *probability, b int) int {
 }
 
 // shift writes the highest byte, unless a carry may still change it.
-func (c *coder) shift() {
+func (c *rangeCoder) shift() {
 	if c.low < 0xff<<24 || c.low >= 1<<32 {
 		for ; c.held > 0; c.held-- {
 			c.out = append(c.out, c.carry+byte(c.low>>32))
@@ -89,7 +89,7 @@ func (c *coder) shift() {
 }
 
 // finish returns what was written.
-func (c *coder) finish() []byte {
+func (c *rangeCoder) finish() []byte {
 	for range 5 {
 		c.shift()
 	}
@@ -97,7 +97,7 @@ func (c *coder) finish() []byte {
 }
 
 // bits codes the low n bits of v, the highest first, with a tree of 1<<n probabilities.
-func (c *coder) bits(tree []probability, n, v int) int {
+func (c *rangeCoder) bits(tree []probability, n, v int) int {
 	at := 1
 	for i := n - 1; i >= 0; i-- {
 		at = at<<1 | c.bit(&tree[at], v>>i&1)
@@ -105,14 +105,14 @@ func (c *coder) bits(tree []probability, n, v int) int {
 	return at - 1<<n
 }
 
-// A number has the probabilities of a number of any size: first of its length in bits, then of its highest bits.
-type number struct {
+// A numberModel has the probabilities of a number of any size: first of its length in bits, then of its highest bits.
+type numberModel struct {
 	length [64]probability
 	high   [32][4]probability
 }
 
 // number codes v, which must be less than 1<<31.
-func (c *coder) number(m *number, v int) int {
+func (c *rangeCoder) number(m *numberModel, v int) int {
 	n := 0
 	for x := v + 1; x > 1; x >>= 1 {
 		n++
@@ -141,14 +141,14 @@ func fill(p []probability) {
 	}
 }
 
-func (m *number) reset() {
+func (m *numberModel) reset() {
 	fill(m.length[:])
 	for i := range m.high {
 		fill(m.high[i][:])
 	}
 }
 
-// adapt moves a probability towards a bit, more slowly than [coder.bit] does.
+// adapt moves a probability towards a bit, more slowly than [rangeCoder.bit] does.
 func (p *probability) adapt(b int) {
 	if b == 0 {
 		*p += (1<<16 - 1 - *p) >> 7
@@ -158,7 +158,7 @@ func (p *probability) adapt(b int) {
 }
 
 // slowBit is like bit, but adapts slowly.
-func (c *coder) slowBit(p *probability, b int) int {
+func (c *rangeCoder) slowBit(p *probability, b int) int {
 	now := *p
 	b = c.bit(&now, b)
 	p.adapt(b)

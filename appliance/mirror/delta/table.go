@@ -51,15 +51,15 @@ func stepEntry(symbol int) entry { return entry(symbol) << valueShift }
 // tableBits is how many bits of a word the first lookup decides, and moreBits how many the second one does.
 const tableBits, moreBits = 10, 15 - tableBits
 
-// A table decodes a Huffman code.
-type table struct {
+// A decodeTable decodes a Huffman code.
+type decodeTable struct {
 	first [1 << tableBits]entry
 	more  []entry // rows for the words that are longer than tableBits
 }
 
 // build prepares for a code with such lengths, and reports whether they make a code.
-func (t *table) build(lengths []uint8, meaning func(symbol int) entry) bool {
-	var words [288]word
+func (t *decodeTable) build(lengths []uint8, meaning func(symbol int) entry) bool {
+	var words [288]codeWord
 	if assign(lengths, words[:]) < 0 {
 		return false
 	}
@@ -88,7 +88,7 @@ func (t *table) build(lengths []uint8, meaning func(symbol int) entry) bool {
 }
 
 // row returns the entries for the long words with a prefix.
-func (t *table) row(prefix uint) []entry {
+func (t *decodeTable) row(prefix uint) []entry {
 	if t.first[prefix] == badEntry {
 		t.first[prefix] = linkEntry | entry(len(t.more))<<valueShift
 		for range 1 << moreBits {
@@ -99,7 +99,7 @@ func (t *table) row(prefix uint) []entry {
 }
 
 // find returns the entry for the word in the lowest bits of acc.
-func (t *table) find(acc uint64) entry {
+func (t *decodeTable) find(acc uint64) entry {
 	e := t.first[acc&(1<<tableBits-1)]
 	if e >= linkEntry {
 		e = t.more[uint64((e&^linkEntry).value())+acc>>tableBits&(1<<moreBits-1)]

@@ -35,7 +35,7 @@ func (im *Importer) FromCentre(ctx context.Context, q CentreRequest, image Centr
 	if err != nil {
 		return err
 	}
-	if err := i.image(ctx, "", image.Digest); err != nil || len(i.report.Lacking) == 0 {
+	if err := i.importImage(ctx, "", image.Digest); err != nil || len(i.report.Lacking) == 0 {
 		return err
 	}
 	return errors.New(strings.TrimPrefix(strings.Join(i.report.Lacking, "; "), i.name+": "))
@@ -45,14 +45,14 @@ func (im *Importer) FromCentre(ctx context.Context, q CentreRequest, image Centr
 func (im *Importer) BlobsAtCentre(
 	ctx context.Context, q CentreRequest, images []CentreImage,
 ) (map[digest.Digest]int64, error) {
-	p := &plan{seen: map[string]struct{}{}, blobs: map[digest.Digest]int64{}}
+	p := &planState{seen: map[string]struct{}{}, blobs: map[digest.Digest]int64{}}
 	for _, image := range images {
 		i, err := im.centreTransfer(q, image)
 		if err != nil {
 			return nil, err
 		}
 		i.plan = p
-		if err := i.image(ctx, "", image.Digest); err != nil && !lost(err) {
+		if err := i.importImage(ctx, "", image.Digest); err != nil && !lost(err) {
 			return nil, err
 		}
 	}

@@ -49,7 +49,7 @@ type transfer struct {
 	limited   bool // the quotas apply, as to a push
 	use       remote.Priority
 	actor     string                 // who asked for the import; empty for mirrors and plans
-	plan      *plan                  // nil if images are copied
+	plan      *planState             // nil if images are copied
 	progress  func(api.ImportReport) // never called concurrently; may be nil
 	last      meta.Manifest          // the last manifest that was read from the origin
 	name      string                 // of the image that is being imported, for the report
@@ -73,29 +73,30 @@ type transfer struct {
 	told   time.Time // when progress was last called
 }
 
-// A selection says which images of a repository to import: a digest, one tag, or all tags for which tags returns true.
-type selection struct {
+// An imageSelector says which images of a repository to import: a digest, one tag, or all tags for which tags returns
+// true.
+type imageSelector struct {
 	tag    string
 	digest digest.Digest
 	tags   func(string) bool // nil if tag or digest is set
 }
 
-// A slot identifies a limit for concurrent downloads: one per registry and priority.
-type slot struct {
+// A downloadLimitKey identifies a limit for concurrent downloads: one per registry and priority.
+type downloadLimitKey struct {
 	host string
 	use  remote.Priority
 }
 
-// counting is an [io.Writer] that counts the bytes written to it as downloaded.
-type counting struct{ i *transfer }
+// countingWriter is an [io.Writer] that counts the bytes written to it as downloaded.
+type countingWriter struct{ i *transfer }
 
 // Import implements [api.ImportOperator].
 func (im *Importer) Import(
 	ctx context.Context, q api.ImportRequest, actor string, progress func(api.ImportReport),
 ) (api.ImportReport, error) {
-	var counted *plan
+	var counted *planState
 	if q.DryRun {
-		counted = &plan{seen: map[string]struct{}{}}
+		counted = &planState{seen: map[string]struct{}{}}
 	}
 	prepare := func(i *transfer) {
 		i.actor = actor
@@ -127,7 +128,7 @@ func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*
 	}
 	prepare(i)
 	i.report.Also = also
-	err = i.all(ctx, from, q.Tag)
+	err = i.importAll(ctx, from, q.Tag)
 	i.logGaps(ctx)
 	return i.report, err
 }
@@ -144,24 +145,24 @@ func hasFilter(q api.ImportRequest) bool {
 	return len(q.Filter.Tags) > 0 || q.Filter.TagRegex != "" || q.Filter.Semver != ""
 }
 
-// all imports the images that from selects. If as is set, a single image gets that tag instead of its own.
-func (i *transfer) all(ctx context.Context, from selection, as meta.Tag) error {
+// importAll imports the images that from selects. If as is set, a single image gets that tag instead of its own.
+func (i *transfer) importAll(ctx context.Context, from imageSelector, as meta.Tag) error {
 	if from.digest != "" {
-		return i.image(ctx, cmp.Or(as, meta.Tag(from.tag)), from.digest)
+		return i.importImage(ctx, cmp.Or(as, meta.Tag(from.tag)), from.digest)
 	}
 	if from.tags != nil {
-		return i.tags(ctx, from.tags)
+		return i.importTags(ctx, from.tags)
 	}
-	return i.tag(ctx, from.tag, as)
+	return i.importTag(ctx, from.tag, as)
 }
 
 // newTransfer checks a request and returns the transfer for it. Its errors are those of the request.
-func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from selection, err error) {
+func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from imageSelector, err error) {
 	repository, tag, d, err := remote.ParseReference(q.Source)
 	if err != nil {
 		return nil, from, err
 	}
-	from = selection{tag: tag, digest: d}
+	from = imageSelector{tag: tag, digest: d}
 	if hasFilter(q) {
 		if from.tags, err = q.Filter.Compile(); err != nil {
 			return nil, from, err
@@ -193,19 +194,19 @@ func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from selectio
 	}, from, err
 }
 
-// image imports one image, and sets the tag to it if as is given. If the image has none of the requested platforms,
-// or is only one part of a directory, image imports nothing and adds that to the report.
-func (i *transfer) image(ctx context.Context, as meta.Tag, d digest.Digest) error {
+// importImage imports one image, and sets the tag to it if as is given. If the image has none of the requested
+// platforms, or is only one part of a directory, image imports nothing and adds that to the report.
+func (i *transfer) importImage(ctx context.Context, as meta.Tag, d digest.Digest) error {
 	i.name, i.as = i.at.Name+"@"+d.String(), as
 	if as != "" {
 		i.name = i.at.Name + ":" + string(as)
 	}
-	if lacks, err := i.lacks(ctx, d); lacks || err != nil {
+	if lacks, err := i.lacksPlatforms(ctx, d); lacks || err != nil {
 		return err
 	}
 	if i.legacy {
 		var err error
-		if d, err = i.single(ctx, d); err != nil {
+		if d, err = i.legacyImage(ctx, d); err != nil {
 			return err
 		}
 	}
@@ -253,9 +254,9 @@ func (i *transfer) reportGap(message string, cause error) {
 	}
 }
 
-// lacks reports whether an image has none of the requested platforms. If so, it adds the platforms that the image has
-// to the report.
-func (i *transfer) lacks(ctx context.Context, d digest.Digest) (bool, error) {
+// lacksPlatforms reports whether an image has none of the requested platforms. If so, it adds the platforms that the
+// image has to the report.
+func (i *transfer) lacksPlatforms(ctx context.Context, d digest.Digest) (bool, error) {
 	if len(i.platforms) == 0 {
 		return false, nil
 	}
@@ -291,9 +292,9 @@ func (i *transfer) hold(ctx context.Context, as meta.Tag, d digest.Digest) error
 	return i.Keep(ctx, i.repo, as, d)
 }
 
-// single returns the image in an index that legacy imports use. This is the image for the first requested platform that
-// the index has, else for the platform of this machine. If d is not an index, single returns d.
-func (i *transfer) single(ctx context.Context, d digest.Digest) (digest.Digest, error) {
+// legacyImage returns the image in an index that legacy imports use. This is the image for the first requested platform
+// that the index has, else for the platform of this machine. If d is not an index, single returns d.
+func (i *transfer) legacyImage(ctx context.Context, d digest.Digest) (digest.Digest, error) {
 	children, err := i.children(ctx, d)
 	if err != nil || len(children) == 0 {
 		return d, err
@@ -355,7 +356,7 @@ func (i *transfer) blobs(ctx context.Context, all []ocispec.Descriptor) error {
 // acquire waits until a download from this registry may begin. The caller must call leave afterwards.
 func (i *transfer) acquire(ctx context.Context) (leave func(), err error) {
 	host, _, _ := strings.Cut(i.at.Name, "/")
-	found, _ := i.slots.LoadOrStore(slot{host, i.use}, make(chan struct{}, importBlobs))
+	found, _ := i.slots.LoadOrStore(downloadLimitKey{host, i.use}, make(chan struct{}, importBlobs))
 	places, _ := found.(chan struct{})
 	select {
 	case places <- struct{}{}:
@@ -372,11 +373,11 @@ func (i *transfer) blob(ctx context.Context, b meta.Blob) error {
 		return err
 	}
 	defer leave()
-	return i.Cache.Download(ctx, i.repo, b.Digest, i.use, counting{i})
+	return i.Cache.Download(ctx, i.repo, b.Digest, i.use, countingWriter{i})
 }
 
 // Write implements [io.Writer].
-func (c counting) Write(p []byte) (int, error) {
+func (c countingWriter) Write(p []byte) (int, error) {
 	c.i.count(int64(len(p)), 0)
 	return len(p), nil
 }

@@ -13,8 +13,8 @@ import (
 // An Importer copies images of other registries into this one: on request, and as the Upstream objects demand.
 type Importer struct {
 	Config
-	slots    sync.Map                   // from slot to chan struct{}, whose capacity limits the downloads
-	listed   lru.Cache[string, listing] // by [origin.key]
+	slots    sync.Map                          // a chan struct{} by downloadLimitKey; its capacity is the limit
+	listed   lru.Cache[string, referrersState] // by [originSource.key]
 	failures prometheus.Counter
 }
 
@@ -29,7 +29,7 @@ func New(cfg Config) *Importer {
 		Name: "skerry_mirror_failures_total",
 		Help: "Mirror runs that did not bring a repository up to date.",
 	})
-	return &Importer{Config: cfg, listed: lru.New[string, listing](listedMax), failures: failures}
+	return &Importer{Config: cfg, listed: lru.New[string, referrersState](listedMax), failures: failures}
 }
 
 // Run keeps the mirrored repositories of the Upstream objects up to date, until ctx ends. Only the leader does this.

@@ -25,23 +25,23 @@ const (
 	listedMax = 50_000
 )
 
-// A listing is what a mirror remembers about the referrers of an image.
-type listing struct {
+// A referrersState is what a mirror remembers about the referrers of an image.
+type referrersState struct {
 	at            time.Time // of the last thorough run
 	signaturesDue bool      // the next run lists the referrers of the manifests under signature tags
 }
 
-// An origin is the [graph.Source] for one image. It reads manifests from the local repository first.
+// An originSource is the [graph.Source] for one image. It reads manifests from the local repository first.
 //
 // An import lists the referrers of every manifest. A mirror does that daily, after a restart, and whenever a new part
 // arrives. During the first day of an image, its other runs list those of the index, the platforms and the referrers.
 // To spread the requests, a thorough run leaves the referrers of known signature tags to the next run.
-type origin struct {
+type originSource struct {
 	*source.Registry
 	i     *transfer
 	local graph.Stored
 	root  digest.Digest
-	last  listing
+	last  referrersState
 
 	thorough bool                   // all referrers are listed
 	changed  bool                   // a new manifest has arrived, so they are listed from now on
@@ -60,8 +60,8 @@ func (i *transfer) registry() *source.Registry {
 	return i.from
 }
 
-func (i *transfer) originOf(root digest.Digest) *origin {
-	o := &origin{
+func (i *transfer) originOf(root digest.Digest) *originSource {
+	o := &originSource{
 		Registry: i.registry(), i: i, local: graph.Stored{DB: i.Meta.DB, Repo: i.repo}, root: root,
 		watched: map[digest.Digest]bool{}, deferred: map[digest.Digest]bool{},
 	}
@@ -73,10 +73,10 @@ func (i *transfer) originOf(root digest.Digest) *origin {
 	return o
 }
 
-func (o *origin) key() string { return fmt.Sprintf("%s@%s %v", o.i.repo, o.root, o.i.platforms) }
+func (o *originSource) key() string { return fmt.Sprintf("%s@%s %v", o.i.repo, o.root, o.i.platforms) }
 
 // Manifest implements [graph.Source].
-func (o *origin) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
+func (o *originSource) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
 	if last := o.i.last; last.Digest == d {
 		return last.MediaType, last.Payload, nil
 	}
@@ -87,7 +87,7 @@ func (o *origin) Manifest(ctx context.Context, d digest.Digest) (mediaType strin
 }
 
 // Referrers implements [graph.Source].
-func (o *origin) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
+func (o *originSource) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
 	if o.thorough && !o.deferred[d] || o.changed || o.watched[d] {
 		return o.Registry.Referrers(ctx, d)
 	}
@@ -95,7 +95,7 @@ func (o *origin) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Desc
 }
 
 // arrived must be called with each manifest of the walk, before it is stored.
-func (o *origin) arrived(n graph.Node) {
+func (o *originSource) arrived(n graph.Node) {
 	if _, _, err := o.i.Meta.StatManifest(o.i.repo, n.Digest); meta.Absent(err) {
 		o.changed = true
 		o.listAllNext() // this run may fail, and has skipped the manifests before n
@@ -112,10 +112,10 @@ func (o *origin) arrived(n graph.Node) {
 }
 
 // listAllNext makes the next run list all referrers.
-func (o *origin) listAllNext() { o.i.listed.Add(o.key(), listing{signaturesDue: true}) }
+func (o *originSource) listAllNext() { o.i.listed.Add(o.key(), referrersState{signaturesDue: true}) }
 
 // finished records the result of the walk. After a gap in the attachments, the next run must find the gap again.
-func (o *origin) finished(g graph.Graph) {
+func (o *originSource) finished(g graph.Graph) {
 	for _, gap := range g.Gaps {
 		if gap.Attached {
 			o.listAllNext()
@@ -125,8 +125,8 @@ func (o *origin) finished(g graph.Graph) {
 	switch {
 	case !o.i.scheduled:
 	case o.thorough:
-		o.i.listed.Add(o.key(), listing{at: time.Now(), signaturesDue: len(o.deferred) > 0})
+		o.i.listed.Add(o.key(), referrersState{at: time.Now(), signaturesDue: len(o.deferred) > 0})
 	case o.last.signaturesDue && !o.changed:
-		o.i.listed.Add(o.key(), listing{at: o.last.at})
+		o.i.listed.Add(o.key(), referrersState{at: o.last.at})
 	}
 }

@@ -62,7 +62,7 @@ func (i *transfer) importParts(ctx context.Context, as meta.Tag, d digest.Digest
 
 // walk returns the graph of an image for the requested platforms. It fails if the origin has none of its images.
 func (i *transfer) walk(
-	ctx context.Context, from *origin, visit func(context.Context, graph.Node) error,
+	ctx context.Context, from *originSource, visit func(context.Context, graph.Node) error,
 ) (graph.Graph, error) {
 	var s graph.Source = from
 	if i.narrow != nil {

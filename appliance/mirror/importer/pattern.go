@@ -179,7 +179,7 @@ func (im *Importer) addRepository(
 	i.everyTag = selectsAllTags(q.Filter) && len(q.Platforms) == 0 && !i.legacy
 	i.report.Bytes = sum.Bytes // the progress is that of all repositories
 	i.report.TotalBytes = sum.TotalBytes
-	err = i.all(ctx, from, "")
+	err = i.importAll(ctx, from, "")
 	i.logGaps(ctx)
 	complete := err == nil && len(i.report.Lacking) == 0
 	if complete && selectsAllTags(q.Filter) && !slices.ContainsFunc(i.report.Images, isImage) {

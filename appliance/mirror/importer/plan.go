@@ -21,16 +21,16 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A plan is shared by transfers that copy nothing, and only count what they would copy. One goroutine uses it.
-type plan struct {
+// A planState is shared by transfers that copy nothing, and only count what they would copy. One goroutine uses it.
+type planState struct {
 	seen map[string]struct{} // what was counted already, by place and digest
 	disk int64               // bytes of blobs that no disk here has
 	// blobs, if not nil, gets the sizes of all blobs, even of those that are here.
 	blobs map[digest.Digest]int64
 }
 
-// A planned upstream is an upstream with the images that are to be copied from it.
-type planned struct {
+// A plannedUpstream is an upstream with the images that are to be copied from it.
+type plannedUpstream struct {
 	api.UpstreamPlan
 	link *resource.Link
 	jobs []planJob
@@ -39,11 +39,11 @@ type planned struct {
 // A planJob has the images that are to be copied from one repository.
 type planJob struct {
 	i    *transfer
-	from selection
+	from imageSelector
 }
 
-// first reports whether d has not been counted for place yet, and marks it as counted.
-func (p *plan) first(place string, d digest.Digest) bool {
+// markCounted reports whether d has not been counted for place yet, and marks it as counted.
+func (p *planState) markCounted(place string, d digest.Digest) bool {
 	key := place + "@" + string(d)
 	_, seen := p.seen[key]
 	p.seen[key] = struct{}{}
@@ -52,7 +52,7 @@ func (p *plan) first(place string, d digest.Digest) bool {
 
 // countParts counts the manifests and blobs of an image that would have to be fetched.
 func (i *transfer) countParts(ctx context.Context, d digest.Digest) error {
-	if !i.plan.first(fmt.Sprint(i.repo, i.platforms), d) {
+	if !i.plan.markCounted(fmt.Sprint(i.repo, i.platforms), d) {
 		return nil
 	}
 	g, err := i.walk(ctx, i.originOf(d), i.countPart)
@@ -64,7 +64,7 @@ func (i *transfer) countParts(ctx context.Context, d digest.Digest) error {
 
 // countPart counts one manifest with its blobs.
 func (i *transfer) countPart(ctx context.Context, n graph.Node) error {
-	if !i.plan.first(string(i.repo), n.Digest) {
+	if !i.plan.markCounted(string(i.repo), n.Digest) {
 		return nil
 	}
 	if _, _, err := i.Meta.StatManifest(i.repo, n.Digest); meta.Absent(err) {
@@ -111,7 +111,7 @@ func (i *transfer) countMissingBlobs(all []ocispec.Descriptor) error {
 		came := slices.ContainsFunc(claims, func(c meta.RemoteBlob) bool {
 			return !c.Remote && c.Origin.Registry() == i.at.Registry() && c.Origin.Insecure == i.at.Insecure
 		})
-		if came || !i.plan.first(i.at.Registry(), d) {
+		if came || !i.plan.markCounted(i.at.Registry(), d) {
 			continue
 		}
 		i.count(0, blob.Size)
@@ -119,7 +119,7 @@ func (i *transfer) countMissingBlobs(all []ocispec.Descriptor) error {
 		if err != nil {
 			return err
 		}
-		if held := len(copies) > 0 && len(copies[0].Holders) > 0; !held && i.plan.first("", d) {
+		if held := len(copies) > 0 && len(copies[0].Holders) > 0; !held && i.plan.markCounted("", d) {
 			i.plan.disk += blob.Size
 		}
 	}
@@ -135,7 +135,7 @@ func (im *Importer) PlanMirror(
 	if err != nil {
 		return all, err
 	}
-	p := &plan{seen: map[string]struct{}{}}
+	p := &planState{seen: map[string]struct{}{}}
 	total := remote.Estimate{}
 	known := true
 	zone := im.mirroring()
@@ -168,11 +168,11 @@ func (im *Importer) PlanMirror(
 
 // countDownloads counts what is to be copied from the upstream. It collects other errors in u, and returns only that of
 // ctx.
-func (u *planned) countDownloads(ctx context.Context, p *plan, tell func(api.ImportReport)) error {
+func (u *plannedUpstream) countDownloads(ctx context.Context, p *planState, tell func(api.ImportReport)) error {
 	before := p.disk
 	for _, j := range u.jobs {
 		j.i.plan, j.i.progress = p, tell
-		err := j.i.all(ctx, j.from, "")
+		err := j.i.importAll(ctx, j.from, "")
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -192,7 +192,7 @@ func (u *planned) countDownloads(ctx context.Context, p *plan, tell func(api.Imp
 }
 
 // planned returns what a request asks about: the given images and objects, or without any the stored Upstream objects.
-func (im *Importer) planned(ctx context.Context, q api.MirrorPlanRequest) (all []*planned, err error) {
+func (im *Importer) planned(ctx context.Context, q api.MirrorPlanRequest) (all []*plannedUpstream, err error) {
 	given, err := readUpstreams(ctx, q.Upstreams)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", api.ErrInvalid, err)
@@ -217,11 +217,11 @@ func (im *Importer) planned(ctx context.Context, q api.MirrorPlanRequest) (all [
 			return nil, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 		}
 		registry := i.at.Registry()
-		at := slices.IndexFunc(all, func(p *planned) bool { return naming.SameHost(p.Registry, registry) })
+		at := slices.IndexFunc(all, func(p *plannedUpstream) bool { return naming.SameHost(p.Registry, registry) })
 		if at < 0 {
 			u, _ := im.Links.OfHost(registry)
 			at = len(all)
-			all = append(all, &planned{
+			all = append(all, &plannedUpstream{
 				UpstreamPlan: api.UpstreamPlan{Name: u.Name, Registry: cmp.Or(u.Registry, registry)}, link: u.Link,
 			})
 		}
@@ -231,8 +231,8 @@ func (im *Importer) planned(ctx context.Context, q api.MirrorPlanRequest) (all [
 }
 
 // plannedMirrors returns the images that the Upstream object u demands.
-func (im *Importer) plannedMirrors(u resource.Upstream) *planned {
-	p := &planned{UpstreamPlan: api.UpstreamPlan{Name: u.Name, Registry: u.Registry}, link: u.Link}
+func (im *Importer) plannedMirrors(u resource.Upstream) *plannedUpstream {
+	p := &plannedUpstream{UpstreamPlan: api.UpstreamPlan{Name: u.Name, Registry: u.Registry}, link: u.Link}
 	for _, m := range u.Mirror {
 		at, err := remote.Parse(u.Registry + "/" + m.Repository)
 		if err != nil {
@@ -243,7 +243,7 @@ func (im *Importer) plannedMirrors(u resource.Upstream) *planned {
 		i := &transfer{
 			Importer: im, repo: repo, at: meta.Origin{Name: at, Via: repo}, platforms: m.Platforms, newest: m.Newest,
 		}
-		p.jobs = append(p.jobs, planJob{i, selection{tags: m.Tags}})
+		p.jobs = append(p.jobs, planJob{i, imageSelector{tags: m.Tags}})
 	}
 	return p
 }

@@ -21,8 +21,8 @@ const (
 	mirrorAgain = 5 * time.Minute
 )
 
-// A turn is when a mirrored repository is due again, unless its settings change before.
-type turn struct {
+// A nextRun is when a mirrored repository is due again, unless its settings change before.
+type nextRun struct {
 	settings string
 	at       time.Time
 }
@@ -33,7 +33,7 @@ func (im *Importer) mirrorLoop(ctx context.Context) error {
 		repo     meta.RepoName
 		position int // among the entries of spec.mirror for this repository
 	}
-	turns := map[entry]turn{}
+	turns := map[entry]nextRun{}
 	pacer := wait.NewPacer(mirrorLook, im.Meta.Changed)
 	var idle bool
 	for ok := wait.For(ctx, mirrorLook); ok; ok = pacer.Next(ctx, idle) {
@@ -49,7 +49,7 @@ func (im *Importer) mirrorLoop(ctx context.Context) error {
 				due := next.settings != m.Settings || time.Now().After(next.at)
 				if due && !u.Offline && im.Links.Wait(repo, remote.ForMirror) == 0 {
 					pause := im.mirror(ctx, repo, m)
-					turns[key] = turn{m.Settings, time.Now().Add(pause)}
+					turns[key] = nextRun{m.Settings, time.Now().Add(pause)}
 				}
 			}
 		}
@@ -74,7 +74,7 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 		mirrors := keep.Mirrors{Meta: im.Meta, Effective: im.Objects.Effective}
 		i.selected = func(tags []string) error { return mirrors.Record(ctx, repo, m, tags) }
 	}
-	err := i.tags(ctx, m.Tags)
+	err := i.importTags(ctx, m.Tags)
 	if ctx.Err() != nil || errors.Is(err, meta.ErrUnavailable) { // another node may lead now
 		return mirrorLook
 	}

@@ -17,8 +17,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// tags imports the images of all tags for which fits returns true.
-func (i *transfer) tags(ctx context.Context, fits func(string) bool) error {
+// importTags imports the images of all tags for which fits returns true.
+func (i *transfer) importTags(ctx context.Context, fits func(string) bool) error {
 	var names []string
 	err := i.Upstreams.AskNames(ctx, i.at, func(r remote.Repository) (err error) {
 		names, err = i.registry().Tags(ctx, r)
@@ -93,11 +93,11 @@ func (i *transfer) oneOf(ctx context.Context, name string) error {
 		}
 	}
 	if err == nil {
-		d, err = i.current(ctx, name)
+		d, err = i.resolveTag(ctx, name)
 		gone = remote.Absent(err)
 	}
 	if err == nil {
-		err = i.image(ctx, as, d)
+		err = i.importImage(ctx, as, d)
 	}
 	if ctx.Err() != nil || !gone && !ofOneImage(err) {
 		return err
@@ -126,20 +126,20 @@ func lost(err error) bool {
 	return errors.Is(err, blobstore.ErrDigest) || remote.Missing(err)
 }
 
-// tag imports the image that a tag names, and sets the tag as to it, or the same tag if as is empty.
-func (i *transfer) tag(ctx context.Context, name string, as meta.Tag) error {
-	d, err := i.current(ctx, name)
+// importTag imports the image that a tag names, and sets the tag as to it, or the same tag if as is empty.
+func (i *transfer) importTag(ctx context.Context, name string, as meta.Tag) error {
+	d, err := i.resolveTag(ctx, name)
 	if err != nil {
 		return err
 	}
 	if as, err = meta.ParseTag(cmp.Or(string(as), name)); err != nil {
 		return err
 	}
-	return i.image(ctx, as, d)
+	return i.importImage(ctx, as, d)
 }
 
-// current resolves the tag of an image. It uses a stale response, but reports it.
-func (i *transfer) current(ctx context.Context, name string) (d digest.Digest, err error) {
+// resolveTag resolves the tag of an image. It uses a stale response, but reports it.
+func (i *transfer) resolveTag(ctx context.Context, name string) (d digest.Digest, err error) {
 	err = i.Upstreams.AskNames(ctx, i.at, func(r remote.Repository) (err error) {
 		d, err = i.Client.Current(ctx, r, name)
 		if d != "" && errors.Is(err, remote.ErrStale) {

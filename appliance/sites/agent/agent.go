@@ -85,15 +85,15 @@ type Agent struct {
 	Config
 	revisions *sites.Revisions
 	wake      chan struct{} // asks for a pass; has room for one signal
-	downloads downloads
+	downloads downloader
 
 	joining sync.Mutex // held during a join
 	mu      sync.Mutex // held during a pass and each change of the ledger, but not during a request; guards term
-	term    term
+	term    leaderState
 }
 
-// A term is what the leader remembers between two passes.
-type term struct {
+// A leaderState is what the leader remembers between two passes.
+type leaderState struct {
 	run      string
 	hurry    bool            // the next round syncs at once
 	turns    []string        // of the last answer of the centre
@@ -107,15 +107,16 @@ type term struct {
 	client   *client         // nil until the first sync with a login
 	askedCA  string          // the last mark of a CA for which the site has asked the centre
 	reported sites.Report    // the last report that was sent
-	failed   failures        // of the last pass
+	failed   passFailures    // of the last pass
 }
 
-func newTerm() term { return term{run: rand.Text()[:8], begun: map[string]bool{}} }
+func newLeaderState() leaderState { return leaderState{run: rand.Text()[:8], begun: map[string]bool{}} }
 
 // New returns an Agent. It does nothing until the registry joins a centre.
 func New(cfg Config) *Agent {
 	return &Agent{
-		Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind), wake: make(chan struct{}, 1), term: newTerm(),
+		Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind), wake: make(chan struct{}, 1),
+		term: newLeaderState(),
 	}
 }
 
@@ -126,7 +127,7 @@ func (a *Agent) Lead(ctx context.Context) error {
 		defer a.mu.Unlock()
 		a.forget()
 	}()
-	var next schedule
+	var next syncSchedule
 	for ctx.Err() == nil {
 		began := time.Now()
 		pause, err := a.round(ctx, &next)
@@ -155,7 +156,7 @@ func (a *Agent) forget() {
 	if a.term.client != nil {
 		a.term.client.http.CloseIdleConnections()
 	}
-	a.term = newTerm()
+	a.term = newLeaderState()
 }
 
 // requestPass asks for a pass soon.
@@ -166,15 +167,15 @@ func (a *Agent) requestPass() {
 	}
 }
 
-// A schedule says when the next regular sync is due.
-type schedule struct {
+// A syncSchedule says when the next regular sync is due.
+type syncSchedule struct {
 	due     time.Time
 	backoff time.Duration // 0 after a success
 	took    time.Duration // by the sync of the last round
 }
 
 // set plans the next regular sync after one has ended. Sites that start together drift apart by a tenth.
-func (s *schedule) set(every time.Duration, failed bool) {
+func (s *syncSchedule) set(every time.Duration, failed bool) {
 	pause := every
 	s.backoff = min(max(againFirst, 2*s.backoff), every)
 	if failed {
@@ -187,7 +188,7 @@ func (s *schedule) set(every time.Duration, failed bool) {
 
 // round makes a pass, syncs if that is due or if the site has news, and starts a download if the site has a turn. It
 // returns the pause until the next round.
-func (a *Agent) round(ctx context.Context, next *schedule) (pause time.Duration, err error) {
+func (a *Agent) round(ctx context.Context, next *syncSchedule) (pause time.Duration, err error) {
 	const notJoined = 24 * time.Hour // a join wakes the loop
 	next.took = 0
 	if l, err := a.login(loginSecret); l == nil {

@@ -24,7 +24,7 @@ const unlistedNote = "the centre has sent no list of attachments, so signatures 
 	"upgrade the centre if it runs 1.1.0"
 
 // claimTags lets a rollout decide the tags of an image and of its attachments, unless an earlier rollout does.
-func (p *pass) claimTags(j *job, i sites.Image) {
+func (p *reconcilePass) claimTags(j *rolloutJob, i sites.Image) {
 	if p.deciders[i.Name()] == nil {
 		p.deciders[i.Name()] = j
 	}
@@ -38,7 +38,7 @@ func (p *pass) claimTags(j *job, i sites.Image) {
 
 // required returns an image without the attachments that the site must not take: withdrawn ones, and those whose tag a
 // user at the site or an earlier rollout gives to another manifest.
-func (p *pass) required(j *job, i sites.Image) (sites.Image, error) {
+func (p *reconcilePass) required(j *rolloutJob, i sites.Image) (sites.Image, error) {
 	if i.Attached.Empty() {
 		return i, nil
 	}
@@ -67,7 +67,7 @@ func (p *pass) required(j *job, i sites.Image) (sites.Image, error) {
 
 // attach sets the attachment tags of a complete image, and reports whether all are set. They wait for no window,
 // because they change nothing that runs.
-func (p *pass) attach(ctx context.Context, j *job, repo meta.RepoName, nodes []graph.Node) bool {
+func (p *reconcilePass) attach(ctx context.Context, j *rolloutJob, repo meta.RepoName, nodes []graph.Node) bool {
 	var moves []meta.TagMove
 	for _, n := range nodes {
 		for _, tag := range n.Tags {
@@ -84,7 +84,7 @@ func (p *pass) attach(ctx context.Context, j *job, repo meta.RepoName, nodes []g
 
 // reportGaps names the parts of an image that the centre cannot deliver. A centre often has only some platforms on
 // purpose, so a missing one is a failure only if the site asks for it by name.
-func (p *pass) reportGaps(j *job, i sites.Image, s sites.Survey) {
+func (p *reconcilePass) reportGaps(j *rolloutJob, i sites.Image, s sites.Survey) {
 	if i.Attached != nil && i.Attached.Truncated != "" {
 		j.fail("%s is incomplete: %s; delete some of its attachments at the centre", i, i.Attached.Truncated)
 	}
@@ -102,7 +102,7 @@ func (p *pass) reportGaps(j *job, i sites.Image, s sites.Survey) {
 }
 
 // summary returns the first note of a rollout, and counts the others.
-func (j *job) summary() []string {
+func (j *rolloutJob) summary() []string {
 	if len(j.notes) <= 1 {
 		return j.notes
 	}
@@ -110,7 +110,7 @@ func (j *job) summary() []string {
 }
 
 // superseded returns the attachments whose tags name other manifests in next, as after cosign has added a signature.
-func (j *job) superseded(next []sites.Image) (all []sites.Image) {
+func (j *rolloutJob) superseded(next []sites.Image) (all []sites.Image) {
 	now := map[sites.Name]digest.Digest{}
 	for _, i := range next {
 		for _, a := range i.TaggedAttachments() {

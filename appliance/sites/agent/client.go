@@ -59,9 +59,9 @@ func newClient(t http.RoundTripper, l Login) *client {
 	return &client{http: &http.Client{Transport: t, CheckRedirect: stay}, login: l}
 }
 
-// ask sends a request, with body as JSON unless it is nil, and returns the answer. If the centre refuses the request,
+// do sends a request, with body as JSON unless it is nil, and returns the answer. If the centre refuses the request,
 // the error wraps an [*api.Failure]. If the site refuses the certificate of the centre, it wraps [tls.ErrCertificate].
-func (c *client) ask(ctx context.Context, path string, body any, limit time.Duration) (answer []byte, err error) {
+func (c *client) do(ctx context.Context, path string, body any, limit time.Duration) (answer []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	method, doc := http.MethodGet, []byte(nil)
@@ -102,7 +102,7 @@ func (c *client) ask(ctx context.Context, path string, body any, limit time.Dura
 }
 
 // sync sends the report of a pass, and takes the answer. It returns the interval of the syncs.
-func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed bool) {
+func (a *Agent) sync(ctx context.Context, p *reconcilePass) (every time.Duration, failed bool) {
 	state, docs, err := a.exchange(ctx, p)
 	if errors.Is(err, tls.ErrCertificate) {
 		if err = a.learnCA(ctx, p, err); err == nil {
@@ -123,7 +123,7 @@ func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed 
 		if taken != nil {
 			a.term.turns = nil
 		}
-		if why, is := errors.AsType[refusal](taken); is {
+		if why, is := errors.AsType[rejectedStateError](taken); is {
 			a.term.refusal, taken = why.Error(), nil
 		}
 		err = cmp.Or(err, taken)
@@ -148,7 +148,9 @@ func (a *Agent) sync(ctx context.Context, p *pass) (every time.Duration, failed 
 
 // exchange sends a report, and returns the state with the documents that the site lacks. If a document does not come,
 // it returns the state together with the error.
-func (a *Agent) exchange(ctx context.Context, p *pass) (s sites.State, docs map[digest.Digest][]byte, err error) {
+func (a *Agent) exchange(
+	ctx context.Context, p *reconcilePass,
+) (s sites.State, docs map[digest.Digest][]byte, err error) {
 	epoch, err := a.Meta.BeginEpoch(ctx)
 	if err != nil {
 		return s, nil, err
@@ -162,7 +164,7 @@ func (a *Agent) exchange(ctx context.Context, p *pass) (s sites.State, docs map[
 	if err != nil {
 		return s, nil, err
 	}
-	answer, err := c.ask(ctx, api.SitePath(p.login.Site, api.SiteSync), p.report, askMax)
+	answer, err := c.do(ctx, api.SitePath(p.login.Site, api.SiteSync), p.report, askMax)
 	if err != nil {
 		return s, nil, err
 	}
@@ -171,7 +173,7 @@ func (a *Agent) exchange(ctx context.Context, p *pass) (s sites.State, docs map[
 	}
 	docs = sites.Documents{}
 	fetch := func(d digest.Digest) ([]byte, error) {
-		return c.ask(ctx, api.RevisionsPath+d.String(), nil, revisionMax)
+		return c.do(ctx, api.RevisionsPath+d.String(), nil, revisionMax)
 	}
 	fetchPart := func(d digest.Digest) ([]byte, error) { // stores it at once, so that a long list survives a bad link
 		doc, err := fetch(d)
@@ -198,7 +200,7 @@ func (a *Agent) sendRevisions(ctx context.Context, c *client, lost []digest.Dige
 	for _, d := range lost {
 		doc, err := a.revisions.JSON(d)
 		if err == nil {
-			_, err = c.ask(ctx, api.SitePath(c.login.Site, api.SiteHeld), json.RawMessage(doc), revisionMax)
+			_, err = c.do(ctx, api.SitePath(c.login.Site, api.SiteHeld), json.RawMessage(doc), revisionMax)
 		}
 		if err != nil {
 			return fmt.Errorf("send a revision to the restored centre: %w", err)

@@ -55,7 +55,7 @@ func (a *Agent) ReadDisk(ctx context.Context, q api.CentreDiskRequest) (d api.Ce
 	if q.State != nil {
 		err = a.takeSigned(ctx, l, q)
 	}
-	if why, is := errors.AsType[refusal](err); is {
+	if why, is := errors.AsType[rejectedStateError](err); is {
 		d.Refused = why.Error()
 	} else if err != nil {
 		return d, err
@@ -121,7 +121,7 @@ func verify(l *Login, q api.CentreDiskRequest) (s sites.State, key sites.KeyHash
 func (a *Agent) takeSigned(ctx context.Context, l *Login, q api.CentreDiskRequest) error {
 	s, key, err := verify(l, q)
 	if err != nil {
-		return refusal{err}
+		return rejectedStateError{err}
 	}
 	if key != l.CentreKey {
 		l.CentreKey = key
@@ -135,18 +135,18 @@ func (a *Agent) takeSigned(ctx context.Context, l *Login, q api.CentreDiskReques
 			continue
 		}
 		if _, err := sites.ParseRevision(r.Revision, q.Revisions[r.Revision]); err != nil {
-			return refusal{fmt.Errorf("the list of images of the rollout %s is missing or was changed; "+
+			return rejectedStateError{fmt.Errorf("the list of images of the rollout %s is missing or was changed; "+
 				"run skerry site write at the centre again", r.Name)}
 		}
 	}
 	err = a.storeState(ctx, l.Site, s, q.Revisions)
-	switch why, is := errors.AsType[refusal](err); {
+	switch why, is := errors.AsType[rejectedStateError](err); {
 	case errors.Is(err, sites.ErrOlder):
-		return refusal{errors.New("the disk is older than the state that this site has; use a newer disk")}
+		return rejectedStateError{errors.New("the disk is older than the state that this site has; use a newer disk")}
 	case errors.Is(err, sites.ErrEpoch):
-		return refusal{fmt.Errorf("%w; take this disk with its report to the centre, and write it again", err)}
+		return rejectedStateError{fmt.Errorf("%w; take this disk with its report to the centre, and write it again", err)}
 	case errors.Is(err, sites.ErrList):
-		return refusal{fmt.Errorf("%w; run skerry site write at the centre again", err)}
+		return rejectedStateError{fmt.Errorf("%w; run skerry site write at the centre again", err)}
 	case is:
 		a.term.refusal = why.Error()
 	case err == nil:
@@ -156,7 +156,7 @@ func (a *Agent) takeSigned(ctx context.Context, l *Login, q api.CentreDiskReques
 }
 
 // signReport returns the report of a pass for a disk. The caller must hold a.mu.
-func (a *Agent) signReport(ctx context.Context, p *pass) (s api.Signed, err error) {
+func (a *Agent) signReport(ctx context.Context, p *reconcilePass) (s api.Signed, err error) {
 	epoch, err := a.Meta.BeginEpoch(ctx)
 	if err != nil {
 		return s, err

@@ -15,25 +15,25 @@ import (
 // of them in a row, because then the line is down.
 const triesMax = 3
 
-// downloads has the one download that may run, and the failures of earlier ones. It is safe for concurrent use.
-type downloads struct {
+// downloader has the one download that may run, and the failures of earlier ones. It is safe for concurrent use.
+type downloader struct {
 	mu       sync.Mutex // guards all fields; never held while a download is awaited
 	cancel   context.CancelFunc
 	done     chan struct{} // closed when the download has ended; nil if none was started since the last stop
 	names    []string      // the rollouts of the download
 	failed   bool          // a download has ended without all its images
-	failures map[sites.Ref]failure
-	full     map[string]shortage // by keyOf
+	failures map[sites.Ref]downloadFailure
+	full     map[string]diskShortage // by keyOf
 }
 
-// A failure is why an image has not come.
-type failure struct {
+// A downloadFailure is why an image has not come.
+type downloadFailure struct {
 	text  string
 	tries int
 }
 
 // stop ends the download and waits for it.
-func (d *downloads) stop() {
+func (d *downloader) stop() {
 	d.mu.Lock()
 	cancel, done := d.cancel, d.done
 	d.cancel = nil
@@ -47,7 +47,7 @@ func (d *downloads) stop() {
 }
 
 // reset is like stop, and also forgets all failures.
-func (d *downloads) reset() {
+func (d *downloader) reset() {
 	d.stop()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -56,14 +56,14 @@ func (d *downloads) reset() {
 	d.full = nil
 }
 
-func (d *downloads) running() bool {
+func (d *downloader) running() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.names != nil
 }
 
 // ended reports once that a download has ended without all its images.
-func (d *downloads) ended() (failed bool) {
+func (d *downloader) ended() (failed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	failed, d.failed = d.failed, false
@@ -71,7 +71,7 @@ func (d *downloads) ended() (failed bool) {
 }
 
 // failure returns why an image cannot be fetched, or "" if it may still come.
-func (d *downloads) failure(ref sites.Ref) string {
+func (d *downloader) failure(ref sites.Ref) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if f := d.failures[ref]; f.tries >= triesMax {
@@ -80,7 +80,7 @@ func (d *downloads) failure(ref sites.Ref) string {
 	return ""
 }
 
-func (d *downloads) shortage(key string) string {
+func (d *downloader) shortage(key string) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.full[key].text
@@ -88,8 +88,8 @@ func (d *downloads) shortage(key string) string {
 
 // scheduleDownload starts a download for the rollouts that have a turn, or ends one that has lost a turn. The caller
 // must hold a.mu.
-func (a *Agent) scheduleDownload(ctx context.Context, p *pass) {
-	var jobs []*job
+func (a *Agent) scheduleDownload(ctx context.Context, p *reconcilePass) {
+	var jobs []*rolloutJob
 	var names []string
 	for _, j := range p.jobs {
 		if p.report.CanFetch && !p.stopped(j) && slices.Contains(a.term.turns, j.Name) && len(j.missing) > 0 {
@@ -117,8 +117,8 @@ func (a *Agent) scheduleDownload(ctx context.Context, p *pass) {
 		}
 	}
 	if d.failures == nil {
-		d.failures = map[sites.Ref]failure{}
-		d.full = map[string]shortage{}
+		d.failures = map[sites.Ref]downloadFailure{}
+		d.full = map[string]diskShortage{}
 	}
 	images := slices.Clone(j.missing)
 	slices.SortStableFunc(images, func(a, b sites.Image) int {
@@ -142,7 +142,7 @@ func (a *Agent) scheduleDownload(ctx context.Context, p *pass) {
 
 // tries returns how often the most promising image of a rollout has failed. So a rollout that fails again and again
 // does not keep the others from their downloads. The caller must hold d.mu.
-func (d *downloads) tries(j *job) int {
+func (d *downloader) tries(j *rolloutJob) int {
 	least := d.failures[j.missing[0].Ref()].tries
 	for _, i := range j.missing {
 		least = min(least, d.failures[i.Ref()].tries)
@@ -154,7 +154,7 @@ func (d *downloads) tries(j *job) int {
 }
 
 // download fetches images one after the other, and reports whether all have come.
-func (a *Agent) download(ctx context.Context, j *job, images []sites.Image, platforms []string) (ok bool) {
+func (a *Agent) download(ctx context.Context, j *rolloutJob, images []sites.Image, platforms []string) (ok bool) {
 	if !a.room(ctx, j, images, platforms) {
 		return false
 	}
@@ -182,7 +182,7 @@ func (a *Agent) download(ctx context.Context, j *job, images []sites.Image, plat
 }
 
 // fetch fetches an image, and checks that it is complete. The pass reports the parts that the centre lacks itself.
-func (a *Agent) fetch(ctx context.Context, j *job, i sites.Image, platforms []string) error {
+func (a *Agent) fetch(ctx context.Context, j *rolloutJob, i sites.Image, platforms []string) error {
 	failed := a.Line.Fetch(ctx, i, platforms)
 	s, err := i.Survey(ctx, a.Meta.DB, a.Disk.Has, platforms)
 	if err != nil || s.Lacks == "" {
@@ -192,15 +192,15 @@ func (a *Agent) fetch(ctx context.Context, j *job, i sites.Image, platforms []st
 		fmt.Errorf("the centre has not sent its part %s; run skerry rollout show %s there", s.Lacks, j.Name))
 }
 
-func (d *downloads) record(ref sites.Ref, err error) {
+func (d *downloader) record(ref sites.Ref, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch tries := d.failures[ref].tries; {
 	case err == nil:
 		delete(d.failures, ref)
 	case remote.Temporary(err):
-		d.failures[ref] = failure{err.Error(), tries + 1}
+		d.failures[ref] = downloadFailure{err.Error(), tries + 1}
 	default:
-		d.failures[ref] = failure{err.Error(), tries + triesMax}
+		d.failures[ref] = downloadFailure{err.Error(), tries + triesMax}
 	}
 }

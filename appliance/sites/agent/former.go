@@ -33,7 +33,7 @@ func (a *Agent) retire(l *ledger, present map[string]bool) error {
 
 // tidyFormer forgets the images of former rollouts that are gone or have a new owner. A managed site removes the others
 // as soon as they are replaced. It reports those that stay.
-func (p *pass) tidyFormer(ctx context.Context) (err error) {
+func (p *reconcilePass) tidyFormer(ctx context.Context) (err error) {
 	before := len(p.l.Former)
 	if before == 0 {
 		return nil
@@ -44,7 +44,7 @@ func (p *pass) tidyFormer(ctx context.Context) (err error) {
 	}
 	p.l.Former = slices.DeleteFunc(p.leftovers(p.l, p.l.Former, present), func(i sites.Image) bool {
 		m, _, err := p.Meta.StatManifest(i.Repository, i.Digest)
-		return err == nil && !sites.ByRollout(m.Actor) && !p.ours(i)
+		return err == nil && !sites.ByRollout(m.Actor) && !p.ownsTag(i)
 	})
 	if p.managed && !p.frozen {
 		err = p.removeFormer(ctx)
@@ -52,7 +52,7 @@ func (p *pass) tidyFormer(ctx context.Context) (err error) {
 	p.dirty = p.dirty || len(p.l.Former) < before
 	for _, i := range p.l.Former {
 		name := i.String()
-		if !p.ours(i) {
+		if !p.ownsTag(i) {
 			name = string(i.Repository) + "@" + i.Digest.String()
 		}
 		p.kept.Leftovers = append(p.kept.Leftovers, name)
@@ -62,7 +62,7 @@ func (p *pass) tidyFormer(ctx context.Context) (err error) {
 }
 
 // removeFormer removes the replaced images of former rollouts, by the rules for the leftovers of a present one.
-func (p *pass) removeFormer(ctx context.Context) (errs error) {
+func (p *reconcilePass) removeFormer(ctx context.Context) (errs error) {
 	due := map[meta.RepoName][]sites.Image{}
 	var rest []sites.Image
 	for _, i := range p.l.Former {
@@ -73,8 +73,8 @@ func (p *pass) removeFormer(ctx context.Context) (errs error) {
 		}
 	}
 	for _, repo := range slices.Sorted(maps.Keys(due)) {
-		j := &job{Rollout: sites.Rollout{Name: "(former)"}, progress: &progress{Leftovers: due[repo]}}
-		if p.moveAndDrop(ctx, j, nil, p.drops(ctx, j)) {
+		j := &rolloutJob{Rollout: sites.Rollout{Name: "(former)"}, rolloutProgress: &rolloutProgress{Leftovers: due[repo]}}
+		if p.moveAndDrop(ctx, j, nil, p.tagDeletions(ctx, j)) {
 			errs = errors.Join(errs, p.removeLeftovers(ctx, j))
 		}
 		p.report.Notes = append(p.report.Notes, j.report.Problems...)
@@ -86,10 +86,11 @@ func (p *pass) removeFormer(ctx context.Context) (errs error) {
 
 // replaced reports whether a present rollout has images of a repository, and all that name it are ready and may change
 // tags now.
-func (p *pass) replaced(repo meta.RepoName) (named bool) {
+func (p *reconcilePass) replaced(repo meta.RepoName) (named bool) {
 	for _, j := range p.jobs {
 		switch {
-		case j.progress.Revision == "" || j.progress.Revision != j.Rollout.Revision: // it may come to name the repository
+		case j.rolloutProgress.Revision == "" || j.rolloutProgress.Revision != j.Rollout.Revision:
+			// It may come to name the repository.
 			return false
 		case slices.Contains(j.repos.Bare, repo):
 			return false

@@ -15,7 +15,7 @@ import (
 const immutableMax = 500
 
 // protection returns a [*meta.ImmutableError] if a rule at the site protects a tag.
-func (p *pass) protection(repo meta.RepoName, tag meta.Tag) error {
+func (p *reconcilePass) protection(repo meta.RepoName, tag meta.Tag) error {
 	for _, rule := range p.rules {
 		if rule.Protects(repo, tag) {
 			return &meta.ImmutableError{Repo: repo, Tag: tag, Rule: rule}
@@ -25,16 +25,16 @@ func (p *pass) protection(repo meta.RepoName, tag meta.Tag) error {
 }
 
 // hasProtectedTag reports whether a rollout has given an image a tag that is immutable now.
-func (p *pass) hasProtectedTag(ref sites.Ref) bool {
+func (p *reconcilePass) hasProtectedTag(ref sites.Ref) bool {
 	tags, _ := p.Meta.TagsOn(ref.Repository, ref.Digest) // the removal reports the error
 	return slices.ContainsFunc(tags, func(tag meta.Tag) bool {
 		return p.protection(ref.Repository, tag) != nil &&
-			p.ours(sites.Image{Repository: ref.Repository, Tag: tag, Digest: ref.Digest})
+			p.ownsTag(sites.Image{Repository: ref.Repository, Tag: tag, Digest: ref.Digest})
 	})
 }
 
 // immutableNotes returns one note for all leftovers with protected tags, because each release may add another.
-func (p *pass) immutableNotes() []string {
+func (p *reconcilePass) immutableNotes() []string {
 	if len(p.immutable) == 0 {
 		return nil
 	}

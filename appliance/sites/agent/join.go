@@ -222,7 +222,7 @@ func (a *Agent) useToken(ctx context.Context, l *Login, token sites.Token) error
 		return err
 	}
 	defer c.http.CloseIdleConnections()
-	answer, err := c.ask(ctx, api.SitePath(l.Site, api.SiteJoin), token.Join(l.Secret, []byte(l.PublicKey)), askMax)
+	answer, err := c.do(ctx, api.SitePath(l.Site, api.SiteJoin), token.Join(l.Secret, []byte(l.PublicKey)), askMax)
 	if f, is := errors.AsType[*api.Failure](err); is && f.Code == http.StatusUnauthorized {
 		return fmt.Errorf("%w: the centre returned 401: %s", api.ErrInvalid, f.Message)
 	}

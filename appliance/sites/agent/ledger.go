@@ -31,9 +31,9 @@ type ledger struct {
 	Contact time.Time     `json:"contact,omitzero"`
 	State   digest.Digest `json:"state,omitempty"`
 	// Wanted is the last state without its withdrawals. During a hold, it keeps the rest of the state before.
-	Wanted      sites.Wanted         `json:"wanted"`
-	Withdrawals []withdrawal         `json:"withdrawals,omitempty"`
-	Progress    map[string]*progress `json:"progress,omitempty"` // by keyOf
+	Wanted      sites.Wanted                `json:"wanted"`
+	Withdrawals []withdrawal                `json:"withdrawals,omitempty"`
+	Progress    map[string]*rolloutProgress `json:"progress,omitempty"` // by keyOf
 	// Former has the tags and images of rollouts that no longer select the site.
 	Former []sites.Image `json:"former,omitempty"`
 
@@ -53,8 +53,8 @@ type withdrawal struct {
 	Lacked bool `json:"lacked,omitempty"` // the last state did not have the withdrawal
 }
 
-// progress is how far a rollout is.
-type progress struct {
+// rolloutProgress is how far a rollout is.
+type rolloutProgress struct {
 	Revision digest.Digest `json:"revision,omitempty"` // that the site applies; the state may name a newer one
 	Attached digest.Digest `json:"attached,omitempty"` // the list for Revision
 	// Leftovers are the tags and images of earlier revisions that are still to be removed.
@@ -65,7 +65,7 @@ func keyOf(r sites.Rollout) string { return r.Name + "/" + r.ID }
 
 // ledger reads the ledger. It is never nil.
 func (a *Agent) ledger() (*ledger, error) {
-	l := &ledger{Progress: map[string]*progress{}}
+	l := &ledger{Progress: map[string]*rolloutProgress{}}
 	return l, ledgerKind.Load(a.Meta.DB, "", ledgerName, l)
 }
 
@@ -88,17 +88,17 @@ func (a *Agent) sweep(ctx context.Context, l *ledger) error {
 	return errors.Join(a.revisions.Sweep(ctx, revisions), a.revisions.Lists.Keep(ctx, lists))
 }
 
-// A content is a revision with its list of attachments.
-type content struct{ revision, list digest.Digest }
+// A contentKey is a revision with its list of attachments.
+type contentKey struct{ revision, list digest.Digest }
 
 // contents returns what the site applies, and what it must apply next.
-func (l *ledger) contents() map[content]bool {
-	all := map[content]bool{}
+func (l *ledger) contents() map[contentKey]bool {
+	all := map[contentKey]bool{}
 	for _, r := range l.Wanted.Rollouts {
-		all[content{r.Revision, r.Attached}] = true
+		all[contentKey{r.Revision, r.Attached}] = true
 	}
 	for _, p := range l.Progress {
-		all[content{p.Revision, p.Attached}] = true
+		all[contentKey{p.Revision, p.Attached}] = true
 	}
 	return all
 }
@@ -140,11 +140,11 @@ func (l *ledger) merge(told []api.Withdrawal) {
 	l.Withdrawals = slices.DeleteFunc(l.Withdrawals, func(w withdrawal) bool { return w.Lifted })
 }
 
-// A refusal is why an authentic state changes nothing.
-type refusal struct{ error }
+// A rejectedStateError is why an authentic state changes nothing.
+type rejectedStateError struct{ error }
 
 // Unwrap returns the reason.
-func (r refusal) Unwrap() error { return r.error }
+func (r rejectedStateError) Unwrap() error { return r.error }
 
 // storeState stores an authentic state for the site called name. docs has the revisions and lists that are not stored
 // yet. If one of them is missing, take stores only the withdrawals. The caller must hold a.mu.
@@ -167,12 +167,12 @@ func (a *Agent) storeState(ctx context.Context, name string, s sites.State, docs
 		a.term.contact.Sub(l.Contact).Abs() > contactEvery
 	switch {
 	case refused != nil:
-		refused = refusal{fmt.Errorf("the state of the centre is rejected, because %w", refused)}
+		refused = rejectedStateError{fmt.Errorf("the state of the centre is rejected, because %w", refused)}
 	case s.Wanted == nil:
 	case s.Site != name:
-		refused = refusal{fmt.Errorf("the state is for the site %.100q, and this is %s", s.Site, name)}
+		refused = rejectedStateError{fmt.Errorf("the state is for the site %.100q, and this is %s", s.Site, name)}
 	case len(s.Needs) > 0:
-		refused = refusal{fmt.Errorf("the centre needs %.200s, which this version lacks; upgrade the site",
+		refused = rejectedStateError{fmt.Errorf("the centre needs %.200s, which this version lacks; upgrade the site",
 			strings.Join(s.Needs, ", "))}
 	default:
 		before := slices.Clone(l.Withdrawals)
@@ -216,7 +216,7 @@ func (a *Agent) setWanted(ctx context.Context, l *ledger, s sites.State, docs ma
 		return nil
 	}
 	if _, err := s.Spec.LinkAt(a.Now()); err != nil {
-		return refusal{fmt.Errorf("%w; upgrade the site", err)}
+		return rejectedStateError{fmt.Errorf("%w; upgrade the site", err)}
 	}
 	keys := map[string]bool{}
 	for _, r := range s.Rollouts {
@@ -231,7 +231,7 @@ func (a *Agent) setWanted(ctx context.Context, l *ledger, s sites.State, docs ma
 			return fmt.Errorf("the list of images of the rollout %s has not arrived", r.Name)
 		}
 		if _, err := sites.ParseRevision(r.Revision, docs[r.Revision]); err != nil {
-			return refusal{err}
+			return rejectedStateError{err}
 		}
 		if err := a.revisions.Put(ctx, docs[r.Revision]); err != nil {
 			return err

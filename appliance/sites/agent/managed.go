@@ -30,7 +30,7 @@ func (a *Agent) manages(l *ledger) (bool, error) {
 }
 
 // checkManaged sets p.managed, and notes why spec.managed has no effect yet.
-func (p *pass) checkManaged(ctx context.Context) (err error) {
+func (p *reconcilePass) checkManaged(ctx context.Context) (err error) {
 	if p.l.Wanted.Spec.Managed && !p.l.Managed {
 		if !p.Meta.KnowsFleets() {
 			p.report.Notes = append(p.report.Notes, "spec.managed has no effect until all nodes of the site are upgraded")
@@ -44,7 +44,7 @@ func (p *pass) checkManaged(ctx context.Context) (err error) {
 }
 
 // adopt lets a rollout take over the local tags that name its images, if the site is managed. It reports the others.
-func (p *pass) adopt(ctx context.Context, j *job) (err error) {
+func (p *reconcilePass) adopt(ctx context.Context, j *rolloutJob) (err error) {
 	if p.managed && !p.stopped(j) {
 		var all []meta.Adoption
 		// One disk may bring spec.managed together with the next revision.
@@ -63,7 +63,7 @@ func (p *pass) adopt(ctx context.Context, j *job) (err error) {
 }
 
 // equalLocalTags returns the images and attachments whose tags have the right digest, but were set at the site.
-func (p *pass) equalLocalTags(images []sites.Image) (all []sites.Image) {
+func (p *reconcilePass) equalLocalTags(images []sites.Image) (all []sites.Image) {
 	seen := map[sites.Name]bool{}
 	for _, image := range images {
 		if p.withdrawn[image.Ref()] && !p.l.withdrawing(image.Ref()) { // if it was restored, it belongs to the site

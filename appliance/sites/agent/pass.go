@@ -19,8 +19,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A pass applies the ledger once. One goroutine uses it.
-type pass struct {
+// A reconcilePass applies the ledger once. One goroutine uses it.
+type reconcilePass struct {
 	*Agent
 	login   *Login
 	l       *ledger
@@ -30,13 +30,13 @@ type pass struct {
 	dirty   bool // the ledger must be saved
 	managed bool // see [Agent.manages]
 
-	jobs      []*job
+	jobs      []*rolloutJob
 	withdrawn map[sites.Ref]bool
-	deciders  map[sites.Name]*job          // the first rollout that names a tag
+	deciders  map[sites.Name]*rolloutJob   // the first rollout that names a tag
 	attached  map[sites.Name]digest.Digest // the manifest of each attachment tag, by its decider
 	spared    map[sites.Name]bool          // tags whose images in the revisions are withdrawn
 	named     sites.Set                    // by any revision, without the withdrawn images
-	used      *usage                       // nil until a removal needs it
+	used      *imageUsage                  // nil until a removal needs it
 	scanned   bool                         // a removal has asked for approval
 	suspended error                        // why it was denied
 
@@ -47,10 +47,10 @@ type pass struct {
 	kept   api.SiteKept // with all names
 }
 
-// A job is one rollout in a pass.
-type job struct {
+// A rolloutJob is one rollout in a pass.
+type rolloutJob struct {
 	sites.Rollout // as wanted
-	*progress
+	*rolloutProgress
 	images   []sites.Image      // of the revision that the site applies
 	replaced []sites.Image      // of the revision before, if this pass has left it
 	repos    sites.Repositories // of images
@@ -62,17 +62,17 @@ type job struct {
 	rejected []string // the problems of report that only a change of tags can find
 }
 
-func (j *job) fail(format string, args ...any) {
+func (j *rolloutJob) fail(format string, args ...any) {
 	j.report.Problems = append(j.report.Problems, fmt.Sprintf(format, args...))
 }
 
 // pass makes a pass, and returns it with its report. It returns nil if the registry is no site, or if the ledger cannot
 // be read. Other errors are also in the report. The caller must hold a.mu.
-func (a *Agent) pass(ctx context.Context) (*pass, error) { return a.newPass(ctx, false) }
+func (a *Agent) pass(ctx context.Context) (*reconcilePass, error) { return a.newPass(ctx, false) }
 
 // newPass is [Agent.pass]. With lookOnly, it changes nothing, and reports the failures of the last pass.
-func (a *Agent) newPass(ctx context.Context, lookOnly bool) (p *pass, err error) {
-	p = &pass{Agent: a, now: a.Now()}
+func (a *Agent) newPass(ctx context.Context, lookOnly bool) (p *reconcilePass, err error) {
+	p = &reconcilePass{Agent: a, now: a.Now()}
 	if p.login, err = a.login(loginSecret); p.login == nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (a *Agent) newPass(ctx context.Context, lookOnly bool) (p *pass, err error)
 	}
 	switch {
 	case lookOnly && !idle:
-		err = cmp.Or(err, p.recall(a.term.failed))
+		err = cmp.Or(err, p.addEarlierFailures(a.term.failed))
 	case !lookOnly && ctx.Err() == nil:
 		a.term.failed = p.failures(err)
 	}
@@ -96,7 +96,7 @@ func (a *Agent) newPass(ctx context.Context, lookOnly bool) (p *pass, err error)
 	return p, err
 }
 
-func (p *pass) apply(ctx context.Context) error {
+func (p *reconcilePass) apply(ctx context.Context) error {
 	limits, err := p.l.Wanted.Spec.LinkAt(p.now)
 	if err != nil {
 		return err
@@ -120,15 +120,15 @@ func (p *pass) apply(ctx context.Context) error {
 	}
 	err = errors.Join(err, p.withdraw(ctx))
 	for _, j := range p.jobs {
-		err = errors.Join(err, p.work(ctx, j))
+		err = errors.Join(err, p.applyRollout(ctx, j))
 	}
 	return errors.Join(err, p.tidyFormer(ctx))
 }
 
 // plan decides which revision each rollout applies, and which rollout decides each tag.
-func (p *pass) plan() error {
+func (p *reconcilePass) plan() error {
 	p.withdrawn = p.l.withdrawn()
-	p.deciders = map[sites.Name]*job{}
+	p.deciders = map[sites.Name]*rolloutJob{}
 	p.spared = map[sites.Name]bool{}
 	p.attached = map[sites.Name]digest.Digest{}
 	for _, r := range p.l.Wanted.Rollouts {
@@ -151,28 +151,30 @@ func (p *pass) plan() error {
 }
 
 // newJob lets a rollout take its newest revision, unless the site still fetches an earlier one.
-func (p *pass) newJob(r sites.Rollout) (*job, error) {
+func (p *reconcilePass) newJob(r sites.Rollout) (*rolloutJob, error) {
 	key := keyOf(r)
-	j := &job{Rollout: r, progress: cmp.Or(p.l.Progress[key], &progress{})}
-	p.l.Progress[key] = j.progress
+	j := &rolloutJob{Rollout: r, rolloutProgress: cmp.Or(p.l.Progress[key], &rolloutProgress{})}
+	p.l.Progress[key] = j.rolloutProgress
 	var err error
-	if j.images, err = p.revisions.Images(j.progress.Revision, j.progress.Attached); err != nil {
+	if j.images, err = p.revisions.Images(j.rolloutProgress.Revision, j.rolloutProgress.Attached); err != nil {
 		return nil, err
 	}
-	relisted := r.Revision == j.progress.Revision && r.Attached != j.progress.Attached
-	if relisted || r.Revision != j.progress.Revision && r.Revision != "" && !p.term.begun[key] {
+	relisted := r.Revision == j.rolloutProgress.Revision && r.Attached != j.rolloutProgress.Attached
+	if relisted || r.Revision != j.rolloutProgress.Revision && r.Revision != "" && !p.term.begun[key] {
 		newest, err := p.revisions.Images(r.Revision, r.Attached)
 		if err != nil {
 			return nil, err
 		}
 		j.Leftovers = p.leftovers(p.l, slices.Concat(j.Leftovers, j.images, j.superseded(newest)), newest)
-		j.progress.Revision = r.Revision
-		j.progress.Attached = r.Attached
+		j.rolloutProgress.Revision = r.Revision
+		j.rolloutProgress.Attached = r.Attached
 		j.replaced = j.images
 		j.images, p.dirty = newest, true
 	}
 	j.repos = sites.RepositoriesOf(j.images, p.withdrawn)
-	j.report = sites.RolloutReport{Name: r.Name, Revision: j.progress.Revision, Attached: j.progress.Attached}
+	j.report = sites.RolloutReport{
+		Name: r.Name, Revision: j.rolloutProgress.Revision, Attached: j.rolloutProgress.Attached,
+	}
 	windows, err := resource.SiteSpec{
 		Link: resource.WindowsAsLink(r.Windows), TimeZone: p.l.Wanted.Spec.TimeZone,
 	}.LinkAt(p.now)
@@ -203,12 +205,12 @@ func (a *Agent) leftovers(l *ledger, earlier, next []sites.Image) (all []sites.I
 }
 
 // stopped reports whether nothing may be fetched or changed for a rollout.
-func (p *pass) stopped(j *job) bool { return p.frozen || p.l.Wanted.Hold || j.Paused }
+func (p *reconcilePass) stopped(j *rolloutJob) bool { return p.frozen || p.l.Wanted.Hold || j.Paused }
 
-// work applies one rollout.
-func (p *pass) work(ctx context.Context, j *job) (err error) {
+// applyRollout applies one rollout.
+func (p *reconcilePass) applyRollout(ctx context.Context, j *rolloutJob) (err error) {
 	moves, pending := p.survey(ctx, j)
-	drops := p.drops(ctx, j)
+	drops := p.tagDeletions(ctx, j)
 	complete := len(j.missing) == 0 && !pending
 	switch due := len(moves)+len(drops) > 0; {
 	case j.Paused && (due || !complete):
@@ -223,15 +225,15 @@ func (p *pass) work(ctx context.Context, j *job) (err error) {
 	case p.moveAndDrop(ctx, j, moves, drops):
 		err = p.removeLeftovers(ctx, j)
 	}
-	if key := keyOf(j.Rollout); p.term.begun[key] && p.abandons(j) {
+	if key := keyOf(j.Rollout); p.term.begun[key] && p.mayAbandon(j) {
 		delete(p.term.begun, key)
 		p.requestPass() // the next pass takes the newest revision
 	}
 	return err
 }
 
-// abandons reports whether a rollout may leave its begun revision now.
-func (p *pass) abandons(j *job) bool {
+// mayAbandon reports whether a rollout may leave its begun revision now.
+func (p *reconcilePass) mayAbandon(j *rolloutJob) bool {
 	if p.frozen { // a look must not end a revision before a pass has moved its tags
 		return p.l.paused(p.now)
 	}
@@ -240,7 +242,7 @@ func (p *pass) abandons(j *job) bool {
 
 // survey finds the missing images, and creates the new tags of the others. It returns the moves of existing tags.
 // pending is true if a complete image did not get its tag, or if an image cannot be checked.
-func (p *pass) survey(ctx context.Context, j *job) (moves []meta.TagMove, pending bool) {
+func (p *reconcilePass) survey(ctx context.Context, j *rolloutJob) (moves []meta.TagMove, pending bool) {
 	counted := map[sites.Ref]bool{}
 	for n, i := range j.images {
 		if p.withdrawn[i.Ref()] {
@@ -278,7 +280,9 @@ func (p *pass) survey(ctx context.Context, j *job) (moves []meta.TagMove, pendin
 }
 
 // surveyImage returns an image as the site requires it, and what the site has of it.
-func (p *pass) surveyImage(ctx context.Context, j *job, i sites.Image) (sites.Image, sites.Survey, error) {
+func (p *reconcilePass) surveyImage(
+	ctx context.Context, j *rolloutJob, i sites.Image,
+) (sites.Image, sites.Survey, error) {
 	i, err := p.required(j, i)
 	if err != nil {
 		return i, sites.Survey{}, err
@@ -290,7 +294,9 @@ func (p *pass) surveyImage(ctx context.Context, j *job, i sites.Image) (sites.Im
 
 // tag gives a complete image the tags of its attachments, and then its own tag if that is new. If its tag exists with
 // another image, tag returns the move. ok is false if the image has neither its tags nor a move.
-func (p *pass) tag(ctx context.Context, j *job, i sites.Image, nodes []graph.Node) (move []meta.TagMove, ok bool) {
+func (p *reconcilePass) tag(
+	ctx context.Context, j *rolloutJob, i sites.Image, nodes []graph.Node,
+) (move []meta.TagMove, ok bool) {
 	if !p.attach(ctx, j, i.Repository, nodes) {
 		return nil, false
 	}
@@ -305,7 +311,9 @@ func (p *pass) tag(ctx context.Context, j *job, i sites.Image, nodes []graph.Nod
 
 // moveFor returns the move that gives a manifest its tag, if it needs one. With judged, the image policy must admit the
 // manifest. ok is false after a failure; a local tag does not count, because it must not stop the others.
-func (p *pass) moveFor(ctx context.Context, j *job, i sites.Image, judged bool) (move []meta.TagMove, ok bool) {
+func (p *reconcilePass) moveFor(
+	ctx context.Context, j *rolloutJob, i sites.Image, judged bool,
+) (move []meta.TagMove, ok bool) {
 	now, err := p.Meta.ResolveTag(i.Repository, i.Tag)
 	switch {
 	case meta.Absent(err):
@@ -333,7 +341,7 @@ func localTag(i sites.Image, actor string) string {
 }
 
 // move changes tags together, and reports whether it has succeeded.
-func (p *pass) move(ctx context.Context, j *job, moves []meta.TagMove) bool {
+func (p *reconcilePass) move(ctx context.Context, j *rolloutJob, moves []meta.TagMove) bool {
 	err := p.Meta.MoveTags(ctx, moves, sites.Actor)
 	switch immutable, is := errors.AsType[*meta.ImmutableError](err); {
 	case err == nil:
@@ -351,7 +359,7 @@ func (p *pass) move(ctx context.Context, j *job, moves []meta.TagMove) bool {
 }
 
 // whyNoDownload returns why the missing images of a rollout do not come now, or "" if they do.
-func (p *pass) whyNoDownload(j *job) string {
+func (p *reconcilePass) whyNoDownload(j *rolloutJob) string {
 	switch {
 	case p.login.URL == "":
 		return "the images come with the next disk"

@@ -15,23 +15,23 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// usage is what pods and pins use, as of one pass.
-type usage struct {
+// imageUsage is what pods and pins use, as of one pass.
+type imageUsage struct {
 	pods    meta.InUse // nil without a Kubernetes cluster
 	unknown error
 	pinned  func() (meta.InUse, error) // [Config.Pinned], called at most once
 }
 
-func (p *pass) usage(ctx context.Context) *usage {
+func (p *reconcilePass) usage(ctx context.Context) *imageUsage {
 	if p.used == nil {
-		p.used = &usage{pinned: sync.OnceValues(p.Pinned)}
+		p.used = &imageUsage{pinned: sync.OnceValues(p.Pinned)}
 		p.used.pods, p.used.unknown = p.InUse(ctx)
 	}
 	return p.used
 }
 
 // inUse returns why tags of an image must stay for pods, or "". With whole, a use of the image itself counts, too.
-func (p *pass) inUse(ctx context.Context, ref sites.Ref, tags []meta.Tag, whole bool) string {
+func (p *reconcilePass) inUse(ctx context.Context, ref sites.Ref, tags []meta.Tag, whole bool) string {
 	const used = "pods use it"
 	u := p.usage(ctx)
 	if u.unknown != nil {
@@ -57,13 +57,13 @@ func (p *pass) inUse(ctx context.Context, ref sites.Ref, tags []meta.Tag, whole 
 	return ""
 }
 
-// note reports an image that stays.
-func (p *pass) note(image fmt.Stringer, why string) {
+// reportKept reports an image that stays.
+func (p *reconcilePass) reportKept(image fmt.Stringer, why string) {
 	p.report.Notes = append(p.report.Notes, image.String()+" stays: "+why)
 }
 
 // withdraw removes the withdrawn images. It waits for no window, no paused rollout and no hold.
-func (p *pass) withdraw(ctx context.Context) (errs error) {
+func (p *reconcilePass) withdraw(ctx context.Context) (errs error) {
 	for n := range p.l.Withdrawals {
 		w := &p.l.Withdrawals[n]
 		if w.Done {
@@ -74,9 +74,9 @@ func (p *pass) withdraw(ctx context.Context) (errs error) {
 		case err != nil:
 			errs = errors.Join(errs, fmt.Errorf("withdraw %s: %w", w, err))
 		case stays != "" && w.Tag != "":
-			p.note(sites.Image{Repository: w.Repository, Tag: w.Tag}, "it is withdrawn, but "+stays)
+			p.reportKept(sites.Image{Repository: w.Repository, Tag: w.Tag}, "it is withdrawn, but "+stays)
 		case stays != "":
-			p.note(w, "it is withdrawn, but "+stays)
+			p.reportKept(w, "it is withdrawn, but "+stays)
 		case !p.frozen:
 			w.Done, p.dirty = true, true
 		}
@@ -86,7 +86,7 @@ func (p *pass) withdraw(ctx context.Context) (errs error) {
 
 // removeWithTags removes the tags that rollouts have given to an image, and then the image. It returns why the image
 // stays, or "".
-func (p *pass) removeWithTags(ctx context.Context, ref sites.Ref) (stays string, err error) {
+func (p *reconcilePass) removeWithTags(ctx context.Context, ref sites.Ref) (stays string, err error) {
 	if _, _, err := p.Meta.StatManifest(ref.Repository, ref.Digest); meta.Absent(err) {
 		return "", nil
 	}
@@ -99,7 +99,7 @@ func (p *pass) removeWithTags(ctx context.Context, ref sites.Ref) (stays string,
 	}
 	var drops []meta.TagMove
 	for _, t := range tags {
-		if p.ours(sites.Image{Repository: ref.Repository, Tag: t, Digest: ref.Digest}) {
+		if p.ownsTag(sites.Image{Repository: ref.Repository, Tag: t, Digest: ref.Digest}) {
 			drops = append(drops, meta.TagMove{Repo: ref.Repository, Tag: t, Was: ref.Digest})
 		}
 	}
@@ -113,7 +113,7 @@ func (p *pass) removeWithTags(ctx context.Context, ref sites.Ref) (stays string,
 }
 
 // dropWithdrawn deletes the tags of a withdrawn image. If some are protected, it deletes the others and fails.
-func (p *pass) dropWithdrawn(ctx context.Context, drops []meta.TagMove) error {
+func (p *reconcilePass) dropWithdrawn(ctx context.Context, drops []meta.TagMove) error {
 	var allowed []meta.TagMove
 	var denied error
 	for _, drop := range drops {
@@ -132,8 +132,8 @@ func (p *pass) dropWithdrawn(ctx context.Context, drops []meta.TagMove) error {
 // notRemoved is why an image stays in a pass that changes nothing.
 const notRemoved = "the site has not removed it yet"
 
-// ours reports whether a tag names this image, and a rollout has changed the tag last.
-func (p *pass) ours(i sites.Image) bool {
+// ownsTag reports whether a tag names this image, and a rollout has changed the tag last.
+func (p *reconcilePass) ownsTag(i sites.Image) bool {
 	now, err := p.Meta.ResolveTag(i.Repository, i.Tag)
 	return err == nil && now.Digest == i.Digest && sites.ByRollout(now.Actor)
 }
@@ -142,7 +142,7 @@ func (p *pass) ours(i sites.Image) bool {
 const ownImage = "no rollout has brought it"
 
 // remove deletes an image without tags, with its parts and signatures. It returns why the image stays, or "".
-func (p *pass) remove(ctx context.Context, ref sites.Ref) (stays string, err error) {
+func (p *reconcilePass) remove(ctx context.Context, ref sites.Ref) (stays string, err error) {
 	m, _, err := p.Meta.StatManifest(ref.Repository, ref.Digest)
 	if meta.Absent(err) {
 		return "", nil
@@ -191,25 +191,25 @@ func (p *pass) remove(ctx context.Context, ref sites.Ref) (stays string, err err
 
 // askApproval sets p.suspended, once for each pass (I14). The caller must then decide again, because the scan may take
 // minutes.
-func (p *pass) askApproval(ctx context.Context) {
+func (p *reconcilePass) askApproval(ctx context.Context) {
 	if !p.scanned {
 		p.scanned, p.used = true, nil
 		p.suspended = p.Meta.ApproveDeletion(ctx)
 	}
 }
 
-// lingers reports whether a leftover still has a tag that no revision names.
-func (p *pass) lingers(i sites.Image) bool {
-	return p.deciders[i.Name()] == nil && !p.spared[i.Name()] && p.ours(i)
+// hasStaleTag reports whether a leftover still has a tag that no revision names.
+func (p *reconcilePass) hasStaleTag(i sites.Image) bool {
+	return p.deciders[i.Name()] == nil && !p.spared[i.Name()] && p.ownsTag(i)
 }
 
 // tagInUse returns why the tag of a leftover must stay for pods, or "".
-func (p *pass) tagInUse(ctx context.Context, i sites.Image) string {
+func (p *reconcilePass) tagInUse(ctx context.Context, i sites.Image) string {
 	return p.inUse(ctx, i.Ref(), []meta.Tag{i.Tag}, !p.named.Manifest(i.Repository, i.Digest))
 }
 
 // stillNeeded returns why a leftover must stay although its rollout has moved on, or "".
-func (p *pass) stillNeeded(ctx context.Context, j *job, i sites.Image) string {
+func (p *reconcilePass) stillNeeded(ctx context.Context, j *rolloutJob, i sites.Image) string {
 	if slices.Contains(j.repos.Bare, i.Repository) {
 		return "all images that should replace it are withdrawn"
 	}
@@ -225,13 +225,13 @@ func (p *pass) stillNeeded(ctx context.Context, j *job, i sites.Image) string {
 	return ""
 }
 
-// drops returns the deletions of the mutable tags that only earlier revisions of a rollout named.
-func (p *pass) drops(ctx context.Context, j *job) (all []meta.TagMove) {
+// tagDeletions returns the deletions of the mutable tags that only earlier revisions of a rollout named.
+func (p *reconcilePass) tagDeletions(ctx context.Context, j *rolloutJob) (all []meta.TagMove) {
 	for _, i := range j.Leftovers {
 		if p.withdrawn[i.Ref()] || p.protection(i.Repository, i.Tag) != nil {
 			continue
 		}
-		if p.lingers(i) && p.stillNeeded(ctx, j, i) == "" && p.tagInUse(ctx, i) == "" {
+		if p.hasStaleTag(i) && p.stillNeeded(ctx, j, i) == "" && p.tagInUse(ctx, i) == "" {
 			all = append(all, meta.TagMove{Repo: i.Repository, Tag: i.Tag, Was: i.Digest})
 		}
 	}
@@ -239,11 +239,11 @@ func (p *pass) drops(ctx context.Context, j *job) (all []meta.TagMove) {
 }
 
 // moveAndDrop moves tags, and deletes those of drops if that is approved. It reports whether it has succeeded.
-func (p *pass) moveAndDrop(ctx context.Context, j *job, moves, drops []meta.TagMove) bool {
+func (p *reconcilePass) moveAndDrop(ctx context.Context, j *rolloutJob, moves, drops []meta.TagMove) bool {
 	if len(drops) > 0 {
 		p.askApproval(ctx)
 		if p.suspended == nil {
-			moves = append(moves, p.drops(ctx, j)...)
+			moves = append(moves, p.tagDeletions(ctx, j)...)
 		}
 	}
 	return len(moves) == 0 || p.move(ctx, j, moves)
@@ -251,7 +251,7 @@ func (p *pass) moveAndDrop(ctx context.Context, j *job, moves, drops []meta.TagM
 
 // removeLeftovers removes the images that only earlier revisions of a rollout named. Their tags must have moved or
 // gone.
-func (p *pass) removeLeftovers(ctx context.Context, j *job) (errs error) {
+func (p *reconcilePass) removeLeftovers(ctx context.Context, j *rolloutJob) (errs error) {
 	if p.l.Wanted.Hold || j.Paused {
 		return nil
 	}
@@ -266,23 +266,23 @@ func (p *pass) removeLeftovers(ctx context.Context, j *job) (errs error) {
 }
 
 // tidyOne removes a leftover. done is false if a later pass must look at it again.
-func (p *pass) tidyOne(ctx context.Context, j *job, i sites.Image) (done bool, err error) {
+func (p *reconcilePass) tidyOne(ctx context.Context, j *rolloutJob, i sites.Image) (done bool, err error) {
 	switch why := p.stillNeeded(ctx, j, i); {
 	case p.withdrawn[i.Ref()]:
 		return true, nil
 	case why != "":
-		p.note(i, why)
+		p.reportKept(i, why)
 		return false, nil
-	case p.lingers(i) && p.protection(i.Repository, i.Tag) != nil:
+	case p.hasStaleTag(i) && p.protection(i.Repository, i.Tag) != nil:
 		p.immutable = append(p.immutable, i)
 		return len(p.immutable) > immutableMax, nil
-	case p.lingers(i) && p.suspended != nil:
-		p.note(i, p.suspended.Error())
+	case p.hasStaleTag(i) && p.suspended != nil:
+		p.reportKept(i, p.suspended.Error())
 		return false, nil
-	case p.lingers(i):
-		p.note(i, p.tagInUse(ctx, i))
+	case p.hasStaleTag(i):
+		p.reportKept(i, p.tagInUse(ctx, i))
 		return false, nil
-	case p.ours(i): // the next image of the tag is withdrawn, or another rollout has not moved the tag yet
+	case p.ownsTag(i): // the next image of the tag is withdrawn, or another rollout has not moved the tag yet
 		return false, nil
 	case p.named.Manifest(i.Repository, i.Digest), p.hasProtectedTag(i.Ref()): // that tag is a leftover of its own
 		return true, nil
@@ -292,7 +292,7 @@ func (p *pass) tidyOne(ctx context.Context, j *job, i sites.Image) (done bool, e
 		return true, err
 	}
 	if stays != notRemoved {
-		p.note(sites.Image{Repository: i.Repository, Tag: i.Tag + meta.Tag("@"+i.Digest)}, stays)
+		p.reportKept(sites.Image{Repository: i.Repository, Tag: i.Tag + meta.Tag("@"+i.Digest)}, stays)
 	}
 	return false, err
 }

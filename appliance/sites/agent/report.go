@@ -13,7 +13,7 @@ import (
 )
 
 // finish completes the report.
-func (p *pass) finish(unwritable, failed error) {
+func (p *reconcilePass) finish(unwritable, failed error) {
 	r := &p.report
 	r.Run = p.term.run
 	r.State = p.l.State
@@ -65,7 +65,7 @@ func (p *pass) finish(unwritable, failed error) {
 }
 
 // readyIn estimates how long the site needs to become ready, or returns 0. opens is the time until the last window.
-func (p *pass) readyIn(opens time.Duration) time.Duration {
+func (p *reconcilePass) readyIn(opens time.Duration) time.Duration {
 	if p.report.ToComeBytes == 0 {
 		return opens
 	}
@@ -80,7 +80,7 @@ func (p *pass) readyIn(opens time.Duration) time.Duration {
 }
 
 // status returns the row of the site, as its centre would show it.
-func (p *pass) status() api.CentreStatus {
+func (p *reconcilePass) status() api.CentreStatus {
 	withdrawals := make([]api.Withdrawal, len(p.l.Withdrawals))
 	for n, w := range p.l.Withdrawals {
 		withdrawals[n] = w.Withdrawal

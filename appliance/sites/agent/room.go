@@ -13,28 +13,28 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A shortage is why the missing images of a rollout do not fit on the disk.
-type shortage struct {
+// A diskShortage is why the missing images of a rollout do not fit on the disk.
+type diskShortage struct {
 	text  string
-	of    wish // for which blobs is known, and costs no further requests
+	of    fetchKey // for which blobs is known, and costs no further requests
 	blobs map[digest.Digest]int64
 }
 
-// A wish identifies what a rollout must fetch.
-type wish struct {
-	content
+// A fetchKey identifies what a rollout must fetch.
+type fetchKey struct {
+	contentKey
 	missing  string
 	estimate int64
 }
 
 // room reports whether the images fit on the disk. If they do not, it first frees what it can.
-func (a *Agent) room(ctx context.Context, j *job, images []sites.Image, platforms []string) bool {
+func (a *Agent) room(ctx context.Context, j *rolloutJob, images []sites.Image, platforms []string) bool {
 	d, key := &a.downloads, keyOf(j.Rollout)
 	d.mu.Lock()
 	s := d.full[key]
 	d.mu.Unlock()
 	if s.text = a.spaceShortage(j.toCome); s.text != "" { // the estimate counts shared layers for each image
-		now := wish{content{j.report.Revision, j.report.Attached}, string(j.report.Missing), j.toCome}
+		now := fetchKey{contentKey{j.report.Revision, j.report.Attached}, string(j.report.Missing), j.toCome}
 		var err error
 		if s.of != now {
 			s.of = now
@@ -45,7 +45,7 @@ func (a *Agent) room(ctx context.Context, j *job, images []sites.Image, platform
 		}
 		if err != nil { // an estimate justifies no removal within the grace
 			a.freeUnused(ctx, j.toCome)
-			s = shortage{text: a.spaceShortage(j.toCome)}
+			s = diskShortage{text: a.spaceShortage(j.toCome)}
 		}
 	}
 	if ctx.Err() != nil {

@@ -45,7 +45,7 @@ func askTrust(ctx context.Context, over http.RoundTripper, l *Login) (ca string,
 		over = t
 	}
 	q := sites.TrustRequest{Host: u.Hostname(), Nonce: rand.Text(), Key: l.CentreKey.ID()}
-	answer, err := newClient(over, Login{URL: l.URL}).ask(ctx, api.SitePath(l.Site, api.SiteTrust), q, askMax)
+	answer, err := newClient(over, Login{URL: l.URL}).do(ctx, api.SitePath(l.Site, api.SiteTrust), q, askMax)
 	if err != nil {
 		return "", "", err
 	}
@@ -95,7 +95,7 @@ func (a *Agent) logKey(ctx context.Context, l *Login) {
 
 // learnCA replaces the certificates by which the site knows its centre, in the stored login and in p. It returns
 // refused, the error of the last request, if the centre names no other certificates.
-func (a *Agent) learnCA(ctx context.Context, p *pass, refused error) error {
+func (a *Agent) learnCA(ctx context.Context, p *reconcilePass, refused error) error {
 	before := p.login
 	l, err := a.learn(ctx, before, before.URL)
 	if errors.Is(err, errStranger) {
@@ -116,7 +116,7 @@ func (a *Agent) learnCA(ctx context.Context, p *pass, refused error) error {
 // followRotation gets the key and the CA of the centre, if a state says that the site lacks one of them. So the site
 // knows the next CA before the centre uses it, and forgets the earlier one afterwards. A failure stops no sync, and the
 // next one tries again.
-func (a *Agent) followRotation(ctx context.Context, p *pass, s sites.State) {
+func (a *Agent) followRotation(ctx context.Context, p *reconcilePass, s sites.State) {
 	a.mu.Lock()
 	asked := a.term.askedCA // the certificates of a login never match the mark if they include those of another CA
 	a.mu.Unlock()

@@ -67,7 +67,7 @@ func TestASiteAsksOnceForEachNewCA(t *testing.T) {
 	}))
 	defer centre.Close()
 	a := New(Config{Meta: metatest.Open(t), Log: slog.New(slog.DiscardHandler)})
-	p := &pass{login: &Login{Site: "ship", URL: centre.URL, CA: "old", CentreKey: sites.HashKey(string(public))}}
+	p := &reconcilePass{login: &Login{Site: "ship", URL: centre.URL, CA: "old", CentreKey: sites.HashKey(string(public))}}
 	if err := a.putLogin(t.Context(), loginSecret, p.login); err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ func (d Disk) load(
 			return r, err
 		}
 	}
-	l.To.HTTP = &http.Client{Transport: forRollout{l.To.HTTP.Transport}}
+	l.To.HTTP = &http.Client{Transport: rolloutTransport{l.To.HTTP.Transport}}
 	switch r, err = l.Load(ctx, s); {
 	case err != nil:
 		return r, err
@@ -79,13 +79,13 @@ func (d Disk) load(
 // the others from the site. full says why the first of the other rollouts does not fit.
 func fitting(
 	ctx context.Context, b *bundle.Bundle, room Room, missing []api.DiskImage,
-) (s *selection, full string, err error) {
-	s = &selection{
+) (s *siteBundle, full string, err error) {
+	s = &siteBundle{
 		Bundle: b, sources: map[meta.RepoName]graph.Source{}, sizes: map[digest.Digest]int64{},
 		needed: map[sites.Ref][]string{}, blobs: map[digest.Digest]int64{},
 	}
 	for _, r := range b.Repositories() {
-		s.sources[meta.RepoName(r.Name)] = readable{bundle.Graph(b, r)}
+		s.sources[meta.RepoName(r.Name)] = lenientSource{bundle.Graph(b, r)}
 	}
 	for _, blob := range b.Blobs() {
 		s.sizes[blob.Digest] = blob.Size
@@ -117,8 +117,8 @@ func fitting(
 	return s, full, nil
 }
 
-// A selection is the part of a bundle that one site needs.
-type selection struct {
+// A siteBundle is the part of a bundle that one site needs.
+type siteBundle struct {
 	*bundle.Bundle
 	sources      map[meta.RepoName]graph.Source
 	sizes        map[digest.Digest]int64 // of all blobs of the bundle
@@ -128,16 +128,16 @@ type selection struct {
 }
 
 // Based returns false, so that a lost layer stops only the images that need it.
-func (s *selection) Based() bool { return false }
+func (s *siteBundle) Based() bool { return false }
 
 // Repositories implements [bundle.Source].
-func (s *selection) Repositories() []bundle.Repository { return s.repositories }
+func (s *siteBundle) Repositories() []bundle.Repository { return s.repositories }
 
 // Made implements [bundle.Source]. The order of the states decides what is newer, and no clock.
-func (s *selection) Made() time.Time { return time.Time{} }
+func (s *siteBundle) Made() time.Time { return time.Time{} }
 
 // need selects the parts of an image that the bundle has. The site reports the others as missing.
-func (s *selection) need(ctx context.Context, on api.DiskImage) error {
+func (s *siteBundle) need(ctx context.Context, on api.DiskImage) error {
 	from := s.sources[on.Repository]
 	if from == nil {
 		return nil
@@ -163,12 +163,13 @@ func (s *selection) need(ctx context.Context, on api.DiskImage) error {
 	return nil
 }
 
-// readable lets a walk pass over a corrupt manifest. The manifest is selected without parts, so the load reports it.
-type readable struct{ graph.Source }
+// lenientSource lets a walk pass over a corrupt manifest. The manifest is selected without parts, so the load reports
+// it.
+type lenientSource struct{ graph.Source }
 
 // Manifest implements [graph.Source].
-func (r readable) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
-	mediaType, payload, err = r.Source.Manifest(ctx, d)
+func (s lenientSource) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
+	mediaType, payload, err = s.Source.Manifest(ctx, d)
 	if err != nil && !errors.Is(err, graph.ErrAbsent) {
 		return "", nil, nil
 	}
@@ -176,7 +177,7 @@ func (r readable) Manifest(ctx context.Context, d digest.Digest) (mediaType stri
 }
 
 // add adds the needed manifests of a repository.
-func (s *selection) add(ctx context.Context, to bundle.Target, r bundle.Repository) (err error) {
+func (s *siteBundle) add(ctx context.Context, to bundle.Target, r bundle.Repository) (err error) {
 	local := func(tag string) bool {
 		if err != nil {
 			return true
@@ -201,11 +202,12 @@ func (s *selection) add(ctx context.Context, to bundle.Target, r bundle.Reposito
 	return err
 }
 
-// forRollout lets the registry record that a rollout has brought the images, so that a rollout may remove them (I11).
-type forRollout struct{ http.RoundTripper }
+// rolloutTransport lets the registry record that a rollout has brought the images, so that a rollout may remove them
+// (I11).
+type rolloutTransport struct{ http.RoundTripper }
 
 // RoundTrip implements [http.RoundTripper].
-func (t forRollout) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t rolloutTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set(auth.HeaderWhy, auth.WhyRollout)
 	return t.RoundTripper.RoundTrip(r)

@@ -14,16 +14,16 @@ import (
 // datesTimeout limits the reading of build dates for one repository. The next attempt continues where it has ended.
 const datesTimeout = 10 * time.Second
 
-// An ordering sorts tags, the newest first. It gets the last written first. See [newest.Dates.Order].
-type ordering func(meta.RepoName, []newest.Tag) (ordered []newest.Tag, unordered map[meta.Tag]bool, err error)
+// A tagOrderFunc sorts tags, the newest first. It gets the last written first. See [newest.Dates.Order].
+type tagOrderFunc func(meta.RepoName, []newest.Tag) (ordered []newest.Tag, unordered map[meta.Tag]bool, err error)
 
 // asWritten is the ordering of release 1.2.0, which takes each arrival for a push.
 func asWritten(_ meta.RepoName, tags []newest.Tag) ([]newest.Tag, map[meta.Tag]bool, error) {
 	return tags, nil, nil
 }
 
-// byAge returns the ordering of rollouts. It returns a stall if it cannot read a build date.
-func (c *Centre) byAge(ctx context.Context) ordering {
+// byAge returns the ordering of rollouts. It returns a stalledError if it cannot read a build date.
+func (c *Centre) byAge(ctx context.Context) tagOrderFunc {
 	return func(repo meta.RepoName, tags []newest.Tag) ([]newest.Tag, map[meta.Tag]bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, datesTimeout)
 		defer cancel()
@@ -60,7 +60,7 @@ func (c *Centre) describeUpgrade(r *rollout, next []sites.Image) (string, error)
 }
 
 // describeUnordered returns a warning if only the order of arrival has decided between a chosen tag and another one.
-func (c *candidates) describeUnordered(chosen []sites.Image) string {
+func (c *candidateTags) describeUnordered(chosen []sites.Image) string {
 	if len(c.unordered) == 0 || len(chosen) >= len(c.good) {
 		return ""
 	}

@@ -17,8 +17,8 @@ import (
 )
 
 // relist adds a list to h if the attachments of its present revision have changed. So a late signature also reaches
-// the sites of a rollout that takes no new images. It returns a stall if it cannot make the list.
-func (c *Centre) relist(ctx context.Context, h *history) error {
+// the sites of a rollout that takes no new images. It returns a stalledError if it cannot make the list.
+func (c *Centre) relist(ctx context.Context, h *rolloutHistory) error {
 	if h.present() == "" {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (c *Centre) relist(ctx context.Context, h *history) error {
 func (c *Centre) attachments(ctx context.Context, i sites.Image) (*api.Attachments, error) {
 	// The walk is local. If an impatient caller could end it, a large rollout would seem to be degraded.
 	ctx = context.WithoutCancel(ctx)
-	from := withoutFiles{graph.Stored{DB: c.Meta.DB, Repo: i.Repository}, c.directories}
+	from := fileSkippingSource{graph.Stored{DB: c.Meta.DB, Repo: i.Repository}, c.directories}
 	g, err := graph.Walk(ctx, from, i.Digest, graph.Options{})
 	if errors.Is(err, graph.ErrAbsent) {
 		return i.Attached, nil

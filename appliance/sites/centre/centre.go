@@ -26,12 +26,12 @@ import (
 const (
 	loginKind       record.Kind[login]               = "SiteLogin"       // a login, by the name of the site
 	reportsKind     record.Kind[map[string]*contact] = "SiteReports"     // a page of contacts, by its number
-	historyKind     record.Kind[history]             = "RolloutHistory"  // a history, by the name of the rollout
+	historyKind     record.Kind[rolloutHistory]      = "RolloutHistory"  // a history, by the name of the rollout
 	revisionKind    record.Kind[record.Text]         = "RolloutRevision" // by digest
 	lostKind        record.Kind[record.Text]         = "SiteRevision"    // by digest
 	withdrawalsKind record.Kind[[]api.Withdrawal]    = "Withdrawals"     // one list, called withdrawalsName
 	withdrawalsName                                  = "all"
-	// identitySecret is the name of the secret that has the identity of the centre.
+	// identitySecret is the name of the secret that has the initial key of the centre.
 	identitySecret = "centre"
 )
 
@@ -66,14 +66,14 @@ type Config struct {
 type Centre struct {
 	Config
 	revisions *sites.Revisions
-	scopes    scopes
-	lost      *sites.Revisions     // that sites have sent during a hold
-	viewed    atomic.Pointer[view] // the last one; nil before the first
+	scopes    scopeCache
+	lost      *sites.Revisions            // that sites have sent during a hold
+	viewed    atomic.Pointer[rolloutView] // the last one; nil before the first
 
 	dates *newest.Dates
 	retry atomic.Bool // a build date was unreadable, so the next look must not wait for a change
 
-	directories lru.Cache[digest.Digest, struct{}] // see [withoutFiles]
+	directories lru.Cache[digest.Digest, struct{}] // see [fileSkippingSource]
 
 	changing sync.Mutex // held while a login, a history or the withdrawals are changed; guards resolver
 	resolver resolver
@@ -81,18 +81,18 @@ type Centre struct {
 	reported wait.Signal // notified by each report of a site
 
 	mu     sync.Mutex // guards memory; never held while the log is written
-	memory memory
+	memory leaderState
 	saving sync.Mutex // held while a page is saved, so that an older copy cannot overtake a newer one
 
 	listing sync.Mutex // guards listed
-	listed  listed
+	listed  siteCache
 }
 
 // New returns a Centre. It reads and writes nothing before the registry has a site or a rollout.
 func New(cfg Config) *Centre {
 	return &Centre{
 		Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind),
-		lost: sites.NewRevisions(cfg.Meta, lostKind), scopes: newScopes(), dates: newest.NewDates(cfg.Meta.DB, cfg.Open),
+		lost: sites.NewRevisions(cfg.Meta, lostKind), scopes: newScopeCache(), dates: newest.NewDates(cfg.Meta.DB, cfg.Open),
 		directories: lru.New[digest.Digest, struct{}](directoriesMax),
 	}
 }
@@ -128,16 +128,17 @@ func (c *Centre) Lead(ctx context.Context) error {
 	return nil
 }
 
-// An identity is the first key of a centre; see [keyRing]. A registry gets one with the first token for a site.
-type identity struct {
+// An initialKey is the first key of a centre; see [keyRing]. A registry gets one with the first token for a site.
+type initialKey struct {
 	PrivateKey string `json:"privateKey"` // in PEM
 	PublicKey  string `json:"publicKey"`
 	// Epoch is the epoch in which the centre may change its sites. In any other epoch, the centre holds.
 	Epoch string `json:"epoch"`
 }
 
-// identityAndEpoch returns the identity, which is zero if there is none, and the present epoch. Any node may call it.
-func (c *Centre) identityAndEpoch() (id identity, epoch string, err error) {
+// identityAndEpoch returns the initial key, which is zero if there is none, and the present epoch. Any node may call
+// it.
+func (c *Centre) identityAndEpoch() (id initialKey, epoch string, err error) {
 	doc, err := c.Meta.Secret(identitySecret)
 	if errors.Is(err, meta.ErrNotFound) {
 		return id, "", nil
@@ -158,8 +159,8 @@ func (c *Centre) held() (bool, error) {
 	return id.Epoch != epoch, err
 }
 
-// begin returns the identity and the present epoch, and creates them if necessary.
-func (c *Centre) begin(ctx context.Context) (id identity, epoch string, err error) {
+// begin returns the initial key and the present epoch, and creates them if necessary.
+func (c *Centre) begin(ctx context.Context) (id initialKey, epoch string, err error) {
 	if id, epoch, err = c.identityAndEpoch(); err != nil || epoch != "" {
 		return id, epoch, err
 	}
@@ -170,7 +171,7 @@ func (c *Centre) begin(ctx context.Context) (id identity, epoch string, err erro
 	if err != nil {
 		return id, "", err
 	}
-	doc, err := json.Marshal(identity{string(private), string(public), epoch}) //nolint:gosec // stored as a secret
+	doc, err := json.Marshal(initialKey{string(private), string(public), epoch}) //nolint:gosec // stored as a secret
 	if err == nil {
 		doc, err = c.Meta.InitSecret(ctx, identitySecret, doc)
 	}

@@ -17,15 +17,17 @@ const (
 	directoriesMax    = 16_384
 )
 
-// withoutFiles is a [graph.Source] in which large manifests of files are empty. The centre looks for attachments after
-// each change of the metadata. Files lead to none, and parsing a large directory takes a second.
-type withoutFiles struct {
+// fileSkippingSource is a [graph.Source] in which large manifests of files are empty. The centre looks for attachments
+// after each change of the metadata. Files lead to none, and parsing a large directory takes a second.
+type fileSkippingSource struct {
 	graph.Stored
 	known lru.Cache[digest.Digest, struct{}] // such manifests
 }
 
 // Manifest implements [graph.Source].
-func (s withoutFiles) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
+func (s fileSkippingSource) Manifest(
+	ctx context.Context, d digest.Digest,
+) (mediaType string, payload []byte, err error) {
 	const empty = "{}"
 	if _, known := s.known.Get(d); known {
 		if m, _, err := s.DB.StatManifest(s.Repo, d); err == nil {

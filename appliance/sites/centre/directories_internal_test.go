@@ -16,7 +16,7 @@ import (
 
 func TestOnlyFilesAreLeftOutOfTheSearchForAttachments(t *testing.T) {
 	store := metatest.Open(t)
-	s := withoutFiles{graph.Stored{DB: store.DB, Repo: "a"}, lru.New[digest.Digest, struct{}](9)}
+	s := fileSkippingSource{graph.Stored{DB: store.DB, Repo: "a"}, lru.New[digest.Digest, struct{}](9)}
 	for layerType, empty := range map[string]bool{"text/plain": true, ocispec.MediaTypeImageManifest: false} {
 		payload := fmt.Appendf(nil, `{"layers":[{"mediaType":%q,"annotations":{%q:"x"}}]}%s`,
 			layerType, ocispec.AnnotationTitle, strings.Repeat(" ", directoryBytesMin))
@@ -30,7 +30,7 @@ func TestOnlyFilesAreLeftOutOfTheSearchForAttachments(t *testing.T) {
 				t.Errorf("%s: type %s, %d bytes, %v", layerType, kind, len(got), err)
 			}
 		}
-		other := withoutFiles{graph.Stored{DB: store.DB, Repo: "b"}, s.known}
+		other := fileSkippingSource{graph.Stored{DB: store.DB, Repo: "b"}, s.known}
 		if _, _, err := other.Manifest(t.Context(), p.Digest); err == nil {
 			t.Errorf("%s: found in another repository", layerType)
 		}

@@ -27,7 +27,7 @@ func (c *Centre) Disk(ctx context.Context, q api.SiteDiskRequest) (d api.SiteDis
 		return d, fmt.Errorf("update the rollouts: %w", t.stalled)
 	}
 	d = api.SiteDisk{States: map[string]api.Signed{}, Revisions: map[digest.Digest][]byte{}, Held: t.held}
-	layers, states := spareLayers{}, map[string]sites.State{}
+	layers, states := omittableLayers{}, map[string]sites.State{}
 	for _, name := range q.Sites {
 		if states[name], err = c.addToDisk(ctx, &d, name, q.All, layers); err != nil {
 			return d, err
@@ -51,7 +51,7 @@ func (c *Centre) Disk(ctx context.Context, q api.SiteDiskRequest) (d api.SiteDis
 // addToDisk returns the state of a site, and adds its revisions and the images that it lacks. With all, its report
 // counts as having no image.
 func (c *Centre) addToDisk(
-	ctx context.Context, d *api.SiteDisk, name string, all bool, layers spareLayers,
+	ctx context.Context, d *api.SiteDisk, name string, all bool, layers omittableLayers,
 ) (state sites.State, err error) {
 	s, err := c.site(name)
 	if err != nil {
@@ -240,7 +240,7 @@ func (c *Centre) noteDisk(s *site, r *sites.DiskReport, epoch string) error {
 		next.Restored = before.Restored && r.Order == before.Report.Order
 	}
 	next.Written = r.Written
-	c.memory.note(s, next)
+	c.memory.recordContact(s, next)
 	return nil
 }
 

@@ -48,15 +48,15 @@ func (c *Centre) newDiskSigner(d *api.SiteDisk, names []string) (diskSigner, err
 	return signer, nil
 }
 
-// A keyNeed is the key that a site needs on its disk, unless it knows handovers.
-type keyNeed struct {
+// A requiredKey is the key that a site needs on its disk, unless it knows handovers.
+type requiredKey struct {
 	site string
 	key  signingKey
 }
 
 // keyNeeds returns the sites that know no handovers, and those that have not reported yet. It adds a note to d for each
 // site that trusts no key of the centre.
-func (c *Centre) keyNeeds(d *api.SiteDisk, ring keyRing, names []string) (older, silent []keyNeed, err error) {
+func (c *Centre) keyNeeds(d *api.SiteDisk, ring keyRing, names []string) (older, silent []requiredKey, err error) {
 	for _, name := range names {
 		s, err := c.site(name)
 		if err != nil {
@@ -73,9 +73,9 @@ func (c *Centre) keyNeeds(d *api.SiteDisk, ring keyRing, names []string) (older,
 			d.Notes = append(d.Notes, "before "+name+" can read the disk, run there: skerry site trust "+
 				key.hash().Fingerprint())
 		case !reported:
-			silent = append(silent, keyNeed{name, key})
+			silent = append(silent, requiredKey{name, key})
 		case !follows:
-			older = append(older, keyNeed{name, key})
+			older = append(older, requiredKey{name, key})
 		}
 	}
 	return older, silent, nil

@@ -15,8 +15,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A history is the record of a rollout. Views share its slices, so its methods must copy a slice to change it.
-type history struct {
+// A rolloutHistory is the record of a rollout. Views share its slices, so its methods must copy a slice to change it.
+type rolloutHistory struct {
 	UID string `json:"uid"` // of the object; the record of an earlier object does not count
 	// Revisions were sent to sites, the present one first. They include those that name entries, because a leader of an
 	// earlier release deletes all others.
@@ -54,14 +54,14 @@ func contentOf(images []sites.Image) digest.Digest {
 	return digest.FromBytes(text)
 }
 
-func (h history) present() digest.Digest {
+func (h rolloutHistory) present() digest.Digest {
 	if len(h.Revisions) == 0 {
 		return ""
 	}
 	return h.Revisions[0]
 }
 
-func (h history) list() digest.Digest {
+func (h rolloutHistory) list() digest.Digest {
 	if len(h.Lists) == 0 {
 		return ""
 	}
@@ -69,15 +69,15 @@ func (h history) list() digest.Digest {
 }
 
 // awaitsImage reports whether the next revision waits for an image that is not completely here.
-func (h history) awaitsImage() bool { return h.State == api.StateWaiting && h.Pending == "" }
+func (h rolloutHistory) awaitsImage() bool { return h.State == api.StateWaiting && h.Pending == "" }
 
 // find returns the position of an entry, or -1.
-func (h history) find(content digest.Digest) int {
+func (h rolloutHistory) find(content digest.Digest) int {
 	return slices.IndexFunc(h.Entries, func(e entry) bool { return e.Content == content })
 }
 
 // previous returns the revision to which an undo leads from an entry, or "".
-func (h history) previous(content digest.Digest) digest.Digest {
+func (h rolloutHistory) previous(content digest.Digest) digest.Digest {
 	for _, e := range h.Entries[h.find(content)+1:] {
 		if !e.Skipped {
 			return e.Revision
@@ -88,7 +88,7 @@ func (h history) previous(content digest.Digest) digest.Digest {
 
 // putFirst makes e the newest entry. A known entry keeps its name. If the history is full, it loses its oldest entry,
 // but never the present one.
-func (h *history) putFirst(e entry, present digest.Digest) {
+func (h *rolloutHistory) putFirst(e entry, present digest.Digest) {
 	at := h.find(e.Content)
 	if at == 0 {
 		return
@@ -111,8 +111,8 @@ func (h *history) putFirst(e entry, present digest.Digest) {
 	h.Entries = slices.Insert(others, 0, e)
 }
 
-// serve makes a revision the present one. Its content must have an entry. before is the content until now.
-func (h *history) serve(revision, content, before digest.Digest) {
+// setPresent makes a revision the present one. Its content must have an entry. before is the content until now.
+func (h *rolloutHistory) setPresent(revision, content, before digest.Digest) {
 	h.Entries = slices.Clone(h.Entries)
 	at := h.find(content)
 	h.Entries[at].Skipped = false
@@ -135,7 +135,7 @@ func withFirst(all []digest.Digest, d digest.Digest) []digest.Digest {
 }
 
 // addEntries completes a history that an earlier release has written.
-func (c *Centre) addEntries(h *history) error {
+func (c *Centre) addEntries(h *rolloutHistory) error {
 	if len(h.Entries) > 0 {
 		return nil
 	}

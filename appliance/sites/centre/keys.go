@@ -28,7 +28,7 @@ type keyRing struct {
 	Exposed []sites.KeyHash `json:"exposed,omitempty"` // the keys that a rotation after a compromise has dropped
 	Rotated time.Time       `json:"rotated,omitzero"`
 
-	first  string // the ID of the key of the identity
+	first  string // the ID of the initial key
 	stored []byte // nil before the first rotation
 }
 

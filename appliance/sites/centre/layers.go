@@ -16,12 +16,12 @@ import (
 // layer must wait for another disk, and smaller layers are not worth that risk.
 const spareFrom = 1 << 20
 
-// spareLayers has the large layers that the sites of a disk need. The value is true if each of these sites has the
+// omittableLayers has the large layers that the sites of a disk need. The value is true if each of these sites has the
 // layer already.
-type spareLayers map[digest.Digest]bool
+type omittableLayers map[digest.Digest]bool
 
 // add adds a site that has the images in had, and must get those in needed.
-func (s spareLayers) add(
+func (l omittableLayers) add(
 	ctx context.Context, db *meta.DB, platforms []string, needed []sites.Image, had sites.Stock,
 ) {
 	of := func(i sites.Image) []digest.Digest { return largeLayers(ctx, db, platforms, i) }
@@ -31,14 +31,14 @@ func (s spareLayers) add(
 	}
 	there := sites.Common(had, of)
 	for d := range layers {
-		others, known := s[d]
-		s[d] = there[d] && (others || !known)
+		others, known := l[d]
+		l[d] = there[d] && (others || !known)
 	}
 }
 
 // sorted returns the layers that the disk may leave out.
-func (s spareLayers) sorted() (all []digest.Digest) {
-	for d, spare := range s {
+func (l omittableLayers) sorted() (all []digest.Digest) {
+	for d, spare := range l {
 		if spare {
 			all = append(all, d)
 		}

@@ -73,15 +73,15 @@ func (c *Centre) lacks(r *sites.Report) (all []digest.Digest) {
 	return all
 }
 
-// A holding is the part of a revision that a site has. Most sites report the same.
-type holding struct {
+// A partialRevision is the part of a revision that a site has. Most sites report the same.
+type partialRevision struct {
 	revision digest.Digest
 	missing  string // [sites.Bits]
 }
 
-// addLost names the tags of the holdings that the centre lacks, or has with another image. holders has one site for
-// each holding.
-func (c *Centre) addLost(h *api.Hold, holders map[holding]string, withdrawn map[sites.Ref]bool) {
+// addLost names the tags of the partial revisions that the centre lacks, or has with another image. holders has one
+// site for each partial revision.
+func (c *Centre) addLost(h *api.Hold, holders map[partialRevision]string, withdrawn map[sites.Ref]bool) {
 	lost := map[api.LostImage]string{}
 	unnamed := map[string]bool{}
 	for has, site := range holders {

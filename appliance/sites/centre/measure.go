@@ -10,9 +10,9 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A measurement has the numbers of an image in a revision. It does not decide what travels. It must count exactly as
+// imageStats has the numbers of an image in a revision. It does not decide what travels. It must count exactly as
 // release 1.1.0 does, depth first, because the numbers are part of the digest of the revision.
-type measurement struct {
+type imageStats struct {
 	db   *meta.DB
 	repo meta.RepoName
 	seen map[digest.Digest]bool // manifests and blobs
@@ -25,7 +25,7 @@ type measurement struct {
 
 // measure sets the sizes and the absent manifests of an image, and reports whether sites can fetch it.
 func measure(db *meta.DB, i *sites.Image) (usable bool, err error) {
-	s := measurement{db: db, repo: i.Repository, seen: map[digest.Digest]bool{}}
+	s := imageStats{db: db, repo: i.Repository, seen: map[digest.Digest]bool{}}
 	for _, d := range append([]digest.Digest{i.Digest}, i.Extras...) {
 		if err := s.manifest(ocispec.Descriptor{Digest: d}, true); err != nil {
 			return false, err
@@ -37,7 +37,7 @@ func measure(db *meta.DB, i *sites.Image) (usable bool, err error) {
 	return !s.lacksBlob && (len(s.absent) == 0 || len(s.platforms) > 0), nil
 }
 
-func (s *measurement) manifest(of ocispec.Descriptor, top bool) error {
+func (s *imageStats) manifest(of ocispec.Descriptor, top bool) error {
 	if s.seen[of.Digest] {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (s *measurement) manifest(of ocispec.Descriptor, top bool) error {
 	return s.entries(m.Manifests)
 }
 
-func (s *measurement) entries(all []ocispec.Descriptor) error {
+func (s *imageStats) entries(all []ocispec.Descriptor) error {
 	for _, entry := range all {
 		size, absent := s.size, len(s.absent)
 		if err := s.manifest(entry, false); err != nil {
@@ -85,7 +85,7 @@ func (s *measurement) entries(all []ocispec.Descriptor) error {
 	return nil
 }
 
-func (s *measurement) blob(d digest.Digest) error {
+func (s *imageStats) blob(d digest.Digest) error {
 	if s.seen[d] {
 		return nil
 	}

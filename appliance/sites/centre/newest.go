@@ -10,8 +10,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// candidates are the tags of one repository that match an entry of spec.images. Each list has the newest first.
-type candidates struct {
+// candidateTags are the tags of one repository that match an entry of spec.images. Each list has the newest first.
+type candidateTags struct {
 	spec      resource.RolloutImages
 	present   map[sites.Name]digest.Digest // the tags of the present revision
 	unordered map[meta.Tag]bool            // the imported tags whose age is unknown
@@ -22,7 +22,7 @@ type candidates struct {
 }
 
 // addTo adds the tags that spec.newest and spec.order choose.
-func (c *candidates) addTo(s *selection) {
+func (c *candidateTags) addTo(s *selectedImages) {
 	if c.spec.Newest == 0 {
 		s.images = append(s.images, slices.Concat(c.good, c.unreplaced)...)
 		return
@@ -44,7 +44,7 @@ func (c *candidates) addTo(s *selection) {
 
 // ranked returns the good tags, the newest first. Without an order, one tag that is no version makes the push time
 // decide. A recalled tag counts for that, so that its withdrawal does not replace the other images too.
-func (c *candidates) ranked() []sites.Image {
+func (c *candidateTags) ranked() []sites.Image {
 	if c.spec.Order == resource.OrderPushed {
 		return c.good
 	}
@@ -57,7 +57,7 @@ func (c *candidates) ranked() []sites.Image {
 
 // previousVersions chooses the tags if only stray tags would replace a withdrawn version. It prefers the highest
 // version, then the tags that the sites have, and then the other versions.
-func (c *candidates) previousVersions() (chosen []sites.Image) {
+func (c *candidateTags) previousVersions() (chosen []sites.Image) {
 	all := versions(c.good)
 	for _, i := range slices.Concat(all[:1], c.inPresent(c.good), all) {
 		if len(chosen) < c.spec.Newest && !hasTag(chosen, i) {
@@ -67,7 +67,7 @@ func (c *candidates) previousVersions() (chosen []sites.Image) {
 	return chosen
 }
 
-func (c *candidates) inPresent(images []sites.Image) []sites.Image {
+func (c *candidateTags) inPresent(images []sites.Image) []sites.Image {
 	return slices.DeleteFunc(slices.Clone(images), func(i sites.Image) bool { return c.present[i.Name()] == "" })
 }
 

@@ -102,7 +102,7 @@ func (c *Centre) checkedTarget(
 	if err == nil {
 		_, err = c.describeAll(images, nil)
 	}
-	if why, stalled := errors.AsType[stall](err); stalled {
+	if why, stalled := errors.AsType[stalledError](err); stalled {
 		err = fmt.Errorf("%w: %w", api.ErrConflict, why)
 	}
 	if err != nil {
@@ -184,7 +184,7 @@ func (r *rollout) revisionNamed(name string) (digest.Digest, error) {
 	return all[0], nil
 }
 
-// pinnable returns the images of a revision. It returns a stall if one of them is withdrawn or deleted.
+// pinnable returns the images of a revision. It returns a stalledError if one of them is withdrawn or deleted.
 func (c *Centre) pinnable(r *rollout, d digest.Digest) ([]sites.Image, error) {
 	images, err := c.revisions.Images(d, "")
 	if err != nil {
@@ -214,8 +214,8 @@ func (c *Centre) pinnedContent(r *rollout) (digest.Digest, error) {
 	return contentOf(images), err
 }
 
-// enterPin adds a pinned revision of another rollout to h. It returns a stall if the revision is unknown.
-func (c *Centre) enterPin(r *rollout, h *history) error {
+// enterPin adds a pinned revision of another rollout to h. It returns a stalledError if the revision is unknown.
+func (c *Centre) enterPin(r *rollout, h *rolloutHistory) error {
 	content, err := c.pinnedContent(r)
 	switch {
 	case err != nil || !r.pinned():

@@ -31,14 +31,14 @@ type resolver struct {
 	seen  int    // the number of rollouts
 }
 
-// A stall is why a rollout keeps its present revision.
-type stall struct{ state, problem string }
+// A stalledError is why a rollout keeps its present revision.
+type stalledError struct{ state, problem string }
 
 // Error implements error.
-func (s stall) Error() string { return s.problem }
+func (s stalledError) Error() string { return s.problem }
 
 func degraded(format string, args ...any) error {
-	return stall{api.StateDegraded, fmt.Sprintf(format, args...)}
+	return stalledError{api.StateDegraded, fmt.Sprintf(format, args...)}
 }
 
 // resolveAll gives each rollout a new revision if its images have changed.
@@ -108,7 +108,7 @@ func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest
 	if failed := c.relist(ctx, &h); failed != nil { // a revision must not go out with the list of another one
 		h, err = before, failed
 	}
-	why, stalled := errors.AsType[stall](err)
+	why, stalled := errors.AsType[stalledError](err)
 	if err != nil && !stalled {
 		return err
 	}
@@ -129,19 +129,19 @@ func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest
 	return nil
 }
 
-// deleted returns a stall if sites need an image of the present revision that is not here any more.
-func (c *Centre) deleted(r *rollout) stall {
+// deleted returns a stalledError if sites need an image of the present revision that is not here any more.
+func (c *Centre) deleted(r *rollout) stalledError {
 	for _, i := range r.banned.without(r.images) {
 		if _, _, err := c.Meta.StatManifest(i.Repository, i.Digest); meta.Absent(err) {
-			return stall{api.StateDegraded, fmt.Sprintf("%s was deleted here, so sites cannot fetch it; "+
+			return stalledError{api.StateDegraded, fmt.Sprintf("%s was deleted here, so sites cannot fetch it; "+
 				"run skerry undelete %[1]s, or skerry rollout resume %s to continue without it", i, r.Name)}
 		}
 	}
-	return stall{}
+	return stalledError{}
 }
 
-// advance updates h to the revision that the rollout selects. It returns a stall if the update must wait.
-func (c *Centre) advance(ctx context.Context, r *rollout, h *history, accepted digest.Digest) error {
+// advance updates h to the revision that the rollout selects. It returns a stalledError if the update must wait.
+func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, accepted digest.Digest) error {
 	s, err := c.selection(r, c.byAge(ctx))
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *history, accepted d
 		if upgrade != "" { // no user has caused this, so the status must show it
 			h.Warning = upgrade + resumeAdvice + r.Name
 		}
-		return stall{api.StateWaiting, loss + resumeAdvice + r.Name}
+		return stalledError{api.StateWaiting, loss + resumeAdvice + r.Name}
 	}
 	if err := c.revisions.Put(ctx, doc); errors.Is(err, meta.ErrName) {
 		return degraded("the list of its %d images is too large; split the rollout", len(images))
@@ -177,7 +177,7 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *history, accepted d
 	}
 	h.Warning = s.warning
 	h.ByAge = h.ByAge || !r.pinned() || h.present() == ""
-	h.serve(d, content, r.content)
+	h.setPresent(d, content, r.content)
 	h.Unreplaced = nil
 	for _, i := range images {
 		if r.banned.has(i) {
@@ -236,7 +236,7 @@ func (c *Centre) describeAll(selected, earlier []sites.Image) (all []sites.Image
 	return all, nil
 }
 
-// describe is describeAll for one image. It returns a stall if sites cannot fetch an image that is not known.
+// describe is describeAll for one image. It returns a stalledError if sites cannot fetch an image that is not known.
 func (c *Centre) describe(selected sites.Image, known map[sites.Ref]sites.Image) (i sites.Image, err error) {
 	i = sites.Image{Repository: selected.Repository, Tag: selected.Tag, Digest: selected.Digest}
 	if i.Extras, err = c.extras(i.Ref()); err != nil {
@@ -248,7 +248,7 @@ func (c *Centre) describe(selected sites.Image, known map[sites.Ref]sites.Image)
 	}
 	usable, err := measure(c.Meta.DB, &i)
 	if err == nil && !usable {
-		err = stall{api.StateWaiting, fmt.Sprintf("%s is not completely here; push it again, or run skerry import", i)}
+		err = stalledError{api.StateWaiting, fmt.Sprintf("%s is not completely here; push it again, or run skerry import", i)}
 	}
 	return i, err
 }

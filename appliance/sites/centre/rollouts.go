@@ -50,7 +50,7 @@ func (c *Centre) Rollouts(ctx context.Context, name string) (api.Rollouts, error
 }
 
 // status returns the state of a rollout.
-func (t *table) status(r *rollout, all listed, details bool) api.RolloutStatus {
+func (t *tableBuilder) status(r *rollout, all siteCache, details bool) api.RolloutStatus {
 	rows := t.rows(all, r.Selects, r)
 	s := api.RolloutStatus{
 		Name: r.Name, Revision: r.history.present(), Images: len(r.images), Sites: len(rows), States: map[string]int{},
@@ -107,7 +107,7 @@ func summary(states map[string]int) string {
 
 // overlap describes a tag that r and another rollout of one site name with different images. It returns "" if there is
 // none.
-func (t *table) overlap(r *rollout, all listed) string {
+func (t *tableBuilder) overlap(r *rollout, all siteCache) string {
 	own := make(map[sites.Name]sites.Ref, len(r.images))
 	for _, i := range r.images {
 		own[i.Name()] = i.Ref()
@@ -131,7 +131,7 @@ func (t *table) overlap(r *rollout, all listed) string {
 }
 
 // hold compares the reports with what a restored centre has.
-func (t *table) hold(all listed) *api.Hold {
+func (t *tableBuilder) hold(all siteCache) *api.Hold {
 	h := &api.Hold{Backup: t.centre.Meta.EpochEnd()}
 	known := map[sites.Ref]bool{}
 	for _, w := range t.withdrawals {
@@ -139,7 +139,7 @@ func (t *table) hold(all listed) *api.Hold {
 		known[ref] = known[ref] || !w.Lifted
 	}
 	revisions := map[string]bool{}
-	holders := map[holding]string{}
+	holders := map[partialRevision]string{}
 	t.centre.mu.Lock()
 	m := &t.centre.memory
 	for _, name := range slices.Sorted(maps.Keys(all.sites)) {
@@ -158,7 +158,7 @@ func (t *table) hold(all listed) *api.Hold {
 			r := t.rollout(got.Name)
 			if got.Revision != "" && (r == nil || !slices.Contains(r.history.Revisions, got.Revision)) {
 				revisions[got.Name+"@"+got.Revision.String()] = true
-				has := holding{got.Revision, string(got.Missing)}
+				has := partialRevision{got.Revision, string(got.Missing)}
 				holders[has] = cmp.Or(holders[has], name)
 			}
 		}

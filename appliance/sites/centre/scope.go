@@ -28,20 +28,20 @@ const (
 	fullScope  = "" // of a site that an earlier release has enrolled, and has sent all withdrawals
 )
 
-// scopes caches what the syncs and the table would otherwise compute for each site. The values are immutable.
-type scopes struct {
-	parsed lru.Cache[string, scope]
-	told   lru.Cache[[2]string, toldWithdrawals] // by scope and digest of all withdrawals
+// scopeCache caches what the syncs and the table would otherwise compute for each site. The values are immutable.
+type scopeCache struct {
+	parsed      lru.Cache[string, scope]
+	withdrawals lru.Cache[[2]string, scopedWithdrawals] // by scope and digest of all withdrawals
 }
 
-type toldWithdrawals struct {
+type scopedWithdrawals struct {
 	list   []api.Withdrawal
 	digest digest.Digest // "" for an empty list
 }
 
-func newScopes() scopes {
+func newScopeCache() scopeCache {
 	const parsedMax, toldMax = 64, 1024
-	return scopes{lru.New[string, scope](parsedMax), lru.New[[2]string, toldWithdrawals](toldMax)}
+	return scopeCache{lru.New[string, scope](parsedMax), lru.New[[2]string, scopedWithdrawals](toldMax)}
 }
 
 // scope returns a scope other than fullScope. The caller must not change the result.
@@ -62,12 +62,12 @@ func (c *Centre) scope(name string) (scope, error) {
 }
 
 // narrow returns a view that has only the withdrawals of a scope. After an error it returns v.
-func (c *Centre) narrow(v *view, name string) (*view, error) {
+func (c *Centre) narrow(v *rolloutView, name string) (*rolloutView, error) {
 	if name == fullScope || len(v.withdrawals) == 0 {
 		return v, nil
 	}
 	key := [2]string{name, string(v.withdrawn)}
-	told, known := c.scopes.told.Get(key)
+	told, known := c.scopes.withdrawals.Get(key)
 	if !known {
 		s, err := c.scope(name)
 		if err != nil {
@@ -85,7 +85,7 @@ func (c *Centre) narrow(v *view, name string) (*view, error) {
 		if len(told.list) > 0 {
 			told.digest = digest.FromBytes(doc)
 		}
-		c.scopes.told.Add(key, told)
+		c.scopes.withdrawals.Add(key, told)
 	}
 	narrowed := *v
 	narrowed.withdrawals, narrowed.withdrawn = told.list, told.digest
@@ -94,7 +94,7 @@ func (c *Centre) narrow(v *view, name string) (*view, error) {
 
 // viewFor returns the view from which a site gets its state. It first saves new repositories in the site's scope. The
 // caller must not hold c.changing.
-func (c *Centre) viewFor(ctx context.Context, s *site) (*view, error) {
+func (c *Centre) viewFor(ctx context.Context, s *site) (*rolloutView, error) {
 	v, err := c.view()
 	if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (c *Centre) viewFor(ctx context.Context, s *site) (*view, error) {
 }
 
 // widen saves the scope that a site needs now, and returns its login.
-func (c *Centre) widen(ctx context.Context, v *view, s *site) (login, error) {
+func (c *Centre) widen(ctx context.Context, v *rolloutView, s *site) (login, error) {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	l, wider, err := c.widerScope(v, s)
@@ -133,7 +133,7 @@ func (c *Centre) widen(ctx context.Context, v *view, s *site) (login, error) {
 }
 
 // widerScope returns the login of a site. If its scope must grow, wider has all repositories of the new one.
-func (c *Centre) widerScope(v *view, s *site) (l login, wider []meta.RepoName, err error) {
+func (c *Centre) widerScope(v *rolloutView, s *site) (l login, wider []meta.RepoName, err error) {
 	if l, err = c.login(s); err != nil || l.Scope == fullScope {
 		return l, nil, err
 	}
@@ -157,7 +157,7 @@ func (c *Centre) widerScope(v *view, s *site) (l login, wider []meta.RepoName, e
 
 // addReported adds the repositories of which a report proves that the site knows them. The scope can lack them after a
 // restore, or after a node of an earlier release has led.
-func (c *Centre) addReported(to scope, v *view, r *sites.Report) {
+func (c *Centre) addReported(to scope, v *rolloutView, r *sites.Report) {
 	for _, w := range r.Withdrawals {
 		same := func(o api.Withdrawal) bool { return o.Repository == w.Repository && o.Digest == w.Digest }
 		if slices.ContainsFunc(v.withdrawals, same) {

@@ -12,11 +12,11 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A selection has the tags and digests that a rollout asks for.
-type selection struct {
+// selectedImages has the tags and digests that a rollout asks for.
+type selectedImages struct {
 	images    []sites.Image // sorted by name
 	displaced []sites.Image // highest versions of the present revision that an entry has lost to other tags
-	warning   string        // see [candidates.describeUnordered]
+	warning   string        // see [candidateTags.describeUnordered]
 }
 
 func byName(a, b sites.Image) int {
@@ -24,7 +24,7 @@ func byName(a, b sites.Image) int {
 }
 
 // describeDisplaced describes the loss of a highest version, or returns "".
-func (s selection) describeDisplaced() string {
+func (s selectedImages) describeDisplaced() string {
 	for _, i := range s.displaced {
 		if _, kept := slices.BinarySearchFunc(s.images, i, byName); !kept {
 			return fmt.Sprintf("other tags replace the highest version %s at the sites (order: version prevents this)", i)
@@ -33,8 +33,8 @@ func (s selection) describeDisplaced() string {
 	return ""
 }
 
-// selection returns the images of the pin, or those that spec.images selects now. It may return a stall.
-func (c *Centre) selection(r *rollout, order ordering) (s selection, err error) {
+// selection returns the images of the pin, or those that spec.images selects now. It may return a stalledError.
+func (c *Centre) selection(r *rollout, order tagOrderFunc) (s selectedImages, err error) {
 	if r.pinned() {
 		s.images, err = c.pinnable(r, r.Spec.Revision)
 		return s, err
@@ -127,8 +127,8 @@ func usesPushOrder(spec resource.RolloutImages, tags []newest.Tag) bool {
 }
 
 // candidates returns the tags of a repository from which spec.images[n] chooses.
-func (c *Centre) candidates(r *rollout, repo meta.RepoName, n int, order ordering) (*candidates, error) {
-	all := &candidates{spec: r.Spec.Images[n], present: r.tags}
+func (c *Centre) candidates(r *rollout, repo meta.RepoName, n int, order tagOrderFunc) (*candidateTags, error) {
+	all := &candidateTags{spec: r.Spec.Images[n], present: r.tags}
 	tags, err := c.tagged(repo, func(tag string) bool {
 		return r.Fits[n](tag) && (all.spec.Order != resource.OrderVersion || resource.IsVersion(tag))
 	})
@@ -150,7 +150,7 @@ func (c *Centre) candidates(r *rollout, repo meta.RepoName, n int, order orderin
 }
 
 // addWithdrawn adds a tag whose image is withdrawn. If possible, the tag falls back to an image from the history.
-func (c *Centre) addWithdrawn(to *candidates, r *rollout, i sites.Image) error {
+func (c *Centre) addWithdrawn(to *candidateTags, r *rollout, i sites.Image) error {
 	earlier, err := c.sentAs(r, i)
 	if err != nil {
 		return err

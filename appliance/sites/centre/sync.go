@@ -62,7 +62,7 @@ func (c *Centre) Sync(ctx context.Context, q Sync) (state sites.State, err error
 	next.overtaken = r.State != state.State
 	state.Order = next.Peer.Order(state.Epoch, state.Counter)
 	c.mu.Lock()
-	urgent := c.memory.note(s, next)
+	urgent := c.memory.recordContact(s, next)
 	c.reported.Notify()
 	state.Turns = c.memory.giveTurns(s, rollouts, r)
 	c.mu.Unlock()
@@ -111,12 +111,12 @@ func (c *Centre) refuse(site string) {
 	}
 }
 
-// note stores the new contact of a site. It returns true if the site has become worse without a new state. Then the
-// caller must save the page at once.
-func (m *memory) note(s *site, next *contact) (urgent bool) {
-	page, before := pageOf(s.name), m.contact(s)
+// recordContact stores the new contact of a site. It returns true if the site has become worse without a new state.
+// Then the caller must save the page at once.
+func (l *leaderState) recordContact(s *site, next *contact) (urgent bool) {
+	page, before := pageOf(s.name), l.contact(s)
 	next.heard = time.Now()
-	delete(m.refused, s.name)
+	delete(l.refused, s.name)
 	if before != nil && before.Login == next.Login {
 		next.Runs = before.Runs
 		next.twice = before.twice
@@ -129,9 +129,9 @@ func (m *memory) note(s *site, next *contact) (urgent bool) {
 		}
 	}
 	if before == nil || time.Since(next.saved) > seenEvery || !same(before.Report, next.Report) {
-		m.dirty[page], next.saved = true, next.heard
+		l.dirty[page], next.saved = true, next.heard
 	}
-	m.contacts[page][s.name] = next
+	l.contacts[page][s.name] = next
 	return before != nil && before.Report.State == next.Report.State && reportsComplete(&before.Report) &&
 		!reportsComplete(&next.Report)
 }
@@ -153,20 +153,20 @@ func reportsComplete(r *sites.Report) bool {
 }
 
 // giveTurns returns the rollouts for which a site may fetch now, and ends its other turns.
-func (m *memory) giveTurns(s *site, rollouts []*rollout, r *sites.Report) (turns []string) {
+func (l *leaderState) giveTurns(s *site, rollouts []*rollout, r *sites.Report) (turns []string) {
 	for _, o := range rollouts {
 		got := r.Rollout(o.Name)
 		needs := o.told.Revision != "" && !o.told.Paused && (got.Revision != o.told.Revision || got.Missing.Any())
-		if m.turn(o, s, needs && r.CanFetch) {
+		if l.turn(o, s, needs && r.CanFetch) {
 			turns = append(turns, o.Name)
 		}
 	}
-	for name, holders := range m.turns {
+	for name, holders := range l.turns {
 		if !slices.Contains(turns, name) {
 			delete(holders, s.name)
 		}
 		if len(holders) == 0 {
-			delete(m.turns, name)
+			delete(l.turns, name)
 		}
 	}
 	return turns

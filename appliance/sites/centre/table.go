@@ -13,9 +13,9 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
-// A table makes the rows of sites from one view. One goroutine uses it.
-type table struct {
-	*view
+// A tableBuilder makes the rows of sites from one view. One goroutine uses it.
+type tableBuilder struct {
+	*rolloutView
 	centre  *Centre
 	judge   *sites.Judge
 	keys    keyRing
@@ -26,7 +26,7 @@ type table struct {
 }
 
 // table updates the revisions first, so that no site is ready for a revision that a push has just outdated.
-func (c *Centre) table(ctx context.Context) (*table, error) {
+func (c *Centre) table(ctx context.Context) (*tableBuilder, error) {
 	if err := c.requireLeader(ctx); err != nil {
 		return nil, err
 	}
@@ -40,12 +40,14 @@ func (c *Centre) table(ctx context.Context) (*table, error) {
 		return nil, err
 	}
 	id, epoch, err := c.identityAndEpoch()
-	return &table{v, c, sites.NewJudge(c.revisions, v.withdrawals), keys, id.Epoch != epoch, epoch, c.Now(), stalled}, err
+	return &tableBuilder{
+		v, c, sites.NewJudge(c.revisions, v.withdrawals), keys, id.Epoch != epoch, epoch, c.Now(), stalled,
+	}, err
 }
 
 // row returns the row of a site. If only is not nil, the row is about that rollout alone.
-func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
-	v, err := t.centre.narrow(t.view, l.Scope)
+func (t *tableBuilder) row(s *site, l login, only *rollout) api.SiteStatus {
+	v, err := t.centre.narrow(t.rolloutView, l.Scope)
 	wanted, state := v.wanted(s, false)
 	if only != nil {
 		wanted.Rollouts = []sites.Rollout{only.told}
@@ -56,7 +58,7 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 	if err != nil {
 		sites.Worsen(&row, api.StateFailed, "cannot read the site's repositories: "+err.Error())
 	}
-	t.doubt(&row, last)
+	t.markStale(&row, last)
 	if t.stalled != nil && len(wanted.Rollouts) > 0 {
 		sites.Worsen(&row, api.StateWaiting, "the rollouts cannot be updated: "+t.stalled.Error())
 	}
@@ -96,22 +98,22 @@ func (t *table) row(s *site, l login, only *rollout) api.SiteStatus {
 }
 
 // lastContact returns the last contact of a site, or nil. away reports whether the next one is overdue.
-func (t *table) lastContact(s *site) (k *contact, away bool) {
+func (t *tableBuilder) lastContact(s *site) (k *contact, away bool) {
 	t.centre.mu.Lock()
 	defer t.centre.mu.Unlock()
 	k = t.centre.memory.contact(s)
-	return k, k != nil && !k.Disk && t.centre.memory.away(s, k, t.now)
+	return k, k != nil && !k.Disk && t.centre.memory.offline(s, k, t.now)
 }
 
-// predates is [memory.predates].
-func (t *table) predates(k *contact) bool {
+// predates is [leaderState.predates].
+func (t *tableBuilder) predates(k *contact) bool {
 	t.centre.mu.Lock()
 	defer t.centre.mu.Unlock()
 	return t.centre.memory.predates(k, t.now)
 }
 
-// doubt lets a row wait if the site may have changed since its last report.
-func (t *table) doubt(row *api.SiteStatus, last *contact) {
+// markStale lets a row wait if the site may have changed since its last report.
+func (t *tableBuilder) markStale(row *api.SiteStatus, last *contact) {
 	if last.outdated(t.epoch) {
 		sites.Worsen(row, api.StateWaiting, "the site has taken no state since the restore of the centre")
 	}
@@ -128,7 +130,7 @@ func (t *table) doubt(row *api.SiteStatus, last *contact) {
 }
 
 // rows returns the rows of the sites whose labels match, without details and with the problems first.
-func (t *table) rows(all listed, matches func(map[string]string) bool, only *rollout) []api.SiteStatus {
+func (t *tableBuilder) rows(all siteCache, matches func(map[string]string) bool, only *rollout) []api.SiteStatus {
 	rows := []api.SiteStatus{}
 	for name, s := range all.sites {
 		if matches(s.value.labels) {

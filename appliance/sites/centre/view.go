@@ -14,49 +14,49 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A view has the rollouts and the withdrawals of one generation of the objects. It is immutable.
-type view struct {
+// A rolloutView has the rollouts and the withdrawals of one generation of the objects. It is immutable.
+type rolloutView struct {
 	generation  uint64
 	rollouts    []*rollout // sorted by name
 	withdrawals []api.Withdrawal
 	withdrawn   digest.Digest // of the record of the withdrawals
-	banned      banned
+	banned      withdrawalIndex
 }
 
-// banned has the IDs of the withdrawals that are not lifted, by image.
-type banned map[sites.Ref]string
+// withdrawalIndex has the IDs of the withdrawals that are not lifted, by image.
+type withdrawalIndex map[sites.Ref]string
 
-func (b banned) has(i sites.Image) bool {
-	_, ok := b[i.Ref()]
+func (w withdrawalIndex) has(i sites.Image) bool {
+	_, ok := w[i.Ref()]
 	return ok
 }
 
 // without returns the images that are not withdrawn. The caller must not change the result.
-func (b banned) without(images []sites.Image) []sites.Image {
-	if len(b) == 0 {
+func (w withdrawalIndex) without(images []sites.Image) []sites.Image {
+	if len(w) == 0 {
 		return images
 	}
-	return slices.DeleteFunc(slices.Clone(images), b.has)
+	return slices.DeleteFunc(slices.Clone(images), w.has)
 }
 
 // A rollout is a Rollout object with its revisions. It is immutable.
 type rollout struct {
 	*resource.Rollout
 	version  uint64 // of the object
-	history  history
+	history  rolloutHistory
 	recorded uint64 // the version of history
 	told     sites.Rollout
 	hash     digest.Digest // of told
 	images   []sites.Image // of the present revision
 	content  digest.Digest // of these images
 	tags     map[sites.Name]digest.Digest
-	banned   banned // of the view
+	banned   withdrawalIndex // of the view
 	repos    map[meta.RepoName]bool
 }
 
 // view returns the present view. Any node may call it.
-func (c *Centre) view() (*view, error) {
-	v := &view{generation: c.Meta.ResourceGeneration()}
+func (c *Centre) view() (*rolloutView, error) {
+	v := &rolloutView{generation: c.Meta.ResourceGeneration()}
 	before := c.viewed.Load()
 	if before != nil && before.generation == v.generation {
 		return before, nil
@@ -82,7 +82,7 @@ func (c *Centre) view() (*view, error) {
 	return v, nil
 }
 
-func (c *Centre) readWithdrawals(v *view) error {
+func (c *Centre) readWithdrawals(v *rolloutView) error {
 	list, err := withdrawalsKind.Stored(c.Meta.DB, "", withdrawalsName)
 	if errors.Is(err, meta.ErrNotFound) {
 		return nil
@@ -92,7 +92,7 @@ func (c *Centre) readWithdrawals(v *view) error {
 	}
 	v.withdrawn = digest.FromBytes(list.Doc)
 	v.withdrawals, err = withdrawalsKind.Decode(list)
-	v.banned = banned{}
+	v.banned = withdrawalIndex{}
 	for _, w := range v.withdrawals {
 		if !w.Lifted {
 			v.banned[sites.Ref{Repository: w.Repository, Digest: w.Digest}] = w.ID
@@ -102,7 +102,7 @@ func (c *Centre) readWithdrawals(v *view) error {
 }
 
 // readRollout returns before if the rollout has not changed. before may be nil.
-func (c *Centre) readRollout(object meta.Resource, before *rollout, b banned) (*rollout, error) {
+func (c *Centre) readRollout(object meta.Resource, before *rollout, b withdrawalIndex) (*rollout, error) {
 	record, err := historyKind.Stored(c.Meta.DB, "", object.Name)
 	if err != nil && !errors.Is(err, meta.ErrNotFound) {
 		return nil, err
@@ -120,7 +120,7 @@ func (c *Centre) readRollout(object meta.Resource, before *rollout, b banned) (*
 		}
 	}
 	if r.history.UID != string(r.UID) {
-		r.history = history{UID: string(r.UID)}
+		r.history = rolloutHistory{UID: string(r.UID)}
 	}
 	if r.images, err = c.revisions.Images(r.history.present(), r.history.list()); err != nil {
 		return nil, err
@@ -158,7 +158,7 @@ func (r *rollout) awaitsReplacement() bool {
 }
 
 // rollout returns the rollout with this name, or nil. v may be nil.
-func (v *view) rollout(name string) *rollout {
+func (v *rolloutView) rollout(name string) *rollout {
 	if v == nil {
 		return nil
 	}
@@ -169,7 +169,7 @@ func (v *view) rollout(name string) *rollout {
 }
 
 // of returns the rollouts that select a site.
-func (v *view) of(s *site) (all []*rollout) {
+func (v *rolloutView) of(s *site) (all []*rollout) {
 	for _, r := range v.rollouts {
 		if r.Selects(s.labels) {
 			all = append(all, r)
@@ -179,7 +179,7 @@ func (v *view) of(s *site) (all []*rollout) {
 }
 
 // wanted returns what a site must have, and the digest that identifies it.
-func (v *view) wanted(s *site, held bool) (*sites.Wanted, digest.Digest) {
+func (v *rolloutView) wanted(s *site, held bool) (*sites.Wanted, digest.Digest) {
 	w := &sites.Wanted{Site: s.name, Hold: held, Withdrawals: v.withdrawals}
 	parts := fmt.Appendf(nil, "%s %t %s", s.name, held, v.withdrawn)
 	if !held {
@@ -222,23 +222,23 @@ func (c *Centre) site(name string) (*site, error) {
 	return parseSite(r)
 }
 
-// listed has the sites and the logins of the last table, because parsing thousands of them takes long.
-type listed struct {
-	sites  map[string]versioned[*site]
-	logins map[string]versioned[login]
+// siteCache has the sites and the logins of the last table, because parsing thousands of them takes long.
+type siteCache struct {
+	sites  map[string]versionedValue[*site]
+	logins map[string]versionedValue[login]
 }
 
-type versioned[T any] struct {
+type versionedValue[T any] struct {
 	version uint64
 	value   T
 }
 
 // reread returns all records of a kind by name. It parses only those that differ from before.
 func reread[T any](
-	db *meta.DB, kind string, before map[string]versioned[T], parse func(meta.Resource) (T, error),
-) (map[string]versioned[T], error) {
+	db *meta.DB, kind string, before map[string]versionedValue[T], parse func(meta.Resource) (T, error),
+) (map[string]versionedValue[T], error) {
 	stored, err := db.Resources(kind)
-	all := make(map[string]versioned[T], len(stored))
+	all := make(map[string]versionedValue[T], len(stored))
 	for _, r := range stored {
 		known := before[r.Name]
 		if known.version != r.Version && err == nil {
@@ -251,7 +251,7 @@ func reread[T any](
 }
 
 // list returns all sites and logins. The caller must not change the result.
-func (c *Centre) list() (l listed, err error) {
+func (c *Centre) list() (l siteCache, err error) {
 	c.listing.Lock()
 	defer c.listing.Unlock()
 	if l.sites, err = reread(c.Meta.DB, resource.SiteKind, c.listed.sites, parseSite); err != nil {

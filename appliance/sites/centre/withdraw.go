@@ -50,7 +50,7 @@ func (c *Centre) Withdraw(ctx context.Context, q api.WithdrawRequest) (result ap
 }
 
 // describeEffect updates the rollouts after a withdrawal or a lift, and adds to result what the sites get now.
-func (c *Centre) describeEffect(ctx context.Context, before *view, result *api.Withdrawn) {
+func (c *Centre) describeEffect(ctx context.Context, before *rolloutView, result *api.Withdrawn) {
 	stalled := c.resolveAllLocked(ctx)
 	v, err := c.view()
 	if err = errors.Join(stalled, err); err != nil {
@@ -119,7 +119,7 @@ func parseImage(text string) (w api.Withdrawal, err error) {
 
 // withdraw adds an image to the list, unless it is there.
 func (c *Centre) withdraw(
-	v *view, list []api.Withdrawal, w api.Withdrawal,
+	v *rolloutView, list []api.Withdrawal, w api.Withdrawal,
 ) (_ []api.Withdrawal, result api.Withdrawn, err error) {
 	if w.Digest == "" {
 		if w, err = c.imageOfTag(v, w); err != nil {
@@ -151,7 +151,7 @@ func (c *Centre) withdraw(
 }
 
 // wasSent reports whether a stored revision has the image.
-func (c *Centre) wasSent(v *view, ref sites.Ref) bool {
+func (c *Centre) wasSent(v *rolloutView, ref sites.Ref) bool {
 	for _, r := range v.rollouts {
 		for _, d := range r.history.Revisions {
 			images, _ := c.revisions.Images(d, "") // a withdrawal must work even if this fails
@@ -165,7 +165,7 @@ func (c *Centre) wasSent(v *view, ref sites.Ref) bool {
 
 // imageOfTag returns w with the digest that its tag means. A repeated command must not hit the image to which the tag
 // has fallen back.
-func (c *Centre) imageOfTag(v *view, w api.Withdrawal) (api.Withdrawal, error) {
+func (c *Centre) imageOfTag(v *rolloutView, w api.Withdrawal) (api.Withdrawal, error) {
 	here, err := c.Meta.ResolveTag(w.Repository, w.Tag)
 	if err != nil && !meta.Absent(err) {
 		return w, err
@@ -191,7 +191,7 @@ func (c *Centre) imageOfTag(v *view, w api.Withdrawal) (api.Withdrawal, error) {
 
 // withDigest finds the image of a tag. Present revisions come first, because the sites have their images. Then come the
 // tags of the centre, and at last earlier revisions, which a site that is away may still have.
-func (c *Centre) withDigest(v *view, w api.Withdrawal) (api.Withdrawal, error) {
+func (c *Centre) withDigest(v *rolloutView, w api.Withdrawal) (api.Withdrawal, error) {
 	name := sites.Name{Repository: w.Repository, Tag: w.Tag}
 	for age := range 2 * revisionsKept { // those sent last, and those that name entries
 		for _, r := range v.rollouts {

@@ -15,22 +15,22 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// askMax limits a question to the leader. A join waits for the centre, which takes up to a minute and a half.
+// askMax limits a request to the leader. A join waits for the centre, which takes up to a minute and a half.
 const askMax = 2 * time.Minute
 
 var errNoLeader = fmt.Errorf("%w: no node leads at the moment; try again", meta.ErrUnavailable)
 
-// A call answers one kind of question on the leader, from JSON.
-type call func(ctx context.Context, q json.RawMessage) (any, error)
+// A leaderHandler answers one kind of request on the leader, from JSON.
+type leaderHandler func(ctx context.Context, q json.RawMessage) (any, error)
 
-// A question goes from a follower to the leader.
-type question struct {
+// A leaderRequest goes from a follower to the leader.
+type leaderRequest struct {
 	Call  string          `json:"call"`
 	Value json.RawMessage `json:"value"`
 }
 
-// An answer comes back. If Error is set, Kind is 1 + its position in errorKinds, or 0.
-type answer[A any] struct {
+// A leaderResponse comes back. If Error is set, Kind is 1 + its position in errorKinds, or 0.
+type leaderResponse[A any] struct {
 	Value A      `json:"value"`
 	Error string `json:"error,omitempty"`
 	Kind  int    `json:"kind,omitempty"`
@@ -58,7 +58,7 @@ func (e leaderError) Error() string { return e.text }
 // Unwrap returns the kind of the error.
 func (e leaderError) Unwrap() error { return e.kind }
 
-func callOf[Q, A any](f func(context.Context, Q) (A, error)) call {
+func callOf[Q, A any](f func(context.Context, Q) (A, error)) leaderHandler {
 	return func(ctx context.Context, doc json.RawMessage) (any, error) {
 		var q Q
 		if err := json.Unmarshal(doc, &q); err != nil {
@@ -81,7 +81,7 @@ func onLeader[Q, A any](
 	}
 	doc, err := json.Marshal(q)
 	if err == nil {
-		doc, err = json.Marshal(question{name, doc})
+		doc, err = json.Marshal(leaderRequest{name, doc})
 	}
 	if err != nil {
 		return a, err
@@ -92,7 +92,7 @@ func onLeader[Q, A any](
 	if errors.Is(err, peer.ErrUnknownCall) {
 		return a, fmt.Errorf("%w: upgrade %s (%s)", meta.ErrLevel, leader.Name, leader.Version)
 	}
-	var got answer[A]
+	var got leaderResponse[A]
 	if err == nil {
 		err = json.Unmarshal(doc, &got)
 	}
@@ -110,9 +110,9 @@ func onLeader[Q, A any](
 	return a, failed
 }
 
-// AnswerNode answers the question of a follower.
+// AnswerNode answers the request of a follower.
 func (s *Sites) AnswerNode(ctx context.Context, doc []byte) (any, error) {
-	var q question
+	var q leaderRequest
 	if err := json.Unmarshal(doc, &q); err != nil {
 		return nil, fmt.Errorf("%w: %w", peer.ErrRequest, err)
 	}
@@ -127,7 +127,7 @@ func (s *Sites) AnswerNode(ctx context.Context, doc []byte) (any, error) {
 	}
 	if err != nil {
 		kind := slices.IndexFunc(errorKinds(), func(kind error) bool { return errors.Is(err, kind) })
-		return answer[any]{Error: err.Error(), Kind: kind + 1, Warnings: outcome.Warnings(ctx)}, nil
+		return leaderResponse[any]{Error: err.Error(), Kind: kind + 1, Warnings: outcome.Warnings(ctx)}, nil
 	}
-	return answer[any]{Value: value, Warnings: outcome.Warnings(ctx)}, nil
+	return leaderResponse[any]{Value: value, Warnings: outcome.Warnings(ctx)}, nil
 }

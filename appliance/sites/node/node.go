@@ -62,9 +62,9 @@ type Sites struct {
 	AsCentre *centre.Centre
 	AsSite   *agent.Agent
 
-	calls     map[string]call // immutable after New
-	protected atomic.Pointer[protected]
-	briefs    briefs
+	calls     map[string]leaderHandler // immutable after New
+	protected atomic.Pointer[protectedImages]
+	briefs    briefCache
 	metrics   *metrics
 }
 
@@ -84,7 +84,8 @@ func New(cfg Config) *Sites {
 		},
 	})
 	s.AsSite = agent.New(agent.Config{
-		Meta: cfg.Meta, Log: cfg.Log, Version: build.Version(), Now: cfg.Cluster.Clock.Now, Line: line{s}, Disk: disk{s},
+		Meta: cfg.Meta, Log: cfg.Log, Version: build.Version(), Now: cfg.Cluster.Clock.Now,
+		Line: centreLink{s}, Disk: agentDisk{s},
 		Confirm: func(ctx context.Context) error {
 			_, err := s.term(ctx)
 			return err
@@ -125,8 +126,8 @@ func (s *Sites) writable() error {
 	return s.Objects.NotRemoved()
 }
 
-// protected has the images of the revisions, as of a generation of the objects.
-type protected struct {
+// protectedImages has the images of the revisions, as of a generation of the objects.
+type protectedImages struct {
 	generation uint64
 	images     sites.Set
 }
@@ -136,7 +137,7 @@ func (s *Sites) OfRollouts() (meta.InUse, error) {
 	p := s.protected.Load()
 	generation := s.Meta.ResourceGeneration()
 	if p == nil || p.generation != generation {
-		p = &protected{generation: generation}
+		p = &protectedImages{generation: generation}
 		if err := errors.Join(s.AsCentre.Protect(&p.images), s.AsSite.Protect(&p.images)); err != nil {
 			return nil, fmt.Errorf("read the images of rollouts: %w", err)
 		}
@@ -169,11 +170,11 @@ func (s *Sites) Keepers(ctx context.Context) ([]deletion.Keeper, error) {
 	return s.AsCentre.Keepers()
 }
 
-// line implements [agent.Line] with the importer.
-type line struct{ *Sites }
+// centreLink implements [agent.Line] with the importer.
+type centreLink struct{ *Sites }
 
 // Connect implements [agent.Line].
-func (l line) Connect(login *agent.Login, limits *resource.Link) *remote.Link {
+func (l centreLink) Connect(login *agent.Login, limits *resource.Link) *remote.Link {
 	var c cache.Centre
 	if login != nil && login.URL != "" {
 		c = cache.Centre{Host: login.Host(), Plain: login.Plain(), CA: login.CA, Secret: login.Secret}
@@ -182,7 +183,7 @@ func (l line) Connect(login *agent.Login, limits *resource.Link) *remote.Link {
 }
 
 // Fetch implements [agent.Line].
-func (l line) Fetch(ctx context.Context, i sites.Image, platforms []string) error {
+func (l centreLink) Fetch(ctx context.Context, i sites.Image, platforms []string) error {
 	failed := l.Later().Importer.FromCentre(ctx, centreRequest(platforms), centreImage(i))
 	s, err := i.Survey(ctx, l.Meta.DB, l.Storage.Has, platforms)
 	for _, b := range s.Lost {
@@ -194,7 +195,7 @@ func (l line) Fetch(ctx context.Context, i sites.Image, platforms []string) erro
 }
 
 // refetch replaces a lost blob. It waits for the file, which is published shortly after its last byte has arrived.
-func (l line) refetch(ctx context.Context, repo meta.RepoName, b meta.Blob) error {
+func (l centreLink) refetch(ctx context.Context, repo meta.RepoName, b meta.Blob) error {
 	const publishMax, lookEvery = 30 * time.Second, 50 * time.Millisecond
 	if err := l.Later().Cache.Refetch(ctx, repo, b); err != nil {
 		return err
@@ -212,7 +213,9 @@ func (l line) refetch(ctx context.Context, repo meta.RepoName, b meta.Blob) erro
 }
 
 // Blobs implements [agent.Line].
-func (l line) Blobs(ctx context.Context, images []sites.Image, platforms []string) (map[digest.Digest]int64, error) {
+func (l centreLink) Blobs(
+	ctx context.Context, images []sites.Image, platforms []string,
+) (map[digest.Digest]int64, error) {
 	all := make([]importer.CentreImage, len(images))
 	for n, i := range images {
 		all[n] = centreImage(i)
@@ -228,11 +231,11 @@ func centreImage(i sites.Image) importer.CentreImage {
 	return importer.CentreImage{Repository: i.Repository, Digest: i.Digest, Narrow: i.Source}
 }
 
-// disk implements [agent.Disk].
-type disk struct{ *Sites }
+// agentDisk implements [agent.Disk].
+type agentDisk struct{ *Sites }
 
 // Usage implements [agent.Disk].
-func (d disk) Usage() (free, total int64) {
+func (d agentDisk) Usage() (free, total int64) {
 	usage, _ := d.Storage.Blobs.Usage() // the status reports a disk that fails
 	if !usage.Measured() {
 		return 0, 0
@@ -241,10 +244,10 @@ func (d disk) Usage() (free, total int64) {
 }
 
 // Room implements [agent.Disk].
-func (d disk) Room(size int64) (need, free int64, onDisks bool) { return d.Storage.Room(size) }
+func (d agentDisk) Room(size int64) (need, free int64, onDisks bool) { return d.Storage.Room(size) }
 
 // Free implements [agent.Disk].
-func (d disk) Free(ctx context.Context, bytes int64) {
+func (d agentDisk) Free(ctx context.Context, bytes int64) {
 	_, err := d.Later().GC.Collect(ctx, false)
 	if err = errors.Join(err, d.Later().Cache.Evictor.Free(ctx, bytes)); err != nil && ctx.Err() == nil {
 		d.Log.InfoContext(ctx, "cannot free space for the images of a rollout", "bytes", bytes, "err", err)
@@ -252,11 +255,11 @@ func (d disk) Free(ctx context.Context, bytes int64) {
 }
 
 // Reclaim implements [agent.Disk].
-func (d disk) Reclaim(ctx context.Context, e *meta.Early) error {
+func (d agentDisk) Reclaim(ctx context.Context, e *meta.Early) error {
 	return d.Later().GC.CollectEarly(ctx, *e)
 }
 
 // Has implements [agent.Disk].
-func (d disk) Has(ctx context.Context, blob digest.Digest) (bool, error) {
+func (d agentDisk) Has(ctx context.Context, blob digest.Digest) (bool, error) {
 	return d.Storage.Has(ctx, blob)
 }

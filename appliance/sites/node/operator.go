@@ -19,10 +19,10 @@ import (
 
 var _ api.SitesOperator = (*Sites)(nil)
 
-// leaderCalls returns the questions that a follower may ask. A released name must stay.
-func (s *Sites) leaderCalls() map[string]call {
+// leaderCalls returns the requests that a follower may send. A released name must stay.
+func (s *Sites) leaderCalls() map[string]leaderHandler {
 	c := s.AsCentre
-	return map[string]call{
+	return map[string]leaderHandler{
 		"sites": callOf(c.Sites), "site": callOf(c.Site), "token": callOf(c.Token), "rollouts": callOf(c.Rollouts),
 		"changeRollout": callOf(c.ChangeRollout), "withdraw": callOf(c.Withdraw), "join": callOf(c.Join),
 		"pinRollout": callOf(c.PinRollout), "rolloutHistory": callOf(c.RolloutHistory),
@@ -155,8 +155,8 @@ const (
 	briefsFor = time.Second
 )
 
-// briefs has the states of all sites, as of one time.
-type briefs struct {
+// briefCache has the states of all sites, as of one time.
+type briefCache struct {
 	mu    sync.Mutex // guards the rest; held while the leader is asked
 	all   map[string]resource.Brief
 	until time.Time

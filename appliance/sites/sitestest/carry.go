@@ -21,7 +21,7 @@ func (c *Centre) Write(d carrier.Disk, names ...string) (carrier.Written, error)
 		return carrier.Written{}, err
 	}
 	client, err := remote.New(remote.Config{
-		Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) { return v2{c.Registry}, nil },
+		Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) { return v2Handler{c.Registry}, nil },
 	})
 	c.w.Must(err)
 	return d.Write(c.w.T.Context(), bundle.Creator{From: bundle.Registries{Client: client, Here: centreHost}}, content)
@@ -63,7 +63,7 @@ func (s *Site) Read(d carrier.Disk) (api.CentreDisk, error) {
 
 func (s *Site) load(ctx context.Context, d carrier.Disk, missing []api.DiskImage) error {
 	to := bundle.Target{
-		HTTP: &http.Client{Transport: v2{s.Registry}}, Base: "http://site.test",
+		HTTP: &http.Client{Transport: v2Handler{s.Registry}}, Base: "http://site.test",
 		Changer: func(_ context.Context, repo, tag string) (string, error) {
 			history, err := s.Meta.History(meta.RepoName(repo), meta.Tag(tag))
 			if len(history) > 0 {

@@ -50,7 +50,7 @@ func (r *Registry) NewJobs(pods *atomic.Pointer[sites.Set], protect func(*sites.
 	now := clock.New(func() (time.Time, time.Duration) { return r.w.Now(), r.w.Now().Sub(began) }, time.Time{})
 	now.Follow(r.Meta.DB, false)
 	j.Editor = edit.New(edit.Config{
-		Meta: r.Meta, Log: log, Registry: v2{r}, Auth: administrator{}, Keep: j.Keep, Confirm: r.confirm,
+		Meta: r.Meta, Log: log, Registry: v2Handler{r}, Auth: allowAllAuthorizer{}, Keep: j.Keep, Confirm: r.confirm,
 		Now: r.w.Now, ClockWrong: now.Wrong, Rules: stored.RetentionRules, Open: r.openFile,
 		Audit:    func(*http.Request, registry.Event) {},
 		Grace:    func() time.Duration { return time.Hour },
@@ -75,11 +75,11 @@ func (j *Jobs) CollectGarbage(ctx context.Context) error {
 	return j.Collect(ctx, meta.Collect{InUse: used, Unsure: err})
 }
 
-// administrator allows every request.
-type administrator struct{}
+// allowAllAuthorizer allows every request.
+type allowAllAuthorizer struct{}
 
 // Authorize implements [registry.Authorizer].
-func (administrator) Authorize(http.ResponseWriter, *http.Request, ...registry.Access) (registry.Caller, error) {
+func (allowAllAuthorizer) Authorize(http.ResponseWriter, *http.Request, ...registry.Access) (registry.Caller, error) {
 	return registry.Caller{Name: User}, nil
 }
 

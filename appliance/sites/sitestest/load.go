@@ -20,7 +20,7 @@ func (r *Registry) Load(repo meta.RepoName, i ocitest.Image, tag meta.Tag, made 
 		from.add(entry)
 	}
 	from.add(i, string(tag))
-	to := bundle.Target{HTTP: &http.Client{Transport: v2{r}}, Base: "http://registry.test"}
+	to := bundle.Target{HTTP: &http.Client{Transport: v2Handler{r}}, Base: "http://registry.test"}
 	_, err := bundle.Loader{To: to}.Load(r.w.T.Context(), from)
 	return err
 }

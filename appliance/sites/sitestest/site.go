@@ -58,10 +58,10 @@ func (s *Site) Join(byDisk bool) {
 // Restart lets the site lose all that it has not stored.
 func (s *Site) Restart() {
 	s.stop()
-	l := newLine(s)
+	l := newCentreLink(s)
 	s.Agent = agent.New(agent.Config{
 		Meta: s.Meta, Log: slog.New(slog.DiscardHandler), Version: "test", Now: s.w.Now, Confirm: s.confirm,
-		Line: l, Transport: l, Disk: storage{s},
+		Line: l, Transport: l, Disk: agentDisk{s},
 		Writable: func() error { return nil },
 		InUse:    func(context.Context) (meta.InUse, error) { return s.inUse(), nil },
 		Admit:    func(context.Context, string, sites.Image) error { return nil },
@@ -80,35 +80,37 @@ func (s *Site) inUse() meta.InUse {
 	return nil
 }
 
-// storage implements [agent.Disk].
-type storage struct{ *Site }
+// agentDisk implements [agent.Disk].
+type agentDisk struct{ *Site }
 
 // Usage implements [agent.Disk].
-func (s storage) Usage() (free, total int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.free, Plenty
+func (a agentDisk) Usage() (free, total int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.free, Plenty
 }
 
 // Room implements [agent.Disk].
-func (s storage) Room(size int64) (need, free int64, onDisks bool) {
-	free, _ = s.Usage()
+func (a agentDisk) Room(size int64) (need, free int64, onDisks bool) {
+	free, _ = a.Usage()
 	return size, free, true
 }
 
 // Has implements [agent.Disk].
-func (s storage) Has(_ context.Context, d digest.Digest) (bool, error) { return s.file(d) != nil, nil }
+func (a agentDisk) Has(_ context.Context, d digest.Digest) (bool, error) {
+	return a.file(d) != nil, nil
+}
 
 // Free implements [agent.Disk].
-func (s storage) Free(ctx context.Context, _ int64) {
-	_ = s.Reclaim(ctx, nil) // the agent looks at the free space again
+func (a agentDisk) Free(ctx context.Context, _ int64) {
+	_ = a.Reclaim(ctx, nil) // the agent looks at the free space again
 }
 
 // Reclaim implements [agent.Disk].
-func (s storage) Reclaim(ctx context.Context, early *meta.Early) error {
+func (a agentDisk) Reclaim(ctx context.Context, early *meta.Early) error {
 	var named sites.Set
-	if err := s.Agent.Protect(&named); err != nil {
+	if err := a.Agent.Protect(&named); err != nil {
 		return err
 	}
-	return s.Collect(ctx, meta.Collect{Early: early, InUse: named.Or(s.inUse())})
+	return a.Collect(ctx, meta.Collect{Early: early, InUse: named.Or(a.inUse())})
 }

@@ -48,7 +48,7 @@ func (j *Jobs) NewUpstream() *Upstream {
 	})
 	j.w.Must(err)
 	c.Client, err = remote.New(remote.Config{
-		Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) { return v2{u.Registry}, nil },
+		Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) { return v2Handler{u.Registry}, nil },
 	})
 	j.w.Must(err)
 	j.w.Must(j.Meta.BeginEvictions(j.w.T.Context()))

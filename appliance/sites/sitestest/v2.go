@@ -22,11 +22,11 @@ import (
 // listMax is more than any list of tags or referrers in a test.
 const listMax = 1000
 
-// v2 serves the part of /v2/ that bundles, imports and copies need.
-type v2 struct{ *Registry }
+// v2Handler serves the part of /v2/ that bundles, imports and copies need.
+type v2Handler struct{ *Registry }
 
 // RoundTrip implements [http.RoundTripper].
-func (v v2) RoundTrip(r *http.Request) (*http.Response, error) {
+func (v v2Handler) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, err := bodyOf(r)
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (v v2) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // ServeHTTP implements [http.Handler].
-func (v v2) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (v v2Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	response, err := v.RoundTrip(r)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -62,7 +62,7 @@ func (v v2) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(w, response.Body) // both ends are in memory
 }
 
-func (v v2) read(repo meta.RepoName, kind, name string) (mediaType string, content []byte, err error) {
+func (v v2Handler) read(repo meta.RepoName, kind, name string) (mediaType string, content []byte, err error) {
 	switch kind {
 	case "blobs":
 		content, err = v.blob(repo, digest.Digest(name))
@@ -89,7 +89,7 @@ func (v v2) read(repo meta.RepoName, kind, name string) (mediaType string, conte
 	return "application/json", []byte("{}"), nil
 }
 
-func (v v2) write(r *http.Request, repo meta.RepoName, body []byte) error {
+func (v v2Handler) write(r *http.Request, repo meta.RepoName, body []byte) error {
 	query := r.URL.Query()
 	if r.Method == http.MethodPut {
 		var tags []meta.Tag

@@ -20,64 +20,64 @@ import (
 	"skerry.dev/skerry/appliance/api"
 )
 
-// keepDefault is the number of points that a directory keeps until a backup names another number.
+// keepDefault is the number of snapshots that a directory keeps until a backup names another number.
 const keepDefault = 7
 
 // The names below incoming while they are written.
 const (
-	newPoint = dirIncoming + "/point"
-	newBlob  = dirIncoming + "/blob"
+	newSnapshot = dirIncoming + "/point"
+	newBlob     = dirIncoming + "/blob"
 )
 
 // A Fetch is [Source.WriteChanges], in this process or over the control API.
 type Fetch func(ctx context.Context, have io.Reader, w io.Writer) error
 
-// Added describes a new point, and what was done for it.
+// Added describes a new snapshot, and what was done for it.
 type Added struct {
 	Report
 	NewBlobs   int64 `json:"newBlobs"`
 	NewBytes   int64 `json:"newBytes"`
 	Removed    []int `json:"removedPoints,omitempty"`
 	FreedBytes int64 `json:"freedBytes"` // of blobs
-	// NotFreed is why the old points are still there, with the remedy.
+	// NotFreed is why the old snapshots are still there, with the remedy.
 	NotFreed string `json:"notFreed,omitempty"`
-	// Unencrypted has the earlier points in clear text, if the new point is encrypted.
+	// Unencrypted has the earlier snapshots in clear text, if the new snapshot is encrypted.
 	Unencrypted []int `json:"unencryptedPoints,omitempty"`
 }
 
-// An addition is one backup into a directory.
-type addition struct {
+// A snapshotWriter is one backup into a directory.
+type snapshotWriter struct {
 	*Dir
 	Added
-	stock
+	storedBlobs
 	keep   int
 	before []Point
 
 	// Of the current attempt.
 	head  archiveInfo
-	blobs blobList                 // of the new point; nil until the list has arrived
-	sums  map[string]digest.Digest // of the files of the new point
+	blobs blobList                 // of the new snapshot; nil until the list has arrived
+	sums  map[string]digest.Digest // of the files of the new snapshot
 }
 
-// Add adds a point, and then removes all but the last keep points. 0 means the number that the last backup used. Add
-// fetches only the blobs that the directory lacks. After an error or a crash, all kept points are as before, and the
-// blobs that have arrived stay for the next backup. Add returns [ErrBusy] if another process uses the directory.
+// Add adds a snapshot, and then removes all but the last keep snapshots. 0 means the number that the last backup used.
+// Add fetches only the blobs that the directory lacks. After an error or a crash, all kept snapshots are as before, and
+// the blobs that have arrived stay for the next backup. Add returns [ErrBusy] if another process uses the directory.
 func (d *Dir) Add(ctx context.Context, fetch Fetch, keep int) (*Added, error) {
-	a := &addition{Dir: d, keep: keep}
+	a := &snapshotWriter{Dir: d, keep: keep}
 	if err := a.begin(); err != nil {
 		return nil, explain(d.path, err)
 	}
 	err := a.attempt(ctx, fetch)
-	if full(err) && a.blobs != nil && a.free(ctx) == nil && (a.FreedBytes > 0 || len(a.Removed) > 0) {
+	if full(err) && a.blobs != nil && a.prune(ctx) == nil && (a.FreedBytes > 0 || len(a.Removed) > 0) {
 		err = a.attempt(ctx, fetch)
 	}
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), explain(d.path, err))
 	}
-	if err := a.free(ctx); err != nil {
+	if err := a.prune(ctx); err != nil {
 		a.NotFreed = "old snapshots are not removed: " + explain(d.path, err).Error()
 	}
-	a.Unencrypted = a.clearPoints()
+	a.Unencrypted = a.unencryptedSnapshots()
 	return &a.Added, nil
 }
 
@@ -92,7 +92,7 @@ func (a *Added) Note(target string, seconds float64, err error) api.BackupNote {
 	return n
 }
 
-// lack returns a sentence about the blobs that a point lacks, or "" if the point is complete.
+// lack returns a sentence about the blobs that a snapshot lacks, or "" if the snapshot is complete.
 func (r *Report) lack(target string) string {
 	if len(r.Damaged) == 0 {
 		return ""
@@ -106,33 +106,33 @@ func (r *Report) lack(target string) string {
 }
 
 // begin locks the directory, and reads what it has.
-func (a *addition) begin() (err error) {
-	if err := a.lock(true); err != nil {
+func (s *snapshotWriter) begin() (err error) {
+	if err := s.lock(true); err != nil {
 		return err
 	}
-	if a.before, err = a.points(); err != nil {
+	if s.before, err = s.snapshots(); err != nil {
 		return err
 	}
-	for _, p := range slices.Backward(a.before) {
-		a.keep = cmp.Or(a.keep, p.info.Keep)
+	for _, p := range slices.Backward(s.before) {
+		s.keep = cmp.Or(s.keep, p.info.Keep)
 	}
-	a.keep = cmp.Or(a.keep, keepDefault)
-	if err := a.tidy(); err != nil {
+	s.keep = cmp.Or(s.keep, keepDefault)
+	if err := s.tidy(); err != nil {
 		return err
 	}
-	a.stock, err = a.listBlobs()
+	s.storedBlobs, err = s.listBlobs()
 	return err
 }
 
 // tidy removes the files of an interrupted run, and creates the directories that are missing.
 func (d *Dir) tidy() error {
-	for _, name := range []string{dirPoints, dirBlobs, dirDamaged, dirIncoming} {
+	for _, name := range []string{dirSnapshots, dirBlobs, dirDamaged, dirIncoming} {
 		if err := d.mkdir(name); err != nil {
 			return err
 		}
 	}
-	// A process may have been killed after it has moved a point to incoming. That point must not come back in parts.
-	if err := d.sync(dirPoints, "."); err != nil {
+	// A process may have been killed after it has moved a snapshot to incoming. That snapshot must not come back in parts.
+	if err := d.sync(dirSnapshots, "."); err != nil {
 		return err
 	}
 	left, err := d.entries(dirIncoming)
@@ -142,16 +142,17 @@ func (d *Dir) tidy() error {
 	return err
 }
 
-// A brokenError is the end of the stream from the registry, if more was expected. It does not wrap its cause, so that
-// an error of the registry's disk is not taken for one of the backup disk.
-type brokenError struct{ cause error }
+// A truncatedStreamError is the end of the stream from the registry, if more was expected. It does not wrap its cause,
+// so that an error of the registry's disk is not taken for one of the backup disk.
+type truncatedStreamError struct{ cause error }
 
 // Error implements error.
-func (e brokenError) Error() string {
+func (e truncatedStreamError) Error() string {
 	return "no snapshot was added: " + cmp.Or(e.cause, io.ErrUnexpectedEOF).Error()
 }
 
-// pipeArchive lets read consume the archive that write produces. If write ends too early, it returns a [brokenError].
+// pipeArchive lets read consume the archive that write produces. If write ends too early, it returns a
+// [truncatedStreamError].
 func pipeArchive(
 	ctx context.Context, write func(context.Context, io.Writer) error, read func(*tar.Reader) error,
 ) error {
@@ -161,10 +162,10 @@ func pipeArchive(
 	fetched := make(chan struct{})
 	go func() { // ends at the latest when from is closed and fetching is canceled
 		defer close(fetched)
-		_ = to.CloseWithError(brokenError{write(fetching, to)}) // never fails
+		_ = to.CloseWithError(truncatedStreamError{write(fetching, to)}) // never fails
 	}()
 	err := read(tar.NewReader(from))
-	if broken := new(brokenError); errors.As(err, broken) {
+	if broken := new(truncatedStreamError); errors.As(err, broken) {
 		err = *broken
 	} else if err == nil {
 		_, _ = io.Copy(io.Discard, from) // the rest of the last block, so that the registry sees a good end
@@ -175,170 +176,171 @@ func pipeArchive(
 	return err
 }
 
-// attempt fetches and stores a point. After an error it removes the incomplete point, which may fill the disk.
-func (a *addition) attempt(ctx context.Context, fetch Fetch) error {
+// attempt fetches and stores a snapshot. After an error it removes the incomplete snapshot, which may fill the disk.
+func (s *snapshotWriter) attempt(ctx context.Context, fetch Fetch) error {
 	var have []byte
-	for d, size := range a.good {
+	for d, size := range s.good {
 		have = appendLine(have, d, size)
 	}
 	var tail archiveInfo
 	write := func(ctx context.Context, w io.Writer) error { return fetch(ctx, bytes.NewReader(have), w) }
 	err := pipeArchive(ctx, write, func(tr *tar.Reader) (err error) {
-		tail, err = a.receive(ctx, tr)
+		tail, err = s.receive(ctx, tr)
 		return err
 	})
 	if err == nil {
-		err = a.commit(ctx, tail)
+		err = s.commit(ctx, tail)
 	}
-	if err != nil && a.exclusive { // replaceMark can lose the lock
-		_ = a.tidy() // the next backup does it, too
+	if err != nil && s.exclusive { // replaceMark can lose the lock
+		_ = s.tidy() // the next backup does it, too
 	}
 	return err
 }
 
 // receive stores the members of a stream, and returns its tail.
-func (a *addition) receive(ctx context.Context, tr *tar.Reader) (tail archiveInfo, err error) {
-	if a.head, err = readHead(tr); err != nil {
+func (s *snapshotWriter) receive(ctx context.Context, tr *tar.Reader) (tail archiveInfo, err error) {
+	if s.head, err = readHead(tr); err != nil {
 		return tail, err
 	}
-	for _, p := range a.before {
-		if !p.of(a.head.StorageOwner) {
+	for _, p := range s.before {
+		if !p.of(s.head.StorageOwner) {
 			return tail, fmt.Errorf("it has the backups of another registry, last of the node %s: use another directory; "+
-				"if this registry has lost its data, run skerry restore", a.before[len(a.before)-1].Node)
+				"if this registry has lost its data, run skerry restore", s.before[len(s.before)-1].Node)
 		}
 	}
-	if err := a.keepEncrypted(); err != nil {
+	if err := s.keepEncrypted(); err != nil {
 		return tail, err
 	}
-	a.blobs, a.sums = nil, map[string]digest.Digest{}
+	s.blobs, s.sums = nil, map[string]digest.Digest{}
 	return readMembers(ctx, tr, func(h *tar.Header) error {
-		if h.Name == pointList {
-			return a.list(tr)
+		if h.Name == snapshotList {
+			return s.storeList(tr)
 		}
 		if isMetadata(h.Name) {
-			return a.file(h.Name, tr)
+			return s.storeFile(h.Name, tr)
 		}
 		d, err := blobOf(h.Name)
 		if err != nil {
 			return err
 		}
-		return a.blob(d, h.Size, tr)
+		return s.storeBlob(d, h.Size, tr)
 	})
 }
 
-// of reports whether the registry with this ID may have made the point.
+// of reports whether the registry with this ID may have made the snapshot.
 func (p Point) of(registry string) bool {
 	return p.info.StorageOwner == "" || p.info.StorageOwner == registry
 }
 
-// list stores the list of the blobs. It reads the list before it writes, because [addition.free] needs the list on a
-// full disk.
-func (a *addition) list(content io.Reader) error {
+// storeList stores the list of the blobs. It reads the list before it writes, because [snapshotWriter.prune] needs the
+// list on a full disk.
+func (s *snapshotWriter) storeList(content io.Reader) error {
 	var text bytes.Buffer
 	blobs, err := parseList(io.TeeReader(content, &text))
 	if err != nil {
 		return err
 	}
-	a.blobs = blobs
-	return a.file(pointList, &text)
+	s.blobs = blobs
+	return s.storeFile(snapshotList, &text)
 }
 
-// file stores a file of the new point.
-func (a *addition) file(name string, content io.Reader) (err error) {
+// storeFile stores a file of the new snapshot.
+func (s *snapshotWriter) storeFile(name string, content io.Reader) (err error) {
 	if path.Clean(name) != name || strings.Count(name, "/") > 1 || strings.Contains(name, "\n") {
 		return errMember
 	}
-	if err := a.mkdir(path.Join(newPoint, path.Dir(name))); err != nil {
+	if err := s.mkdir(path.Join(newSnapshot, path.Dir(name))); err != nil {
 		return err
 	}
-	a.sums[name], err = a.create(path.Join(newPoint, name), digest.SHA256, content)
+	s.sums[name], err = s.create(path.Join(newSnapshot, name), digest.SHA256, content)
 	return err
 }
 
-// blob stores a blob if it matches its digest. So a file under blobs is complete, whenever the power fails.
-func (a *addition) blob(d digest.Digest, size int64, content io.Reader) error {
-	got, err := a.create(newBlob, d.Algorithm(), a.watched(content))
+// storeBlob stores a blob if it matches its digest. So a file under blobs is complete, whenever the power fails.
+func (s *snapshotWriter) storeBlob(d digest.Digest, size int64, content io.Reader) error {
+	got, err := s.create(newBlob, d.Algorithm(), s.watched(content))
 	if err != nil {
 		return err
 	}
 	if got != d {
-		return a.remove(newBlob)
+		return s.remove(newBlob)
 	}
-	if err := a.mkdir(path.Dir(blobPath(d))); err != nil {
+	if err := s.mkdir(path.Dir(blobPath(d))); err != nil {
 		return err
 	}
-	err = a.rename(newBlob, blobPath(d))
+	err = s.rename(newBlob, blobPath(d))
 	// Some file servers cannot rename over an existing file. That file is corrupt, or the blob would not have been sent.
-	if (errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrPermission)) && a.remove(blobPath(d)) == nil {
-		err = a.rename(newBlob, blobPath(d))
+	if (errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrPermission)) && s.remove(blobPath(d)) == nil {
+		err = s.rename(newBlob, blobPath(d))
 	}
 	if err != nil {
 		return err
 	}
-	a.good[d] = size
-	a.NewBlobs++
-	a.NewBytes += size
-	if _, marked := a.damaged[d]; !marked {
+	s.good[d] = size
+	s.NewBlobs++
+	s.NewBytes += size
+	if _, marked := s.damaged[d]; !marked {
 		return nil
 	}
-	delete(a.damaged, d)
-	return a.unmark(d)
+	delete(s.damaged, d)
+	return s.unmark(d)
 }
 
-// commit completes the new point, and gives it its number.
-func (a *addition) commit(ctx context.Context, tail archiveInfo) error {
-	if a.blobs == nil || len(a.good.lacks(a.blobs)) != len(tail.Damaged) {
+// commit completes the new snapshot, and gives it its number.
+func (s *snapshotWriter) commit(ctx context.Context, tail archiveInfo) error {
+	if s.blobs == nil || len(s.good.lacks(s.blobs)) != len(tail.Damaged) {
 		return errors.New("blobs were corrupted in transit from the registry: check the network and the memory, " +
 			"and repeat the backup")
 	}
-	if err := a.verifyMetadata(); err != nil {
+	if err := s.verifyMetadata(); err != nil {
 		return err
 	}
-	tail.Keep = a.keep
+	tail.Keep = s.keep
 	info, err := json.MarshalIndent(tail, "", "  ")
 	if err != nil {
 		return err
 	}
-	if err := a.file(pointInfo, bytes.NewReader(info)); err != nil {
+	if err := s.storeFile(snapshotInfo, bytes.NewReader(info)); err != nil {
 		return err
 	}
 	var sums bytes.Buffer
-	for _, name := range slices.Backward(slices.Sorted(maps.Keys(a.sums))) { // a cut loses blobs.txt, not a file of the CA
-		fmt.Fprintf(&sums, "%s  %s\n", a.sums[name].Encoded(), name)
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(s.sums))) { // a cut loses blobs.txt, not a file of the CA
+		fmt.Fprintf(&sums, "%s  %s\n", s.sums[name].Encoded(), name)
 	}
-	if err := a.file(pointSums, &sums); err != nil {
+	if err := s.storeFile(snapshotSums, &sums); err != nil {
 		return err
 	}
-	if err := a.sync(a.directories()...); err != nil {
+	if err := s.sync(s.directories()...); err != nil {
 		return err
 	}
 	number := 1
-	if n := len(a.before); n > 0 {
-		number = a.before[n-1].Number + 1
+	if n := len(s.before); n > 0 {
+		number = s.before[n-1].Number + 1
 	}
-	// A crash before this rename leaves no new point. Afterwards the point is there with all its blobs, or not at all.
-	if err := a.rename(newPoint, pointPath(number)); err != nil {
+	// A crash before this rename leaves no new snapshot. Afterwards the snapshot is there with all its blobs, or not at
+	// all.
+	if err := s.rename(newSnapshot, snapshotPath(number)); err != nil {
 		return err
 	}
-	a.Report = *tail.report()
-	a.Point = number
-	if err := a.sync(dirPoints); err != nil {
+	s.Report = *tail.report()
+	s.Point = number
+	if err := s.sync(dirSnapshots); err != nil {
 		return err
 	}
-	return a.mount.readBack(ctx, func() error {
-		_, err := a.verify(Point{Number: number, info: tail, sums: a.sums})
+	return s.mount.readBack(ctx, func() error {
+		_, err := s.verify(Point{Number: number, info: tail, sums: s.sums})
 		return err
 	})
 }
 
-// directories returns all directories with names that the new point needs. That includes those of blobs that were there
-// before, because an interrupted backup has not synced them.
-func (a *addition) directories() []string {
+// directories returns all directories with names that the new snapshot needs. That includes those of blobs that were
+// there before, because an interrupted backup has not synced them.
+func (s *snapshotWriter) directories() []string {
 	all := map[string]bool{dirBlobs: true}
-	for name := range a.sums {
-		all[path.Join(newPoint, path.Dir(name))] = true
+	for name := range s.sums {
+		all[path.Join(newSnapshot, path.Dir(name))] = true
 	}
-	for d := range a.good {
+	for d := range s.good {
 		shard := path.Dir(blobPath(d))
 		all[shard], all[path.Dir(shard)] = true, true
 	}

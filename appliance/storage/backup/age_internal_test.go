@@ -22,7 +22,7 @@ func TestTheAgeProgramDecryptsABackup(t *testing.T) {
 	s.to = must(encryption.ParseRecipients([]string{string(run("age-keygen", "-y", key))}))
 	s.add(0, "a")
 	for name, want := range map[string][]byte{"meta.db.age": s.db, "tls/ca.key.age": []byte("secret")} {
-		if !bytes.Equal(run("age", "-d", "-i", key, filepath.Join(s.path, pointPath(1), name)), want) {
+		if !bytes.Equal(run("age", "-d", "-i", key, filepath.Join(s.path, snapshotPath(1), name)), want) {
 			t.Errorf("%s has other content", name)
 		}
 	}

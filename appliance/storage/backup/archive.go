@@ -64,7 +64,7 @@ func readJSON(member io.Reader, bytesMax int, into any) error {
 
 // readReason returns [ErrIncomplete] with the reason in the last member of an archive.
 func readReason(member io.Reader) error {
-	var end incomplete
+	var end incompleteMarker
 	if err := readJSON(member, headBytesMax, &end); err != nil {
 		return fmt.Errorf("%w: %w", ErrIncomplete, err)
 	}
@@ -173,13 +173,13 @@ func (r *restorer) unpack(ctx context.Context, head archiveInfo, tr *tar.Reader)
 	}
 	tail, err := readMembers(ctx, tr, func(h *tar.Header) error {
 		if isMetadata(h.Name) {
-			return r.file(h.Name, tr)
+			return r.restoreFile(h.Name, tr)
 		}
 		d, err := blobOf(h.Name)
 		if err != nil {
 			return err
 		}
-		return r.blob(ctx, d, h.Size, tr)
+		return r.restoreBlob(ctx, d, h.Size, tr)
 	})
 	if err != nil {
 		return err
@@ -192,13 +192,13 @@ func (r *restorer) unpack(ctx context.Context, head archiveInfo, tr *tar.Reader)
 // good, and the report names the damaged ones, too.
 func (r *restorer) finish(tail archiveInfo) error {
 	for _, d := range tail.Damaged {
-		delete(r.spoilt, d)
+		delete(r.corrupt, d)
 	}
 	blobs, bytes := r.report.Blobs, r.report.Bytes
 	r.report = *tail.report()
-	for _, d := range slices.Sorted(maps.Keys(r.spoilt)) {
+	for _, d := range slices.Sorted(maps.Keys(r.corrupt)) {
 		r.report.Blobs--
-		r.report.Bytes -= r.spoilt[d]
+		r.report.Bytes -= r.corrupt[d]
 		r.report.Damaged = append(r.report.Damaged, d)
 	}
 	if r.report.Blobs != blobs || r.report.Bytes != bytes {

@@ -43,8 +43,8 @@ const reasonSize = 64 << 10
 // bufferBytes is the size of the buffer through which blobs are copied.
 const bufferBytes = 1 << 20
 
-// incomplete is the content of the last member of an incomplete archive.
-type incomplete struct {
+// incompleteMarker is the content of the last member of an incomplete archive.
+type incompleteMarker struct {
 	Reason string `json:"reason"`
 }
 
@@ -58,7 +58,8 @@ type archiveInfo struct {
 	Index   uint64    `json:"index"` // of the metadata log
 	// StorageOwner identifies the registry that owns the bucket, see storage.Store.StorageOwner.
 	StorageOwner string `json:"storageOwner,omitempty"`
-	// ClockInDoubt is set if Created may be wrong. Keep is the number of points to keep. Only points have these fields.
+	// ClockInDoubt is set if Created may be wrong. Keep is the number of snapshots to keep. Only snapshots have these
+	// fields.
 	ClockInDoubt bool `json:"clockInDoubt,omitempty"`
 	Keep         int  `json:"keep,omitempty"`
 	// Recipients are the public keys to which the database and the files of the CA are encrypted.
@@ -89,9 +90,9 @@ type archivedBlob struct {
 	size   int64
 }
 
-// padded returns exactly as many bytes as the tar header announces. If the disk cannot be read any further, the rest
-// are zeros, which the digest reveals.
-type padded struct {
+// paddedReader returns exactly as many bytes as the tar header announces. If the disk cannot be read any further, the
+// rest are zeros, which the digest reveals.
+type paddedReader struct {
 	from io.Reader
 	left int64
 	err  error // why the rest are zeros
@@ -106,8 +107,8 @@ type archiver struct {
 	buffer  []byte
 }
 
-// readerTo hides all methods of a reader but Read, so that [io.Copy] cannot bypass it.
-type readerTo struct {
+// bufferedCopyReader hides all methods of a reader but Read, so that [io.Copy] cannot bypass it.
+type bufferedCopyReader struct {
 	io.Reader
 	buffer []byte
 }
@@ -122,8 +123,8 @@ type readerTo struct {
 // leader, the archive has what this node knows.
 func (s Source) Write(ctx context.Context, w io.Writer) error { return s.write(ctx, w, nil) }
 
-// WriteChanges writes the data of a new point in a backup directory: an archive with a list of all blobs, but without
-// the blobs that have lists. It does not read these blobs.
+// WriteChanges writes the data of a new snapshot in a backup directory: an archive with a list of all blobs, but
+// without the blobs that have lists. It does not read these blobs.
 func (s Source) WriteChanges(ctx context.Context, have io.Reader, w io.Writer) error {
 	skip := blobList{} // only known blobs, so that the memory does not depend on the request
 	err := readList(have, func(d digest.Digest, size int64) error {
@@ -142,7 +143,7 @@ func (s Source) WriteChanges(ctx context.Context, have io.Reader, w io.Writer) e
 	return s.write(ctx, w, skip)
 }
 
-// write writes an archive if skip is nil, and the data of a point otherwise.
+// write writes an archive if skip is nil, and the data of a snapshot otherwise.
 func (s Source) write(ctx context.Context, w io.Writer, skip blobList) error {
 	defer s.Storage.PauseRemoving()()
 	s.Cluster.CatchUpBriefly(ctx)
@@ -215,7 +216,7 @@ func (s Source) backupMetadata(
 		for _, b := range blobs {
 			list = appendLine(list, b.digest, b.size)
 		}
-		if err := ar.add(pointList, int64(len(list)), bytes.NewReader(list)); err != nil {
+		if err := ar.add(snapshotList, int64(len(list)), bytes.NewReader(list)); err != nil {
 			return nil, err
 		}
 	}
@@ -266,9 +267,9 @@ func (s Source) backupBlob(ctx context.Context, ar *archiver, b archivedBlob) (o
 		return false, err
 	}
 	v := b.digest.Verifier()
-	content := &padded{from: f, left: b.size}
+	content := &paddedReader{from: f, left: b.size}
 	name := archiveBlobs + b.digest.Algorithm().String() + "/" + b.digest.Encoded()
-	if err := ar.add(name, b.size, readerTo{io.TeeReader(content, v), ar.buffer}); err != nil {
+	if err := ar.add(name, b.size, bufferedCopyReader{io.TeeReader(content, v), ar.buffer}); err != nil {
 		return false, err
 	}
 	if storage.Away(content.err) {
@@ -278,7 +279,7 @@ func (s Source) backupBlob(ctx context.Context, ar *archiver, b archivedBlob) (o
 }
 
 // Read implements [io.Reader].
-func (p *padded) Read(b []byte) (n int, _ error) {
+func (p *paddedReader) Read(b []byte) (n int, _ error) {
 	if p.left == 0 {
 		return 0, io.EOF
 	}
@@ -323,7 +324,7 @@ func (ar *archiver) addJSON(name string, v any) error {
 
 // addReason ends an archive that cannot be completed.
 func (ar *archiver) addReason(reason string) error {
-	b, err := json.Marshal(incomplete{reason})
+	b, err := json.Marshal(incompleteMarker{reason})
 	if err != nil {
 		return err
 	}
@@ -356,6 +357,6 @@ func (ar *archiver) addDir(prefix, dir string) error {
 }
 
 // WriteTo implements [io.WriterTo].
-func (r readerTo) WriteTo(w io.Writer) (int64, error) {
+func (r bufferedCopyReader) WriteTo(w io.Writer) (int64, error) {
 	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{r.Reader}, r.buffer)
 }

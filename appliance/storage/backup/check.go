@@ -22,7 +22,7 @@ import (
 // problemsMax limits the problems of the metadata that a check reports for one backup.
 const problemsMax = 20
 
-// A Verdict is the result of the check of an archive or a point.
+// A Verdict is the result of the check of an archive or a snapshot.
 type Verdict struct {
 	Report
 	// Problems are damage beside that of blobs. A restore fails, or gives metadata with errors.
@@ -50,17 +50,17 @@ func CheckArchive(
 	})
 }
 
-// Check is [CheckArchive] for a point. The number 0 means all points; each blob is read once. Check marks damaged
+// Check is [CheckArchive] for a snapshot. The number 0 means all snapshots; each blob is read once. Check marks damaged
 // blobs, so that the next backup writes them again. It removes none, because an error of the disk may pass. If it
 // cannot write the marks, it returns the verdicts and an error.
 func (d *Dir) Check(
 	ctx context.Context, number int, log *slog.Logger, identities ...encryption.Identity,
 ) (all []Verdict, err error) {
-	points, err := d.choose(number)
+	snapshots, err := d.choose(number)
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range points { // first, because the blobs of one point can take hours
+	for _, p := range snapshots { // first, because the blobs of one snapshot can take hours
 		if _, err := p.identityAmong(identities); err != nil {
 			return nil, err
 		}
@@ -71,7 +71,7 @@ func (d *Dir) Check(
 	}
 	defer top.Close()
 	spares := []string{path.Join(datadir.PinnedPath(top), dirIncoming), sharedMemory} // a pod cannot write /tmp
-	if slices.ContainsFunc(points, Point.Encrypted) {
+	if slices.ContainsFunc(snapshots, Point.Encrypted) {
 		spares = []string{sharedMemory} // decrypted keys must never reach the backup disk
 	}
 	scratch, err := scratchDir(spares...)
@@ -79,8 +79,8 @@ func (d *Dir) Check(
 		return nil, err
 	}
 	seen := map[digest.Digest]bool{}
-	for _, p := range points {
-		v, err := check(ctx, scratch, log, func(r *restorer) error { return d.checkPoint(ctx, r, p, identities, seen) })
+	for _, p := range snapshots {
+		v, err := check(ctx, scratch, log, func(r *restorer) error { return d.checkSnapshot(ctx, r, p, identities, seen) })
 		if err != nil {
 			return nil, datadir.NamedError(err)
 		}
@@ -93,14 +93,14 @@ func (d *Dir) Check(
 	return all, nil
 }
 
-// checkPoint gives the files of a point to a restorer, and the blobs that are not in seen.
-func (d *Dir) checkPoint(
+// checkSnapshot gives the files of a snapshot to a restorer, and the blobs that are not in seen.
+func (d *Dir) checkSnapshot(
 	ctx context.Context, r *restorer, p Point, identities []encryption.Identity, seen map[digest.Digest]bool,
 ) (err error) {
 	if r.identity, err = p.identityAmong(identities); err != nil {
 		return err
 	}
-	blobs, err := d.open(p, r.file)
+	blobs, err := d.open(p, r.restoreFile)
 	if inaccessible(err) {
 		return explain(d.path, err)
 	}
@@ -117,7 +117,7 @@ func check(ctx context.Context, scratch string, log *slog.Logger, fill func(*res
 		return v, scratchError{err}
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
-	r := &restorer{dir: &datadir.Dir{Path: temp}, spoilt: make(map[digest.Digest]int64)}
+	r := &restorer{dir: &datadir.Dir{Path: temp}, corrupt: make(map[digest.Digest]int64)}
 	if err = fill(r); err == nil {
 		err = r.withDB(log, func(db *meta.DB) error { return v.checkMetadata(ctx, db) })
 	}

@@ -40,10 +40,10 @@ func (i archiveInfo) identityAmong(all []encryption.Identity) (*encryption.Ident
 	return nil, fmt.Errorf("%w, and the identity does not match: %s", ErrIdentity, remedy)
 }
 
-// Encrypted reports whether the metadata and the keys of the point are encrypted.
+// Encrypted reports whether the metadata and the keys of the snapshot are encrypted.
 func (p Point) Encrypted() bool { return len(p.Recipients) > 0 }
 
-// identityAmong is [archiveInfo.identityAmong] for a point.
+// identityAmong is [archiveInfo.identityAmong] for a snapshot.
 func (p Point) identityAmong(all []encryption.Identity) (*encryption.Identity, error) {
 	identity, err := p.info.identityAmong(all)
 	if err != nil {

@@ -21,12 +21,12 @@ import (
 
 // The names in a backup directory; see FORMAT.md.
 const (
-	dirFormat   = 1
-	dirMark     = "skerry-backups.json"
-	dirPoints   = "points"
-	dirBlobs    = "blobs"
-	dirDamaged  = "damaged"
-	dirIncoming = "incoming"
+	dirFormat    = 1
+	dirMark      = "skerry-backups.json"
+	dirSnapshots = "points"
+	dirBlobs     = "blobs"
+	dirDamaged   = "damaged"
+	dirIncoming  = "incoming"
 )
 
 // markForm is the content of the mark, for a format.
@@ -233,15 +233,15 @@ func damagedPath(d digest.Digest) string {
 	return path.Join(dirDamaged, strings.Replace(d.String(), ":", "-", 1))
 }
 
-// A stock has the blobs in a directory.
-type stock struct {
+// storedBlobs has the blobs in a directory.
+type storedBlobs struct {
 	good    blobList
 	damaged blobList // marked by a check; the size is 0 if the file is missing
 }
 
 // listBlobs lists the blobs without reading them. It ignores files that are not named as blobs are.
-func (d *Dir) listBlobs() (stock, error) {
-	s := stock{blobList{}, blobList{}}
+func (d *Dir) listBlobs() (storedBlobs, error) {
+	s := storedBlobs{blobList{}, blobList{}}
 	err := fs.WalkDir(d.root.FS(), dirBlobs, func(name string, e fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil // an object store drops a directory with its last file

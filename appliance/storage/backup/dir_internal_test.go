@@ -101,11 +101,11 @@ func TestAWrongClockFreesNothing(t *testing.T) {
 
 func TestADamagedPointFreesNothing(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{pointInfo, pointList, pointSums, archiveDB, "tls/ca.key"} {
+	for _, name := range []string{snapshotInfo, snapshotList, snapshotSums, archiveDB, "tls/ca.key"} {
 		s := newSite(t)
 		s.add(2, "a")
 		s.add(2, "b")
-		ok(t, os.Truncate(filepath.Join(s.path, pointPath(2), name), 0))
+		ok(t, os.Truncate(filepath.Join(s.path, snapshotPath(2), name), 0))
 		d := must(OpenDir(s.path))
 		_, err := d.Restore(t.Context(), 0, filepath.Join(t.TempDir(), "data"), config.Storage{}, quiet())
 		wantError(t, err, "choose a snapshot with --point")

@@ -86,14 +86,14 @@ func TestTheListShowsThePresentState(t *testing.T) {
 	s.add(4, "d")
 	ok(t, os.Remove(s.file("b")))
 	ok(t, os.Truncate(s.file("c"), 0))
-	ok(t, os.Truncate(filepath.Join(s.path, pointPath(3), archiveDB), 4096))
+	ok(t, os.Truncate(filepath.Join(s.path, snapshotPath(3), archiveDB), 4096))
 	d := must(OpenDir(s.path))
 	defer d.Close()
 	p := must(d.Points())
 	if p[0].Missing != 0 || p[0].Error != "" || p[1].Missing != 2 || p[2].Error == "" {
 		t.Errorf("points: %+v", p)
 	}
-	ok(t, d.remove(pointPath(4))) // as a backup does while the list is made
+	ok(t, d.remove(snapshotPath(4))) // as a backup does while the list is made
 	if p = must(d.assess(p)); len(p) != 3 {
 		t.Errorf("a removed point is listed: %+v", p)
 	}

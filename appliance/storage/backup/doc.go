@@ -1,7 +1,7 @@
 // Package backup copies a whole registry while it runs, and restores data directories from the copies.
 //
 // An archive is a tar file with the metadata of one moment, the keys of the registry's own CA, and every blob. A backup
-// directory ([Dir]) has the same content for several moments, its points, and stores each blob once. FORMAT.md
+// directory ([Dir]) has the same content for several moments, its snapshots, and stores each blob once. FORMAT.md
 // describes both, and the order of the writes.
 //
 //	Source.Write         → archive                                        → Restore, CheckArchive

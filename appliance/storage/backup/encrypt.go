@@ -60,7 +60,7 @@ func Encrypt(
 	}
 	ar := &archiver{tw: tar.NewWriter(w), to: to, buffer: make([]byte, bufferBytes)}
 	err := pipeArchive(ctx, write, func(tr *tar.Reader) error { return ar.copy(ctx, tr) })
-	if broken, is := errors.AsType[brokenError](err); is {
+	if broken, is := errors.AsType[truncatedStreamError](err); is {
 		return cmp.Or(broken.cause, errCutOff)
 	}
 	return err
@@ -90,10 +90,10 @@ func (ar *archiver) copy(ctx context.Context, tr *tar.Reader) error {
 		return err
 	}
 	tail, err := readMembers(ctx, tr, func(h *tar.Header) error {
-		if _, err := blobOf(h.Name); err != nil && !isMetadata(h.Name) && h.Name != pointList {
+		if _, err := blobOf(h.Name); err != nil && !isMetadata(h.Name) && h.Name != snapshotList {
 			return errMember // it may have secrets
 		}
-		return ar.add(h.Name, h.Size, readerTo{tr, ar.buffer})
+		return ar.add(h.Name, h.Size, bufferedCopyReader{tr, ar.buffer})
 	})
 	if err != nil {
 		return err
@@ -104,13 +104,13 @@ func (ar *archiver) copy(ctx context.Context, tr *tar.Reader) error {
 	return ar.tw.Close()
 }
 
-// keepEncrypted rejects a point in clear text if the directory has had an encrypted one.
-func (a *addition) keepEncrypted() error {
-	marked := a.format == encryptedFormat
+// keepEncrypted rejects a snapshot in clear text if the directory has had an encrypted one.
+func (s *snapshotWriter) keepEncrypted() error {
+	marked := s.format == encryptedFormat
 	switch {
-	case a.head.encrypted() && !marked:
-		return a.markEncrypted()
-	case !a.head.encrypted() && (marked || slices.ContainsFunc(a.before, Point.Encrypted)):
+	case s.head.encrypted() && !marked:
+		return s.markEncrypted()
+	case !s.head.encrypted() && (marked || slices.ContainsFunc(s.before, Point.Encrypted)):
 		return errClearText
 	}
 	return nil
@@ -147,10 +147,10 @@ func (d *Dir) replaceMark(mark []byte) error {
 	return d.sync(".")
 }
 
-// clearPoints returns the points in clear text that remain beside a new encrypted one.
-func (a *addition) clearPoints() (numbers []int) {
-	for _, p := range a.before {
-		if a.head.encrypted() && p.sums[archiveDB+encryptedSuffix] == "" && !slices.Contains(a.Removed, p.Number) {
+// unencryptedSnapshots returns the snapshots in clear text that remain beside a new encrypted one.
+func (s *snapshotWriter) unencryptedSnapshots() (numbers []int) {
+	for _, p := range s.before {
+		if s.head.encrypted() && p.sums[archiveDB+encryptedSuffix] == "" && !slices.Contains(s.Removed, p.Number) {
 			numbers = append(numbers, p.Number)
 		}
 	}

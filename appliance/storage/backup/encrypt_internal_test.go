@@ -97,7 +97,7 @@ func TestAMarkThatCannotBeChangedIsReplacedAndLocked(t *testing.T) {
 		if op == "overwrite" {
 			return fs.ErrPermission
 		}
-		if name == pointPath(1) {
+		if name == snapshotPath(1) {
 			other := must(OpenDir(s.path))
 			defer other.Close()
 			if err := other.lock(true); !errors.Is(err, ErrBusy) || other.format != encryptedFormat {

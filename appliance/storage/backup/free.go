@@ -13,66 +13,66 @@ import (
 )
 
 // errDoubt is why nothing is removed while the clock may be wrong. A wrong clock can start backups too often, and they
-// would push out the older points.
+// would push out the older snapshots.
 var errDoubt = errors.New("the clock of the registry may be wrong: see skerry status")
 
-// free removes the points that are not kept, and then the blobs that neither a kept point nor the new one needs. If it
-// cannot verify every point, it removes nothing.
-func (a *addition) free(ctx context.Context) error {
-	old, needed, err := a.plan(ctx)
+// prune removes the snapshots that are not kept, and then the blobs that neither a kept snapshot nor the new one needs.
+// If it cannot verify every snapshot, it removes nothing.
+func (s *snapshotWriter) prune(ctx context.Context) error {
+	old, needed, err := s.planPrune(ctx)
 	switch {
 	case err != nil:
 		return err
-	case a.head.ClockInDoubt && len(old) > 0:
+	case s.head.ClockInDoubt && len(old) > 0:
 		return errDoubt
-	case a.head.ClockInDoubt:
+	case s.head.ClockInDoubt:
 		return nil
 	}
 	for _, number := range old {
-		if err := a.rename(pointPath(number), path.Join(dirIncoming, fmt.Sprint("old-", number))); err != nil {
+		if err := s.rename(snapshotPath(number), path.Join(dirIncoming, fmt.Sprint("old-", number))); err != nil {
 			return err
 		}
-		a.Removed = append(a.Removed, number)
+		s.Removed = append(s.Removed, number)
 	}
-	// tidy syncs the directory of the points first. So no removed point comes back without its blobs.
-	if err := a.tidy(); err != nil {
+	// tidy syncs the directory of the snapshots first. So no removed snapshot comes back without its blobs.
+	if err := s.tidy(); err != nil {
 		return err
 	}
-	for _, blobs := range []blobList{a.good, a.damaged} {
-		if err := a.sweep(ctx, blobs, needed); err != nil {
+	for _, blobs := range []blobList{s.good, s.damaged} {
+		if err := s.sweep(ctx, blobs, needed); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// plan returns the points to remove, the oldest first, and the blobs that stay. Beside the last points, it keeps the
-// last one that was complete when it was made, and the last one whose blobs are all there now.
-func (a *addition) plan(ctx context.Context) (old []int, needed blobList, err error) {
-	points, err := a.points()
+// planPrune returns the snapshots to remove, the oldest first, and the blobs that stay. Beside the last snapshots, it
+// keeps the last one that was complete when it was made, and the last one whose blobs are all there now.
+func (s *snapshotWriter) planPrune(ctx context.Context) (old []int, needed blobList, err error) {
+	snapshots, err := s.snapshots()
 	if err != nil {
 		return nil, nil, err
 	}
-	needed = maps.Clone(a.blobs)
-	slices.Reverse(points)
+	needed = maps.Clone(s.blobs)
+	slices.Reverse(snapshots)
 	var hasComplete, hasWhole bool
-	for i, p := range points {
+	for i, p := range snapshots {
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
 		}
-		blobs, err := a.verify(p)
+		blobs, err := s.verify(p)
 		if inaccessible(err) {
 			return nil, nil, err
 		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("snapshot %d is corrupt: check the disk, and run %s: %w", p.Number,
-				plain.Command("rm", "-r", filepath.Join(a.path, pointPath(p.Number))), err)
+				plain.Command("rm", "-r", filepath.Join(s.path, snapshotPath(p.Number))), err)
 		}
 		complete := !hasComplete && len(p.info.Damaged) == 0
-		whole := !hasWhole && len(a.good.lacks(blobs)) == 0
+		whole := !hasWhole && len(s.good.lacks(blobs)) == 0
 		hasComplete = hasComplete || complete
 		hasWhole = hasWhole || whole
-		if i < a.keep || complete || whole {
+		if i < s.keep || complete || whole {
 			maps.Copy(needed, blobs)
 		} else {
 			old = append(old, p.Number)
@@ -83,7 +83,7 @@ func (a *addition) plan(ctx context.Context) (old []int, needed blobList, err er
 }
 
 // sweep removes the blobs that are not needed, from the disk and from blobs.
-func (a *addition) sweep(ctx context.Context, blobs, needed blobList) error {
+func (s *snapshotWriter) sweep(ctx context.Context, blobs, needed blobList) error {
 	for d, size := range blobs {
 		if _, ok := needed[d]; ok {
 			continue
@@ -91,16 +91,16 @@ func (a *addition) sweep(ctx context.Context, blobs, needed blobList) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := a.remove(blobPath(d)); err != nil {
+		if err := s.remove(blobPath(d)); err != nil {
 			return err
 		}
-		if _, marked := a.damaged[d]; marked {
-			if err := a.unmark(d); err != nil {
+		if _, marked := s.damaged[d]; marked {
+			if err := s.unmark(d); err != nil {
 				return err
 			}
 		}
 		delete(blobs, d)
-		a.FreedBytes += size
+		s.FreedBytes += size
 	}
 	return nil
 }

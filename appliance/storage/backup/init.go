@@ -61,9 +61,9 @@ func (d *Dir) prepare(ctx context.Context) error {
 	if has(dirMark) {
 		return errors.New("it is already initialized: make backups with skerry backup create")
 	}
-	ours := []string{dirPoints, dirBlobs, dirDamaged, dirIncoming}
+	ours := []string{dirSnapshots, dirBlobs, dirDamaged, dirIncoming}
 	for _, e := range entries {
-		if e.Name() != datadir.LostAndFound && (!has(dirPoints) || !slices.Contains(ours, e.Name())) {
+		if e.Name() != datadir.LostAndFound && (!has(dirSnapshots) || !slices.Contains(ours, e.Name())) {
 			return fmt.Errorf("it is not empty, it has %s: name a new directory, for example %s", e.Name(),
 				filepath.Join(d.path, "skerry"))
 		}
@@ -87,7 +87,7 @@ func (d *Dir) prepare(ctx context.Context) error {
 }
 
 // probe tries the operations of a backup that some file systems lack. Otherwise the first backup would fail, possibly
-// after hours. It locks a file, and moves a directory with content to the points and to the blobs.
+// after hours. It locks a file, and moves a directory with content to the snapshots and to the blobs.
 func (d *Dir) probe(ctx context.Context, file string) error {
 	const name, content = "/probe", "probe"
 	err := d.lockFile(file, true)
@@ -95,25 +95,25 @@ func (d *Dir) probe(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	clean := func() error { return errors.Join(d.remove(dirPoints+name), d.remove(dirBlobs+name)) }
+	clean := func() error { return errors.Join(d.remove(dirSnapshots+name), d.remove(dirBlobs+name)) }
 	if err := errors.Join(clean(), d.mkdir(dirIncoming+name)); err != nil {
 		return err
 	}
 	if _, err := d.create(dirIncoming+name+name, digest.SHA256, strings.NewReader(content)); err != nil {
 		return err
 	}
-	if err := d.rename(dirIncoming+name, dirPoints+name); err != nil {
+	if err := d.rename(dirIncoming+name, dirSnapshots+name); err != nil {
 		return err
 	}
 	err = d.mount.readBack(ctx, func() error {
-		got, err := d.root.ReadFile(dirPoints + name + name)
+		got, err := d.root.ReadFile(dirSnapshots + name + name)
 		if err == nil && string(got) != content {
 			return errChecksum
 		}
 		return err
 	})
 	if err == nil {
-		err = d.rename(dirPoints+name, dirBlobs+name)
+		err = d.rename(dirSnapshots+name, dirBlobs+name)
 	}
 	return errors.Join(err, clean())
 }

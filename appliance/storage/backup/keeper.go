@@ -45,19 +45,19 @@ type Config struct {
 // ended. It is safe for concurrent use. Only Run touches the backup directory, which may be on a disk that hangs.
 type Keeper struct {
 	cfg  Config
-	node node
+	node keeperDeps
 
 	saving sync.Mutex // held from a change of the history until it is on the disk
 
-	mu      sync.Mutex // guards the rest; never held across I/O
-	history history
-	round   round
+	mu            sync.Mutex // guards the rest; never held across I/O
+	history       history
+	scheduleState scheduleState
 }
 
 var _ api.BackupOperator = (*Keeper)(nil)
 
-// A node is what a Keeper uses of its node, apart from files. Tests replace it.
-type node struct {
+// keeperDeps is what a Keeper uses of its node, apart from files. Tests replace it.
+type keeperDeps struct {
 	now      func() time.Time
 	doubt    func() error
 	registry func(context.Context) (string, error)
@@ -71,24 +71,24 @@ type node struct {
 
 // A history has the results of the last backups of a node.
 type history struct {
-	Last        record   `json:"last"`
-	Scheduled   outcome  `json:"scheduled"` // of backup-dir, also if a command made the backup
-	Command     outcome  `json:"command"`   // of another directory
-	Directories []string `json:"directories,omitempty"`
+	Last        backupRecord `json:"last"`
+	Scheduled   dirStatus    `json:"scheduled"` // of backup-dir, also if a command made the backup
+	Command     dirStatus    `json:"command"`   // of another directory
+	Directories []string     `json:"directories,omitempty"`
 	// HadRecipients is set from the first use of backup-recipients until the other nodes know of its removal.
 	HadRecipients bool `json:"hadRecipients,omitempty"`
 }
 
-// An outcome is the state of the backups into one directory.
-type outcome struct {
-	Dir     string `json:"dir,omitempty"`
-	Last    record `json:"last,omitzero"`
-	Failure string `json:"failure,omitempty"`
-	Warning string `json:"warning,omitempty"`
+// A dirStatus is the state of the backups into one directory.
+type dirStatus struct {
+	Dir     string       `json:"dir,omitempty"`
+	Last    backupRecord `json:"last,omitzero"`
+	Failure string       `json:"failure,omitempty"`
+	Warning string       `json:"warning,omitempty"`
 }
 
-// A record describes a good backup. The zero value means none.
-type record struct {
+// A backupRecord describes a good backup. The zero value means none.
+type backupRecord struct {
 	Time    time.Time `json:"time"`
 	InDoubt bool      `json:"inDoubt,omitempty"` // Time may be wrong
 	Index   uint64    `json:"index"`             // orders the backups of all nodes
@@ -100,7 +100,7 @@ type record struct {
 
 // NewKeeper returns a Keeper with the history in the data directory.
 func NewKeeper(cfg Config) *Keeper {
-	k := newKeeper(cfg, node{
+	k := newKeeper(cfg, keeperDeps{
 		now: cfg.Cluster.Clock.Now, doubt: cfg.Cluster.Clock.Doubt, registry: cfg.Storage.StorageOwner,
 		share: cfg.Meta.PutSecret, shared: cfg.Meta.Secret, sharedNames: cfg.Meta.Secrets, others: cfg.Cluster.Others,
 	})
@@ -109,7 +109,7 @@ func NewKeeper(cfg Config) *Keeper {
 	return k
 }
 
-func newKeeper(cfg Config, n node) *Keeper {
+func newKeeper(cfg Config, n keeperDeps) *Keeper {
 	k := &Keeper{cfg: cfg, node: n}
 	text, err := os.ReadFile(cfg.Dir.Join(historyFile))
 	if err == nil {
@@ -148,7 +148,7 @@ func (k *Keeper) NoteBackup(ctx context.Context, n api.BackupNote, actor string)
 // note adds the result of a backup to the history. scheduled is true if its target is backup-dir.
 func (k *Keeper) note(ctx context.Context, n api.BackupNote, scheduled bool) {
 	took := time.Duration(n.Seconds * float64(time.Second))
-	made := record{
+	made := backupRecord{
 		Time: k.now().Add(-took), InDoubt: k.node.doubt() != nil, Index: n.Index, Node: k.cfg.Node, Target: n.Target,
 		began: time.Now().Add(-took),
 	}
@@ -160,7 +160,7 @@ func (k *Keeper) note(ctx context.Context, n api.BackupNote, scheduled bool) {
 			return
 		}
 		if o.Dir != n.Target {
-			*o = outcome{Dir: n.Target}
+			*o = dirStatus{Dir: n.Target}
 		}
 		o.Failure = fmt.Sprintf("%.*s", noteBytesMax, n.Error)
 		o.Warning = fmt.Sprintf("%.*s", noteBytesMax, n.Warning)
@@ -204,9 +204,9 @@ func (k *Keeper) change(ctx context.Context, do func(*history)) {
 }
 
 // sharedRecord returns the last good backup that the metadata knows.
-func (k *Keeper) sharedRecord() (r record) {
+func (k *Keeper) sharedRecord() (r backupRecord) {
 	if text, err := k.node.shared(sharedName); err != nil || json.Unmarshal(text, &r) != nil {
-		return record{}
+		return backupRecord{}
 	}
 	return r
 }
@@ -215,7 +215,7 @@ func (k *Keeper) sharedRecord() (r record) {
 func (k *Keeper) now() time.Time { return k.node.now().UTC().Round(0) }
 
 // age returns the age of a backup. It is unknown if there is no backup, or if it would depend on a wrong clock.
-func (k *Keeper) age(r record) (age time.Duration, known bool) {
+func (k *Keeper) age(r backupRecord) (age time.Duration, known bool) {
 	if !r.began.IsZero() {
 		return time.Since(r.began), true
 	}
@@ -233,7 +233,7 @@ func (k *Keeper) redate(ctx context.Context) {
 	}
 	now := k.now()
 	k.change(ctx, func(h *history) {
-		for _, r := range []*record{&h.Last, &h.Scheduled.Last} {
+		for _, r := range []*backupRecord{&h.Last, &h.Scheduled.Last} {
 			if at := now.Add(-time.Since(r.began)); !r.began.IsZero() && (r.InDoubt || at.Sub(r.Time).Abs() > clockSlack) {
 				r.Time, r.InDoubt = at, false
 			}

@@ -77,7 +77,7 @@ func TestAPowerCutDamagesNoPoint(t *testing.T) {
 	left := filepath.Join(t.TempDir(), "left")
 	cuts := func(when string, promised int) {
 		p.look(s.path, func(string) bool { return false })
-		for _, lucky := range []string{"nothing", "/" + dirPoints, "/" + dirBlobs, "/" + dirIncoming, "/"} {
+		for _, lucky := range []string{"nothing", "/" + dirSnapshots, "/" + dirBlobs, "/" + dirIncoming, "/"} {
 			p.cut(p.root, left, func(name string) bool { return strings.Contains(name[len(s.path):]+"/", lucky) })
 			when := fmt.Sprintf("a cut %s that spares %s", when, lucky)
 			if got := intact(t, left, when); len(got) == 0 || slices.Max(got) < promised {
@@ -88,7 +88,7 @@ func TestAPowerCutDamagesNoPoint(t *testing.T) {
 	}
 	first, dead := true, false
 	s.step = func(op, name string) error {
-		if dead = first && (dead || strings.HasSuffix(name, pointInfo)); dead {
+		if dead = first && (dead || strings.HasSuffix(name, snapshotInfo)); dead {
 			return errors.New("killed")
 		}
 		cuts("before "+op+" "+name, 1)

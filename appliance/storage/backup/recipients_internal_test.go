@@ -31,7 +31,7 @@ func (f *fleet) start(name string, setting ...string) {
 		source.Dir = must(datadir.Open(f.t.TempDir()))
 		f.t.Cleanup(func() { _ = source.Dir.Close() })
 	}
-	f.nodes[name] = newKeeper(Config{Source: source, Live: live}, node{
+	f.nodes[name] = newKeeper(Config{Source: source, Live: live}, keeperDeps{
 		share: func(_ context.Context, name string, value []byte) error {
 			f.secrets[name] = value
 			return nil

@@ -24,7 +24,7 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A Report describes the content of an archive or of a point.
+// A Report describes the content of an archive or of a snapshot.
 type Report struct {
 	Point   int             `json:"point,omitempty"` // absent for an archive
 	Index   uint64          `json:"index"`
@@ -44,11 +44,11 @@ var errNoRoom = errors.New("the disk is too small for the backup: free space, or
 
 // A restorer unpacks a backup into a data directory.
 type restorer struct {
-	dir    *datadir.Dir
-	blobs  storage.BytesStore // nil if the blobs are only verified
-	bucket *object.Store      // nil if the blobs go into the directory
-	report Report
-	spoilt map[digest.Digest]int64 // the sizes of the blobs in the backup that do not match their digests
+	dir     *datadir.Dir
+	blobs   storage.BytesStore // nil if the blobs are only verified
+	bucket  *object.Store      // nil if the blobs go into the directory
+	report  Report
+	corrupt map[digest.Digest]int64 // the sizes of the blobs in the backup that do not match their digests
 
 	identity *encryption.Identity // nil if the backup is not encrypted
 }
@@ -81,7 +81,7 @@ func restore(
 	if err != nil {
 		return nil, err
 	}
-	r := &restorer{dir: dir.Dir, spoilt: make(map[digest.Digest]int64)}
+	r := &restorer{dir: dir.Dir, corrupt: make(map[digest.Digest]int64)}
 	if err = r.run(ctx, to, log, fill); full(err) {
 		err = errNoRoom
 	}
@@ -134,8 +134,8 @@ func (r *restorer) begin(head archiveInfo) error {
 	return nil
 }
 
-// file writes the database or a file of the CA. name is its name in the backup.
-func (r *restorer) file(name string, content io.Reader) error {
+// restoreFile writes the database or a file of the CA. name is its name in the backup.
+func (r *restorer) restoreFile(name string, content io.Reader) error {
 	name, content, err := r.decrypt(name, content)
 	if err != nil {
 		return err
@@ -159,8 +159,8 @@ func (r *restorer) sub(name string) (string, error) {
 	return r.dir.Sub(name)
 }
 
-// blob stores a blob. It skips a blob that does not match its digest.
-func (r *restorer) blob(ctx context.Context, d digest.Digest, size int64, content io.Reader) error {
+// restoreBlob stores a blob. It skips a blob that does not match its digest.
+func (r *restorer) restoreBlob(ctx context.Context, d digest.Digest, size int64, content io.Reader) error {
 	err := r.store(ctx, d, size, content)
 	if err == nil || errors.Is(err, blobstore.ErrDigest) {
 		r.count(d, size, err == nil)
@@ -169,10 +169,10 @@ func (r *restorer) blob(ctx context.Context, d digest.Digest, size int64, conten
 	return err
 }
 
-// count adds a blob to the report, or to the blobs that are spoilt.
+// count adds a blob to the report, or to the blobs that are corrupt.
 func (r *restorer) count(d digest.Digest, size int64, good bool) {
 	if !good {
-		r.spoilt[d] = size
+		r.corrupt[d] = size
 		return
 	}
 	r.report.Blobs++
@@ -203,7 +203,7 @@ func (r *restorer) store(ctx context.Context, d digest.Digest, size int64, conte
 	return nil
 }
 
-// withDB opens the unpacked database, adds the images of spoilt blobs to the report, and calls use.
+// withDB opens the unpacked database, adds the images of corrupt blobs to the report, and calls use.
 func (r *restorer) withDB(log *slog.Logger, use func(*meta.DB) error) (err error) {
 	dir, err := r.sub(datadir.Meta)
 	if err != nil {
@@ -221,7 +221,7 @@ func (r *restorer) withDB(log *slog.Logger, use func(*meta.DB) error) (err error
 	if err := db.Install(path); err != nil {
 		return err
 	}
-	if len(r.spoilt) > 0 {
+	if len(r.corrupt) > 0 {
 		if r.report.Lacking, err = storage.Lacking(db, r.report.Damaged); err != nil {
 			return err
 		}

@@ -25,14 +25,15 @@ const (
 	doubtWait = 10 * time.Minute
 )
 
-// A round is the state of the schedule since the settings have changed. Its times are those of the monotonic clock.
-type round struct {
+// A scheduleState is the state of the schedule since the settings have changed. Its times are those of the monotonic
+// clock.
+type scheduleState struct {
 	settings     config.Backup
 	since, next  time.Time
 	running      bool
 	busy         bool  // another process had the lock at the last attempt
 	missing      bool  // the last attempt could not use the directory for another reason
-	waitsForTime bool  // the clock has been in doubt since the start of the round
+	waitsForTime bool  // the clock has been in doubt since the settings have changed
 	held         error // why umount would not free the disk of the last good backup
 }
 
@@ -40,10 +41,10 @@ type round struct {
 // since the last time of the schedule. The wall clock only gives the length of each pause, and the monotonic clock
 // measures it. So a step of the clock shifts one backup by less than one period.
 func (k *Keeper) Run(ctx context.Context) error {
-	var r round
+	var r scheduleState
 	for {
 		if b := k.cfg.Live.Now().Backup; !b.Equal(r.settings) {
-			r = round{settings: b, since: time.Now(), next: time.Now(), waitsForTime: true}
+			r = scheduleState{settings: b, since: time.Now(), next: time.Now(), waitsForTime: true}
 		}
 		r.waitsForTime = r.waitsForTime && k.node.doubt() != nil && time.Since(r.since) < doubtWait
 		pause := wait.UntilTick(lookAgain)
@@ -68,14 +69,14 @@ func (k *Keeper) Run(ctx context.Context) error {
 	}
 }
 
-func (k *Keeper) publish(r round) {
+func (k *Keeper) publish(r scheduleState) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.round = r
+	k.scheduleState = r
 }
 
 // runDue makes a backup if it is due, and sets the time of the next attempt.
-func (k *Keeper) runDue(ctx context.Context, r *round) {
+func (k *Keeper) runDue(ctx context.Context, r *scheduleState) {
 	if time.Until(r.next) > 0 {
 		return
 	}
@@ -136,15 +137,15 @@ func (k *Keeper) scheduled(ctx context.Context, b config.Backup) (retry time.Dur
 	return retryAfter, nil
 }
 
-// adopt reports whether the newest point was made since the last time of the schedule, and records it then. An earlier
-// process of this node may have made it, or a command, or another node with the same directory.
+// adopt reports whether the newest snapshot was made since the last time of the schedule, and records it then. An
+// earlier process of this node may have made it, or a command, or another node with the same directory.
 func (k *Keeper) adopt(ctx context.Context, d *Dir, b config.Backup) bool {
-	points, err := d.points()
-	if err != nil || len(points) == 0 {
+	snapshots, err := d.snapshots()
+	if err != nil || len(snapshots) == 0 {
 		return false
 	}
-	p := points[len(points)-1]
-	made := record{Time: p.Created, InDoubt: p.ClockInDoubt, Index: p.info.Index, Node: p.Node, Target: d.path}
+	p := snapshots[len(snapshots)-1]
+	made := backupRecord{Time: p.Created, InDoubt: p.ClockInDoubt, Index: p.info.Index, Node: p.Node, Target: d.path}
 	if _, known := k.age(made); !known || p.Error != "" || !b.Next(p.Created).After(k.now()) {
 		return false
 	}
@@ -164,7 +165,7 @@ func (k *Keeper) adopt(ctx context.Context, d *Dir, b config.Backup) bool {
 	k.change(ctx, func(h *history) {
 		o := &h.Scheduled
 		if o.Dir != d.path {
-			*o = outcome{Dir: d.path}
+			*o = dirStatus{Dir: d.path}
 		}
 		if o.Failure = report.lack(d.path); o.Failure != "" || o.Last.Index == made.Index {
 			return

@@ -58,13 +58,13 @@ func (k *Keeper) Status() *api.BackupStatus {
 	return s
 }
 
-// state returns copies of the history and the round. The history has no results of an earlier backup-dir.
-func (k *Keeper) state() (history, round) {
+// state returns copies of the history and the schedule state. The history has no results of an earlier backup-dir.
+func (k *Keeper) state() (history, scheduleState) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	h, r := k.history, k.round
+	h, r := k.history, k.scheduleState
 	if h.Scheduled.Dir != filepath.Clean(r.settings.Dir) {
-		h.Scheduled = outcome{}
+		h.Scheduled = dirStatus{}
 	}
 	return h, r
 }
@@ -91,7 +91,7 @@ func (k *Keeper) last() *api.LastBackup {
 // with the time.
 func (k *Keeper) Problems() (all []problem.Problem) {
 	h, r := k.state()
-	for _, o := range []outcome{h.Scheduled, h.Command} {
+	for _, o := range []dirStatus{h.Scheduled, h.Command} {
 		if o.Failure != "" {
 			all = append(all, problem.BackupFailed.New("the last backup has failed: "+o.Failure))
 		}
@@ -121,8 +121,8 @@ func (k *Keeper) Problems() (all []problem.Problem) {
 }
 
 // late reports whether the backup after last should be complete by now. If the age of last is unknown, the time counts
-// from the start of the round.
-func (k *Keeper) late(last record, r round) bool {
+// from scheduleState.since.
+func (k *Keeper) late(last backupRecord, r scheduleState) bool {
 	age, known := k.age(last)
 	if !known {
 		age = time.Since(r.since)

@@ -20,11 +20,11 @@ const sharedMemory = "/dev/shm"
 // errReadBack is returned if a file that was just written cannot be read, or has other content.
 var errReadBack = errors.New("the disk does not return what was written: check the disk")
 
-// verifyMetadata reads the database of the new point back from the disk, and verifies its structure unless it is
+// verifyMetadata reads the database of the new snapshot back from the disk, and verifies its structure unless it is
 // encrypted. The registry has verified it before the encryption.
-func (a *addition) verifyMetadata() error {
-	name := path.Join(newPoint, a.head.database())
-	f, err := a.root.Open(name)
+func (s *snapshotWriter) verifyMetadata() error {
+	name := path.Join(newSnapshot, s.head.database())
+	f, err := s.root.Open(name)
 	if err != nil {
 		return err
 	}
@@ -34,13 +34,13 @@ func (a *addition) verifyMetadata() error {
 	if err != nil {
 		return err
 	}
-	if sum != a.sums[a.head.database()] {
+	if sum != s.sums[s.head.database()] {
 		return fmt.Errorf("%w: %s: %w", errReadBack, name, errChecksum)
 	}
-	if a.head.encrypted() || meta.CheckOpenFile(f) == nil {
+	if s.head.encrypted() || meta.CheckOpenFile(f) == nil {
 		return nil
 	}
-	return a.verifyElsewhere(name) // the file system may be unable to map or lock the file
+	return s.verifyElsewhere(name) // the file system may be unable to map or lock the file
 }
 
 // verifyElsewhere verifies a database in a temporary copy.

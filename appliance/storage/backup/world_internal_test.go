@@ -70,7 +70,7 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	s := &site{t: t, path: filepath.Join(t.TempDir(), "backups"), id: "ours", now: time.Now}
-	s.db = must(os.ReadFile(filepath.Join(sample(t), "points", pointPath(1), archiveDB)))
+	s.db = must(os.ReadFile(filepath.Join(sample(t), "points", snapshotPath(1), archiveDB)))
 	ok(t, Init(t.Context(), s.path, Owner{}))
 	return s
 }
@@ -88,7 +88,7 @@ func (s *site) fetch(_ context.Context, have io.Reader, w io.Writer) error {
 	add := func(name, content string) {
 		err = cmp.Or(err, ar.add(name, int64(len(content)), strings.NewReader(content)))
 	}
-	add(pointList, string(list))
+	add(snapshotList, string(list))
 	add(archiveDB, string(s.db))
 	add("tls/ca.key", "secret")
 	for _, b := range s.blobs {

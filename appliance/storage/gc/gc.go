@@ -44,7 +44,7 @@ type Config struct {
 type Collector struct {
 	Config
 	metrics *metrics
-	results results
+	results taskResults
 
 	collecting sync.Mutex    // held for the whole run of a collection, so that only one runs
 	notices    atomic.Uint64 // calls of SweepSoon

@@ -11,17 +11,17 @@ import (
 	"skerry.dev/skerry/kube/usage"
 )
 
-// A job has the metrics of a maintenance task that runs from time to time.
-type job struct {
+// jobMetrics has the metrics of a maintenance task that runs from time to time.
+type jobMetrics struct {
 	runs              *prometheus.CounterVec
 	succeeded, failed prometheus.Counter // of runs
 	success, duration prometheus.Gauge
 }
 
-// newJob returns the metrics of a task. part is in their names, and what is a run of the task in their helps. never
-// describes the value of the last success before there was one.
-func newJob(part, what, never string) *job {
-	j := &job{
+// newJobMetrics returns the metrics of a task. part is in their names, and what is a run of the task in their helps.
+// never describes the value of the last success before there was one.
+func newJobMetrics(part, what, never string) *jobMetrics {
+	j := &jobMetrics{
 		runs: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "skerry_" + part + "_runs_total",
 			Help: "How often a " + what + " ended, and how. One that was called off counts as neither.",
@@ -36,13 +36,13 @@ func newJob(part, what, never string) *job {
 }
 
 // Collectors returns the metrics of the job.
-func (j *job) Collectors() []prometheus.Collector {
+func (j *jobMetrics) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{j.runs, j.success, j.duration}
 }
 
-// ended counts a run that started at begun and ends now. It ignores dry runs, and runs that were canceled, were
+// observe counts a run that started at begun and ends now. It ignores dry runs, and runs that were canceled, were
 // requested with invalid parameters, or have to wait. err is a pointer so that ended can be deferred.
-func (j *job) ended(rehearsal bool, begun time.Time, err *error) {
+func (j *jobMetrics) observe(rehearsal bool, begun time.Time, err *error) {
 	if rehearsal || errors.Is(*err, context.Canceled) || errors.Is(*err, api.ErrInvalid) ||
 		errors.Is(*err, usage.ErrUnknown) {
 		return

@@ -8,7 +8,7 @@ import (
 
 // metrics are the metrics of a [Collector].
 type metrics struct {
-	gc, prune, scrub *job
+	gc, prune, scrub *jobMetrics
 	freedBytes       prometheus.Counter
 	freedBlobs       prometheus.Counter
 	waitingBytes     prometheus.Gauge
@@ -27,9 +27,9 @@ func (m *metrics) freed(bytes int64) {
 
 func newMetrics() *metrics {
 	return &metrics{
-		gc:    newJob("gc", "garbage collection", "0 before the first of this process"),
-		prune: newJob("prune", "run of the pruner", "0 before the first of this process"),
-		scrub: newJob("scrub", "scrub", "before the first, when it could have begun"),
+		gc:    newJobMetrics("gc", "garbage collection", "0 before the first of this process"),
+		prune: newJobMetrics("prune", "run of the pruner", "0 before the first of this process"),
+		scrub: newJobMetrics("scrub", "scrub", "before the first, when it could have begun"),
 
 		freedBytes: counter("gc_freed_bytes_total", "Bytes of blobs that were unlinked because nothing referred to them."),
 		freedBlobs: counter("gc_freed_blobs_total", "Blobs that were unlinked because nothing referred to them."),

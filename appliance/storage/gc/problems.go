@@ -17,20 +17,20 @@ import (
 // scrubLate is how long after the end of its period a scrub is overdue.
 const scrubLate = time.Hour
 
-// results has the last result of each task in this process. It is safe for concurrent use.
-type results struct {
-	collect, prune, retain, scrub result
+// taskResults has the last result of each task in this process. It is safe for concurrent use.
+type taskResults struct {
+	collect, prune, retain, scrub taskResult
 
 	scrubbed         atomic.Pointer[time.Time] // when the last scrub ended; nil until scrubLoop has read that
 	retentionWarning atomic.Pointer[string]    // of the last run or preview; nil before the first
 }
 
-// A result is the error of a task's last run.
-type result struct{ failure atomic.Pointer[string] }
+// A taskResult is the error of a task's last run.
+type taskResult struct{ failure atomic.Pointer[string] }
 
-// ended records a run. It ignores dry runs, runs that a user has ended, and causes that are problems of their own. err
+// record records a run. It ignores dry runs, runs that a user has ended, and causes that are problems of their own. err
 // is a pointer so that ended can be deferred.
-func (r *result) ended(dryRun bool, err *error) {
+func (r *taskResult) record(dryRun bool, err *error) {
 	ignored := []error{
 		context.Canceled, api.ErrInvalid, usage.ErrUnknown, meta.ErrUnavailable, meta.ErrSuspended, errElsewhere,
 	}
@@ -44,7 +44,7 @@ func (r *result) ended(dryRun bool, err *error) {
 }
 
 // problems returns the failure, if there is one. command repeats the task.
-func (r *result) problems(reason problem.Reason, command string) []problem.Problem {
+func (r *taskResult) problems(reason problem.Reason, command string) []problem.Problem {
 	if cause := r.failure.Load(); cause != nil {
 		return reason.If(*cause + ". Correct the cause, and run on that node: " + command)
 	}
@@ -52,14 +52,14 @@ func (r *result) problems(reason problem.Reason, command string) []problem.Probl
 }
 
 // scrubbedAt records the end of a scrub, unless a later one is known.
-func (r *results) scrubbedAt(at time.Time) {
+func (r *taskResults) scrubbedAt(at time.Time) {
 	if last := r.scrubbed.Load(); last == nil || at.After(*last) {
 		r.scrubbed.Store(&at)
 	}
 }
 
 // Retained records the result of applying the retention rules, for [Collector.Problems].
-func (g *Collector) Retained(err error) { g.results.retain.ended(false, &err) }
+func (g *Collector) Retained(err error) { g.results.retain.record(false, &err) }
 
 // RetentionWarned records the warning of a retention run or of its preview. "" clears it.
 func (g *Collector) RetentionWarned(warning string) { g.results.retentionWarning.Store(&warning) }

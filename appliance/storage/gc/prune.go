@@ -114,8 +114,8 @@ func (g *Collector) pruneHeld(ctx context.Context, rules meta.Prune) (meta.Prune
 
 // Prune deletes the tag revisions and manifests that the rules of q do not keep. With q.DryRun it only reports them.
 func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string) (report meta.PruneReport, err error) {
-	defer g.metrics.prune.ended(q.DryRun, time.Now(), &err)
-	defer g.results.prune.ended(q.DryRun, &err)
+	defer g.metrics.prune.observe(q.DryRun, time.Now(), &err)
+	defer g.results.prune.record(q.DryRun, &err)
 	rules, err := g.retention(ctx, q)
 	if err != nil {
 		return meta.PruneReport{}, err

@@ -33,7 +33,7 @@ func (g *Collector) Scrub(
 func (g *Collector) scrubAfter(
 	ctx context.Context, after digest.Digest, q api.ScrubRequest, progress func(api.ScrubReport, digest.Digest),
 ) (report api.ScrubReport, err error) {
-	defer g.metrics.scrub.ended(false, time.Now(), &err)
+	defer g.metrics.scrub.observe(false, time.Now(), &err)
 	if err := g.Storage.LocationError(); err != nil {
 		return report, err
 	}

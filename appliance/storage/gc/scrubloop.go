@@ -83,7 +83,7 @@ func (g *Collector) scrubLoop(ctx context.Context) error {
 		}
 		if err := g.scrubSlowly(ctx, &state); err != nil && !errors.Is(err, errClosed) && ctx.Err() == nil {
 			g.Log.WarnContext(ctx, "scrub stopped", "err", err)
-			g.results.scrub.ended(false, &err)
+			g.results.scrub.record(false, &err)
 			least = min(scrubRetry, pause(g.Live.Now()))
 		}
 		now = time.Now()

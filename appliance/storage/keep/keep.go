@@ -164,18 +164,20 @@ func Union(a, b meta.InUse) meta.InUse {
 	case b == nil:
 		return a
 	}
-	return union{a, b}
+	return inUseUnion{a, b}
 }
 
-type union struct{ a, b meta.InUse }
+type inUseUnion struct{ a, b meta.InUse }
 
 // Manifest implements [meta.InUse].
-func (u union) Manifest(repo meta.RepoName, d digest.Digest) bool {
+func (u inUseUnion) Manifest(repo meta.RepoName, d digest.Digest) bool {
 	return u.a.Manifest(repo, d) || u.b.Manifest(repo, d)
 }
 
 // Tag implements [meta.InUse].
-func (u union) Tag(repo meta.RepoName, t meta.Tag) bool { return u.a.Tag(repo, t) || u.b.Tag(repo, t) }
+func (u inUseUnion) Tag(repo meta.RepoName, t meta.Tag) bool {
+	return u.a.Tag(repo, t) || u.b.Tag(repo, t)
+}
 
 // An image is one manifest, without its tags.
 type image struct {

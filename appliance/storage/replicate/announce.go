@@ -22,8 +22,8 @@ const (
 	announceAgain = time.Second
 )
 
-// announcements are blobs that are on the disk and pinned, but not yet recorded in the metadata.
-type announcements struct {
+// unrecordedBlobs are blobs that are on the disk and pinned, but not yet recorded in the metadata.
+type unrecordedBlobs struct {
 	some signal        // there is an unrecorded blob
 	now  signal        // there is an urgent one
 	room chan struct{} // limits the number of blobs to announceMax
@@ -32,41 +32,41 @@ type announcements struct {
 	pending map[digest.Digest]*blobstore.Pin
 }
 
-func (a *announcements) init() {
-	a.some, a.now = newSignal(), newSignal()
-	a.room = make(chan struct{}, announceMax)
-	a.pending = make(map[digest.Digest]*blobstore.Pin)
+func (b *unrecordedBlobs) init() {
+	b.some, b.now = newSignal(), newSignal()
+	b.room = make(chan struct{}, announceMax)
+	b.pending = make(map[digest.Digest]*blobstore.Pin)
 }
 
 // add takes ownership of pin. It waits while too many blobs are unrecorded. If ctx ends first, the blob stays
 // unrecorded, and the next start of the node finds it.
-func (a *announcements) add(ctx context.Context, d digest.Digest, pin *blobstore.Pin, urgent bool) {
+func (b *unrecordedBlobs) add(ctx context.Context, d digest.Digest, pin *blobstore.Pin, urgent bool) {
 	select {
-	case a.room <- struct{}{}:
+	case b.room <- struct{}{}:
 	case <-ctx.Done():
 		pin.Release()
 		return
 	}
-	a.mu.Lock()
-	old := a.pending[d]
-	a.pending[d] = pin
-	a.mu.Unlock()
+	b.mu.Lock()
+	old := b.pending[d]
+	b.pending[d] = pin
+	b.mu.Unlock()
 	if old != nil {
 		old.Release()
-		<-a.room
+		<-b.room
 	}
-	a.some.set()
+	b.some.set()
 	if urgent {
-		a.now.set()
+		b.now.set()
 	}
 }
 
 // take returns all pending blobs, and removes them from the list.
-func (a *announcements) take() map[digest.Digest]*blobstore.Pin {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	batch := a.pending
-	a.pending = make(map[digest.Digest]*blobstore.Pin)
+func (b *unrecordedBlobs) take() map[digest.Digest]*blobstore.Pin {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	batch := b.pending
+	b.pending = make(map[digest.Digest]*blobstore.Pin)
 	return batch
 }
 

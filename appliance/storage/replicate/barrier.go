@@ -41,11 +41,11 @@ func (r *Replicator) Serve(ctx context.Context, d digest.Digest) (io.ReadSeekClo
 	if err != nil {
 		return nil, err
 	}
-	return &sending{f, r, d, 0}, nil
+	return &outgoingBlob{f, r, d, 0}, nil
 }
 
-// sending is a blob that another node is reading.
-type sending struct {
+// outgoingBlob is a blob that another node is reading.
+type outgoingBlob struct {
 	io.ReadSeekCloser
 	r    *Replicator
 	d    digest.Digest
@@ -53,10 +53,10 @@ type sending struct {
 }
 
 // Read implements io.Reader.
-func (s *sending) Read(p []byte) (int, error) {
-	n, err := s.ReadSeekCloser.Read(p)
-	if s.sent += int64(n); s.sent >= sendsMin {
-		s.r.sends.note(s.d)
+func (b *outgoingBlob) Read(p []byte) (int, error) {
+	n, err := b.ReadSeekCloser.Read(p)
+	if b.sent += int64(n); b.sent >= sendsMin {
+		b.r.sends.note(b.d)
 	}
 	return n, err
 }
@@ -84,7 +84,7 @@ func (r *Replicator) waitSince(ctx context.Context, begun time.Time, ds []digest
 	for {
 		// Before the look, so that no change is missed in between.
 		changed := r.cfg.Meta.Changed()
-		arrived := r.arrived.rising()
+		arrived := r.arrived.changed()
 		verdict, err := b.checkCopies(ctx)
 		if err != nil || verdict.complete {
 			return false, err
@@ -142,13 +142,13 @@ func (r *Replicator) refuses(ds []digest.Digest) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("read copies again: %w", err)
 	}
-	r.arrived.join(copies)
+	r.arrived.addToHolders(copies)
 	v := r.currentView()
 	return slices.ContainsFunc(copies, func(c meta.BlobCopies) bool {
 		if !v.underReplicated(c) {
 			return false
 		}
-		refused, _ := v.judge(c)
+		refused, _ := v.checkPolicy(c)
 		return refused
 	}), nil
 }
@@ -157,19 +157,19 @@ func (r *Replicator) refuses(ds []digest.Digest) (bool, error) {
 type barrier struct {
 	*Replicator
 	missing   []digest.Digest // the blobs that lack copies, as far as this node knows
-	asked     map[question]time.Time
+	asked     map[fetchRequest]time.Time
 	confirmed bool // whether this node has everything that was acknowledged before
 	refreshed bool // whether Config.Refresh was called
 }
 
-// A question is a request to a node to fetch a blob.
-type question struct {
+// A fetchRequest is a request to a node to fetch a blob.
+type fetchRequest struct {
 	node   meta.NodeID
 	digest digest.Digest
 }
 
-// A verdict is the result of a check of a manifest's blobs.
-type verdict struct {
+// A copyCheck is the result of a check of a manifest's blobs.
+type copyCheck struct {
 	complete bool  // all blobs have their copies
 	refused  bool  // the policy refuses the push as it is
 	hopeless bool  // the missing copies are impossible with the current nodes
@@ -178,27 +178,27 @@ type verdict struct {
 }
 
 // checkCopies checks the copies, and asks other nodes for the missing ones.
-func (b *barrier) checkCopies(ctx context.Context) (verdict, error) {
+func (b *barrier) checkCopies(ctx context.Context) (copyCheck, error) {
 	copies, err := b.cfg.Meta.Copies(b.missing...)
 	if err == nil && len(copies) < len(b.missing) && !b.confirmed {
 		// Another node may have received the blob, and this one may not know that yet.
 		if err := b.cfg.Confirm(ctx); err != nil {
-			return verdict{}, fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
+			return copyCheck{}, fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
 		}
 		b.confirmed = true
 		copies, err = b.cfg.Meta.Copies(b.missing...)
 	}
 	if err != nil {
-		return verdict{}, fmt.Errorf("read copies: %w", err)
+		return copyCheck{}, fmt.Errorf("read copies: %w", err)
 	}
-	b.arrived.join(copies)
+	b.arrived.addToHolders(copies)
 	v := b.currentView()
 	short := slices.DeleteFunc(copies, func(c meta.BlobCopies) bool { return !v.underReplicated(c) && len(c.Holders) > 0 })
 	b.missing = b.missing[:0]
-	out := verdict{complete: len(short) == 0, hopeless: true}
+	out := copyCheck{complete: len(short) == 0, hopeless: true}
 	for _, c := range short {
 		b.missing = append(b.missing, c.Digest)
-		refused, hopeless := v.judge(c)
+		refused, hopeless := v.checkPolicy(c)
 		if refused && out.err == nil {
 			hosts, zones := spread(v.counted(c.Holders))
 			out.err = fmt.Errorf("%w: %s is on %d of %d nodes, in %d of %d zones",
@@ -207,7 +207,7 @@ func (b *barrier) checkCopies(ctx context.Context) (verdict, error) {
 		// A refusal that no node can lift ends the wait. Otherwise it makes sense to wait as long as any blob can still get
 		// more copies.
 		if refused && hopeless {
-			return verdict{refused: true, hopeless: true, err: out.err}, nil
+			return copyCheck{refused: true, hopeless: true, err: out.err}, nil
 		}
 		out.refused = out.refused || refused
 		out.blocked = out.blocked || b.blocked(v, c)
@@ -218,18 +218,18 @@ func (b *barrier) checkCopies(ctx context.Context) (verdict, error) {
 }
 
 // blocked reports whether the policy refuses c until a node that is down takes a copy.
-func (b *barrier) blocked(v view, c meta.BlobCopies) bool {
+func (b *barrier) blocked(v clusterView, c meta.BlobCopies) bool {
 	v.places = slices.Clone(v.places)
 	for i, p := range v.places {
 		v.places[i].Full = p.Full || b.cfg.Condition(p.ID).Down
 	}
-	refused, hopeless := v.judge(c)
+	refused, hopeless := v.checkPolicy(c)
 	return refused && hopeless
 }
 
-// judge reports whether the policy refuses the current copies of c. hopeless reports whether the current nodes cannot
-// improve that.
-func (v view) judge(c meta.BlobCopies) (refused, hopeless bool) {
+// checkPolicy reports whether the policy refuses the current copies of c. hopeless reports whether the current nodes
+// cannot improve that.
+func (v clusterView) checkPolicy(c meta.BlobCopies) (refused, hopeless bool) {
 	if len(c.Holders) == 0 {
 		return true, true
 	}
@@ -252,13 +252,13 @@ func (v view) judge(c meta.BlobCopies) (refused, hopeless bool) {
 }
 
 // askAgain asks the nodes that would complete the copies of c. It asks further nodes if those are slow.
-func (b *barrier) askAgain(v view, c meta.BlobCopies) {
+func (b *barrier) askAgain(v clusterView, c meta.BlobCopies) {
 	if b.asked == nil {
-		b.asked = make(map[question]time.Time)
+		b.asked = make(map[fetchRequest]time.Time)
 	}
 	wait := nudgeAfter(c.Size, slices.Contains(c.Holders, v.self))
 	slow := func(id meta.NodeID) bool {
-		at, asked := b.asked[question{id, c.Digest}]
+		at, asked := b.asked[fetchRequest{id, c.Digest}]
 		if !asked {
 			return b.health.slow(id)
 		}
@@ -271,7 +271,7 @@ func (b *barrier) askAgain(v view, c meta.BlobCopies) {
 	nodes := v.lacking(c, slow)
 	if len(nodes) == 0 { // a node that was slow for an earlier push may be well again
 		nodes = v.lacking(c, func(id meta.NodeID) bool {
-			_, asked := b.asked[question{id, c.Digest}]
+			_, asked := b.asked[fetchRequest{id, c.Digest}]
 			return asked && slow(id)
 		})
 	}
@@ -284,7 +284,7 @@ func (b *barrier) askAgain(v view, c meta.BlobCopies) {
 		nodes = v.lacking(c, func(meta.NodeID) bool { return false })
 	}
 	for _, id := range nodes {
-		q := question{id, c.Digest}
+		q := fetchRequest{id, c.Digest}
 		if _, asked := b.asked[q]; !asked {
 			b.asked[q] = time.Now()
 			b.hint(c, []meta.NodeID{id})

@@ -33,7 +33,7 @@ var (
 
 // begin returns the upload of a transfer. If the blob was rebuilt from a delta, the upload is complete. If the upstream
 // has answered with the blob instead, first is that answer, and the caller must close it.
-func (r *Replicator) begin(ctx context.Context, tr *transfer) (u *blobstore.Upload, first *body, err error) {
+func (r *Replicator) begin(ctx context.Context, tr *transfer) (u *blobstore.Upload, first *blobBody, err error) {
 	u, err = r.stage(tr)
 	if err != nil || tr.from == nil || tr.from.Delta == nil || u.Size() > 0 {
 		return u, nil, err
@@ -67,7 +67,7 @@ func (r *Replicator) begin(ctx context.Context, tr *transfer) (u *blobstore.Uplo
 }
 
 // discard closes a body that may be nil.
-func (b *body) discard() {
+func (b *blobBody) discard() {
 	if b != nil {
 		_ = b.Close() // everything of interest was read
 	}
@@ -79,7 +79,7 @@ func (r *Replicator) whenOpen(ctx context.Context, tr *transfer, ask func() erro
 		back := r.transfers.giveWay(tr, upstreamSoon)
 		err := ask()
 		back()
-		if putOff(err) == 0 || tr.from.Retried && r.transfers.unread(tr) {
+		if putOff(err) == 0 || tr.from.Retried && r.transfers.removeIfUnread(tr) {
 			return err
 		}
 		r.transfers.yieldSlot(tr, func() { pause(ctx, min(putOff(err), turnEvery)) })
@@ -89,7 +89,7 @@ func (r *Replicator) whenOpen(ctx context.Context, tr *transfer, ask func() erro
 
 // viaDelta downloads a delta, and returns the verified blob. If the upstream answers with the whole blob, viaDelta
 // returns that answer instead. Readers of the transfer get nothing in the meantime.
-func (r *Replicator) viaDelta(ctx context.Context, tr *transfer, d Delta) (*blobstore.Upload, *body, error) {
+func (r *Replicator) viaDelta(ctx context.Context, tr *transfer, d Delta) (*blobstore.Upload, *blobBody, error) {
 	received, err := r.cfg.Bytes.Stage(scope+"/deltas/"+tr.from.Name, d.Key(), tr.copies.Size/2)
 	if err != nil {
 		return nil, nil, err
@@ -144,9 +144,9 @@ func (r *Replicator) rebuild(ctx context.Context, tr *transfer, d Delta, of *blo
 }
 
 // pullDelta appends the rest of a delta to u, unless the upstream answers with the whole blob.
-func (r *Replicator) pullDelta(ctx context.Context, tr *transfer, d Delta, u *blobstore.Upload) (*body, error) {
+func (r *Replicator) pullDelta(ctx context.Context, tr *transfer, d Delta, u *blobstore.Upload) (*blobBody, error) {
 	var whole bool
-	p := part{from: &Upstream{Name: tr.from.Name}}
+	p := downloadTarget{from: &Upstream{Name: tr.from.Name}}
 	p.from.Open = func(ctx context.Context, offset int64, urgency int) (body io.ReadCloser, size int64, err error) {
 		body, size, whole, err = d.Open(ctx, offset, urgency)
 		if err == nil && whole && (offset > 0 || p.first != nil) {

@@ -97,7 +97,7 @@ func (r *Replicator) fetch(ctx context.Context, tr *transfer) {
 		// need not wait for the next scan. Each attempt excludes a node that sent wrong bytes, so this ends.
 		r.refetch(d)
 	case putOff(err) > 0:
-		r.transfers.putOff()
+		r.transfers.postpone()
 		r.scans.failed.set()
 	case ctx.Err() == nil:
 		r.metrics.failures.Inc()
@@ -109,7 +109,7 @@ func (r *Replicator) fetch(ctx context.Context, tr *transfer) {
 // refetch queues d again after wrong bytes.
 func (r *Replicator) refetch(d digest.Digest) {
 	all, err := r.cfg.Meta.Copies(d)
-	if v := r.currentView(); err == nil && len(all) > 0 && v.keeper() {
+	if v := r.currentView(); err == nil && len(all) > 0 && v.storesBlobs() {
 		r.transfers.want(all[0], classPush)
 	}
 }
@@ -118,7 +118,7 @@ func (r *Replicator) refetch(d digest.Digest) {
 // records this node as a holder.
 func (r *Replicator) receive(ctx context.Context, tr *transfer) (*blobstore.Pin, error) {
 	c := tr.copies
-	if r.transfers.abandoned(tr) {
+	if r.transfers.removeIfAbandoned(tr) {
 		return nil, errAbandoned
 	}
 	// A reader of an upstream may have looked at the metadata just before an earlier transfer ended.
@@ -272,12 +272,12 @@ func (r *Replicator) pull(ctx context.Context, tr *transfer, u *blobstore.Upload
 
 // givesWay reports whether a transfer must end because nothing may come for long. A later scan starts it again.
 func (r *Replicator) givesWay(tr *transfer, u *blobstore.Upload, err error) bool {
-	return u.Size() == 0 && putOff(err) > putOffMax && r.transfers.unread(tr)
+	return u.Size() == 0 && putOff(err) > putOffMax && r.transfers.removeIfUnread(tr)
 }
 
 // goesOn reports whether a request that ended with err still made progress. If the link is busy with something more
 // urgent, goesOn waits a moment first.
-func (r *Replicator) goesOn(ctx context.Context, tr *transfer, s sent, err error) bool {
+func (r *Replicator) goesOn(ctx context.Context, tr *transfer, s fetchResult, err error) bool {
 	if putOff(err) > 0 {
 		r.transfers.yieldSlot(tr, func() { pause(ctx, turnEvery) })
 		return true
@@ -302,8 +302,8 @@ func (r *Replicator) holders(c meta.BlobCopies, from []meta.Node) ([]meta.Node, 
 	return nodes[:1], nil
 }
 
-// A sent is the result of a request for a blob.
-type sent struct {
+// A fetchResult is the result of a request for a blob.
+type fetchResult struct {
 	by    meta.Node
 	bytes int64
 	asked int // how many nodes were asked until one answered
@@ -312,7 +312,7 @@ type sent struct {
 // pullOne appends the bytes that the first answering node sends. It returns no error if u is complete then.
 func (r *Replicator) pullOne(
 	ctx context.Context, tr *transfer, u *blobstore.Upload, nodes []meta.Node,
-) (s sent, err error) {
+) (s fetchResult, err error) {
 	b, asked, err := r.ask(ctx, nodes, tr.copies, u.Size(), tr.urgency)
 	s.asked = asked
 	if err != nil {
@@ -336,7 +336,7 @@ func (r *Replicator) pullOne(
 }
 
 // copy appends b to u, and makes the bytes available to readers.
-func (r *Replicator) copy(ctx context.Context, tr *transfer, u *blobstore.Upload, b *body) (n int64, err error) {
+func (r *Replicator) copy(ctx context.Context, tr *transfer, u *blobstore.Upload, b *blobBody) (n int64, err error) {
 	buf := chunks.Get().(*[chunk]byte)
 	defer chunks.Put(buf)
 	for {
@@ -359,7 +359,7 @@ func (r *Replicator) copy(ctx context.Context, tr *transfer, u *blobstore.Upload
 		if readErr != nil {
 			return n, readErr
 		}
-		if r.transfers.abandoned(tr) {
+		if r.transfers.removeIfAbandoned(tr) {
 			return n, errAbandoned
 		}
 		if !tr.urgent.Load() {

@@ -28,8 +28,8 @@ const (
 // ErrBusy is returned if too many hints are waiting already.
 var ErrBusy = errors.New("too many hints at once")
 
-// outbox has the hints for other nodes. Each node gets one hint at a time.
-type outbox struct {
+// hintOutbox has the hints for other nodes. Each node gets one hint at a time.
+type hintOutbox struct {
 	wake signal
 
 	mu      sync.Mutex
@@ -42,7 +42,7 @@ type outbox struct {
 // hints are blobs that a node should have, with their sizes if their bytes go along, or else 0.
 type hints map[digest.Digest]int64
 
-func (o *outbox) init() {
+func (o *hintOutbox) init() {
 	o.wake = newSignal()
 	o.linked = make(map[digest.Digest]bool)
 	o.pending = make(map[meta.NodeID]hints)
@@ -50,7 +50,7 @@ func (o *outbox) init() {
 }
 
 // put queues a hint about d for node. If size is not 0, the hint brings the blob, which must be on this disk.
-func (o *outbox) put(node meta.NodeID, d digest.Digest, size int64) {
+func (o *hintOutbox) put(node meta.NodeID, d digest.Digest, size int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	_, waits := o.pending[node][d]
@@ -66,7 +66,7 @@ func (o *outbox) put(node meta.NodeID, d digest.Digest, size int64) {
 }
 
 // next returns the next hints, and their node. It returns none if all nodes with hints are busy.
-func (o *outbox) next() (node meta.NodeID, next hints) {
+func (o *hintOutbox) next() (node meta.NodeID, next hints) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for node, all := range o.pending {
@@ -92,7 +92,7 @@ func (o *outbox) next() (node meta.NodeID, next hints) {
 }
 
 // done records that node may get the next hints.
-func (o *outbox) done(node meta.NodeID) {
+func (o *hintOutbox) done(node meta.NodeID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	delete(o.sending, node)
@@ -100,7 +100,7 @@ func (o *outbox) done(node meta.NodeID) {
 }
 
 // takeLinked returns the blobs that clients have pushed, and removes them from the list.
-func (o *outbox) takeLinked() (ds []digest.Digest) {
+func (o *hintOutbox) takeLinked() (ds []digest.Digest) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for d := range o.linked {
@@ -202,15 +202,15 @@ func (r *Replicator) send(ctx context.Context, id meta.NodeID, next hints) {
 	}
 }
 
-// inbox has the hints from other nodes.
-type inbox struct {
+// hintInbox has the hints from other nodes.
+type hintInbox struct {
 	wake signal
 
 	mu      sync.Mutex
 	pending map[digest.Digest]time.Time // when the hint expires
 }
 
-func (i *inbox) init() {
+func (i *hintInbox) init() {
 	i.wake = newSignal()
 	i.pending = make(map[digest.Digest]time.Time)
 }
@@ -277,7 +277,7 @@ func (r *Replicator) processHints(ctx context.Context) (left bool) {
 		switch {
 		case slices.Contains(c.Holders, v.self):
 			r.cfg.Doubted(ctx, c.Digest)
-		case v.takes(c):
+		case v.canStore(c):
 			r.transfers.want(c, classPush)
 		}
 	}

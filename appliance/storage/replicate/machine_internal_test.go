@@ -12,7 +12,7 @@ import (
 )
 
 func TestCopiesGoToTwoMachines(t *testing.T) {
-	v := view{policy: DefaultPolicy(), places: []Place{
+	v := clusterView{policy: DefaultPolicy(), places: []Place{
 		{ID: 1, Host: "a", Machine: "one"}, {ID: 2, Host: "b", Machine: "one"}, {ID: 3, Host: "c", Machine: "two"},
 	}}
 	v.rule = v.policy.Rule(v.places)
@@ -31,7 +31,7 @@ func TestCopiesGoToTwoMachines(t *testing.T) {
 }
 
 func TestABlobFromTheFutureIsReportedWithoutItsCopies(t *testing.T) {
-	v := view{self: 1, policy: DefaultPolicy(), places: []Place{{ID: 1, Host: "a"}, {ID: 2, Host: "b"}}}
+	v := clusterView{self: 1, policy: DefaultPolicy(), places: []Place{{ID: 1, Host: "a"}, {ID: 2, Host: "b"}}}
 	v.rule = v.policy.Rule(v.places)
 	var report Report
 	r := &Replicator{cfg: Config{}.withDefaults()}

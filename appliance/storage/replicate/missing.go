@@ -12,7 +12,7 @@ import (
 )
 
 // NoteMissing records that a blob was not found on this node, although the metadata expects it.
-func (r *Replicator) NoteMissing(d digest.Digest) { r.scans.lose(d) }
+func (r *Replicator) NoteMissing(d digest.Digest) { r.scans.markLost(d) }
 
 // Missing returns up to 100 blobs that were not found on this node and are still missing. It is for a node that has no
 // other holders to fetch them from, and so never scans. It forgets the blobs that are back, or no longer expected.

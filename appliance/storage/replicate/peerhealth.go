@@ -18,7 +18,7 @@ const (
 // peerHealth remembers which nodes failed and which sent wrong bytes.
 type peerHealth struct {
 	distrust     time.Duration // Config.Distrust
-	corrupt      recentEvents[corruption]
+	corrupt      recentEvents[corruptCopy]
 	corruptNodes recentEvents[meta.NodeID]
 	fails        recentEvents[meta.NodeID]
 	delays       recentEvents[meta.NodeID] // a small copy took longer than nudgeSmall
@@ -28,15 +28,15 @@ type peerHealth struct {
 	mixed recentEvents[digest.Digest]
 }
 
-// A corruption is a blob that a node sent with wrong bytes.
-type corruption struct {
+// A corruptCopy is a blob that a node sent with wrong bytes.
+type corruptCopy struct {
 	node   meta.NodeID
 	digest digest.Digest
 }
 
 func (t *peerHealth) init(distrust time.Duration) {
 	t.distrust = distrust
-	t.corrupt = newRecentEvents[corruption](liesMax)
+	t.corrupt = newRecentEvents[corruptCopy](liesMax)
 	t.corruptNodes = newRecentEvents[meta.NodeID](liesMax)
 	t.fails = newRecentEvents[meta.NodeID](liesMax)
 	t.delays = newRecentEvents[meta.NodeID](liesMax)
@@ -46,7 +46,7 @@ func (t *peerHealth) init(distrust time.Duration) {
 
 // sentCorruptBlob reports whether n recently sent wrong bytes for d.
 func (t *peerHealth) sentCorruptBlob(n meta.NodeID, d digest.Digest) bool {
-	return t.corrupt.since(corruption{n, d}, t.distrust)
+	return t.corrupt.since(corruptCopy{n, d}, t.distrust)
 }
 
 // sentCorrupt reports whether n recently sent wrong bytes for any blob.
@@ -63,6 +63,6 @@ func (t *peerHealth) silent(n meta.NodeID) bool { return t.slow(n) || t.silences
 
 // reportCorrupt records that n sent wrong bytes for d.
 func (t *peerHealth) reportCorrupt(n meta.NodeID, d digest.Digest) {
-	t.corrupt.note(corruption{n, d})
+	t.corrupt.note(corruptCopy{n, d})
 	t.corruptNodes.note(n)
 }

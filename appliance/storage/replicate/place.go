@@ -74,26 +74,29 @@ func candidates(d digest.Digest, size int64, places []Place, holders []meta.Node
 	return all
 }
 
-// A round is a search for places. Its fields are what must differ from the places that are chosen already.
-type round struct{ zones, machines bool }
+// A spreadConstraint limits a search for places. Its fields are what must differ from the places that are chosen
+// already.
+type spreadConstraint struct{ zones, machines bool }
 
-// clash reports whether the round must not choose p together with c.
-func (r round) clash(c candidate, p *Place) bool {
-	return c.Host == p.Host || r.zones && c.Zone == p.Zone || r.machines && c.sameMachine(*p)
+// conflicts reports whether the constraint forbids choosing p together with c.
+func (s spreadConstraint) conflicts(c candidate, p *Place) bool {
+	return c.Host == p.Host || s.zones && c.Zone == p.Zone || s.machines && c.sameMachine(*p)
 }
 
-// rounds returns the searches for places, the most demanding first.
-func rounds() []round { return []round{{true, true}, {true, false}, {false, true}, {false, false}} }
+// spreadConstraints returns the constraints for places, the most demanding first.
+func spreadConstraints() []spreadConstraint {
+	return []spreadConstraint{{true, true}, {true, false}, {false, true}, {false, false}}
+}
 
 // choose returns the nodes that the policy selects. It searches for the best a few times instead of sorting all,
 // because it runs for each blob on every node.
 func choose(from []candidate, policy Policy) []meta.NodeID {
 	n := policy.copies()
 	chosen := make([]candidate, 0, n)
-	clash := func(p *Place, r round) bool {
-		return slices.ContainsFunc(chosen, func(c candidate) bool { return r.clash(c, p) })
+	clash := func(p *Place, r spreadConstraint) bool {
+		return slices.ContainsFunc(chosen, func(c candidate) bool { return r.conflicts(c, p) })
 	}
-	all := rounds()
+	all := spreadConstraints()
 	if policy.Zone.MaxSkew <= 0 {
 		all = all[2:]
 	}

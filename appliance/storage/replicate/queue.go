@@ -8,15 +8,15 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A class is the urgency of a transfer.
-type class int
+// A priorityClass is the urgency of a transfer.
+type priorityClass int
 
 // These are the classes, the most urgent first.
 const (
-	classClient class = iota // a client reads the blob
-	classPush                // a push waits for copies of the blob
-	classRepair              // the blob has too few copies
-	classMove                // the blob has its copies, but not on the right nodes
+	classClient priorityClass = iota // a client reads the blob
+	classPush                        // a push waits for copies of the blob
+	classRepair                      // the blob has too few copies
+	classMove                        // the blob has its copies, but not on the right nodes
 )
 
 const (
@@ -31,33 +31,33 @@ const (
 	copiesApart = 3
 )
 
-// A lane limits how many transfers run concurrently. Each lane has its own limit, so that the repair of many large
+// A slotPool limits how many transfers run concurrently. Each pool has its own limit, so that the repair of many large
 // blobs does not delay a push.
-type lane int
+type slotPool int
 
 const (
-	laneClient lane = iota
-	lanePush
-	laneQuiet
-	lanes
+	poolClient slotPool = iota
+	poolPush
+	poolQuiet
+	pools
 )
 
-// lane returns the lane for transfers of a class.
-func (c class) lane() lane {
+// slotPool returns the pool for transfers of a class.
+func (c priorityClass) slotPool() slotPool {
 	switch c {
 	case classClient:
-		return laneClient
+		return poolClient
 	case classPush:
-		return lanePush
+		return poolPush
 	default:
-		return laneQuiet
+		return poolQuiet
 	}
 }
 
 // urgency returns the urgency for the limits of links. For a blob of an upstream, it is that of the upstream. Otherwise
 // it is 0 for clients, 2 for repairs and for pushes that no longer wait, and 3 for moves. While a push waits,
 // [transfer.urgency] returns 1.
-func (c class) urgency(from *Upstream) int {
+func (c priorityClass) urgency(from *Upstream) int {
 	if from != nil {
 		return from.Urgency
 	}
@@ -68,12 +68,12 @@ func (c class) urgency(from *Upstream) int {
 const buckets = (int(classMove) + 1) * copiesApart
 
 // bucket returns the queue for a transfer. It orders them by class, then by the number of copies.
-func bucket(c class, copies int) int {
+func bucket(c priorityClass, copies int) int {
 	return int(c)*copiesApart + min(max(copies, 1), copiesApart) - 1
 }
 
-// transfers has the running transfers and the queue.
-type transfers struct {
+// transferQueue has the running transfers and the queue.
+type transferQueue struct {
 	work signal // a transfer may be started
 
 	mu      sync.Mutex // never held during I/O
@@ -81,25 +81,25 @@ type transfers struct {
 	all     map[transferKey]*transfer
 	waiting [buckets]list.List // of *transfer
 	queued  int
-	free    [lanes]int // how many more transfers may run; may be negative after a pause
+	free    [pools]int // how many more transfers may run; may be negative after a pause
 	resting int        // transfers that pause and let others run
 	left    bool       // whether a transfer found no room in the queue
 
 	unrecorded int // transfers that are complete but cannot be recorded; they let others run, too
 }
 
-func (t *transfers) init(quiet int) {
+func (t *transferQueue) init(quiet int) {
 	t.work = newSignal()
 	t.all = make(map[transferKey]*transfer)
-	t.free = [lanes]int{clientsMax, pushesMax, quiet}
+	t.free = [pools]int{clientsMax, pushesMax, quiet}
 }
 
 // want queues a transfer of c, or raises the urgency of the existing one to class. If the queue is full, a later scan
 // tries again.
-func (t *transfers) want(c meta.BlobCopies, cl class) { t.wantFrom(c, nil, cl) }
+func (t *transferQueue) want(c meta.BlobCopies, cl priorityClass) { t.wantFrom(c, nil, cl) }
 
 // wantFrom is like want, for a blob that must come from one upstream.
-func (t *transfers) wantFrom(c meta.BlobCopies, from *Upstream, cl class) {
+func (t *transferQueue) wantFrom(c meta.BlobCopies, from *Upstream, cl priorityClass) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if tr := t.wantLocked(c, from, cl); tr != nil {
@@ -109,7 +109,7 @@ func (t *transfers) wantFrom(c meta.BlobCopies, from *Upstream, cl class) {
 
 // follow is like wantFrom for a client. The client must call leave when it has read enough. kept reports whether this
 // node should keep the blob. follow returns nil if the node is stopping.
-func (t *transfers) follow(c meta.BlobCopies, from *Upstream, kept bool) *transfer {
+func (t *transferQueue) follow(c meta.BlobCopies, from *Upstream, kept bool) *transfer {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	tr := t.wantLocked(c, from, classClient)
@@ -123,7 +123,7 @@ func (t *transfers) follow(c meta.BlobCopies, from *Upstream, kept bool) *transf
 }
 
 // wantLocked returns the transfer of c, and queues it if necessary. It returns nil if the queue is full or closed.
-func (t *transfers) wantLocked(c meta.BlobCopies, from *Upstream, cl class) *transfer {
+func (t *transferQueue) wantLocked(c meta.BlobCopies, from *Upstream, cl priorityClass) *transfer {
 	if t.closed {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (t *transfers) wantLocked(c meta.BlobCopies, from *Upstream, cl class) *tra
 }
 
 // pushLocked puts a transfer into a queue.
-func (t *transfers) pushLocked(tr *transfer, cl class, at int) {
+func (t *transferQueue) pushLocked(tr *transfer, cl priorityClass, at int) {
 	if cl < classRepair {
 		tr.urgent.Store(true)
 	}
@@ -164,7 +164,7 @@ func (t *transfers) pushLocked(tr *transfer, cl class, at int) {
 
 // evictLocked drops the last of the least urgent transfers, if it is less urgent than bucket at. It never drops
 // transfers of clients, because the number of connections limits those.
-func (t *transfers) evictLocked(at int) bool {
+func (t *transferQueue) evictLocked(at int) bool {
 	for b := buckets - 1; b > at && b >= bucket(classPush, 1); b-- {
 		if e := t.waiting[b].Back(); e != nil {
 			tr := e.Value.(*transfer)
@@ -177,32 +177,32 @@ func (t *transfers) evictLocked(at int) bool {
 }
 
 // removeLocked takes a transfer out of its queue.
-func (t *transfers) removeLocked(tr *transfer) {
+func (t *transferQueue) removeLocked(tr *transfer) {
 	t.waiting[tr.bucket].Remove(tr.element)
 	tr.element = nil
 	t.queued--
 }
 
 // dropLocked ends a queued transfer with err.
-func (t *transfers) dropLocked(tr *transfer, err error) {
+func (t *transferQueue) dropLocked(tr *transfer, err error) {
 	t.removeLocked(tr)
 	delete(t.all, tr.key())
 	tr.end(err)
 	tr.leave()
 }
 
-// next returns the most urgent transfer that may run now, and its lane. It returns nil if there is none. The caller
+// next returns the most urgent transfer that may run now, and its pool. It returns nil if there is none. The caller
 // must call done afterwards.
-func (t *transfers) next() (*transfer, lane) {
+func (t *transferQueue) next() (*transfer, slotPool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for b := range t.waiting {
-		l := class(b / copiesApart).lane()
+		l := priorityClass(b / copiesApart).slotPool()
 		if e := t.waiting[b].Front(); e != nil && t.free[l] > 0 {
 			tr := e.Value.(*transfer)
 			t.removeLocked(tr)
 			t.free[l]--
-			tr.lane = l
+			tr.pool = l
 			return tr, l
 		}
 	}
@@ -210,7 +210,7 @@ func (t *transfers) next() (*transfer, lane) {
 }
 
 // done ends a transfer that next has returned.
-func (t *transfers) done(tr *transfer, l lane) {
+func (t *transferQueue) done(tr *transfer, l slotPool) {
 	t.forget(tr)
 	tr.leave()
 	t.mu.Lock()
@@ -220,7 +220,7 @@ func (t *transfers) done(tr *transfer, l lane) {
 }
 
 // yieldSlot calls wait. Meanwhile another transfer may run instead of tr.
-func (t *transfers) yieldSlot(tr *transfer, wait func()) {
+func (t *transferQueue) yieldSlot(tr *transfer, wait func()) {
 	back := t.giveWay(tr, 0)
 	wait()
 	back()
@@ -228,14 +228,14 @@ func (t *transfers) yieldSlot(tr *transfer, wait func()) {
 
 // giveWay lets another transfer run instead of tr, beginning after the given time. The caller must call back when tr
 // continues.
-func (t *transfers) giveWay(tr *transfer, after time.Duration) (back func()) {
+func (t *transferQueue) giveWay(tr *transfer, after time.Duration) (back func()) {
 	var over, resting bool // guarded by t.mu
 	begin := func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		if resting = !over && t.resting < restingMax; resting {
 			t.resting++
-			t.free[tr.lane]++
+			t.free[tr.pool]++
 			t.work.set()
 		}
 	}
@@ -250,36 +250,36 @@ func (t *transfers) giveWay(tr *transfer, after time.Duration) (back func()) {
 		over = true
 		if resting {
 			t.resting--
-			t.free[tr.lane]--
+			t.free[tr.pool]--
 		}
 	}
 }
 
 // releaseSlot lets another transfer run instead of tr, whose blob is complete but cannot be recorded yet. It returns
 // the number of such transfers, and the caller must call recorded later. If there are too many already, it returns 0.
-func (t *transfers) releaseSlot(tr *transfer) int {
+func (t *transferQueue) releaseSlot(tr *transfer) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.unrecorded >= unrecordedMax {
 		return 0
 	}
 	t.unrecorded++
-	t.free[tr.lane]++
+	t.free[tr.pool]++
 	t.work.set()
 	return t.unrecorded
 }
 
 // recorded ends what releaseSlot began. It returns how many such transfers are left.
-func (t *transfers) recorded(tr *transfer) int {
+func (t *transferQueue) recorded(tr *transfer) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.unrecorded--
-	t.free[tr.lane]--
+	t.free[tr.pool]--
 	return t.unrecorded
 }
 
-// unread reports whether tr has no readers. If so, it also removes tr, so that no reader can join it later.
-func (t *transfers) unread(tr *transfer) bool {
+// removeIfUnread reports whether tr has no readers. If so, it also removes tr, so that no reader can join it later.
+func (t *transferQueue) removeIfUnread(tr *transfer) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if tr.readers() > 0 {
@@ -292,7 +292,7 @@ func (t *transfers) unread(tr *transfer) bool {
 }
 
 // forget removes tr, so that no reader joins it and a new transfer can start.
-func (t *transfers) forget(tr *transfer) {
+func (t *transferQueue) forget(tr *transfer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.all[tr.key()] == tr {
@@ -300,8 +300,8 @@ func (t *transfers) forget(tr *transfer) {
 	}
 }
 
-// abandoned reports whether nobody needs tr. If so, it also removes tr, so that no reader can join it later.
-func (t *transfers) abandoned(tr *transfer) bool {
+// removeIfAbandoned reports whether nobody needs tr. If so, it also removes tr, so that no reader can join it later.
+func (t *transferQueue) removeIfAbandoned(tr *transfer) bool {
 	if tr.kept.Load() || tr.readers() > 0 {
 		return false // the common case, without the lock that all transfers share
 	}
@@ -317,7 +317,7 @@ func (t *transfers) abandoned(tr *transfer) bool {
 }
 
 // drained reports whether a scan found the queue full, and the queue has room again.
-func (t *transfers) drained() bool {
+func (t *transferQueue) drained() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.left || t.queued > queueMax/2 {
@@ -327,16 +327,16 @@ func (t *transfers) drained() bool {
 	return true
 }
 
-// putOff records that a transfer ended because nothing may come for long. Then room in the queue is no reason for a
+// postpone records that a transfer ended because nothing may come for long. Then room in the queue is no reason for a
 // scan, which would only queue the same transfers again.
-func (t *transfers) putOff() {
+func (t *transferQueue) postpone() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.left = false
 }
 
 // close ends all queued transfers with err, and prevents new ones.
-func (t *transfers) close(err error) {
+func (t *transferQueue) close(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.closed = true

@@ -16,8 +16,8 @@ func blobHeldBy(name string, holders int) meta.BlobCopies {
 	return meta.BlobCopies{Digest: digest.FromString(name), Size: 1, Holders: make([]meta.NodeID, holders)}
 }
 
-func queue() *transfers {
-	var q transfers
+func queue() *transferQueue {
+	var q transferQueue
 	q.init(1 << 20)
 	return &q
 }
@@ -27,7 +27,7 @@ func TestTheMostUrgentTransferIsNext(t *testing.T) {
 	for _, w := range []struct {
 		name    string
 		holders int
-		class   class
+		class   priorityClass
 	}{
 		{"move", 2, classMove},
 		{"two copies", 2, classRepair},
@@ -58,7 +58,7 @@ func TestATransferIsAsUrgentAsTheMostUrgentWhoWantsIt(t *testing.T) {
 		q.want(b, classMove)
 		tr, _ := q.next()
 		for _, step := range []struct {
-			class       class
+			class       priorityClass
 			want, later int // at once, and when no push waits any more
 		}{
 			{classMove, 3, 3}, {classPush, 1, 2}, {classRepair, 2, 2}, {classPush, 1, 2}, {classClient, 0, 0}, {classMove, 0, 0},
@@ -115,7 +115,7 @@ func TestRoomThatIsLeftByWhatIsPutOffIsNotTold(t *testing.T) {
 		q.want(blobHeldBy(fmt.Sprint(i), 2), classRepair)
 	}
 	for tr, l := q.next(); tr != nil; tr, l = q.next() {
-		q.putOff()
+		q.postpone()
 		q.done(tr, l)
 	}
 	if q.drained() {
@@ -124,7 +124,7 @@ func TestRoomThatIsLeftByWhatIsPutOffIsNotTold(t *testing.T) {
 }
 
 func TestRepairDoesNotTakeThePlaceOfPushes(t *testing.T) {
-	var q transfers
+	var q transferQueue
 	q.init(1)
 	q.want(blobHeldBy("a", 1), classRepair)
 	q.want(blobHeldBy("b", 1), classRepair)
@@ -146,20 +146,20 @@ func TestRepairDoesNotTakeThePlaceOfPushes(t *testing.T) {
 func TestATransferThatIsNotAnsweredGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := queue()
-		tr := &transfer{lane: laneClient}
-		free := q.free[laneClient]
+		tr := &transfer{pool: poolClient}
+		free := q.free[poolClient]
 		quick := q.giveWay(tr, upstreamSoon)
 		quick()
 		slow := q.giveWay(tr, upstreamSoon)
 		<-time.After(2 * upstreamSoon)
 		q.mu.Lock()
-		got := q.free[laneClient]
+		got := q.free[poolClient]
 		q.mu.Unlock()
 		if got != free+1 {
 			t.Errorf("%d may run meanwhile, want %d", got, free+1)
 		}
-		if slow(); q.free[laneClient] != free || q.resting != 0 {
-			t.Errorf("%d may run afterwards, want %d", q.free[laneClient], free)
+		if slow(); q.free[poolClient] != free || q.resting != 0 {
+			t.Errorf("%d may run afterwards, want %d", q.free[poolClient], free)
 		}
 	})
 }

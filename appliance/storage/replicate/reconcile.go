@@ -82,7 +82,7 @@ func (r *Replicator) Lost(ctx context.Context, ds []digest.Digest) error {
 	if err != nil {
 		return fmt.Errorf("find other copies: %w", err)
 	}
-	r.arrived.join(copies)
+	r.arrived.addToHolders(copies)
 	r.metrics.lost.Add(float64(len(copies)))
 	v := r.currentView()
 	for _, c := range copies {
@@ -104,7 +104,7 @@ func (r *Replicator) Lost(ctx context.Context, ds []digest.Digest) error {
 		}
 		r.log.WarnContext(ctx, "copy of a blob lost", "digest", c.Digest, "copies", len(c.Holders))
 		switch wanted := slices.Contains(v.wanted(c), v.self); {
-		case wanted && v.takes(c):
+		case wanted && v.canStore(c):
 			r.transfers.want(c, classRepair)
 		case !wanted: // the copy belongs on another node, whose next scan may be an hour away
 			r.hint(c, v.lacking(c, r.health.failed))
@@ -115,7 +115,7 @@ func (r *Replicator) Lost(ctx context.Context, ds []digest.Digest) error {
 
 // adopt records blobs that are on this disk and in the metadata, if this node is not recorded as their holder.
 func (r *Replicator) adopt(ctx context.Context) error {
-	if !r.currentView().keeper() {
+	if !r.currentView().storesBlobs() {
 		return nil
 	}
 	self := r.cfg.Self()

@@ -174,15 +174,15 @@ type Replicator struct {
 	metrics *metrics
 	rate    *blobstore.Rate
 
-	transfers transfers
-	health    peerHealth
-	outbox    outbox
-	inbox     inbox
-	announced announcements
-	arrived   arrivals
-	scans     scans
-	census    census
-	sends     recentEvents[digest.Digest] // large blobs that other nodes are reading from this disk
+	transfers   transferQueue
+	health      peerHealth
+	outbox      hintOutbox
+	inbox       hintInbox
+	announced   unrecordedBlobs
+	arrived     unrecordedCopies
+	scans       scanScheduler
+	groupsCache groupsCache
+	sends       recentEvents[digest.Digest] // large blobs that other nodes are reading from this disk
 }
 
 // New returns a Replicator. It does nothing by itself until [Replicator.Run] is called.

@@ -38,8 +38,8 @@ type Report struct {
 	Dropped int       // those of Surplus that it has dropped
 }
 
-// scans decides when to scan all blobs.
-type scans struct {
+// scanScheduler decides when to scan all blobs.
+type scanScheduler struct {
 	soon     signal      // something may have changed
 	failed   signal      // a fetch, a report or a scan has failed
 	seen     atomic.Bool // whether there are other nodes
@@ -54,21 +54,21 @@ type scans struct {
 	due  map[digest.Digest]bool // blobs that the last scan has queued and that have not arrived, at most queueMax
 }
 
-func (s *scans) init() {
+func (s *scanScheduler) init() {
 	s.soon, s.failed = newSignal(), newSignal()
 	s.gone = make(map[digest.Digest]bool)
 	s.due = make(map[digest.Digest]bool)
 }
 
 // begin forgets the blobs that the last scan has queued.
-func (s *scans) begin() {
+func (s *scanScheduler) begin() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clear(s.due)
 }
 
 // expect records that a scan queues d.
-func (s *scans) expect(d digest.Digest) {
+func (s *scanScheduler) expect(d digest.Digest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.due) < queueMax {
@@ -78,7 +78,7 @@ func (s *scans) expect(d digest.Digest) {
 
 // arrived records that this node has become a holder of d. After the last expected blob it starts a scan, because the
 // report still counts these blobs.
-func (s *scans) arrived(d digest.Digest) {
+func (s *scanScheduler) arrived(d digest.Digest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.due[d] && len(s.due) == 1 {
@@ -88,14 +88,14 @@ func (s *scans) arrived(d digest.Digest) {
 }
 
 // clusterFormed must be called when there are other nodes. The first call starts a scan.
-func (s *scans) clusterFormed() {
+func (s *scanScheduler) clusterFormed() {
 	if !s.seen.Swap(true) {
 		s.soon.set()
 	}
 }
 
-// lose records that d is not on this disk, though the metadata expects it.
-func (s *scans) lose(d digest.Digest) {
+// markLost records that d is not on this disk, though the metadata expects it.
+func (s *scanScheduler) markLost(d digest.Digest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.gone) < scanPage {
@@ -105,7 +105,7 @@ func (s *scans) lose(d digest.Digest) {
 }
 
 // requeueLost puts back lost blobs that could not be reported.
-func (s *scans) requeueLost(ds []digest.Digest) {
+func (s *scanScheduler) requeueLost(ds []digest.Digest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range ds {
@@ -115,7 +115,7 @@ func (s *scans) requeueLost(ds []digest.Digest) {
 }
 
 // takeLost returns the lost blobs, and removes them from the list.
-func (s *scans) takeLost() (ds []digest.Digest) {
+func (s *scanScheduler) takeLost() (ds []digest.Digest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for d := range s.gone {
@@ -246,7 +246,7 @@ func (r *Replicator) waitForNextScan(
 				again = failed.C
 			}
 		case <-changed:
-			if (report.Held > report.Dropped || r.scans.took.Load()) && !r.currentView().keeper() {
+			if (report.Held > report.Dropped || r.scans.took.Load()) && !r.currentView().storesBlobs() {
 				return pause(ctx, drainPause) // other nodes may have copies now that allow this one to drop its own
 			}
 			changed = r.cfg.Meta.Changed()
@@ -303,7 +303,7 @@ func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err 
 
 // considerPage checks some blobs. It returns those that this node holds without need, and those that lack copies.
 func (r *Replicator) considerPage(
-	v view, page []meta.BlobCopies, report *Report,
+	v clusterView, page []meta.BlobCopies, report *Report,
 ) (surplus []meta.BlobCopies, lacking []digest.Digest) {
 	for _, c := range page {
 		if c.Elsewhere { // clients fetch it when they read it
@@ -321,7 +321,7 @@ func (r *Replicator) considerPage(
 }
 
 // checkBlob checks one blob. It returns true if this node holds the blob without need.
-func (r *Replicator) checkBlob(v view, c meta.BlobCopies, report *Report) (surplus bool) {
+func (r *Replicator) checkBlob(v clusterView, c meta.BlobCopies, report *Report) (surplus bool) {
 	report.Blobs++
 	short := v.underReplicated(c)
 	if short {
@@ -341,7 +341,7 @@ func (r *Replicator) checkBlob(v view, c meta.BlobCopies, report *Report) (surpl
 	if !held {
 		// A blob with enough copies moves only when it is old enough to stay. Most blobs that are soon replaced never move.
 		settled := older(c.Created, r.cfg.Surplus)
-		if (short || settled) && v.keeper() && slices.Contains(v.wanted(c), v.self) {
+		if (short || settled) && v.storesBlobs() && slices.Contains(v.wanted(c), v.self) {
 			report.Fetch++
 			r.scans.expect(c.Digest)
 			cl := classMove
@@ -355,13 +355,13 @@ func (r *Replicator) checkBlob(v view, c meta.BlobCopies, report *Report) (surpl
 	report.Held++
 	others := slices.DeleteFunc(slices.Clone(c.Holders), func(id meta.NodeID) bool { return id == v.self })
 	if !v.rule.meets(v.counted(others)) {
-		if !v.keeper() { // this node is draining, and the others may not know that they must fetch the blob
+		if !v.storesBlobs() { // this node is draining, and the others may not know that they must fetch the blob
 			r.hint(c, v.lacking(c, r.health.failed))
 		}
 		return false
 	}
 	// While a copy is being moved to the right node, this copy may be its source.
-	if v.keeper() && (slices.Contains(v.wanted(c), v.self) || len(v.missing(c)) > 0) {
+	if v.storesBlobs() && (slices.Contains(v.wanted(c), v.self) || len(v.missing(c)) > 0) {
 		return false
 	}
 	report.Surplus++
@@ -370,7 +370,7 @@ func (r *Replicator) checkBlob(v view, c meta.BlobCopies, report *Report) (surpl
 
 // holdersUnreachable reports whether all holders of c have been unreachable for long. A draining node still counts as
 // reachable here, though its copies do not count.
-func (r *Replicator) holdersUnreachable(v view, c meta.BlobCopies) bool {
+func (r *Replicator) holdersUnreachable(v clusterView, c meta.BlobCopies) bool {
 	return len(v.counted(c.Holders)) == 0 && !slices.ContainsFunc(c.Holders, func(id meta.NodeID) bool {
 		return id == v.self || !r.cfg.Condition(id).Away
 	})
@@ -381,10 +381,10 @@ const dropsMax = 100_000
 
 // appendDroppable appends the surplus copies that need not wait any longer.
 func (r *Replicator) appendDroppable(
-	ctx context.Context, drops []meta.BlobCopies, v view, surplus []meta.BlobCopies, steady bool,
+	ctx context.Context, drops []meta.BlobCopies, v clusterView, surplus []meta.BlobCopies, steady bool,
 ) []meta.BlobCopies {
 	for _, c := range surplus {
-		if len(drops) < dropsMax && (!v.keeper() || steady && r.aged(ctx, c.Digest)) {
+		if len(drops) < dropsMax && (!v.storesBlobs() || steady && r.aged(ctx, c.Digest)) {
 			drops = append(drops, c)
 		}
 	}
@@ -395,7 +395,7 @@ func (r *Replicator) appendDroppable(
 // stay if several nodes drop the same blob at once (I1).
 func (r *Replicator) dropSurplus(ctx context.Context, surplus []meta.BlobCopies, report *Report) error {
 	// A node that leaves needs no approval, because its removal may be what ends a suspension.
-	if len(surplus) > 0 && r.currentView().keeper() {
+	if len(surplus) > 0 && r.currentView().storesBlobs() {
 		if err := r.cfg.Meta.ApproveDeletion(ctx); err != nil {
 			r.log.DebugContext(ctx, "keeping surplus copies", "err", err) // the status has the reason
 			return ctx.Err()
@@ -409,7 +409,7 @@ func (r *Replicator) dropSurplus(ctx context.Context, surplus []meta.BlobCopies,
 	return nil
 }
 
-func (r *Replicator) dropPage(ctx context.Context, v view, page []meta.BlobCopies, report *Report) error {
+func (r *Replicator) dropPage(ctx context.Context, v clusterView, page []meta.BlobCopies, report *Report) error {
 	var ds []digest.Digest
 	of := make(map[digest.Digest]meta.BlobCopies, len(page))
 	for _, c := range page {

@@ -12,7 +12,7 @@ import (
 // BenchmarkConsider is what a look at all blobs costs for each of them on a node of
 // 100, without reading it from the metadata: one of the figures of doc/sizing.md.
 func BenchmarkConsider(b *testing.B) {
-	r, v := new(Replicator), view{self: 1, policy: DefaultPolicy()}
+	r, v := new(Replicator), clusterView{self: 1, policy: DefaultPolicy()}
 	for i := range 100 {
 		v.places = append(v.places, Place{
 			ID: meta.NodeID(i + 1), Host: fmt.Sprint("n", i), Zone: fmt.Sprint("z", i%3), Capacity: 1 << 40,

@@ -59,7 +59,7 @@ func (r *Replicator) sendSmall(ctx context.Context, n meta.Node, all hints) (res
 // start records them.
 func (r *Replicator) Accept(ctx context.Context, blobs map[digest.Digest][]byte) (stored []digest.Digest) {
 	r.scans.clusterFormed()
-	if !r.currentView().keeper() {
+	if !r.currentView().storesBlobs() {
 		return nil
 	}
 	var mu sync.Mutex // guards stored
@@ -107,47 +107,47 @@ func (r *Replicator) accept(ctx context.Context, d digest.Digest, b []byte) (*bl
 	return pin, err
 }
 
-// arrivals are blobs that other nodes have stored, but may not have recorded yet. They count as copies, because the
-// nodes have them durably and keep them. So a push needs no entry of the log for its copies.
-type arrivals struct {
+// unrecordedCopies are blobs that other nodes have stored, but may not have recorded yet. They count as copies, because
+// the nodes have them durably and keep them. So a push needs no entry of the log for its copies.
+type unrecordedCopies struct {
 	mu          sync.Mutex
 	now, before map[digest.Digest][]meta.NodeID // before is at least as old as begun
 	begun       time.Time                       // when now was empty
 	more        chan struct{}                   // closed by the next call of add
 }
 
-func (a *arrivals) init() { a.more = make(chan struct{}) }
+func (u *unrecordedCopies) init() { u.more = make(chan struct{}) }
 
 // add records that node n has stored ds.
-func (a *arrivals) add(n meta.NodeID, ds []digest.Digest) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if time.Since(a.begun) >= arrivedFor {
-		a.before = a.now
-		a.now = make(map[digest.Digest][]meta.NodeID)
-		a.begun = time.Now()
+func (u *unrecordedCopies) add(n meta.NodeID, ds []digest.Digest) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if time.Since(u.begun) >= arrivedFor {
+		u.before = u.now
+		u.now = make(map[digest.Digest][]meta.NodeID)
+		u.begun = time.Now()
 	}
 	for _, d := range ds {
-		a.now[d] = append(a.now[d], n)
+		u.now[d] = append(u.now[d], n)
 	}
-	close(a.more)
-	a.more = make(chan struct{})
+	close(u.more)
+	u.more = make(chan struct{})
 }
 
-// rising returns a channel that is closed by the next call of add.
-func (a *arrivals) rising() <-chan struct{} {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.more
+// changed returns a channel that is closed by the next call of add.
+func (u *unrecordedCopies) changed() <-chan struct{} {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.more
 }
 
-// join adds the nodes that have stored the blobs to their holders.
-func (a *arrivals) join(copies []meta.BlobCopies) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+// addToHolders adds the nodes that have stored the blobs to their holders.
+func (u *unrecordedCopies) addToHolders(copies []meta.BlobCopies) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
 	for i := range copies {
 		c := &copies[i]
-		for _, n := range slices.Concat(a.now[c.Digest], a.before[c.Digest]) {
+		for _, n := range slices.Concat(u.now[c.Digest], u.before[c.Digest]) {
 			if !slices.Contains(c.Holders, n) {
 				c.Holders = append(slices.Clip(c.Holders), n)
 			}

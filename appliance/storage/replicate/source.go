@@ -20,9 +20,9 @@ var errLie = errors.New("wrong bytes")
 // stallBytes is the least number of bytes that a transfer must receive within Config.Stall.
 const stallBytes = 64 << 10
 
-// A body is a blob that another node or an upstream sends.
-type body struct {
-	*guarded
+// A blobBody is a blob that another node or an upstream sends.
+type blobBody struct {
+	*stallReader
 	node    meta.Node
 	cancel  context.CancelFunc
 	close   func() error
@@ -32,7 +32,7 @@ type body struct {
 }
 
 // Read implements [io.Reader]. It waits until the limits of the link allow it; that time does not count as a stall.
-func (b *body) Read(p []byte) (int, error) {
+func (b *blobBody) Read(p []byte) (int, error) {
 	if b.turn != nil {
 		n, err := b.turn(len(p))
 		if err != nil {
@@ -40,18 +40,18 @@ func (b *body) Read(p []byte) (int, error) {
 		}
 		p = p[:n]
 	}
-	return b.guarded.Read(p)
+	return b.stallReader.Read(p)
 }
 
 // Close implements [io.Closer].
-func (b *body) Close() error {
+func (b *blobBody) Close() error {
 	b.cancel()
 	return b.close()
 }
 
-// An answer is the result of a request for a blob.
-type answer struct {
-	body *body
+// A blobResponse is the result of a request for a blob.
+type blobResponse struct {
+	body *blobBody
 	node meta.Node
 	err  error
 }
@@ -65,8 +65,8 @@ const pausesMax = 4
 // whenever a link decides whether bytes may come.
 func (r *Replicator) ask(
 	ctx context.Context, nodes []meta.Node, c meta.BlobCopies, offset int64, urgency func() int,
-) (b *body, tried int, err error) {
-	answers := make(chan answer, len(nodes)) // has room for all, so that late answers do not block
+) (b *blobBody, tried int, err error) {
+	answers := make(chan blobResponse, len(nodes)) // has room for all, so that late answers do not block
 	cancels := make([]context.CancelFunc, 0, len(nodes))
 	waiting := 0
 	next := func() {
@@ -126,7 +126,7 @@ func (r *Replicator) pause(nodes int) time.Duration {
 }
 
 // drop closes the bodies of n late answers.
-func drop(answers <-chan answer, n int) {
+func drop(answers <-chan blobResponse, n int) {
 	for range n {
 		if a := <-answers; a.err == nil {
 			_ = a.body.Close() // nothing was read
@@ -137,7 +137,7 @@ func drop(answers <-chan answer, n int) {
 // askOne requests a blob from one node.
 func (r *Replicator) askOne(
 	ctx context.Context, cancel context.CancelFunc, n meta.Node, c meta.BlobCopies, offset int64, urgency func() int,
-) answer {
+) blobResponse {
 	late := time.AfterFunc(r.cfg.Stall, cancel)
 	raw, size, err := r.cfg.Peers.Blob(ctx, n, c.Digest, offset, urgency())
 	silent := !late.Stop()
@@ -155,11 +155,11 @@ func (r *Replicator) askOne(
 		if errors.Is(err, blobstore.ErrNotFound) && !slices.Contains(c.Holders, n.ID) {
 			err = errors.New(err.Error()) // hides ErrNotFound, because this node was never recorded as a holder
 		}
-		return answer{node: n, err: err}
+		return blobResponse{node: n, err: err}
 	}
-	b := &body{guarded: r.guard(raw, cancel, c.Size-offset), node: n, cancel: cancel, close: raw.Close}
+	b := &blobBody{stallReader: r.guard(raw, cancel, c.Size-offset), node: n, cancel: cancel, close: raw.Close}
 	b.pace(ctx, urgency, peerTurnMax)
-	return answer{node: n, body: b}
+	return blobResponse{node: n, body: b}
 }
 
 // recordCorruptSender records that n sent wrong bytes for d. It also sends n a hint about d, which makes n check its
@@ -171,9 +171,9 @@ func (r *Replicator) recordCorruptSender(ctx context.Context, n meta.Node, d dig
 	r.log.ErrorContext(ctx, "node sent wrong bytes", "node", n.Name, "digest", d, "err", err)
 }
 
-// A guarded reader cancels its request if there is no progress. It returns an error if it gets more bytes than
+// A stallReader cancels its request if there is no progress. It returns an error if it gets more bytes than
 // announced.
-type guarded struct {
+type stallReader struct {
 	from   io.Reader
 	cancel context.CancelFunc
 	stall  time.Duration // the limit for receiving stallBytes
@@ -186,9 +186,9 @@ type guarded struct {
 	since int64         // how many of them have come
 }
 
-// guard returns a guarded reader for n bytes.
-func (r *Replicator) guard(from io.Reader, cancel context.CancelFunc, n int64) *guarded {
-	g := &guarded{from: from, cancel: cancel, stall: r.cfg.Stall, pause: r.cfg.Stall, left: n}
+// guard returns a stallReader for n bytes.
+func (r *Replicator) guard(from io.Reader, cancel context.CancelFunc, n int64) *stallReader {
+	g := &stallReader{from: from, cancel: cancel, stall: r.cfg.Stall, pause: r.cfg.Stall, left: n}
 	g.timer = time.AfterFunc(g.stall, cancel)
 	g.timer.Stop()
 	return g
@@ -196,19 +196,19 @@ func (r *Replicator) guard(from io.Reader, cancel context.CancelFunc, n int64) *
 
 // Read implements [io.Reader]. Only the time in this method counts, so that a slow reader does not look like a slow
 // source.
-func (g *guarded) Read(p []byte) (n int, err error) {
+func (r *stallReader) Read(p []byte) (n int, err error) {
 	begun := time.Now()
-	g.timer.Reset(max(min(g.stall-g.spent, g.pause), g.first, 1))
-	n, err = g.from.Read(p)
-	g.timer.Stop()
-	if g.first == 0 {
-		g.spent += time.Since(begun)
+	r.timer.Reset(max(min(r.stall-r.spent, r.pause), r.first, 1))
+	n, err = r.from.Read(p)
+	r.timer.Stop()
+	if r.first == 0 {
+		r.spent += time.Since(begun)
 	}
-	g.first = 0
-	if g.since += int64(n); g.since >= stallBytes {
-		g.spent, g.since = 0, 0
+	r.first = 0
+	if r.since += int64(n); r.since >= stallBytes {
+		r.spent, r.since = 0, 0
 	}
-	if g.left -= int64(n); g.left < 0 {
+	if r.left -= int64(n); r.left < 0 {
 		return n, fmt.Errorf("more bytes than announced: %w", errLie)
 	}
 	return n, err

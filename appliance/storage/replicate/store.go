@@ -159,7 +159,7 @@ func (s *Store) find(d digest.Digest, absent error) (c meta.BlobCopies, found bo
 		return c, false, err
 	}
 	if errors.Is(absent, blobstore.ErrNotFound) && slices.Contains(copies[0].Holders, s.r.cfg.Self()) {
-		s.r.scans.lose(d) // the caller did not find it on this disk
+		s.r.scans.markLost(d) // the caller did not find it on this disk
 	}
 	return copies[0], true, nil
 }
@@ -188,7 +188,7 @@ func (r *Replicator) openAway(
 	ctx context.Context, c meta.BlobCopies, from *Upstream, tries int,
 ) (io.ReadSeekCloser, error) {
 	v := r.currentView()
-	at := v.at(v.self)
+	at := v.indexOf(v.self)
 	if at < 0 || !v.places[at].hasRoomFor(c.Size) {
 		if at >= 0 && from != nil {
 			r.metrics.unkept.Inc()
@@ -199,7 +199,7 @@ func (r *Replicator) openAway(
 	if tr == nil {
 		return nil, fmt.Errorf("open blob %s: %w", c.Digest, errStopped)
 	}
-	f := &follower{tr: tr, ahead: aheadPauses * r.cfg.Hedge, done: ctx.Done(), cause: ctx.Err}
+	f := &transferReader{tr: tr, ahead: aheadPauses * r.cfg.Hedge, done: ctx.Done(), cause: ctx.Err}
 	if from != nil {
 		f.tail = func(p []byte, off int64) (int, <-chan struct{}) { return r.readTail(ctx, tr, p, off) }
 	}

@@ -12,9 +12,9 @@ const (
 	tailMax   = 8 << 20
 )
 
-// A tail has the end of a blob, ahead of its transfer from an upstream. Partial pulls begin there, with the table of
-// contents. All readers of the transfer share the tail. It is safe for concurrent use.
-type tail struct {
+// A tailBuffer has the end of a blob, ahead of its transfer from an upstream. Partial pulls begin there, with the table
+// of contents. All readers of the transfer share the tail. It is safe for concurrent use.
+type tailBuffer struct {
 	mu      sync.Mutex
 	bytes   []byte        // the end of the blob; it is replaced, never changed
 	growing chan struct{} // closed when the running download ends; nil if there is none

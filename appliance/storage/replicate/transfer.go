@@ -25,16 +25,16 @@ type transfer struct {
 	urgent atomic.Bool     // whether Config.Rate does not apply
 	kept   atomic.Bool     // whether this node needs the blob even without readers
 	hidden bool            // whether readers must wait for the verified blob; only the fetching goroutine uses it
-	lane   lane            // in which it runs
+	pool   slotPool        // in which it runs
 	least  atomic.Int64    // the lowest urgency of all who want it, except pushes
 
 	awaited chan struct{} // closed when least becomes 0
 
 	pushed atomic.Pointer[time.Time] // when a push last wanted it; nil if none did
 
-	tail tail // only of a transfer from an upstream
+	tail tailBuffer // only of a transfer from an upstream
 
-	// Guarded by transfers.mu.
+	// Guarded by transferQueue.mu.
 	bucket  int           // in which it waits
 	element *list.Element // in the bucket; nil while it runs
 
@@ -58,8 +58,8 @@ func newTransfer(c meta.BlobCopies, from *Upstream) *transfer {
 // containerd gives up on a request after 30 s without an answer, but repeats a request that was answered with 503.
 const pushWaits = 20 * time.Second
 
-// wantedBy records that the transfer is wanted with class c. The caller must hold transfers.mu.
-func (t *transfer) wantedBy(c class, from *Upstream) {
+// wantedBy records that the transfer is wanted with class c. The caller must hold transferQueue.mu.
+func (t *transfer) wantedBy(c priorityClass, from *Upstream) {
 	if urgency := int64(c.urgency(from)); urgency < t.least.Load() {
 		t.least.Store(urgency)
 		if urgency == 0 {
@@ -141,7 +141,7 @@ func (t *transfer) end(err error) {
 	t.wakeLocked()
 }
 
-// join adds a reader. The caller must hold transfers.mu, so that no reader joins a transfer that was removed.
+// join adds a reader. The caller must hold transferQueue.mu, so that no reader joins a transfer that was removed.
 func (t *transfer) join() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

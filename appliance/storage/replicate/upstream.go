@@ -71,7 +71,7 @@ func (s *Store) OpenFrom(ctx context.Context, b meta.Blob, from *Upstream) (io.R
 
 // Fetch queues the transfer of a blob from an upstream, with the lowest urgency.
 func (r *Replicator) Fetch(b meta.Blob, from *Upstream) {
-	if v := r.currentView(); v.takes(unheld(b)) {
+	if v := r.currentView(); v.canStore(unheld(b)) {
 		r.transfers.wantFrom(unheld(b), from, classMove)
 	}
 }
@@ -99,7 +99,7 @@ const anySize = -1
 // askUpstream opens the blob c of an upstream at an offset.
 func (r *Replicator) askUpstream(
 	ctx context.Context, from *Upstream, c meta.BlobCopies, offset int64, urgency func() int,
-) (*body, error) {
+) (*blobBody, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	late := time.AfterFunc(upstreamMax, cancel)
 	raw, size, err := from.Open(ctx, offset, urgency())
@@ -119,8 +119,8 @@ func (r *Replicator) askUpstream(
 	}
 	guarded := r.guard(raw, cancel, c.Size-offset)
 	guarded.first = upstreamMax
-	b := &body{
-		guarded: guarded, node: meta.Node{Name: from.Name}, cancel: cancel, close: raw.Close,
+	b := &blobBody{
+		stallReader: guarded, node: meta.Node{Name: from.Name}, cancel: cancel, close: raw.Close,
 		unsized: size < 0,
 	}
 	b.pace(ctx, urgency, turnMax)
@@ -151,7 +151,7 @@ func putOff(err error) time.Duration {
 }
 
 // pace makes reads of a [Paced] body wait until they are allowed. most is how long they may have to wait.
-func (b *body) pace(ctx context.Context, urgency func() int, most time.Duration) {
+func (b *blobBody) pace(ctx context.Context, urgency func() int, most time.Duration) {
 	if paced, is := b.from.(Paced); is {
 		b.turn = func(n int) (int, error) { return turn(ctx, paced, n, urgency, most) }
 	}
@@ -175,7 +175,7 @@ func turn(ctx context.Context, of Paced, n int, urgency func() int, most time.Du
 
 // askSized is like askUpstream, but fails if the upstream does not announce the length. It is for readers that get the
 // bytes unverified.
-func (r *Replicator) askSized(ctx context.Context, from *Upstream, c meta.BlobCopies, offset int64) (*body, error) {
+func (r *Replicator) askSized(ctx context.Context, from *Upstream, c meta.BlobCopies, offset int64) (*blobBody, error) {
 	b, err := r.askUpstream(ctx, from, c, offset, func() int { return from.Urgency })
 	if err == nil && b.unsized {
 		return nil, errors.Join(fmt.Errorf("%s does not announce the length of the blob: %w", from.Name, errLie), b.Close())
@@ -185,15 +185,15 @@ func (r *Replicator) askSized(ctx context.Context, from *Upstream, c meta.BlobCo
 
 // pullRest fetches the part of the blob that u does not have yet. If the transfer fails, the received part is kept for
 // the next one. It is not kept if its length was never announced, or if the disk has no room. first is
-// as in [part].
-func (r *Replicator) pullRest(ctx context.Context, tr *transfer, u *blobstore.Upload, first *body) error {
+// as in [downloadTarget].
+func (r *Replicator) pullRest(ctx context.Context, tr *transfer, u *blobstore.Upload, first *blobBody) error {
 	if n := u.Size(); n > 0 {
 		tr.grow(n)
 		if n == tr.copies.Size {
 			return nil
 		}
 	}
-	err := r.pullFrom(ctx, tr, u, part{tr.from, tr.copies, first})
+	err := r.pullFrom(ctx, tr, u, downloadTarget{tr.from, tr.copies, first})
 	some := u.Size() >= stallBytes && !tr.hidden
 	if err != nil && some && !errors.Is(err, errLie) && !isLocalDiskError(err) {
 		_ = u.Close() // keeps the upload; if that fails, the next transfer starts from the beginning
@@ -201,16 +201,16 @@ func (r *Replicator) pullRest(ctx context.Context, tr *transfer, u *blobstore.Up
 	return err
 }
 
-// A part is what a transfer downloads: its blob, or a delta.
-type part struct {
+// A downloadTarget is what a transfer downloads: its blob, or a delta.
+type downloadTarget struct {
 	from   *Upstream
 	copies meta.BlobCopies
-	first  *body // an answer that is open already, or nil; pullFrom closes it
+	first  *blobBody // an answer that is open already, or nil; pullFrom closes it
 }
 
 // pullPart appends one answer of the upstream. answered reports whether there was one.
 func (r *Replicator) pullPart(
-	ctx context.Context, tr *transfer, u *blobstore.Upload, p *part,
+	ctx context.Context, tr *transfer, u *blobstore.Upload, p *downloadTarget,
 ) (answered bool, err error) {
 	b := p.first
 	p.first = nil
@@ -231,7 +231,7 @@ func (r *Replicator) pullPart(
 // pullFrom appends what the upstream sends. If a connection breaks, it continues with the next one: always after some
 // progress, and otherwise as Upstream.Retry says. It does not repeat a failed Upstream.Open, because the upstream does
 // so itself. While the upstream must not be asked, pullFrom waits.
-func (r *Replicator) pullFrom(ctx context.Context, tr *transfer, u *blobstore.Upload, p part) error {
+func (r *Replicator) pullFrom(ctx context.Context, tr *transfer, u *blobstore.Upload, p downloadTarget) error {
 	again := tr.from.retry()
 	for {
 		before := u.Size()
@@ -245,7 +245,7 @@ func (r *Replicator) pullFrom(ctx context.Context, tr *transfer, u *blobstore.Up
 		case ctx.Err() != nil, isLocalDiskError(err), errors.Is(err, errLie):
 			return err
 		case errors.As(err, &later):
-			if tr.from.Retried && u.Size() == 0 && r.transfers.unread(tr) {
+			if tr.from.Retried && u.Size() == 0 && r.transfers.removeIfUnread(tr) {
 				return err
 			}
 			r.transfers.yieldSlot(tr, func() { pause(ctx, min(later.After, turnEvery)) })
@@ -255,7 +255,7 @@ func (r *Replicator) pullFrom(ctx context.Context, tr *transfer, u *blobstore.Up
 		case u.Size()-before >= stallBytes:
 			again = tr.from.retry()
 		case answered && again(ctx, err):
-		case errors.Is(err, context.Canceled): // by the guarded reader
+		case errors.Is(err, context.Canceled): // by the stallReader
 			return fmt.Errorf("%s makes no progress: %w", tr.from.Name, blobstore.ErrUnavailable)
 		default:
 			return err
@@ -267,7 +267,7 @@ func (r *Replicator) pullFrom(ctx context.Context, tr *transfer, u *blobstore.Up
 // logResumed logs that a download from an upstream continues after err.
 func (r *Replicator) logResumed(ctx context.Context, tr *transfer, offset int64, err error) {
 	log := r.log.With("digest", tr.copies.Digest, "from", tr.from.Name, "offset", offset)
-	if errors.Is(err, context.Canceled) { // by the guarded reader
+	if errors.Is(err, context.Canceled) { // by the stallReader
 		log.WarnContext(ctx, "download stalled, retrying on a new connection")
 		return
 	}

@@ -28,44 +28,45 @@ func (s *Store) OpenHeld(ctx context.Context, d digest.Digest, off int64) (io.Re
 	return s.r.openStream(ctx, c, nil, off)
 }
 
-// An arriving blob may give bytes to its reader before their digest was compared.
-type arriving interface {
+// An unverifiedBlob may give bytes to its reader before their digest was compared.
+type unverifiedBlob interface {
 	// AwaitVerified returns nil when all bytes that can be read were compared with the digest. The caller must not have
 	// read before.
 	AwaitVerified() error
 }
 
-// AwaitVerified implements arriving.
-func (f *follower) AwaitVerified() error {
-	for f.other == nil {
+// AwaitVerified implements unverifiedBlob.
+func (r *transferReader) AwaitVerified() error {
+	for r.other == nil {
 		// The last byte can be read only after the comparison.
-		_, wait, err := f.tr.readAt(make([]byte, 1), max(0, f.tr.copies.Size-1))
+		_, wait, err := r.tr.readAt(make([]byte, 1), max(0, r.tr.copies.Size-1))
 		switch {
 		case err == io.EOF, err == nil && wait == nil: //nolint:errorlint // io.Reader: the end is this very value
-			f.instead = func(err error, _ int64) (io.ReadSeekCloser, error) { return nil, err } // no other bytes
+			r.instead = func(err error, _ int64) (io.ReadSeekCloser, error) { return nil, err } // no other bytes
 			return nil
 		case err != nil:
-			if f.other, err = f.instead(err, f.off); err != nil {
+			if r.other, err = r.instead(err, r.off); err != nil {
 				return err
 			}
 			continue
 		}
 		select {
 		case <-wait:
-		case <-f.done:
-			return f.cause()
+		case <-r.done:
+			return r.cause()
 		}
 	}
-	if other, is := f.other.(arriving); is {
+	if other, is := r.other.(unverifiedBlob); is {
 		return other.AwaitVerified()
 	}
 	return nil
 }
 
-// AwaitVerified implements arriving. The bytes of an upstream cannot be verified first, because a stream keeps nothing.
-func (s *stream) AwaitVerified() error {
-	if s.foreign {
-		return fmt.Errorf("store blob %s to verify it: %w", s.copies.Digest, blobstore.ErrFull)
+// AwaitVerified implements unverifiedBlob. The bytes of an upstream cannot be verified first, because a stream keeps
+// nothing.
+func (r *remoteReader) AwaitVerified() error {
+	if r.foreign {
+		return fmt.Errorf("store blob %s to verify it: %w", r.copies.Digest, blobstore.ErrFull)
 	}
 	return nil
 }

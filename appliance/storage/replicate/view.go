@@ -8,8 +8,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A view is what this node knows of all nodes at one moment. Each decision about a blob uses one view.
-type view struct {
+// A clusterView is what this node knows of all nodes at one moment. Each decision about a blob uses one view.
+type clusterView struct {
 	self   meta.NodeID
 	nodes  []meta.Node // all nodes that are not removed, by ID; shared, so it must not be changed
 	places []Place     // the nodes that should hold blobs
@@ -18,8 +18,8 @@ type view struct {
 }
 
 // currentView returns the current view.
-func (r *Replicator) currentView() view {
-	v := view{self: r.cfg.Self(), policy: r.cfg.Policy()}
+func (r *Replicator) currentView() clusterView {
+	v := clusterView{self: r.cfg.Self(), policy: r.cfg.Policy()}
 	for _, n := range r.cfg.Meta.Nodes() {
 		if n.Gone() {
 			continue
@@ -53,20 +53,20 @@ func (r *Replicator) alone() bool {
 	return living < 2
 }
 
-// keeper reports whether this node should hold blobs.
-func (v view) keeper() bool { return v.at(v.self) >= 0 }
+// storesBlobs reports whether this node should hold blobs.
+func (v clusterView) storesBlobs() bool { return v.indexOf(v.self) >= 0 }
 
-// at returns the index of a node in places, or -1.
-func (v view) at(id meta.NodeID) int {
+// indexOf returns the index of a node in places, or -1.
+func (v clusterView) indexOf(id meta.NodeID) int {
 	return slices.IndexFunc(v.places, func(p Place) bool { return p.ID == id })
 }
 
 // counted returns the holders whose copies count. Draining nodes do not count, because they drop their copies. Nodes
 // that have been unreachable for long do not count, because they may never come back.
-func (v view) counted(holders []meta.NodeID) []Place {
+func (v clusterView) counted(holders []meta.NodeID) []Place {
 	var counted []Place
 	for _, id := range holders {
-		if at := v.at(id); at >= 0 && !v.places[at].Away {
+		if at := v.indexOf(id); at >= 0 && !v.places[at].Away {
 			counted = append(counted, v.places[at])
 		}
 	}
@@ -74,7 +74,7 @@ func (v view) counted(holders []meta.NodeID) []Place {
 }
 
 // ranked returns the places that may hold c, best first.
-func (v view) ranked(c meta.BlobCopies) []Place {
+func (v clusterView) ranked(c meta.BlobCopies) []Place {
 	all := candidates(c.Digest, c.Size, v.places, c.Holders)
 	slices.SortFunc(all, candidate.before)
 	places := make([]Place, len(all))
@@ -85,23 +85,25 @@ func (v view) ranked(c meta.BlobCopies) []Place {
 }
 
 // wanted is [Wanted] for c, with its current holders.
-func (v view) wanted(c meta.BlobCopies) []meta.NodeID {
+func (v clusterView) wanted(c meta.BlobCopies) []meta.NodeID {
 	return choose(candidates(c.Digest, c.Size, v.places, c.Holders), v.policy)
 }
 
 // underReplicated reports whether c has too few copies, or in too few zones.
-func (v view) underReplicated(c meta.BlobCopies) bool { return !v.rule.meets(v.counted(c.Holders)) }
+func (v clusterView) underReplicated(c meta.BlobCopies) bool {
+	return !v.rule.meets(v.counted(c.Holders))
+}
 
 // lacking returns the places whose copies would complete c, best first. It leaves out those for which avoid returns
 // true, so there may be too few.
-func (v view) lacking(c meta.BlobCopies, avoid func(meta.NodeID) bool) []meta.NodeID {
+func (v clusterView) lacking(c meta.BlobCopies, avoid func(meta.NodeID) bool) []meta.NodeID {
 	chosen := v.counted(c.Holders)
 	ranked := slices.DeleteFunc(v.ranked(c), func(p Place) bool {
 		return slices.Contains(c.Holders, p.ID) || avoid(p.ID)
 	})
 	var more []Place
 	hosts, zones := spread(chosen)
-	for _, r := range rounds() {
+	for _, r := range spreadConstraints() {
 		for _, p := range ranked {
 			h, z := spread(append(slices.Clip(chosen), p))
 			useful := z > zones && zones < v.rule.Zones || !r.zones && hosts < v.rule.Copies
@@ -116,7 +118,7 @@ func (v view) lacking(c meta.BlobCopies, avoid func(meta.NodeID) bool) []meta.No
 
 // sources returns the nodes that c can be fetched from. Trusted nodes come first, then nodes that answer, then near
 // ones. A witness should never hold a blob, but is asked if it is recorded as a holder.
-func (r *Replicator) sources(v view, c meta.BlobCopies) []meta.Node {
+func (r *Replicator) sources(v clusterView, c meta.BlobCopies) []meta.Node {
 	type source struct {
 		node    meta.Node
 		penalty int
@@ -157,7 +159,7 @@ func (r *Replicator) sources(v view, c meta.BlobCopies) []meta.Node {
 
 // unrecorded returns nodes that may have c without being recorded. It is used if all recorded holders have failed.
 // While there is no leader, copies are made but cannot be recorded. A node without the blob answers so at once.
-func (r *Replicator) unrecorded(v view, c meta.BlobCopies, holders []meta.Node) []meta.Node {
+func (r *Replicator) unrecorded(v clusterView, c meta.BlobCopies, holders []meta.Node) []meta.Node {
 	well := func(n meta.Node) bool { return !r.health.failed(n.ID) && !r.cfg.Condition(n.ID).Away }
 	if len(holders) == 0 || slices.ContainsFunc(holders, well) {
 		return nil
@@ -172,12 +174,12 @@ func (r *Replicator) unrecorded(v view, c meta.BlobCopies, holders []meta.Node) 
 }
 
 // missing returns the nodes that should hold c and do not.
-func (v view) missing(c meta.BlobCopies) []meta.NodeID {
+func (v clusterView) missing(c meta.BlobCopies) []meta.NodeID {
 	return slices.DeleteFunc(v.wanted(c), func(id meta.NodeID) bool { return slices.Contains(c.Holders, id) })
 }
 
-// takes reports whether this node has room for c, and does not hold it yet.
-func (v view) takes(c meta.BlobCopies) bool {
-	at := v.at(v.self)
+// canStore reports whether this node has room for c, and does not hold it yet.
+func (v clusterView) canStore(c meta.BlobCopies) bool {
+	at := v.indexOf(v.self)
 	return at >= 0 && v.places[at].hasRoomFor(c.Size) && !slices.Contains(c.Holders, v.self)
 }

@@ -117,7 +117,7 @@ func (d *download) Open(ctx context.Context, offset int64, urgency int) (io.Read
 	switch {
 	case named < 0:
 		err = fmt.Errorf("%w: its old layer %.80q was not named in the request", errWrong, a.Old)
-		d.failed(ctx, err)
+		d.recordFailure(ctx, err)
 	case a.Size <= 0 || a.Size > d.w.Layer.Size/2:
 		err = fmt.Errorf("a delta of %d bytes is not worth it", a.Size)
 	case d.old.Digest == "":
@@ -133,8 +133,8 @@ func (d *download) Open(ctx context.Context, offset int64, urgency int) (io.Read
 	return a.Body, a.Size, false, nil
 }
 
-// patience returns how much longer the delta is worth waiting for.
-func (d *download) patience() time.Duration { return min(d.w.Patience(), PatienceMax) - d.waited }
+// remainingWait returns how much longer the delta is worth waiting for.
+func (d *download) remainingWait() time.Duration { return min(d.w.Patience(), PatienceMax) - d.waited }
 
 // await repeats the request while the sender is making the delta, and while the next response can come in time.
 func (d *download) await(ctx context.Context, urgency int) (remote.DeltaAnswer, error) {
@@ -146,7 +146,7 @@ func (d *download) await(ctx context.Context, urgency int) (remote.DeltaAnswer, 
 		}
 		d.waited += time.Since(began)
 		pause := min(max(a.RetryAfter, time.Second), 30*time.Second)
-		if pause+answerWithin > d.patience() {
+		if pause+answerWithin > d.remainingWait() {
 			return a, fmt.Errorf("the sender has not made the delta within %v", d.waited.Round(time.Second))
 		}
 		if !wait.For(ctx, pause) {
@@ -161,7 +161,7 @@ func (d *download) Rebuild(ctx context.Context, layer, received *blobstore.Uploa
 	if d.request.Digest != "" && received.Check(d.request.Digest) != nil {
 		err := errors.New("the delta was corrupted in transit")
 		if !d.resumed { // otherwise the first bytes may be those of another delta
-			d.failed(ctx, err)
+			d.recordFailure(ctx, err)
 		}
 		return err
 	}
@@ -190,7 +190,7 @@ func (d *download) applyInTime(ctx context.Context, layer, received *blobstore.U
 	if awaited || d.hurried {
 		return d.apply(ctx, layer, received, true)
 	}
-	limited, cancel := context.WithTimeout(ctx, d.patience()/2) // leaves time for the second call
+	limited, cancel := context.WithTimeout(ctx, d.remainingWait()/2) // leaves time for the second call
 	defer cancel()
 	err := d.apply(limited, layer, received, false)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
@@ -223,15 +223,15 @@ func (d *download) apply(ctx context.Context, layer, received *blobstore.Upload,
 	case errors.Is(err, child.ErrLayer):
 		d.r.cfg.Compare(ctx, d.old.Digest)
 	case errors.Is(err, blobstore.ErrDigest), errors.Is(err, delta.ErrDamaged), errors.Is(err, delta.ErrLimit):
-		d.failed(ctx, fmt.Errorf("%w: %w", errWrong, err))
+		d.recordFailure(ctx, fmt.Errorf("%w: %w", errWrong, err))
 	default:
-		d.failed(ctx, err)
+		d.recordFailure(ctx, err)
 	}
 	return err
 }
 
-// failed records a failure that operators should know about.
-func (d *download) failed(ctx context.Context, err error) {
+// recordFailure records a failure that operators should know about.
+func (d *download) recordFailure(ctx context.Context, err error) {
 	d.r.failures.Inc()
 	if errors.Is(err, errWrong) {
 		d.r.distrusted.Add(d.w.Sender, time.Now())

@@ -37,8 +37,8 @@ const (
 	anonymous = "system:anonymous"
 )
 
-// A pair names a delta.
-type pair struct{ old, layer digest.Digest }
+// A deltaKey names a delta.
+type deltaKey struct{ old, layer digest.Digest }
 
 // A job is a delta that waits, or is being made.
 type job struct {
@@ -50,12 +50,12 @@ type job struct {
 type Sender struct {
 	cfg     Config
 	queue   chan *job
-	shelf   *shelf
-	refused lru.Cache[pair, time.Time]     // when making has failed; zero if it would fail again
+	cache   *deltaCache
+	refused lru.Cache[deltaKey, time.Time] // when making has failed; zero if it would fail again
 	sorted  lru.Cache[string, []meta.Blob] // the results of olds, which reads many manifests
 
 	mu   sync.Mutex // guards jobs
-	jobs map[pair]*job
+	jobs map[deltaKey]*job
 
 	made, sent atomic.Int64
 	results    *prometheus.CounterVec
@@ -65,7 +65,7 @@ type Sender struct {
 // NewSender returns a Sender. It makes no delta until [Sender.Run] is called.
 func NewSender(cfg Config) *Sender {
 	s := &Sender{
-		cfg: cfg, queue: make(chan *job, waitingMax), jobs: map[pair]*job{},
+		cfg: cfg, queue: make(chan *job, waitingMax), jobs: map[deltaKey]*job{},
 		results: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "skerry_deltas_total", Help: "Deltas that other registries asked for: made, kept from an earlier " +
 				"request, not worth it (unlike), or not possible at that time (busy).",
@@ -77,8 +77,8 @@ func NewSender(cfg Config) *Sender {
 	for _, result := range []string{"made", "kept", "unlike", "busy"} {
 		s.results.WithLabelValues(result)
 	}
-	s.shelf = newShelf(&s.cfg)
-	s.refused = lru.New[pair, time.Time](refusedMax)
+	s.cache = newDeltaCache(&s.cfg)
+	s.refused = lru.New[deltaKey, time.Time](refusedMax)
 	s.sorted = lru.New[string, []meta.Blob](keptMax)
 	return s
 }
@@ -95,7 +95,7 @@ func (s *Sender) Serve(w http.ResponseWriter, r *http.Request, repo meta.RepoNam
 	ctx, cancel := context.WithTimeout(r.Context(), answerWithin)
 	defer cancel()
 	for _, old := range s.olds(repo, layer.Digest, query.Get("old"), actor) {
-		p := pair{old.Digest, layer.Digest}
+		p := deltaKey{old.Digest, layer.Digest}
 		if s.send(w, r, p) {
 			return true
 		}
@@ -136,9 +136,9 @@ func (s *Sender) olds(repo meta.RepoName, layer digest.Digest, list, actor strin
 	return olds
 }
 
-// send answers with a kept delta, or returns false if there is none.
-func (s *Sender) send(w http.ResponseWriter, r *http.Request, p pair) bool {
-	f, k := s.shelf.open(p)
+// send answers with a cached delta, or returns false if there is none.
+func (s *Sender) send(w http.ResponseWriter, r *http.Request, p deltaKey) bool {
+	f, k := s.cache.open(p)
 	if f == nil {
 		return false
 	}
@@ -174,13 +174,13 @@ func (s *Sender) await(ctx context.Context, old, layer meta.Blob) bool {
 
 // order returns the job for a delta, or nil if there is nothing to wait for.
 func (s *Sender) order(old, layer meta.Blob) *job {
-	p := pair{old.Digest, layer.Digest}
+	p := deltaKey{old.Digest, layer.Digest}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if j := s.jobs[p]; j != nil {
 		return j
 	}
-	if at, refused := s.refused.Get(p); refused && (at.IsZero() || time.Since(at) < failedFor) || s.shelf.has(p) {
+	if at, refused := s.refused.Get(p); refused && (at.IsZero() || time.Since(at) < failedFor) || s.cache.has(p) {
 		return nil
 	}
 	j := &job{old, layer, make(chan struct{})}
@@ -204,7 +204,7 @@ func (s *Sender) Run(ctx context.Context) error {
 			return nil
 		case <-sweep.C:
 			sweep.Reset(wait.UntilTick(sweepEvery))
-			s.shelf.sweep()
+			s.cache.sweep()
 		case j := <-s.queue:
 			err := s.make(ctx, j)
 			if ctx.Err() == nil { // otherwise the receivers get 202, and ask again after the restart
@@ -231,7 +231,7 @@ func (s *Sender) make(ctx context.Context, j *job) error {
 		return err
 	}
 	defer func() { _ = layer.File.Close() }()
-	return s.shelf.put(pair{old.Digest, layer.Digest}, func(out io.Writer) error {
+	return s.cache.put(deltaKey{old.Digest, layer.Digest}, func(out io.Writer) error {
 		cpu, err := child.Make(ctx, out, old, layer)
 		s.seconds.Add(cpu.Seconds())
 		return err
@@ -240,7 +240,7 @@ func (s *Sender) make(ctx context.Context, j *job) error {
 
 // finish records the result of a job, and wakes its requests.
 func (s *Sender) finish(ctx context.Context, j *job, err error) {
-	p := pair{j.old.Digest, j.layer.Digest}
+	p := deltaKey{j.old.Digest, j.layer.Digest}
 	switch {
 	case err == nil:
 		s.made.Add(1)
@@ -269,7 +269,7 @@ func (s *Sender) Status() *api.DeltaStatus {
 	if s.made.Load() == 0 {
 		return nil
 	}
-	return &api.DeltaStatus{Made: s.made.Load(), Sent: s.sent.Load(), Bytes: s.shelf.bytes.Load()}
+	return &api.DeltaStatus{Made: s.made.Load(), Sent: s.sent.Load(), Bytes: s.cache.bytes.Load()}
 }
 
 // Collectors returns the metrics of the Sender.

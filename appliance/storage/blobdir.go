@@ -32,16 +32,16 @@ type measuredUsage struct {
 	err   error
 }
 
-// A missingError is the reason why the directory at the path of the blobs is not the one that this node needs.
-type missingError struct{ error }
+// A missingDirError is the reason why the directory at the path of the blobs is not the one that this node needs.
+type missingDirError struct{ error }
 
-// presence is what a node knows about the directory of its blobs (ADR 58).
-type presence struct {
+// blobDirState is what a node knows about the directory of its blobs (ADR 58).
+type blobDirState struct {
 	mu       sync.Mutex     // held during a check; guards the next two
 	thorough time.Time      // of the last thorough check
 	logged   problem.Reason // the last problem in the log; "" after the disk is back
 
-	trouble       atomic.Pointer[problem.Problem] // nil if the last check found nothing
+	failure       atomic.Pointer[problem.Problem] // nil if the last check found nothing
 	shortage      atomic.Pointer[problem.Problem] // nil unless the inodes or a quota decide the pressure
 	measured      atomic.Pointer[measuredUsage]   // of the last check; never nil after New
 	noDescriptors atomic.Bool                     // the last check could not open a file
@@ -52,7 +52,7 @@ func (s *Store) DiskError() error { return cmp.Or(s.local.Err(), s.dirWatch.err(
 
 // DescriptorError returns an error while the process cannot open files. It reads only memory.
 func (s *Store) DescriptorError() error {
-	if s.presence.noDescriptors.Load() {
+	if s.dirState.noDescriptors.Load() {
 		return errNoDescriptors
 	}
 	return nil
@@ -61,13 +61,13 @@ func (s *Store) DescriptorError() error {
 // LacksBlobs reports whether the disk with the only copy of the blobs is missing, or has lost most of them. It reads
 // only memory.
 func (s *Store) LacksBlobs() bool {
-	p := s.presence.trouble.Load()
+	p := s.dirState.failure.Load()
 	return p != nil && p.Reason != problem.DiskFailed && s.Bucket == nil && len(s.Cluster.Others()) == 0
 }
 
 // diskProblems returns what is wrong with the disk of this node. It reads only memory.
 func (s *Store) diskProblems() (all []problem.Problem) {
-	for _, p := range []*problem.Problem{s.presence.trouble.Load(), s.presence.shortage.Load()} {
+	for _, p := range []*problem.Problem{s.dirState.failure.Load(), s.dirState.shortage.Load()} {
 		if p != nil {
 			all = append(all, *p)
 		}
@@ -80,7 +80,7 @@ func (s *Store) diskProblems() (all []problem.Problem) {
 
 // checkDisk attaches the blob store if the right directory is at its path and works. Otherwise it detaches the store.
 func (s *Store) checkDisk() {
-	p := &s.presence
+	p := &s.dirState
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	thorough := time.Since(p.thorough) >= thoroughEvery-time.Second/2 // the last one ended after its tick
@@ -105,10 +105,10 @@ func (s *Store) checkDisk() {
 		p.logged = ""
 	}
 	if attached {
-		p.trouble.Store(nil)
+		p.failure.Store(nil)
 		s.reconcile()
 	}
-	if s.Meta != nil && (thorough || attached || p.trouble.Load() != nil) {
+	if s.Meta != nil && (thorough || attached || p.failure.Load() != nil) {
 		p.thorough = time.Now()
 		s.compareBlobsLocked(thorough)
 	}
@@ -139,7 +139,7 @@ func (s *Store) loseDiskLocked(err error) {
 		return
 	}
 	reason := problem.DiskMissing
-	if !errors.As(err, new(missingError)) {
+	if !errors.As(err, new(missingDirError)) {
 		reason = problem.DiskFailed
 		err = fmt.Errorf("%w; %s", err, diskRemedy(err))
 	}
@@ -152,9 +152,9 @@ func (s *Store) loseDiskLocked(err error) {
 		size = self.Capacity
 	}
 	s.local.Detach(err, size)
-	s.presence.trouble.Store(new(reason.New(s.local.Err().Error())))
-	if s.presence.logged != reason {
-		s.presence.logged = reason
+	s.dirState.failure.Store(new(reason.New(s.local.Err().Error())))
+	if s.dirState.logged != reason {
+		s.dirState.logged = reason
 		s.Log.Error("the disk for blobs cannot be used, nothing is written to it", "reason", reason, "err", err)
 	}
 }
@@ -178,10 +178,10 @@ func (s *Store) blobsDir() string { return filepath.Join(s.Dir.Origin, datadir.S
 func (s *Store) findDisk() (datadir.Disk, error) {
 	disk, err := datadir.LookAtDisk(s.Dir.Origin)
 	if err := s.Dir.Check(); err != nil { // afterwards, because disk may be that of a registry that was just mounted
-		return datadir.Disk{}, missingError{err}
+		return datadir.Disk{}, missingDirError{err}
 	}
 	if errors.Is(err, datadir.ErrNotMounted) {
-		return disk, missingError{err}
+		return disk, missingDirError{err}
 	}
 	if err != nil || disk.Known() {
 		return disk, err
@@ -202,7 +202,8 @@ func (s *Store) findDisk() (datadir.Disk, error) {
 	return disk, nil
 }
 
-// recognize returns a missingError unless the blobs of this node belong into a directory that is not the recorded one.
+// recognize returns a missingDirError unless the blobs of this node belong into a directory that is not the recorded
+// one.
 func (s *Store) recognize(disk datadir.Disk) error {
 	if disk.Ours && !disk.Unmounted() {
 		return nil // it has moved to a disk of its own
@@ -227,12 +228,12 @@ func (s *Store) recognize(disk datadir.Disk) error {
 		why = "has the blobs of another node or registry"
 	default:
 		if err := (datadir.Mounts{}).Check(s.blobsDir()); err != nil && !disk.Ours {
-			return missingError{err}
+			return missingDirError{err}
 		}
 		return nil
 	}
 	data, _ := filepath.Abs(s.Dir.Origin) // the directory was found a moment ago
-	return missingError{fmt.Errorf("%s %s: mount the right disk, and the registry continues automatically; "+
+	return missingDirError{fmt.Errorf("%s %s: mount the right disk, and the registry continues automatically; "+
 		"if that disk is lost, run %s on %s", filepath.Join(data, datadir.Storage), why,
 		plain.Command("skerry", "disk", "--accept", "--data", data), s.Settings.Node)}
 }
@@ -249,11 +250,11 @@ func (s *Store) justRestored(disk datadir.Disk) bool {
 // the replicator fetch them.
 func (s *Store) compareBlobsLocked(repair bool) {
 	found, err := s.sample()
-	if err != nil { // the last finding stands, and the next check reports an error of the disk
+	if err != nil { // the last result stands, and the next check reports an error of the disk
 		return
 	}
 	if !found.mostMissing() {
-		s.presence.trouble.Store(nil)
+		s.dirState.failure.Store(nil)
 		return
 	}
 	remedy := "run skerry check to list them, then push their images again or restore a backup"
@@ -261,7 +262,7 @@ func (s *Store) compareBlobsLocked(repair bool) {
 		remedy = "the node fetches them from the other nodes"
 	}
 	p := new(problem.BlobsMissing.New(fmt.Sprintf("most blobs of this node are missing in %s: %s", s.blobsDir(), remedy)))
-	if s.presence.trouble.Swap(p) == nil {
+	if s.dirState.failure.Swap(p) == nil {
 		s.Log.Error("most blobs are missing", "dir", s.blobsDir(), "checked", found.expected, "found", found.present)
 	}
 	if repair {

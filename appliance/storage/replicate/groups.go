@@ -20,8 +20,8 @@ type Group struct {
 	Blobs   int
 }
 
-// A census is the last result of [Replicator.Groups].
-type census struct {
+// A groupsCache is the last result of [Replicator.Groups].
+type groupsCache struct {
 	mu      sync.Mutex // held during a count
 	groups  []Group
 	nodes   []meta.Node
@@ -31,7 +31,7 @@ type census struct {
 }
 
 // current reports whether the last count can be reused.
-func (c *census) current(nodes []meta.Node) bool {
+func (c *groupsCache) current(nodes []meta.Node) bool {
 	stale := c.young
 	select {
 	case <-c.changed:
@@ -52,7 +52,7 @@ func (r *Replicator) Groups(ctx context.Context) ([]Group, error) {
 	if r.alone() || v.rule.Copies < 2 {
 		return nil, nil
 	}
-	c := &r.census
+	c := &r.groupsCache
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.current(v.nodes) {

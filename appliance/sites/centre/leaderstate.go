@@ -51,8 +51,8 @@ type contact struct {
 	overtaken bool // the response to the report had another state, which the site may have taken; not saved
 }
 
-// memory is what the leader knows of the sites in one term.
-type memory struct {
+// leaderState is what the leader knows of the sites in one term.
+type leaderState struct {
 	term     uint64
 	began    time.Time
 	contacts [pages]map[string]*contact
@@ -82,7 +82,7 @@ func (c *Centre) requireLeader(ctx context.Context) error {
 	if c.memory.turns != nil && c.memory.term >= term {
 		return nil
 	}
-	m := memory{term: term, began: time.Now(), turns: map[string]map[string]time.Time{}, refused: map[string]bool{}}
+	m := leaderState{term: term, began: time.Now(), turns: map[string]map[string]time.Time{}, refused: map[string]bool{}}
 	for page := range pages {
 		m.contacts[page] = map[string]*contact{}
 		if err := reportsKind.Load(c.Meta.DB, "", strconv.Itoa(page), &m.contacts[page]); err != nil {
@@ -94,40 +94,40 @@ func (c *Centre) requireLeader(ctx context.Context) error {
 }
 
 // contact returns the last report of a site, or nil.
-func (m *memory) contact(s *site) *contact {
-	if k := m.contacts[pageOf(s.name)][s.name]; k != nil && k.UID == s.uid {
+func (l *leaderState) contact(s *site) *contact {
+	if k := l.contacts[pageOf(s.name)][s.name]; k != nil && k.UID == s.uid {
 		return k
 	}
 	return nil
 }
 
-// away reports whether a site has missed too many syncs.
-func (m *memory) away(s *site, k *contact, now time.Time) bool {
+// offline reports whether a site has missed too many syncs.
+func (l *leaderState) offline(s *site, k *contact, now time.Time) bool {
 	if !k.heard.IsZero() {
 		return time.Since(k.heard) > s.awayTimeout()
 	}
 	// The last leader may have got later reports than the saved one.
-	return time.Since(m.began) > s.awayTimeout() || now.Sub(k.Seen) > s.awayTimeout()+seenEvery+pages*saveEvery
+	return time.Since(l.began) > s.awayTimeout() || now.Sub(k.Seen) > s.awayTimeout()+seenEvery+pages*saveEvery
 }
 
 // predates reports whether a connected site made a report before this term. An earlier leader may have sent the site
 // another state since, and may have lost the later reports.
-func (m *memory) predates(k *contact, now time.Time) bool {
+func (l *leaderState) predates(k *contact, now time.Time) bool {
 	if k.Disk {
 		return false
 	}
-	if !k.Written.IsZero() && now.Sub(k.Seen) > time.Since(m.began) { // a disk has brought the report
+	if !k.Written.IsZero() && now.Sub(k.Seen) > time.Since(l.began) { // a disk has brought the report
 		return true
 	}
 	return k.heard.IsZero()
 }
 
 // turn gives a site a turn to fetch for a rollout, or ends its turn, and reports whether the site has one.
-func (m *memory) turn(r *rollout, s *site, wants bool) bool {
-	holders, now := m.turns[r.Name], time.Now()
+func (l *leaderState) turn(r *rollout, s *site, wants bool) bool {
+	holders, now := l.turns[r.Name], time.Now()
 	if holders == nil {
 		holders = map[string]time.Time{}
-		m.turns[r.Name] = holders
+		l.turns[r.Name] = holders
 	}
 	delete(holders, s.name)
 	if !wants {

@@ -22,8 +22,8 @@ const (
 	diskShare = 20
 )
 
-// A kept delta is an unfinished upload.
-type kept struct {
+// A cachedDelta is an unfinished upload.
+type cachedDelta struct {
 	id     string
 	digest digest.Digest
 	size   int64
@@ -31,19 +31,19 @@ type kept struct {
 	asked  atomic.Bool // since the last sweep
 }
 
-// A shelf has the deltas that this process has made. Those of an earlier process may be incomplete or have another
+// A deltaCache has the deltas that this process has made. Those of an earlier process may be incomplete or have another
 // format, so they are replaced or purged like any abandoned upload.
-type shelf struct {
+type deltaCache struct {
 	cfg   *Config
 	bytes atomic.Int64 // of all deltas
 
 	mu  sync.Mutex // guards all; held while an upload is resumed, because only one user may do that
-	all lru.Cache[pair, *kept]
+	all lru.Cache[deltaKey, *cachedDelta]
 }
 
-func newShelf(cfg *Config) *shelf {
-	s := &shelf{cfg: cfg}
-	s.all = lru.NewWithEvict(keptMax, func(_ pair, k *kept) {
+func newDeltaCache(cfg *Config) *deltaCache {
+	s := &deltaCache{cfg: cfg}
+	s.all = lru.NewWithEvict(keptMax, func(_ deltaKey, k *cachedDelta) {
 		s.bytes.Add(-k.size)
 		if u, err := cfg.Uploads.Resume(scope, k.id); err == nil {
 			_ = u.Cancel() // if this fails, the upload is purged later
@@ -53,12 +53,12 @@ func newShelf(cfg *Config) *shelf {
 }
 
 // put keeps the delta that write writes. It drops the least recently used deltas if there are too many.
-func (s *shelf) put(p pair, write func(io.Writer) error) error {
-	disk, err := s.cfg.Usage()
+func (c *deltaCache) put(p deltaKey, write func(io.Writer) error) error {
+	disk, err := c.cfg.Usage()
 	if err != nil {
 		return err
 	}
-	u, err := s.cfg.Uploads.Stage(scope, digest.FromString(p.old.String()+p.layer.String()), 0) // drops earlier bytes
+	u, err := c.cfg.Uploads.Stage(scope, digest.FromString(p.old.String()+p.layer.String()), 0) // drops earlier bytes
 	if err != nil {
 		return err
 	}
@@ -66,43 +66,43 @@ func (s *shelf) put(p pair, write func(io.Writer) error) error {
 	if err := write(io.MultiWriter(u, hash.Hash())); err != nil {
 		return errors.Join(err, u.Cancel())
 	}
-	k := &kept{id: u.ID(), digest: hash.Digest(), size: u.Size()}
+	k := &cachedDelta{id: u.ID(), digest: hash.Digest(), size: u.Size()}
 	if err := u.Close(); err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.bytes.Add(k.size)
-	s.all.Add(p, k)
-	for s.all.Len() > 1 && s.bytes.Load() > disk.Total/diskShare {
-		s.all.RemoveOldest()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.bytes.Add(k.size)
+	c.all.Add(p, k)
+	for c.all.Len() > 1 && c.bytes.Load() > disk.Total/diskShare {
+		c.all.RemoveOldest()
 	}
 	return nil
 }
 
-func (s *shelf) has(p pair) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.all.Contains(p)
+func (c *deltaCache) has(p deltaKey) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.all.Contains(p)
 }
 
 // open returns the file of a delta, which the caller must close. It returns nil if the delta is not kept.
-func (s *shelf) open(p pair) (*os.File, *kept) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	k, is := s.all.Get(p)
+func (c *deltaCache) open(p deltaKey) (*os.File, *cachedDelta) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	k, is := c.all.Get(p)
 	if !is {
 		return nil, nil
 	}
-	u, err := s.cfg.Uploads.Resume(scope, k.id)
+	u, err := c.cfg.Uploads.Resume(scope, k.id)
 	if err != nil {
-		s.all.Remove(p)
+		c.all.Remove(p)
 		return nil, nil
 	}
 	f, err := u.Follow()
 	_ = u.Close() // nothing was written
 	if err != nil {
-		s.all.Remove(p)
+		c.all.Remove(p)
 		return nil, nil
 	}
 	now := syscall.NsecToTimeval(time.Now().UnixNano())
@@ -112,23 +112,23 @@ func (s *shelf) open(p pair) (*os.File, *kept) {
 
 // sweep forgets the deltas that were purged. It also drops those that are in use and damaged, so that they are made
 // again. Otherwise each receiver would pay for the delta and for the whole layer.
-func (s *shelf) sweep() {
-	s.mu.Lock()
-	pairs, all := s.all.Keys(), s.all.Values()
-	s.mu.Unlock()
+func (c *deltaCache) sweep() {
+	c.mu.Lock()
+	pairs, all := c.all.Keys(), c.all.Values()
+	c.mu.Unlock()
 	for i, k := range all {
-		_, _, err := s.cfg.Uploads.StatUpload(scope, k.id)
-		if errors.Is(err, blobstore.ErrNotFound) || k.asked.Swap(false) && s.damaged(pairs[i]) {
-			s.mu.Lock()
-			s.all.Remove(pairs[i])
-			s.mu.Unlock()
+		_, _, err := c.cfg.Uploads.StatUpload(scope, k.id)
+		if errors.Is(err, blobstore.ErrNotFound) || k.asked.Swap(false) && c.damaged(pairs[i]) {
+			c.mu.Lock()
+			c.all.Remove(pairs[i])
+			c.mu.Unlock()
 		}
 	}
 }
 
-// damaged reports whether the file of a kept delta cannot be read, or no longer matches its digest.
-func (s *shelf) damaged(p pair) bool {
-	f, k := s.open(p)
+// damaged reports whether the file of a cached delta cannot be read, or no longer matches its digest.
+func (c *deltaCache) damaged(p deltaKey) bool {
+	f, k := c.open(p)
 	if f == nil {
 		return false // it is not kept any more
 	}
@@ -137,6 +137,6 @@ func (s *shelf) damaged(p pair) bool {
 	if err == nil && got == k.digest {
 		return false
 	}
-	s.cfg.Log.Warn("a kept delta is corrupt, so it is made again", "digest", p.layer, "old", p.old, "err", err)
+	c.cfg.Log.Warn("a kept delta is corrupt, so it is made again", "digest", p.layer, "old", p.old, "err", err)
 	return true
 }

@@ -12,34 +12,34 @@ import (
 // meetEvery is how often a member is asked for its origin although it stays connected. Each question takes a handshake.
 const meetEvery = 5 * time.Minute
 
-// A meeting is the answer of the peer at an address in the settings.
-type meeting struct {
+// A helloResponse is the answer of the peer at an address in the settings.
+type helloResponse struct {
 	peer.Hello
 	address string
 	asked   time.Time
 }
 
-// meetPeers returns the answers of the peers in the settings. It reuses the earlier answers that still hold.
-func (c *Cluster) meetPeers(ctx context.Context, earlier []meeting) []meeting {
+// sendHellos returns the answers of the peers in the settings. It reuses the earlier answers that still hold.
+func (c *Cluster) sendHellos(ctx context.Context, earlier []helloResponse) []helloResponse {
 	addresses := slices.Compact(slices.Sorted(slices.Values(c.configured(ctx))))
-	all := make([]meeting, len(addresses))
+	all := make([]helloResponse, len(addresses))
 	concurrently(ctx, addresses, func(ctx context.Context, i int, address string) {
-		at := slices.IndexFunc(earlier, func(m meeting) bool { return m.address == address })
+		at := slices.IndexFunc(earlier, func(m helloResponse) bool { return m.address == address })
 		if at >= 0 && c.stillHolds(earlier[at]) {
 			all[i] = earlier[at]
 			return
 		}
 		asked := time.Now()
-		if h, err := c.meet(ctx, address); err == nil {
-			all[i] = meeting{h, address, asked} // the poll reports members that do not answer
+		if h, err := c.sendHello(ctx, address); err == nil {
+			all[i] = helloResponse{h, address, asked} // the poll reports members that do not answer
 		}
 	})
-	return slices.DeleteFunc(all, func(m meeting) bool { return m.Server == "" })
+	return slices.DeleteFunc(all, func(m helloResponse) bool { return m.Server == "" })
 }
 
-// meet asks the peer at an address for its Hello. If the peer has another secret, meet reads the own one again for the
-// next attempt, because the operator may have replaced it.
-func (c *Cluster) meet(ctx context.Context, address string) (peer.Hello, error) {
+// sendHello asks the peer at an address for its Hello. If the peer has another secret, meet reads the own one again for
+// the next attempt, because the operator may have replaced it.
+func (c *Cluster) sendHello(ctx context.Context, address string) (peer.Hello, error) {
 	h, err := peer.Meet(ctx, dialBound(address), c.Secret(), PeerErrors()...)
 	if errors.Is(err, peer.ErrSecretWrong) {
 		_ = c.RereadSecret(ctx) // after an error, the last secret stays
@@ -49,7 +49,7 @@ func (c *Cluster) meet(ctx context.Context, address string) (peer.Hello, error) 
 
 // stillHolds reports whether an answer came from a process of this registry that still runs. After a restart or a move
 // of that node, the next poll fails or needs a new connection.
-func (c *Cluster) stillHolds(m meeting) bool {
+func (c *Cluster) stillHolds(m helloResponse) bool {
 	if time.Since(m.asked) >= meetEvery || m.Origin.Differs(c.origin()) {
 		return false
 	}

@@ -13,16 +13,16 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A stream reads a blob from other nodes without keeping it. It is used on a witness, on a full disk, and far ahead of
-// a transfer between nodes. It is not safe for concurrent use.
-type stream struct {
+// A remoteReader reads a blob from other nodes without keeping it. It is used on a witness, on a full disk, and far
+// ahead of a transfer between nodes. It is not safe for concurrent use.
+type remoteReader struct {
 	copies  meta.BlobCopies
 	foreign bool // whether it reads from an upstream
-	open    func(off int64) (*body, error)
+	open    func(off int64) (*blobBody, error)
 	failed  func(meta.Node)                   // called if a node fails in the middle of the blob
 	wrong   func(from []meta.Node, err error) // called if the bytes do not match the digest
 
-	body   *body
+	body   *blobBody
 	off    int64 // of the reader
 	at     int64 // of body
 	hash   hash.Hash
@@ -53,9 +53,9 @@ func (r *Replicator) openRest(ctx context.Context, tr *transfer, off int64) (io.
 }
 
 // newStream returns a stream that is not connected yet.
-func (r *Replicator) newStream(ctx context.Context, c meta.BlobCopies, from *Upstream, off int64) *stream {
-	s := &stream{copies: c, foreign: from != nil, off: off, hash: c.Digest.Algorithm().Hash()}
-	s.open = func(off int64) (*body, error) {
+func (r *Replicator) newStream(ctx context.Context, c meta.BlobCopies, from *Upstream, off int64) *remoteReader {
+	s := &remoteReader{copies: c, foreign: from != nil, off: off, hash: c.Digest.Algorithm().Hash()}
+	s.open = func(off int64) (*blobBody, error) {
 		nodes, err := r.holders(c, nil)
 		if err != nil {
 			return nil, err
@@ -81,7 +81,7 @@ func (r *Replicator) newStream(ctx context.Context, c meta.BlobCopies, from *Ups
 	}
 	s.wrong = func(from []meta.Node, err error) { r.blame(ctx, from, c.Digest, err) }
 	if from != nil {
-		s.open = func(off int64) (*body, error) { return r.askSized(ctx, from, c, off) }
+		s.open = func(off int64) (*blobBody, error) { return r.askSized(ctx, from, c, off) }
 		s.failed = func(meta.Node) {}
 		s.wrong = func(_ []meta.Node, err error) {
 			r.log.ErrorContext(ctx, "another registry sent wrong bytes", "from", from.Name, "digest", c.Digest, "err", err)
@@ -92,14 +92,14 @@ func (r *Replicator) newStream(ctx context.Context, c meta.BlobCopies, from *Ups
 }
 
 // begin connects the stream, and returns it when a node has answered.
-func (s *stream) begin() (io.ReadSeekCloser, error) {
-	if s.copies.Size == 0 {
-		return s, nil
+func (r *remoteReader) begin() (io.ReadSeekCloser, error) {
+	if r.copies.Size == 0 {
+		return r, nil
 	}
-	if err := s.connect(); err != nil {
-		return nil, fmt.Errorf("open blob %s: %w", s.copies.Digest, err)
+	if err := r.connect(); err != nil {
+		return nil, fmt.Errorf("open blob %s: %w", r.copies.Digest, err)
 	}
-	return s, nil
+	return r, nil
 }
 
 // skipMax is how many bytes are read and discarded instead of sending another request. A client may read hundreds of
@@ -107,100 +107,100 @@ func (s *stream) begin() (io.ReadSeekCloser, error) {
 const skipMax = 256 << 10
 
 // connect makes sure that the next byte of body is the one at off.
-func (s *stream) connect() (err error) {
-	if gap := s.off - s.at; s.body != nil && gap > 0 && gap <= skipMax {
-		n, _ := io.CopyN(io.Discard, s.body, gap) // after an error, another node is asked below
-		s.at += n
+func (r *remoteReader) connect() (err error) {
+	if gap := r.off - r.at; r.body != nil && gap > 0 && gap <= skipMax {
+		n, _ := io.CopyN(io.Discard, r.body, gap) // after an error, another node is asked below
+		r.at += n
 	}
-	if s.body != nil && s.at == s.off {
+	if r.body != nil && r.at == r.off {
 		return nil
 	}
-	s.hangUp()
-	if s.body, err = s.open(s.off); err != nil {
-		s.body = nil
+	r.disconnect()
+	if r.body, err = r.open(r.off); err != nil {
+		r.body = nil
 		return err
 	}
-	s.at = s.off
+	r.at = r.off
 	return nil
 }
 
-// hangUp closes the connection, if there is one.
-func (s *stream) hangUp() {
-	if s.body != nil {
-		_ = s.body.Close() // everything of interest was read
-		s.body = nil
+// disconnect closes the connection, if there is one.
+func (r *remoteReader) disconnect() {
+	if r.body != nil {
+		_ = r.body.Close() // everything of interest was read
+		r.body = nil
 	}
 }
 
 // Read implements [io.Reader]. If a holder fails, it continues with another one. If the blob was read in order from the
 // beginning, it is compared with its digest before the last piece is returned.
-func (s *stream) Read(p []byte) (int, error) {
+func (r *remoteReader) Read(p []byte) (int, error) {
 	for {
 		switch {
-		case s.closed:
+		case r.closed:
 			return 0, os.ErrClosed
-		case s.off >= s.copies.Size:
+		case r.off >= r.copies.Size:
 			return 0, io.EOF
 		case len(p) == 0:
 			return 0, nil
 		}
-		if err := s.connect(); err != nil {
+		if err := r.connect(); err != nil {
 			return 0, err
 		}
-		n, err := s.body.Read(p[:min(int64(len(p)), s.copies.Size-s.off)])
+		n, err := r.body.Read(p[:min(int64(len(p)), r.copies.Size-r.off)])
 		if n > 0 {
-			s.fails = 0
-			if err := s.took(p[:n]); err != nil {
+			r.fails = 0
+			if err := r.advance(p[:n]); err != nil {
 				return 0, err
 			}
 			return n, nil
 		}
 		if err != nil {
-			s.failed(s.body.node)
-			s.hangUp()
-			if s.fails++; s.fails > roundsMax {
-				return 0, fmt.Errorf("read blob %s: %w", s.copies.Digest, errors.Join(ErrNoSource, err))
+			r.failed(r.body.node)
+			r.disconnect()
+			if r.fails++; r.fails > roundsMax {
+				return 0, fmt.Errorf("read blob %s: %w", r.copies.Digest, errors.Join(ErrNoSource, err))
 			}
 		}
 	}
 }
 
-// took counts the bytes that were read. If it returns an error, the caller must not use them.
-func (s *stream) took(p []byte) error {
-	if s.off == s.hashed {
-		_, _ = s.hash.Write(p) // never fails
-		s.hashed += int64(len(p))
-		s.from = withNode(s.from, s.body.node)
+// advance counts the bytes that were read. If it returns an error, the caller must not use them.
+func (r *remoteReader) advance(p []byte) error {
+	if r.off == r.hashed {
+		_, _ = r.hash.Write(p) // never fails
+		r.hashed += int64(len(p))
+		r.from = withNode(r.from, r.body.node)
 	}
-	s.off += int64(len(p))
-	s.at = s.off
-	if s.off < s.copies.Size || s.hashed < s.copies.Size {
+	r.off += int64(len(p))
+	r.at = r.off
+	if r.off < r.copies.Size || r.hashed < r.copies.Size {
 		return nil
 	}
-	got := digest.NewDigest(s.copies.Digest.Algorithm(), s.hash)
-	if got == s.copies.Digest {
+	got := digest.NewDigest(r.copies.Digest.Algorithm(), r.hash)
+	if got == r.copies.Digest {
 		return nil
 	}
 	err := fmt.Errorf("%w: the bytes are %s", errWrong, got)
-	s.wrong(s.from, err)
+	r.wrong(r.from, err)
 	return err
 }
 
 // Seek implements [io.Seeker].
-func (s *stream) Seek(offset int64, whence int) (int64, error) {
-	off, err := seek(s.off, s.copies.Size, offset, whence)
+func (r *remoteReader) Seek(offset int64, whence int) (int64, error) {
+	off, err := seek(r.off, r.copies.Size, offset, whence)
 	if err == nil {
-		s.off = off
+		r.off = off
 	}
 	return off, err
 }
 
 // Close implements [io.Closer].
-func (s *stream) Close() error {
-	if s.closed {
+func (r *remoteReader) Close() error {
+	if r.closed {
 		return os.ErrClosed
 	}
-	s.closed = true
-	s.hangUp()
+	r.closed = true
+	r.disconnect()
 	return nil
 }

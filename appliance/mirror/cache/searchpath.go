@@ -61,11 +61,11 @@ func (c *Cache) StandsFor(repository string) (meta.RepoName, error) {
 	return repo, nil
 }
 
-// places are local repositories, in the order in which an image is looked for.
-type places []meta.RepoName
+// A searchPath has local repositories, in the order in which an image is looked for.
+type searchPath []meta.RepoName
 
 // add appends a repository, unless its name is invalid or in the list already.
-func (p *places) add(name string) {
+func (p *searchPath) add(name string) {
 	place, err := meta.ParseRepoName(name)
 	if err == nil && !slices.Contains(*p, place) {
 		*p = append(*p, place)
@@ -78,7 +78,7 @@ func (c *Cache) Places(host string, repo meta.RepoName) []meta.RepoName {
 	if host != "" && !c.Objects.Ours(host) {
 		return c.placesOf(host, string(repo))
 	}
-	all := places{repo}
+	all := searchPath{repo}
 	first, path, _ := strings.Cut(string(repo), "/")
 	of, cache := c.Objects.Effective().Upstreams.Get(first)
 	switch {
@@ -102,7 +102,7 @@ func (c *Cache) Places(host string, repo meta.RepoName) []meta.RepoName {
 }
 
 // placesOf returns where an image of another registry may be.
-func (c *Cache) placesOf(host, path string) (all places) {
+func (c *Cache) placesOf(host, path string) (all searchPath) {
 	if cache, is := c.cacheOf(host); is {
 		all.add(cache.Name + "/" + path)
 	}
@@ -114,7 +114,7 @@ func (c *Cache) placesOf(host, path string) (all places) {
 }
 
 // addBelow adds the repositories in which imports and bundles put the images of a registry.
-func (c *Cache) addBelow(all *places, host, path string) {
+func (c *Cache) addBelow(all *searchPath, host, path string) {
 	for _, name := range remote.Places(host) {
 		if c.hasRepositories(name) {
 			all.add(name + "/" + path)

@@ -38,17 +38,17 @@ const (
 	latency = 1009 * time.Microsecond
 )
 
-// A line connects a site to its centre. It implements [agent.Line], and carries the requests of the agent.
-type line struct {
+// A centreLink connects a site to its centre. It implements [agent.Line], and carries the requests of the agent.
+type centreLink struct {
 	*Site
 	importer *importer.Importer
 	link     remote.Link
 	login    atomic.Pointer[agent.Login]
 }
 
-func newLine(s *Site) *line {
-	l := &line{Site: s}
-	parts := importerParts{line: l}
+func newCentreLink(s *Site) *centreLink {
+	l := &centreLink{Site: s}
+	parts := importerDeps{link: l}
 	l.importer = importer.New(importer.Config{
 		Log: slog.New(slog.DiscardHandler), Meta: s.Meta, Upstreams: parts, Client: parts, Cache: parts,
 	})
@@ -56,7 +56,7 @@ func newLine(s *Site) *line {
 }
 
 // request calls serve at the centre. The link may lose the request or the response.
-func (l *line) request(ctx context.Context, serve func(*Centre) error) error {
+func (l *centreLink) request(ctx context.Context, serve func(*Centre) error) error {
 	down := &remote.Error{From: centreHost, Status: http.StatusBadGateway}
 	if !wait.For(ctx, latency) || l.confirm(ctx) != nil || l.Messages.Add(-1) < 0 {
 		return down
@@ -72,7 +72,7 @@ func (l *line) request(ctx context.Context, serve func(*Centre) error) error {
 }
 
 // RoundTrip implements [http.RoundTripper].
-func (l *line) RoundTrip(r *http.Request) (*http.Response, error) {
+func (l *centreLink) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, err := bodyOf(r)
 	if err != nil {
 		return nil, err
@@ -89,7 +89,9 @@ func (l *line) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // get reads a manifest or a blob at the centre, with the rights of the site.
-func (l *line) get(ctx context.Context, repo meta.RepoName, kind string, d digest.Digest) (content []byte, err error) {
+func (l *centreLink) get(
+	ctx context.Context, repo meta.RepoName, kind string, d digest.Digest,
+) (content []byte, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, path.Join("/v2", string(repo), kind, d.String()), nil)
 	if err != nil {
 		return nil, err
@@ -100,7 +102,7 @@ func (l *line) get(ctx context.Context, repo meta.RepoName, kind string, d diges
 		if err != nil {
 			return &remote.Error{From: centreHost, Status: http.StatusForbidden}
 		}
-		if _, content, err = (v2{c.Registry}).read(repo, kind, d.String()); err != nil {
+		if _, content, err = (v2Handler{c.Registry}).read(repo, kind, d.String()); err != nil {
 			return &remote.Error{From: centreHost, Status: http.StatusNotFound}
 		}
 		return nil
@@ -109,15 +111,15 @@ func (l *line) get(ctx context.Context, repo meta.RepoName, kind string, d diges
 }
 
 // Connect implements [agent.Line].
-func (l *line) Connect(login *agent.Login, _ *resource.Link) *remote.Link {
+func (l *centreLink) Connect(login *agent.Login, _ *resource.Link) *remote.Link {
 	l.login.Store(login)
 	return &l.link
 }
 
 // Fetch implements [agent.Line].
-func (l *line) Fetch(ctx context.Context, i sites.Image, platforms []string) error {
+func (l *centreLink) Fetch(ctx context.Context, i sites.Image, platforms []string) error {
 	failed := l.importer.FromCentre(ctx, centreRequest(platforms), centreImage(i))
-	s, err := i.Survey(ctx, l.Meta.DB, storage{l.Site}.Has, platforms)
+	s, err := i.Survey(ctx, l.Meta.DB, agentDisk{l.Site}.Has, platforms)
 	slices.SortFunc(s.Lost, func(a, b meta.Blob) int { return cmp.Compare(a.Digest, b.Digest) })
 	for _, b := range s.Lost {
 		err = cmp.Or(err, l.download(ctx, i.Repository, b.Digest))
@@ -125,7 +127,7 @@ func (l *line) Fetch(ctx context.Context, i sites.Image, platforms []string) err
 	return cmp.Or(failed, err)
 }
 
-func (l *line) download(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
+func (l *centreLink) download(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
 	wait.For(ctx, time.Duration(crc32.ChecksumIEEE([]byte(d)))%latency) // gives concurrent downloads a fixed order
 	content, err := l.get(ctx, repo, "blobs", d)
 	if err != nil {
@@ -135,7 +137,9 @@ func (l *line) download(ctx context.Context, repo meta.RepoName, d digest.Digest
 }
 
 // Blobs implements [agent.Line].
-func (l *line) Blobs(ctx context.Context, images []sites.Image, platforms []string) (map[digest.Digest]int64, error) {
+func (l *centreLink) Blobs(
+	ctx context.Context, images []sites.Image, platforms []string,
+) (map[digest.Digest]int64, error) {
 	var all []importer.CentreImage
 	for _, i := range images {
 		all = append(all, centreImage(i))
@@ -151,40 +155,40 @@ func centreImage(i sites.Image) importer.CentreImage {
 	return importer.CentreImage{Repository: i.Repository, Digest: i.Digest, Narrow: i.Source}
 }
 
-// importerParts has those methods of the parts of an importer that rollouts call. The embedded interfaces are nil.
-type importerParts struct {
+// importerDeps has those methods of the parts of an importer that rollouts call. The embedded interfaces are nil.
+type importerDeps struct {
 	importer.Upstreams
 	importer.Client
 	importer.Cache
-	line *line
+	link *centreLink
 }
 
 // Ask implements [importer.Upstreams].
-func (importerParts) Ask(_ context.Context, at meta.Origin, f func(remote.Repository) error) error {
+func (importerDeps) Ask(_ context.Context, at meta.Origin, f func(remote.Repository) error) error {
 	return f(remote.Repository{Name: at.Name})
 }
 
 // Manifest implements [importer.Client].
-func (p importerParts) Manifest(ctx context.Context, r remote.Repository, d digest.Digest) (string, []byte, error) {
-	payload, err := p.line.get(ctx, meta.RepoName(strings.TrimPrefix(r.Name, centreHost+"/")), "manifests", d)
+func (id importerDeps) Manifest(ctx context.Context, r remote.Repository, d digest.Digest) (string, []byte, error) {
+	payload, err := id.link.get(ctx, meta.RepoName(strings.TrimPrefix(r.Name, centreHost+"/")), "manifests", d)
 	return "", payload, err
 }
 
 // Listed implements [importer.Client].
-func (importerParts) Listed(_ context.Context, _ remote.Repository, payload []byte) ([]ocispec.Descriptor, error) {
+func (importerDeps) Listed(_ context.Context, _ remote.Repository, payload []byte) ([]ocispec.Descriptor, error) {
 	return manifest.Stored(payload).Manifests, nil
 }
 
 // AtCentre implements [importer.Cache].
-func (importerParts) AtCentre(repo meta.RepoName) (meta.Origin, error) {
+func (importerDeps) AtCentre(repo meta.RepoName) (meta.Origin, error) {
 	return meta.Origin{Name: centreHost + "/" + string(repo), Via: repo}, nil
 }
 
 // NoteAttachments implements [importer.Cache]. The simulated sites have no caches.
-func (importerParts) NoteAttachments(context.Context, meta.RepoName, graph.Graph) {}
+func (importerDeps) NoteAttachments(context.Context, meta.RepoName, graph.Graph) {}
 
 // ImportWanted implements [importer.Cache].
-func (p importerParts) ImportWanted(ctx context.Context, w cache.Wanted, at ...meta.Origin) error {
+func (id importerDeps) ImportWanted(ctx context.Context, w cache.Wanted, at ...meta.Origin) error {
 	m := manifest.Stored(w.Read.Payload)
 	refs := m.References()
 	i := meta.Import{
@@ -196,17 +200,17 @@ func (p importerParts) ImportWanted(ctx context.Context, w cache.Wanted, at ...m
 			i.Blobs = append(i.Blobs, meta.ImportedBlob{Digest: b.Digest, Size: b.Size})
 		}
 	}
-	return p.line.Meta.Import(ctx, i)
+	return id.link.Meta.Import(ctx, i)
 }
 
 // Download implements [importer.Cache].
-func (p importerParts) Download(
+func (id importerDeps) Download(
 	ctx context.Context, repo meta.RepoName, d digest.Digest, _ remote.Priority, _ io.Writer,
 ) error {
-	if p.line.file(d) == nil {
-		if err := p.line.download(ctx, repo, d); err != nil {
+	if id.link.file(d) == nil {
+		if err := id.link.download(ctx, repo, d); err != nil {
 			return err
 		}
 	}
-	return p.line.Meta.FetchedBlob(ctx, repo, d, int64(len(p.line.file(d))))
+	return id.link.Meta.FetchedBlob(ctx, repo, d, int64(len(id.link.file(d))))
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // aheadMax is how far ahead of the received bytes a reader may wait. A reader that wants bytes further ahead, such as
-// the end of a large layer, asks a node for these alone. An upstream is asked only for the [tail].
+// the end of a large layer, asks a node for these alone. An upstream is asked only for the [tailBuffer].
 const aheadMax = 8 << 20
 
 // aheadPauses times Config.Hedge is how long a reader waits for the bytes between the transfer and its range. This
@@ -19,8 +19,8 @@ const aheadPauses = 4
 // errFar is returned if a reader is too far ahead of a transfer.
 var errFar = errors.New("too far ahead of the transfer")
 
-// A follower reads a blob while it arrives. It is not safe for concurrent use.
-type follower struct {
+// A transferReader reads a blob while it arrives. It is not safe for concurrent use.
+type transferReader struct {
 	tr    *transfer
 	off   int64
 	ahead time.Duration   // how long it waits for the bytes before off
@@ -39,18 +39,18 @@ type follower struct {
 }
 
 // Read implements [io.Reader]. It waits if nothing has arrived yet.
-func (f *follower) Read(p []byte) (int, error) {
+func (r *transferReader) Read(p []byte) (int, error) {
 	for {
-		if f.closed {
+		if r.closed {
 			return 0, os.ErrClosed
 		}
-		if f.other != nil {
-			return f.other.Read(p)
+		if r.other != nil {
+			return r.other.Read(p)
 		}
-		n, err := f.step(p)
+		n, err := r.step(p)
 		if n > 0 {
-			f.off += int64(n)
-			f.dirty = true
+			r.off += int64(n)
+			r.dirty = true
 		}
 		if n > 0 || err != nil || len(p) == 0 {
 			return n, err
@@ -59,13 +59,13 @@ func (f *follower) Read(p []byte) (int, error) {
 }
 
 // await returns when there is something to read, or an error if there never will be.
-func (f *follower) await() error {
-	for f.other == nil {
-		n, err := f.step(nil)
+func (r *transferReader) await() error {
+	for r.other == nil {
+		n, err := r.step(nil)
 		if err == io.EOF { //nolint:errorlint // the blob is empty; io.Reader returns this very value
 			return nil
 		}
-		if err != nil || n == 0 && f.tr.begun() {
+		if err != nil || n == 0 && r.tr.begun() {
 			return err
 		}
 	}
@@ -73,30 +73,30 @@ func (f *follower) await() error {
 }
 
 // step reads once, waits once, or switches to another way of reading.
-func (f *follower) step(p []byte) (int, error) {
-	n, wait, err := f.tr.readAt(p, f.off)
+func (r *transferReader) step(p []byte) (int, error) {
+	n, wait, err := r.tr.readAt(p, r.off)
 	if err == io.EOF { //nolint:errorlint // io.Reader: the end is this very value
 		return n, err
 	}
 	if err == nil && wait == nil {
 		return n, nil
 	}
-	if err == nil && f.far() {
-		if f.tail != nil {
-			return f.stepAhead(p, wait)
+	if err == nil && r.far() {
+		if r.tail != nil {
+			return r.stepAhead(p, wait)
 		}
 		err = errFar
 	}
 	if err != nil {
-		if f.dirty && !errors.Is(err, errHere) && !errors.Is(err, errFar) && !isLocalDiskError(err) {
+		if r.dirty && !errors.Is(err, errHere) && !errors.Is(err, errFar) && !isLocalDiskError(err) {
 			return 0, fmt.Errorf("follow transfer: %w", err)
 		}
-		f.other, err = f.instead(err, f.off)
+		r.other, err = r.instead(err, r.off)
 		return 0, err
 	}
 	var late <-chan time.Time
-	if !f.since.IsZero() {
-		timer := time.NewTimer(f.ahead - time.Since(f.since))
+	if !r.since.IsZero() {
+		timer := time.NewTimer(r.ahead - time.Since(r.since))
 		defer timer.Stop()
 		late = timer.C
 	}
@@ -105,48 +105,48 @@ func (f *follower) step(p []byte) (int, error) {
 		return 0, nil
 	case <-late: // the next call finds that the transfer is too far behind
 		return 0, nil
-	case <-f.done:
-		return 0, f.cause()
+	case <-r.done:
+		return 0, r.cause()
 	}
 }
 
 // stepAhead is step for a reader that is far ahead of a transfer from an upstream. It gets no download of its own,
 // because the traffic would grow with the number of readers.
-func (f *follower) stepAhead(p []byte, arrived <-chan struct{}) (int, error) {
-	n, grown := f.tail(p, f.off)
+func (r *transferReader) stepAhead(p []byte, arrived <-chan struct{}) (int, error) {
+	n, grown := r.tail(p, r.off)
 	if n > 0 || len(p) == 0 {
 		return n, nil
 	}
 	select {
 	case <-arrived:
 	case <-grown:
-	case <-f.done:
-		return 0, f.cause()
+	case <-r.done:
+		return 0, r.cause()
 	}
 	return 0, nil
 }
 
 // far reports whether the reader should no longer wait for the transfer.
-func (f *follower) far() bool {
-	arrived := f.tr.arrived()
-	if f.off <= arrived {
-		f.since = time.Time{}
+func (r *transferReader) far() bool {
+	arrived := r.tr.arrived()
+	if r.off <= arrived {
+		r.since = time.Time{}
 		return false
 	}
-	if f.since.IsZero() {
-		f.since = time.Now()
+	if r.since.IsZero() {
+		r.since = time.Now()
 	}
-	return f.off > arrived+aheadMax || time.Since(f.since) >= f.ahead
+	return r.off > arrived+aheadMax || time.Since(r.since) >= r.ahead
 }
 
 // Seek implements [io.Seeker].
-func (f *follower) Seek(offset int64, whence int) (int64, error) {
-	if f.other != nil {
-		return f.other.Seek(offset, whence)
+func (r *transferReader) Seek(offset int64, whence int) (int64, error) {
+	if r.other != nil {
+		return r.other.Seek(offset, whence)
 	}
-	off, err := seek(f.off, f.tr.copies.Size, offset, whence)
+	off, err := seek(r.off, r.tr.copies.Size, offset, whence)
 	if err == nil {
-		f.off, f.since = off, time.Time{}
+		r.off, r.since = off, time.Time{}
 	}
 	return off, err
 }
@@ -166,14 +166,14 @@ func seek(off, size, offset int64, whence int) (int64, error) {
 }
 
 // Close implements [io.Closer]. The transfer goes on if it has other users.
-func (f *follower) Close() error {
-	if f.closed {
+func (r *transferReader) Close() error {
+	if r.closed {
 		return os.ErrClosed
 	}
-	f.closed = true
-	f.tr.leave()
-	if f.other != nil {
-		return f.other.Close()
+	r.closed = true
+	r.tr.leave()
+	if r.other != nil {
+		return r.other.Close()
 	}
 	return nil
 }

@@ -22,16 +22,16 @@ import (
 	"skerry.dev/skerry/appliance/trust/encryption"
 )
 
-// The files of a point, beside the database and the files of the CA.
+// The files of a snapshot, beside the database and the files of the CA.
 const (
-	pointInfo = "point.json"
-	pointList = "blobs.txt"
-	pointSums = "SHA256SUMS"
+	snapshotInfo = "point.json"
+	snapshotList = "blobs.txt"
+	snapshotSums = "SHA256SUMS"
 )
 
-// A Point is the state of the registry at one moment, in a backup directory.
+// A Point is a snapshot: the state of the registry at one moment, in a backup directory.
 type Point struct {
-	// Number is higher than that of every earlier point. Only the number gives the order, because a clock can be wrong.
+	// Number is higher than that of every earlier snapshot. Only the number gives the order, because a clock can be wrong.
 	Number       int       `json:"number"`
 	Created      time.Time `json:"created,omitzero"`
 	ClockInDoubt bool      `json:"clockInDoubt,omitempty"` // Created may be wrong
@@ -39,41 +39,41 @@ type Point struct {
 	Version      string    `json:"version,omitempty"`
 	Blobs        int64     `json:"blobs"`
 	Bytes        int64     `json:"bytes"`
-	Missing      int       `json:"missing"`         // blobs of this point that the directory lacks
-	Error        string    `json:"error,omitempty"` // why the point cannot be read
-	// Recipients are the public keys to which the point is encrypted.
+	Missing      int       `json:"missing"`         // blobs of this snapshot that the directory lacks
+	Error        string    `json:"error,omitempty"` // why the snapshot cannot be read
+	// Recipients are the public keys to which the snapshot is encrypted.
 	Recipients []string `json:"recipients,omitempty"`
 
 	info archiveInfo
 	sums map[string]digest.Digest // of its files
 }
 
-// pointPath returns the name of the directory of a point.
-func pointPath(number int) string { return fmt.Sprintf("%s/%06d", dirPoints, number) }
+// snapshotPath returns the name of the directory of a snapshot.
+func snapshotPath(number int) string { return fmt.Sprintf("%s/%06d", dirSnapshots, number) }
 
-// Points returns all points in their present state, the oldest first. It verifies their files, and compares the names
-// and sizes of their blobs. It reads no blob, and needs no lock.
+// Points returns all snapshots in their present state, the oldest first. It verifies their files, and compares the
+// names and sizes of their blobs. It reads no blob, and needs no lock.
 func (d *Dir) Points() ([]Point, error) {
-	points, err := d.points()
+	snapshots, err := d.snapshots()
 	if err == nil {
-		points, err = d.assess(points)
+		snapshots, err = d.assess(snapshots)
 	}
-	return points, explain(d.path, err)
+	return snapshots, explain(d.path, err)
 }
 
-// assess returns the points with Missing and Error set. It omits the points that a running backup has removed.
-func (d *Dir) assess(points []Point) ([]Point, error) {
-	have, err := d.listBlobs() // first, because a backup removes a point before its blobs
+// assess returns the snapshots with Missing and Error set. It omits the snapshots that a running backup has removed.
+func (d *Dir) assess(snapshots []Point) ([]Point, error) {
+	have, err := d.listBlobs() // first, because a backup removes a snapshot before its blobs
 	if err != nil {
 		return nil, err
 	}
 	assessed := []Point{}
-	for _, p := range points {
+	for _, p := range snapshots {
 		blobs, err := d.verify(p)
 		if inaccessible(err) {
 			return nil, err
 		}
-		if _, err := d.root.Lstat(pointPath(p.Number)); errors.Is(err, fs.ErrNotExist) {
+		if _, err := d.root.Lstat(snapshotPath(p.Number)); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err != nil {
@@ -85,16 +85,16 @@ func (d *Dir) assess(points []Point) ([]Point, error) {
 	return assessed, nil
 }
 
-// points returns the descriptions of all points, the oldest first. Missing is not set.
-func (d *Dir) points() ([]Point, error) {
-	entries, err := d.entries(dirPoints)
+// snapshots returns the descriptions of all snapshots, the oldest first. Missing is not set.
+func (d *Dir) snapshots() ([]Point, error) {
+	entries, err := d.entries(dirSnapshots)
 	if err != nil {
 		return nil, err
 	}
-	points := []Point{}
+	snapshots := []Point{}
 	for _, e := range entries {
 		number, err := strconv.Atoi(e.Name())
-		if err != nil || number < 1 || path.Base(pointPath(number)) != e.Name() {
+		if err != nil || number < 1 || path.Base(snapshotPath(number)) != e.Name() {
 			continue
 		}
 		p := Point{Number: number}
@@ -103,20 +103,20 @@ func (d *Dir) points() ([]Point, error) {
 		} else if err != nil {
 			p = Point{Number: number, Error: err.Error()}
 		}
-		points = append(points, p)
+		snapshots = append(snapshots, p)
 	}
-	slices.SortFunc(points, func(a, b Point) int { return cmp.Compare(a.Number, b.Number) })
-	return points, nil
+	slices.SortFunc(snapshots, func(a, b Point) int { return cmp.Compare(a.Number, b.Number) })
+	return snapshots, nil
 }
 
-// describe reads the checksums and the description of a point.
+// describe reads the checksums and the description of a snapshot.
 func (d *Dir) describe(p *Point) error {
-	f, err := d.root.Open(path.Join(pointPath(p.Number), pointSums))
+	f, err := d.root.Open(path.Join(snapshotPath(p.Number), snapshotSums))
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	text, err := plain.ReadAll(f, pointSums, headBytesMax)
+	text, err := plain.ReadAll(f, snapshotSums, headBytesMax)
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (d *Dir) describe(p *Point) error {
 		sum, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "  ")
 		p.sums[name] = digest.NewDigestFromEncoded(digest.SHA256, sum)
 	}
-	if err := d.read(*p, pointInfo, func(r io.Reader) error { return readJSON(r, tailBytesMax, &p.info) }); err != nil {
+	if err := d.read(*p, snapshotInfo, func(r io.Reader) error { return readJSON(r, tailBytesMax, &p.info) }); err != nil {
 		return err
 	}
 	i := p.info
@@ -138,12 +138,12 @@ func (d *Dir) describe(p *Point) error {
 	return i.readable()
 }
 
-// errChecksum is returned for a file of a point that has changed since it was written.
+// errChecksum is returned for a file of a snapshot that has changed since it was written.
 var errChecksum = errors.New("the file does not match its checksum")
 
-// read lets use read a file of a point, and then compares the whole file with its checksum.
+// read lets use read a file of a snapshot, and then compares the whole file with its checksum.
 func (d *Dir) read(p Point, name string, use func(io.Reader) error) error {
-	f, err := d.root.Open(path.Join(pointPath(p.Number), name))
+	f, err := d.root.Open(path.Join(snapshotPath(p.Number), name))
 	if err != nil {
 		return err
 	}
@@ -160,7 +160,7 @@ func (d *Dir) read(p Point, name string, use func(io.Reader) error) error {
 	return err
 }
 
-// verify verifies all files of a point, and returns its blobs.
+// verify verifies all files of a snapshot, and returns its blobs.
 func (d *Dir) verify(p Point) (blobList, error) {
 	return d.open(p, func(string, io.Reader) error { return nil })
 }
@@ -184,55 +184,55 @@ func (d *Dir) open(p Point, use func(name string, content io.Reader) error) (blo
 			return nil, err
 		}
 	}
-	err = d.read(p, pointList, func(r io.Reader) (err error) {
+	err = d.read(p, snapshotList, func(r io.Reader) (err error) {
 		blobs, err = parseList(r)
 		return err
 	})
 	return blobs, err
 }
 
-// choose locks the directory for reading, and returns the point with a number. 0 means all points.
+// choose locks the directory for reading, and returns the snapshot with a number. 0 means all snapshots.
 func (d *Dir) choose(number int) ([]Point, error) {
 	if err := d.lock(false); err != nil {
 		return nil, explain(d.path, err)
 	}
-	points, err := d.points()
+	snapshots, err := d.snapshots()
 	if err != nil {
 		return nil, explain(d.path, err)
 	}
-	if len(points) == 0 {
+	if len(snapshots) == 0 {
 		return nil, fmt.Errorf("%s has no snapshot yet: no backup into it has been completed", d.path)
 	}
 	if number != 0 {
-		points = slices.DeleteFunc(points, func(p Point) bool { return p.Number != number })
+		snapshots = slices.DeleteFunc(snapshots, func(p Point) bool { return p.Number != number })
 	}
-	if len(points) == 0 {
+	if len(snapshots) == 0 {
 		return nil, fmt.Errorf("%s has no snapshot %d: %s", d.path, number, d.listThem())
 	}
-	return points, nil
+	return snapshots, nil
 }
 
-// listThem returns the advice to choose a point.
+// listThem returns the advice to choose a snapshot.
 func (d *Dir) listThem() string {
 	return "run " + plain.Command("skerry", "backup", "list", d.path) + ", and choose a snapshot with --point"
 }
 
-// Restore is [Restore] for a point. The number 0 means the newest point.
+// Restore is [Restore] for a snapshot. The number 0 means the newest snapshot.
 func (d *Dir) Restore(
 	ctx context.Context, number int, data string, to config.Storage, log *slog.Logger, identities ...encryption.Identity,
 ) (*Report, error) {
-	points, err := d.choose(number)
+	snapshots, err := d.choose(number)
 	if err != nil {
 		return nil, err
 	}
-	p := points[len(points)-1]
+	p := snapshots[len(snapshots)-1]
 	identity, err := p.identityAmong(identities)
 	if err != nil {
 		return nil, err
 	}
 	return restore(ctx, data, to, log, func(r *restorer) error {
 		r.identity = identity
-		blobs, err := d.open(p, r.file)
+		blobs, err := d.open(p, r.restoreFile)
 		if disconnected(err) {
 			return explain(d.path, err)
 		}
@@ -243,8 +243,8 @@ func (d *Dir) Restore(
 	})
 }
 
-// copyBlobs gives the blobs of a point to a restorer, except those in seen. It records in seen whether each blob is
-// good. It also tries the blobs that the point lacked, because a later backup may have brought them.
+// copyBlobs gives the blobs of a snapshot to a restorer, except those in seen. It records in seen whether each blob is
+// good. It also tries the blobs that the snapshot lacked, because a later backup may have brought them.
 func (d *Dir) copyBlobs(
 	ctx context.Context, r *restorer, p Point, blobs blobList, seen map[digest.Digest]bool,
 ) error {
@@ -262,15 +262,15 @@ func (d *Dir) copyBlobs(
 		if err := d.copyBlob(ctx, r, blob, blobs[blob]); err != nil {
 			return fmt.Errorf("blob %s: %w", blob, err)
 		}
-		_, spoilt := r.spoilt[blob]
+		_, spoilt := r.corrupt[blob]
 		seen[blob] = !spoilt
 	}
 	r.report.Point = p.Number
-	r.report.Damaged = slices.Sorted(maps.Keys(r.spoilt))
+	r.report.Damaged = slices.Sorted(maps.Keys(r.corrupt))
 	return nil
 }
 
-// copyBlob gives one blob to a restorer. A blob that the disk cannot read counts as spoilt, so that the others are
+// copyBlob gives one blob to a restorer. A blob that the disk cannot read counts as corrupt, so that the others are
 // still restored. If the blob is only inaccessible, copyBlob returns an error.
 func (d *Dir) copyBlob(ctx context.Context, r *restorer, blob digest.Digest, size int64) error {
 	f, err := d.root.Open(blobPath(blob))
@@ -282,8 +282,8 @@ func (d *Dir) copyBlob(ctx context.Context, r *restorer, blob digest.Digest, siz
 		return nil
 	}
 	defer f.Close()
-	content := &padded{from: f, left: size}
-	err = r.blob(ctx, blob, size, d.watched(content))
+	content := &paddedReader{from: f, left: size}
+	err = r.restoreBlob(ctx, blob, size, d.watched(content))
 	if inaccessible(content.err) {
 		return explain(d.path, content.err)
 	}
