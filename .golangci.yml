@@ -171,7 +171,7 @@ linters:
       - {source: '= lazy\.Regexp\(', linters: [gochecknoglobals]} # immutable
       - {text: '->accept->receive->|->openACME->loadAll|openTLS->', linters: [contextcheck]} # who comes in, and local files, are nobody's request
       - {text: '->complete(Images|Names)', linters: [contextcheck]} # a cli.Context has the context
-      - {path: appliance/console/console\.go, linters: [contextcheck]} # a visit has its request, and so its context
+      - {path: appliance/console/console\.go, linters: [contextcheck]} # a pageRequest has its request, and so its context
       - {text: '->permitReview->permit', linters: [contextcheck]} # an answer has its request, and so its context
       - {text: '->RoomForUploads', linters: [contextcheck]} # probes ask, and the answer is remembered for all of them
       - {text: 'is unused for linter "contextcheck"', linters: [nolintlint]} # its findings depend on what the cache has

@@ -53,8 +53,8 @@ type Config = config.Config
 // An Appliance is one node. [Open] opens it, [Appliance.Run] runs it once, and [Appliance.Close] closes it.
 type Appliance struct {
 	// Set by Open, in this order; immutable afterwards.
-	cfg     config.Config // as of the start
-	from    *handover     // from the previous appliance of this process; nil for the first one
+	cfg     config.Config   // as of the start
+	from    *inheritedState // from the previous appliance of this process; nil for the first one
 	log     *slog.Logger
 	started time.Time // when the first appliance of this process was opened
 	metrics *metrics
@@ -131,11 +131,11 @@ func LogKubernetes(l *slog.Logger) { kube.LogTo(l) }
 //
 // Each step uses only the parts that are opened above it. If a part calls a later one at run time, it gets a function.
 func Open(ctx context.Context, cfg config.Config, log *slog.Logger) (*Appliance, error) {
-	return openRepaired(ctx, cfg, handover{started: time.Now()}, log)
+	return openRepaired(ctx, cfg, inheritedState{started: time.Now()}, log)
 }
 
 // open is Open for any appliance of this process. If from is not nil, the appliance takes over its sockets and storage.
-func open(ctx context.Context, cfg config.Config, from *handover, log *slog.Logger) (_ *Appliance, err error) {
+func open(ctx context.Context, cfg config.Config, from *inheritedState, log *slog.Logger) (_ *Appliance, err error) {
 	a, err := openStores(ctx, cfg, from, log, false)
 	if err != nil {
 		return nil, err
@@ -171,7 +171,7 @@ func open(ctx context.Context, cfg config.Config, from *handover, log *slog.Logg
 
 // openDisk opens the parts below the metadata.
 func openDisk(
-	ctx context.Context, cfg config.Config, from *handover, log *slog.Logger, offline bool,
+	ctx context.Context, cfg config.Config, from *inheritedState, log *slog.Logger, offline bool,
 ) (_ *Appliance, err error) {
 	if cfg, err = cfg.WithDefaults(); err != nil {
 		return nil, err
@@ -228,7 +228,7 @@ func openDisk(
 // openStores opens the parts that hold the data. They are enough to inspect the data, but not to serve it. If offline
 // is true, openStores connects to no other node and changes nothing.
 func openStores(
-	ctx context.Context, cfg config.Config, from *handover, log *slog.Logger, offline bool,
+	ctx context.Context, cfg config.Config, from *inheritedState, log *slog.Logger, offline bool,
 ) (_ *Appliance, err error) {
 	a, err := openDisk(ctx, cfg, from, log, offline)
 	if err != nil {

@@ -35,9 +35,9 @@ const (
 // Clients that connect in between wait.
 type sockets map[string]*os.File
 
-// A handover is what an appliance passes on to the next one in the same process. All methods accept nil, for the first
-// appliance.
-type handover struct {
+// An inheritedState is what an appliance passes on to the next one in the same process. All methods accept nil, for the
+// first appliance.
+type inheritedState struct {
 	next    *storage.Location // of the blobs
 	sockets sockets
 	started time.Time
@@ -47,7 +47,7 @@ type handover struct {
 
 // openOnAnyDisk is open. If the disk is too full for that, the appliance serves pulls from a copy of the metadata, and
 // is reopened when there is room.
-func openOnAnyDisk(ctx context.Context, cfg Config, from handover, log *slog.Logger) (*Appliance, error) {
+func openOnAnyDisk(ctx context.Context, cfg Config, from inheritedState, log *slog.Logger) (*Appliance, error) {
 	a, err := open(ctx, cfg, &from, log)
 	from.noRoom = err
 	if datadir.NoRoom(err) {
@@ -57,35 +57,35 @@ func openOnAnyDisk(ctx context.Context, cfg Config, from handover, log *slog.Log
 }
 
 // openDir opens the data directory, or a copy of it.
-func (h *handover) openDir(data string, log *slog.Logger) (*datadir.Dir, error) {
-	if h != nil && h.noRoom != nil {
-		return datadir.Copy(data, h.noRoom, log)
+func (s *inheritedState) openDir(data string, log *slog.Logger) (*datadir.Dir, error) {
+	if s != nil && s.noRoom != nil {
+		return datadir.Copy(data, s.noRoom, log)
 	}
 	return datadir.OpenOrCopy(data, log)
 }
 
 // location returns the new location of the blobs, or nil.
-func (h *handover) location() *storage.Location {
-	if h == nil {
+func (s *inheritedState) location() *storage.Location {
+	if s == nil {
 		return nil
 	}
-	return h.next
+	return s.next
 }
 
 // startTime returns the time at which the first appliance was opened.
-func (h *handover) startTime() time.Time {
-	if h == nil {
+func (s *inheritedState) startTime() time.Time {
+	if s == nil {
 		return time.Now()
 	}
-	return h.started
+	return s.started
 }
 
 // socket returns the open socket with this name, or nil.
-func (h *handover) socket(name string) *os.File {
-	if h == nil {
+func (s *inheritedState) socket(name string) *os.File {
+	if s == nil {
 		return nil
 	}
-	return h.sockets[name]
+	return s.sockets[name]
 }
 
 func (s sockets) close() error {
@@ -181,5 +181,5 @@ func (a *Appliance) Reopen(ctx context.Context) (*Appliance, error) {
 	if err := a.Close(); err != nil && a.cause == nil { // a corrupt database closes with an error
 		return nil, errors.Join(err, kept.close())
 	}
-	return openRepaired(ctx, cfg, handover{next: a.next, sockets: kept, started: a.started, cause: a.cause}, a.log)
+	return openRepaired(ctx, cfg, inheritedState{next: a.next, sockets: kept, started: a.started, cause: a.cause}, a.log)
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // openRepaired is openOnAnyDisk, after a repair if the metadata is corrupt. It closes the sockets of from.
-func openRepaired(ctx context.Context, cfg Config, from handover, log *slog.Logger) (*Appliance, error) {
+func openRepaired(ctx context.Context, cfg Config, from inheritedState, log *slog.Logger) (*Appliance, error) {
 	defer func() { _ = from.sockets.close() }() // the listeners have their own descriptors
 	for pause := time.Duration(0); ; pause = time.Second {
 		if cluster.NeedsRepair(from.cause) {
@@ -32,7 +32,7 @@ func openRepaired(ctx context.Context, cfg Config, from handover, log *slog.Logg
 }
 
 // repair runs an appliance without metadata until the metadata is repaired. It leaves its sockets in from.
-func repair(ctx context.Context, cfg Config, from *handover, log *slog.Logger) (err error) {
+func repair(ctx context.Context, cfg Config, from *inheritedState, log *slog.Logger) (err error) {
 	a, err := openDisk(ctx, cfg, from, log, false)
 	if err != nil {
 		return err

@@ -47,7 +47,7 @@ type Config struct {
 // else.
 type Control struct {
 	Config
-	rates   *rates
+	rates   *rateLimiter
 	editing sync.Mutex // held with meta.AccountsLock, so that the requests of one node do not poll for that lock
 
 	// Open sets these fields.
@@ -59,7 +59,7 @@ type Control struct {
 }
 
 // New returns a Control that must be opened.
-func New(cfg Config) *Control { return &Control{Config: cfg, rates: newRates(cfg.Live, cfg.Log)} }
+func New(cfg Config) *Control { return &Control{Config: cfg, rates: newRateLimiter(cfg.Live, cfg.Log)} }
 
 // Open opens the audit log, and creates the Authority. The first start of a registry creates the key that signs tokens.
 func (a *Control) Open(ctx context.Context) (err error) {
@@ -79,7 +79,7 @@ func (a *Control) Open(ctx context.Context) (err error) {
 	a.Audit.recent.now = a.Cluster.Clock.Now
 	a.Directories, err = directory.Open(directory.Config{
 		Meta: a.Meta, Log: a.Log, Now: a.Cluster.Clock.Latest, Leading: a.Cluster.Leading, Record: a.Audit.recordAccount,
-		Machine: time.Now, Isolated: a.Settings.Isolated, Demoted: accounts{a}.demotedByDirectory,
+		Machine: time.Now, Isolated: a.Settings.Isolated, Demoted: accountOperator{a}.demotedByDirectory,
 	})
 	if err != nil {
 		return err

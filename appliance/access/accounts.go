@@ -15,13 +15,13 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// accounts implements the part of the control API for accounts, tokens and roles.
-type accounts struct{ access *Control }
+// accountOperator implements the part of the control API for accounts, tokens and roles.
+type accountOperator struct{ access *Control }
 
-var _ api.AccessOperator = accounts{}
+var _ api.AccessOperator = accountOperator{}
 
 // Operator returns the part of the control API for accounts, tokens and roles.
-func (a *Control) Operator() api.AccessOperator { return accounts{a} }
+func (a *Control) Operator() api.AccessOperator { return accountOperator{a} }
 
 // A Role can be granted for repositories.
 type Role struct {
@@ -30,7 +30,7 @@ type Role struct {
 }
 
 // Users implements api.AccessOperator.
-func (o accounts) Users(context.Context) ([]api.User, error) {
+func (o accountOperator) Users(context.Context) ([]api.User, error) {
 	all, err := o.access.Meta.Access()
 	users := make([]api.User, len(all.Accounts))
 	for i, a := range all.Accounts {
@@ -55,7 +55,7 @@ func (o accounts) Users(context.Context) ([]api.User, error) {
 }
 
 // AddUser implements api.AccessOperator.
-func (o accounts) AddUser(ctx context.Context, name string, q api.UserRequest, actor string) (string, error) {
+func (o accountOperator) AddUser(ctx context.Context, name string, q api.UserRequest, actor string) (string, error) {
 	if err := checkNames(name, q.Groups); err != nil {
 		return "", err
 	}
@@ -85,7 +85,7 @@ func checkNames(name string, groups []string) error {
 }
 
 // SetPassword implements api.AccessOperator.
-func (o accounts) SetPassword(
+func (o accountOperator) SetPassword(
 	ctx context.Context, name string, q api.PasswordRequest, actor string,
 ) (string, error) {
 	made, hash, err := o.secretFor(ctx, q.Password)
@@ -99,8 +99,8 @@ func (o accounts) SetPassword(
 	return made, nil
 }
 
-// firstSecret is [accounts.secretFor] for a new account, which may bring the hash of its password.
-func (o accounts) firstSecret(ctx context.Context, q api.UserRequest) (made, hash string, err error) {
+// firstSecret is [accountOperator.secretFor] for a new account, which may bring the hash of its password.
+func (o accountOperator) firstSecret(ctx context.Context, q api.UserRequest) (made, hash string, err error) {
 	if q.PasswordHash == "" {
 		return o.secretFor(ctx, q.Password)
 	}
@@ -114,7 +114,7 @@ func (o accounts) firstSecret(ctx context.Context, q api.UserRequest) (made, has
 }
 
 // secretFor returns the hash of a chosen password. If chosen is empty, it makes a password and returns that, too.
-func (o accounts) secretFor(ctx context.Context, chosen string) (made, hash string, err error) {
+func (o accountOperator) secretFor(ctx context.Context, chosen string) (made, hash string, err error) {
 	if chosen == "" {
 		made, hash = auth.NewSecret()
 		return made, hash, nil
@@ -127,7 +127,7 @@ func (o accounts) secretFor(ctx context.Context, chosen string) (made, hash stri
 }
 
 // Tokens implements api.AccessOperator.
-func (o accounts) Tokens(context.Context) ([]api.Token, error) {
+func (o accountOperator) Tokens(context.Context) ([]api.Token, error) {
 	all, err := o.access.Meta.Access()
 	if err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func (o accounts) Tokens(context.Context) ([]api.Token, error) {
 }
 
 // describeTokens returns tokens with their roles and permissions, and without their secrets.
-func (o accounts) describeTokens(all []meta.Token, bindings []meta.Binding) ([]api.Token, error) {
+func (o accountOperator) describeTokens(all []meta.Token, bindings []meta.Binding) ([]api.Token, error) {
 	roles := map[string][]api.Grant{}
 	for _, b := range bindings {
 		if b.Kind == meta.SubjectToken {
@@ -160,7 +160,7 @@ func (o accounts) describeTokens(all []meta.Token, bindings []meta.Binding) ([]a
 }
 
 // AddToken implements api.AccessOperator.
-func (o accounts) AddToken(ctx context.Context, name string, q api.TokenRequest, actor string) (string, error) {
+func (o accountOperator) AddToken(ctx context.Context, name string, q api.TokenRequest, actor string) (string, error) {
 	owner, err := o.ownerOf(name, actor)
 	if err != nil {
 		return "", err
@@ -169,7 +169,9 @@ func (o accounts) AddToken(ctx context.Context, name string, q api.TokenRequest,
 }
 
 // addToken creates a token that belongs to the account owner, or a robot if owner is empty.
-func (o accounts) addToken(ctx context.Context, name string, q api.TokenRequest, actor, owner string) (string, error) {
+func (o accountOperator) addToken(
+	ctx context.Context, name string, q api.TokenRequest, actor, owner string,
+) (string, error) {
 	if err := o.checkNewToken(name, actor); err != nil {
 		return "", err
 	}
@@ -203,7 +205,7 @@ func (o accounts) addToken(ctx context.Context, name string, q api.TokenRequest,
 }
 
 // checkNewToken returns an error if actor must not create a token with this name.
-func (o accounts) checkNewToken(name, actor string) error {
+func (o accountOperator) checkNewToken(name, actor string) error {
 	if err := auth.CheckName(name); err != nil {
 		return invalid(err)
 	}
@@ -211,7 +213,7 @@ func (o accounts) checkNewToken(name, actor string) error {
 }
 
 // DeleteToken implements api.AccessOperator.
-func (o accounts) DeleteToken(ctx context.Context, name, actor string) error {
+func (o accountOperator) DeleteToken(ctx context.Context, name, actor string) error {
 	o.access.deleting(ctx, meta.SubjectToken, name)
 	if err := o.access.Meta.DeleteToken(ctx, name, actor); err != nil {
 		return err
@@ -220,7 +222,7 @@ func (o accounts) DeleteToken(ctx context.Context, name, actor string) error {
 }
 
 // Grants implements api.AccessOperator.
-func (o accounts) Grants(context.Context) ([]api.Grant, error) {
+func (o accountOperator) Grants(context.Context) ([]api.Grant, error) {
 	all, err := o.access.Meta.Bindings()
 	all = slices.DeleteFunc(all, meta.Binding.Disables)
 	grants := make([]api.Grant, len(all))
@@ -231,7 +233,7 @@ func (o accounts) Grants(context.Context) ([]api.Grant, error) {
 }
 
 // Grant implements api.AccessOperator.
-func (o accounts) Grant(ctx context.Context, g api.Grant, actor string) error {
+func (o accountOperator) Grant(ctx context.Context, g api.Grant, actor string) error {
 	if err := checkGrant(meta.Binding(g)); err != nil {
 		return err
 	}
@@ -256,13 +258,13 @@ func noSuchToken(name string) error {
 }
 
 // Revoke implements api.AccessOperator.
-func (o accounts) Revoke(ctx context.Context, g api.Grant, actor string) error {
+func (o accountOperator) Revoke(ctx context.Context, g api.Grant, actor string) error {
 	lost := meta.Binding(g)
 	if err := o.access.Meta.Revoke(ctx, lost, actor); err != nil || !auth.CreatesTokens(lost.Role) {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx) // the role is revoked, even if the client has gone
-	return o.warnOfRemains(ctx, func(all inventory) ([]string, error) { return o.demote(ctx, all, lost, actor) })
+	return o.warnOfRemains(ctx, func(all credentialList) ([]string, error) { return o.demote(ctx, all, lost, actor) })
 }
 
 // invalid marks an error as the caller's fault.

@@ -57,7 +57,7 @@ func (l *activityLog) add(a api.Activity) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !a.Done() && l.repeats(a) {
+	if !a.Done() && l.isRepeatedRefusal(a) {
 		return
 	}
 	if l.added = append(l.added, a); len(l.added) > activitySlots*activitySlot {
@@ -65,8 +65,8 @@ func (l *activityLog) add(a api.Activity) {
 	}
 }
 
-// repeats reports whether the last activities include the same refusal. The caller holds mu.
-func (l *activityLog) repeats(a api.Activity) bool {
+// isRepeatedRefusal reports whether the last activities include the same refusal. The caller holds mu.
+func (l *activityLog) isRepeatedRefusal(a api.Activity) bool {
 	return slices.ContainsFunc(l.added[max(0, len(l.added)-activityLayers):], func(b api.Activity) bool {
 		since := a.Time.Sub(b.Time)
 		b.Time = a.Time

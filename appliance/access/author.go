@@ -22,20 +22,20 @@ type author struct {
 }
 
 // noteAuthor records who has set the password of an account.
-func (o accounts) noteAuthor(ctx context.Context, name, actor string) {
-	o.note(ctx, authorKind, name, actor, "set the password of "+name)
+func (o accountOperator) noteAuthor(ctx context.Context, name, actor string) {
+	o.recordAuthor(ctx, authorKind, name, actor, "set the password of "+name)
 }
 
 // notePromotion records who has changed an account that did not administer the registry, if it does so now.
-func (o accounts) notePromotion(ctx context.Context, name, actor string) {
+func (o accountOperator) notePromotion(ctx context.Context, name, actor string) {
 	if is, err := o.administers(name); is || err != nil { // the record of any other account is ignored
-		o.note(ctx, promoterKind, name, actor, "made "+name+" an administrator")
+		o.recordAuthor(ctx, promoterKind, name, actor, "made "+name+" an administrator")
 	}
 }
 
-// note records the author of a change. It only warns of a failure, because the change is stored, and the caller must
-// still get a new password.
-func (o accounts) note(ctx context.Context, kind record.Kind[author], name, actor, did string) {
+// recordAuthor records the author of a change. It only warns of a failure, because the change is stored, and the caller
+// must still get a new password.
+func (o accountOperator) recordAuthor(ctx context.Context, kind record.Kind[author], name, actor, did string) {
 	ctx = context.WithoutCancel(ctx) // the change is stored, even if the client has gone
 	var err error
 	if actor == auth.UserActor(name) || actor == auth.ActorLocal {
@@ -50,7 +50,7 @@ func (o accounts) note(ctx context.Context, kind record.Kind[author], name, acto
 }
 
 // forgetAuthor deletes the record of an account. If there is none, it writes nothing to the log.
-func (o accounts) forgetAuthor(ctx context.Context, kind record.Kind[author], name string) error {
+func (o accountOperator) forgetAuthor(ctx context.Context, kind record.Kind[author], name string) error {
 	if _, err := kind.Stored(o.access.Meta.DB, "", name); errors.Is(err, meta.ErrNotFound) {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (o accounts) forgetAuthor(ctx context.Context, kind record.Kind[author], na
 }
 
 // authors returns the actors of all records of a kind, by the name of the account.
-func (o accounts) authors(kind record.Kind[author]) (map[string]string, error) {
+func (o accountOperator) authors(kind record.Kind[author]) (map[string]string, error) {
 	stored, err := kind.List(o.access.Meta.DB)
 	if err != nil {
 		return nil, fmt.Errorf("list who changed users: %w", err)
@@ -75,7 +75,7 @@ func (o accounts) authors(kind record.Kind[author]) (map[string]string, error) {
 }
 
 // changedByOthers returns a credential for each local password, and for each administrator, that has a record.
-func (o accounts) changedByOthers(all []meta.Account) (found inventory, err error) {
+func (o accountOperator) changedByOthers(all []meta.Account) (found credentialList, err error) {
 	passwords, passwordsErr := o.authors(authorKind)
 	promotions, promotionsErr := o.authors(promoterKind)
 	if err := errors.Join(passwordsErr, promotionsErr); err != nil {

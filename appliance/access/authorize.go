@@ -16,7 +16,7 @@ import (
 // registryAuth implements [registry.Authorizer] with an [auth.Authority].
 type registryAuth struct {
 	authority *auth.Authority
-	rates     *rates
+	rates     *rateLimiter
 }
 
 var _ registry.Authorizer = registryAuth{}

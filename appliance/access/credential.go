@@ -40,11 +40,11 @@ const (
 	credentialKinds
 )
 
-// An inventory has all credentials whose creator matters.
-type inventory []credential
+// A credentialList has all credentials whose creator matters.
+type credentialList []credential
 
-// inventory reads the credentials of all kinds.
-func (o accounts) inventory(ctx context.Context) (all inventory, err error) {
+// listCredentials reads the credentials of all kinds.
+func (o accountOperator) listCredentials(ctx context.Context) (all credentialList, err error) {
 	stored, err := o.access.Meta.Access()
 	if err != nil {
 		return nil, fmt.Errorf("list tokens: %w", err)
@@ -78,8 +78,8 @@ func (o accounts) inventory(ctx context.Context) (all inventory, err error) {
 	return append(all, changed...), err
 }
 
-// from returns the credentials of the creators for which is returns true, and all that were created with these.
-func (all inventory) from(is func(actor string) bool) (found inventory) {
+// createdBy returns the credentials of the creators for which is returns true, and all that were created with these.
+func (all credentialList) createdBy(is func(actor string) bool) (found credentialList) {
 	reached := map[string]bool{} // the actors of the tokens that were found
 	for grown := true; grown; {
 		found, grown = nil, false
@@ -97,14 +97,14 @@ func (all inventory) from(is func(actor string) bool) (found inventory) {
 }
 
 // untraceable returns the credentials whose creator is not recorded, or was a token that no longer has that secret.
-func (all inventory) untraceable() inventory {
+func (all credentialList) untraceable() credentialList {
 	created := map[string]time.Time{}
 	for _, c := range all {
 		if c.kind == accessToken {
 			created[auth.TokenActor(c.name)] = c.created
 		}
 	}
-	return all.only(func(c credential) bool {
+	return all.filter(func(c credential) bool {
 		if _, byToken := auth.TokenOfActor(c.creator); !byToken {
 			return c.creator == ""
 		}
@@ -113,16 +113,16 @@ func (all inventory) untraceable() inventory {
 	})
 }
 
-func (all inventory) only(keep func(credential) bool) inventory {
+func (all credentialList) filter(keep func(credential) bool) credentialList {
 	return slices.DeleteFunc(slices.Clone(all), func(c credential) bool { return !keep(c) })
 }
 
-func (all inventory) without(other inventory) inventory {
-	return all.only(func(c credential) bool { return !slices.Contains(other, c) })
+func (all credentialList) without(other credentialList) credentialList {
+	return all.filter(func(c credential) bool { return !slices.Contains(other, c) })
 }
 
 // describe returns sentences that name each credential that has not expired. They begin with creator.
-func (all inventory) describe(creator string) (sentences []string) {
+func (all credentialList) describe(creator string) (sentences []string) {
 	texts := [credentialKinds]struct{ did, remedy string }{
 		accessToken: {"created tokens that keep their permissions", "To replace one, delete it and create it again."},
 		joinToken:   {"created join tokens that still admit nodes", "To revoke one, run skerry cluster token delete ID."},

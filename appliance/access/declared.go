@@ -18,10 +18,10 @@ const groupsMax = 100
 
 // Declared changes accounts and tokens to a given state, with the functions of the commands. Each Check method changes
 // nothing, and returns the errors that the change would return.
-type Declared struct{ accounts accounts }
+type Declared struct{ accounts accountOperator }
 
 // Declared returns the part for accounts and tokens from files.
-func (a *Control) Declared() Declared { return Declared{accounts{a}} }
+func (a *Control) Declared() Declared { return Declared{accountOperator{a}} }
 
 // Commands returns the functions for tokens, roles and namespaces, with the permissions of an administrator.
 func (d Declared) Commands() api.DelegateOperator { return d.accounts }

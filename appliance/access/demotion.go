@@ -25,8 +25,8 @@ func warn(ctx context.Context, sentences []string) {
 }
 
 // warnOfRemains names the credentials that remain after a change, which is stored already.
-func (o accounts) warnOfRemains(ctx context.Context, find func(inventory) ([]string, error)) error {
-	all, err := o.inventory(ctx)
+func (o accountOperator) warnOfRemains(ctx context.Context, find func(credentialList) ([]string, error)) error {
+	all, err := o.listCredentials(ctx)
 	var sentences []string
 	if err == nil {
 		sentences, err = find(all)
@@ -40,21 +40,23 @@ func (o accounts) warnOfRemains(ctx context.Context, find func(inventory) ([]str
 }
 
 // warnOfMadeWith names the credentials that were created with a token whose secret has ended.
-func (o accounts) warnOfMadeWith(ctx context.Context, token string) error {
-	return o.warnOfRemains(ctx, func(all inventory) ([]string, error) { return all.madeWith(token), nil })
+func (o accountOperator) warnOfMadeWith(ctx context.Context, token string) error {
+	return o.warnOfRemains(ctx, func(all credentialList) ([]string, error) { return all.madeWith(token), nil })
 }
 
 // madeWith returns sentences about the credentials that were created with a token.
-func (all inventory) madeWith(token string) []string {
-	return all.from(func(actor string) bool { return actor == auth.TokenActor(token) }).describe("The token " + token)
+func (all credentialList) madeWith(token string) []string {
+	return all.createdBy(func(actor string) bool { return actor == auth.TokenActor(token) }).describe("The token " + token)
 }
 
 // demote revokes or names the credentials of the users who have lost a role.
-func (o accounts) demote(ctx context.Context, all inventory, lost meta.Binding, actor string) ([]string, error) {
+func (o accountOperator) demote(
+	ctx context.Context, all credentialList, lost meta.Binding, actor string,
+) ([]string, error) {
 	if lost.Kind == meta.SubjectToken {
 		return all.madeWith(lost.Subject), nil
 	}
-	users, perhaps, err := o.holders(all, lost)
+	users, perhaps, err := o.roleHolders(all, lost)
 	if err != nil {
 		return nil, err
 	}
@@ -71,36 +73,36 @@ func (o accounts) demote(ctx context.Context, all inventory, lost meta.Binding, 
 				return sentences, err
 			}
 		case !stays:
-			sentences = append(sentences, d.remains(all).describe(d.name)...)
+			sentences = append(sentences, d.remainingCredentials(all).describe(d.name)...)
 		}
 	}
 	for _, d := range perhaps {
-		sentences = append(sentences, d.remains(all).describe(d.name+", who may be in this group,")...)
+		sentences = append(sentences, d.remainingCredentials(all).describe(d.name+", who may be in this group,")...)
 	}
 	return sentences, nil
 }
 
-// holders returns the users who had a role. Of a group, it returns only users who have created credentials. The groups
-// of users without an account are unknown, so these are in perhaps.
-func (o accounts) holders(all inventory, b meta.Binding) (users, perhaps []departure, err error) {
+// roleHolders returns the users who had a role. Of a group, it returns only users who have created credentials. The
+// groups of users without an account are unknown, so these are in perhaps.
+func (o accountOperator) roleHolders(all credentialList, b meta.Binding) (users, perhaps []departedUser, err error) {
 	if b.Kind == meta.SubjectUser {
-		return []departure{{name: b.Subject, admin: auth.Administers(b)}}, nil, nil
+		return []departedUser{{name: b.Subject, admin: auth.Administers(b)}}, nil, nil
 	}
 	for _, name := range all.creators() {
 		switch a, err := o.access.Meta.Account(name); {
 		case errors.Is(err, meta.ErrNotFound):
-			perhaps = append(perhaps, departure{name: name})
+			perhaps = append(perhaps, departedUser{name: name})
 		case err != nil:
 			return nil, nil, err
 		case slices.Contains(a.Groups, b.Subject) || auth.CheckGroup(b.Subject) != nil: // everybody is in a virtual group
-			users = append(users, departure{name: name, admin: auth.Administers(b)})
+			users = append(users, departedUser{name: name, admin: auth.Administers(b)})
 		}
 	}
 	return users, perhaps, nil
 }
 
 // creators returns the users who have created credentials, directly or with a personal token.
-func (all inventory) creators() (names []string) {
+func (all credentialList) creators() (names []string) {
 	for _, c := range all {
 		if _, byToken := auth.TokenOfActor(c.creator); !byToken && c.creator != "" && c.creator != auth.ActorLocal {
 			names = append(names, c.creator)
@@ -115,11 +117,11 @@ func (all inventory) creators() (names []string) {
 
 // demotedByDirectory is called when a directory has suspended an account, or has removed it from a group. No operator
 // waits for the result, so it goes to the audit log.
-func (o accounts) demotedByDirectory(ctx context.Context, actor string, a meta.Account) {
+func (o accountOperator) demotedByDirectory(ctx context.Context, actor string, a meta.Account) {
 	if stays, _ := o.administers(a.Name); stays { // after an error, withdraw reports it
 		return
 	}
-	w, err := o.withdraw(ctx, departure{name: a.Name, admin: a.Admin}, actor)
+	w, err := o.withdraw(ctx, departedUser{name: a.Name, admin: a.Admin}, actor)
 	for _, sentence := range slices.Concat(w.revoked, w.remaining) {
 		o.access.Audit.recordAccount(ctx, actor, a.Name, "lost access: "+sentence)
 	}
@@ -134,13 +136,17 @@ func (a *Control) ObjectDeleted(ctx context.Context, kind, name, actor string) e
 	if kind != resource.LDAPKind {
 		return nil
 	}
-	o := accounts{a}
+	o := accountOperator{a}
 	ctx = context.WithoutCancel(ctx) // the directory is deleted, even if the client has gone
-	return o.warnOfRemains(ctx, func(all inventory) ([]string, error) { return o.withdrawMembers(ctx, all, name, actor) })
+	return o.warnOfRemains(ctx, func(all credentialList) ([]string, error) {
+		return o.withdrawMembers(ctx, all, name, actor)
+	})
 }
 
 // withdrawMembers revokes or names the credentials of all users of a directory.
-func (o accounts) withdrawMembers(ctx context.Context, all inventory, ldap, actor string) ([]string, error) {
+func (o accountOperator) withdrawMembers(
+	ctx context.Context, all credentialList, ldap, actor string,
+) ([]string, error) {
 	users, err := o.access.Meta.Accounts()
 	if err != nil {
 		return nil, err
@@ -151,7 +157,7 @@ func (o accounts) withdrawMembers(ctx context.Context, all inventory, ldap, acto
 		if m, _ := auth.MemberOf(a); m.Directory != ldap || !a.Admin && !slices.Contains(creators, a.Name) {
 			continue
 		}
-		w, err := o.withdrawFrom(ctx, all, departure{name: a.Name, admin: a.Admin}, actor)
+		w, err := o.withdrawFrom(ctx, all, departedUser{name: a.Name, admin: a.Admin}, actor)
 		sentences = slices.Concat(sentences, w.revoked, w.remaining)
 		if err != nil {
 			return sentences, err

@@ -10,8 +10,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A departure is a user who was deleted, disabled or suspended, or has lost permissions (I16, ADR 144).
-type departure struct {
+// A departedUser is a user who was deleted, disabled or suspended, or has lost permissions (I16, ADR 144).
+type departedUser struct {
 	name     string
 	admin    bool // the user is known to have administered the registry
 	external bool // the user has no account, so the permissions are unknown
@@ -19,17 +19,17 @@ type departure struct {
 }
 
 // isCreator reports whether an actor is the user, or a token with the name of a personal token of the user.
-func (d departure) isCreator(actor string) bool {
+func (d departedUser) isCreator(actor string) bool {
 	if token, is := auth.TokenOfActor(actor); is {
 		return d.hasPersonalName(token)
 	}
 	return auth.FoldName(actor) == auth.FoldName(auth.UserActor(d.name))
 }
 
-func (d departure) hasPersonalName(token string) bool { return strings.HasPrefix(token, d.name+"/") }
+func (d departedUser) hasPersonalName(token string) bool { return strings.HasPrefix(token, d.name+"/") }
 
-// ends reports whether a credential is revoked. Other tokens may be in use by CI, or travel to a site on a disk.
-func (d departure) ends(c credential) bool {
+// revokes reports whether a credential is revoked. Other tokens may be in use by CI, or travel to a site on a disk.
+func (d departedUser) revokes(c credential) bool {
 	switch c.kind {
 	case accessToken: // before 1.3, the personal tokens of local administrators had no owner
 		return d.deleted && (c.owner == d.name || c.owner == "" && d.hasPersonalName(c.name) && d.isCreator(c.creator))
@@ -40,21 +40,22 @@ func (d departure) ends(c credential) bool {
 	}
 }
 
-// remains returns the credentials that the user may still know, apart from those that the user's own permissions limit.
-func (d departure) remains(all inventory) inventory {
-	made := all.from(d.isCreator)
-	given := all.only(func(c credential) bool { return c.kind == accessToken && d.hasPersonalName(c.name) })
-	return append(made, given.without(made)...).only(func(c credential) bool { return c.owner != d.name })
+// remainingCredentials returns the credentials that the user may still know, apart from those that the user's own
+// permissions limit.
+func (d departedUser) remainingCredentials(all credentialList) credentialList {
+	made := all.createdBy(d.isCreator)
+	given := all.filter(func(c credential) bool { return c.kind == accessToken && d.hasPersonalName(c.name) })
+	return append(made, given.without(made)...).filter(func(c credential) bool { return c.owner != d.name })
 }
 
-// A withdrawal is the result of a departure, as sentences.
-type withdrawal struct{ revoked, remaining []string }
+// A revocationReport is the result of a departure, as sentences.
+type revocationReport struct{ revoked, remaining []string }
 
 // withdraw revokes the credentials that end with a departure, and names the others. The change of the user must be
 // stored already. withdraw can be repeated, and its error says so.
-func (o accounts) withdraw(ctx context.Context, d departure, actor string) (w withdrawal, err error) {
+func (o accountOperator) withdraw(ctx context.Context, d departedUser, actor string) (w revocationReport, err error) {
 	ctx = context.WithoutCancel(ctx) // the user is changed, even if the client has gone
-	all, err := o.inventory(ctx)
+	all, err := o.listCredentials(ctx)
 	if err == nil {
 		w, err = o.withdrawFrom(ctx, all, d, actor)
 	}
@@ -65,25 +66,27 @@ func (o accounts) withdraw(ctx context.Context, d departure, actor string) (w wi
 	return w, nil
 }
 
-func (o accounts) withdrawFrom(ctx context.Context, all inventory, d departure, actor string) (withdrawal, error) {
-	var w withdrawal
+func (o accountOperator) withdrawFrom(
+	ctx context.Context, all credentialList, d departedUser, actor string,
+) (revocationReport, error) {
+	var w revocationReport
 	stays, err := o.administers(d.name)
 	if err != nil {
 		return w, err
 	}
-	var ending inventory
+	var ending credentialList
 	if stays {
 		w.remaining = []string{d.name + " still administers the registry. To see why, run skerry user show " + d.name + "."}
 	} else {
-		ending = all.only(d.ends)
+		ending = all.filter(d.revokes)
 	}
 	if w.revoked, err = o.revokeAll(ctx, ending, actor); err != nil {
 		return w, err
 	}
-	remains := d.remains(all)
+	remains := d.remainingCredentials(all)
 	w.remaining = append(w.remaining, remains.without(ending).describe(d.name)...)
 	if d.admin || d.external {
-		unknown := all.untraceable().without(remains).only(func(c credential) bool { return c.owner != d.name })
+		unknown := all.untraceable().without(remains).filter(func(c credential) bool { return c.owner != d.name })
 		w.remaining = append(w.remaining, unknown.describe("An unknown user, perhaps "+d.name+",")...)
 	}
 	if d.admin && !stays {
@@ -94,7 +97,9 @@ func (o accounts) withdrawFrom(ctx context.Context, all inventory, d departure, 
 }
 
 // revokeAll deletes tokens and join tokens, and returns sentences that name them.
-func (o accounts) revokeAll(ctx context.Context, all inventory, actor string) (sentences []string, err error) {
+func (o accountOperator) revokeAll(
+	ctx context.Context, all credentialList, actor string,
+) (sentences []string, err error) {
 	for _, kind := range []struct {
 		credentialKind
 		revoke func(ctx context.Context, name, actor string) error
@@ -104,7 +109,7 @@ func (o accounts) revokeAll(ctx context.Context, all inventory, actor string) (s
 		{accessToken, o.access.Meta.DeleteToken, "Deleted personal tokens"},
 	} {
 		var names []string
-		for _, c := range all.only(func(c credential) bool { return c.kind == kind.credentialKind }) {
+		for _, c := range all.filter(func(c credential) bool { return c.kind == kind.credentialKind }) {
 			if err := kind.revoke(ctx, c.name, actor); err != nil && !errors.Is(err, meta.ErrNotFound) {
 				return nil, err
 			}
@@ -118,7 +123,7 @@ func (o accounts) revokeAll(ctx context.Context, all inventory, actor string) (s
 }
 
 // administers reports whether an account can log in and administer the registry, by its flag or by a role.
-func (o accounts) administers(name string) (bool, error) {
+func (o accountOperator) administers(name string) (bool, error) {
 	who, active, err := o.access.Authority.PrincipalOf(meta.SubjectUser, name)
 	return active && who.Throughout("*")&auth.Administer != 0, err
 }

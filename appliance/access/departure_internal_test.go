@@ -33,7 +33,7 @@ func (all invitations) RevokeInvitation(_ context.Context, id, _ string) error {
 }
 
 // departureWorld returns a registry with the administrators admin and ann. ann has made the join token j.
-func departureWorld(t *testing.T) (accounts, invitations) {
+func departureWorld(t *testing.T) (accountOperator, invitations) {
 	_, start := activityWorld(t)
 	a, joins := start("one"), invitations{"j": "ann"}
 	a.Cluster.Clock = cluster.NewClock(time.Now)
@@ -48,7 +48,7 @@ func departureWorld(t *testing.T) (accounts, invitations) {
 	if err := errors.Join(errs[:]...); err != nil {
 		t.Fatal(err)
 	}
-	return accounts{a}, joins
+	return accountOperator{a}, joins
 }
 
 func wantNamed(t *testing.T, sentences []string, err error, names ...string) {
@@ -116,7 +116,7 @@ func TestASuspensionByADirectoryRevokesJoinTokens(t *testing.T) {
 }
 
 func TestWarningsThatAreLeftOutAreMentioned(t *testing.T) {
-	var all inventory
+	var all credentialList
 	for n := range 500 {
 		all = append(all, credential{name: fmt.Sprint("token-", n)})
 	}

@@ -12,17 +12,19 @@ import (
 )
 
 // EditUser implements api.AccessOperator.
-func (o accounts) EditUser(ctx context.Context, name string, q api.UserEdit, actor string) (api.UserEdited, error) {
+func (o accountOperator) EditUser(
+	ctx context.Context, name string, q api.UserEdit, actor string,
+) (api.UserEdited, error) {
 	var result api.UserEdited
-	d := departure{name: name}
-	err := o.locked(ctx, func(ctx context.Context) error {
+	d := departedUser{name: name}
+	err := o.withUserLock(ctx, func(ctx context.Context) error {
 		was, err := o.access.Meta.Account(name)
 		if d.external = errors.Is(err, meta.ErrNotFound); d.external {
 			result.Changed, err = o.editExternal(ctx, name, q, actor)
 			return err
 		}
 		if err == nil {
-			d, err = o.departureOf(was)
+			d, err = o.departedUserOf(was)
 		}
 		if err == nil {
 			result.Changed, err = o.editAccount(ctx, was, q, actor)
@@ -38,7 +40,7 @@ func (o accounts) EditUser(ctx context.Context, name string, q api.UserEdit, act
 	}
 	stays, err := o.administers(name)
 	if q.Disabled != nil && *q.Disabled || q.Admin != nil && !*q.Admin || len(q.RemoveGroups) > 0 && !stays {
-		var w withdrawal
+		var w revocationReport
 		w, err = o.withdraw(ctx, d, actor)
 		result.Revoked, result.Warnings = w.revoked, w.remaining
 	}
@@ -46,15 +48,15 @@ func (o accounts) EditUser(ctx context.Context, name string, q api.UserEdit, act
 }
 
 // DeleteUser implements api.AccessOperator.
-func (o accounts) DeleteUser(ctx context.Context, name, actor string) (api.UserDeleted, error) {
-	var d departure
-	err := o.locked(ctx, func(ctx context.Context) error {
+func (o accountOperator) DeleteUser(ctx context.Context, name, actor string) (api.UserDeleted, error) {
+	var d departedUser
+	err := o.withUserLock(ctx, func(ctx context.Context) error {
 		was, err := o.account(name)
 		if errors.Is(err, meta.ErrNotFound) && o.access.oidc.Claims(name) {
 			return invalid(fmt.Errorf("%.255q has no account here; to reject its logins, run skerry user edit --disable", name))
 		}
 		if err == nil {
-			d, err = o.departureOf(was)
+			d, err = o.departedUserOf(was)
 		}
 		if err == nil {
 			err = o.deleteAccount(ctx, name, actor)
@@ -71,8 +73,8 @@ func (o accounts) DeleteUser(ctx context.Context, name, actor string) (api.UserD
 	return api.UserDeleted{Revoked: w.revoked, Warnings: append(w.remaining, o.otherLogins(name)...)}, err
 }
 
-// locked calls f while no other request on any node edits or deletes a user. f reads the latest accounts.
-func (o accounts) locked(ctx context.Context, f func(context.Context) error) error {
+// withUserLock calls f while no other request on any node edits or deletes a user. f reads the latest accounts.
+func (o accountOperator) withUserLock(ctx context.Context, f func(context.Context) error) error {
 	o.access.editing.Lock()
 	defer o.access.editing.Unlock()
 	called := false
@@ -86,14 +88,14 @@ func (o accounts) locked(ctx context.Context, f func(context.Context) error) err
 	return err
 }
 
-// departureOf returns the departure of an account that is not changed yet.
-func (o accounts) departureOf(a meta.Account) (departure, error) {
+// departedUserOf returns the departedUser for an account that is not changed yet.
+func (o accountOperator) departedUserOf(a meta.Account) (departedUser, error) {
 	byRole, err := o.administers(a.Name)
-	return departure{name: a.Name, admin: a.Admin || byRole}, err
+	return departedUser{name: a.Name, admin: a.Admin || byRole}, err
 }
 
 // account returns an account, or an error that names it.
-func (o accounts) account(name string) (meta.Account, error) {
+func (o accountOperator) account(name string) (meta.Account, error) {
 	a, err := o.access.Meta.Account(name)
 	if errors.Is(err, meta.ErrNotFound) {
 		err = errNoUser(name)
@@ -105,7 +107,7 @@ func errNoUser(name string) error {
 	return fmt.Errorf("%w: there is no user %.255q; run skerry user list to see what exists", meta.ErrNotFound, name)
 }
 
-func (o accounts) deleteAccount(ctx context.Context, name, actor string) error {
+func (o accountOperator) deleteAccount(ctx context.Context, name, actor string) error {
 	if err := o.checkOtherAdmin(name); err != nil {
 		return err
 	}
@@ -118,7 +120,9 @@ func (o accounts) deleteAccount(ctx context.Context, name, actor string) error {
 }
 
 // editAccount changes an account, and reports whether it differs from before.
-func (o accounts) editAccount(ctx context.Context, was meta.Account, q api.UserEdit, actor string) (bool, error) {
+func (o accountOperator) editAccount(
+	ctx context.Context, was meta.Account, q api.UserEdit, actor string,
+) (bool, error) {
 	if err := o.checkEdit(was, q); err != nil {
 		return false, err
 	}
@@ -137,7 +141,7 @@ func (o accounts) editAccount(ctx context.Context, was meta.Account, q api.UserE
 }
 
 // checkEdit returns an error if the groups of an account cannot be changed as q asks.
-func (o accounts) checkEdit(a meta.Account, q api.UserEdit) error {
+func (o accountOperator) checkEdit(a meta.Account, q api.UserEdit) error {
 	for _, g := range q.AddGroups {
 		if err := auth.CheckGroup(g); err != nil {
 			return invalid(err)
@@ -181,7 +185,7 @@ func edited(a meta.Account, q api.UserEdit) meta.Account {
 }
 
 // storeEdit stores an edited account, unless its secret has changed meanwhile.
-func (o accounts) storeEdit(ctx context.Context, a meta.Account, actor string) error {
+func (o accountOperator) storeEdit(ctx context.Context, a meta.Account, actor string) error {
 	if !a.Admin || auth.Disabled(a) {
 		if err := o.checkOtherAdmin(a.Name); err != nil {
 			return err
@@ -208,7 +212,7 @@ func (o accounts) storeEdit(ctx context.Context, a meta.Account, actor string) e
 }
 
 // checkOtherAdmin returns an error if name is the only administrator who can log in.
-func (o accounts) checkOtherAdmin(name string) error {
+func (o accountOperator) checkOtherAdmin(name string) error {
 	all, err := o.access.Meta.Accounts()
 	if err != nil {
 		return err

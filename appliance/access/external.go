@@ -13,7 +13,7 @@ import (
 
 // editExternal disables or enables a name without an account, such as a user of an OIDC issuer. The caller must hold
 // the lock of the accounts.
-func (o accounts) editExternal(ctx context.Context, name string, q api.UserEdit, actor string) (bool, error) {
+func (o accountOperator) editExternal(ctx context.Context, name string, q api.UserEdit, actor string) (bool, error) {
 	marked, err := o.access.Authority.Marked(name)
 	if err != nil {
 		return false, err
@@ -31,7 +31,7 @@ func (o accounts) editExternal(ctx context.Context, name string, q api.UserEdit,
 }
 
 // checkExternal returns an error unless q only disables or enables a name that is meant as that of an external user.
-func (o accounts) checkExternal(ctx context.Context, name string, meant bool, q api.UserEdit) error {
+func (o accountOperator) checkExternal(ctx context.Context, name string, meant bool, q api.UserEdit) error {
 	other, err := o.access.Authority.OtherSpelling(name)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (o accounts) checkExternal(ctx context.Context, name string, meant bool, q 
 }
 
 // knowsExternal reports whether a name is that of an issuer's user, has a role, or has created credentials.
-func (o accounts) knowsExternal(ctx context.Context, name string) (bool, error) {
+func (o accountOperator) knowsExternal(ctx context.Context, name string) (bool, error) {
 	if o.access.oidc.Claims(name) {
 		return true, nil
 	}
@@ -69,12 +69,12 @@ func (o accounts) knowsExternal(ctx context.Context, name string) (bool, error) 
 	if err != nil || len(stored.Bindings) > 0 {
 		return err == nil, err
 	}
-	all, err := o.inventory(ctx)
-	return len(all.from(departure{name: name}.isCreator)) > 0, err
+	all, err := o.listCredentials(ctx)
+	return len(all.createdBy(departedUser{name: name}.isCreator)) > 0, err
 }
 
 // unmark enables a name that was disabled while it had no account.
-func (o accounts) unmark(ctx context.Context, name, actor string) error {
+func (o accountOperator) unmark(ctx context.Context, name, actor string) error {
 	err := o.access.Meta.Revoke(ctx, meta.DisabledName(auth.FoldName(name)), actor)
 	if errors.Is(err, meta.ErrNotFound) {
 		return nil
@@ -98,7 +98,7 @@ func withDisabledNames(users []api.User, bindings []meta.Binding) []api.User {
 }
 
 // otherLogins returns a warning if the name of a deleted account can still log in without the account.
-func (o accounts) otherLogins(name string) []string {
+func (o accountOperator) otherLogins(name string) []string {
 	if !o.access.oidc.CanName(name) && o.access.Settings.ClientCA == "" {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // WhoAmI implements api.AccessOperator.
-func (o accounts) WhoAmI(r *http.Request) (api.Identity, error) {
+func (o accountOperator) WhoAmI(r *http.Request) (api.Identity, error) {
 	if auth.IsLocal(r) {
 		return api.Identity{
 			Name: auth.ActorLocal, Kind: meta.SubjectUser, Method: fromSocket, Active: true,
@@ -32,7 +32,7 @@ func (o accounts) WhoAmI(r *http.Request) (api.Identity, error) {
 }
 
 // UserIdentity implements api.AccessOperator.
-func (o accounts) UserIdentity(_ context.Context, name string) (api.Identity, error) {
+func (o accountOperator) UserIdentity(_ context.Context, name string) (api.Identity, error) {
 	marked, err := o.access.Authority.Marked(name)
 	if err == nil && !marked {
 		_, err = o.account(name)
@@ -44,7 +44,7 @@ func (o accounts) UserIdentity(_ context.Context, name string) (api.Identity, er
 }
 
 // identityOf returns the identity that an account or a token gets at a login.
-func (o accounts) identityOf(kind meta.SubjectKind, name string) (api.Identity, error) {
+func (o accountOperator) identityOf(kind meta.SubjectKind, name string) (api.Identity, error) {
 	who, active, err := o.access.Authority.PrincipalOf(kind, name)
 	if !active {
 		return api.Identity{Name: name, Kind: kind, Permissions: []api.Permission{}}, err
@@ -52,7 +52,7 @@ func (o accounts) identityOf(kind meta.SubjectKind, name string) (api.Identity, 
 	return o.identity(who), nil
 }
 
-func (o accounts) identity(who *auth.Principal) api.Identity {
+func (o accountOperator) identity(who *auth.Principal) api.Identity {
 	i := api.Identity{
 		Name: who.Name, Kind: who.Kind, Groups: who.Groups, Active: true, Permissions: []api.Permission{},
 		Incomplete: o.access.Kubernetes != nil,

@@ -22,7 +22,7 @@ func (a *Control) CheckDirectory(doc resource.Document) error {
 }
 
 // TestLDAP implements api.AccessOperator.
-func (o accounts) TestLDAP(ctx context.Context, q api.LDAPTest) (r api.LDAPReport, err error) {
+func (o accountOperator) TestLDAP(ctx context.Context, q api.LDAPTest) (r api.LDAPReport, err error) {
 	if q.Document == "" {
 		return o.access.Directories.Test(ctx, q, nil)
 	}
@@ -40,19 +40,19 @@ func (o accounts) TestLDAP(ctx context.Context, q api.LDAPTest) (r api.LDAPRepor
 }
 
 // SetLDAP implements api.AccessOperator.
-func (o accounts) SetLDAP(ctx context.Context, name, ldap, actor string) error {
+func (o accountOperator) SetLDAP(ctx context.Context, name, ldap, actor string) error {
 	return o.access.Directories.Adopt(ctx, name, ldap, actor)
 }
 
 // ConfirmLeft implements api.AccessOperator.
-func (o accounts) ConfirmLeft(ctx context.Context, ldap string) (api.LDAPLeft, error) {
+func (o accountOperator) ConfirmLeft(ctx context.Context, ldap string) (api.LDAPLeft, error) {
 	names, err := o.access.Directories.ConfirmLeft(ctx, ldap)
 	if err != nil {
 		return api.LDAPLeft{}, err
 	}
-	return api.LDAPLeft{Users: names}, o.warnOfRemains(ctx, func(all inventory) (sentences []string, _ error) {
+	return api.LDAPLeft{Users: names}, o.warnOfRemains(ctx, func(all credentialList) (sentences []string, _ error) {
 		for _, name := range names { // demotedByDirectory has revoked their join tokens
-			sentences = append(sentences, departure{name: name}.remains(all).describe(name)...)
+			sentences = append(sentences, departedUser{name: name}.remainingCredentials(all).describe(name)...)
 		}
 		return sentences, nil
 	})
@@ -60,7 +60,7 @@ func (o accounts) ConfirmLeft(ctx context.Context, ldap string) (api.LDAPLeft, e
 
 // setSecret gives an account the hash of a new password. An account of a directory becomes a local one, and loses the
 // groups of the directory. Its own user must not do that, because the account would outlast the job in the company.
-func (o accounts) setSecret(ctx context.Context, name, hash, actor string) error {
+func (o accountOperator) setSecret(ctx context.Context, name, hash, actor string) error {
 	a, err := o.access.Meta.Account(name)
 	m, is := auth.MemberOf(a)
 	switch {
@@ -81,7 +81,7 @@ func errMember(name, ldap string) error {
 }
 
 // checkLocalGroups returns an error if one of the groups belongs to a directory.
-func (o accounts) checkLocalGroups(groups []string) error {
+func (o accountOperator) checkLocalGroups(groups []string) error {
 	for _, ldap := range o.access.Directories.Names() {
 		for _, g := range groups {
 			if _, is := auth.DirectoryGroup(ldap, g); is {
@@ -93,7 +93,7 @@ func (o accounts) checkLocalGroups(groups []string) error {
 }
 
 // checkNewAccount returns an error if the present accounts and directories do not allow a new local account.
-func (o accounts) checkNewAccount(a meta.Account) error {
+func (o accountOperator) checkNewAccount(a meta.Account) error {
 	if err := o.checkLocalGroups(a.Groups); err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (o accounts) checkNewAccount(a meta.Account) error {
 }
 
 // createAccount stores a local account. It returns [api.ErrConflict] if the name is taken in any letter case.
-func (o accounts) createAccount(ctx context.Context, a meta.Account, actor string) (err error) {
+func (o accountOperator) createAccount(ctx context.Context, a meta.Account, actor string) (err error) {
 	if err := o.checkNewAccount(a); err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func (o accounts) createAccount(ctx context.Context, a meta.Account, actor strin
 
 // ownerOf returns the account to which a new token of an administrator belongs, or "" for a robot. The token ann/NAME
 // that ann creates, herself or with a personal token, must end when ann leaves.
-func (o accounts) ownerOf(token, actor string) (string, error) {
+func (o accountOperator) ownerOf(token, actor string) (string, error) {
 	creator := meta.Grantee{Kind: meta.SubjectUser, Name: actor}
 	if name, is := auth.TokenOfActor(actor); is {
 		creator = meta.Grantee{Kind: meta.SubjectToken, Name: name}

@@ -26,41 +26,41 @@ const (
 	refusalsEvery = time.Minute
 )
 
-// rates limits the requests per second of each account, and of each address without a login. It is safe for concurrent
-// use.
-type rates struct {
+// rateLimiter limits the requests per second of each account, and of each address without a login. It is safe for
+// concurrent use.
+type rateLimiter struct {
 	live    *config.Live
 	log     *slog.Logger
-	clients lru.Cache[string, *client]
+	clients lru.Cache[string, *clientRate]
 	refused *prometheus.CounterVec
 	// These are counters of refused.
 	accounts, addresses prometheus.Counter
 }
 
-// A client is an account or an address.
-type client struct {
+// A clientRate is an account or an address.
+type clientRate struct {
 	rate    *rate.Limiter  // counts parts of requests
 	refused rate.Sometimes // writes log messages
 }
 
-func newRates(live *config.Live, log *slog.Logger) *rates {
+func newRateLimiter(live *config.Live, log *slog.Logger) *rateLimiter {
 	refused := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "skerry_access_limited_requests_total",
 		Help: "Requests rejected with 429, because an account, or an address without credentials, sent too many per second.",
 	}, []string{"client"})
-	clients := lru.New[string, *client](clientsMax)
-	return &rates{
+	clients := lru.New[string, *clientRate](clientsMax)
+	return &rateLimiter{
 		live: live, log: log, clients: clients, refused: refused,
 		accounts: refused.WithLabelValues("account"), addresses: refused.WithLabelValues("address"),
 	}
 }
 
-// countedKey is the key of a decision in the context of a request.
-type countedKey struct{}
+// rateDecisionKey is the key of a decision in the context of a request.
+type rateDecisionKey struct{}
 
-// A decision is made once per request, although a request may be authorized several times. Only the goroutine of the
-// request uses it.
-type decision struct {
+// A rateDecision is made once per request, although a request may be authorized several times. Only the goroutine of
+// the request uses it.
+type rateDecision struct {
 	made bool
 	err  error
 }
@@ -71,64 +71,66 @@ func (a *Control) Counted(r *http.Request) *http.Request {
 	if a.Live.Rates() == (config.Rates{}) {
 		return r
 	}
-	return r.WithContext(context.WithValue(r.Context(), countedKey{}, new(decision)))
+	return r.WithContext(context.WithValue(r.Context(), rateDecisionKey{}, new(rateDecision)))
 }
 
 // admit counts a request of p. It returns a [*registry.LimitError] if the client has sent too many requests.
-func (s *rates) admit(r *http.Request, p *auth.Principal) error {
-	limits := s.live.Rates()
+func (l *rateLimiter) admit(r *http.Request, p *auth.Principal) error {
+	limits := l.live.Rates()
 	if limits == (config.Rates{}) {
 		return nil
 	}
-	d, counted := r.Context().Value(countedKey{}).(*decision)
+	d, counted := r.Context().Value(rateDecisionKey{}).(*rateDecision)
 	if !counted {
 		return nil
 	}
 	if !d.made {
 		d.made = true
-		d.err = s.count(r.Context(), p, auth.ClientAddress(r), limits, registry.Weight(r))
+		d.err = l.count(r.Context(), p, auth.ClientAddress(r), limits, registry.Weight(r))
 	}
 	return d.err
 }
 
 // count takes a request from the budget of its client, which is p, or the address if p is anonymous. parts is the
 // [registry.Weight] of the request.
-func (s *rates) count(ctx context.Context, p *auth.Principal, address string, limits config.Rates, parts int) error {
+func (l *rateLimiter) count(
+	ctx context.Context, p *auth.Principal, address string, limits config.Rates, parts int,
+) error {
 	perSecond := limits.Account
-	refused := s.accounts
+	refused := l.accounts
 	who := p.Account()
 	reason := "too many requests from " + who
 	if p.Anonymous() {
 		perSecond = limits.Address
-		refused = s.addresses
+		refused = l.addresses
 		who = address
 		reason = "too many requests without credentials from " + who
 	}
 	if perSecond == 0 {
 		return nil
 	}
-	c := s.client(reason, perSecond)
+	c := l.client(reason, perSecond)
 	if c.rate.AllowN(time.Now(), parts) {
 		return nil
 	}
 	wait := math.Ceil((float64(parts) - c.rate.Tokens()) / float64(c.rate.Limit()))
 	refused.Inc()
 	c.refused.Do(func() {
-		s.log.WarnContext(ctx, "requests rejected", "client", who, "per_second", perSecond)
+		l.log.WarnContext(ctx, "requests rejected", "client", who, "per_second", perSecond)
 	})
 	return &registry.LimitError{RetryAfter: max(1, int(wait)), Reason: reason}
 }
 
 // client returns the client to which key belongs. If a reload has changed the limit, the client starts anew.
-func (s *rates) client(key string, perSecond int) *client {
+func (l *rateLimiter) client(key string, perSecond int) *clientRate {
 	parts := rate.Limit(perSecond) * registry.RequestParts
-	if c, ok := s.clients.Get(key); ok && c.rate.Limit() == parts {
+	if c, ok := l.clients.Get(key); ok && c.rate.Limit() == parts {
 		return c
 	}
-	c := &client{
+	c := &clientRate{
 		rate:    rate.NewLimiter(parts, registry.RequestParts*burstSeconds*min(perSecond, math.MaxInt32)),
 		refused: rate.Sometimes{Interval: refusalsEvery},
 	}
-	s.clients.Add(key, c) // two requests at once may both start anew, which allows a few requests more
+	l.clients.Add(key, c) // two requests at once may both start anew, which allows a few requests more
 	return c
 }

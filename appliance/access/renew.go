@@ -25,7 +25,7 @@ const (
 
 // RenewToken implements api.DelegateOperator. It deletes the token and creates it again with its roles. If the node
 // stops in between, the token is gone; the old secret has ended then, too.
-func (o accounts) RenewToken(ctx context.Context, name, actor string) (secret string, err error) {
+func (o accountOperator) RenewToken(ctx context.Context, name, actor string) (secret string, err error) {
 	if err := o.access.Directories.CheckPresent(actor); err != nil {
 		return "", err
 	}
@@ -62,14 +62,14 @@ func (o accounts) RenewToken(ctx context.Context, name, actor string) (secret st
 
 // warnOfOldSecret names the credentials that were created with a token whose secret was replaced. It only warns of a
 // failure, because the caller must still get the new secret.
-func (o accounts) warnOfOldSecret(ctx context.Context, token string) {
+func (o accountOperator) warnOfOldSecret(ctx context.Context, token string) {
 	if err := o.warnOfMadeWith(ctx, token); err != nil {
 		outcome.Warn(ctx, err.Error())
 	}
 }
 
 // replaceToken deletes a token, and creates t with its name.
-func (o accounts) replaceToken(ctx context.Context, t meta.Token, roles []meta.Binding) error {
+func (o accountOperator) replaceToken(ctx context.Context, t meta.Token, roles []meta.Binding) error {
 	// From here on, the token must not get lost because the client goes away, or because another node becomes the leader.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewMax)
 	defer cancel()
@@ -88,7 +88,7 @@ func (o accounts) replaceToken(ctx context.Context, t meta.Token, roles []meta.B
 
 // createToken creates a token with any number of roles. It can be repeated, because an attempt may have created the
 // token although it returned an error.
-func (o accounts) createToken(ctx context.Context, t meta.Token, roles []meta.Binding) error {
+func (o accountOperator) createToken(ctx context.Context, t meta.Token, roles []meta.Binding) error {
 	first := min(len(roles), rolesAtOnce)
 	err := o.access.Meta.CreateToken(ctx, t, roles[:first])
 	if errors.Is(err, meta.ErrConflict) {
@@ -106,8 +106,8 @@ func (o accounts) createToken(ctx context.Context, t meta.Token, roles []meta.Bi
 
 // RenewToken implements api.DelegateOperator. The new secret gives the user all roles of the token. So the user must
 // have these roles already, unless the token is the user's own.
-func (d delegate) RenewToken(ctx context.Context, name, actor string) (string, error) {
-	tokens, all, err := d.visible()
+func (o userOperator) RenewToken(ctx context.Context, name, actor string) (string, error) {
+	tokens, all, err := o.visible()
 	if err != nil {
 		return "", err
 	}
@@ -117,10 +117,10 @@ func (d delegate) RenewToken(ctx context.Context, name, actor string) (string, e
 	}
 	own := auth.OwnerOf(tokens[i]) != ""
 	for _, b := range all.Bindings {
-		if !own && b.Kind == meta.SubjectToken && b.Subject == name && !d.who.Has(b.Role, b.On) {
+		if !own && b.Kind == meta.SubjectToken && b.Subject == name && !o.who.Has(b.Role, b.On) {
 			return "", fmt.Errorf("%w: %s cannot renew the token %s, because %[2]s does not have all of its permissions",
-				api.ErrForbidden, d.who, name)
+				api.ErrForbidden, o.who, name)
 		}
 	}
-	return d.all.RenewToken(ctx, name, actor)
+	return o.all.RenewToken(ctx, name, actor)
 }

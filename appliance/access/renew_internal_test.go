@@ -77,7 +77,7 @@ func checkRenewed(t *testing.T, a *Control, secret string, roles int) {
 func TestARenewalKeepsMoreRolesThanOneCommandHolds(t *testing.T) {
 	const roles = rolesAtOnce + 2
 	_, a := renewalWorld(t, roles)
-	secret, err := accounts{a}.RenewToken(t.Context(), "ci", "admin")
+	secret, err := accountOperator{a}.RenewToken(t.Context(), "ci", "admin")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestARobotSurvivesItsNewSecret(t *testing.T) {
 	ctx, leave := context.WithCancel(t.Context())
 	u := &unsteady{Log: log, after: leave} // the client goes away, too
 	a.Meta = meta.NewStore(log.DB, u, meta.StoreConfig{Now: time.Now})
-	secret, err := accounts{a}.RenewToken(ctx, "ci", "admin")
+	secret, err := accountOperator{a}.RenewToken(ctx, "ci", "admin")
 	if err != nil {
 		t.Fatal(err)
 	}

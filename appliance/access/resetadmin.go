@@ -21,7 +21,7 @@ func (a *Control) ResetAdmin(ctx context.Context, actor string) (password string
 	if err != nil {
 		return "", err
 	}
-	if password, err = (accounts{a}).SetPassword(ctx, AdminName, api.PasswordRequest{}, actor); err != nil {
+	if password, err = (accountOperator{a}).SetPassword(ctx, AdminName, api.PasswordRequest{}, actor); err != nil {
 		return "", err
 	}
 	if _, err := os.Stat(a.Dir.Join(datadir.AdminPassword)); err == nil {

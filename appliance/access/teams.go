@@ -20,9 +20,9 @@ const (
 )
 
 // Teams implements api.DelegateOperator.
-func (o accounts) Teams(context.Context) ([]api.Team, error) { return o.teams() }
+func (o accountOperator) Teams(context.Context) ([]api.Team, error) { return o.teams() }
 
-func (o accounts) teams() ([]api.Team, error) {
+func (o accountOperator) teams() ([]api.Team, error) {
 	stored, err := teamKind.List(o.access.Meta.DB)
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func (o accounts) teams() ([]api.Team, error) {
 }
 
 // SetTeam implements api.DelegateOperator.
-func (o accounts) SetTeam(ctx context.Context, t api.Team, _ string) error {
+func (o accountOperator) SetTeam(ctx context.Context, t api.Team, _ string) error {
 	t, err := checkTeam(t)
 	if err != nil {
 		return err
@@ -62,16 +62,16 @@ func checkTeam(t api.Team) (api.Team, error) {
 }
 
 // Teams implements api.DelegateOperator. It returns the teams from which the user may pull everything.
-func (d delegate) Teams(ctx context.Context) ([]api.Team, error) {
-	all, err := d.all.Teams(ctx)
-	return slices.DeleteFunc(all, func(t api.Team) bool { return !d.who.Has("system:image-puller", t.Name) }), err
+func (o userOperator) Teams(ctx context.Context) ([]api.Team, error) {
+	all, err := o.all.Teams(ctx)
+	return slices.DeleteFunc(all, func(t api.Team) bool { return !o.who.Has("system:image-puller", t.Name) }), err
 }
 
 // SetTeam implements api.DelegateOperator.
-func (d delegate) SetTeam(ctx context.Context, t api.Team, actor string) error {
-	if !d.who.Delegates(t.Name) {
+func (o userOperator) SetTeam(ctx context.Context, t api.Team, actor string) error {
+	if !o.who.Delegates(t.Name) {
 		return fmt.Errorf("%w: %s may not describe the team %.255s; this needs the role registry-admin there",
-			api.ErrForbidden, d.who, t.Name)
+			api.ErrForbidden, o.who, t.Name)
 	}
-	return d.all.SetTeam(ctx, t, actor)
+	return o.all.SetTeam(ctx, t, actor)
 }

@@ -148,7 +148,7 @@ const (
 func (h *handler) accountRoutes() []route {
 	return append(h.ldapRoutes(),
 		h.forAdmins("GET "+usersPath, "List users",
-			answer(func(r *http.Request, _ string, _ none) ([]User, error) { return h.Operator.Users(r.Context()) })),
+			answer(func(r *http.Request, _ string, _ noBody) ([]User, error) { return h.Operator.Users(r.Context()) })),
 		h.forAdmins("POST "+usersPath+"/{name}", "Create a user",
 			answer(func(r *http.Request, actor string, q UserRequest) (Made, error) {
 				q.Admin = r.URL.Query().Get("admin") == "true"
@@ -157,7 +157,7 @@ func (h *handler) accountRoutes() []route {
 			}),
 			parameter{"admin", "true creates an administrator"}, parameter{"group", "a group of the user (repeatable)"}),
 		h.forAdmins("DELETE "+usersPath+"/{name}", "Delete a user",
-			answer(func(r *http.Request, actor string, _ none) (UserDeleted, error) {
+			answer(func(r *http.Request, actor string, _ noBody) (UserDeleted, error) {
 				return h.Operator.DeleteUser(r.Context(), r.PathValue("name"), actor)
 			})),
 	)
@@ -178,11 +178,11 @@ func (h *handler) delegateRoutes() []route {
 				return made(o.SetPassword(r.Context(), r.PathValue("name"), q, actor))
 			})),
 		h.forAdmins("GET "+tokensPath, "List tokens, without their secrets",
-			delegated(h, func(o DelegateOperator, r *http.Request, _ string, _ none) ([]Token, error) {
+			delegated(h, func(o DelegateOperator, r *http.Request, _ string, _ noBody) ([]Token, error) {
 				return o.Tokens(r.Context())
 			})),
 		h.forAdmins("POST "+tokensPath+"/{name}", "Create a token",
-			delegated(h, func(o DelegateOperator, r *http.Request, actor string, _ none) (Made, error) {
+			delegated(h, func(o DelegateOperator, r *http.Request, actor string, _ noBody) (Made, error) {
 				q, err := tokenIn(r.URL.Query())
 				if err != nil {
 					return Made{}, err
@@ -192,24 +192,24 @@ func (h *handler) delegateRoutes() []route {
 			parameter{"expires", "a time (RFC 3339), or never"}, parameter{"role", "grant this role"},
 			parameter{"on", "grant it on these repositories (repeatable)"}),
 		h.forAdmins("PUT "+tokensPath+"/{name}/secret", "Replace the secret of a token, which keeps its roles",
-			delegated(h, func(o DelegateOperator, r *http.Request, actor string, _ none) (Made, error) {
+			delegated(h, func(o DelegateOperator, r *http.Request, actor string, _ noBody) (Made, error) {
 				return made(o.RenewToken(r.Context(), r.PathValue("name"), actor))
 			})),
 		h.forAdmins("DELETE "+tokensPath+"/{name}", "Delete a token",
-			delegated(h, func(o DelegateOperator, r *http.Request, actor string, _ none) (none, error) {
-				return none{}, o.DeleteToken(r.Context(), r.PathValue("name"), actor)
+			delegated(h, func(o DelegateOperator, r *http.Request, actor string, _ noBody) (noBody, error) {
+				return noBody{}, o.DeleteToken(r.Context(), r.PathValue("name"), actor)
 			})),
 		h.forAdmins("GET "+grantsPath, "List granted roles",
-			delegated(h, func(o DelegateOperator, r *http.Request, _ string, _ none) ([]Grant, error) {
+			delegated(h, func(o DelegateOperator, r *http.Request, _ string, _ noBody) ([]Grant, error) {
 				return o.Grants(r.Context())
 			})),
 		h.forAdmins("POST "+grantsPath, "Grant a role",
-			delegated(h, func(o DelegateOperator, r *http.Request, actor string, _ none) (none, error) {
-				return none{}, o.Grant(r.Context(), grantIn(r), actor)
+			delegated(h, func(o DelegateOperator, r *http.Request, actor string, _ noBody) (noBody, error) {
+				return noBody{}, o.Grant(r.Context(), grantIn(r), actor)
 			}), grant...),
 		h.forAdmins("DELETE "+grantsPath, "Revoke a role",
-			delegated(h, func(o DelegateOperator, r *http.Request, actor string, _ none) (none, error) {
-				return none{}, o.Revoke(r.Context(), grantIn(r), actor)
+			delegated(h, func(o DelegateOperator, r *http.Request, actor string, _ noBody) (noBody, error) {
+				return noBody{}, o.Revoke(r.Context(), grantIn(r), actor)
 			}), grant...),
 	)
 }

@@ -13,8 +13,8 @@ import (
 type BackupOperator interface {
 	// Backup writes an archive of the whole registry to w.
 	Backup(ctx context.Context, w io.Writer) error
-	// BackupChanges writes the data for a new point in a backup directory to w. It leaves out the blobs that are listed in
-	// have. appliance/storage/backup/FORMAT.md describes both streams.
+	// BackupChanges writes the data for a new snapshot in a backup directory to w. It leaves out the blobs that are
+	// listed in have. appliance/storage/backup/FORMAT.md describes both streams.
 	BackupChanges(ctx context.Context, have io.Reader, w io.Writer) error
 	// NoteBackup records the result of a backup. The client must report the result, because only the client knows whether
 	// the backup has reached its disk.
@@ -30,7 +30,7 @@ type BackupNote struct {
 	Seconds float64 `json:"seconds,omitempty"`
 	// Error is the reason why the backup failed or is incomplete. It is absent after a good backup.
 	Error string `json:"error,omitempty"`
-	// Warning is the reason why the old points in the backup directory were not removed.
+	// Warning is the reason why the old snapshots in the backup directory were not removed.
 	Warning string `json:"warning,omitempty"`
 }
 
@@ -76,8 +76,8 @@ func (h *handler) backupRoutes() []route {
 			"Create a backup without the blobs that the body lists, each as a line with digest and size",
 			h.archive(func(r *http.Request, w io.Writer) error { return h.Operator.BackupChanges(r.Context(), r.Body, w) })),
 		h.forAdmins("POST "+backupNotePath, "Record the result of a backup",
-			answer(func(r *http.Request, actor string, n BackupNote) (none, error) {
-				return none{}, h.Operator.NoteBackup(r.Context(), n, actor)
+			answer(func(r *http.Request, actor string, n BackupNote) (noBody, error) {
+				return noBody{}, h.Operator.NoteBackup(r.Context(), n, actor)
 			})),
 	}
 }
@@ -85,9 +85,9 @@ func (h *handler) backupRoutes() []route {
 // archive returns an operation that streams the archive that write produces. If write fails after its first byte, the
 // operation breaks the connection, so that the client cannot take a part of the archive for the whole.
 func (h *handler) archive(write func(*http.Request, io.Writer) error) operation {
-	return operation{messages{content: contentTar}, func(w http.ResponseWriter, r *http.Request, _ string) error {
+	return operation{bodyTypes{content: contentTar}, func(w http.ResponseWriter, r *http.Request, _ string) error {
 		w.Header().Set("Content-Type", contentTar)
-		out := &counted{w: w}
+		out := &countingWriter{w: w}
 		err := write(r, out)
 		if err == nil || out.n == 0 {
 			return err
@@ -99,13 +99,13 @@ func (h *handler) archive(write func(*http.Request, io.Writer) error) operation 
 	}}
 }
 
-// counted counts the bytes that are written to w.
-type counted struct {
+// countingWriter counts the bytes that are written to w.
+type countingWriter struct {
 	w io.Writer
 	n int64
 }
 
-func (c *counted) Write(p []byte) (int, error) {
+func (c *countingWriter) Write(p []byte) (int, error) {
 	n, err := c.w.Write(p)
 	c.n += int64(n)
 	return n, err

@@ -73,7 +73,7 @@ const (
 
 func (h *handler) releasesRoute() route {
 	return h.forAdmins("GET "+releasesPath, "List the releases of OpenShift, and the repositories of their components",
-		answer(func(r *http.Request, _ string, _ none) ([]Release, error) { return h.Operator.Releases(r.Context()) }))
+		answer(func(r *http.Request, _ string, _ noBody) ([]Release, error) { return h.Operator.Releases(r.Context()) }))
 }
 
 // Releases is [CatalogsOperator.Releases]. An older server answers with the status 404.
@@ -83,7 +83,7 @@ func (c *Client) Releases(ctx context.Context) ([]Release, error) {
 
 func (h *handler) catalogsRoute() route {
 	return h.forAdmins("GET "+catalogsPath, "List the catalogs of operators in the Kubernetes cluster",
-		answer(func(r *http.Request, _ string, _ none) ([]Catalog, error) {
+		answer(func(r *http.Request, _ string, _ noBody) ([]Catalog, error) {
 			setup, err := h.Operator.Catalogs(r.Context())
 			return slices.DeleteFunc(setup.Catalogs, func(c Catalog) bool { return c.Tag == "" }), err // for older clients
 		}))
@@ -91,7 +91,9 @@ func (h *handler) catalogsRoute() route {
 
 func (h *handler) catalogSetupRoute() route {
 	return h.forAdmins("GET "+catalogSetupPath, "List all operator catalogs, and the registries that need mirrors",
-		answer(func(r *http.Request, _ string, _ none) (CatalogSetup, error) { return h.Operator.Catalogs(r.Context()) }))
+		answer(func(r *http.Request, _ string, _ noBody) (CatalogSetup, error) {
+			return h.Operator.Catalogs(r.Context())
+		}))
 }
 
 // Catalogs is [CatalogsOperator.Catalogs]. An older server returns only tagged catalogs.

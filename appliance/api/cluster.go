@@ -94,32 +94,32 @@ const (
 // audit log records them.
 func (h *handler) clusterRoutes() []route {
 	drain := func(back bool) operation {
-		return answer(func(r *http.Request, actor string, _ none) (none, error) {
-			return none{}, h.Operator.DrainMember(r.Context(), r.PathValue("name"), back, actor)
+		return answer(func(r *http.Request, actor string, _ noBody) (noBody, error) {
+			return noBody{}, h.Operator.DrainMember(r.Context(), r.PathValue("name"), back, actor)
 		})
 	}
 	return []route{
 		h.forAdmins("GET "+membersPath, "List the nodes",
-			answer(func(r *http.Request, _ string, _ none) ([]Member, error) { return h.Operator.Members(r.Context()) })),
+			answer(func(r *http.Request, _ string, _ noBody) ([]Member, error) { return h.Operator.Members(r.Context()) })),
 		h.forAdmins("DELETE "+membersPath+"/{name}", "Remove a node permanently",
-			answer(func(r *http.Request, actor string, _ none) (none, error) {
+			answer(func(r *http.Request, actor string, _ noBody) (noBody, error) {
 				force := r.URL.Query().Get("force") == "true"
-				return none{}, h.Operator.RemoveMember(r.Context(), r.PathValue("name"), force, actor)
+				return noBody{}, h.Operator.RemoveMember(r.Context(), r.PathValue("name"), force, actor)
 			}), parameter{"force", "true removes a node that is not drained"}),
 		h.forAdmins("POST "+membersPath+"/{name}/drain", "Copy the blobs of a node to other nodes", drain(false)),
 		h.forAdmins("POST "+membersPath+"/{name}/activate", "Use a drained node again", drain(true)),
 		h.forAdmins("GET "+digestPath, "Show the digest of the metadata of the node",
-			answer(func(r *http.Request, _ string, _ none) (MetaDigest, error) { return h.Operator.Digest(r.Context()) })),
+			answer(func(r *http.Request, _ string, _ noBody) (MetaDigest, error) { return h.Operator.Digest(r.Context()) })),
 		h.forAdmins("POST "+acceptClockPath, "Confirm that the clock is correct",
-			answer(func(r *http.Request, actor string, _ none) (none, error) {
-				return none{}, h.Operator.AcceptClock(r.Context(), actor)
+			answer(func(r *http.Request, actor string, _ noBody) (noBody, error) {
+				return noBody{}, h.Operator.AcceptClock(r.Context(), actor)
 			})),
 		h.forAdmins("GET "+invitationsPath, "List the join tokens",
-			answer(func(r *http.Request, _ string, _ none) ([]Invitation, error) {
+			answer(func(r *http.Request, _ string, _ noBody) ([]Invitation, error) {
 				return h.Operator.Invitations(r.Context())
 			})),
 		h.forAdmins("POST "+invitationsPath, "Create a join token",
-			answer(func(r *http.Request, actor string, _ none) (Made, error) {
+			answer(func(r *http.Request, actor string, _ noBody) (Made, error) {
 				q, err := tokenIn(r.URL.Query())
 				if err != nil {
 					return Made{}, err
@@ -127,8 +127,8 @@ func (h *handler) clusterRoutes() []route {
 				return made(h.Operator.Invite(r.Context(), q.Expires, actor))
 			}), parameter{"expires", "a time (RFC 3339), or never"}),
 		h.forAdmins("DELETE "+invitationsPath+"/{id}", "Revoke a join token",
-			answer(func(r *http.Request, actor string, _ none) (none, error) {
-				return none{}, h.Operator.RevokeInvitation(r.Context(), r.PathValue("id"), actor)
+			answer(func(r *http.Request, actor string, _ noBody) (noBody, error) {
+				return noBody{}, h.Operator.RevokeInvitation(r.Context(), r.PathValue("id"), actor)
 			})),
 	}
 }

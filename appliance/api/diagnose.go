@@ -22,7 +22,7 @@ const (
 // diagnoseRoute returns the route of a [DiagnoseOperator]. Its method is POST, so that the audit log has each request.
 func (h *handler) diagnoseRoute() route {
 	return h.forAdmins("POST "+diagnosePath, "Collect a support archive from all nodes",
-		operation{messages{content: contentGzip}, h.diagnose})
+		operation{bodyTypes{content: contentGzip}, h.diagnose})
 }
 
 func (h *handler) diagnose(w http.ResponseWriter, r *http.Request, _ string) error {

@@ -121,11 +121,11 @@ func (h *handler) editRoutes() []route {
 				return h.Operator.UndeleteImages(r, q, progress)
 			})),
 		h.forAdmins("POST "+Prefix+"/undelete", "Restore one tag or one image",
-			answer(func(r *http.Request, actor string, q UndeleteRequest) (none, error) {
-				return none{}, h.Operator.Undelete(r.Context(), q, actor)
+			answer(func(r *http.Request, actor string, q UndeleteRequest) (noBody, error) {
+				return noBody{}, h.Operator.Undelete(r.Context(), q, actor)
 			})),
 		h.forUsers("GET "+Prefix+"/deleted", "List what can be undeleted",
-			answer(func(r *http.Request, _ string, _ none) ([]meta.Deleted, error) {
+			answer(func(r *http.Request, _ string, _ noBody) ([]meta.Deleted, error) {
 				repo := meta.RepoName(r.URL.Query().Get("repository"))
 				if _, err := meta.ParseRepoName(string(repo)); repo != "" && err != nil {
 					return nil, err

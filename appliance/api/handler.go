@@ -55,7 +55,7 @@ func Handler(cfg Config) http.Handler {
 	for _, r := range h.routes() {
 		mux.Handle(r.pattern, r.handler)
 	}
-	unknown := h.admitted(func(http.ResponseWriter, *http.Request, string) error { return errNoSuchOperation })
+	unknown := h.withAccessCheck(func(http.ResponseWriter, *http.Request, string) error { return errNoSuchOperation })
 	rest := cfg.Rest
 	if rest == nil {
 		rest = unknown
@@ -69,7 +69,7 @@ func Handler(cfg Config) http.Handler {
 // Admitted returns a handler that calls next if cfg.Admit accepts the caller. It protects handlers outside of the
 // control API, such as the metrics.
 func Admitted(cfg Config, next http.Handler) http.Handler {
-	return (&handler{cfg}).admitted(func(w http.ResponseWriter, r *http.Request, _ string) error {
+	return (&handler{cfg}).withAccessCheck(func(w http.ResponseWriter, r *http.Request, _ string) error {
 		next.ServeHTTP(w, r)
 		return nil
 	})
@@ -98,7 +98,7 @@ func (h *handler) routes() []route {
 func (h *handler) registryRoutes() []route {
 	return []route{
 		h.forAdmins("GET "+Prefix+"/status", "Show the state of the registry",
-			answer(func(r *http.Request, _ string, _ none) (Status, error) { return h.Operator.Status(r.Context()) })),
+			answer(func(r *http.Request, _ string, _ noBody) (Status, error) { return h.Operator.Status(r.Context()) })),
 		h.forAdmins("POST "+Prefix+"/collect", "Run the garbage collection",
 			answer(func(r *http.Request, _ string, q CollectRequest) (CollectReport, error) {
 				return h.Operator.Collect(r.Context(), q)
@@ -113,9 +113,9 @@ func (h *handler) registryRoutes() []route {
 					return h.Operator.Scrub(r.Context(), q, progress)
 				})),
 		h.forAdmins("POST "+Prefix+"/check", "Check every invariant of the metadata",
-			operation{messages{out: reflect.TypeFor[event](), content: contentLines}, h.check}),
+			operation{bodyTypes{out: reflect.TypeFor[event](), content: contentLines}, h.check}),
 		h.forAdmins("POST "+Prefix+"/reload", "Read the settings of the node again",
-			answer(func(r *http.Request, _ string, _ none) (ReloadReport, error) { return h.Operator.Reload(r.Context()) })),
+			answer(func(r *http.Request, _ string, _ noBody) (ReloadReport, error) { return h.Operator.Reload(r.Context()) })),
 	}
 }
 

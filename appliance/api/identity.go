@@ -59,9 +59,9 @@ const whoAmIPath = Prefix + "/whoami"
 func (h *handler) identityRoutes() []route {
 	return []route{
 		h.forUsers("GET "+whoAmIPath, "Show the caller's identity and permissions",
-			answer(func(r *http.Request, _ string, _ none) (Identity, error) { return h.Operator.WhoAmI(r) })),
+			answer(func(r *http.Request, _ string, _ noBody) (Identity, error) { return h.Operator.WhoAmI(r) })),
 		h.forAdmins("GET "+usersPath+"/{name}/permissions", "List the effective permissions of a user",
-			answer(func(r *http.Request, _ string, _ none) (Identity, error) {
+			answer(func(r *http.Request, _ string, _ noBody) (Identity, error) {
 				return h.Operator.UserIdentity(r.Context(), r.PathValue("name"))
 			})),
 		h.forAdmins("POST "+usersPath+"/{name}/edit", "Change a user",

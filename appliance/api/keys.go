@@ -103,7 +103,7 @@ const (
 func (h *handler) keyRoutes() []route {
 	return []route{
 		h.forAdmins("GET "+keysPath, "List the keys of the registry",
-			answer(func(r *http.Request, _ string, _ none) ([]Key, error) { return h.Operator.Keys(r.Context()) })),
+			answer(func(r *http.Request, _ string, _ noBody) ([]Key, error) { return h.Operator.Keys(r.Context()) })),
 		h.forAdmins("POST "+keyRotationsPath, "Replace a key of the registry",
 			answer(func(r *http.Request, actor string, q KeyRotation) (KeyRotated, error) {
 				return h.Operator.RotateKey(r.Context(), q, actor)

@@ -70,11 +70,11 @@ func (h *handler) ldapRoutes() []route {
 				return h.Operator.TestLDAP(r.Context(), q)
 			}), parameter{"user", "the name with which the user logs in"}),
 		h.forAdmins("PUT "+usersPath+"/{name}/ldap", "Let a directory check the password of a user",
-			answer(func(r *http.Request, actor string, _ none) (none, error) {
-				return none{}, h.Operator.SetLDAP(r.Context(), r.PathValue("name"), r.URL.Query().Get("directory"), actor)
+			answer(func(r *http.Request, actor string, _ noBody) (noBody, error) {
+				return noBody{}, h.Operator.SetLDAP(r.Context(), r.PathValue("name"), r.URL.Query().Get("directory"), actor)
 			}), parameter{"directory", "the name of the directory"}),
 		h.forAdmins("POST "+ldapPath+"/{name}/confirm-left", "Suspend the missing users of a directory",
-			answer(func(r *http.Request, _ string, _ none) (LDAPLeft, error) {
+			answer(func(r *http.Request, _ string, _ noBody) (LDAPLeft, error) {
 				return h.Operator.ConfirmLeft(r.Context(), r.PathValue("name"))
 			})),
 	}

@@ -18,9 +18,9 @@ func (h *handler) objectRoutes() []route {
 				return h.Operator.ApplyObject(r.Context(), q, actor)
 			})),
 		h.forAdmins("POST "+Prefix+"/objects/delete", "Delete an object",
-			answer(func(r *http.Request, actor string, q ObjectName) (none, error) {
+			answer(func(r *http.Request, actor string, q ObjectName) (noBody, error) {
 				outcome.Of(r.Context()).Change = "deleted"
-				return none{}, h.Operator.DeleteObject(r.Context(), q, actor)
+				return noBody{}, h.Operator.DeleteObject(r.Context(), q, actor)
 			})),
 		h.forAdmins("POST "+Prefix+"/objects/reveal", "Show an object with its secret values",
 			document(reflect.TypeFor[ObjectName](), func(r *http.Request, actor string) ([]byte, error) {
@@ -34,7 +34,7 @@ func (h *handler) objectRoutes() []route {
 	for _, k := range append(resource.Kinds(), resource.Views()...) {
 		all = append(all,
 			h.forAdmins("GET "+k.Path(), "List the objects of the kind "+k.Name,
-				answer(func(r *http.Request, _ string, _ none) (objectList, error) {
+				answer(func(r *http.Request, _ string, _ noBody) (objectList, error) {
 					docs, err := h.Operator.Objects(r.Context(), k.Name)
 					list := objectList{APIVersion: "v1", Kind: "List", Items: make([]json.RawMessage, len(docs))}
 					for i, doc := range docs {
@@ -64,7 +64,7 @@ type objectList struct {
 // document returns an operation that responds with the JSON from f, byte for byte. If f decodes a request, in is its
 // type.
 func document(in reflect.Type, f func(r *http.Request, actor string) ([]byte, error)) operation {
-	m := messages{in, reflect.TypeFor[json.RawMessage](), contentJSON}
+	m := bodyTypes{in, reflect.TypeFor[json.RawMessage](), contentJSON}
 	return operation{m, func(w http.ResponseWriter, r *http.Request, actor string) error {
 		doc, err := f(r, actor)
 		if err != nil {

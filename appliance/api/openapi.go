@@ -57,8 +57,10 @@ func (h *handler) openAPIRoute() route {
 
 // newOpenAPI returns the OpenAPI document for routes.
 func newOpenAPI(routes []route) ([]byte, error) {
-	s := newSchemas()
-	failed := apiMessage{"The operation failed.", map[string]apiMedia{contentJSON: {s.answer(reflect.TypeFor[Failure]())}}}
+	s := newSchemaSet()
+	failed := apiMessage{
+		"The operation failed.", map[string]apiMedia{contentJSON: {s.responseSchema(reflect.TypeFor[Failure]())}},
+	}
 	paths := map[string]map[string]apiOperation{}
 	for _, r := range routes {
 		method, path, _ := strings.Cut(r.pattern, " ")
@@ -66,8 +68,8 @@ func newOpenAPI(routes []route) ([]byte, error) {
 			ID: operationID(method, path), Summary: r.summary, Parameters: r.parameters(path),
 			Responses: map[string]apiMessage{"200": r.success(s), "default": failed},
 		}
-		if r.in != nil && r.in != reflect.TypeFor[none]() {
-			op.Body = &apiMessage{Content: map[string]apiMedia{contentJSON: {s.request(r.in)}}}
+		if r.in != nil && r.in != reflect.TypeFor[noBody]() {
+			op.Body = &apiMessage{Content: map[string]apiMedia{contentJSON: {s.requestSchema(r.in)}}}
 		}
 		if paths[path] == nil {
 			paths[path] = map[string]apiOperation{}
@@ -93,16 +95,16 @@ func newOpenAPI(routes []route) ([]byte, error) {
 }
 
 // success describes the response to a successful request.
-func (r route) success(s *schemas) apiMessage {
+func (r route) success(s *schemaSet) apiMessage {
 	m := apiMessage{Description: "The operation succeeded."}
 	switch {
 	case r.content == contentLines:
 		m.Description = "Each line is one object: the progress, and finally a failure or done."
-		m.Content = map[string]apiMedia{contentLines: {s.answer(r.out)}}
+		m.Content = map[string]apiMedia{contentLines: {s.responseSchema(r.out)}}
 	case r.content != contentJSON:
 		m.Content = map[string]apiMedia{r.content: {}}
-	case r.out != reflect.TypeFor[none]():
-		m.Content = map[string]apiMedia{contentJSON: {s.answer(r.out)}}
+	case r.out != reflect.TypeFor[noBody]():
+		m.Content = map[string]apiMedia{contentJSON: {s.responseSchema(r.out)}}
 	}
 	return m
 }

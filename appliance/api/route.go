@@ -17,25 +17,25 @@ type route struct {
 	pattern string // as for http.ServeMux, with a method
 	summary string // one line for the OpenAPI document and the console
 	query   []parameter
-	messages
+	bodyTypes
 	handler http.Handler // checks the access of the caller first
 }
 
 // A parameter is a key in the query of a URL.
 type parameter struct{ name, meaning string }
 
-// messages describes the bodies of a request and of its response.
-type messages struct {
+// bodyTypes describes the bodies of a request and of its response.
+type bodyTypes struct {
 	in, out reflect.Type // nil if the body is not JSON
 	content string       // the media type of the response
 }
 
-// none is the type of a request without a body, and of a response without data.
-type none = struct{}
+// noBody is the type of a request without a body, and of a response without data.
+type noBody = struct{}
 
 // An operation serves the requests of a route after the access check.
 type operation struct {
-	messages
+	bodyTypes
 	serve serveFunc
 }
 
@@ -44,13 +44,13 @@ type serveFunc func(w http.ResponseWriter, r *http.Request, actor string) error
 
 // forAdmins returns a route for callers that [Config.Admit] accepts.
 func (h *handler) forAdmins(pattern, summary string, op operation, query ...parameter) route {
-	return route{pattern, summary, query, op.messages, h.admitted(op.serve)}
+	return route{pattern, summary, query, op.bodyTypes, h.withAccessCheck(op.serve)}
 }
 
 // forUsers returns a route for callers that [Config.Admit] accepts or refuses with [ErrForbidden]. The operation must
 // check the roles of the caller and write the audit record itself.
 func (h *handler) forUsers(pattern, summary string, op operation, query ...parameter) route {
-	return route{pattern, summary, query, op.messages, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return route{pattern, summary, query, op.bodyTypes, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		actor, err := h.Admit(r)
 		if actor == auth.ActorLocal {
 			r = r.WithContext(auth.WithEdit(auth.WithLocal(r.Context())))
@@ -68,14 +68,14 @@ func (h *handler) forUsers(pattern, summary string, op operation, query ...param
 func forViewers[A any](
 	h *handler, pattern, summary string, f func(*http.Request, Viewer) (A, error), query ...parameter,
 ) route {
-	r := askedByViewers(h, pattern, summary, func(r *http.Request, v Viewer, _ none) (A, error) { return f(r, v) })
+	r := askedByViewers(h, pattern, summary, func(r *http.Request, v Viewer, _ noBody) (A, error) { return f(r, v) })
 	r.in, r.query = nil, query
 	return r
 }
 
 // askedByViewers is [forViewers] for a request with a body.
 func askedByViewers[Q, A any](h *handler, pattern, summary string, f func(*http.Request, Viewer, Q) (A, error)) route {
-	m := messages{reflect.TypeFor[Q](), reflect.TypeFor[A](), contentJSON}
+	m := bodyTypes{reflect.TypeFor[Q](), reflect.TypeFor[A](), contentJSON}
 	return route{pattern, summary, nil, m, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v, err := h.View(r)
 		if err == nil {
@@ -87,9 +87,9 @@ func askedByViewers[Q, A any](h *handler, pattern, summary string, f func(*http.
 	})}
 }
 
-// admitted returns a handler that calls serve if [Config.Admit] accepts the caller. The handler writes the audit
+// withAccessCheck returns a handler that calls serve if [Config.Admit] accepts the caller. The handler writes the audit
 // record, and turns an error into a response.
-func (h *handler) admitted(serve serveFunc) http.Handler {
+func (h *handler) withAccessCheck(serve serveFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		actor, err := h.Admit(r)
 		audited := errors.Is(err, ErrForbidden)
@@ -112,7 +112,7 @@ func (h *handler) admitted(serve serveFunc) http.Handler {
 
 // answer returns an operation that decodes a Q from the request, calls f, and responds with the result in JSON.
 func answer[Q, A any](f func(r *http.Request, actor string, q Q) (A, error)) operation {
-	m := messages{reflect.TypeFor[Q](), reflect.TypeFor[A](), contentJSON}
+	m := bodyTypes{reflect.TypeFor[Q](), reflect.TypeFor[A](), contentJSON}
 	return operation{m, func(w http.ResponseWriter, r *http.Request, actor string) error {
 		var q Q
 		if err := readJSON(r, &q); err != nil {
@@ -137,7 +137,7 @@ func writeJSON(w http.ResponseWriter, v any) error {
 func withProgress[Q, R any](
 	h *handler, toEvent func(*R) event, f func(r *http.Request, actor string, q Q, progress func(R)) (R, error),
 ) operation {
-	m := messages{reflect.TypeFor[Q](), reflect.TypeFor[event](), contentLines}
+	m := bodyTypes{reflect.TypeFor[Q](), reflect.TypeFor[event](), contentLines}
 	return operation{m, func(w http.ResponseWriter, r *http.Request, actor string) error {
 		var q Q
 		if err := readJSON(r, &q); err != nil {

@@ -12,26 +12,27 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 )
 
-// schemas collects the JSON schemas of Go types. Each named struct type gets one schema, and other schemas refer to it.
-type schemas struct {
-	types map[reflect.Type]*jsonschema.Schema // the schema or, for a struct, the reference to its schema
-	asked map[reflect.Type]bool               // structs in requests, which may leave out every field
-	errs  []error
+// schemaSet collects the JSON schemas of Go types. Each named struct type gets one schema, and other schemas refer to
+// it.
+type schemaSet struct {
+	types     map[reflect.Type]*jsonschema.Schema // the schema or, for a struct, the reference to its schema
+	inRequest map[reflect.Type]bool               // structs in requests, which may leave out every field
+	errs      []error
 }
 
-func newSchemas() *schemas {
-	return &schemas{
+func newSchemaSet() *schemaSet {
+	return &schemaSet{
 		types: map[reflect.Type]*jsonschema.Schema{
 			reflect.TypeFor[time.Time]():       {Type: "string", Format: "date-time"},
 			reflect.TypeFor[json.RawMessage](): {Description: "any JSON"},
 			reflect.TypeFor[[]byte]():          {Type: "string", ContentEncoding: "base64"},
 		},
-		asked: map[reflect.Type]bool{},
+		inRequest: map[reflect.Type]bool{},
 	}
 }
 
-// answer returns the schema of a type in an answer.
-func (s *schemas) answer(t reflect.Type) *jsonschema.Schema {
+// responseSchema returns the schema of a type in an answer.
+func (s *schemaSet) responseSchema(t reflect.Type) *jsonschema.Schema {
 	s.visit(t, func(t reflect.Type) bool {
 		_, known := s.types[t]
 		if !known {
@@ -42,19 +43,19 @@ func (s *schemas) answer(t reflect.Type) *jsonschema.Schema {
 	return s.infer(t, s.types)
 }
 
-// request returns the schema of a type in a request.
-func (s *schemas) request(t reflect.Type) *jsonschema.Schema {
-	schema := s.answer(t)
+// requestSchema returns the schema of a type in a request.
+func (s *schemaSet) requestSchema(t reflect.Type) *jsonschema.Schema {
+	schema := s.responseSchema(t)
 	s.visit(t, func(t reflect.Type) bool {
-		known := s.asked[t]
-		s.asked[t] = true
+		known := s.inRequest[t]
+		s.inRequest[t] = true
 		return !known
 	})
 	return schema
 }
 
 // visit calls f for each struct type in t, and continues with its fields if f returns true.
-func (s *schemas) visit(t reflect.Type, f func(reflect.Type) bool) {
+func (s *schemaSet) visit(t reflect.Type, f func(reflect.Type) bool) {
 	if known := s.types[t]; known != nil && known.Ref == "" {
 		return
 	}
@@ -75,7 +76,7 @@ func (s *schemas) visit(t reflect.Type, f func(reflect.Type) bool) {
 }
 
 // components returns the schemas of all struct types by name.
-func (s *schemas) components() (map[string]*jsonschema.Schema, error) {
+func (s *schemaSet) components() (map[string]*jsonschema.Schema, error) {
 	all := map[string]*jsonschema.Schema{}
 	for t, ref := range s.types {
 		if ref.Ref == "" {
@@ -89,7 +90,7 @@ func (s *schemas) components() (map[string]*jsonschema.Schema, error) {
 			}
 		}
 		schema := s.infer(t, others)
-		if s.asked[t] {
+		if s.inRequest[t] {
 			schema.Required = nil
 		}
 		if all[schemaName(t)] != nil {
@@ -101,7 +102,7 @@ func (s *schemas) components() (map[string]*jsonschema.Schema, error) {
 }
 
 // infer returns the schema of t. It allows fields that a later release adds.
-func (s *schemas) infer(t reflect.Type, known map[reflect.Type]*jsonschema.Schema) *jsonschema.Schema {
+func (s *schemaSet) infer(t reflect.Type, known map[reflect.Type]*jsonschema.Schema) *jsonschema.Schema {
 	schema, err := jsonschema.ForType(t, &jsonschema.ForOptions{TypeSchemas: known})
 	if err != nil {
 		s.errs = append(s.errs, err)

@@ -138,7 +138,7 @@ func readLargeBody(r *http.Request) ([]byte, error) {
 
 // answerLarge is like answer, for a request with revisions.
 func answerLarge[Q, A any](f func(context.Context, Q) (A, error)) operation {
-	m := messages{reflect.TypeFor[Q](), reflect.TypeFor[A](), contentJSON}
+	m := bodyTypes{reflect.TypeFor[Q](), reflect.TypeFor[A](), contentJSON}
 	return operation{m, func(w http.ResponseWriter, r *http.Request, _ string) error {
 		body, err := readLargeBody(r)
 		if err != nil {

@@ -17,15 +17,15 @@ import (
 func (h *handler) siteRoutes() []route {
 	return []route{
 		h.forAdmins("GET "+Prefix+"/reports/sites", "List the sites with their states",
-			answer(func(r *http.Request, _ string, _ none) ([]SiteStatus, error) {
+			answer(func(r *http.Request, _ string, _ noBody) ([]SiteStatus, error) {
 				return h.Operator.Sites(r.Context(), SitesQuery{r.URL.Query().Get("selector"), r.URL.Query().Get("state")})
 			}), parameter{"selector", "labels of the sites, such as kind=ship"}, parameter{"state", "such as Failed"}),
 		h.forAdmins("GET "+Prefix+"/reports/sites/{name}", "Show the state of a site",
-			answer(func(r *http.Request, _ string, _ none) (SiteStatus, error) {
+			answer(func(r *http.Request, _ string, _ noBody) (SiteStatus, error) {
 				return h.Operator.Site(r.Context(), r.PathValue("name"))
 			})),
 		h.forAdmins("GET "+Prefix+"/reports/rollouts", "Show the state of the rollouts",
-			answer(func(r *http.Request, _ string, _ none) (Rollouts, error) {
+			answer(func(r *http.Request, _ string, _ noBody) (Rollouts, error) {
 				return h.Operator.Rollouts(r.Context(), r.URL.Query().Get("name"))
 			}), parameter{"name", "one rollout, with its images and sites"}),
 		h.forAdmins("POST "+Prefix+"/sitetokens", "Create a join token for a site",
@@ -42,7 +42,7 @@ func (h *handler) siteRoutes() []route {
 				return h.Operator.PinRollout(r.Context(), q)
 			})),
 		h.forAdmins("GET "+Prefix+"/reports/revisions", "List the last revisions of a rollout",
-			answer(func(r *http.Request, _ string, _ none) ([]RolloutRevision, error) {
+			answer(func(r *http.Request, _ string, _ noBody) ([]RolloutRevision, error) {
 				return h.Operator.RolloutHistory(r.Context(), r.URL.Query().Get("rollout"))
 			}), parameter{"rollout", "the name of the rollout"}),
 		h.forAdmins("POST "+Prefix+"/withdrawals", "Withdraw an image from all sites, or allow it again",
@@ -50,7 +50,7 @@ func (h *handler) siteRoutes() []route {
 				return h.Operator.Withdraw(r.Context(), q)
 			})),
 		h.forAdmins("GET "+Prefix+"/centre", "Show the state of this registry as a site",
-			answer(func(r *http.Request, _ string, _ none) (CentreStatus, error) { return h.Operator.Centre(r.Context()) })),
+			answer(func(r *http.Request, _ string, _ noBody) (CentreStatus, error) { return h.Operator.Centre(r.Context()) })),
 		h.forAdmins("POST "+Prefix+"/centre", "Join a centre, pause or resume its changes, or leave it",
 			answer(func(r *http.Request, _ string, q CentreChange) (CentreStatus, error) {
 				return h.Operator.ChangeCentre(r.Context(), q)
@@ -66,7 +66,7 @@ func (h *handler) siteRoutes() []route {
 // forSites returns a route for the sites of a centre. The bodies may have unknown fields, because sites have other
 // versions. Only a join is audited.
 func (h *handler) forSites(pattern, summary, operation string) route {
-	m := messages{out: reflect.TypeFor[json.RawMessage](), content: contentJSON}
+	m := bodyTypes{out: reflect.TypeFor[json.RawMessage](), content: contentJSON}
 	if operation != SiteRevision {
 		m.in = m.out
 	}

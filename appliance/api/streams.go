@@ -85,11 +85,11 @@ func (h *handler) streamRoutes() []route {
 	return []route{
 		h.forAdmins("GET "+streamsPath, "Show the state of the image streams", answer(h.streams)),
 		h.forAdmins("GET "+streamsPath+"/images", "List the images of the image streams",
-			answer(func(r *http.Request, _ string, _ none) ([]StreamImages, error) {
+			answer(func(r *http.Request, _ string, _ noBody) ([]StreamImages, error) {
 				return h.Operator.StreamImages(r.Context(), r.URL.Query().Get("namespace"))
 			}), parameter{"namespace", "only the streams of this namespace"}),
 		h.forAdmins("GET "+streamsPath+"/check", "Check that all images of an image stream can be pulled",
-			answer(func(r *http.Request, _ string, _ none) (StreamCheck, error) {
+			answer(func(r *http.Request, _ string, _ noBody) (StreamCheck, error) {
 				repo, err := meta.ParseRepoName(r.URL.Query().Get("repository"))
 				if err != nil {
 					return StreamCheck{}, err
@@ -101,20 +101,20 @@ func (h *handler) streamRoutes() []route {
 				return h.Operator.Adopt(r.Context(), q, actor)
 			})),
 		h.forUsers("POST "+streamsPath, "Create the image stream of a repository",
-			answer(func(r *http.Request, actor string, q StreamRequest) (none, error) {
+			answer(func(r *http.Request, actor string, q StreamRequest) (noBody, error) {
 				repo, err := meta.ParseRepoName(r.URL.Query().Get("repository"))
 				if err == nil {
 					err = h.Operator.CreateStream(r, repo, q)
 				}
 				h.Audit(r, actor, err)
-				return none{}, err
+				return noBody{}, err
 			}), parameter{"repository", "the name of the repository"}),
 		h.forAdmins("POST "+streamsPath+"/retry", "Send rejected changes to the Kubernetes cluster again",
-			answer(func(r *http.Request, _ string, _ none) (int, error) { return h.Operator.RetryStreams(r.Context()) })),
+			answer(func(r *http.Request, _ string, _ noBody) (int, error) { return h.Operator.RetryStreams(r.Context()) })),
 	}
 }
 
-func (h *handler) streams(r *http.Request, _ string, _ none) (Streams, error) {
+func (h *handler) streams(r *http.Request, _ string, _ noBody) (Streams, error) {
 	s, err := h.Operator.Streams(r.Context())
 	if err != nil {
 		return s, err

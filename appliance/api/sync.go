@@ -78,7 +78,7 @@ type Export struct {
 }
 
 func (h *handler) syncRoutes() []route {
-	streamed := messages{reflect.TypeFor[SyncRequest](), reflect.TypeFor[event](), contentLines}
+	streamed := bodyTypes{reflect.TypeFor[SyncRequest](), reflect.TypeFor[event](), contentLines}
 	return []route{
 		h.forAdmins("POST "+syncPath, "Apply, compare or delete many objects", operation{streamed, h.sync}),
 		h.forAdmins("POST "+exportPath, "Export all objects, users, tokens and roles",

@@ -23,17 +23,17 @@ func TagRulesVersion(rules []meta.TagRule) string {
 func (h *handler) tagRuleRoutes() []route {
 	return []route{
 		h.forAdmins("GET "+Prefix+"/tagrules", "List the rules for immutable tags",
-			answer(func(r *http.Request, _ string, _ none) ([]meta.TagRule, error) {
+			answer(func(r *http.Request, _ string, _ noBody) ([]meta.TagRule, error) {
 				return h.Operator.TagRules(r.Context())
 			})),
 		h.forAdmins("PUT "+Prefix+"/tagrules", "Replace the rules for immutable tags",
-			answer(func(r *http.Request, actor string, q []meta.TagRule) (none, error) {
+			answer(func(r *http.Request, actor string, q []meta.TagRule) (noBody, error) {
 				before, err := h.Operator.TagRules(r.Context())
 				if err != nil {
-					return none{}, err
+					return noBody{}, err
 				}
 				outcome.Of(r.Context()).Object = ChangedRules(before, q)
-				return none{}, h.Operator.SetTagRules(r.Context(), r.URL.Query().Get("was"), q, actor)
+				return noBody{}, h.Operator.SetTagRules(r.Context(), r.URL.Query().Get("was"), q, actor)
 			})),
 	}
 }

@@ -25,12 +25,12 @@ const teamsPath = Prefix + "/teams"
 func (h *handler) teamRoutes() []route {
 	return []route{
 		h.forAdmins("GET "+teamsPath, "List the titles and descriptions of namespaces",
-			delegated(h, func(o DelegateOperator, r *http.Request, _ string, _ none) ([]Team, error) {
+			delegated(h, func(o DelegateOperator, r *http.Request, _ string, _ noBody) ([]Team, error) {
 				return o.Teams(r.Context())
 			})),
 		h.forAdmins("PUT "+teamsPath+"/{name}", "Change the title and the description of a namespace",
-			delegated(h, func(o DelegateOperator, r *http.Request, actor string, q TeamText) (none, error) {
-				return none{}, o.SetTeam(r.Context(), Team{r.PathValue("name"), q.Title, q.Description}, actor)
+			delegated(h, func(o DelegateOperator, r *http.Request, actor string, q TeamText) (noBody, error) {
+				return noBody{}, o.SetTeam(r.Context(), Team{r.PathValue("name"), q.Title, q.Description}, actor)
 			})),
 	}
 }

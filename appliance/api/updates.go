@@ -28,7 +28,7 @@ const updateSetupPath = Prefix + "/update-setup"
 
 func (h *handler) updateSetupRoute() route {
 	return h.forAdmins("GET "+updateSetupPath, "Show whether the update service is on, and the CAs that OpenShift trusts",
-		answer(func(r *http.Request, _ string, _ none) (UpdateSetup, error) {
+		answer(func(r *http.Request, _ string, _ noBody) (UpdateSetup, error) {
 			return h.Operator.UpdateSetup(r.Context())
 		}))
 }

@@ -12,23 +12,23 @@ import (
 // permissions, limits and audit records are the same as if the sender of r had used the API. The client also works
 // after the handler of r has returned.
 func Within(h http.Handler, r *http.Request) *Client {
-	return &Client{HTTP: &http.Client{Transport: within{h, r}}, Base: Socket}
+	return &Client{HTTP: &http.Client{Transport: inProcessTransport{h, r}}, Base: Socket}
 }
 
-type within struct {
+type inProcessTransport struct {
 	to   http.Handler
 	from *http.Request
 }
 
-// withinKey marks the context of a request that [Within] has made.
-type withinKey struct{}
+// inProcessKey marks the context of a request that [Within] has made.
+type inProcessKey struct{}
 
 // IsWithin reports whether a request came from the web console, through [Within].
-func IsWithin(r *http.Request) bool { return r.Context().Value(withinKey{}) != nil }
+func IsWithin(r *http.Request) bool { return r.Context().Value(inProcessKey{}) != nil }
 
 // RoundTrip implements [http.RoundTripper].
-func (t within) RoundTrip(r *http.Request) (*http.Response, error) {
-	in := t.from.Clone(context.WithValue(r.Context(), withinKey{}, true))
+func (t inProcessTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	in := t.from.Clone(context.WithValue(r.Context(), inProcessKey{}, true))
 	in.Method, in.URL, in.RequestURI = r.Method, r.URL, r.URL.RequestURI()
 	in.Body = r.Body
 	in.ContentLength = r.ContentLength
@@ -38,7 +38,7 @@ func (t within) RoundTrip(r *http.Request) (*http.Response, error) {
 		in.Body = http.NoBody
 	}
 	body, w := io.Pipe()
-	a := &answerWithin{head: http.Header{}, body: w, begun: make(chan struct{})}
+	a := &inProcessResponse{head: http.Header{}, body: w, begun: make(chan struct{})}
 	go func() { // ends with the handler, which ends at the latest when the caller closes the body or cancels the context
 		err := errors.New("the request was interrupted")
 		defer func() {
@@ -58,8 +58,8 @@ func (t within) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// An answerWithin is a response that the caller reads while the handler writes it.
-type answerWithin struct {
+// An inProcessResponse is a response that the caller reads while the handler writes it.
+type inProcessResponse struct {
 	head http.Header
 	body *io.PipeWriter
 
@@ -69,21 +69,21 @@ type answerWithin struct {
 }
 
 // Header implements [http.ResponseWriter].
-func (a *answerWithin) Header() http.Header { return a.head }
+func (r *inProcessResponse) Header() http.Header { return r.head }
 
 // WriteHeader implements [http.ResponseWriter].
-func (a *answerWithin) WriteHeader(status int) {
-	if a.status == 0 {
-		a.status, a.sent = status, a.head.Clone()
-		close(a.begun)
+func (r *inProcessResponse) WriteHeader(status int) {
+	if r.status == 0 {
+		r.status, r.sent = status, r.head.Clone()
+		close(r.begun)
 	}
 }
 
 // Write implements [io.Writer]. It returns when the caller has read p.
-func (a *answerWithin) Write(p []byte) (int, error) {
-	a.WriteHeader(http.StatusOK)
-	return a.body.Write(p)
+func (r *inProcessResponse) Write(p []byte) (int, error) {
+	r.WriteHeader(http.StatusOK)
+	return r.body.Write(p)
 }
 
 // Flush implements [http.Flusher]. It does nothing, because there is no buffer.
-func (*answerWithin) Flush() {}
+func (*inProcessResponse) Flush() {}

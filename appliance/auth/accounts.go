@@ -24,15 +24,15 @@ func accountPlace(name string) (part uint32, key string) {
 	return h.Sum32() % accountParts, key
 }
 
-// spelled returns the accounts that have a name in any letter case.
-func (x *accountIndex) spelled(name string) []meta.Account {
+// getIgnoringCase returns the accounts that have a name in any letter case.
+func (x *accountIndex) getIgnoringCase(name string) []meta.Account {
 	part, key := accountPlace(name)
 	return x[part][key]
 }
 
 // get returns the account with exactly this name.
 func (x *accountIndex) get(name string) (meta.Account, bool) {
-	for _, a := range x.spelled(name) {
+	for _, a := range x.getIgnoringCase(name) {
 		if a.Name == name {
 			return a, true
 		}
@@ -59,8 +59,8 @@ func (x *accountIndex) all(yield func(meta.Account) bool) {
 	}
 }
 
-// replaced returns an index without the accounts that are named, and with the fresh ones.
-func (x *accountIndex) replaced(names []string, fresh []meta.Account) *accountIndex {
+// withReplaced returns an index without the accounts that are named, and with the fresh ones.
+func (x *accountIndex) withReplaced(names []string, fresh []meta.Account) *accountIndex {
 	next := *x
 	var copied [accountParts]bool
 	set := func(name string, accounts ...meta.Account) {
@@ -98,7 +98,7 @@ func (a *Authority) OtherSpelling(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, other := range p.accounts.spelled(name) {
+	for _, other := range p.accounts.getIgnoringCase(name) {
 		if other.Name != name {
 			return other.Name, nil
 		}

@@ -28,7 +28,7 @@ func (a *Authority) Audience(repo string) (Audience, error) {
 		return "", err
 	case p.anonymous.granted(repo, false)&Pull != 0:
 		return AudienceAnonymous, nil
-	case p.stranger().granted(repo, false)&Pull != 0:
+	case p.userWithoutRoles().granted(repo, false)&Pull != 0:
 		return AudienceShared, nil
 	case a.cfg.Kubernetes != nil:
 		return "", nil
@@ -61,10 +61,12 @@ func (a *Authority) Openings(namespace string) ([]Permission, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(p.stranger().Permissions(), func(p Permission) bool {
+	return slices.DeleteFunc(p.userWithoutRoles().Permissions(), func(p Permission) bool {
 		return p.Actions&Pull == 0 || !p.Touches(namespace)
 	}), nil
 }
 
-// stranger returns a user who has logged in, and has no roles or groups.
-func (p *policy) stranger() *Principal { return p.inGroups(meta.SubjectUser, "", nil, MethodNone) }
+// userWithoutRoles returns a user who has logged in, and has no roles or groups.
+func (p *policy) userWithoutRoles() *Principal {
+	return p.inGroups(meta.SubjectUser, "", nil, MethodNone)
+}

@@ -91,12 +91,12 @@ type Authority struct {
 	// reserved is one more hasher, for passwords that were right before.
 	reserved chan struct{}
 	limits   *limiter
-	signing  keys
+	signing  hashKey
 	sites    http.CrossOriginProtection
 
-	refusals refusals
-	uses     uses
-	unsaved  unsaved
+	refusals refusalCounters
+	uses     lastUseTimes
+	unsaved  unsavedSignOuts
 	guesses  atomic.Bool // a challenge has guessed the public URL, and the warning was logged
 
 	compiling sync.Mutex // held while a policy is compiled
@@ -104,21 +104,21 @@ type Authority struct {
 	ring      atomic.Pointer[keyRing] // stored before policy, so it is at least as new
 
 	mu        sync.RWMutex // guards the fields below; never held while hashing
-	verified  *recent[[32]byte, *login]
-	passwords *recent[[32]byte, *login] // chosen ones; apart from verified, so that a crowd of tokens does not evict them
-	flights   map[flight]chan struct{}  // each is closed when its hash is done
-	seen      *recent[seen, struct{}]
-	wrong     *recent[[32]byte, string] // for wrong credentials, the hash that they were compared with
-	proven    *recent[mark, struct{}]
-	sent      *recent[seen, struct{}]   // like proven, for the passwords of directories; never saved
-	codes     *recent[string, struct{}] // that this node has exchanged
-	proofs    chan struct{}             // gets a value when proven has a new entry
-	rehashes  map[string]rehash         // by the name of the account
-	rehashed  chan struct{}             // gets a value when rehashes has a new entry
+	verified  *boundedMap[[32]byte, *verifiedLogin]
+	passwords *boundedMap[[32]byte, *verifiedLogin] // chosen ones; apart from verified, so that tokens do not evict them
+	hashCalls map[hashCallKey]chan struct{}         // each is closed when its hash is done
+	seen      *boundedMap[passwordSource, struct{}]
+	wrong     *boundedMap[[32]byte, string] // for wrong credentials, the hash that they were compared with
+	proven    *boundedMap[provenAddress, struct{}]
+	sent      *boundedMap[passwordSource, struct{}] // like proven, for the passwords of directories; never saved
+	codes     *boundedMap[string, struct{}]         // that this node has exchanged
+	proofs    chan struct{}                         // gets a value when proven has a new entry
+	rehashes  map[string]pendingRehash              // by the name of the account
+	rehashed  chan struct{}                         // gets a value when rehashes has a new entry
 }
 
-// A login is a proof that was verified. It is immutable.
-type login struct {
+// A verifiedLogin is a proof that was verified. It is immutable.
+type verifiedLogin struct {
 	principal *Principal // under the policy with serial
 	serial    uint64
 	since     time.Time   // when it was verified
@@ -144,20 +144,21 @@ func New(cfg Config) (*Authority, error) {
 	}
 	a := &Authority{
 		cfg: cfg, nobody: nobodys, hashers: make(chan struct{}, hashersMax()), limits: newLimiter(cfg.Now),
-		refusals: newRefusals(), rounds: pbkdf2Rounds, rehashes: map[string]rehash{}, rehashed: make(chan struct{}, 1),
+		refusals: newRefusalCounters(), rounds: pbkdf2Rounds, rehashes: map[string]pendingRehash{},
+		rehashed: make(chan struct{}, 1),
 		reserved: make(chan struct{}, 1), proofs: make(chan struct{}, 1),
-		verified:  newRecent[[32]byte, *login](verifiedMax),
-		passwords: newRecent[[32]byte, *login](passwordsMax),
-		flights:   map[flight]chan struct{}{},
-		seen:      newRecent[seen, struct{}](verifiedMax),
-		wrong:     newRecent[[32]byte, string](verifiedMax),
-		proven:    newRecent[mark, struct{}](provenMax),
-		sent:      newRecent[seen, struct{}](provenMax),
-		codes:     newRecent[string, struct{}](verifiedMax),
+		verified:  newBoundedMap[[32]byte, *verifiedLogin](verifiedMax),
+		passwords: newBoundedMap[[32]byte, *verifiedLogin](passwordsMax),
+		hashCalls: map[hashCallKey]chan struct{}{},
+		seen:      newBoundedMap[passwordSource, struct{}](verifiedMax),
+		wrong:     newBoundedMap[[32]byte, string](verifiedMax),
+		proven:    newBoundedMap[provenAddress, struct{}](provenMax),
+		sent:      newBoundedMap[passwordSource, struct{}](provenMax),
+		codes:     newBoundedMap[string, struct{}](verifiedMax),
 	}
 	a.readProofs(cfg.Proofs)
 	_, _ = rand.Read(a.key[:]) // never fails: crypto/rand ends the process instead
-	a.signing = keys{cfg.Key}
+	a.signing = hashKey{cfg.Key}
 	return a, a.loadKeys()
 }
 
@@ -165,7 +166,7 @@ func New(cfg Config) (*Authority, error) {
 func (a *Authority) currentPolicy() (*policy, error) {
 	generation := a.cfg.Source.AccessGeneration()
 	directories := a.directories()
-	if p := a.policy.Load(); p.is(generation, directories) {
+	if p := a.policy.Load(); p.isCurrent(generation, directories) {
 		return p, nil
 	}
 	a.compiling.Lock()
@@ -173,7 +174,7 @@ func (a *Authority) currentPolicy() (*policy, error) {
 	generation = a.cfg.Source.AccessGeneration() // first, so that the data is at least as new as the generation
 	last := a.policy.Load()
 	directories = a.directories()
-	if last.is(generation, directories) {
+	if last.isCurrent(generation, directories) {
 		return last, nil
 	}
 	if err := a.loadKeys(); err != nil {
@@ -191,8 +192,8 @@ func (a *Authority) currentPolicy() (*policy, error) {
 	return p, nil
 }
 
-// is reports whether p is the policy for a generation and for these directories. p may be nil.
-func (p *policy) is(generation uint64, directories []string) bool {
+// isCurrent reports whether p is the policy for a generation and for these directories. p may be nil.
+func (p *policy) isCurrent(generation uint64, directories []string) bool {
 	return p != nil && p.generation == generation && slices.Equal(p.directories, directories)
 }
 
@@ -228,7 +229,7 @@ func (a *Authority) Authenticate(r *http.Request) (*Principal, error) {
 		return nil, err
 	}
 	if u, ok := r.Context().Value(forwardedKey{}).(KubernetesUser); ok {
-		if who := p.guest(u); who != nil {
+		if who := p.kubernetesPrincipal(u); who != nil {
 			return who, nil
 		}
 		return nil, errDisabled(u.Name)
@@ -252,13 +253,13 @@ func (a *Authority) Authenticate(r *http.Request) (*Principal, error) {
 		a.remember(id, l)
 	}
 	// Check for a sign-out, unless Resume has done so. So a job that a page has started continues after a sign-out.
-	if o := l.principal.origin; o != nil && r.Context().Value(resumedKey{}) == nil {
+	if o := l.principal.origin; o != nil && r.Context().Value(fromSessionKey{}) == nil {
 		if err := a.checkOrigin(o); err != nil {
 			return nil, err
 		}
 	}
 	if l.principal.Kind == meta.SubjectToken {
-		a.uses.note(l.principal, a.cfg.Now())
+		a.uses.record(l.principal, a.cfg.Now())
 	}
 	return l.principal, nil
 }
@@ -282,7 +283,7 @@ func (a *Authority) withoutHeader(p *policy, r *http.Request) (*Principal, error
 
 // recall returns the remembered login for id under the policy p. It returns nil if there is no such login, or if the
 // login is not valid any more.
-func (a *Authority) recall(p *policy, id [32]byte) *login {
+func (a *Authority) recall(p *policy, id [32]byte) *verifiedLogin {
 	a.mu.RLock()
 	l, ok := a.verified.get(id)
 	if !ok {
@@ -309,7 +310,7 @@ func (a *Authority) recall(p *policy, id [32]byte) *login {
 // address of the client is over the limit for guesses, and has never sent this password. Otherwise an attacker could
 // guess against the cache without limit.
 func (a *Authority) mayUseCachedLogin(r *http.Request, p *policy, id [32]byte, header string) bool {
-	here := seen{id, ClientAddress(a.cfg.Front.Original(r))}
+	here := passwordSource{id, ClientAddress(a.cfg.Front.Original(r))}
 	a.mu.RLock()
 	_, before := a.seen.get(here)
 	a.mu.RUnlock()
@@ -318,8 +319,8 @@ func (a *Authority) mayUseCachedLogin(r *http.Request, p *policy, id [32]byte, h
 	}
 	c, _ := a.read(header)
 	p.routeLogin(&c)
-	c.count = attempt{here.address, c.name}
-	if a.limits.wait(a.limits.guesses(c.count)...) > 0 && !a.provenAt(c, c.count.address) {
+	c.count = attemptKeys{here.address, c.name}
+	if a.limits.wait(a.limits.guessBuckets(c.count)...) > 0 && !a.provenAt(c, c.count.address) {
 		return false
 	}
 	a.prove(c)
@@ -329,8 +330,8 @@ func (a *Authority) mayUseCachedLogin(r *http.Request, p *policy, id [32]byte, h
 	return true
 }
 
-// A seen is the id of a right password, and an address that has sent the password.
-type seen struct {
+// A passwordSource is the id of a right password, and an address that has sent the password.
+type passwordSource struct {
 	id      [32]byte
 	address string
 }
@@ -345,7 +346,7 @@ func (a *Authority) wasValidToken(id [32]byte) bool {
 
 // unexpired reports whether l has not expired. It also returns false if the clock was set back, so that the proof is
 // verified again.
-func (a *Authority) unexpired(l *login) bool {
+func (a *Authority) unexpired(l *verifiedLogin) bool {
 	if l.holds != nil {
 		return l.holds()
 	}
@@ -357,7 +358,7 @@ func (a *Authority) unexpired(l *login) bool {
 }
 
 // remember keeps a verified login.
-func (a *Authority) remember(id [32]byte, l *login) {
+func (a *Authority) remember(id [32]byte, l *verifiedLogin) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if l.chosen {
@@ -375,10 +376,10 @@ func (a *Authority) identify(credentials string) [32]byte {
 }
 
 // accept returns the login for a verified proof. If renew returns nil, accept returns [ErrBadCredentials].
-func (a *Authority) accept(p *policy, renew func(*policy) *Principal) (*login, error) {
+func (a *Authority) accept(p *policy, renew func(*policy) *Principal) (*verifiedLogin, error) {
 	who := renew(p)
 	if who == nil {
 		return nil, ErrBadCredentials
 	}
-	return &login{principal: who, serial: p.serial, since: a.cfg.Now(), renew: renew}, nil
+	return &verifiedLogin{principal: who, serial: p.serial, since: a.cfg.Now(), renew: renew}, nil
 }

@@ -26,8 +26,8 @@ var (
 	ErrRefused = errors.New("the other server has rejected the sign-in")
 )
 
-// An attemptAtServer is the state that a browser keeps while its user signs in at another server.
-type attemptAtServer struct {
+// An externalSignIn is the state that a browser keeps while its user signs in at another server.
+type externalSignIn struct {
 	Server   string    `json:"server"`
 	Until    time.Time `json:"until"`
 	State    string    `json:"state"`    // returned in the callback URL, so that no other site can forge a callback
@@ -45,7 +45,7 @@ func (a *Authority) BeginSignIn(ctx context.Context, server, back, to string) (a
 	if err != nil {
 		return "", "", err
 	}
-	t := attemptAtServer{
+	t := externalSignIn{
 		Server: server, Until: a.cfg.Now().Add(attemptLife), State: rand.Text(), Verifier: oauth2.GenerateVerifier(),
 		Nonce: rand.Text(), Back: back, To: to,
 	}
@@ -62,7 +62,7 @@ func (a *Authority) BeginSignIn(ctx context.Context, server, back, to string) (a
 // answer does not match sealed, and [ErrRefused] if the server refuses the sign-in. It can also return the errors of
 // [Authority.SignIn].
 func (a *Authority) FinishSignIn(r *http.Request, server, sealed string) (session, to string, err error) {
-	var t attemptAtServer
+	var t externalSignIn
 	plain, err := a.Unseal(useAttempt, sealed)
 	q := r.URL.Query()
 	if err != nil || json.Unmarshal(plain, &t) != nil || t.Server != server || !a.cfg.Now().Before(t.Until) ||
@@ -96,20 +96,21 @@ func (a *Authority) signInIssued(r *http.Request, o *OIDC, token, nonce string) 
 	if err != nil {
 		return "", err
 	}
-	l, err := a.try(r, proof{method: MethodOIDC}, func(ctx context.Context, _ proof) (*login, error) {
-		u, err := a.cfg.OIDC.verify(ctx, o, token, a.cfg.Now)
-		switch {
-		case errors.Is(err, ErrUnavailable):
-			return nil, err
-		case err != nil:
-			a.cfg.Log.WarnContext(ctx, "token of the OIDC issuer rejected", "err", err)
-			return nil, errors.Join(ErrBadCredentials, err)
-		case u.nonce != nonce:
-			return nil, fmt.Errorf("%w: the token belongs to another sign-in", ErrBadCredentials)
-		}
-		u.until = time.Time{} // the session outlives the token
-		return a.acceptIssued(p, u)
-	})
+	l, err := a.try(r, parsedCredentials{method: MethodOIDC},
+		func(ctx context.Context, _ parsedCredentials) (*verifiedLogin, error) {
+			u, err := a.cfg.OIDC.verify(ctx, o, token, a.cfg.Now)
+			switch {
+			case errors.Is(err, ErrUnavailable):
+				return nil, err
+			case err != nil:
+				a.cfg.Log.WarnContext(ctx, "token of the OIDC issuer rejected", "err", err)
+				return nil, errors.Join(ErrBadCredentials, err)
+			case u.nonce != nonce:
+				return nil, fmt.Errorf("%w: the token belongs to another sign-in", ErrBadCredentials)
+			}
+			u.until = time.Time{} // the session outlives the token
+			return a.acceptIssued(p, u)
+		})
 	if err != nil {
 		return "", err
 	}

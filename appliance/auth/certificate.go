@@ -39,7 +39,7 @@ func verifiedChains(r *http.Request) [][]*x509.Certificate {
 	if r.TLS != nil {
 		return r.TLS.VerifiedChains
 	}
-	if vouched, ok := r.Context().Value(vouchedKey{}).(*x509.Certificate); ok {
+	if vouched, ok := r.Context().Value(forwardedCertificateKey{}).(*x509.Certificate); ok {
 		return [][]*x509.Certificate{{vouched}}
 	}
 	return nil
@@ -54,7 +54,7 @@ func Certificate(r *http.Request) []byte {
 	return r.TLS.VerifiedChains[0][0].Raw
 }
 
-type vouchedKey struct{}
+type forwardedCertificateKey struct{}
 
 // ForwardedRequest returns r with a client certificate, in DER, that counts as verified. The caller must pass only a
 // certificate from another node of the cluster, never one from a client, because ForwardedRequest does not verify it.
@@ -67,5 +67,5 @@ func ForwardedRequest(r *http.Request, certificate []byte) (*http.Request, error
 	if err != nil {
 		return nil, fmt.Errorf("read the client's certificate: %w", err)
 	}
-	return r.WithContext(context.WithValue(r.Context(), vouchedKey{}, c)), nil
+	return r.WithContext(context.WithValue(r.Context(), forwardedCertificateKey{}, c)), nil
 }

@@ -27,9 +27,9 @@ const (
 	usedWait   = 2 * time.Second
 )
 
-// A code is an authorization code of OAuth 2, which a client exchanges for a token. The code contains the encrypted
-// token, so that any node can exchange it.
-type code struct {
+// An authorizationCode is an authorization code of OAuth 2, which a client exchanges for a token. The code contains the
+// encrypted token, so that any node can exchange it.
+type authorizationCode struct {
 	Token     string    `json:"token"`
 	Expires   time.Time `json:"expires"` // of the token
 	Until     time.Time `json:"until"`   // of the code
@@ -45,7 +45,7 @@ func (a *Authority) LoginCode(r *http.Request, challenge string) (string, error)
 		return "", err
 	}
 	now := a.cfg.Now()
-	plain, err := json.Marshal(code{token, now.Add(life), now.Add(codeLife), challenge})
+	plain, err := json.Marshal(authorizationCode{token, now.Add(life), now.Add(codeLife), challenge})
 	if err != nil {
 		return "", err
 	}
@@ -55,7 +55,7 @@ func (a *Authority) LoginCode(r *http.Request, challenge string) (string, error)
 // Redeem returns the token for a code, and how long the token is valid. It returns [ErrBadCredentials] if the code is
 // wrong, too old or used, or if verifier does not belong to the challenge of the client.
 func (a *Authority) Redeem(ctx context.Context, sealed, verifier string) (token string, life time.Duration, err error) {
-	var c code
+	var c authorizationCode
 	plain, err := a.Unseal(useCode, sealed)
 	if err != nil || json.Unmarshal(plain, &c) != nil {
 		return "", 0, ErrBadCredentials

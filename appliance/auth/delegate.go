@@ -82,7 +82,7 @@ func (p *Principal) Delegates(on string) bool { return p.IsUser() && p.over(on)&
 // over returns the actions that the roles of the principal allow on all repositories that a pattern matches.
 func (p *Principal) over(on string) (actions Action) {
 	for _, g := range p.grants {
-		actions |= g.over(on)
+		actions |= g.onPattern(on)
 	}
 	if p.owner != nil {
 		actions &= p.owner.over(on)

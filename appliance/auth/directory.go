@@ -71,10 +71,10 @@ var openshiftForm = lazy.Regexp(`^sha256~[A-Za-z0-9_-]{43}$`)
 // returns false if the secret must be refused without a check.
 //
 // The registry cannot forbid passwords in a directory that look like tokens, and a Kubernetes cluster must not see one.
-func (p *policy) routeLogin(c *proof) bool {
+func (p *policy) routeLogin(c *parsedCredentials) bool {
 	if c.method == MethodKubernetes && len(p.directories) > 0 && !openshiftForm().MatchString(c.secret) {
-		exact, _ := p.named(c.name)
-		bare, _ := p.named(BareName(c.name))
+		exact, _ := p.accountByName(c.name)
+		bare, _ := p.accountByName(BareName(c.name))
 		switch {
 		case strings.HasPrefix(c.secret, openshiftToken):
 			c.method = MethodPassword
@@ -85,7 +85,7 @@ func (p *policy) routeLogin(c *proof) bool {
 	if c.method != MethodPassword {
 		return true
 	}
-	if account, ok := p.named(c.name); ok && !isMember(account) {
+	if account, ok := p.accountByName(c.name); ok && !isMember(account) {
 		c.name = account.Name
 	} else {
 		c.name = strings.ToLower(c.name)
@@ -101,17 +101,17 @@ const asked = "directory"
 //
 // A new password counts as a guess for its name before the answer is known. A remembered password passes while the
 // directory is away or slow, so each other answer tells a guesser that the password is not the remembered one.
-func (a *Authority) verifyWithDirectories(ctx context.Context, c proof) (*login, error) {
-	buckets := a.limits.guesses(c.count)
+func (a *Authority) verifyWithDirectories(ctx context.Context, c parsedCredentials) (*verifiedLogin, error) {
+	buckets := a.limits.guessBuckets(c.count)
 	fresh := !a.knownWrong(c.id, asked)
 	if fresh {
 		a.noteWrong(c.id, asked)
-		a.limits.failed(buckets[0], a.limits.guessesAnywhere(c.count))
+		a.limits.recordFailure(buckets[0], a.limits.accountGuessBucket(c.count))
 	}
 	accepted, err := a.cfg.Directories.Login(ctx, c.name, c.secret)
 	if err != nil {
 		if fresh && !errors.Is(err, ErrUnavailable) { // an outage must not delay the local accounts of this address
-			a.limits.failed(buckets[1])
+			a.limits.recordFailure(buckets[1])
 		}
 		return nil, err
 	}
@@ -139,7 +139,7 @@ func (a *Authority) verifyWithDirectories(ctx context.Context, c proof) (*login,
 	return l, err
 }
 
-// sentBy returns the key in Authority.sent. The key stays in memory, unlike a [mark].
-func (a *Authority) sentBy(c proof, address string) seen {
-	return seen{a.identify(c.name + ":" + c.secret), address}
+// sentBy returns the key in Authority.sent. The key stays in memory, unlike a [provenAddress].
+func (a *Authority) sentBy(c parsedCredentials, address string) passwordSource {
+	return passwordSource{a.identify(c.name + ":" + c.secret), address}
 }

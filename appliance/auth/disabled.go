@@ -22,19 +22,19 @@ func errDisabled(name string) error {
 	return &Refusal{Sentence: "the user is disabled in this registry", Reason: "the user " + name + " is disabled"}
 }
 
-// marked reports whether a name was disabled while it had no account (ADR 144).
-func (p *policy) marked(name string) bool {
+// isDisabledName reports whether a name was disabled while it had no account (ADR 144).
+func (p *policy) isDisabledName(name string) bool {
 	g := p.grants[subject{meta.SubjectUser, FoldName(name)}]
 	return g != nil && g.disabled
 }
 
 // rejects reports whether a login that does not act as an account must be rejected for its name.
 func (p *policy) rejects(name string) bool {
-	accounts := p.accounts.spelled(name)
+	accounts := p.accounts.getIgnoringCase(name)
 	if exact, is := p.accounts.get(name); is { // old accounts can differ only in letter case
 		accounts = []meta.Account{exact}
 	}
-	return p.marked(name) || slices.ContainsFunc(accounts, func(a meta.Account) bool {
+	return p.isDisabledName(name) || slices.ContainsFunc(accounts, func(a meta.Account) bool {
 		m := p.member(a)
 		return Disabled(a) || m != nil && m.Stopped != "" && slices.Contains(p.directories, m.Directory)
 	})
@@ -46,5 +46,5 @@ func (a *Authority) Marked(name string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return p.marked(name), nil
+	return p.isDisabledName(name), nil
 }

@@ -145,13 +145,13 @@ func (all Issuers) byKey(key string) *OIDC {
 
 // verify checks a token with the issuer o, which may be nil, and returns its user. The issuer without a name may have
 // no prefixes, so verify keeps it out of the names and groups of the others.
-func (all Issuers) verify(ctx context.Context, o *OIDC, raw string, now func() time.Time) (user, error) {
+func (all Issuers) verify(ctx context.Context, o *OIDC, raw string, now func() time.Time) (oidcUser, error) {
 	if o == nil {
-		return user{}, fmt.Errorf("token is issued by %.200q, which is not a configured issuer", unverified(raw).Issuer)
+		return oidcUser{}, fmt.Errorf("token is issued by %.200q, which is not a configured issuer", unverified(raw).Issuer)
 	}
 	u, err := o.verify(ctx, raw, now)
 	if err != nil {
-		return user{}, err
+		return oidcUser{}, err
 	}
 	ofAnother := func(name string) bool {
 		return slices.ContainsFunc(all, func(other *OIDC) bool {
@@ -159,7 +159,7 @@ func (all Issuers) verify(ctx context.Context, o *OIDC, raw string, now func() t
 		})
 	}
 	if ofAnother(u.name) {
-		return user{}, fmt.Errorf("user %q: the name has the prefix of another issuer", u.name)
+		return oidcUser{}, fmt.Errorf("user %q: the name has the prefix of another issuer", u.name)
 	}
 	u.groups = slices.DeleteFunc(u.groups, ofAnother)
 	return u, nil

@@ -30,12 +30,13 @@ const (
 	keyMin     = 32
 )
 
-// keys has [Config.Key], for hashes that grant nothing. No rotation replaces it, because stored data has such hashes.
-type keys struct{ key []byte }
+// hashKey has [Config.Key], for hashes that grant nothing. No rotation replaces it, because stored data has such
+// hashes.
+type hashKey struct{ key []byte }
 
 // fingerprint returns a keyed hash of the stored hash of a secret. It binds a token to the secret without revealing the
 // stored hash.
-func (k keys) fingerprint(hash string) string {
+func (k hashKey) fingerprint(hash string) string {
 	if key, ok := parseDerived(hash); ok && key.inherited != "" {
 		return key.inherited
 	}
@@ -141,7 +142,7 @@ func (a *Authority) open(raw string, uses ...string) (c claims, err error) {
 // bearer verifies a token of this registry: an access token, the token in a [session], or a token of
 // [Authority.TerminalToken]. Only an access token has a scope. Only a terminal token is accepted as the password of a
 // named user.
-func (a *Authority) bearer(p *policy, c proof) (*login, error) {
+func (a *Authority) bearer(p *policy, c parsedCredentials) (*verifiedLogin, error) {
 	uses := []string{useTerminal}
 	if c.name == "" {
 		uses = append(uses, useAccess, useSession)

@@ -84,7 +84,7 @@ const (
 
 // foreign reports whether c is a token that the cluster must verify. The password of a Basic login must have the form
 // of a token, because the cluster must never see a password that a person has typed.
-func (a *Authority) foreign(c proof, bearer bool) bool {
+func (a *Authority) foreign(c parsedCredentials, bearer bool) bool {
 	if a.cfg.Kubernetes == nil || strings.HasPrefix(c.secret, TokenPrefix) || a.cfg.OIDC.of(c.secret) != nil ||
 		looksSigned(c.secret) && issuedByRegistry(c.secret) {
 		return false
@@ -104,7 +104,7 @@ func ofACluster(secret string) bool {
 }
 
 // verifyWithKubernetes verifies a token with the Kubernetes cluster.
-func (a *Authority) verifyWithKubernetes(ctx context.Context, p *policy, c proof) (*login, error) {
+func (a *Authority) verifyWithKubernetes(ctx context.Context, p *policy, c parsedCredentials) (*verifiedLogin, error) {
 	userOf := a.cfg.Kubernetes.UserByToken
 	if isGiven(ctx) {
 		userOf = a.cfg.Kubernetes.UserByGivenToken
@@ -116,17 +116,18 @@ func (a *Authority) verifyWithKubernetes(ctx context.Context, p *policy, c proof
 	if err != nil {
 		return nil, err
 	}
-	if p.guest(g) == nil {
+	if p.kubernetesPrincipal(g) == nil {
 		return nil, errDisabled(g.Name)
 	}
-	return a.accept(p, func(p *policy) *Principal { return p.guest(g) })
+	return a.accept(p, func(p *policy) *Principal { return p.kubernetesPrincipal(g) })
 }
 
-// guest returns the principal for a user of the Kubernetes cluster. Role bindings for the user's name count only if the
-// name begins with system:, because other names may belong to an account. The cluster decides about all actions that
-// are not granted here. guest returns nil if the name is disabled, with or without the prefix of its records.
-func (p *policy) guest(g KubernetesUser) *Principal {
-	if p.rejects(g.Name) || p.marked(guests+g.Name) {
+// kubernetesPrincipal returns the principal for a user of the Kubernetes cluster. Role bindings for the user's name
+// count only if the name begins with system:, because other names may belong to an account. The cluster decides about
+// all actions that are not granted here. It returns nil if the name is disabled, with or without the prefix of its
+// records.
+func (p *policy) kubernetesPrincipal(g KubernetesUser) *Principal {
+	if p.rejects(g.Name) || p.isDisabledName(guests+g.Name) {
 		return nil
 	}
 	who := &Principal{Kind: meta.SubjectUser, Name: g.Name, Method: MethodKubernetes, actor: guests + g.Name}

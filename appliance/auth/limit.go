@@ -57,7 +57,7 @@ type limiter struct {
 	now  func() time.Time
 
 	mu      sync.Mutex // guards buckets
-	buckets *recent[uint64, bucket]
+	buckets *boundedMap[uint64, bucket]
 }
 
 type bucket struct {
@@ -67,58 +67,58 @@ type bucket struct {
 }
 
 func newLimiter(now func() time.Time) *limiter {
-	return &limiter{seed: maphash.MakeSeed(), now: now, buckets: newRecent[uint64, bucket](limitedKeysMax)}
+	return &limiter{seed: maphash.MakeSeed(), now: now, buckets: newBoundedMap[uint64, bucket](limitedKeysMax)}
 }
 
-// An attempt has the keys under which a failed login is counted.
-type attempt struct {
+// An attemptKeys has the keys under which a failed login is counted.
+type attemptKeys struct {
 	address string
 	account string // for a proof without a name, its method
 }
 
-// A limited is the key of a bucket, together with its limit.
-type limited struct {
+// A bucketLimit is the key of a bucket, together with its limit.
+type bucketLimit struct {
 	key   uint64
 	burst float64
 	pause time.Duration
 }
 
-func (l *limiter) of(burst float64, pause time.Duration, key ...string) limited {
+func (l *limiter) bucketFor(burst float64, pause time.Duration, key ...string) bucketLimit {
 	var h maphash.Hash
 	h.SetSeed(l.seed)
 	for _, k := range key {
 		_, _ = h.WriteString(k)
 		_ = h.WriteByte(0)
 	}
-	return limited{h.Sum64(), burst, pause}
+	return bucketLimit{h.Sum64(), burst, pause}
 }
 
-// guesses returns the buckets that limit how many new secrets an address may try. The first is for one account, and the
-// second for all. So an address that is over the limit for one account can still use other accounts.
-func (l *limiter) guesses(a attempt) []limited {
-	return []limited{
-		l.of(accountFailuresHere, accountPauseHere, "guess", a.address, a.account),
-		l.of(addressFailures, addressPause, "guess", a.address),
+// guessBuckets returns the buckets that limit how many new secrets an address may try. The first is for one account,
+// and the second for all. So an address that is over the limit for one account can still use other accounts.
+func (l *limiter) guessBuckets(a attemptKeys) []bucketLimit {
+	return []bucketLimit{
+		l.bucketFor(accountFailuresHere, accountPauseHere, "guess", a.address, a.account),
+		l.bucketFor(addressFailures, addressPause, "guess", a.address),
 	}
 }
 
-// guessesAnywhere returns the bucket that limits how many new secrets all addresses together may try for an account.
-func (l *limiter) guessesAnywhere(a attempt) limited {
-	return l.of(accountFailures, accountPause, "guess anywhere", a.account)
+// accountGuessBucket returns the bucket that limits how many new secrets all addresses together may try for an account.
+func (l *limiter) accountGuessBucket(a attemptKeys) bucketLimit {
+	return l.bucketFor(accountFailures, accountPause, "guess anywhere", a.account)
 }
 
-// refusals returns the buckets that limit how often wrong credentials are answered as wrong and recorded. Above this
-// limit, the client gets a [*LimitError].
-func (l *limiter) refusals(a attempt) []limited {
-	return []limited{
-		l.of(accountFailuresHere, accountPauseHere, "refusal", a.address, a.account),
-		l.of(addressFailures, addressPause, "refusal", a.address),
+// refusalBuckets returns the buckets that limit how often wrong credentials are answered as wrong and recorded. Above
+// this limit, the client gets a [*LimitError].
+func (l *limiter) refusalBuckets(a attemptKeys) []bucketLimit {
+	return []bucketLimit{
+		l.bucketFor(accountFailuresHere, accountPauseHere, "refusal", a.address, a.account),
+		l.bucketFor(addressFailures, addressPause, "refusal", a.address),
 	}
 }
 
 // wait returns how long the next attempt must wait until all buckets have room. It returns 0 if the attempt may
 // proceed.
-func (l *limiter) wait(buckets ...limited) (wait time.Duration) {
+func (l *limiter) wait(buckets ...bucketLimit) (wait time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, k := range buckets {
@@ -129,9 +129,9 @@ func (l *limiter) wait(buckets ...limited) (wait time.Duration) {
 	return wait
 }
 
-// refused records that an attempt had to wait. It reports whether this is the first such attempt since the last
+// recordRefusal records that an attempt had to wait. It reports whether this is the first such attempt since the last
 // failure.
-func (l *limiter) refused(buckets ...limited) (news bool) {
+func (l *limiter) recordRefusal(buckets ...bucketLimit) (news bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, k := range buckets {
@@ -144,8 +144,8 @@ func (l *limiter) refused(buckets ...limited) (news bool) {
 	return news
 }
 
-// failed counts a failure.
-func (l *limiter) failed(buckets ...limited) {
+// recordFailure counts a failure.
+func (l *limiter) recordFailure(buckets ...bucketLimit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, k := range buckets {
@@ -157,7 +157,7 @@ func (l *limiter) failed(buckets ...limited) {
 }
 
 // leakedLocked returns the bucket of k, drained up to the current time. The caller must hold l.mu.
-func (l *limiter) leakedLocked(k limited) bucket {
+func (l *limiter) leakedLocked(k bucketLimit) bucket {
 	now := l.now()
 	b, _ := l.buckets.get(k.key)
 	leaked := float64(max(0, now.Sub(b.at))) / float64(k.pause) // 0 if the clock was set back

@@ -103,13 +103,13 @@ func (p *policy) withoutDirectoryGroups(groups []string, own string) []string {
 	})
 }
 
-// named returns the account that a login with this name means. The letter case does not matter, unless the names of
-// several accounts differ only in it. Then the exact name counts, or else the local account that sorts first.
-func (p *policy) named(name string) (meta.Account, bool) {
+// accountByName returns the account that a login with this name means. The letter case does not matter, unless the
+// names of several accounts differ only in it. Then the exact name counts, or else the local account that sorts first.
+func (p *policy) accountByName(name string) (meta.Account, bool) {
 	if a, ok := p.accounts.get(name); ok && !isMember(a) {
 		return a, true
 	}
-	all := p.accounts.spelled(name)
+	all := p.accounts.getIgnoringCase(name)
 	if len(all) == 0 {
 		return meta.Account{}, false
 	}
@@ -119,6 +119,6 @@ func (p *policy) named(name string) (meta.Account, bool) {
 
 // isLocal reports whether a local account has this name, in any letter case.
 func (p *policy) isLocal(name string) bool {
-	a, ok := p.named(name)
+	a, ok := p.accountByName(name)
 	return ok && !isMember(a)
 }

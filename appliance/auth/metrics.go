@@ -2,14 +2,14 @@ package auth
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// refusals counts refused logins by method and result.
-type refusals struct {
+// refusalCounters counts refused logins by method and result.
+type refusalCounters struct {
 	all             *prometheus.CounterVec
 	failed, limited map[Method]prometheus.Counter // immutable
 }
 
-func newRefusals() refusals {
-	c := refusals{
+func newRefusalCounters() refusalCounters {
+	c := refusalCounters{
 		all: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "skerry_auth_login_failures_total",
 			Help: "Logins that were rejected, by their form, and whether they were wrong or came too often to be looked at.",

@@ -80,7 +80,7 @@ func (c OAuthClient) config(back string) *oauth2.Config {
 
 // exchange exchanges an authorization code for a token. It returns [ErrRefused] if the server refuses the code, and
 // [ErrUnavailable] if the server fails or does not answer.
-func (c OAuthClient) exchange(ctx context.Context, t attemptAtServer, code string) (*oauth2.Token, error) {
+func (c OAuthClient) exchange(ctx context.Context, t externalSignIn, code string) (*oauth2.Token, error) {
 	const patience = 10 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

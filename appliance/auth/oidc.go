@@ -82,8 +82,8 @@ type issuerKeys struct {
 	browser OAuthClient // for sign-ins, from the issuer's discovery document
 }
 
-// A user is the identity in a token of the issuer.
-type user struct {
+// An oidcUser is the identity in a token of the issuer.
+type oidcUser struct {
 	name   string
 	groups []string
 	until  time.Time
@@ -257,15 +257,15 @@ func readKey(raw json.RawMessage) (k jose.JSONWebKey, err error) {
 	return k, err
 }
 
-// A signature is the [oidc.KeySet] for one token. It keeps the error of the verification, because the library passes on
-// only the text of that error.
-type signature struct {
+// A signatureVerifier is the [oidc.KeySet] for one token. It keeps the error of the verification, because the library
+// passes on only the text of that error.
+type signatureVerifier struct {
 	*OIDC
 	err error
 }
 
 // VerifySignature implements [oidc.KeySet].
-func (s *signature) VerifySignature(ctx context.Context, raw string) (payload []byte, err error) {
+func (s *signatureVerifier) VerifySignature(ctx context.Context, raw string) (payload []byte, err error) {
 	payload, s.err = s.signed(ctx, raw)
 	return payload, s.err
 }
@@ -363,32 +363,32 @@ func (o *OIDC) hasIssuerURL(name string) bool {
 }
 
 // verify checks a token and returns its user.
-func (o *OIDC) verify(ctx context.Context, raw string, now func() time.Time) (user, error) {
+func (o *OIDC) verify(ctx context.Context, raw string, now func() time.Time) (oidcUser, error) {
 	got := unverified(raw).Issuer
 	if !o.hasIssuerURL(got) { // check this first, so that a token of another issuer causes no fetch
-		return user{}, fmt.Errorf("token is issued by %.200q, not by %q", got, o.cfg.Issuer)
+		return oidcUser{}, fmt.Errorf("token is issued by %.200q, not by %q", got, o.cfg.Issuer)
 	}
 	if err := fips.CheckJWT(raw); err != nil {
-		return user{}, err
+		return oidcUser{}, err
 	}
-	signed := &signature{OIDC: o}
+	signed := &signatureVerifier{OIDC: o}
 	verifier := oidc.NewVerifier(got, signed, &oidc.Config{
 		ClientID: o.cfg.Audience, SupportedSigningAlgs: signingAlgorithms(), Now: now,
 	})
 	token, err := verifier.Verify(ctx, raw)
 	if err != nil {
-		return user{}, cmp.Or(signed.err, err)
+		return oidcUser{}, cmp.Or(signed.err, err)
 	}
 	var c claimSet
 	if err := token.Claims(&c); err != nil {
-		return user{}, fmt.Errorf("read claims: %w", err)
+		return oidcUser{}, fmt.Errorf("read claims: %w", err)
 	}
 	if err := o.cfg.checkRequired(c); err != nil {
-		return user{}, err
+		return oidcUser{}, err
 	}
 	u, err := o.user(c)
 	if err != nil {
-		return user{}, err
+		return oidcUser{}, err
 	}
 	o.reportMissingGroups(ctx, c, u.name, now())
 	u.until, u.nonce = token.Expiry, token.Nonce
@@ -396,7 +396,7 @@ func (o *OIDC) verify(ctx context.Context, raw string, now func() time.Time) (us
 }
 
 // user returns the name and the groups in the claims of a token.
-func (o *OIDC) user(c claimSet) (u user, err error) {
+func (o *OIDC) user(c claimSet) (u oidcUser, err error) {
 	var name string
 	if err := json.Unmarshal(c.get(o.cfg.UsernameClaim), &name); err != nil || name == "" {
 		return u, fmt.Errorf("token has no claim %q that names its user", o.cfg.UsernameClaim)

@@ -12,9 +12,9 @@ var (
 	errCrowded  = errors.New("too many different passwords wait to be checked")
 )
 
-// A flight identifies the logins that share one hash. Proven logins have their own flight, so that they never wait for
-// one that queues behind guesses.
-type flight struct {
+// A hashCallKey identifies the logins that share one hash. Proven logins have their own key, so that they never wait
+// for one that queues behind guesses.
+type hashCallKey struct {
 	id     [32]byte
 	proven bool
 }
@@ -24,19 +24,19 @@ type flight struct {
 // clients that repeat an outdated password use up neither CPU nor the attempts of other clients.
 //
 // A login waits for as long as its client does.
-func (a *Authority) password(ctx context.Context, c proof) (*login, error) {
-	f := flight{c.id, a.provenAt(c, c.count.address)}
+func (a *Authority) password(ctx context.Context, c parsedCredentials) (*verifiedLogin, error) {
+	f := hashCallKey{c.id, a.provenAt(c, c.count.address)}
 	for {
-		landed, first, err := a.joinFlight(f)
+		hashed, first, err := a.joinHashCall(f)
 		if err != nil {
 			return nil, err
 		}
 		if first {
-			defer a.endFlight(f)
+			defer a.endHashCall(f)
 			return a.hash(ctx, c, f.proven)
 		}
 		select {
-		case <-landed:
+		case <-hashed:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -47,30 +47,31 @@ func (a *Authority) password(ctx context.Context, c proof) (*login, error) {
 	}
 }
 
-// joinFlight joins a flight. If first is true, the caller must compute the hash, and then call endFlight.
-func (a *Authority) joinFlight(f flight) (landed <-chan struct{}, first bool, err error) {
+// joinHashCall joins the logins that share one hash. If first is true, the caller must compute the hash, and then call
+// endHashCall.
+func (a *Authority) joinHashCall(f hashCallKey) (hashed <-chan struct{}, first bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if landed, ok := a.flights[f]; ok {
-		return landed, false, nil
+	if hashed, ok := a.hashCalls[f]; ok {
+		return hashed, false, nil
 	}
-	if len(a.flights) >= flightsMax && !f.proven {
+	if len(a.hashCalls) >= flightsMax && !f.proven {
 		return nil, false, &UnavailableError{Err: errCrowded, Sentence: errCrowded.Error() + "; try again in a minute"}
 	}
-	a.flights[f] = make(chan struct{})
+	a.hashCalls[f] = make(chan struct{})
 	return nil, true, nil
 }
 
-func (a *Authority) endFlight(f flight) {
+func (a *Authority) endHashCall(f hashCallKey) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	close(a.flights[f])
-	delete(a.flights, f)
+	close(a.hashCalls[f])
+	delete(a.hashCalls, f)
 }
 
 // hash waits for a free hasher, and compares the password. A proven password may also use the reserved hasher, so that
 // it does not queue behind guesses.
-func (a *Authority) hash(ctx context.Context, c proof, proven bool) (*login, error) {
+func (a *Authority) hash(ctx context.Context, c parsedCredentials, proven bool) (*verifiedLogin, error) {
 	var reserved chan struct{} // a nil channel is never ready
 	if proven {
 		reserved = a.reserved
@@ -128,7 +129,7 @@ func (p *policy) hasSecret(is func(hash string) bool) bool {
 // recheckPassword looks at a password again after a wait. Meanwhile, other attempts may have exceeded the limits or
 // compared the same password, or the password may have changed. If a hash is still needed, it returns errGuess and the
 // policy.
-func (a *Authority) recheckPassword(c proof) (*login, *policy, error) {
+func (a *Authority) recheckPassword(c parsedCredentials) (*verifiedLogin, *policy, error) {
 	if wait := a.guessDelay(c); wait > 0 {
 		return nil, nil, &LimitError{RetryAfter: wait}
 	}
@@ -161,7 +162,7 @@ func (a *Authority) noteWrong(id [32]byte, hash string) {
 }
 
 // cacheLogin caches and returns the login for a password that matches hash.
-func (a *Authority) cacheLogin(p *policy, c proof, hash string) (*login, error) {
+func (a *Authority) cacheLogin(p *policy, c parsedCredentials, hash string) (*verifiedLogin, error) {
 	bound := a.signing.fingerprint(hash)
 	l, err := a.accept(p, func(p *policy) *Principal {
 		account, ok := p.accounts.get(c.name)

@@ -41,7 +41,7 @@ func Touches(pattern, namespace string) bool {
 func Covers(outer, inner string) bool {
 	g := newGrants(subject{})
 	g.add(outer, Pull)
-	return g.over(inner) != 0
+	return g.onPattern(inner) != 0
 }
 
 // excludes reports whether the pattern a is known to match no repository that b matches.

@@ -37,7 +37,7 @@ type subject struct {
 func compile(generation uint64, a meta.Access, anyone KubernetesUser) *policy {
 	p := &policy{
 		generation: generation,
-		accounts:   new(accountIndex).replaced(nil, a.Accounts),
+		accounts:   new(accountIndex).withReplaced(nil, a.Accounts),
 		tokens:     make(map[string]meta.Token, len(a.Tokens)),
 		secrets:    make(map[[32]byte]string, len(a.Tokens)),
 		grants:     map[subject]*grants{},
@@ -78,7 +78,7 @@ func (p *policy) updated(generation uint64, changed []meta.Grantee, part meta.Ac
 		}
 	}
 	next := compile(generation, part, p.anyone)
-	next.accounts = p.accounts.replaced(names[meta.SubjectUser], part.Accounts)
+	next.accounts = p.accounts.withReplaced(names[meta.SubjectUser], part.Accounts)
 	next.tokens = replaced(p.tokens, names[meta.SubjectToken], next.tokens)
 	next.secrets = replaced(p.secrets, slices.AppendSeq(sums, maps.Keys(next.secrets)), next.secrets)
 	next.grants = replaced(p.grants, subjects, next.grants)
@@ -159,8 +159,9 @@ func (g *grants) add(pattern string, actions Action) {
 	}
 }
 
-// of returns the allowed actions on a repository. If repo is "", it returns the actions allowed on all repositories.
-func (g *grants) of(repo string) Action {
+// onRepository returns the allowed actions on a repository. If repo is "", it returns the actions allowed on all
+// repositories.
+func (g *grants) onRepository(repo string) Action {
 	if g == nil {
 		return 0
 	}
@@ -181,8 +182,8 @@ func (g *grants) of(repo string) Action {
 	return actions
 }
 
-// somewhere returns the actions that are allowed on at least one repository, which need not exist.
-func (g *grants) somewhere() (actions Action) {
+// onAnyRepository returns the actions that are allowed on at least one repository, which need not exist.
+func (g *grants) onAnyRepository() (actions Action) {
 	if g == nil {
 		return 0
 	}
@@ -199,12 +200,12 @@ func (g *grants) somewhere() (actions Action) {
 	return actions
 }
 
-// over returns the actions that are allowed on all repositories that a pattern matches. It may miss an action that only
-// several grants together allow.
-func (g *grants) over(pattern string) Action {
+// onPattern returns the actions that are allowed on all repositories that a pattern matches. It may miss an action that
+// only several grants together allow.
+func (g *grants) onPattern(pattern string) Action {
 	namespace, _, whole := strings.Cut(pattern, "/")
 	if whole && !strings.ContainsAny(pattern, "*?") {
-		return g.of(pattern)
+		return g.onRepository(pattern)
 	}
 	actions := g.all
 	for _, glob := range g.globs {
@@ -270,7 +271,7 @@ func (p *policy) grantsOf(subjects []subject) (all []*grants) {
 // account returns the principal of an account that is also in groups. It returns nil if the account is disabled or
 // stopped, or if its directory was deleted.
 func (p *policy) account(a meta.Account, groups []string, method Method) *Principal {
-	if Disabled(a) || p.marked(a.Name) {
+	if Disabled(a) || p.isDisabledName(a.Name) {
 		return nil
 	}
 	directory := ""

@@ -50,12 +50,12 @@ type Principal struct {
 
 	actor  string
 	grants []*grants
-	owner  *Principal // for a user's token, the account that limits its grants; otherwise nil
-	scope  *scope     // the scope of an access token; nil for other credentials
-	bound  string     // fingerprint of the secret to which issued tokens are bound, or ""
-	until  time.Time  // when the credentials expire; zero means never
-	origin *origin    // the sessions with which the credentials end, or nil
-	key    *string    // for a signed token of this registry, the ID of its key; otherwise nil
+	owner  *Principal     // for a user's token, the account that limits its grants; otherwise nil
+	scope  *scope         // the scope of an access token; nil for other credentials
+	bound  string         // fingerprint of the secret to which issued tokens are bound, or ""
+	until  time.Time      // when the credentials expire; zero means never
+	origin *sessionOrigin // the sessions with which the credentials end, or nil
+	key    *string        // for a signed token of this registry, the ID of its key; otherwise nil
 	// may asks the Kubernetes cluster about actions that are not granted here. It is nil without a cluster.
 	may func(ctx context.Context, actions Action, repo string) error
 }
@@ -100,7 +100,7 @@ func (p *Principal) Allow(ctx context.Context, actions Action, repo string) erro
 		}
 	}
 	if p.scope != nil && !p.scope.covers(actions, repo) {
-		called, _ := ctx.Value(calledKey{}).(string)
+		called, _ := ctx.Value(aliasKey{}).(string)
 		if called == "" || !p.scope.covers(actions, called) {
 			return ErrScope
 		}
@@ -108,21 +108,21 @@ func (p *Principal) Allow(ctx context.Context, actions Action, repo string) erro
 	return nil
 }
 
-// calledKey is the context key for the alias of [WithCalled].
-type calledKey struct{}
+// aliasKey is the context key for the alias of [WithCalled].
+type aliasKey struct{}
 
 // WithCalled returns a context that gives [Principal.Allow] the alias under which the client requested a repository.
 // Allow then also accepts a token whose scope names the alias.
 func WithCalled(ctx context.Context, repo string) context.Context {
-	return context.WithValue(ctx, calledKey{}, repo)
+	return context.WithValue(ctx, aliasKey{}, repo)
 }
 
 func (p *Principal) granted(repo string, list bool) (actions Action) {
 	for _, g := range p.grants {
 		if repo == "" && list {
-			actions |= g.somewhere()
+			actions |= g.onAnyRepository()
 		} else {
-			actions |= g.of(repo)
+			actions |= g.onRepository(repo)
 		}
 	}
 	if p.owner != nil {

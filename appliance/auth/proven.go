@@ -6,30 +6,30 @@ import (
 	"encoding/binary"
 )
 
-// A mark records that an address has sent the right password of an account. Marks are saved, so that after a restart
-// the limits do not delay clients that have logged in before. A mark does not authenticate a client; the password is
-// still compared.
+// A provenAddress records that an address has sent the right password of an account. These records are saved, so that
+// after a restart the limits do not delay clients that have logged in before. A record does not authenticate a client;
+// the password is still compared.
 //
 // 56 bits are a keyed hash of the account's stored hash and the address. 8 bits are a keyed hash of the stored hash and
 // the password. So a thief of the data directory learns 8 bits about a password, and must still compute bcrypt for each
-// remaining candidate. A new password has a new stored hash, so the old marks no longer match.
-type mark uint64
+// remaining candidate. A new password has a new stored hash, so the old records no longer match.
+type provenAddress uint64
 
 const (
-	provenMax   = 16384 // marks in memory; at least half of them last
+	provenMax   = 16384 // records in memory; at least half of them last
 	markBytes   = 8
-	anyAddress  = "" // the address in the mark for a password that was right from any address
+	anyAddress  = "" // the address in the record for a password that was right from any address
 	bitsOfProof = 8
 )
 
-func (a *Authority) markOf(hash, address, password string) mark {
+func (a *Authority) markOf(hash, address, password string) provenAddress {
 	where := a.signing.sum("address", hash, address)
 	what := a.signing.sum("password", hash, password)
-	return mark(where<<bitsOfProof | what&(1<<bitsOfProof-1))
+	return provenAddress(where<<bitsOfProof | what&(1<<bitsOfProof-1))
 }
 
 // sum returns 64 bits of a hash that only holders of the key can compute.
-func (k keys) sum(parts ...string) uint64 {
+func (k hashKey) sum(parts ...string) uint64 {
 	mac := hmac.New(sha256.New, k.key)
 	for _, p := range parts {
 		_ = binary.Write(mac, binary.BigEndian, uint32(len(p))) //nolint:gosec // a header is shorter
@@ -40,7 +40,7 @@ func (k keys) sum(parts ...string) uint64 {
 
 // secretOf returns the stored hash of the account that c names. It returns "" if c is not a password, or if the account
 // is unknown or belongs to a directory.
-func (a *Authority) secretOf(c proof) string {
+func (a *Authority) secretOf(c parsedCredentials) string {
 	p, err := a.currentPolicy()
 	if err != nil || c.method != MethodPassword {
 		return ""
@@ -54,7 +54,7 @@ func (a *Authority) secretOf(c proof) string {
 
 // provenAt reports whether address has sent the right password c before. For one in 256 wrong passwords, it returns
 // true as well.
-func (a *Authority) provenAt(c proof, address string) bool {
+func (a *Authority) provenAt(c parsedCredentials, address string) bool {
 	if c.directory {
 		a.mu.RLock()
 		defer a.mu.RUnlock()
@@ -73,7 +73,7 @@ func (a *Authority) provenAt(c proof, address string) bool {
 }
 
 // prove records that the password c is right, for its address and for anyAddress.
-func (a *Authority) prove(c proof) {
+func (a *Authority) prove(c parsedCredentials) {
 	if c.directory {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -101,15 +101,15 @@ func (a *Authority) prove(c proof) {
 	}
 }
 
-// NewProofs returns a channel that receives a value when the result of [Authority.Proofs] has a new mark.
+// NewProofs returns a channel that receives a value when the result of [Authority.Proofs] has a new record.
 func (a *Authority) NewProofs() <-chan struct{} { return a.proofs }
 
-// Proofs returns the marks that record which passwords were right from which addresses. The caller should save them for
-// [Config.Proofs] of the next process. They contain no name, address or password.
+// Proofs returns the records that record which passwords were right from which addresses. The caller should save them
+// for [Config.Proofs] of the next process. They contain no name, address or password.
 func (a *Authority) Proofs() (b []byte) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
-	for _, marks := range []map[mark]struct{}{a.proven.old, a.proven.young} {
+	for _, marks := range []map[provenAddress]struct{}{a.proven.old, a.proven.young} {
 		for m := range marks {
 			b = binary.BigEndian.AppendUint64(b, uint64(m))
 		}
@@ -120,6 +120,6 @@ func (a *Authority) Proofs() (b []byte) {
 // readProofs loads the result of Proofs. It takes no lock, so only New may call it.
 func (a *Authority) readProofs(b []byte) {
 	for ; len(b) >= markBytes; b = b[markBytes:] {
-		a.proven.put(mark(binary.BigEndian.Uint64(b)), struct{}{})
+		a.proven.put(provenAddress(binary.BigEndian.Uint64(b)), struct{}{})
 	}
 }

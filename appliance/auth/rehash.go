@@ -8,12 +8,12 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A rehash is a PBKDF2 hash that waits to replace the bcrypt hash of the same password.
-type rehash struct{ hash, was string }
+// A pendingRehash is a PBKDF2 hash that waits to replace the bcrypt hash of the same password.
+type pendingRehash struct{ hash, was string }
 
 // prepareRehash hashes a right password again, if the FIPS mode requires it. The login does not wait until the hash is
 // saved, so that it also works without a quorum.
-func (a *Authority) prepareRehash(ctx context.Context, c proof, was string) {
+func (a *Authority) prepareRehash(ctx context.Context, c parsedCredentials, was string) {
 	if !a.cfg.FIPS || !IsBcrypt(was) {
 		return
 	}
@@ -24,7 +24,7 @@ func (a *Authority) prepareRehash(ctx context.Context, c proof, was string) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.rehashes[c.name] = rehash{hash, was}
+	a.rehashes[c.name] = pendingRehash{hash, was}
 	select {
 	case a.rehashed <- struct{}{}:
 	default: // a signal is pending already

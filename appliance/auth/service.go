@@ -26,8 +26,8 @@ const retryAfter = "2"
 // errGrant is returned for a malformed token request. The client sees the whole message.
 var errGrant = errors.New("invalid request")
 
-// tokenAnswer is the response of the token service, for the distribution token specification and its OAuth2 form.
-type tokenAnswer struct {
+// tokenResponse is the response of the token service, for the distribution token specification and its OAuth2 form.
+type tokenResponse struct {
 	Token        string `json:"token"`
 	AccessToken  string `json:"access_token"`
 	ExpiresIn    int    `json:"expires_in"` // seconds
@@ -66,7 +66,7 @@ func (a *Authority) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusMethodNotAllowed)
 		return
 	}
-	var answer tokenAnswer
+	var answer tokenResponse
 	if err == nil {
 		answer, err = a.answer(r, q)
 	}
@@ -127,34 +127,35 @@ func (a *Authority) refreshed(r *http.Request, raw string) (*Principal, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := a.try(r, proof{method: MethodOIDC}, func(context.Context, proof) (*login, error) {
-		if len(raw) > credentialMax {
-			return nil, ErrBadCredentials
-		}
-		c, err := a.open(raw, useRefresh)
-		if err != nil {
-			return nil, err
-		}
-		if o := originOf(c); o != nil {
-			if err := a.checkOrigin(o); err != nil {
+	l, err := a.try(r, parsedCredentials{method: MethodOIDC},
+		func(context.Context, parsedCredentials) (*verifiedLogin, error) {
+			if len(raw) > credentialMax {
+				return nil, ErrBadCredentials
+			}
+			c, err := a.open(raw, useRefresh)
+			if err != nil {
 				return nil, err
 			}
-		}
-		l, err := a.accept(p, func(p *policy) *Principal { return a.bearerOf(p, c) })
-		if err != nil {
-			return nil, errors.Join(err, ErrExpired)
-		}
-		return l, nil
-	})
+			if o := originOf(c); o != nil {
+				if err := a.checkOrigin(o); err != nil {
+					return nil, err
+				}
+			}
+			l, err := a.accept(p, func(p *policy) *Principal { return a.bearerOf(p, c) })
+			if err != nil {
+				return nil, errors.Join(err, ErrExpired)
+			}
+			return l, nil
+		})
 	if err != nil {
 		return nil, err
 	}
 	return l.principal, nil
 }
 
-func (a *Authority) answer(r *http.Request, q tokenRequest) (tokenAnswer, error) {
+func (a *Authority) answer(r *http.Request, q tokenRequest) (tokenResponse, error) {
 	if q.who.scope != nil {
-		return tokenAnswer{}, fmt.Errorf("%w: a token does not prolong itself; log in, or use the refresh token", errGrant)
+		return tokenResponse{}, fmt.Errorf("%w: a token does not prolong itself; log in, or use the refresh token", errGrant)
 	}
 	access := parseScopes(q.scopes)
 	now := a.cfg.Now()
@@ -163,10 +164,10 @@ func (a *Authority) answer(r *http.Request, q tokenRequest) (tokenAnswer, error)
 		access = granted(r.Context(), q.who, access)
 		var err error
 		if raw, err = a.issue(q.who, useAccess, r.Host, tokenLife, access); err != nil {
-			return tokenAnswer{}, err
+			return tokenResponse{}, err
 		}
 	}
-	t := tokenAnswer{
+	t := tokenResponse{
 		Token: raw, AccessToken: raw, RefreshToken: q.refresh,
 		ExpiresIn: int(q.who.life(now, tokenLife).Seconds()), IssuedAt: now.UTC().Format(time.RFC3339),
 	}

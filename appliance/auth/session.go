@@ -38,21 +38,21 @@ type session struct {
 	Given bool `json:"given,omitempty"`
 }
 
-// resumedKey marks the context of a request from a session. Its value is the field Given.
-type resumedKey struct{}
+// fromSessionKey marks the context of a request from a session. Its value is the field Given.
+type fromSessionKey struct{}
 
 // isGiven reports whether the token of a request is one that the cluster gave to this registry during a sign-in. The
 // scope of such a token allows only to ask for the permissions of its user. So the registry may act on the answer,
 // while a client that sends the same token may do nothing.
 func isGiven(ctx context.Context) bool {
-	given, _ := ctx.Value(resumedKey{}).(bool)
+	given, _ := ctx.Value(fromSessionKey{}).(bool)
 	return given
 }
 
 // resumed returns r with the login of a session.
 func resumed(r *http.Request, s session) *http.Request {
 	r.Header.Set("Authorization", "Bearer "+s.Bearer)
-	return r.WithContext(context.WithValue(r.Context(), resumedKey{}, s.Given))
+	return r.WithContext(context.WithValue(r.Context(), fromSessionKey{}, s.Given))
 }
 
 // newSealer returns the cipher for sessions. Its key is derived from the key that signs tokens.
@@ -72,7 +72,7 @@ func newSealer(key []byte) (cipher.AEAD, error) {
 // is a token, name may be empty. SignIn returns the errors of Authenticate, and [ErrTooLong] if the session does not
 // fit into a cookie.
 func (a *Authority) SignIn(r *http.Request, name, secret string) (sealed string, err error) {
-	r = r.WithContext(context.WithValue(r.Context(), resumedKey{}, nil)) // the browser may have another session
+	r = r.WithContext(context.WithValue(r.Context(), fromSessionKey{}, nil)) // the browser may have another session
 	bearer, _, err := a.SessionToken(withBasic(r, url.Values{"username": {name}, "password": {secret}}))
 	if errors.Is(err, ErrNoCredentials) {
 		err = ErrBadCredentials // the form was empty

@@ -40,16 +40,16 @@ type Records interface {
 	DeleteSecret(ctx context.Context, name string) error
 }
 
-// An origin names the sessions from which a login was derived. A sign-out from any of them ends the login. An origin is
-// immutable.
-type origin struct {
+// A sessionOrigin names the sessions from which a login was derived. A sign-out from any of them ends the login. It
+// is immutable.
+type sessionOrigin struct {
 	user     string // a hash, because names can have slashes
 	began    time.Time
 	sessions []string // if the login is a session, its own ID is last
 }
 
 // originOf returns the origin of a token of this registry, or nil if no sign-out can end the token.
-func originOf(c claims) *origin {
+func originOf(c claims) *sessionOrigin {
 	sessions := c.Sessions
 	if c.Use == useSession {
 		sessions = append(slices.Clone(sessions), c.ID)
@@ -57,16 +57,16 @@ func originOf(c claims) *origin {
 	if len(sessions) == 0 {
 		return nil
 	}
-	return &origin{hashed(string(c.Kind) + " " + c.Subject), c.IssuedAt.Time(), sessions}
+	return &sessionOrigin{hashed(string(c.Kind) + " " + c.Subject), c.IssuedAt.Time(), sessions}
 }
 
 // originOfSession returns the origin of the session in a cookie. It stays the same when the cookie is renewed.
-func (a *Authority) originOfSession(s session) *origin {
+func (a *Authority) originOfSession(s session) *sessionOrigin {
 	if c, err := a.open(s.Bearer, useSession); err == nil {
 		return originOf(c)
 	}
 	// The session has a token of a Kubernetes cluster.
-	return &origin{hashed(s.Bearer), s.Began, []string{strconv.FormatInt(s.Began.UnixNano(), 10)}}
+	return &sessionOrigin{hashed(s.Bearer), s.Began, []string{strconv.FormatInt(s.Began.UnixNano(), 10)}}
 }
 
 func hashed(text string) string {
@@ -85,25 +85,25 @@ func (s signOut) name() string {
 	return fmt.Sprintf("%s%s/%d/%s", signOutName, s.user, s.at, s.session)
 }
 
-// unsaved has the sign-outs of this node that are not in the metadata yet.
-type unsaved struct {
+// unsavedSignOuts has the sign-outs of this node that are not in the metadata yet.
+type unsavedSignOuts struct {
 	mu  sync.Mutex // guards all
 	all []signOut
 }
 
-func (u *unsaved) list() []signOut {
+func (u *unsavedSignOuts) list() []signOut {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return slices.Clone(u.all)
 }
 
-func (u *unsaved) add(s signOut) {
+func (u *unsavedSignOuts) add(s signOut) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.all = append(u.all[max(0, len(u.all)+1-unsavedMax):], s)
 }
 
-func (u *unsaved) remove(s signOut) {
+func (u *unsavedSignOuts) remove(s signOut) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.all = slices.DeleteFunc(u.all, func(other signOut) bool { return other == s })
@@ -137,7 +137,7 @@ func (a *Authority) signOutsOf(user string) ([]signOut, error) {
 }
 
 // checkOrigin returns [ErrBadCredentials] with [ErrExpired] if the user has signed out of a session of o.
-func (a *Authority) checkOrigin(o *origin) error {
+func (a *Authority) checkOrigin(o *sessionOrigin) error {
 	all, err := a.signOutsOf(o.user)
 	if err != nil {
 		return err
@@ -171,7 +171,7 @@ func (a *Authority) EndToken(ctx context.Context, token string) error {
 	return a.end(ctx, originOf(c))
 }
 
-func (a *Authority) end(ctx context.Context, o *origin) error {
+func (a *Authority) end(ctx context.Context, o *sessionOrigin) error {
 	if errors.Is(a.checkOrigin(o), ErrExpired) {
 		return nil
 	}

@@ -13,13 +13,13 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A proof is the credentials of a request, parsed but not yet verified.
-type proof struct {
+// A parsedCredentials is the credentials of a request, parsed but not yet verified.
+type parsedCredentials struct {
 	method    Method // guessed from the form of the secret
 	name      string // "" for a bearer token
 	secret    string
 	id        [32]byte // the key in the caches
-	count     attempt
+	count     attemptKeys
 	again     bool // the proof was valid before, but its cached login has ended
 	directory bool // the proof is a password that the directories must check
 }
@@ -29,11 +29,11 @@ type proof struct {
 var errGuess = errors.New("not looked at yet")
 
 // verify checks credentials that have no valid login in the cache.
-func (a *Authority) verify(r *http.Request, p *policy, id [32]byte, header string) (*login, error) {
+func (a *Authority) verify(r *http.Request, p *policy, id [32]byte, header string) (*verifiedLogin, error) {
 	c, ok := a.read(header)
 	ok = ok && (c.name == "" || p.routeLogin(&c))
 	c.id, c.again = id, a.wasValidToken(id)
-	return a.try(r, c, func(ctx context.Context, c proof) (*login, error) {
+	return a.try(r, c, func(ctx context.Context, c parsedCredentials) (*verifiedLogin, error) {
 		if !ok {
 			return nil, ErrBadCredentials
 		}
@@ -45,11 +45,11 @@ func (a *Authority) verify(r *http.Request, p *policy, id [32]byte, header strin
 // exceeded. So failures of other clients never lock out a client whose secret is cheap to check. If check returns
 // errGuess, try applies the limits and then calls guess.
 func (a *Authority) try(
-	r *http.Request, c proof, check func(context.Context, proof) (*login, error),
-) (*login, error) {
+	r *http.Request, c parsedCredentials, check func(context.Context, parsedCredentials) (*verifiedLogin, error),
+) (*verifiedLogin, error) {
 	ctx := r.Context()
 	r = a.cfg.Front.Original(r)
-	c.count = attempt{ClientAddress(r), cmp.Or(c.name, string(c.method))}
+	c.count = attemptKeys{ClientAddress(r), cmp.Or(c.name, string(c.method))}
 	if c.method == MethodKubernetes { // the user name that is sent with a token has no meaning
 		c.count.account = string(c.method) + " " + c.name
 	}
@@ -59,7 +59,7 @@ func (a *Authority) try(
 		// A token that the cluster has refused before is sent to it again, but does not count as a new guess.
 		guessed = c.method != MethodKubernetes || !a.knownWrong(c.id, "")
 		if wait := a.guessDelay(c); wait > 0 && guessed {
-			news := a.limits.refused(append(a.limits.guesses(c.count), a.limits.guessesAnywhere(c.count))...)
+			news := a.limits.recordRefusal(append(a.limits.guessBuckets(c.count), a.limits.accountGuessBucket(c.count))...)
 			return nil, a.tooMany(ctx, r, c, &LimitError{RetryAfter: wait}, news)
 		}
 		l, err = a.guess(ctx, c)
@@ -70,21 +70,21 @@ func (a *Authority) try(
 
 // count records the result of an attempt for the limits, the metrics and Config.Failed. It returns the error for the
 // client.
-func (a *Authority) count(ctx context.Context, r *http.Request, c proof, err error, guessed bool) error {
+func (a *Authority) count(ctx context.Context, r *http.Request, c parsedCredentials, err error, guessed bool) error {
 	if limit := new(LimitError); c.directory && errors.As(err, &limit) {
 		return a.tooMany(ctx, r, c, limit, limit.First)
 	}
 	if !errors.Is(err, ErrBadCredentials) {
 		return err
 	}
-	refusals := a.limits.refusals(c.count)
+	refusals := a.limits.refusalBuckets(c.count)
 	if !errors.Is(err, ErrExpired) {
 		if wait := a.limits.wait(refusals...); wait > 0 && !guessed {
-			return a.tooMany(ctx, r, c, &LimitError{RetryAfter: wait}, a.limits.refused(refusals...))
+			return a.tooMany(ctx, r, c, &LimitError{RetryAfter: wait}, a.limits.recordRefusal(refusals...))
 		}
-		a.limits.failed(refusals...)
+		a.limits.recordFailure(refusals...)
 		if guessed {
-			a.limits.failed(append(a.limits.guesses(c.count), a.limits.guessesAnywhere(c.count))...)
+			a.limits.recordFailure(append(a.limits.guessBuckets(c.count), a.limits.accountGuessBucket(c.count))...)
 		}
 	}
 	// Signed tokens expire all the time, so do not report them. An expired robot needs the attention of an operator.
@@ -96,7 +96,9 @@ func (a *Authority) count(ctx context.Context, r *http.Request, c proof, err err
 }
 
 // tooMany counts an attempt that must wait, and returns its error. If news is true, it also calls Config.Failed.
-func (a *Authority) tooMany(ctx context.Context, r *http.Request, c proof, err *LimitError, news bool) error {
+func (a *Authority) tooMany(
+	ctx context.Context, r *http.Request, c parsedCredentials, err *LimitError, news bool,
+) error {
 	a.refusals.limited[c.method].Inc()
 	if news {
 		a.cfg.Failed(ctx, Failure{Name: c.name, Method: c.method, Address: r.RemoteAddr, Err: err})
@@ -107,9 +109,9 @@ func (a *Authority) tooMany(ctx context.Context, r *http.Request, c proof, err *
 // guessDelay returns how long a guess must wait. A password that was right from this address before never waits. A
 // password that was right from another address waits only for the limits of this address. With the limit of the
 // account, an attacker could lock the owner out; with no limit, an attacker could try any number of passwords.
-func (a *Authority) guessDelay(c proof) time.Duration {
-	here := a.limits.wait(a.limits.guesses(c.count)...)
-	anywhere := a.limits.wait(a.limits.guessesAnywhere(c.count))
+func (a *Authority) guessDelay(c parsedCredentials) time.Duration {
+	here := a.limits.wait(a.limits.guessBuckets(c.count)...)
+	anywhere := a.limits.wait(a.limits.accountGuessBucket(c.count))
 	if c.method == MethodKubernetes { // the token belongs to no account, so the limit of accounts does not apply
 		anywhere = 0
 	}
@@ -126,7 +128,7 @@ func (a *Authority) guessDelay(c proof) time.Duration {
 const ocUser = "user"
 
 // read parses an Authorization header. ok is false if the header is malformed, or is neither Basic nor Bearer.
-func (a *Authority) read(header string) (c proof, ok bool) {
+func (a *Authority) read(header string) (c parsedCredentials, ok bool) {
 	scheme, rest, _ := strings.Cut(header, " ")
 	bearer := strings.EqualFold(scheme, "Bearer")
 	switch {
@@ -147,7 +149,7 @@ func (a *Authority) read(header string) (c proof, ok bool) {
 }
 
 // methodOf returns the method of a proof, judging by the form of its secret.
-func (a *Authority) methodOf(c proof, bearer bool) Method {
+func (a *Authority) methodOf(c parsedCredentials, bearer bool) Method {
 	switch {
 	case a.foreign(c, bearer):
 		return MethodKubernetes
@@ -163,7 +165,7 @@ func (a *Authority) methodOf(c proof, bearer bool) Method {
 func looksSigned(s string) bool { return strings.HasPrefix(s, "eyJ") && strings.Count(s, ".") == 2 }
 
 // check verifies the proofs that are cheap to verify. It returns errGuess for all others.
-func (a *Authority) check(ctx context.Context, p *policy, c proof) (*login, error) {
+func (a *Authority) check(ctx context.Context, p *policy, c parsedCredentials) (*verifiedLogin, error) {
 	switch {
 	case c.method == MethodKubernetes, c.directory:
 		return nil, errGuess
@@ -187,7 +189,7 @@ func (a *Authority) check(ctx context.Context, p *policy, c proof) (*login, erro
 }
 
 // guess verifies the proofs for which check returns errGuess: chosen passwords, and tokens of the Kubernetes cluster.
-func (a *Authority) guess(ctx context.Context, c proof) (*login, error) {
+func (a *Authority) guess(ctx context.Context, c parsedCredentials) (*verifiedLogin, error) {
 	if c.directory {
 		return a.verifyWithDirectories(ctx, c)
 	}
@@ -206,7 +208,7 @@ func (a *Authority) guess(ctx context.Context, c proof) (*login, error) {
 }
 
 // robot finds a robot by its secret. In a Basic login with a name, the name must be the robot's.
-func (a *Authority) robot(p *policy, c proof) (*login, error) {
+func (a *Authority) robot(p *policy, c parsedCredentials) (*verifiedLogin, error) {
 	name, ok := p.secrets[sha256.Sum256([]byte(c.secret))]
 	if !ok || c.name != "" && c.name != name {
 		return nil, ErrBadCredentials
@@ -230,7 +232,7 @@ func (a *Authority) robot(p *policy, c proof) (*login, error) {
 
 // verifyOIDCToken verifies a token of an OIDC issuer. The user of the token never acts as an account, even if an
 // account has the same name.
-func (a *Authority) verifyOIDCToken(ctx context.Context, p *policy, c proof) (*login, error) {
+func (a *Authority) verifyOIDCToken(ctx context.Context, p *policy, c parsedCredentials) (*verifiedLogin, error) {
 	if len(a.cfg.OIDC) == 0 {
 		return nil, ErrBadCredentials
 	}
@@ -239,7 +241,7 @@ func (a *Authority) verifyOIDCToken(ctx context.Context, p *policy, c proof) (*l
 		return nil, err
 	}
 	if err != nil {
-		if a.limits.wait(a.limits.refusals(c.count)...) == 0 {
+		if a.limits.wait(a.limits.refusalBuckets(c.count)...) == 0 {
 			a.cfg.Log.WarnContext(ctx, "token of the OIDC issuer rejected", "err", err)
 		}
 		return nil, errors.Join(ErrBadCredentials, expired(err))
@@ -248,7 +250,7 @@ func (a *Authority) verifyOIDCToken(ctx context.Context, p *policy, c proof) (*l
 }
 
 // acceptIssued returns the login for the user in a verified token of an OIDC issuer.
-func (a *Authority) acceptIssued(p *policy, u user) (*login, error) {
+func (a *Authority) acceptIssued(p *policy, u oidcUser) (*verifiedLogin, error) {
 	if p.rejects(u.name) {
 		return nil, errDisabled(u.name)
 	}

@@ -22,17 +22,17 @@ const (
 	completionPatience = 2 * time.Second
 )
 
-// imageNames selects whether completeImages also completes tags.
-type imageNames int
+// imageCompletion selects whether completeImages also completes tags.
+type imageCompletion int
 
 const (
-	repositoriesOnly imageNames = iota
+	repositoriesOnly imageCompletion = iota
 	repositoriesAndTags
 )
 
 // completeImages returns a completion function for commands that take repositories or images. It prints nothing if
 // the registry does not answer.
-func completeImages(names imageNames) cli.BashCompleteFunc {
+func completeImages(names imageCompletion) cli.BashCompleteFunc {
 	return func(c *cli.Context) {
 		client, err := cmdutil.Connect(c)
 		if err != nil {
@@ -68,7 +68,7 @@ func completeRevision(c *cli.Context) {
 // completeRepositories prints the repositories that begin with word. If tags may follow and there is only one
 // repository, it prints nothing and returns the repository.
 func completeRepositories(
-	ctx context.Context, c *cli.Context, client *api.Client, word string, names imageNames,
+	ctx context.Context, c *cli.Context, client *api.Client, word string, names imageCompletion,
 ) (only string) {
 	p, err := client.Repositories(ctx, api.RepositoriesQuery{Filter: api.Filter{Limit: api.PageMax}, Prefix: word})
 	if err != nil {

@@ -15,12 +15,12 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
-// A nameList fetches names from the registry, for example the names of accounts.
-type nameList func(context.Context, *api.Client) ([]string, error)
+// A nameLister fetches names from the registry, for example the names of accounts.
+type nameLister func(context.Context, *api.Client) ([]string, error)
 
 // completeNames returns a completion function that prints the names from list. The function prints nothing if the
 // registry does not answer.
-func completeNames(list nameList) cli.BashCompleteFunc {
+func completeNames(list nameLister) cli.BashCompleteFunc {
 	return func(c *cli.Context) {
 		client, err := cmdutil.Connect(c)
 		if err != nil {

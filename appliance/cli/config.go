@@ -59,8 +59,8 @@ func configCommand() *cli.Command {
 	}
 }
 
-// shownSetting is one setting as it is printed.
-type shownSetting struct {
+// settingRow is one setting as it is printed.
+type settingRow struct {
 	Key   string `json:"key"`
 	Value any    `json:"value"` // a string or a []string
 	From  string `json:"from"`
@@ -80,9 +80,9 @@ func configShow(c *cli.Context) error {
 		_, err = c.App.Writer.Write(b)
 		return err
 	}
-	shown := make([]shownSetting, len(conf.Table))
+	shown := make([]settingRow, len(conf.Table))
 	for i, s := range conf.Table {
-		shown[i] = shownSetting{s.Key, s.Shown(), conf.Resolved.Origins[s.Key].Where}
+		shown[i] = settingRow{s.Key, s.Shown(), conf.Resolved.Origins[s.Key].Where}
 		if s.Value.Shape() == setting.Many {
 			shown[i].Value = s.Value.Texts()
 		}

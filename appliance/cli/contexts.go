@@ -44,8 +44,8 @@ func contextCommand() *cli.Command {
 	}
 }
 
-// A shownContext is a context as it is printed, without its password.
-type shownContext struct {
+// A contextRow is a context as it is printed, without its password.
+type contextRow struct {
 	Name     string `json:"name"`
 	Current  bool   `json:"current"`
 	Server   string `json:"server,omitempty"`
@@ -58,9 +58,9 @@ func contextList(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	shown := []shownContext{{Name: cmdutil.LocalContext, Current: all.CurrentName() == cmdutil.LocalContext}}
+	shown := []contextRow{{Name: cmdutil.LocalContext, Current: all.CurrentName() == cmdutil.LocalContext}}
 	for _, r := range all.Remotes {
-		shown = append(shown, shownContext{r.Name, r.Name == all.Current, r.Server, r.Username, r.CA})
+		shown = append(shown, contextRow{r.Name, r.Name == all.Current, r.Server, r.Username, r.CA})
 	}
 	return cmdutil.Show(c, shown, func(w io.Writer) {
 		cmdutil.Row(w, "NAME", "CURRENT", "SERVER", "USER")

@@ -86,11 +86,11 @@ func createFlags(more ...cli.Flag) []cli.Flag {
 func dataFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.GenericFlag{
-			Name: "from-file", Value: new(wholeTexts),
+			Name: "from-file", Value: new(unsplitStrings),
 			Usage: "add the content of a file, as `[KEY=]FILE` (repeatable; default: the file's name)",
 		},
 		&cli.GenericFlag{
-			Name: "from-literal", Value: new(wholeTexts), Usage: "add a value, as `KEY=VALUE` (repeatable)",
+			Name: "from-literal", Value: new(unsplitStrings), Usage: "add a value, as `KEY=VALUE` (repeatable)",
 		},
 	}
 }

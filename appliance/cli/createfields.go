@@ -20,20 +20,21 @@ import (
 	"skerry.dev/skerry/tls/certfile"
 )
 
-// wholeTexts are the values of a repeatable flag. Unlike those of [cli.StringSliceFlag], they are not split at commas.
-type wholeTexts []string
+// unsplitStrings are the values of a repeatable flag. Unlike those of [cli.StringSliceFlag], they are not split at
+// commas.
+type unsplitStrings []string
 
 // Set implements [cli.Generic].
-func (t *wholeTexts) Set(text string) error {
-	*t = append(*t, text)
+func (s *unsplitStrings) Set(text string) error {
+	*s = append(*s, text)
 	return nil
 }
 
 // String implements [cli.Generic].
-func (t *wholeTexts) String() string { return "" }
+func (s *unsplitStrings) String() string { return "" }
 
 func wholeTextsOf(c *cli.Context, flag string) []string {
-	if t, is := c.Generic(flag).(*wholeTexts); is {
+	if t, is := c.Generic(flag).(*unsplitStrings); is {
 		return *t
 	}
 	return nil

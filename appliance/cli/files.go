@@ -71,8 +71,8 @@ func fromFlags() []cli.Flag {
 	}
 }
 
-// uploaded is the result of skerry upload.
-type uploaded struct {
+// uploadResult is the result of skerry upload.
+type uploadResult struct {
 	files.Report
 	URL string `json:"url"`
 }
@@ -110,7 +110,7 @@ func uploadFiles(c *cli.Context) error {
 	if tag == "" {
 		image = repo + "@" + report.Digest.String()
 	}
-	result := uploaded{report, registryURL(c, client) + fileset.Path(image, "")}
+	result := uploadResult{report, registryURL(c, client) + fileset.Path(image, "")}
 	return showFiles(c, result, report, func(w io.Writer) {
 		cmdutil.Row(w, "Uploaded", cmdutil.Count(report.Files, "file")+", "+human.Size(report.Bytes)+"   "+
 			report.Digest.String())

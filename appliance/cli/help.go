@@ -12,15 +12,15 @@ import (
 	"skerry.dev/skerry/appliance/plain"
 )
 
-// A group is a heading in the help, with its commands.
-type group struct {
+// A commandGroup is a heading in the help, with its commands.
+type commandGroup struct {
 	title    string
 	commands []*cli.Command
 }
 
-// groups returns all commands, in the order of the help.
-func groups() []group {
-	return []group{
+// commandGroups returns all commands, in the order of the help.
+func commandGroups() []commandGroup {
+	return []commandGroup{
 		{"Run the registry", []*cli.Command{serveCommand(), statusCommand(), configCommand(), reloadCommand()}},
 		{"Work with images", []*cli.Command{
 			lsCommand(), repoCommand(), showCommand(), tagCommand(), copyCommand(), rmCommand(), deletedCommand(),
@@ -62,7 +62,7 @@ func addCommands(app *cli.App) {
 	const nameWidth, helpWidth = 22, 80
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s - %s\n", app.Name, app.Usage)
-	for _, g := range groups() {
+	for _, g := range commandGroups() {
 		app.Commands = append(app.Commands, g.commands...)
 		fmt.Fprintf(&b, "\n%s:\n", g.title)
 		for _, c := range g.commands {

@@ -51,7 +51,7 @@ func createLDAPCommand() *cli.Command {
 
 // A newObject is an object that a command is about to create.
 type newObject struct {
-	object
+	objectRef
 	key string // the only key of a Secret or a ConfigMap
 	doc []byte
 }
@@ -140,7 +140,7 @@ func ldapObjects(c *cli.Context, name string, q api.LDAPTest) (all []newObject, 
 		doc, invalid := json.Marshal(map[string]any{
 			"apiVersion": k.APIVersion(), "kind": k.Name, "metadata": map[string]string{"name": name}, field: content,
 		})
-		all = append(all, newObject{object{k, name}, key, doc})
+		all = append(all, newObject{objectRef{k, name}, key, doc})
 		err = errors.Join(err, unknown, invalid)
 	}
 	spec := map[string]any{

@@ -19,15 +19,15 @@ const metaName = "name"
 // commonVerbs returns the verbs that all nouns share, in the order of the help.
 func commonVerbs() []string { return []string{"list", "show", "create", "edit", "delete"} }
 
-// A noun is a kind of configuration objects that has its own command.
-type noun struct {
+// A kindCommand is a kind of configuration objects that has its own command.
+type kindCommand struct {
 	kind      string
 	one, many string // as in "a quota" and "quotas"
 }
 
 // verbs returns own, and the generic list, show, edit and delete where own has no command with that name.
-func (n noun) verbs(own ...*cli.Command) []*cli.Command {
-	for _, verb := range []*cli.Command{n.list(), n.show(), n.edit(), n.delete()} {
+func (k kindCommand) verbs(own ...*cli.Command) []*cli.Command {
+	for _, verb := range []*cli.Command{k.list(), k.show(), k.edit(), k.delete()} {
 		if named(own, verb.Name) == nil {
 			own = append(own, verb)
 		}
@@ -35,18 +35,18 @@ func (n noun) verbs(own ...*cli.Command) []*cli.Command {
 	return own
 }
 
-func (n noun) list() *cli.Command {
+func (k kindCommand) list() *cli.Command {
 	return &cli.Command{
-		Name: "list", Usage: "list " + n.many, ArgsUsage: " ", Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()),
+		Name: "list", Usage: "list " + k.many, ArgsUsage: " ", Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		Action: func(c *cli.Context) error {
-			c.App.Metadata[metaKind] = n.kind
+			c.App.Metadata[metaKind] = k.kind
 			return get(c)
 		},
 	}
 }
 
-func (n noun) show() *cli.Command {
-	command := n.adapt(getCommand(), "show the settings of "+n.one, "NAME")
+func (k kindCommand) show() *cli.Command {
+	command := k.adapt(getCommand(), "show the settings of "+k.one, "NAME")
 	command.Name = "show"
 	for _, f := range command.Flags {
 		if output, ok := f.(*cli.StringFlag); ok && output.Name == "output" {
@@ -56,21 +56,23 @@ func (n noun) show() *cli.Command {
 	return command
 }
 
-func (n noun) edit() *cli.Command {
-	return n.adapt(editCommand(), "change "+n.one+" in an editor", "NAME")
+func (k kindCommand) edit() *cli.Command {
+	return k.adapt(editCommand(), "change "+k.one+" in an editor", "NAME")
 }
 
-func (n noun) delete() *cli.Command { return n.adapt(deleteCommand(), "delete "+n.many, "NAME…") }
+func (k kindCommand) delete() *cli.Command {
+	return k.adapt(deleteCommand(), "delete "+k.many, "NAME…")
+}
 
 // adapt turns a command that takes KIND NAME into one that takes only names.
-func (n noun) adapt(generic *cli.Command, usage, arguments string) *cli.Command {
+func (k kindCommand) adapt(generic *cli.Command, usage, arguments string) *cli.Command {
 	return &cli.Command{
-		Name: generic.Name, Usage: usage, ArgsUsage: arguments, Flags: generic.Flags, BashComplete: completeKind(n.kind, ""),
+		Name: generic.Name, Usage: usage, ArgsUsage: arguments, Flags: generic.Flags, BashComplete: completeKind(k.kind, ""),
 		Action: func(c *cli.Context) error {
 			if c.NArg() == 0 && c.App.Metadata[metaName] == nil {
-				return cmdutil.Usagef("%s needs the name of %s", c.Command.Name, n.one)
+				return cmdutil.Usagef("%s needs the name of %s", c.Command.Name, k.one)
 			}
-			c.App.Metadata[metaKind] = n.kind
+			c.App.Metadata[metaKind] = k.kind
 			return generic.Action(c)
 		},
 	}
@@ -102,41 +104,42 @@ func sortVerbs(commands []*cli.Command) {
 func ldapCommand() *cli.Command {
 	return &cli.Command{
 		Name: "ldap", Usage: "manage logins with LDAP and Active Directory",
-		Subcommands: noun{"ldap", "a directory", "directories"}.verbs(createLDAPCommand()),
+		Subcommands: kindCommand{"ldap", "a directory", "directories"}.verbs(createLDAPCommand()),
 	}
 }
 
 func quotaCommand() *cli.Command {
 	return &cli.Command{
 		Name: "quota", Usage: "limit the size of namespaces and repositories",
-		Subcommands: noun{"resourcequota", "a quota", "quotas"}.verbs(createQuotaCommand()),
+		Subcommands: kindCommand{"resourcequota", "a quota", "quotas"}.verbs(createQuotaCommand()),
 	}
 }
 
 func retentionCommand() *cli.Command {
 	return &cli.Command{
 		Name: "retention", Usage: "delete old tags automatically",
-		Subcommands: noun{"retentionpolicy", "a retention policy", "retention policies"}.verbs(createRetentionCommand()),
+		Subcommands: kindCommand{"retentionpolicy", "a retention policy", "retention policies"}.
+			verbs(createRetentionCommand()),
 	}
 }
 
 func webhookCommand() *cli.Command {
 	return &cli.Command{
 		Name: "webhook", Usage: "notify other systems when tags change",
-		Subcommands: noun{"webhook", "a webhook", "webhooks"}.verbs(createWebhookCommand()),
+		Subcommands: kindCommand{"webhook", "a webhook", "webhooks"}.verbs(createWebhookCommand()),
 	}
 }
 
 func secretCommand() *cli.Command {
 	return &cli.Command{
 		Name: "secret", Usage: "manage passwords and keys that other objects need",
-		Subcommands: noun{"secret", "a Secret", "Secrets"}.verbs(createSecretCommand()),
+		Subcommands: kindCommand{"secret", "a Secret", "Secrets"}.verbs(createSecretCommand()),
 	}
 }
 
 func configMapCommand() *cli.Command {
 	return &cli.Command{
 		Name: "configmap", Usage: "manage text files that other objects need",
-		Subcommands: noun{"configmap", "a ConfigMap", "ConfigMaps"}.verbs(createConfigMapCommand()),
+		Subcommands: kindCommand{"configmap", "a ConfigMap", "ConfigMaps"}.verbs(createConfigMapCommand()),
 	}
 }

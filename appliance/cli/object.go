@@ -102,15 +102,15 @@ func getAll(c *cli.Context, client *api.Client, kinds []resource.Kind) ([]json.R
 	return items, nil
 }
 
-func getOne(c *cli.Context, client *api.Client, o object) (json.RawMessage, error) {
+func getOne(c *cli.Context, client *api.Client, o objectRef) (json.RawMessage, error) {
 	if c.Bool("show-secrets") {
 		return client.Reveal(c.Context, api.ObjectName{Kind: o.kind.Name, Name: o.name})
 	}
 	return client.Object(c.Context, o.kind, o.name)
 }
 
-// An object is a configuration object that the command line names.
-type object struct {
+// An objectRef is a configuration object that the command line names.
+type objectRef struct {
 	kind resource.Kind
 	name string
 }
@@ -133,7 +133,7 @@ func argsWithKind(c *cli.Context) []string {
 }
 
 // objectArgs reads KIND, KIND NAME…, KIND/NAME… or all. It returns the kinds, each once, and the named objects, if any.
-func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err error) {
+func objectArgs(c *cli.Context) (kinds []resource.Kind, named []objectRef, err error) {
 	args := argsWithKind(c)
 	if len(args) == 1 && args[0] == "all" {
 		return resource.Kinds(), nil, nil
@@ -166,7 +166,7 @@ func objectArgs(c *cli.Context) (kinds []resource.Kind, named []object, err erro
 		if !slices.ContainsFunc(kinds, func(other resource.Kind) bool { return other.Name == k.Name }) {
 			kinds = append(kinds, k)
 		}
-		named = append(named, object{k, name})
+		named = append(named, objectRef{k, name})
 	}
 	return kinds, named, nil
 }
@@ -191,8 +191,8 @@ type summary struct {
 	} `json:"status"`
 }
 
-// is returns the status of a condition of the object, or "-" if the object lacks the condition.
-func (s summary) is(condition string) string {
+// conditionStatus returns the status of a condition of the object, or "-" if the object lacks the condition.
+func (s summary) conditionStatus(condition string) string {
 	for _, c := range s.Status.Conditions {
 		if c.Type == condition {
 			return c.Status
@@ -242,7 +242,8 @@ func showObjects(c *cli.Context, v any, items []json.RawMessage) error {
 		for _, s := range rows {
 			k, _ := resource.FindKind(s.Kind)
 			cells := []any{
-				k.Short + "/" + s.name(k), s.state(), s.is("Available"), s.is("Progressing"), s.is("Degraded"),
+				k.Short + "/" + s.name(k), s.state(), s.conditionStatus("Available"), s.conditionStatus("Progressing"),
+				s.conditionStatus("Degraded"),
 				since(s.Metadata.Created),
 			}
 			if wide {
@@ -330,7 +331,7 @@ func deleteCommand() *cli.Command {
 	}
 }
 
-func deleteObject(c *cli.Context, client *api.Client, o object) error {
+func deleteObject(c *cli.Context, client *api.Client, o objectRef) error {
 	if err := client.DeleteObject(c.Context, api.ObjectName{Kind: o.kind.Name, Name: o.name}); err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func patchObject(c *cli.Context) error {
 }
 
 func patchOnce(
-	c *cli.Context, client *api.Client, o object, change patch.Func,
+	c *cli.Context, client *api.Client, o objectRef, change patch.Func,
 ) ([]api.Applied, error) {
 	doc, err := client.Object(c.Context, o.kind, o.name)
 	if err != nil {
@@ -117,7 +117,7 @@ func readPatch(c *cli.Context) (change patch.Func, err error) {
 }
 
 // oneObject reads KIND NAME or KIND/NAME. If a kind has only one object, the name is optional.
-func oneObject(c *cli.Context) (o object, err error) {
+func oneObject(c *cli.Context) (o objectRef, err error) {
 	kinds, named, err := objectArgs(c)
 	if err != nil {
 		return o, err
@@ -126,7 +126,7 @@ func oneObject(c *cli.Context) (o object, err error) {
 	case len(named) == 1:
 		return named[0], nil
 	case len(named) == 0 && len(kinds) == 1 && kinds[0].Single():
-		return object{kinds[0], "cluster"}, nil
+		return objectRef{kinds[0], "cluster"}, nil
 	}
 	return o, cmdutil.Usagef("%s needs the name of one object", c.Command.FullName())
 }

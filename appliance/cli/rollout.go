@@ -21,7 +21,7 @@ func rolloutCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "rollout",
 		Usage: "choose the images that sites get, and follow their progress",
-		Subcommands: noun{"rollout", "a rollout", "rollouts"}.verbs(append([]*cli.Command{
+		Subcommands: kindCommand{"rollout", "a rollout", "rollouts"}.verbs(append([]*cli.Command{
 			createRolloutCommand(),
 			{
 				Name: "list", Usage: "list the rollouts with their progress", ArgsUsage: " ",

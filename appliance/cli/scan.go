@@ -78,7 +78,7 @@ func scanImages(c *cli.Context) error {
 	for _, note := range report.AllowlistNotes {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "note:", plain.Line(note))
 	}
-	failures, err := gate.judge(q, report)
+	failures, err := gate.evaluate(q, report)
 	for _, failure := range failures {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "failed:", plain.Line(failure))
 	}
@@ -124,7 +124,7 @@ func awaitScan(
 	announced := false
 	for pause := firstPause; ; pause = min(pause*3/2, longestPause) {
 		report, err := client.Scan(c.Context, q)
-		if err != nil || !gate.waits(understood(q, report), report) || !time.Now().Before(end) {
+		if err != nil || !gate.needsLaterReport(understood(q, report), report) || !time.Now().Before(end) {
 			return report, err
 		}
 		if q.Repository != "" && len(report.Items) == 1 {

@@ -50,8 +50,9 @@ func hasFold(all []string, text string) bool {
 	return slices.ContainsFunc(all, func(s string) bool { return strings.EqualFold(s, text) })
 }
 
-// waits reports whether the command needs a later report. A gate never judges by a database that is being replaced.
-func (g scanGate) waits(q api.ScanQuery, r api.ScanReport) bool {
+// needsLaterReport reports whether the command needs a later report. A gate never judges by a database that is being
+// replaced.
+func (g scanGate) needsLaterReport(q api.ScanQuery, r api.ScanReport) bool {
 	if g.severity != "" {
 		return r.Updating || r.Images.Pending > 0
 	}
@@ -65,10 +66,10 @@ func anyMatch(all []*api.ScannedImage) bool {
 	return slices.ContainsFunc(all, func(i *api.ScannedImage) bool { return len(i.Matches) > 0 })
 }
 
-// judge returns the reasons for exit code 3, or an error if there is no result.
-func (g scanGate) judge(q api.ScanQuery, r api.ScanReport) ([]string, error) {
+// evaluate returns the reasons for exit code 3, or an error if there is no result.
+func (g scanGate) evaluate(q api.ScanQuery, r api.ScanReport) ([]string, error) {
 	switch {
-	case g.waits(q, r):
+	case g.needsLaterReport(q, r):
 		return nil, errors.New("the scan has not finished; try again, or raise --timeout")
 	case r.Database == nil && g.severity != "":
 		return nil, errors.New("there is no result without a vulnerability database; see skerry status")
@@ -89,7 +90,7 @@ func (g scanGate) judge(q api.ScanQuery, r api.ScanReport) ([]string, error) {
 func (g scanGate) failures(r api.ScanReport) (all []string) {
 	affected := 0
 	for _, i := range r.Items {
-		if g.stops(i.ScanCounts) {
+		if g.failsOn(i.ScanCounts) {
 			affected++
 		}
 	}
@@ -120,7 +121,7 @@ func (g scanGate) gapFailures(images api.ScanCoverage) (all []string) {
 	return all
 }
 
-func (g scanGate) stops(counts api.ScanCounts) bool {
+func (g scanGate) failsOn(counts api.ScanCounts) bool {
 	s := counts.Counts
 	if g.fixable {
 		s = counts.Fixable

@@ -15,7 +15,7 @@ import (
 )
 
 func scannerCommand() *cli.Command {
-	n := noun{"scanner", "the scanner", "the scanner"}
+	n := kindCommand{"scanner", "the scanner", "the scanner"}
 	return &cli.Command{
 		Name: "scanner", Usage: "set up vulnerability scans",
 		Subcommands: n.verbs(createScannerCommand(), single(n.show()), single(n.edit()), single(n.delete())),

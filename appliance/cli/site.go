@@ -27,7 +27,7 @@ func siteCommand() *cli.Command {
 			"   centre# skerry site create ship-7\n" +
 			"   ship#   skerry site join https://centre.example:5000 TOKEN\n" +
 			"   centre# skerry rollout create base team/app",
-		Subcommands: noun{"site", "a site", "sites"}.verbs(
+		Subcommands: kindCommand{"site", "a site", "sites"}.verbs(
 			slices.Concat(centreSiteCommands(), ownSiteCommands(), diskSiteCommands())...),
 	}
 }

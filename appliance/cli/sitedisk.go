@@ -43,8 +43,8 @@ func diskSiteCommands() []*cli.Command {
 	}
 }
 
-// diskWritten is the result of site write.
-type diskWritten struct {
+// siteWriteResult is the result of site write.
+type siteWriteResult struct {
 	carrier.Written
 	Sites   []string           `json:"sites"`
 	Reports []api.SiteReported `json:"reports,omitempty"`
@@ -56,7 +56,7 @@ func siteWrite(c *cli.Context) error {
 		return cmdutil.Usagef("%s needs a directory and at least one site", c.Command.FullName())
 	}
 	d := carrier.Disk(c.Args().First())
-	result := diskWritten{Sites: slices.Compact(slices.Sorted(slices.Values(c.Args().Tail())))}
+	result := siteWriteResult{Sites: slices.Compact(slices.Sorted(slices.Values(c.Args().Tail())))}
 	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
@@ -208,8 +208,8 @@ func readAtCentre(c *cli.Context, client *api.Client, d carrier.Disk) error {
 	return errors.Join(cmdutil.Show(c, all, func(w io.Writer) { siteTable(w, rows, false) }), refused)
 }
 
-// diskRead is the result of site read at a site.
-type diskRead struct {
+// siteReadResult is the result of site read at a site.
+type siteReadResult struct {
 	api.CentreStatus
 	LoadedBytes int64  `json:"loadedBytes"`
 	Report      string `json:"report,omitempty"` // the file
@@ -247,7 +247,7 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 			return cmp.Or(failed, err)
 		}
 	}
-	result := diskRead{got.Status, loaded.Bytes, cmp.Or(c.String("report"), d.Report(site))}
+	result := siteReadResult{got.Status, loaded.Bytes, cmp.Or(c.String("report"), d.Report(site))}
 	if gone := d.Present(); gone != nil && c.String("report") == "" {
 		return cmp.Or(failed, gone)
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 func upstreamCommand() *cli.Command {
-	n := noun{"upstream", "an upstream", "upstreams"}
+	n := kindCommand{"upstream", "an upstream", "upstreams"}
 	return &cli.Command{
 		Name: "upstream", Usage: "manage pull-through caches of other registries",
 		Subcommands: n.verbs(

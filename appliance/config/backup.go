@@ -20,7 +20,7 @@ type Backup struct {
 	Dir string
 	// Schedule has the times of the backups, in the format of cron. Default [BackupSchedule].
 	Schedule string
-	// Keep is the number of points that the directory keeps. 0 means the number that the last backup used.
+	// Keep is the number of snapshots that the directory keeps. 0 means the number that the last backup used.
 	Keep int
 	// Recipients are the public age keys to which the metadata and the keys in every backup are encrypted.
 	Recipients []string

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// A listener is an address in the settings at which the node listens.
-type listener struct {
+// A listenAddress is an address in the settings at which the node listens.
+type listenAddress struct {
 	key, address string
 	host         string
 	port         int
@@ -18,14 +18,14 @@ type listener struct {
 }
 
 // listeners returns the addresses at which the node listens.
-func (c Config) listeners() []listener {
-	all := slices.DeleteFunc([]listener{
+func (c Config) listeners() []listenAddress {
+	all := slices.DeleteFunc([]listenAddress{
 		{key: "listen", address: c.Listen},
 		{key: "peer-listen", address: c.PeerListen},
 		{key: "metrics-listen", address: c.MetricsListen},
 		{key: "acme-http", address: c.ACMEHTTP},
 		{key: "files-http", address: c.FilesHTTP},
-	}, func(l listener) bool {
+	}, func(l listenAddress) bool {
 		shared := l.key == "files-http" && l.address == c.ACMEHTTP // one listener serves both
 		return l.address == "" && l.key != "listen" || shared
 	})
@@ -41,13 +41,13 @@ func (c Config) listeners() []listener {
 	return all
 }
 
-// everywhere reports whether l listens on all addresses of the machine.
-func (l listener) everywhere() bool { return l.host == "" || net.ParseIP(l.host).IsUnspecified() }
+// isWildcard reports whether l listens on all addresses of the machine.
+func (l listenAddress) isWildcard() bool { return l.host == "" || net.ParseIP(l.host).IsUnspecified() }
 
 // overlaps reports whether only one of two listeners can be opened.
-func (l listener) overlaps(other listener) bool {
+func (l listenAddress) overlaps(other listenAddress) bool {
 	return l.valid && other.valid && l.port == other.port && l.port != 0 &&
-		(l.host == other.host || l.everywhere() || other.everywhere())
+		(l.host == other.host || l.isWildcard() || other.isWildcard())
 }
 
 // listenConflicts returns what is wrong with the addresses at which the node listens, on any machine.
@@ -70,7 +70,7 @@ func (c Config) listenConflicts() (found []Conflict) {
 // ports alone, because a running node has them.
 func (c Config) foreignAddresses(ctx context.Context) (found []Conflict) {
 	for _, l := range c.listeners() {
-		if !l.valid || l.everywhere() {
+		if !l.valid || l.isWildcard() {
 			continue
 		}
 		trial, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(l.host, "0"))

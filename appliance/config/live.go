@@ -7,17 +7,17 @@ import (
 )
 
 // Live has the settings as of the last reload. It is safe for concurrent use. The first call must be [Live.Set].
-type Live struct{ now atomic.Pointer[edition] }
+type Live struct{ now atomic.Pointer[configVersion] }
 
-// An edition is immutable. Its channel replaced is closed when there is a newer edition.
-type edition struct {
+// A configVersion is immutable. Its channel replaced is closed when there is a newer edition.
+type configVersion struct {
 	Config
 	replaced chan struct{}
 }
 
 // Set replaces the settings. Only one call may run at a time.
 func (l *Live) Set(cfg Config) {
-	before := l.now.Swap(&edition{Config: cfg, replaced: make(chan struct{})})
+	before := l.now.Swap(&configVersion{Config: cfg, replaced: make(chan struct{})})
 	if before != nil {
 		close(before.replaced)
 	}

@@ -12,18 +12,18 @@ import (
 // An accountPage shows the effective permissions of a user, and has the form that changes the account. The form also
 // sends the earlier values, so that it changes only what the administrator has changed.
 type accountPage struct {
-	account
-	mistake
+	accountRow
+	formError
 
-	Crumbs []crumb
+	Crumbs []breadcrumb
 	Add    textField
-	Remove []option // the groups of the user
+	Remove []selectOption // the groups of the user
 	Flags  []objectInput
 }
 
 // showAccount shows the page of a user. After a rejected form, m has the error.
-func (v *visit) showAccount(name string, m mistake) error {
-	all, err := v.Operator.Users(v.r.Context())
+func (pr *pageRequest) showAccount(name string, m formError) error {
+	all, err := pr.Operator.Users(pr.r.Context())
 	if err != nil {
 		return err
 	}
@@ -31,99 +31,100 @@ func (v *visit) showAccount(name string, m mistake) error {
 	if at < 0 {
 		return meta.ErrNotFound
 	}
-	form := v.r.PostForm
+	form := pr.r.PostForm
 	p := accountPage{
-		account: account{User: all[at]}, mistake: m, Crumbs: []crumb{{"Users", accountsRoot}, {"Edit", v.r.URL.Path}},
-		Add: textField{Name: "add", Label: "Add to groups", Value: form.Get("add"), Hint: "Comma-separated"},
+		accountRow: accountRow{User: all[at]}, formError: m,
+		Crumbs: []breadcrumb{{"Users", accountsRoot}, {"Edit", pr.r.URL.Path}},
+		Add:    textField{Name: "add", Label: "Add to groups", Value: form.Get("add"), Hint: "Comma-separated"},
 	}
 	for _, group := range p.Groups {
-		p.Remove = append(p.Remove, option{group, group, slices.Contains(form["remove"], group)})
+		p.Remove = append(p.Remove, selectOption{group, group, slices.Contains(form["remove"], group)})
 	}
 	p.Flags = []objectInput{
-		v.checkbox("admin", "Administers the registry", p.Admin),
-		v.checkbox("disabled", "Disabled: logins, sessions and personal tokens are rejected", p.Disabled),
+		pr.checkbox("admin", "Administers the registry", p.Admin),
+		pr.checkbox("disabled", "Disabled: logins, sessions and personal tokens are rejected", p.Disabled),
 	}
 	if p.External {
 		p.Flags = p.Flags[1:]
 	}
-	if p.May, err = v.permissionsOf(meta.SubjectUser, name); err != nil {
+	if p.May, err = pr.permissionsOf(meta.SubjectUser, name); err != nil {
 		return err
 	}
-	return v.show(m.status(), "account.html", name, "accounts", p)
+	return pr.show(m.status(), "account.html", name, "accounts", p)
 }
 
 // checkbox returns a checkbox with the stored value, or with the value that a rejected form has given it.
-func (v *visit) checkbox(name, label string, stored bool) objectInput {
+func (pr *pageRequest) checkbox(name, label string, stored bool) objectInput {
 	in := objectInput{textField: textField{Name: name, Label: label}, Flag: true}
 	if stored {
 		in.Value, in.Was = "true", "true"
 	}
-	if v.toggled(name) != nil {
-		in.Value = v.r.PostForm.Get(name)
+	if pr.changedCheckbox(name) != nil {
+		in.Value = pr.r.PostForm.Get(name)
 	}
 	return in
 }
 
-// toggled returns the new value of a checkbox, or nil if the user has not changed it.
-func (v *visit) toggled(name string) *bool {
-	now, was := v.r.PostForm.Get(name) != "", v.r.PostForm.Get(wasPrefix+name) != ""
+// changedCheckbox returns the new value of a checkbox, or nil if the user has not changed it.
+func (pr *pageRequest) changedCheckbox(name string) *bool {
+	now, was := pr.r.PostForm.Get(name) != "", pr.r.PostForm.Get(wasPrefix+name) != ""
 	if now == was {
 		return nil
 	}
 	return &now
 }
 
-func (v *visit) editAccount(name string) error {
-	edited, err := v.control().EditUser(v.r.Context(), name, api.UserEdit{
-		AddGroups: groupsIn(v.r.PostForm.Get("add")), RemoveGroups: v.r.PostForm["remove"],
-		Admin: v.toggled("admin"), Disabled: v.toggled("disabled"),
+func (pr *pageRequest) editAccount(name string) error {
+	edited, err := pr.apiClient().EditUser(pr.r.Context(), name, api.UserEdit{
+		AddGroups: groupsIn(pr.r.PostForm.Get("add")), RemoveGroups: pr.r.PostForm["remove"],
+		Admin: pr.changedCheckbox("admin"), Disabled: pr.changedCheckbox("disabled"),
 	})
 	if m, is := reasonOf(err); is {
-		return v.showAccount(name, m)
+		return pr.showAccount(name, m)
 	}
 	if err != nil {
 		return err
 	}
-	return v.accountEdited(name, edited)
+	return pr.accountEdited(name, edited)
 }
 
 // disableName disables a user who may have no account.
-func (v *visit) disableName(name string) error {
-	edited, err := v.control().EditUser(v.r.Context(), name, api.UserEdit{
-		Disabled: new(true), External: v.r.PostForm.Has("external"),
+func (pr *pageRequest) disableName(name string) error {
+	edited, err := pr.apiClient().EditUser(pr.r.Context(), name, api.UserEdit{
+		Disabled: new(true), External: pr.r.PostForm.Has("external"),
 	})
 	if m, is := reasonOf(err); is {
 		if m.code == http.StatusNotFound {
 			m.Error = "The registry does not know this name. Check its spelling."
 		}
-		return v.accounts(accountForm{Disable: disableForm{m, name}}, nil)
+		return pr.accounts(accountForm{Disable: disableForm{m, name}}, nil)
 	}
 	if err != nil {
 		return err
 	}
-	return v.accountEdited(name, edited)
+	return pr.accountEdited(name, edited)
 }
 
-func (v *visit) accountEdited(name string, edited api.UserEdited) error {
+func (pr *pageRequest) accountEdited(name string, edited api.UserEdited) error {
 	title := "The user " + name + " was changed."
 	if !edited.Changed {
 		title = "The user " + name + " is unchanged."
 	}
-	return v.accountChanged(title, edited.Revoked, edited.Warnings)
+	return pr.accountChanged(title, edited.Revoked, edited.Warnings)
 }
 
 // accountChanged shows the list of users with the result of a change. It never shortens the credentials that remain.
-func (v *visit) accountChanged(title string, revoked, remaining []string) error {
-	r := result{Sign: "ok", Title: title, Lines: slices.Concat(revoked, remaining)}
+func (pr *pageRequest) accountChanged(title string, revoked, remaining []string) error {
+	r := formResult{Sign: "ok", Title: title, Lines: slices.Concat(revoked, remaining)}
 	if len(remaining) > 0 {
 		r.Sign = "warn"
 	}
-	all := append(v.warnings(), r.Lines...)
+	all := append(pr.warnings(), r.Lines...)
 	if len(all) <= linesMax && !slices.ContainsFunc(all, func(line string) bool { return len(line) > lineMax }) {
-		return v.done(accountsRoot, r)
+		return pr.redirectWithResult(accountsRoot, r)
 	}
-	v.shown = &result{Sign: "warn", Title: title, Lines: all}
-	return v.accounts(accountForm{}, nil)
+	pr.shown = &formResult{Sign: "warn", Title: title, Lines: all}
+	return pr.accounts(accountForm{}, nil)
 }
 
 // groupsIn splits a list of groups at its commas. A name can have spaces.

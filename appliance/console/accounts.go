@@ -16,27 +16,27 @@ const accountsRoot = root + "accounts/"
 // An accountsPage lists the users with a password. Only administrators see it.
 type accountsPage struct {
 	Query    string
-	Accounts []account
+	Accounts []accountRow
 	Form     accountForm
-	Made     *madeSecret // the secret that the submitted form has created, or nil
+	Made     *newSecretView // the secret that the submitted form has created, or nil
 	Roles    []auth.Role
 }
 
 // Search returns the field that filters the list.
-func (p accountsPage) Search() search { return search{p.Query, "Name or group"} }
+func (p accountsPage) Search() searchField { return searchField{p.Query, "Name or group"} }
 
 // Says returns the number of listed accounts, as text.
 func (p accountsPage) Says() string { return many(len(p.Accounts), "user", "users") }
 
-// An account is a user with the effective permissions.
-type account struct {
+// An accountRow is a user with the effective permissions.
+type accountRow struct {
 	api.User
 
 	May permissions
 }
 
 // Login returns who checks the password of the account, and why the account is stopped.
-func (a account) Login() string {
+func (a accountRow) Login() string {
 	if a.External {
 		return "no account, disabled"
 	}
@@ -53,11 +53,11 @@ func (a account) Login() string {
 }
 
 // InGroups returns the groups of the account.
-func (a account) InGroups() string { return strings.Join(a.Groups, ", ") }
+func (a accountRow) InGroups() string { return strings.Join(a.Groups, ", ") }
 
 // An accountForm creates an account.
 type accountForm struct {
-	mistake
+	formError
 
 	Name, Groups string
 	Admin        bool
@@ -67,7 +67,7 @@ type accountForm struct {
 
 // A disableForm disables a name.
 type disableForm struct {
-	mistake
+	formError
 
 	Name string
 }
@@ -87,24 +87,24 @@ func (f accountForm) GroupsField() textField {
 	return textField{Name: "groups", Label: "Groups", Value: f.Groups, Hint: "Comma-separated"}
 }
 
-func (v *visit) accountsSection(rest string) error {
+func (pr *pageRequest) accountsSection(rest string) error {
 	switch rest {
 	case "":
-		return v.accounts(accountForm{}, nil)
+		return pr.accounts(accountForm{}, nil)
 	case "-/edit":
-		return v.showAccount(v.r.URL.Query().Get("name"), mistake{})
+		return pr.showAccount(pr.r.URL.Query().Get("name"), formError{})
 	case "-/delete":
-		return v.deleteAccount(v.r.URL.Query().Get("name"))
+		return pr.deleteAccount(pr.r.URL.Query().Get("name"))
 	}
 	return meta.ErrNotFound
 }
 
-func (v *visit) accounts(form accountForm, made *madeSecret) error {
-	all, err := v.Operator.Users(v.r.Context())
+func (pr *pageRequest) accounts(form accountForm, made *newSecretView) error {
+	all, err := pr.Operator.Users(pr.r.Context())
 	if err != nil {
 		return err
 	}
-	p := accountsPage{Query: v.searched(v.r.URL.Query().Get("q")), Form: form, Made: made, Roles: auth.Roles()}
+	p := accountsPage{Query: pr.searchTerm(pr.r.URL.Query().Get("q")), Form: form, Made: made, Roles: auth.Roles()}
 	found := func(name string) bool {
 		return strings.Contains(strings.ToLower(name), strings.ToLower(p.Query))
 	}
@@ -112,61 +112,61 @@ func (v *visit) accounts(form accountForm, made *madeSecret) error {
 		if !found(u.Name) && !slices.ContainsFunc(u.Groups, found) {
 			continue
 		}
-		a := account{User: u}
-		if a.May, err = v.permissionsOf(meta.SubjectUser, u.Name); err != nil {
+		a := accountRow{User: u}
+		if a.May, err = pr.permissionsOf(meta.SubjectUser, u.Name); err != nil {
 			return err
 		}
 		p.Accounts = append(p.Accounts, a)
 	}
-	return v.show(max(form.status(), form.Disable.status()), "accounts.html", "Users", "accounts", p)
+	return pr.show(max(form.status(), form.Disable.status()), "accounts.html", "Users", "accounts", p)
 }
 
 // accountsForm handles the forms about accounts.
-func (v *visit) accountsForm(rest string) error {
-	name := strings.TrimSpace(v.r.PostForm.Get("name"))
+func (pr *pageRequest) accountsForm(rest string) error {
+	name := strings.TrimSpace(pr.r.PostForm.Get("name"))
 	switch rest {
 	case "-/new":
-		return v.newAccount(name)
+		return pr.newAccount(name)
 	case "-/edit":
-		return v.editAccount(name)
+		return pr.editAccount(name)
 	case "-/disable":
-		return v.disableName(strings.TrimSpace(v.r.PostForm.Get("user")))
+		return pr.disableName(strings.TrimSpace(pr.r.PostForm.Get("user")))
 	case "-/password":
-		secret, err := v.control().SetPassword(v.r.Context(), name, api.PasswordRequest{})
+		secret, err := pr.apiClient().SetPassword(pr.r.Context(), name, api.PasswordRequest{})
 		if err != nil {
 			return err
 		}
-		return v.accounts(accountForm{}, v.made("The user "+name+" has a new password.", name, secret))
+		return pr.accounts(accountForm{}, pr.secretView("The user "+name+" has a new password.", name, secret))
 	case "-/delete":
-		return v.deleteAccount(name)
+		return pr.deleteAccount(name)
 	}
 	return errMethod
 }
 
-func (v *visit) newAccount(name string) error {
-	form := accountForm{Name: name, Groups: v.r.PostForm.Get("groups"), Admin: v.r.PostForm.Has("admin")}
+func (pr *pageRequest) newAccount(name string) error {
+	form := accountForm{Name: name, Groups: pr.r.PostForm.Get("groups"), Admin: pr.r.PostForm.Has("admin")}
 	q := api.UserRequest{Admin: form.Admin, Groups: groupsIn(form.Groups)}
-	secret, err := v.control().AddUser(v.r.Context(), name, q)
+	secret, err := pr.apiClient().AddUser(pr.r.Context(), name, q)
 	if err != nil {
 		var ok bool
-		if form.mistake, ok = mistakeOf(err); !ok {
+		if form.formError, ok = formErrorOf(err); !ok {
 			return err
 		}
-		return v.accounts(form, nil)
+		return pr.accounts(form, nil)
 	}
-	return v.accounts(accountForm{}, v.made("The user "+name+" was created.", name, secret))
+	return pr.accounts(accountForm{}, pr.secretView("The user "+name+" was created.", name, secret))
 }
 
 // deleteAccount asks the user to type the name of an account, and then deletes the account.
-func (v *visit) deleteAccount(name string) error {
-	q := question{
-		Crumbs: []crumb{{"Users", accountsRoot}, {"Delete", v.r.URL.Path}}, Title: "Delete the user " + name + "?",
+func (pr *pageRequest) deleteAccount(name string) error {
+	q := confirmationPage{
+		Crumbs: []breadcrumb{{"Users", accountsRoot}, {"Delete", pr.r.URL.Path}}, Title: "Delete the user " + name + "?",
 		Warning: "This cannot be undone.",
 		Lines:   []string{"The user's roles, personal tokens and join tokens are also deleted. Images are kept."},
-		Label:   "Type the name to confirm", Typed: strings.TrimSpace(v.r.PostForm.Get("typed")), Button: "Delete user",
-		Danger: true, Back: accountsRoot, Hidden: []hidden{{"name", name}},
+		Label:   "Type the name to confirm", Typed: strings.TrimSpace(pr.r.PostForm.Get("typed")), Button: "Delete user",
+		Danger: true, Back: accountsRoot, Hidden: []hiddenField{{"name", name}},
 	}
-	users, err := v.Operator.Users(v.r.Context())
+	users, err := pr.Operator.Users(pr.r.Context())
 	if err != nil {
 		return err
 	}
@@ -174,16 +174,16 @@ func (v *visit) deleteAccount(name string) error {
 		q.Lines = append(q.Lines, "The user can log in again if the directory allows it. "+
 			"To prevent that, disable the user instead.")
 	}
-	if v.r.Method != http.MethodPost {
-		return v.ask("accounts", q)
+	if pr.r.Method != http.MethodPost {
+		return pr.confirm("accounts", q)
 	}
 	if q.Typed != name {
 		q.Error = "The name is " + name + "."
-		return v.ask("accounts", q)
+		return pr.confirm("accounts", q)
 	}
-	deleted, err := v.control().DeleteUser(v.r.Context(), name)
+	deleted, err := pr.apiClient().DeleteUser(pr.r.Context(), name)
 	if err != nil {
-		return v.askAgain("accounts", q, err)
+		return pr.confirmAgain("accounts", q, err)
 	}
-	return v.accountChanged("The user "+name+" was deleted.", deleted.Revoked, deleted.Warnings)
+	return pr.accountChanged("The user "+name+" was deleted.", deleted.Revoked, deleted.Warnings)
 }

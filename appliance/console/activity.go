@@ -22,7 +22,7 @@ type activityPage struct {
 	activityFilter
 
 	Admin       bool
-	Rows        []activity
+	Rows        []activityRow
 	First, Next string
 	CSV, JSON   string // the URLs from which the list can be downloaded
 }
@@ -33,8 +33,8 @@ type activityFilter struct {
 	From, To   string // dates such as 2026-12-31; "" means no limit
 }
 
-// An activity is a row of the list.
-type activity struct {
+// An activityRow is a row of the list.
+type activityRow struct {
 	api.Activity
 
 	What   string
@@ -43,18 +43,18 @@ type activity struct {
 }
 
 // activitySection lists the successful and the refused actions that the reader may see.
-func (v *visit) activitySection(rest string) error {
+func (pr *pageRequest) activitySection(rest string) error {
 	if rest != "" {
 		return meta.ErrNotFound
 	}
-	q := v.r.URL.Query()
-	f := activityFilter{Query: v.searched(q.Get("q")), Act: q.Get("act"), From: q.Get("from"), To: q.Get("to")}
+	q := pr.r.URL.Query()
+	f := activityFilter{Query: pr.searchTerm(q.Get("q")), Act: q.Get("act"), From: q.Get("from"), To: q.Get("to")}
 	if format := q.Get("format"); format != "" {
-		return v.downloadActivities(f, format)
+		return pr.downloadActivities(f, format)
 	}
-	p := activityPage{activityFilter: f, Admin: v.viewer.Admin}
+	p := activityPage{activityFilter: f, Admin: pr.viewer.Admin}
 	var err error
-	if p.Rows, err = v.activities(f, q.Get("after"), rowsMax+1); err != nil {
+	if p.Rows, err = pr.activities(f, q.Get("after"), rowsMax+1); err != nil {
 		return err
 	}
 	after := ""
@@ -62,19 +62,19 @@ func (v *visit) activitySection(rest string) error {
 		p.Rows = p.Rows[:rowsMax]
 		after = p.Rows[rowsMax-1].Time.Format(time.RFC3339Nano)
 	}
-	p.First, p.Next = pages(v.r.URL, after)
+	p.First, p.Next = pages(pr.r.URL, after)
 	q.Del("after")
 	q.Set("format", formatCSV)
 	p.CSV = "?" + q.Encode()
 	q.Set("format", formatJSON)
 	p.JSON = "?" + q.Encode()
-	return v.show(http.StatusOK, "activity.html", "Activity", "activity", p)
+	return pr.show(http.StatusOK, "activity.html", "Activity", "activity", p)
 }
 
 // activities returns up to most activities that match the filter, the newest first. If after is not empty, it returns
 // only activities that are older than this time.
-func (v *visit) activities(f activityFilter, after string, most int) (rows []activity, err error) {
-	all, err := v.Activities()
+func (pr *pageRequest) activities(f activityFilter, after string, most int) (rows []activityRow, err error) {
+	all, err := pr.Activities()
 	if err != nil {
 		return nil, err
 	}
@@ -85,11 +85,11 @@ func (v *visit) activities(f activityFilter, after string, most int) (rows []act
 		if after != "" && !a.Time.Before(until) || !f.covers(a.Time) || !matchesAct(a, f.Act) {
 			continue
 		}
-		row := describe(a, summary)
+		row := activityRowOf(a, summary)
 		if !strings.Contains(strings.ToLower(row.Who+" "+row.Object), strings.ToLower(f.Query)) {
 			continue
 		}
-		sees, err := v.seesActivity(a, pushes)
+		sees, err := pr.seesActivity(a, pushes)
 		if err != nil {
 			return nil, err
 		}
@@ -115,21 +115,21 @@ func (f activityFilter) Filtered() bool { return f != activityFilter{} }
 // seesActivity reports whether the reader may see an activity. Administrators see all activities. Other users see their
 // own, and the successful ones in repositories to which they may push. They see failed ones there, and those of
 // an earlier project, only if they manage the team. pushes caches the permission for each repository.
-func (v *visit) seesActivity(a api.Activity, pushes map[meta.RepoName]bool) (bool, error) {
+func (pr *pageRequest) seesActivity(a api.Activity, pushes map[meta.RepoName]bool) (bool, error) {
 	switch {
-	case v.viewer.Admin:
+	case pr.viewer.Admin:
 		return true, nil
 	case a.Act == "login": // the name in a login attempt is not verified
 		return false, nil
-	case a.Who == v.who.String() && !a.Time.Before(v.who.Since): // an earlier account may have had this name
+	case a.Who == pr.who.String() && !a.Time.Before(pr.who.Since): // an earlier account may have had this name
 		return true, nil
-	case a.Repository == "" || (!a.Done() || a.Former) && !v.who.Delegates(a.Repository.Namespace()):
+	case a.Repository == "" || (!a.Done() || a.Former) && !pr.who.Delegates(a.Repository.Namespace()):
 		return false, nil
 	}
 	may, known := pushes[a.Repository]
 	if !known {
 		var err error
-		if may, err = v.allowed(auth.Push, a.Repository); err != nil {
+		if may, err = pr.allowed(auth.Push, a.Repository); err != nil {
 			return false, err
 		}
 		pushes[a.Repository] = may
@@ -152,9 +152,9 @@ func matchesAct(a api.Activity, kind string) bool {
 	return true
 }
 
-// describe returns the row for an activity. summary returns the description of a request to the control API.
-func describe(a api.Activity, summary func(string) string) activity {
-	row := activity{Activity: a, What: a.Act}
+// activityRowOf returns the row for an activity. summary returns the description of a request to the control API.
+func activityRowOf(a api.Activity, summary func(string) string) activityRow {
+	row := activityRow{Activity: a, What: a.Act}
 	for _, known := range []struct{ act, did, tried string }{
 		{"push", "Pushed", "Push"},
 		{"delete", "Deleted", "Delete"},
@@ -201,7 +201,7 @@ func describe(a api.Activity, summary func(string) string) activity {
 }
 
 // Outcome returns the reason why an activity had no effect.
-func (a activity) Outcome() string {
+func (a activityRow) Outcome() string {
 	text := map[string]string{"denied": "Not permitted", "refused": "Denied"}[a.Result]
 	if text == "" {
 		text = "Failed"
@@ -213,7 +213,7 @@ func (a activity) Outcome() string {
 }
 
 // Search returns the field that filters the list.
-func (p activityPage) Search() search { return search{p.Query, "Repository, tag or user"} }
+func (p activityPage) Search() searchField { return searchField{p.Query, "Repository, tag or user"} }
 
 // Says returns the number of listed activities, as text.
 func (p activityPage) Says() string {

@@ -10,28 +10,28 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A chart describes a Helm chart. Its README is shown as plain text, so that it can neither run nor load anything.
-type chart struct {
+// A helmChart describes a Helm chart. Its README is shown as plain text, so that it can neither run nor load anything.
+type helmChart struct {
 	catalog.Chart
 
-	Files      []document
+	Files      []imageDocument
 	Incomplete bool // a part of the chart cannot be read
 }
 
-func (v *visit) chart(repo meta.RepoName, d digest.Digest) *chart {
-	read, err := v.Catalog.Chart(v.r.Context(), v.viewer, repo, d)
+func (pr *pageRequest) chart(repo meta.RepoName, d digest.Digest) *helmChart {
+	read, err := pr.Catalog.Chart(pr.r.Context(), pr.viewer, repo, d)
 	if err != nil { // the rest of the page is still useful
-		v.Log.DebugContext(v.r.Context(), "cannot read chart", "repo", repo, "digest", d, "err", err)
+		pr.Log.DebugContext(pr.r.Context(), "cannot read chart", "repo", repo, "digest", d, "err", err)
 	}
-	c := &chart{Chart: read, Incomplete: err != nil}
+	c := &helmChart{Chart: read, Incomplete: err != nil}
 	c.add("README", read.README)
 	c.add("values.yaml", read.Values)
 	return c
 }
 
-func (c *chart) add(name string, f catalog.ChartFile) {
+func (c *helmChart) add(name string, f catalog.ChartFile) {
 	if f.Text != "" {
 		text := strings.ToValidUTF8(strings.ReplaceAll(f.Text, "\r\n", "\n"), "")
-		c.Files = append(c.Files, document{name, plain.Visible(text), f.Cut})
+		c.Files = append(c.Files, imageDocument{name, plain.Visible(text), f.Cut})
 	}
 }

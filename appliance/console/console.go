@@ -83,7 +83,7 @@ type console struct {
 	Config
 	next  http.Handler
 	pages func() *template.Template // parsed on first use, so an unused console costs nothing
-	files func() *files             // compressed on first use
+	files func() *staticFiles       // compressed on first use
 	turns chan struct{}             // a semaphore with one token for each page being rendered
 }
 
@@ -96,7 +96,7 @@ func Handler(cfg Config, next http.Handler) http.Handler {
 		cfg.Now = time.Now
 	}
 	return &console{
-		Config: cfg, next: next, pages: sync.OnceValue(parsePages), files: sync.OnceValue(readFiles),
+		Config: cfg, next: next, pages: sync.OnceValue(parsePages), files: sync.OnceValue(readStaticFiles),
 		turns: make(chan struct{}, pagesMax),
 	}
 }
@@ -113,14 +113,14 @@ func (c *console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.HasPrefix(path, filesRoot) && reads:
 		c.files().serve(w, r)
 	case strings.HasPrefix(path, root):
-		c.visit(w, r)
+		c.serveRequest(w, r)
 	default:
 		c.next.ServeHTTP(w, r)
 	}
 }
 
-// A visit holds the state of one request to the console.
-type visit struct {
+// A pageRequest holds the state of one request to the console.
+type pageRequest struct {
 	*console
 	w      http.ResponseWriter
 	r      *http.Request // carries the credentials of the session
@@ -128,14 +128,14 @@ type visit struct {
 	secure bool          // true only if the browser is known to use https
 	who    *auth.Principal
 	viewer api.Viewer
-	shown  *result // the result of this visit's own form, if it is too long for a cookie
+	shown  *formResult // the result of this request's own form, if it is too long for a cookie
 }
 
 // policy is the Content-Security-Policy. Pages may load only files of the console, and no site may frame them.
 const policy = "default-src 'none'; style-src 'self'; font-src 'self'; img-src 'self'; script-src 'self'; " +
 	"connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
-func (c *console) visit(w http.ResponseWriter, r *http.Request) {
+func (c *console) serveRequest(w http.ResponseWriter, r *http.Request) {
 	head := w.Header()
 	head.Set("Content-Security-Policy", policy)
 	head.Set("X-Content-Type-Options", "nosniff")
@@ -147,13 +147,13 @@ func (c *console) visit(w http.ResponseWriter, r *http.Request) {
 	}
 	r, cancel := withTimeout(r, limit)
 	defer cancel()
-	v := &visit{console: c, w: w, r: r.WithContext(outcome.WithWarnings(r.Context()))}
+	v := &pageRequest{console: c, w: w, r: r.WithContext(outcome.WithWarnings(r.Context()))}
 	at, known := c.Authority.Address(r)
 	v.at, v.secure = at, known && at.Scheme == "https"
 	err := v.resume()
 	if refused := c.Authority.CheckSender(r); refused != nil {
 		err = refused
-	} else if err == nil || v.public() {
+	} else if err == nil || v.isPublic() {
 		err = v.serve()
 	}
 	if err != nil {
@@ -167,70 +167,72 @@ func withTimeout(r *http.Request, d time.Duration) (*http.Request, context.Cance
 	return r.WithContext(ctx), cancel
 }
 
-// public reports whether the request is served even if its session has expired or cannot be checked.
-func (v *visit) public() bool { return isSignIn(v.r.URL.Path) || v.r.Method == http.MethodPost }
+// isPublic reports whether the request is served even if its session has expired or cannot be checked.
+func (pr *pageRequest) isPublic() bool {
+	return isSignIn(pr.r.URL.Path) || pr.r.Method == http.MethodPost
+}
 
-func (v *visit) serve() error {
-	path := strings.TrimPrefix(v.r.URL.Path, root)
-	switch v.r.Method {
+func (pr *pageRequest) serve() error {
+	path := strings.TrimPrefix(pr.r.URL.Path, root)
+	switch pr.r.Method {
 	case http.MethodGet, http.MethodHead:
 	case http.MethodPost:
-		return v.post(path)
+		return pr.post(path)
 	default:
-		v.w.Header().Set("Allow", "GET, HEAD, POST")
+		pr.w.Header().Set("Allow", "GET, HEAD, POST")
 		return errMethod
 	}
 	if path == "signin" {
-		return v.signIn(http.StatusOK, signInPage{To: safeRedirectPath(v.r.URL.Query().Get("to"))})
+		return pr.signIn(http.StatusOK, signInPage{To: safeRedirectPath(pr.r.URL.Query().Get("to"))})
 	}
 	if server, is := strings.CutPrefix(path, "signin/"); is {
-		return v.signInAt(server)
+		return pr.signInAt(server)
 	}
 	if _, rest, err := sectionOf(path + "/"); err == nil && rest == "" && path != "" { // the trailing slash is missing
-		to := url.URL{Path: root + path + "/", RawQuery: v.r.URL.RawQuery}
-		http.Redirect(v.w, v.r, to.String(), http.StatusMovedPermanently)
+		to := url.URL{Path: root + path + "/", RawQuery: pr.r.URL.RawQuery}
+		http.Redirect(pr.w, pr.r, to.String(), http.StatusMovedPermanently)
 		return nil
 	}
-	s, rest, err := v.section(path)
+	s, rest, err := pr.section(path)
 	if err != nil {
 		return err
 	}
-	leave, err := v.waitForRenderSlot()
+	leave, err := pr.waitForRenderSlot()
 	if err != nil {
 		return err
 	}
 	defer leave()
-	return s.show(v, rest)
+	return s.show(pr, rest)
 }
 
 // section returns the section for a path if the reader may open it, and the rest of the path.
-func (v *visit) section(path string) (s section, rest string, err error) {
-	if v.viewer, err = v.View(v.r); err != nil {
+func (pr *pageRequest) section(path string) (s section, rest string, err error) {
+	if pr.viewer, err = pr.View(pr.r); err != nil {
 		return s, "", err
 	}
 	if s, rest, err = sectionOf(path); err == nil {
-		err = v.enter(s)
+		err = pr.checkSectionAccess(s)
 	}
 	return s, rest, err
 }
 
 // waitForRenderSlot waits until fewer than pagesMax pages are being rendered, or returns errBusy after pageWait. If it
 // succeeds, the caller must call leave when the page is done.
-func (v *visit) waitForRenderSlot() (leave func(), err error) {
+func (pr *pageRequest) waitForRenderSlot() (leave func(), err error) {
 	wait := time.NewTimer(pageWait)
 	defer wait.Stop()
 	select {
-	case v.turns <- struct{}{}:
-		return func() { <-v.turns }, nil
+	case pr.turns <- struct{}{}:
+		return func() { <-pr.turns }, nil
 	case <-wait.C:
 		return nil, errBusy
-	case <-v.r.Context().Done():
-		return nil, v.r.Context().Err()
+	case <-pr.r.Context().Done():
+		return nil, pr.r.Context().Err()
 	}
 }
 
-// A shell holds the data that all pages share, and the page itself.
-type shell struct {
+// A pageLayout holds the data that all pages share, and the page itself.
+type pageLayout struct {
 	Title string // the title of the browser window
 	Host  string // the registry's host, as in image names
 	Theme string // the CSS class of the chosen theme; "" follows the system
@@ -245,31 +247,31 @@ type shell struct {
 	CA      bool
 	Page    any
 
-	Result *result // the result of the last form, or nil
-	Stuck  string  // the reason why changes are impossible now, or ""
+	Result *formResult // the result of the last form, or nil
+	Stuck  string      // the reason why changes are impossible now, or ""
 }
 
 // show renders the template name into a buffer and then sends it, so that an error never leaves half a page. here
 // is the key of the current section in the menu.
-func (v *visit) show(status int, name, title, here string, page any) error {
-	s := shell{
-		Title: title, Host: v.at.Host, Theme: v.theme(), Files: v.files().path, Menu: v.menu(here),
-		Back: v.currentURL(), CA: v.CA, Page: page, Result: v.result(),
+func (pr *pageRequest) show(status int, name, title, here string, page any) error {
+	s := pageLayout{
+		Title: title, Host: pr.at.Host, Theme: pr.theme(), Files: pr.files().path, Menu: pr.menu(here),
+		Back: pr.currentURL(), CA: pr.CA, Page: page, Result: pr.result(),
 	}
-	if !v.anonymous() {
-		s.User = v.who.String()
-		s.Person = v.who.IsUser()
-		s.Account = v.who.HasAccount()
+	if !pr.anonymous() {
+		s.User = pr.who.String()
+		s.Person = pr.who.IsUser()
+		s.Account = pr.who.HasAccount()
 	}
-	if err := v.Changeable(); err != nil {
+	if err := pr.Changeable(); err != nil {
 		s.Stuck = inWords(err)
 	}
 	var b bytes.Buffer
-	if err := v.pages().ExecuteTemplate(&b, name, s); err != nil {
+	if err := pr.pages().ExecuteTemplate(&b, name, s); err != nil {
 		return err
 	}
-	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	v.w.WriteHeader(status)
-	_, _ = b.WriteTo(v.w) // fails only if the browser has disconnected
+	pr.w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	pr.w.WriteHeader(status)
+	_, _ = b.WriteTo(pr.w) // fails only if the browser has disconnected
 	return nil
 }

@@ -21,8 +21,8 @@ const (
 )
 
 // chosenImages returns the tags and digests in the form as image names for the control API.
-func (v *visit) chosenImages(repo meta.RepoName) (names []string, err error) {
-	form := v.r.PostForm
+func (pr *pageRequest) chosenImages(repo meta.RepoName) (names []string, err error) {
+	form := pr.r.PostForm
 	for _, tag := range append(strings.Fields(form.Get("tags")), form["tag"]...) {
 		if _, err := meta.ParseTag(tag); err != nil { // a pattern would delete more than was chosen
 			return nil, errForm
@@ -39,43 +39,43 @@ func (v *visit) chosenImages(repo meta.RepoName) (names []string, err error) {
 }
 
 // deleteChosen deletes the tags and the untagged images that the user has selected in a list.
-func (v *visit) deleteChosen(repo meta.RepoName) error {
-	names, err := v.chosenImages(repo)
+func (pr *pageRequest) deleteChosen(repo meta.RepoName) error {
+	names, err := pr.chosenImages(repo)
 	if err != nil {
 		return err
 	}
 	if len(names) == 0 {
-		return v.done(v.returnURL(), result{Sign: "warn", Title: "No image was selected."})
+		return pr.redirectWithResult(pr.returnURL(), formResult{Sign: "warn", Title: "No image was selected."})
 	}
-	return v.delete(repo, names, v.returnURL())
+	return pr.delete(repo, names, pr.returnURL())
 }
 
 // delete deletes images of a repository, and redirects to the page to. If the user may restore the images, the result
 // has an undo button.
-func (v *visit) delete(repo meta.RepoName, names []string, to string) error {
-	report, err := v.control().DeleteImages(v.r.Context(), api.ImagesRequest{Images: names}, func(api.ImagesReport) {})
+func (pr *pageRequest) delete(repo meta.RepoName, names []string, to string) error {
+	report, err := pr.apiClient().DeleteImages(pr.r.Context(), api.ImagesRequest{Images: names}, func(api.ImagesReport) {})
 	if err != nil {
 		return err
 	}
 	if len(report.Images) == 0 {
-		if err := v.permitted(auth.Delete, repo); err != nil {
+		if err := pr.checkAllowed(auth.Delete, repo); err != nil {
 			return err
 		}
 	}
-	r := result{Sign: "ok", Title: changed(report, "deleted"), Lines: refusalLines(report.Refused)}
+	r := formResult{Sign: "ok", Title: changed(report, "deleted"), Lines: refusalLines(report.Refused)}
 	if len(report.Images) == 0 {
 		r.Sign = "warn"
-		return v.done(to, r)
+		return pr.redirectWithResult(to, r)
 	}
-	if may, err := v.allowed(auth.Pull|auth.Push, repo); err != nil || !may {
-		return v.done(to, r)
+	if may, err := pr.allowed(auth.Pull|auth.Push, repo); err != nil || !may {
+		return pr.redirectWithResult(to, r)
 	}
 	r.Lines = append([]string{"You can restore this until " + clock(report.Until) + "."}, r.Lines...)
-	all, err := v.Operator.DeletedImages(v.r, repo)
+	all, err := pr.Operator.DeletedImages(pr.r, repo)
 	if err == nil { // without the button, the user can still restore them on the page Deleted
-		r.Undo = undoOf(all, report)
+		r.Undo = undoFormOf(all, report)
 	}
-	return v.done(to, r)
+	return pr.redirectWithResult(to, r)
 }
 
 // changed returns a sentence about the images in the report. how is "deleted" or "restored".
@@ -103,9 +103,9 @@ func refusalLines(all []api.RefusedImage) (lines []string) {
 	return lines
 }
 
-// undoOf returns the form that restores the images in the report. The form holds the time range of the deletion,
+// undoFormOf returns the form that restores the images in the report. The form holds the time range of the deletion,
 // because the names of a thousand tags do not fit into a cookie.
-func undoOf(all []meta.Deleted, report api.ImagesReport) *undo {
+func undoFormOf(all []meta.Deleted, report api.ImagesReport) *undoForm {
 	gone := map[string]bool{}
 	for _, i := range report.Images {
 		gone[i.Digest.String()] = len(i.Tags) == 0
@@ -113,7 +113,7 @@ func undoOf(all []meta.Deleted, report api.ImagesReport) *undo {
 			gone[string(t)] = true
 		}
 	}
-	u := &undo{Path: imagesRoot + string(report.Images[0].Repository) + "/-/undo"}
+	u := &undoForm{Path: imagesRoot + string(report.Images[0].Repository) + "/-/undo"}
 	for _, d := range all { // the newest come first
 		names := []string{string(d.Tag)}
 		if d.Tag == "" {
@@ -139,23 +139,24 @@ func tagTexts(tags []meta.Tag) []string {
 	return texts
 }
 
-// askMatching asks for confirmation before the tags that match a search are deleted. It lists the first of them.
-func (v *visit) askMatching(repo meta.RepoName) error {
-	if err := v.permitted(auth.Delete, repo); err != nil {
+// confirmDeleteMatching asks for confirmation before the tags that match a search are deleted. It lists the first of
+// them.
+func (pr *pageRequest) confirmDeleteMatching(repo meta.RepoName) error {
+	if err := pr.checkAllowed(auth.Delete, repo); err != nil {
 		return err
 	}
-	query := v.searched(v.r.URL.Query().Get("q"))
-	tags, more, err := v.Catalog.TagNames(v.r.Context(), v.viewer, repo, catalog.Containing(query), matchingMax)
+	query := pr.searchTerm(pr.r.URL.Query().Get("q"))
+	tags, more, err := pr.Catalog.TagNames(pr.r.Context(), pr.viewer, repo, catalog.Containing(query), matchingMax)
 	if err != nil {
 		return err
 	}
 	names := tagTexts(tags)
-	q := question{
-		Crumbs: append(crumbsOf(repo), crumb{"Delete", v.r.URL.Path}), Danger: true,
+	q := confirmationPage{
+		Crumbs: append(breadcrumbsOf(repo), breadcrumb{"Delete", pr.r.URL.Path}), Danger: true,
 		Title: "Delete " + many(len(tags), "tag", "tags") + " of " + string(repo) + "?",
 		Lines: []string{"All of them contain “" + query + "”.", "You can restore them afterwards."},
 		Names: names[:min(len(names), shownMax)], Button: "Delete tags", Back: imagesRoot + string(repo),
-		Hidden: []hidden{{"tags", strings.Join(names, " ")}, {"to", imagesRoot + string(repo)}},
+		Hidden: []hiddenField{{"tags", strings.Join(names, " ")}, {"to", imagesRoot + string(repo)}},
 	}
 	if rest := len(names) - shownMax; rest > 0 {
 		q.Names = append(slices.Clip(q.Names), fmt.Sprintf("and %d more", rest))
@@ -163,24 +164,25 @@ func (v *visit) askMatching(repo meta.RepoName) error {
 	if more {
 		q.Lines = append(q.Lines, "More tags match. Repeat the search to delete them.")
 	}
-	return v.ask("images", q)
+	return pr.confirm("images", q)
 }
 
 // deleteRepository asks the user to type the name of a repository, and then deletes all its images.
-func (v *visit) deleteRepository(repo meta.RepoName) error {
-	typed := strings.TrimSpace(v.r.PostForm.Get("typed"))
+func (pr *pageRequest) deleteRepository(repo meta.RepoName) error {
+	typed := strings.TrimSpace(pr.r.PostForm.Get("typed"))
 	if typed == string(repo) {
-		return v.delete(repo, []string{string(repo)}, imagesRoot)
+		return pr.delete(repo, []string{string(repo)}, imagesRoot)
 	}
-	if err := v.permitted(auth.Delete, repo); err != nil {
+	if err := pr.checkAllowed(auth.Delete, repo); err != nil {
 		return err
 	}
-	own, err := v.usage(repo)
+	own, err := pr.usage(repo)
 	if err != nil {
 		return err
 	}
-	q := question{
-		Crumbs: append(crumbsOf(repo), crumb{"Delete", v.r.URL.Path}), Title: "Delete the repository " + string(repo) + "?",
+	q := confirmationPage{
+		Crumbs: append(breadcrumbsOf(repo), breadcrumb{"Delete", pr.r.URL.Path}),
+		Title:  "Delete the repository " + string(repo) + "?",
 		Lines: []string{
 			"It has " + many(own.Tags, "tag", "tags") + " and " + human.Size(own.Bytes) + ".",
 			"You can restore it afterwards. Images that are protected or in use are kept.",
@@ -191,27 +193,27 @@ func (v *visit) deleteRepository(repo meta.RepoName) error {
 	if typed != "" {
 		q.Error = "The name is " + string(repo) + "."
 	}
-	return v.ask("images", q)
+	return pr.confirm("images", q)
 }
 
 // undo restores the images that the user has deleted from a repository within the time range in the form.
-func (v *visit) undo(repo meta.RepoName) error {
-	if err := v.permitted(auth.Pull|auth.Push, repo); err != nil {
+func (pr *pageRequest) undo(repo meta.RepoName) error {
+	if err := pr.checkAllowed(auth.Pull|auth.Push, repo); err != nil {
 		return err
 	}
-	all, err := v.Operator.DeletedImages(v.r, repo)
+	all, err := pr.Operator.DeletedImages(pr.r, repo)
 	if err != nil {
 		return err
 	}
-	from := milliseconds(v.r.PostForm.Get("from"))
-	until := milliseconds(v.r.PostForm.Get("until"))
+	from := milliseconds(pr.r.PostForm.Get("from"))
+	until := milliseconds(pr.r.PostForm.Get("until"))
 	var names []string
 	for _, d := range all {
-		if d.Actor == v.who.String() && !d.Part && !d.Time.Before(from) && !d.Time.After(until) {
+		if d.Actor == pr.who.String() && !d.Part && !d.Time.Before(from) && !d.Time.After(until) {
 			names = append(names, namesOf(d)...)
 		}
 	}
-	return v.restore(names, v.returnURL())
+	return pr.restore(names, pr.returnURL())
 }
 
 // milliseconds parses a Unix time in milliseconds. It returns the zero time if the text is not a number.
@@ -240,24 +242,25 @@ func namesOf(d meta.Deleted) (names []string) {
 }
 
 // restore restores images, and redirects to the page to. The result lists the images that were refused.
-func (v *visit) restore(names []string, to string) error {
+func (pr *pageRequest) restore(names []string, to string) error {
 	if len(names) == 0 {
-		return v.done(to, result{Sign: "warn", Title: "There is nothing to restore any more."})
+		return pr.redirectWithResult(to, formResult{Sign: "warn", Title: "There is nothing to restore any more."})
 	}
-	report, err := v.control().UndeleteImages(v.r.Context(), api.ImagesRequest{Images: names}, func(api.ImagesReport) {})
+	report, err := pr.apiClient().UndeleteImages(pr.r.Context(), api.ImagesRequest{Images: names},
+		func(api.ImagesReport) {})
 	if err != nil {
 		return err
 	}
 	if len(report.Images) == 0 {
-		if err := v.permitted(auth.Pull|auth.Push, repoOf(names[0])); err != nil {
+		if err := pr.checkAllowed(auth.Pull|auth.Push, repoOf(names[0])); err != nil {
 			return err
 		}
 	}
-	r := result{Sign: "ok", Title: changed(report, "restored"), Lines: refusalLines(report.Refused)}
+	r := formResult{Sign: "ok", Title: changed(report, "restored"), Lines: refusalLines(report.Refused)}
 	if len(report.Refused) > 0 {
 		r.Sign = "warn"
 	}
-	return v.done(to, r)
+	return pr.redirectWithResult(to, r)
 }
 
 // repoOf returns the repository in the name of an image.

@@ -21,7 +21,7 @@ type deletedPage struct {
 }
 
 // Search returns the field that filters the list.
-func (p deletedPage) Search() search { return search{p.Query, "Repository or tag"} }
+func (p deletedPage) Search() searchField { return searchField{p.Query, "Repository or tag"} }
 
 // A deletedList lists the images that can be restored, the newest first. It omits the children of an index, because
 // they are restored with the index.
@@ -54,7 +54,7 @@ func (r deletedRow) Name() string {
 }
 
 // Choice returns the checkbox of the row.
-func (r deletedRow) Choice() choice { return choice{"what", r.Value, r.Name()} }
+func (r deletedRow) Choice() rowCheckbox { return rowCheckbox{"what", r.Value, r.Name()} }
 
 // Why returns the reason for the deletion.
 func (r deletedRow) Why() string {
@@ -78,34 +78,34 @@ func (l deletedList) Says() string {
 }
 
 // deletedList returns the images that the reader may restore in a repository, or in all repositories if repo is "".
-func (v *visit) deletedList(repo meta.RepoName) (l deletedList, err error) {
-	all, err := v.Operator.DeletedImages(v.r, repo)
+func (pr *pageRequest) deletedList(repo meta.RepoName) (l deletedList, err error) {
+	all, err := pr.Operator.DeletedImages(pr.r, repo)
 	if err != nil {
 		return l, err
 	}
-	q := v.r.URL.Query()
-	query := strings.Trim(v.searched(q.Get("q")), "*")
+	q := pr.r.URL.Query()
+	query := strings.Trim(pr.searchTerm(q.Get("q")), "*")
 	mine := repo == "" && q.Get("by") == "me"
 	may := map[meta.RepoName]bool{}
 	var rows []deletedRow
 	for _, d := range all {
 		allowed, asked := may[d.Repo]
 		if !asked {
-			if allowed, err = v.allowed(auth.Pull|auth.Push, d.Repo); err != nil {
+			if allowed, err = pr.allowed(auth.Pull|auth.Push, d.Repo); err != nil {
 				return l, err
 			}
 			may[d.Repo] = allowed
 		}
 		r := deletedRow{d, strings.Join(namesOf(d), " ")}
-		if allowed && !d.Part && (!mine || d.Actor == v.who.String()) &&
+		if allowed && !d.Part && (!mine || d.Actor == pr.who.String()) &&
 			(repo != "" || query == "" || meta.MatchGlob("*"+query+"*", r.Value)) {
 			rows = append(rows, r)
 		}
 	}
 	l.Count = len(rows)
 	l.page(rows, q.Get("after"))
-	l.First, l.Next = pages(v.r.URL, l.Next)
-	l.Back = safeRedirectPath(v.r.URL.RequestURI())
+	l.First, l.Next = pages(pr.r.URL, l.Next)
+	l.Back = safeRedirectPath(pr.r.URL.RequestURI())
 	return l, nil
 }
 
@@ -129,32 +129,32 @@ func (l *deletedList) page(rows []deletedRow, after string) {
 	}
 }
 
-func (v *visit) deletedSection(rest string) error {
+func (pr *pageRequest) deletedSection(rest string) error {
 	if rest != "" {
 		return meta.ErrNotFound
 	}
-	list, err := v.deletedList("")
+	list, err := pr.deletedList("")
 	if err != nil {
 		return err
 	}
-	q := v.r.URL.Query()
-	return v.show(200, "deleted.html", "Deleted", "deleted", deletedPage{
-		Query: v.searched(q.Get("q")), Mine: q.Get("by") == "me", List: list, Admin: v.viewer.Admin,
+	q := pr.r.URL.Query()
+	return pr.show(200, "deleted.html", "Deleted", "deleted", deletedPage{
+		Query: pr.searchTerm(q.Get("q")), Mine: q.Get("by") == "me", List: list, Admin: pr.viewer.Admin,
 	})
 }
 
 // restoreChosen restores the images that the user has selected in a list of deleted images.
-func (v *visit) restoreChosen(rest string) error {
+func (pr *pageRequest) restoreChosen(rest string) error {
 	if rest != "-/restore" {
 		return errMethod
 	}
-	chosen := v.r.PostForm["what"]
-	if one := v.r.PostForm.Get("one"); one != "" {
+	chosen := pr.r.PostForm["what"]
+	if one := pr.r.PostForm.Get("one"); one != "" {
 		chosen = []string{one}
 	}
 	names := strings.Fields(strings.Join(chosen, " "))
 	if len(names) == 0 {
-		return v.done(v.returnURL(), result{Sign: "warn", Title: "No image was selected."})
+		return pr.redirectWithResult(pr.returnURL(), formResult{Sign: "warn", Title: "No image was selected."})
 	}
-	return v.restore(names, v.returnURL())
+	return pr.restore(names, pr.returnURL())
 }

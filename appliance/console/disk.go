@@ -6,8 +6,8 @@ import (
 	"skerry.dev/skerry/appliance/api"
 )
 
-// A disk describes the disk usage of a node.
-type disk struct {
+// A diskUsage describes the disk usage of a node.
+type diskUsage struct {
 	Node  string
 	Used  string // in percent
 	Total int64
@@ -21,8 +21,8 @@ type diskLine struct {
 	Bytes       int64
 }
 
-// diskOf prepares the figures of skerry disk for display.
-func diskOf(u api.DiskUsage) *disk {
+// diskUsageOf prepares the figures of skerry disk for display.
+func diskUsageOf(u api.DiskUsage) *diskUsage {
 	lines := []diskLine{{"sk-own", "Layer replicas", u.Blobs}}
 	if u.ImagesHere {
 		lines = []diskLine{
@@ -35,15 +35,15 @@ func diskOf(u api.DiskUsage) *disk {
 		diskLine{"sk-wait", "Uploads, metadata, log and reserve", u.Uploads + u.Quarantine + u.Metadata + u.Log + u.Reserve},
 		diskLine{"sk-other", "Other files", u.Other},
 	)
-	d := &disk{Node: u.Node, Used: humanPercent(percent(u.Total-u.Free, u.Total)), Total: u.Total}
-	var shares []share
+	d := &diskUsage{Node: u.Node, Used: humanPercent(percent(u.Total-u.Free, u.Total)), Total: u.Total}
+	var shares []barValue
 	var says []string
 	for _, l := range lines {
 		if l.Bytes == 0 && l.Class != "sk-own" {
 			continue
 		}
 		d.Lines = append(d.Lines, l)
-		shares = append(shares, share{l.Class, l.Bytes})
+		shares = append(shares, barValue{l.Class, l.Bytes})
 		says = append(says, l.Name+" "+humanPercent(percent(l.Bytes, u.Total)))
 	}
 	if u.FreeUnknown {

@@ -23,12 +23,12 @@ const (
 
 // A diskPage shows the disk usage, and the ways to free space.
 type diskPage struct {
-	*disk
+	*diskUsage
 	About   string
 	Kinds   []diskKind
 	Largest []api.Repository
-	Facts   []fact
-	Steps   []fact // the thresholds of disk usage, each with its effect
+	Facts   []statistic
+	Steps   []statistic // the thresholds of disk usage, each with its effect
 	Jobs    []jobState
 	Time    time.Time
 }
@@ -39,53 +39,55 @@ type diskKind struct {
 
 	Room  string // how space of this kind is freed
 	Frees int64  // the most bytes that can be freed; 0 if unknown
-	Link  *crumb
-	Offer *offer
+	Link  *breadcrumb
+	Offer *formButton
 }
 
 // Alone reports whether this disk has all images.
 func (p diskPage) Alone() bool { return len(p.Kinds) > imageKinds }
 
 // Collect returns the button that collects garbage.
-func (p diskPage) Collect() offer { return offer{diskRoot, "collect", "Collect garbage now", false} }
+func (p diskPage) Collect() formButton {
+	return formButton{diskRoot, "collect", "Collect garbage now", false}
+}
 
 // diskSection shows the disk.
-func (v *visit) diskSection(rest string) error {
+func (pr *pageRequest) diskSection(rest string) error {
 	if rest != "" {
 		return meta.ErrNotFound
 	}
-	ctx := v.r.Context()
-	s, err := v.Operator.Status(ctx)
+	ctx := pr.r.Context()
+	s, err := pr.Operator.Status(ctx)
 	if err = cmp.Or(err, s.Incomplete()); err != nil {
 		return err
 	}
-	members, err := v.Operator.Members(ctx)
+	members, err := pr.Operator.Members(ctx)
 	if err != nil {
 		return err
 	}
-	usage, err := v.Catalog.DiskUsage(ctx, v.viewer)
+	usage, err := pr.Catalog.DiskUsage(ctx, pr.viewer)
 	if err != nil {
 		return err
 	}
-	largest, err := v.Catalog.Repositories(ctx, v.viewer, api.RepositoriesQuery{
+	largest, err := pr.Catalog.Repositories(ctx, pr.viewer, api.RepositoriesQuery{
 		Filter: api.Filter{Sort: api.BySize, Limit: largestMax},
 	})
 	if err != nil {
 		return err
 	}
-	now := v.Live.Now()
+	now := pr.Live.Now()
 	p := diskPage{
-		disk:  diskOf(usage),
-		About: fmt.Sprintf("%s Uploads are rejected at %d%%.", disksText(usage, members), now.DiskHigh),
-		Kinds: kindsOf(usage, s.Pruning, now), Largest: largest.Items, Facts: collectionFacts(s, now),
-		Steps: []fact{
+		diskUsage: diskUsageOf(usage),
+		About:     fmt.Sprintf("%s Uploads are rejected at %d%%.", disksText(usage, members), now.DiskHigh),
+		Kinds:     kindsOf(usage, s.Pruning, now), Largest: largest.Items, Facts: collectionFacts(s, now),
+		Steps: []statistic{
 			{Name: fmt.Sprintf("From %d%%", now.DiskSoft), Text: "cached images are evicted"},
 			{Name: fmt.Sprintf("From %d%%", now.DiskHigh), Text: "uploads are rejected"},
 			{Name: fmt.Sprintf("From %d%%", now.DiskCritical), Text: "only deletes are accepted"},
 		},
-		Jobs: v.Jobs.now(diskRoot), Time: time.Now(),
+		Jobs: pr.Jobs.now(diskRoot), Time: time.Now(),
 	}
-	return v.show(http.StatusOK, "disk.html", "Disk", "disk", p)
+	return pr.show(http.StatusOK, "disk.html", "Disk", "disk", p)
 }
 
 // disksText returns a sentence about the total usage of the disks of all reachable nodes.
@@ -122,19 +124,19 @@ func disksText(u api.DiskUsage, members []api.Member) string {
 func kindsOf(u api.DiskUsage, p api.PruningStatus, now config.Config) []diskKind {
 	images := diskKind{
 		diskLine: diskLine{"sk-own", "Images", u.Images.Live}, Room: "Delete unused images.",
-		Link: &crumb{"Largest first", imagesRoot + "?sort=size"},
+		Link: &breadcrumb{"Largest first", imagesRoot + "?sort=size"},
 	}
 	if p.Retention != nil && p.Retention.Rules > 0 {
 		images.Room = "The retention rules delete old tags."
 		images.Link = nil
-		images.Offer = &offer{diskRoot, "retention", "Preview", false}
+		images.Offer = &formButton{diskRoot, "retention", "Preview", false}
 	}
 	gone := diskKind{
 		diskLine: diskLine{"sk-gone", "Deleted images", u.Images.Deleted}, Frees: u.Images.Deleted,
 		Room: "They can be restored for " + formatDuration(now.Grace) + ".",
 	}
 	if gone.Bytes > 0 {
-		gone.Offer = &offer{diskRoot, "free", "Free now", false}
+		gone.Offer = &formButton{diskRoot, "free", "Free now", false}
 	}
 	all := []diskKind{images, {
 		diskLine: diskLine{"sk-cache", "Cached images", u.Images.Cached}, Frees: u.Images.Cached,
@@ -152,55 +154,58 @@ func kindsOf(u api.DiskUsage, p api.PruningStatus, now config.Config) []diskKind
 	)
 }
 
-func collectionFacts(s api.Status, now config.Config) (all []fact) {
-	all = append(all, fact{Name: "Garbage collection", Text: "every " + formatDuration(now.CollectEvery)})
+func collectionFacts(s api.Status, now config.Config) (all []statistic) {
+	all = append(all, statistic{Name: "Garbage collection", Text: "every " + formatDuration(now.CollectEvery)})
 	p := s.Pruning
 	switch {
 	case p.Error != "":
-		all = append(all, fact{Name: "Image pruner", Text: p.Error})
+		all = append(all, statistic{Name: "Image pruner", Text: p.Error})
 	case p.Active && p.Next != nil:
-		all = append(all, fact{"Image pruner", "deletes " + many(p.Manifests, "image", "images") + " at", *p.Next})
+		all = append(all, statistic{"Image pruner", "deletes " + many(p.Manifests, "image", "images") + " at", *p.Next})
 	}
 	if r := p.Retention; r != nil && r.Error != "" {
-		all = append(all, fact{Name: "Retention rules", Text: r.Error})
+		all = append(all, statistic{Name: "Retention rules", Text: r.Error})
 	} else if r != nil && !r.Next.IsZero() {
-		all = append(all, fact{"Retention rules", "run at", r.Next})
+		all = append(all, statistic{"Retention rules", "run at", r.Next})
 	}
 	if e := s.Disk.Evicted; e != nil && e.Bytes > 0 {
-		all = append(all, fact{"Evicted from caches", human.Size(e.Bytes) + ", last at", e.Last})
+		all = append(all, statistic{"Evicted from caches", human.Size(e.Bytes) + ", last at", e.Last})
 	}
 	return all
 }
 
 // postDisk starts a job that frees space, or a dry run of that job.
-func (v *visit) postDisk(string) error {
-	at := crumb{"Disk", diskRoot}
-	switch v.r.PostForm.Get("do") {
+func (pr *pageRequest) postDisk(string) error {
+	at := breadcrumb{"Disk", diskRoot}
+	switch pr.r.PostForm.Get("do") {
 	case "collect":
-		return v.start("Garbage collection", at, func(ctx context.Context, c *api.Client, _ func(report)) (report, error) {
-			r, err := c.Collect(ctx, api.CollectRequest{})
-			return freedReport(r), err
-		})
+		return pr.startJob("Garbage collection", at,
+			func(ctx context.Context, c *api.Client, _ func(jobReport)) (jobReport, error) {
+				r, err := c.Collect(ctx, api.CollectRequest{})
+				return freedReport(r), err
+			})
 	case "free":
-		return v.start("What can be freed now", at, func(ctx context.Context, c *api.Client, _ func(report)) (report, error) {
-			r, err := c.Collect(ctx, api.CollectRequest{Now: true, DryRun: true})
-			return freedReport(r), err
-		})
+		return pr.startJob("What can be freed now", at,
+			func(ctx context.Context, c *api.Client, _ func(jobReport)) (jobReport, error) {
+				r, err := c.Collect(ctx, api.CollectRequest{Now: true, DryRun: true})
+				return freedReport(r), err
+			})
 	case "free-now":
-		return v.start("Free deleted images", at, func(ctx context.Context, c *api.Client, _ func(report)) (report, error) {
-			r, err := c.Collect(ctx, api.CollectRequest{Now: true})
-			return freedReport(r), err
-		})
+		return pr.startJob("Free deleted images", at,
+			func(ctx context.Context, c *api.Client, _ func(jobReport)) (jobReport, error) {
+				r, err := c.Collect(ctx, api.CollectRequest{Now: true})
+				return freedReport(r), err
+			})
 	case "retention":
-		return v.start("What the retention rules delete", at, retain(true))
+		return pr.startJob("What the retention rules delete", at, retain(true))
 	case "retention-now":
-		return v.start("Retention", at, retain(false))
+		return pr.startJob("Retention", at, retain(false))
 	}
 	return errForm
 }
 
 // freedReport returns the report of a garbage collection, with the figures that skerry gc prints.
-func freedReport(r api.CollectReport) (out report) {
+func freedReport(r api.CollectReport) (out jobReport) {
 	bytes := r.Bytes + r.UploadBytes
 	out.Text = "Freed " + human.Size(bytes) + "."
 	lost := "Permanently deleted"
@@ -208,12 +213,12 @@ func freedReport(r api.CollectReport) (out report) {
 		out.Text = "This would free " + human.Size(bytes) + "."
 		lost = "Would be permanently deleted"
 		if bytes > 0 {
-			out.Next = &offer{diskRoot, "free-now", "Free " + human.Size(bytes) + " now", true}
+			out.Next = &formButton{diskRoot, "free-now", "Free " + human.Size(bytes) + " now", true}
 		}
 	}
 	add := func(shown bool, name, text string) {
 		if shown {
-			out.Facts = append(out.Facts, fact{Name: name, Text: text})
+			out.Facts = append(out.Facts, statistic{Name: name, Text: text})
 		}
 	}
 	add(r.Now || r.Manifests > 0, lost, many(r.Manifests, "deleted image or platform", "deleted images and platforms"))
@@ -229,8 +234,8 @@ func freedReport(r api.CollectReport) (out report) {
 }
 
 // retain returns a job that applies the rules of the RetentionPolicy objects.
-func retain(dryRun bool) func(context.Context, *api.Client, func(report)) (report, error) {
-	return func(ctx context.Context, c *api.Client, _ func(report)) (out report, err error) {
+func retain(dryRun bool) func(context.Context, *api.Client, func(jobReport)) (jobReport, error) {
+	return func(ctx context.Context, c *api.Client, _ func(jobReport)) (out jobReport, err error) {
 		r, err := c.Retain(ctx, api.RetentionRequest{DryRun: dryRun})
 		if err != nil {
 			return out, err
@@ -242,11 +247,11 @@ func retain(dryRun bool) func(context.Context, *api.Client, func(report)) (repor
 			out.Text = "The rules delete no tag now."
 		case dryRun:
 			out.Text = "The rules delete " + tags + ". This frees " + human.Size(r.FreedBytes) + "."
-			out.Next = &offer{diskRoot, "retention-now", "Delete " + tags + " now", true}
+			out.Next = &formButton{diskRoot, "retention-now", "Delete " + tags + " now", true}
 		default:
 			out.Text = "Deleted " + tags + ". The first garbage collection after the grace period frees " +
 				human.Size(r.FreedBytes) + "."
-			out.Facts = []fact{{"Can be restored", "until", r.Until}}
+			out.Facts = []statistic{{"Can be restored", "until", r.Until}}
 		}
 		out.Text = withAdvice(out.Text, r)
 		return out, nil

@@ -18,19 +18,19 @@ const (
 )
 
 // downloadActivities answers with the activities that match a filter, as a file.
-func (v *visit) downloadActivities(f activityFilter, format string) error {
-	rows, err := v.activities(f, "", downloadMax)
+func (pr *pageRequest) downloadActivities(f activityFilter, format string) error {
+	rows, err := pr.activities(f, "", downloadMax)
 	if err != nil {
 		return err
 	}
 	all := make([]api.Activity, len(rows))
 	for i, row := range rows {
 		all[i] = row.Activity
-		if !v.viewer.Admin {
+		if !pr.viewer.Admin {
 			all[i].From = "" // only administrators see the client's address
 		}
 	}
-	head := v.w.Header()
+	head := pr.w.Header()
 	switch format {
 	case formatCSV:
 		head.Set("Content-Type", "text/csv; charset=utf-8")
@@ -41,10 +41,10 @@ func (v *visit) downloadActivities(f activityFilter, format string) error {
 	}
 	head.Set("Content-Disposition", `attachment; filename="activity.`+format+`"`)
 	if format == formatCSV {
-		_ = csv.NewWriter(v.w).WriteAll(records(all)) // fails only if the browser has disconnected
+		_ = csv.NewWriter(pr.w).WriteAll(records(all)) // fails only if the browser has disconnected
 		return nil
 	}
-	_ = json.NewEncoder(v.w).Encode(all) // fails only if the browser has disconnected
+	_ = json.NewEncoder(pr.w).Encode(all) // fails only if the browser has disconnected
 	return nil
 }
 

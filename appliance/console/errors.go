@@ -32,21 +32,21 @@ type errorPage struct {
 }
 
 // fail responds with an error page for err, or redirects to the sign-in page.
-func (v *visit) fail(err error) {
+func (pr *pageRequest) fail(err error) {
 	switch {
 	case errors.Is(err, auth.ErrExpired):
-		v.leadTo(signInPath + "?ended&" + url.Values{"to": {v.currentURL()}}.Encode())
+		pr.redirect(signInPath + "?ended&" + url.Values{"to": {pr.currentURL()}}.Encode())
 	case errors.Is(err, api.ErrUnauthorized), isUnauthorized(err):
-		v.leadTo(signInPath + "?" + url.Values{"to": {v.currentURL()}}.Encode())
+		pr.redirect(signInPath + "?" + url.Values{"to": {pr.currentURL()}}.Encode())
 	default:
-		if status, p := v.problemOf(err); status != 0 {
-			v.showProblem(status, p)
+		if status, p := pr.problemOf(err); status != 0 {
+			pr.showProblem(status, p)
 		}
 	}
 }
 
 // problemOf is the one place that maps errors to statuses. The status is 0 if the browser has disconnected.
-func (v *visit) problemOf(err error) (int, errorPage) {
+func (pr *pageRequest) problemOf(err error) (int, errorPage) {
 	var limit *api.LimitError
 	var refused *api.Failure // a response of the control API
 	failed := func(text string) errorPage {
@@ -54,13 +54,13 @@ func (v *visit) problemOf(err error) (int, errorPage) {
 	}
 	switch {
 	case meta.Absent(err), errors.Is(err, meta.ErrName):
-		return http.StatusNotFound, v.absent()
+		return http.StatusNotFound, pr.notFoundPage()
 	case errors.Is(err, auth.ErrOtherSite):
 		return http.StatusForbidden, failed("Another site has sent this form. Nothing was changed.")
 	case errors.Is(err, auth.ErrImpersonation):
 		return http.StatusForbidden, failed(inWords(err))
 	case errors.Is(err, api.ErrForbidden):
-		return http.StatusForbidden, v.forbidden()
+		return http.StatusForbidden, pr.forbidden()
 	case errors.Is(err, errLargeForm):
 		return http.StatusRequestEntityTooLarge, failed(inWords(err))
 	case errors.Is(err, errMethod):
@@ -69,10 +69,10 @@ func (v *visit) problemOf(err error) (int, errorPage) {
 		return http.StatusBadRequest, failed("The address of this page is invalid. Continue from the image list.")
 	case errors.Is(err, errJobs):
 		return http.StatusTooManyRequests, errorPage{Icon: "warning", Title: "Try again later", Text: inWords(err)}
-	case errors.As(err, &refused) && (refused.Code != http.StatusInternalServerError || v.viewer.Admin):
+	case errors.As(err, &refused) && (refused.Code != http.StatusInternalServerError || pr.viewer.Admin):
 		return refused.Code, failed(inWords(refused))
 	case errors.As(err, &limit):
-		v.w.Header().Set("Retry-After", strconv.Itoa(limit.RetryAfter))
+		pr.w.Header().Set("Retry-After", strconv.Itoa(limit.RetryAfter))
 		return http.StatusTooManyRequests, failed(limitText(limit))
 	case errors.Is(err, errBusy), errors.Is(err, context.DeadlineExceeded):
 		return http.StatusServiceUnavailable, failed("The registry is busy, and pulls have priority. Try again shortly.")
@@ -85,7 +85,7 @@ func (v *visit) problemOf(err error) (int, errorPage) {
 	}
 	p := failed("See the registry log for the reason. Nothing was changed.")
 	p.Request = rand.Text()[:8]
-	v.Log.ErrorContext(v.r.Context(), "page failed", "path", v.r.URL.Path, "request", p.Request, "err", err)
+	pr.Log.ErrorContext(pr.r.Context(), "page failed", "path", pr.r.URL.Path, "request", p.Request, "err", err)
 	return http.StatusInternalServerError, p
 }
 
@@ -98,10 +98,10 @@ func limitText(limit *api.LimitError) string {
 }
 
 // showProblem answers with a page about a problem, or with plain text if even that page fails.
-func (v *visit) showProblem(status int, p errorPage) {
-	if err := v.show(status, "problem.html", p.Title, "", p); err != nil {
-		v.Log.ErrorContext(v.r.Context(), "page failed", "path", v.r.URL.Path, "err", err)
-		http.Error(v.w, "The request failed. See the registry log for the reason.", http.StatusInternalServerError)
+func (pr *pageRequest) showProblem(status int, p errorPage) {
+	if err := pr.show(status, "problem.html", p.Title, "", p); err != nil {
+		pr.Log.ErrorContext(pr.r.Context(), "page failed", "path", pr.r.URL.Path, "err", err)
+		http.Error(pr.w, "The request failed. See the registry log for the reason.", http.StatusInternalServerError)
 	}
 }
 
@@ -112,26 +112,26 @@ func isUnauthorized(err error) bool {
 }
 
 // forbidden returns the error page for a reader who lacks the role for a page or a form.
-func (v *visit) forbidden() errorPage {
+func (pr *pageRequest) forbidden() errorPage {
 	p := errorPage{Icon: "lock", SignIn: true}
 	p.Title = "You cannot view this page"
 	p.Text = "An administrator of the registry can grant you access."
-	if v.r.Method == http.MethodPost {
+	if pr.r.Method == http.MethodPost {
 		p.Title = "Permission denied"
 		p.Text = "Nothing was changed. An administrator can grant you access."
 	}
 	return p
 }
 
-// absent returns the page for a 404. The text does not reveal whether a repository is missing or only hidden from the
-// reader.
-func (v *visit) absent() errorPage {
+// notFoundPage returns the page for a 404. The text does not reveal whether a repository is missing or only hidden from
+// the reader.
+func (pr *pageRequest) notFoundPage() errorPage {
 	p := errorPage{Icon: "search", Title: "Page not found", Text: "Continue from the image list."}
-	name, is := strings.CutPrefix(v.r.URL.Path, imagesRoot)
+	name, is := strings.CutPrefix(pr.r.URL.Path, imagesRoot)
 	switch {
 	case !is:
 		return p
-	case v.viewer.Admin: // nothing is hidden from an administrator
+	case pr.viewer.Admin: // nothing is hidden from an administrator
 		return errorPage{
 			Icon: "search", Title: "There is no " + name,
 			Text: "It was never pushed, or it was deleted. The Deleted page lists what you can restore.",
@@ -143,16 +143,16 @@ func (v *visit) absent() errorPage {
 	}
 }
 
-// reasonOf returns the reason why an operation has failed, for the page with its form. Unlike [mistakeOf], it also
+// reasonOf returns the reason why an operation has failed, for the page with its form. Unlike [formErrorOf], it also
 // returns problems that are not in the form, such as those of another registry. ok is false if the user must sign in,
 // or if the control API has given no reason.
-func reasonOf(err error) (m mistake, ok bool) {
+func reasonOf(err error) (m formError, ok bool) {
 	var failed *api.Failure
 	switch {
 	case errors.Is(err, errJobs):
-		return mistake{inWords(err), http.StatusTooManyRequests}, true
+		return formError{inWords(err), http.StatusTooManyRequests}, true
 	case errors.As(err, &failed) && failed.Code != http.StatusUnauthorized:
-		return mistake{inWords(failed), failed.Code}, true
+		return formError{inWords(failed), failed.Code}, true
 	}
 	return m, false
 }

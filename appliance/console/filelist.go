@@ -22,11 +22,11 @@ type fileList struct {
 type fileRow struct {
 	api.Layer
 	Path string
-	Curl command
+	Curl shellCommand
 }
 
 // fileList returns the files of one platform of an image. name is the image with its tag or digest.
-func (v *visit) fileList(i api.Image, name string, p api.Platform) (list fileList) {
+func (pr *pageRequest) fileList(i api.Image, name string, p api.Platform) (list fileList) {
 	if p.Digest != i.Digest { // another platform may have a file with the same name
 		name = string(i.Repository) + "@" + p.Digest.String()
 	}
@@ -41,16 +41,16 @@ func (v *visit) fileList(i api.Image, name string, p api.Platform) (list fileLis
 			list.More++
 		default:
 			at := fileset.Path(name, l.File)
-			list.Rows = append(list.Rows, fileRow{l, at, command{"curl for " + plain.Visible(l.File), v.curl(at, l.File)}})
+			list.Rows = append(list.Rows, fileRow{l, at, shellCommand{"curl for " + plain.Visible(l.File), pr.curl(at, l.File)}})
 		}
 	}
 	return list
 }
 
 // curl returns the command that saves the file at a path.
-func (v *visit) curl(at, name string) string {
+func (pr *pageRequest) curl(at, name string) string {
 	args := []string{"curl", "-f"}
-	if !v.who.Anonymous() {
+	if !pr.who.Anonymous() {
 		args = append(args, "-u", "NAME")
 	}
 	if path.Base(at) == path.Base(name) {
@@ -58,5 +58,5 @@ func (v *visit) curl(at, name string) string {
 	} else { // curl -O would keep the percent signs
 		args = append(args, "-o", "./"+path.Base(name))
 	}
-	return plain.Command(append(args, v.at.String()+at)...)
+	return plain.Command(append(args, pr.at.String()+at)...)
 }

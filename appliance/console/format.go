@@ -66,30 +66,30 @@ func audienceLabel(a auth.Audience) *label {
 type bar struct {
 	Says  string // the text alternative for screen readers
 	Class string
-	Parts []part
+	Parts []barSegment
 }
 
-// A part is a segment of a bar. X and Width are in percent.
-type part struct {
+// A barSegment is a segment of a bar. X and Width are in percent.
+type barSegment struct {
 	Class    string
 	X, Width float64
 }
 
 // newBar returns a bar that shows the shares of a total, and the rest as free.
-func newBar(class, says string, total int64, parts ...share) bar {
+func newBar(class, says string, total int64, parts ...barValue) bar {
 	b := bar{Says: says, Class: class}
 	x := 0.0
 	for _, p := range parts {
 		width := min(percent(p.bytes, total), 100-x)
-		b.Parts = append(b.Parts, part{p.class, x, width})
+		b.Parts = append(b.Parts, barSegment{p.class, x, width})
 		x += width
 	}
-	b.Parts = append(b.Parts, part{"sk-free", x, 100 - x})
+	b.Parts = append(b.Parts, barSegment{"sk-free", x, 100 - x})
 	return b
 }
 
-// A share is a number of bytes in a bar, with the CSS class of its segment.
-type share struct {
+// A barValue is a number of bytes in a bar, with the CSS class of its segment.
+type barValue struct {
 	class string
 	bytes int64
 }

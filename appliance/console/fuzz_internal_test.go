@@ -60,7 +60,7 @@ func FuzzOCLogin(f *testing.F) {
 		if err != nil {
 			return
 		}
-		u, err := url.Parse(l.answer("code", "secret"))
+		u, err := url.Parse(l.callbackURL("code", "secret"))
 		if err != nil {
 			t.Fatal(err)
 		}

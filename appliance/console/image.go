@@ -22,48 +22,48 @@ const jsonMax = 64 << 10
 // An imagePage describes an image, and one of its platforms in detail.
 type imagePage struct {
 	api.Image
-	Crumbs    []crumb
+	Crumbs    []breadcrumb
 	Name      string // with tag or digest
-	Commands  []command
+	Commands  []shellCommand
 	Chosen    *api.Platform // nil if the registry holds no platform of the image
-	Layers    []layer       // without the files
+	Layers    []layerRow    // without the files
 	Files     fileList
-	Config    []field
-	Documents []document
+	Config    []configField
+	Documents []imageDocument
 	Anonymous bool
 	MayDelete bool
 	MayPush   bool
-	Protected bool      // a rule protects the tag
-	Chart     *chart    // nil for other content
-	Scan      *scanView // of Chosen; nil while scans are off
+	Protected bool       // a rule protects the tag
+	Chart     *helmChart // nil for other content
+	Scan      *scanView  // of Chosen; nil while scans are off
 }
 
-// A command is a line to copy.
-type command struct{ Name, Text string }
+// A shellCommand is a line to copy.
+type shellCommand struct{ Name, Text string }
 
-// A layer is a layer of an image, with the command that created it.
-type layer struct {
+// A layerRow is a layer of an image, with the command that created it.
+type layerRow struct {
 	api.Layer
 	By     string // the command; "" if the configuration does not record it
 	Bar    bar
 	Others int // how many other repositories that the reader may pull from have the layer
 }
 
-// A field is a line of the configuration.
-type field struct {
+// A configField is a line of the configuration.
+type configField struct {
 	Name   string
 	Values []string
 	Code   bool
 }
 
-// A document is the manifest or the configuration of an image, as text.
-type document struct {
+// An imageDocument is the manifest or the configuration of an image, as text.
+type imageDocument struct {
 	Name, Text string
 	Cut        bool // the text was truncated
 }
 
-func (v *visit) image(repo meta.RepoName, reference string) error {
-	i, err := v.Catalog.Image(v.r.Context(), v.viewer, repo, reference)
+func (pr *pageRequest) image(repo meta.RepoName, reference string) error {
+	i, err := pr.Catalog.Image(pr.r.Context(), pr.viewer, repo, reference)
 	if err != nil {
 		return err
 	}
@@ -73,45 +73,45 @@ func (v *visit) image(repo meta.RepoName, reference string) error {
 		by = human.Digest(i.Digest)
 	}
 	p := imagePage{
-		Image: i, Name: name, Anonymous: v.who.Anonymous(),
-		Crumbs: append(crumbsOf(repo), crumb{by, imagesRoot + name}), Commands: v.pulls(i, name),
-		Chosen: choose(i.Platforms, v.r.URL.Query().Get("platform")),
+		Image: i, Name: name, Anonymous: pr.who.Anonymous(),
+		Crumbs: append(breadcrumbsOf(repo), breadcrumb{by, imagesRoot + name}), Commands: pr.pullCommands(i, name),
+		Chosen: choose(i.Platforms, pr.r.URL.Query().Get("platform")),
 	}
-	if p.MayDelete, err = v.allowed(auth.Delete, repo); err != nil {
+	if p.MayDelete, err = pr.allowed(auth.Delete, repo); err != nil {
 		return err
 	}
-	if p.MayPush, err = v.allowed(auth.Pull|auth.Push, repo); err != nil {
+	if p.MayPush, err = pr.allowed(auth.Pull|auth.Push, repo); err != nil {
 		return err
 	}
-	rules, err := v.rulesOf(repo)
+	rules, err := pr.rulesOf(repo)
 	if err != nil {
 		return err
 	}
 	p.Protected = protects(rules, repo, i.Tag)
 	p.MayDelete = p.MayDelete && !p.Protected
 	if p.Chosen != nil {
-		detail, err := v.Catalog.Detail(v.r.Context(), v.viewer, repo, p.Chosen.Digest)
+		detail, err := pr.Catalog.Detail(pr.r.Context(), pr.viewer, repo, p.Chosen.Digest)
 		if err != nil {
 			return err
 		}
 		p.Layers, p.Config = layers(*p.Chosen, detail), fields(p.Chosen.Config)
-		p.Files = v.fileList(i, name, *p.Chosen)
+		p.Files = pr.fileList(i, name, *p.Chosen)
 		p.Documents = documents(detail)
-		p.Scan = v.scanOfPlatform(repo, p.Chosen.Digest)
+		p.Scan = pr.scanOfPlatform(repo, p.Chosen.Digest)
 		if p.What() == api.KindChart {
-			p.Chart = v.chart(repo, p.Chosen.Digest)
+			p.Chart = pr.chart(repo, p.Chosen.Digest)
 		}
 	}
-	return v.show(200, "image.html", name, "images", p)
+	return pr.show(200, "image.html", name, "images", p)
 }
 
-// pulls returns the commands that pull an image.
-func (v *visit) pulls(i api.Image, name string) []command {
-	reference := v.at.Host + "/" + name
-	exact := v.at.Host + "/" + string(i.Repository) + "@" + i.Digest.String()
+// pullCommands returns the commands that pull an image.
+func (pr *pageRequest) pullCommands(i api.Image, name string) []shellCommand {
+	reference := pr.at.Host + "/" + name
+	exact := pr.at.Host + "/" + string(i.Repository) + "@" + i.Digest.String()
 	switch kind := artifact(i.Kind, i.Tag, i.Type); {
 	case i.Type == "":
-		return []command{
+		return []shellCommand{
 			{"podman", plain.Command("podman", "pull", reference)},
 			{"docker", plain.Command("docker", "pull", reference)},
 			{"Kubernetes: by digest, so that it never changes", "image: " + exact},
@@ -120,11 +120,11 @@ func (v *visit) pulls(i api.Image, name string) []command {
 	case kind == api.KindChart:
 		pull := plain.Command("helm", "pull", "oci://"+exact) // Helm refuses a tag that is no version
 		if version, is := naming.Version(string(i.Tag)); is {
-			pull = plain.Command("helm", "pull", "oci://"+v.at.Host+"/"+string(i.Repository), "--version", version)
+			pull = plain.Command("helm", "pull", "oci://"+pr.at.Host+"/"+string(i.Repository), "--version", version)
 		}
-		return []command{{"helm", pull}, {"Reference only", reference}}
+		return []shellCommand{{"helm", pull}, {"Reference only", reference}}
 	}
-	return []command{{"oras", plain.Command("oras", "pull", reference)}, {"Reference only", reference}}
+	return []shellCommand{{"oras", plain.Command("oras", "pull", reference)}, {"Reference only", reference}}
 }
 
 // choose returns the platform that the reader has selected, otherwise linux/amd64, otherwise the first one. It
@@ -142,12 +142,12 @@ func choose(all []api.Platform, want string) *api.Platform {
 	return nil
 }
 
-func layers(p api.Platform, detail catalog.Detail) (all []layer) {
+func layers(p api.Platform, detail catalog.Detail) (all []layerRow) {
 	for i, l := range p.Layers {
 		if l.File != "" {
 			continue
 		}
-		shown := layer{Layer: l}
+		shown := layerRow{Layer: l}
 		if i < len(detail.Commands) {
 			shown.By = madeBy(detail.Commands[i])
 		}
@@ -155,7 +155,7 @@ func layers(p api.Platform, detail catalog.Detail) (all []layer) {
 			shown.Others = detail.Others[i]
 		}
 		says := humanPercent(percent(l.Bytes, p.Bytes)) + " of the image"
-		shown.Bar = newBar("sk-thin", says, p.Bytes, share{"sk-own", l.Bytes})
+		shown.Bar = newBar("sk-thin", says, p.Bytes, barValue{"sk-own", l.Bytes})
 		all = append(all, shown)
 	}
 	return all
@@ -180,7 +180,7 @@ func madeBy(command string) string {
 }
 
 // fields returns the non-empty runtime settings in the configuration of an image.
-func fields(c *api.ImageConfig) (all []field) {
+func fields(c *api.ImageConfig) (all []configField) {
 	if c == nil {
 		return nil
 	}
@@ -188,7 +188,7 @@ func fields(c *api.ImageConfig) (all []field) {
 	for _, name := range slices.Sorted(maps.Keys(c.Labels)) {
 		labels = append(labels, name+"="+c.Labels[name])
 	}
-	for _, f := range []field{
+	for _, f := range []configField{
 		{"Entrypoint", []string{strings.Join(c.Entrypoint, " ")}, true},
 		{"Command", []string{strings.Join(c.Cmd, " ")}, true},
 		{"User", []string{c.User}, false},
@@ -205,7 +205,7 @@ func fields(c *api.ImageConfig) (all []field) {
 }
 
 // documents returns the manifest and the configuration, indented and truncated to jsonMax.
-func documents(detail catalog.Detail) (all []document) {
+func documents(detail catalog.Detail) (all []imageDocument) {
 	for _, d := range []struct {
 		name string
 		text []byte
@@ -219,7 +219,7 @@ func documents(detail catalog.Detail) (all []document) {
 		if plain.CheckJSON(text) == nil && json.Indent(&b, text, "", "  ") == nil {
 			text = b.Bytes()
 		}
-		all = append(all, document{
+		all = append(all, imageDocument{
 			d.name, plain.Visible(strings.ToValidUTF8(string(text[:min(len(text), jsonMax)]), "")), len(text) > jsonMax,
 		})
 	}
@@ -228,20 +228,20 @@ func documents(detail catalog.Detail) (all []document) {
 
 // Signed reports whether the image has a signature. The console does not verify the signature.
 func (p imagePage) Signed() bool {
-	return slices.ContainsFunc(p.About(), func(a about) bool { return a.Kind == "Signature" })
+	return slices.ContainsFunc(p.About(), func(a referrerRow) bool { return a.Kind == "Signature" })
 }
 
 // About returns the referrers of the image, with the common names of their types.
-func (p imagePage) About() (all []about) {
+func (p imagePage) About() (all []referrerRow) {
 	for _, r := range p.Referrers {
 		kind := artifact(r.Kind, r.Tag, r.Type)
 		path := imagesRoot + string(p.Repository) + "@" + r.Digest.String()
-		all = append(all, about{r, kind, artifactIcon(kind), path})
+		all = append(all, referrerRow{r, kind, artifactIcon(kind), path})
 	}
 	return all
 }
 
-type about struct {
+type referrerRow struct {
 	api.Referrer
 	Kind, Icon, Path string
 }

@@ -24,7 +24,7 @@ type imagesPage struct {
 	Namespaces   []catalog.Namespace // for the selection list; nil if there are too many
 	Spaces       int                 // the number of namespaces
 	Repositories int                 // the number of repositories in Namespace, or in all
-	Groups       []group
+	Groups       []namespaceGroup
 	Rows         int
 	Types        map[meta.RepoName]string
 	Found        []api.TaggedImage
@@ -38,8 +38,8 @@ type imagesPage struct {
 	MayCreate    bool         // the reader may create a repository
 }
 
-// A group holds consecutive rows of the list that belong to one namespace.
-type group struct {
+// A namespaceGroup holds consecutive rows of the list that belong to one namespace.
+type namespaceGroup struct {
 	Name         string // "" if the list is not sorted by name
 	Label        *label
 	Count        int // the number of repositories in the namespace, on all pages
@@ -47,16 +47,16 @@ type group struct {
 }
 
 // images shows the list of repositories, and the results of a search.
-func (v *visit) images(namespace string) error {
-	q := v.r.URL.Query()
+func (pr *pageRequest) images(namespace string) error {
+	q := pr.r.URL.Query()
 	if q.Has("team") { // the selection in the form overrides the path
 		namespace = q.Get("team")
 	}
 	p := imagesPage{
-		Namespace: namespace, Query: v.searched(q.Get("q")), Sort: order(q.Get("sort"), api.ByName),
-		Anonymous: v.who.Anonymous(), Admin: v.viewer.Admin, Push: "team",
+		Namespace: namespace, Query: pr.searchTerm(q.Get("q")), Sort: order(q.Get("sort"), api.ByName),
+		Anonymous: pr.who.Anonymous(), Admin: pr.viewer.Admin, Push: "team",
 	}
-	spaces, err := v.Catalog.Namespaces(v.r.Context(), v.viewer)
+	spaces, err := pr.Catalog.Namespaces(pr.r.Context(), pr.viewer)
 	if err != nil {
 		return err
 	}
@@ -77,53 +77,54 @@ func (v *visit) images(namespace string) error {
 	if p.Query != "" {
 		filter.Match = catalog.Containing(strings.ToLower(p.Query))
 	}
-	list, err := v.Catalog.Repositories(v.r.Context(), v.viewer, api.RepositoriesQuery{Filter: filter, Within: namespace})
+	list, err := pr.Catalog.Repositories(pr.r.Context(), pr.viewer,
+		api.RepositoriesQuery{Filter: filter, Within: namespace})
 	if err != nil {
 		return err
 	}
 	p.Rows = len(list.Items)
-	if p.Types, err = v.types(list.Items); err != nil {
+	if p.Types, err = pr.repositoryTypes(list.Items); err != nil {
 		return err
 	}
-	if p.Groups, err = v.groups(list.Items, p.Sort == string(api.ByName), counts); err != nil {
+	if p.Groups, err = pr.groups(list.Items, p.Sort == string(api.ByName), counts); err != nil {
 		return err
 	}
-	p.First, p.Next = pages(v.r.URL, list.Continue)
-	if err := v.findMore(&p); err != nil {
+	p.First, p.Next = pages(pr.r.URL, list.Continue)
+	if err := pr.findMore(&p); err != nil {
 		return err
 	}
-	p.MayCreate = v.viewer.Admin || len(v.pushTeams(spaces)) > 0
+	p.MayCreate = pr.viewer.Admin || len(pr.pushTeams(spaces)) > 0
 	title := "Images"
 	if namespace != "" {
 		title = namespace
 	}
-	return v.show(200, "images.html", title, "images", p)
+	return pr.show(200, "images.html", title, "images", p)
 }
 
 // findMore adds the tags, digests, vulnerabilities and packages that match to the first page of a search.
-func (v *visit) findMore(p *imagesPage) (err error) {
+func (pr *pageRequest) findMore(p *imagesPage) (err error) {
 	if len(p.Query) < findMin || p.First != "" || p.Namespace != "" {
 		return nil
 	}
-	if p.Found, p.FoundMore, err = v.Catalog.Find(v.r.Context(), v.viewer, p.Query, foundMax); err != nil {
+	if p.Found, p.FoundMore, err = pr.Catalog.Find(pr.r.Context(), pr.viewer, p.Query, foundMax); err != nil {
 		return err
 	}
-	m := v.findInScans(p.Query)
+	m := pr.findInScans(p.Query)
 	if m != nil && (len(m.Rows) > 0 || m.ByID() || m.Error != "" || p.Rows+len(p.Found) == 0) {
 		p.Scan = m
 	}
 	return nil
 }
 
-// types returns what each repository holds, and whether it is a cache.
-func (v *visit) types(all []api.Repository) (map[meta.RepoName]string, error) {
+// repositoryTypes returns what each repository holds, and whether it is a cache.
+func (pr *pageRequest) repositoryTypes(all []api.Repository) (map[meta.RepoName]string, error) {
 	types := map[meta.RepoName]string{}
 	for _, r := range all {
-		kinds, err := v.Catalog.Contents(v.r.Context(), v.viewer, r.Name)
+		kinds, err := pr.Catalog.Contents(pr.r.Context(), pr.viewer, r.Name)
 		if err != nil {
 			return nil, err
 		}
-		if _, cached := v.UpstreamOf(r.Name); cached {
+		if _, cached := pr.UpstreamOf(r.Name); cached {
 			kinds = append([]string{"Cache"}, kinds...)
 		}
 		types[r.Name] = strings.Join(kinds, ", ")
@@ -131,10 +132,10 @@ func (v *visit) types(all []api.Repository) (map[meta.RepoName]string, error) {
 	return types, nil
 }
 
-// searched returns the search term in text, without surrounding spaces and without this registry's host. It makes
+// searchTerm returns the search term in text, without surrounding spaces and without this registry's host. It makes
 // control characters visible, which loses no match because names cannot contain them.
-func (v *visit) searched(text string) string {
-	return strings.TrimPrefix(plain.Line(strings.TrimSpace(text)), v.at.Host+"/")
+func (pr *pageRequest) searchTerm(text string) string {
+	return strings.TrimPrefix(plain.Line(strings.TrimSpace(text)), pr.at.Host+"/")
 }
 
 // order returns text if it is a valid sort order, and the default or otherwise.
@@ -147,16 +148,18 @@ func order(text string, or api.Order) string {
 }
 
 // groups groups the repositories by namespace if they are sorted by name. Otherwise it returns one unnamed group.
-func (v *visit) groups(all []api.Repository, byName bool, counts map[string]int) (groups []group, err error) {
+func (pr *pageRequest) groups(
+	all []api.Repository, byName bool, counts map[string]int,
+) (groups []namespaceGroup, err error) {
 	for _, r := range all {
 		space := ""
 		if byName {
 			space = r.Name.Namespace()
 		}
 		if n := len(groups); n == 0 || groups[n-1].Name != space {
-			g := group{Name: space, Count: counts[space]}
+			g := namespaceGroup{Name: space, Count: counts[space]}
 			if space != "" {
-				audience, err := v.Authority.NamespaceAudience(space)
+				audience, err := pr.Authority.NamespaceAudience(space)
 				if err != nil {
 					return nil, err
 				}

@@ -18,9 +18,9 @@ import (
 
 // An importPage is the form that imports images from another registry.
 type importPage struct {
-	mistake
+	formError
 
-	Crumbs                        []crumb
+	Crumbs                        []breadcrumb
 	Source, Into, Tags, Platforms string // as they were typed
 }
 
@@ -41,36 +41,36 @@ func (p importPage) Fields() []textField {
 	}
 }
 
-func (v *visit) importForm(p importPage) error {
-	p.Crumbs = []crumb{{"Upstreams", upstreamsRoot}, {"Import an image", upstreamsRoot + "import"}}
-	return v.show(p.status(), "import.html", "Import an image", "upstreams", p)
+func (pr *pageRequest) importForm(p importPage) error {
+	p.Crumbs = []breadcrumb{{"Upstreams", upstreamsRoot}, {"Import an image", upstreamsRoot + "import"}}
+	return pr.show(p.status(), "import.html", "Import an image", "upstreams", p)
 }
 
 // importImages starts an import, or a job that estimates its size.
-func (v *visit) importImages() error {
-	form := v.r.PostForm
+func (pr *pageRequest) importImages() error {
+	form := pr.r.PostForm
 	p := importPageOf(form)
 	q := api.ImportRequest{Source: p.Source, Platforms: words(p.Platforms)}
 	q.Filter.Tags = words(p.Tags)
 	repo, tag, _ := strings.Cut(p.Into, ":")
 	q.Repository = meta.RepoName(repo)
 	q.Tag = meta.Tag(tag)
-	at := crumb{"Upstreams", upstreamsRoot}
+	at := breadcrumb{"Upstreams", upstreamsRoot}
 	var err error
 	q.DryRun = form.Get("do") == "plan"
 	switch {
 	case q.DryRun && (q.IsPattern() || len(q.Filter.Tags) > 0):
-		err = v.start("What "+p.Source+" needs", at, importJob(q))
+		err = pr.startJob("What "+p.Source+" needs", at, importJob(q))
 	case q.DryRun:
-		err = v.start("What "+p.Source+" needs", at, plan(api.MirrorPlanRequest{
+		err = pr.startJob("What "+p.Source+" needs", at, plan(api.MirrorPlanRequest{
 			Images: []string{p.Source}, Platforms: q.Platforms,
 		}))
 	default:
-		err = v.start("Import "+p.Source, at, importJob(q))
+		err = pr.startJob("Import "+p.Source, at, importJob(q))
 	}
 	if m, is := reasonOf(err); is {
-		p.mistake = m
-		return v.importForm(p)
+		p.formError = m
+		return pr.importForm(p)
 	}
 	return err
 }
@@ -81,19 +81,19 @@ func words(text string) []string {
 }
 
 // importJob returns a job that imports images.
-func importJob(q api.ImportRequest) func(context.Context, *api.Client, func(report)) (report, error) {
-	return func(ctx context.Context, c *api.Client, tell func(report)) (report, error) {
+func importJob(q api.ImportRequest) func(context.Context, *api.Client, func(jobReport)) (jobReport, error) {
+	return func(ctx context.Context, c *api.Client, tell func(jobReport)) (jobReport, error) {
 		r, err := c.Import(ctx, q, func(p api.ImportReport) { tell(importReport(p, q.DryRun)) })
 		return importReport(r, q.DryRun), err
 	}
 }
 
-func importReport(r api.ImportReport, dryRun bool) (out report) {
+func importReport(r api.ImportReport, dryRun bool) (out jobReport) {
 	out.Text = fmt.Sprintf("%s of %s imported.", human.Size(r.Bytes), human.Size(r.TotalBytes))
 	if dryRun {
 		out.Text = human.Size(r.TotalBytes) + " to download."
 	}
-	done := newBar("sk-thin", out.Text, r.TotalBytes, share{"sk-own", r.Bytes})
+	done := newBar("sk-thin", out.Text, r.TotalBytes, barValue{"sk-own", r.Bytes})
 	out.Bar = &done
 	out.Columns = []string{"Image", "Result"}
 	for _, i := range r.Images {
@@ -102,29 +102,29 @@ func importReport(r api.ImportReport, dryRun bool) (out report) {
 			name = string(i.Repository) + "@" + i.Digest.String()
 		}
 		if dryRun {
-			out.add(row{Name: name, Cells: []string{"would be imported"}})
+			out.add(reportRow{Name: name, Cells: []string{"would be imported"}})
 		} else {
-			out.add(row{imagesRoot + name, name, []string{"is here"}})
+			out.add(reportRow{imagesRoot + name, name, []string{"is here"}})
 		}
 	}
 	for _, why := range slices.Concat(r.Lacking, r.Notes) {
-		out.add(row{Name: why, Cells: []string{"left out"}})
+		out.add(reportRow{Name: why, Cells: []string{"left out"}})
 	}
 	for _, name := range r.Also {
-		out.add(row{Name: name, Cells: []string{"has the same name, and was not imported"}})
+		out.add(reportRow{Name: name, Cells: []string{"has the same name, and was not imported"}})
 	}
 	return out
 }
 
 // plan returns a job that estimates the downloads from upstreams.
-func plan(q api.MirrorPlanRequest) func(context.Context, *api.Client, func(report)) (report, error) {
-	return func(ctx context.Context, c *api.Client, tell func(report)) (report, error) {
+func plan(q api.MirrorPlanRequest) func(context.Context, *api.Client, func(jobReport)) (jobReport, error) {
+	return func(ctx context.Context, c *api.Client, tell func(jobReport)) (jobReport, error) {
 		p, err := c.PlanMirror(ctx, q, func(p api.MirrorPlan) { tell(planReport(p)) })
 		return planReport(p), err
 	}
 }
 
-func planReport(p api.MirrorPlan) (out report) {
+func planReport(p api.MirrorPlan) (out jobReport) {
 	if len(p.Upstreams) == 0 {
 		out.Text = "No upstream has a mirror."
 		return out
@@ -139,16 +139,18 @@ func planReport(p api.MirrorPlan) (out report) {
 		if *p.Disk > *p.DiskFree {
 			text += ": not enough"
 		}
-		out.Facts = append(out.Facts, fact{Name: "On the disks", Text: text})
+		out.Facts = append(out.Facts, statistic{Name: "On the disks", Text: text})
 	}
-	out.Facts = append(out.Facts, fact{Name: "Duration", Text: p.Total(formatEstimate(p.Seconds))})
+	out.Facts = append(out.Facts, statistic{Name: "Duration", Text: p.Total(formatEstimate(p.Seconds))})
 	out.Columns = []string{"Registry", "Images", "To download", "Duration", "Limited by", "Not included"}
 	for _, u := range p.Upstreams {
 		cells := []string{humanize.Comma(int64(u.Images)), human.Size(u.Bytes), formatEstimate(u.Seconds)}
 		if u.Unknown() {
 			cells = []string{api.Unmeasured, api.Unmeasured, api.Unmeasured}
 		}
-		out.add(row{Name: u.Registry, Cells: append(cells, cmp.Or(u.BoundBy, "no limit"), strings.Join(u.Errors, "; "))})
+		out.add(reportRow{
+			Name: u.Registry, Cells: append(cells, cmp.Or(u.BoundBy, "no limit"), strings.Join(u.Errors, "; ")),
+		})
 	}
 	return out
 }

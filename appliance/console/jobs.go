@@ -48,10 +48,10 @@ func (j *Jobs) Run(ctx context.Context) error {
 			return running.Wait()
 		case next := <-j.asked:
 			if !running.TryGo(func() error {
-				next.end(next.do(ctx, next.tell))
+				next.end(next.do(ctx, next.setReport))
 				return nil
 			}) {
-				next.end(report{}, errJobs)
+				next.end(jobReport{}, errJobs)
 			}
 		}
 	}
@@ -100,25 +100,25 @@ type job struct {
 	id    string // NODE-RANDOM
 	title string
 	by    string
-	back  crumb  // the page where it was started
-	again string // the address of its form with the same input; "" if the form has no input
+	back  breadcrumb // the page where it was started
+	again string     // the address of its form with the same input; "" if the form has no input
 	began time.Time
-	do    func(run context.Context, tell func(report)) (report, error)
+	do    func(run context.Context, tell func(jobReport)) (jobReport, error)
 	over  chan struct{} // closed when the job ends
 
 	mu    sync.Mutex // guards the fields below
-	last  report
+	last  jobReport
 	err   error
 	ended time.Time
 }
 
-func (j *job) tell(r report) {
+func (j *job) setReport(r jobReport) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.last = r
 }
 
-func (j *job) end(r report, err error) {
+func (j *job) end(r jobReport, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if err == nil {
@@ -130,11 +130,11 @@ func (j *job) end(r report, err error) {
 
 // A jobState is a snapshot of a job, for display.
 type jobState struct {
-	report
+	jobReport
 
 	Title, Path  string
 	By           string
-	Back         crumb
+	Back         breadcrumb
 	Again        string // the address of the form with the same input, or ""
 	Began, Ended time.Time
 	Running      bool
@@ -145,7 +145,7 @@ func (j *job) state() jobState {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	s := jobState{
-		report: j.last, Title: j.title, Path: jobsRoot + j.id, By: j.by, Back: j.back, Began: j.began, Ended: j.ended,
+		jobReport: j.last, Title: j.title, Path: jobsRoot + j.id, By: j.by, Back: j.back, Began: j.began, Ended: j.ended,
 		Running: j.ended.IsZero(), Again: j.again,
 	}
 	if j.err != nil {
@@ -166,29 +166,29 @@ func (s jobState) Label() label {
 }
 
 // Crumbs returns the breadcrumbs of the job's page.
-func (s jobState) Crumbs() []crumb { return []crumb{s.Back, {s.Title, s.Path}} }
+func (s jobState) Crumbs() []breadcrumb { return []breadcrumb{s.Back, {s.Title, s.Path}} }
 
 // Took returns how long the job took.
 func (s jobState) Took() string {
 	return formatDuration(max(time.Second, s.Ended.Sub(s.Began).Round(time.Second)))
 }
 
-// A report describes the progress or the result of a job.
-type report struct {
+// A jobReport describes the progress or the result of a job.
+type jobReport struct {
 	Text    string // a summary in one sentence
 	Bar     *bar
-	Facts   []fact
+	Facts   []statistic
 	Columns []string
-	Rows    []row  // at most rowsShown
-	More    int    // the number of rows that are not shown
-	Next    *offer // the button for the next step, or nil
+	Rows    []reportRow // at most rowsShown
+	More    int         // the number of rows that are not shown
+	Next    *formButton // the button for the next step, or nil
 }
 
 // rowsShown limits the rows of a report.
 const rowsShown = 500
 
 // add adds a row. If the report is full, it only counts the row.
-func (r *report) add(one row) {
+func (r *jobReport) add(one reportRow) {
 	if len(r.Rows) < rowsShown {
 		r.Rows = append(r.Rows, one)
 		return
@@ -196,50 +196,53 @@ func (r *report) add(one row) {
 	r.More++
 }
 
-// A fact is a figure with its name.
-type fact struct {
+// A statistic is a figure with its name.
+type statistic struct {
 	Name, Text string
 	At         time.Time // shown after the text, unless it is zero
 }
 
-func countFact(name string, n int) fact { return fact{Name: name, Text: humanize.Comma(int64(n))} }
+func countStatistic(name string, n int) statistic {
+	return statistic{Name: name, Text: humanize.Comma(int64(n))}
+}
 
-// A row has a name, which can be a link, and one cell for each other column.
-type row struct {
+// A reportRow has a name, which can be a link, and one cell for each other column.
+type reportRow struct {
 	Path, Name string
 	Cells      []string
 }
 
-// An offer is a button of a form.
-type offer struct {
+// A formButton is a button of a form.
+type formButton struct {
 	Path, Do, Text string
 	Danger         bool // the action destroys data
 }
 
 const jobsRoot = root + "jobs/"
 
-// start starts a job, and redirects to its page. If the job fails within jobWait, start returns the error instead.
-func (v *visit) start(
-	title string, back crumb, do func(ctx context.Context, control *api.Client, tell func(report)) (report, error),
+// startJob starts a job, and redirects to its page. If the job fails within jobWait, startJob returns the error.
+func (pr *pageRequest) startJob(
+	title string, back breadcrumb,
+	do func(ctx context.Context, control *api.Client, tell func(jobReport)) (jobReport, error),
 ) error {
-	control := api.Within(v.Control, v.r)
-	kept := context.WithoutCancel(v.r.Context())
+	control := api.Within(pr.Control, pr.r)
+	kept := context.WithoutCancel(pr.r.Context())
 	j := &job{
-		id: v.Cluster.Node() + "-" + rand.Text()[:12], title: title, by: v.who.String(), back: back, began: time.Now(),
+		id: pr.Cluster.Node() + "-" + rand.Text()[:12], title: title, by: pr.who.String(), back: back, began: time.Now(),
 		over: make(chan struct{}),
-		do: func(run context.Context, tell func(report)) (report, error) {
+		do: func(run context.Context, tell func(jobReport)) (jobReport, error) {
 			ctx, cancel := context.WithCancel(kept)
 			defer cancel()
 			defer context.AfterFunc(run, cancel)()
 			return do(ctx, control, tell)
 		},
 	}
-	if v.r.PostForm.Has("source") { // the forms that import take their input from the query, too
-		j.again = v.r.URL.Path + "?" + v.r.PostForm.Encode()
+	if pr.r.PostForm.Has("source") { // the forms that import take their input from the query, too
+		j.again = pr.r.URL.Path + "?" + pr.r.PostForm.Encode()
 	}
 	select {
-	case v.Jobs.asked <- j:
-	case <-v.r.Context().Done():
+	case pr.Jobs.asked <- j:
+	case <-pr.r.Context().Done():
 		return errBusy
 	}
 	wait := time.NewTimer(jobWait)
@@ -251,21 +254,21 @@ func (v *visit) start(
 		}
 	case <-wait.C:
 	}
-	v.Jobs.add(j)
-	v.leadTo(jobsRoot + j.id)
+	pr.Jobs.add(j)
+	pr.redirect(jobsRoot + j.id)
 	return nil
 }
 
 // job shows the state of a job. Only the node that runs the job knows its state, so other nodes forward the request.
-func (v *visit) job(id string) error {
+func (pr *pageRequest) job(id string) error {
 	node, _, _ := strings.Cut(id, "-")
-	if node != v.Cluster.Node() {
-		clear(v.w.Header()) // the other node sets its own headers
-		return v.Cluster.Forward(v.w, v.r, node)
+	if node != pr.Cluster.Node() {
+		clear(pr.w.Header()) // the other node sets its own headers
+		return pr.Cluster.Forward(pr.w, pr.r, node)
 	}
-	s, err := v.Jobs.find(id)
+	s, err := pr.Jobs.find(id)
 	if err != nil {
 		return err
 	}
-	return v.show(http.StatusOK, "job.html", s.Title, strings.Trim(strings.TrimPrefix(s.Back.Path, root), "/"), s)
+	return pr.show(http.StatusOK, "job.html", s.Title, strings.Trim(strings.TrimPrefix(s.Back.Path, root), "/"), s)
 }

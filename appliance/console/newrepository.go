@@ -27,10 +27,10 @@ const (
 
 // A newRepositoryPage is the form for a new repository, and the commands for its first push.
 type newRepositoryPage struct {
-	mistake
+	formError
 
-	Crumbs                         []crumb
-	Teams                          []option
+	Crumbs                         []breadcrumb
+	Teams                          []selectOption
 	Team, Name, Fill, Source, Tags string // as they were typed
 	Again, Insecure                bool
 	Admin                          bool
@@ -48,12 +48,12 @@ func (p newRepositoryPage) Repository() string {
 
 // Push returns the commands for the first push. It replaces an invalid name with placeholders, because a link can
 // prefill the form, and the user pastes the commands into a shell.
-func (p newRepositoryPage) Push(host string) []command {
+func (p newRepositoryPage) Push(host string) []shellCommand {
 	if _, err := meta.ParseRepoName(cmp.Or(p.Team, "team") + "/" + cmp.Or(p.Name, "name")); err != nil {
 		p.Team, p.Name = "", ""
 	}
 	image := plain.Command(host + "/" + p.Repository() + ":TAG")
-	return []command{
+	return []shellCommand{
 		{"Push with podman", "podman push IMAGE " + image},
 		{"Push with docker", "docker tag IMAGE " + image + " && docker push " + image},
 	}
@@ -78,10 +78,10 @@ func (p newRepositoryPage) SourceFields() []textField {
 }
 
 // Fills returns the ways to fill the repository.
-func (p newRepositoryPage) Fills() []radio {
-	empty := radio{fillPush, "Empty", "It waits for the first push", p.Fill == fillPush}
+func (p newRepositoryPage) Fills() []radioButton {
+	empty := radioButton{fillPush, "Empty", "It waits for the first push", p.Fill == fillPush}
 	if p.Cluster {
-		return []radio{
+		return []radioButton{
 			empty,
 			{
 				fillMirror, "Import the current tags of a remote repository",
@@ -90,7 +90,7 @@ func (p newRepositoryPage) Fills() []radio {
 			{fillImport, "Import selected tags of a remote repository", "Once or periodically", p.Fill == fillImport},
 		}
 	}
-	return []radio{
+	return []radioButton{
 		empty,
 		{fillImport, "Import tags of a remote repository", "Once", p.Fill == fillImport},
 		{
@@ -101,97 +101,97 @@ func (p newRepositoryPage) Fills() []radio {
 	}
 }
 
-// A radio is a radio button with a description.
-type radio struct {
+// A radioButton is a radio button with a description.
+type radioButton struct {
 	Value, Name, About string
 	Chosen             bool
 }
 
 // newRepository shows the form for a new repository, or handles it.
-func (v *visit) newRepository() error {
-	if v.anonymous() {
+func (pr *pageRequest) newRepository() error {
+	if pr.anonymous() {
 		return api.ErrUnauthorized
 	}
-	q := v.r.PostForm
-	if v.r.Method != http.MethodPost {
-		q = v.r.URL.Query()
+	q := pr.r.PostForm
+	if pr.r.Method != http.MethodPost {
+		q = pr.r.URL.Query()
 	}
 	p := newRepositoryPage{
-		Crumbs: []crumb{{"Images", imagesRoot}, {"New repository", newRepositoryPath}}, Admin: v.viewer.Admin,
+		Crumbs: []breadcrumb{{"Images", imagesRoot}, {"New repository", newRepositoryPath}}, Admin: pr.viewer.Admin,
 		Team: q.Get("team"), Name: strings.TrimSpace(q.Get("name")), Fill: q.Get("fill"),
 		Source: strings.TrimSpace(q.Get("source")), Tags: q.Get("tags"), Again: q.Has("again"), Insecure: q.Has("insecure"),
 	}
-	streams, err := v.Operator.Streams(v.r.Context())
+	streams, err := pr.Operator.Streams(pr.r.Context())
 	p.Cluster = err == nil && streams.Kept // Streams fails if there is no Kubernetes cluster
 	if !p.MayFill() || p.Fill == "" {
 		p.Fill = fillPush
 	}
-	spaces, err := v.Catalog.Namespaces(v.r.Context(), v.viewer)
+	spaces, err := pr.Catalog.Namespaces(pr.r.Context(), pr.viewer)
 	if err != nil {
 		return err
 	}
-	teams := v.pushTeams(spaces)
-	if p.Team != "" && !slices.Contains(teams, p.Team) && v.manages(p.Team) {
+	teams := pr.pushTeams(spaces)
+	if p.Team != "" && !slices.Contains(teams, p.Team) && pr.manages(p.Team) {
 		teams = append(teams, p.Team) // the team has no image yet
 	}
 	if len(teams) == 0 && !p.Admin {
 		return api.ErrForbidden
 	}
 	for _, name := range teams {
-		p.Teams = append(p.Teams, option{name, name, name == p.Team})
+		p.Teams = append(p.Teams, selectOption{name, name, name == p.Team})
 	}
 	if p.Team == "" && len(teams) > 0 {
 		p.Team = teams[0]
 	}
-	if v.r.Method == http.MethodPost {
-		return v.fill(p)
+	if pr.r.Method == http.MethodPost {
+		return pr.fillRepository(p)
 	}
-	return v.showNewRepository(p)
+	return pr.showNewRepository(p)
 }
 
-func (v *visit) showNewRepository(p newRepositoryPage) error {
-	return v.show(p.status(), "newrepository.html", "New repository", "images", p)
+func (pr *pageRequest) showNewRepository(p newRepositoryPage) error {
+	return pr.show(p.status(), "newrepository.html", "New repository", "images", p)
 }
 
 // pushTeams returns the teams to which the reader may push. For a Kubernetes user it returns all of spaces, to avoid
 // one request to the Kubernetes cluster for each team.
-func (v *visit) pushTeams(spaces []catalog.Namespace) (names []string) {
+func (pr *pageRequest) pushTeams(spaces []catalog.Namespace) (names []string) {
 	for _, s := range spaces {
-		if !v.anonymous() && (v.who.Has("system:image-pusher", s.Name) || v.who.Method == auth.MethodKubernetes) {
+		if !pr.anonymous() && (pr.who.Has("system:image-pusher", s.Name) || pr.who.Method == auth.MethodKubernetes) {
 			names = append(names, s.Name)
 		}
 	}
 	return names
 }
 
-// fill fills the new repository, or shows the commands to push to it.
-func (v *visit) fill(p newRepositoryPage) error {
+// fillRepository fills the new repository, or shows the commands to push to it.
+func (pr *pageRequest) fillRepository(p newRepositoryPage) error {
 	if p.Fill == fillMirror && !p.Cluster {
-		return v.follow(p)
+		return pr.addMirror(p)
 	}
 	repo, err := meta.ParseRepoName(p.Repository())
 	if err != nil || p.Name == "" || repo.Namespace() != p.Team {
 		p.Error = "This name is invalid."
-		return v.showNewRepository(p)
+		return pr.showNewRepository(p)
 	}
-	may, err := v.allowed(auth.Pull|auth.Push, repo)
+	may, err := pr.allowed(auth.Pull|auth.Push, repo)
 	switch {
 	case err != nil:
 		return err
 	case !may:
-		p.mistake = mistake{"You cannot push to " + string(repo) + ".", http.StatusForbidden}
+		p.formError = formError{"You cannot push to " + string(repo) + ".", http.StatusForbidden}
 	case p.Cluster:
-		return v.createStream(p, repo)
+		return pr.createStream(p, repo)
 	case p.Fill == fillImport:
-		return v.importInto(p, repo)
+		return pr.importInto(p, repo)
 	default:
 		p.Waits = true
 	}
-	return v.showNewRepository(p)
+	return pr.showNewRepository(p)
 }
 
 // createStream creates the repository as an image stream in the Kubernetes cluster, which then imports the images.
-func (v *visit) createStream(p newRepositoryPage, repo meta.RepoName) error {
+func (pr *pageRequest) createStream(p newRepositoryPage, repo meta.RepoName) error {
 	q := api.StreamRequest{Again: p.Again, Insecure: p.Insecure}
 	if p.Fill != fillPush {
 		q.Source = p.Source
@@ -210,47 +210,47 @@ func (v *visit) createStream(p newRepositoryPage, repo meta.RepoName) error {
 		p.Error = "This option takes no tags. Clear the Tags field, or choose to import selected tags."
 	}
 	if p.Error != "" {
-		return v.showNewRepository(p)
+		return pr.showNewRepository(p)
 	}
-	err := v.control().CreateStream(v.r.Context(), repo, q)
+	err := pr.apiClient().CreateStream(pr.r.Context(), repo, q)
 	if m, is := reasonOf(err); is {
-		p.mistake = m
-		return v.showNewRepository(p)
+		p.formError = m
+		return pr.showNewRepository(p)
 	}
 	if err != nil {
 		return err
 	}
 	if p.Fill == fillPush {
 		p.Waits = true
-		return v.showNewRepository(p)
+		return pr.showNewRepository(p)
 	}
 	team, name, _ := strings.Cut(string(repo), "/")
-	return v.done(imagesRoot, result{Sign: "ok", Title: string(repo) + " was created.", Lines: []string{
+	return pr.redirectWithResult(imagesRoot, formResult{Sign: "ok", Title: string(repo) + " was created.", Lines: []string{
 		"The cluster imports its images now.",
 		"If they do not appear, check the import status: " + plain.Command("oc", "describe", "-n", team, "imagestream/"+name),
 	}})
 }
 
 // importInto starts to import the tags of another repository.
-func (v *visit) importInto(p newRepositoryPage, repo meta.RepoName) error {
+func (pr *pageRequest) importInto(p newRepositoryPage, repo meta.RepoName) error {
 	q := api.ImportRequest{Source: p.Source, Repository: repo}
 	q.Filter.Tags = words(p.Tags)
-	err := v.start("Import "+p.Source, crumb{"Images", imagesRoot}, importJob(q))
+	err := pr.startJob("Import "+p.Source, breadcrumb{"Images", imagesRoot}, importJob(q))
 	if m, is := reasonOf(err); is {
-		p.mistake = m
-		return v.showNewRepository(p)
+		p.formError = m
+		return pr.showNewRepository(p)
 	}
 	return err
 }
 
-// follow adds a mirror of the source repository to its Upstream object.
-func (v *visit) follow(p newRepositoryPage) error {
+// addMirror adds a mirror of the source repository to its Upstream object.
+func (pr *pageRequest) addMirror(p newRepositoryPage) error {
 	registry, repo, _ := strings.Cut(p.Source, "/")
 	if repo == "" || !strings.ContainsAny(registry, ".:") {
 		p.Error = "Enter the repository with its registry, for example quay.io/team/app."
-		return v.showNewRepository(p)
+		return pr.showNewRepository(p)
 	}
-	all, err := v.upstreamObjects()
+	all, err := pr.upstreamObjects()
 	if err != nil {
 		return err
 	}
@@ -265,14 +265,14 @@ func (v *visit) follow(p newRepositoryPage) error {
 	if err != nil {
 		return err
 	}
-	a, err := v.control().ApplyObject(v.r.Context(), api.ApplyRequest{Document: string(doc)})
+	a, err := pr.apiClient().ApplyObject(pr.r.Context(), api.ApplyRequest{Document: string(doc)})
 	if m, is := reasonOf(err); is {
-		p.mistake = m
-		return v.showNewRepository(p)
+		p.formError = m
+		return pr.showNewRepository(p)
 	}
 	if err != nil {
 		return err
 	}
 	title := p.Source + " is now mirrored. Its images are imported within a few minutes."
-	return v.done(upstreamsRoot, result{Sign: "ok", Title: title, Lines: a.Warnings})
+	return pr.redirectWithResult(upstreamsRoot, formResult{Sign: "ok", Title: title, Lines: a.Warnings})
 }

@@ -28,8 +28,8 @@ type nodesPage struct {
 	About       string
 	Notices     []notice
 	Zones       []zone
-	Copies      []fact
-	Lines       []fact // the network links into the zones
+	Copies      []statistic
+	Lines       []statistic // the network links into the zones
 	Lacking     []catalog.Lacking
 	LackingMore int // the number of repositories that are not shown
 	Invitations []api.Invitation
@@ -40,20 +40,20 @@ type nodesPage struct {
 func (p nodesPage) Several() bool { return len(p.Zones) > 1 || len(p.Zones[0].Nodes) > 1 }
 
 // Scrub returns the button that verifies all blobs of this node.
-func (p nodesPage) Scrub() offer {
-	return offer{nodesRoot, "scrub", "Verify integrity", false}
+func (p nodesPage) Scrub() formButton {
+	return formButton{nodesRoot, "scrub", "Verify integrity", false}
 }
 
 // A zone groups the nodes that can fail together.
 type zone struct {
 	Name    string // "" for nodes without a zone
 	Answers string
-	Nodes   []member
+	Nodes   []nodeDetails
 }
 
-// A member is a node, with the details for the page of nodes.
-type member struct {
-	node
+// A nodeDetails is a node, with the details for the page of nodes.
+type nodeDetails struct {
+	nodeSummary
 
 	Key      string // identifies the node in forms
 	Address  string
@@ -66,41 +66,41 @@ type member struct {
 }
 
 // nodesSection lists the nodes, or asks for confirmation before a node is removed.
-func (v *visit) nodesSection(rest string) error {
-	members, err := v.Operator.Members(v.r.Context())
+func (pr *pageRequest) nodesSection(rest string) error {
+	members, err := pr.Operator.Members(pr.r.Context())
 	if err != nil {
 		return err
 	}
 	switch rest {
 	case "":
-		return v.nodes(members)
+		return pr.nodes(members)
 	case "remove":
-		return v.askRemoval(members, question{})
+		return pr.confirmNodeRemoval(members, confirmationPage{})
 	}
 	return meta.ErrNotFound
 }
 
-func (v *visit) nodes(members []api.Member) error {
-	s, err := v.Operator.Status(v.r.Context())
+func (pr *pageRequest) nodes(members []api.Member) error {
+	s, err := pr.Operator.Status(pr.r.Context())
 	if err != nil {
 		return err
 	}
 	p := nodesPage{
 		About: votesText(members), Notices: clusterNotices(s), Zones: zonesOf(members),
-		Copies: copiesFacts(s), Jobs: v.Jobs.now(nodesRoot),
+		Copies: copyStatistics(s), Jobs: pr.Jobs.now(nodesRoot),
 	}
 	for _, z := range s.Zones {
-		p.Lines = append(p.Lines, fact{Name: "Into " + z.Name, Text: lineText(z)})
+		p.Lines = append(p.Lines, statistic{Name: "Into " + z.Name, Text: lineText(z)})
 	}
-	if p.Lacking, err = v.Catalog.Lacking(v.r.Context(), v.viewer); err != nil {
+	if p.Lacking, err = pr.Catalog.Lacking(pr.r.Context(), pr.viewer); err != nil {
 		return err
 	}
 	p.LackingMore = max(0, len(p.Lacking)-lackingMax)
 	p.Lacking = p.Lacking[:min(len(p.Lacking), lackingMax)]
-	if p.Invitations, err = v.control().Invitations(v.r.Context()); err != nil {
+	if p.Invitations, err = pr.apiClient().Invitations(pr.r.Context()); err != nil {
 		return err
 	}
-	return v.show(http.StatusOK, "nodes.html", "Nodes and replicas", "nodes", p)
+	return pr.show(http.StatusOK, "nodes.html", "Nodes and replicas", "nodes", p)
 }
 
 // votesText returns a text that explains how many nodes must be up for a push.
@@ -133,8 +133,8 @@ func zonesOf(members []api.Member) (all []zone) {
 		here := 0
 		for i, n := range nodesOf(nodes) {
 			m := nodes[i]
-			one := member{
-				node: n, Key: m.Name, Address: m.Address, Version: m.Version, Role: roleOf(m), Free: m.Free,
+			one := nodeDetails{
+				nodeSummary: n, Key: m.Name, Address: m.Address, Version: m.Version, Role: roleOf(m), Free: m.Free,
 				Capacity: m.Capacity, Draining: m.State != "active",
 			}
 			if names[m.Name] > 1 {
@@ -165,23 +165,23 @@ func roleOf(m api.Member) string {
 	return role
 }
 
-// copiesFacts returns the numbers of all blobs, and of the blobs that lack copies or are damaged.
-func copiesFacts(s api.Status) []fact {
+// copyStatistics returns the numbers of all blobs, and of the blobs that lack copies or are damaged.
+func copyStatistics(s api.Status) []statistic {
 	files := many(s.Contents.Blobs, "file", "files") + ", " + human.Size(s.Contents.BlobBytes)
-	all := measured(!s.Partial, fact{Name: "Layers and manifests", Text: files})
+	all := measured(!s.Partial, statistic{Name: "Layers and manifests", Text: files})
 	if c := s.Cluster; c != nil {
 		all = append(all, measured(!c.Uncounted,
-			countFact("Waiting for a replica", c.CopiesMissing),
-			countFact("On unreachable nodes", c.Cut),
-			countFact("On no node", c.Lost),
+			countStatistic("Waiting for a replica", c.CopiesMissing),
+			countStatistic("On unreachable nodes", c.Cut),
+			countStatistic("On no node", c.Lost),
 		)...)
 	}
 	listed := len(s.Quarantined) > 0 || !s.Partial && len(s.Unknown) == 0 && s.Storage.Error == ""
-	return append(all, measured(listed, countFact("Corrupt here", len(s.Quarantined)))...)
+	return append(all, measured(listed, countStatistic("Corrupt here", len(s.Quarantined)))...)
 }
 
 // measured returns the facts. Their texts are "unknown" if known is false.
-func measured(known bool, all ...fact) []fact {
+func measured(known bool, all ...statistic) []statistic {
 	for i := range all {
 		if !known {
 			all[i].Text = api.Unmeasured
@@ -191,51 +191,53 @@ func measured(known bool, all ...fact) []fact {
 }
 
 // postNodes handles the forms about nodes.
-func (v *visit) postNodes(rest string) error {
-	name := v.r.PostForm.Get("node")
-	form := v.r.PostForm
-	ctx := v.r.Context()
+func (pr *pageRequest) postNodes(rest string) error {
+	name := pr.r.PostForm.Get("node")
+	form := pr.r.PostForm
+	ctx := pr.r.Context()
 	if rest == "remove" {
-		return v.remove(form)
+		return pr.removeNode(form)
 	}
 	switch form.Get("do") {
 	case "drain":
-		if err := v.control().DrainMember(ctx, name, false); err != nil {
+		if err := pr.apiClient().DrainMember(ctx, name, false); err != nil {
 			return err
 		}
-		return v.done(nodesRoot, result{Sign: "ok", Title: "The other nodes copy what " + name + " has.", Lines: []string{
-			"It still serves clients. You can remove it once its data is replicated.",
-		}})
+		return pr.redirectWithResult(nodesRoot,
+			formResult{Sign: "ok", Title: "The other nodes copy what " + name + " has.", Lines: []string{
+				"It still serves clients. You can remove it once its data is replicated.",
+			}})
 	case "activate":
-		if err := v.control().DrainMember(ctx, name, true); err != nil {
+		if err := pr.apiClient().DrainMember(ctx, name, true); err != nil {
 			return err
 		}
-		return v.done(nodesRoot, result{Sign: "ok", Title: name + " is in use again."})
+		return pr.redirectWithResult(nodesRoot, formResult{Sign: "ok", Title: name + " is in use again."})
 	case "invite":
-		return v.invite()
+		return pr.invite()
 	case "revoke":
-		if err := v.control().RevokeInvitation(ctx, form.Get("token")); err != nil {
+		if err := pr.apiClient().RevokeInvitation(ctx, form.Get("token")); err != nil {
 			return err
 		}
-		return v.done(nodesRoot, result{Sign: "ok", Title: "No node can join with this token any more."})
+		return pr.redirectWithResult(nodesRoot, formResult{Sign: "ok", Title: "No node can join with this token any more."})
 	case "scrub":
-		return v.start("Verify integrity", crumb{"Nodes and replicas", nodesRoot}, scrub)
+		return pr.startJob("Verify integrity", breadcrumb{"Nodes and replicas", nodesRoot}, scrub)
 	}
 	return errForm
 }
 
-// askRemoval asks for confirmation before a node is removed. After a refused attempt, q has the error and the warning.
-func (v *visit) askRemoval(members []api.Member, q question) error {
-	name := v.r.FormValue("node")
+// confirmNodeRemoval asks for confirmation before a node is removed. After a refused attempt, q has the error and the
+// warning.
+func (pr *pageRequest) confirmNodeRemoval(members []api.Member, q confirmationPage) error {
+	name := pr.r.FormValue("node")
 	if !slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == name || m.Server == name }) {
 		return meta.ErrNotFound
 	}
-	q.Crumbs = []crumb{{"Nodes and replicas", nodesRoot}, {"Remove", nodesRoot + "remove"}}
+	q.Crumbs = []breadcrumb{{"Nodes and replicas", nodesRoot}, {"Remove", nodesRoot + "remove"}}
 	q.Title = "Remove " + name + " permanently?"
 	q.Label = "Type the name to confirm"
 	q.Button = "Remove node"
 	q.Danger = true
-	q.Hidden = append(q.Hidden, hidden{"node", name})
+	q.Hidden = append(q.Hidden, hiddenField{"node", name})
 	q.Back = nodesRoot
 	if q.Warning == "" {
 		q.Warning = "This cannot be undone."
@@ -244,78 +246,81 @@ func (v *visit) askRemoval(members []api.Member, q question) error {
 			"If it has the only replica of a layer, nothing is removed yet, and you are asked again.",
 		}
 	}
-	return v.ask("nodes", q)
+	return pr.confirm("nodes", q)
 }
 
-// remove removes a node after the user has typed its name. If the node has the only copy of a blob, remove asks again.
-func (v *visit) remove(form url.Values) error {
-	members, err := v.Operator.Members(v.r.Context())
+// removeNode removes a node after the user has typed its name. If the node has the only copy of a blob, it asks
+// again.
+func (pr *pageRequest) removeNode(form url.Values) error {
+	members, err := pr.Operator.Members(pr.r.Context())
 	if err != nil {
 		return err
 	}
 	name := form.Get("node")
 	force := form.Get("force") == "true"
-	var q question
+	var q confirmationPage
 	if force {
-		q = onlyCopies()
+		q = onlyCopiesConfirmation()
 	}
 	if form.Get("typed") != name {
 		q.Typed = form.Get("typed")
 		q.Error = "This is not the name of the node. Nothing was changed."
-		return v.askRemoval(members, q)
+		return pr.confirmNodeRemoval(members, q)
 	}
-	err = v.control().RemoveMember(v.r.Context(), name, force)
+	err = pr.apiClient().RemoveMember(pr.r.Context(), name, force)
 	var refused *api.Failure
 	if errors.As(err, &refused) && refused.Code == http.StatusConflict && !force {
-		q = onlyCopies()
+		q = onlyCopiesConfirmation()
 		q.Error = name + " has the only replica of some layers. Nothing was changed."
-		return v.askRemoval(members, q)
+		return pr.confirmNodeRemoval(members, q)
 	}
 	if err != nil {
 		return err
 	}
-	return v.done(nodesRoot, result{Sign: "ok", Title: name + " is not a node of this registry any more."})
+	return pr.redirectWithResult(nodesRoot, formResult{
+		Sign: "ok", Title: name + " is not a node of this registry any more.",
+	})
 }
 
-// onlyCopies returns the warning and the force field for a node that has the only copy of a blob.
-func onlyCopies() question {
-	return question{
+// onlyCopiesConfirmation returns the warning and the force field for a node that has the only copy of a blob.
+func onlyCopiesConfirmation() confirmationPage {
+	return confirmationPage{
 		Warning: "Images are lost permanently, because no other node has all their layers.",
 		Lines: []string{
 			"If the disk of the node still works, go back, start the node, and drain it first.",
 			"If its disk is lost, remove the node, and push these images again.",
 		},
-		Hidden: []hidden{{"force", "true"}},
+		Hidden: []hiddenField{{"force", "true"}},
 	}
 }
 
 // An invitationPage has the token for a new node. It is shown only once.
 type invitationPage struct {
-	Crumbs  []crumb
+	Crumbs  []breadcrumb
 	Until   time.Time
-	Command command
+	Command shellCommand
 }
 
-func (v *visit) invite() error {
-	until := v.Now().Add(inviteTime)
-	token, err := v.control().Invite(v.r.Context(), until)
+func (pr *pageRequest) invite() error {
+	until := pr.Now().Add(inviteTime)
+	token, err := pr.apiClient().Invite(pr.r.Context(), until)
 	if err != nil {
 		return err
 	}
-	members, err := v.Operator.Members(v.r.Context())
+	members, err := pr.Operator.Members(pr.r.Context())
 	if err != nil {
 		return err
 	}
-	at := v.at.Host
+	at := pr.at.Host
 	for _, m := range members {
 		if m.Here && m.Address != "" {
 			at = m.Address
 		}
 	}
-	v.w.Header().Set("Cache-Control", "no-store")
-	return v.show(http.StatusOK, "invitation.html", "Add a node", "nodes", invitationPage{
-		Crumbs: []crumb{{"Nodes and replicas", nodesRoot}, {"Add a node", nodesRoot + "add"}}, Until: until,
-		Command: command{"the command", plain.Command(
+	pr.w.Header().Set("Cache-Control", "no-store")
+	return pr.show(http.StatusOK, "invitation.html", "Add a node", "nodes", invitationPage{
+		Crumbs: []breadcrumb{{"Nodes and replicas", nodesRoot}, {"Add a node", nodesRoot + "add"}}, Until: until,
+		Command: shellCommand{"the command", plain.Command(
 			"skerry", "serve", "--data", "DIR", "--zone", "ZONE", "--join", "https://"+at, "--token", token)},
 	})
 }

@@ -37,14 +37,14 @@ type objectField struct {
 	name, label, hint string
 	path              string // the keys that lead to the value, with spaces between them
 	is                valueType
-	choices           []option // if not nil, the field is a selection list, and "" is among the values
-	column            bool     // whether the list of the objects shows the value
-	joins             bool     // whether the list adds the value to the column before it
-	item              int      // the number of the list item in [objectKind.withItems], from 1; otherwise 0
+	choices           []selectOption // if not nil, the field is a selection list, and "" is among the values
+	column            bool           // whether the list of the objects shows the value
+	joins             bool           // whether the list adds the value to the column before it
+	item              int            // the number of the list item in [objectKind.withItems], from 1; otherwise 0
 }
 
-// where returns the path of the field as messages of the control API write it.
-func (f objectField) where() string {
+// messagePath returns the path of the field as messages of the control API write it.
+func (f objectField) messagePath() string {
 	return strings.ReplaceAll(strings.ReplaceAll(f.path, " [", "["), " ", ".")
 }
 
@@ -114,7 +114,7 @@ func overlay(doc string, fields []objectField, texts map[string]string) (string,
 			emptied = append(emptied, path)
 		default:
 			if err := put(object, path, f.value(text)); err != nil {
-				return "", fmt.Errorf("%s: %w", f.where(), err)
+				return "", fmt.Errorf("%s: %w", f.messagePath(), err)
 			}
 		}
 	}

@@ -18,16 +18,16 @@ import (
 // An objectPage is the form for a configuration object. The form sends the whole object as YAML, and the fields that
 // the user has changed replace their values in the YAML. So values without a field are never lost.
 type objectPage struct {
-	mistake
+	formError
 
-	Crumbs      []crumb
+	Crumbs      []breadcrumb
 	Title, Help string
 	Back        string
 	Delete      string // the path of the page that deletes the object; "" for a new object
 	Inputs      []objectInput
 	Items       []itemInputs
 	Signing     *signingInput // only for a webhook
-	Deletes     *report       // what a retention policy would delete, after a dry run
+	Deletes     *jobReport    // what a retention policy would delete, after a dry run
 	Others      string        // a warning that the form shows only the first item of a list; may be empty
 	Document    string
 	Hint        string // shown below the YAML
@@ -46,7 +46,7 @@ type objectInput struct {
 
 	Was     string // the text that the YAML had when the form was made
 	Flag    bool
-	Options []option
+	Options []selectOption
 }
 
 // wasPrefix begins the names of the hidden fields for [objectInput.Was].
@@ -72,7 +72,7 @@ func (k objectKind) page(name string, form url.Values) objectPage {
 		p.Delete = k.root() + "delete?" + url.Values{"name": {name}}.Encode()
 		p.Open = true
 	}
-	p.Crumbs = []crumb{{k.title, k.root()}, {p.Title, k.root() + "change"}}
+	p.Crumbs = []breadcrumb{{k.title, k.root()}, {p.Title, k.root() + "change"}}
 	for _, f := range k.fieldsOf(form) {
 		if f.name == nameField && name != "" {
 			continue
@@ -82,10 +82,10 @@ func (k objectKind) page(name string, form url.Values) objectPage {
 			Was:       form.Get(wasPrefix + f.name), Flag: f.is == flagValue,
 		}
 		for _, o := range f.choices {
-			in.Options = append(in.Options, option{o.Value, o.Name, o.Value == in.Value})
+			in.Options = append(in.Options, selectOption{o.Value, o.Name, o.Value == in.Value})
 		}
-		if in.Options != nil && !slices.ContainsFunc(in.Options, func(o option) bool { return o.Chosen }) {
-			in.Options = append(in.Options, option{in.Value, in.Value, true})
+		if in.Options != nil && !slices.ContainsFunc(in.Options, func(o selectOption) bool { return o.Chosen }) {
+			in.Options = append(in.Options, selectOption{in.Value, in.Value, true})
 		}
 		p.addInput(k, f, in)
 	}
@@ -138,14 +138,14 @@ func (k objectKind) documentOf(form url.Values) (string, error) {
 	return overlay(form.Get("document"), fields, changed)
 }
 
-// labelled puts the label of a field before each line of a message that begins with the path of the field.
-func (k objectKind) labelled(message string, form url.Values) string {
+// addFieldLabels puts the label of a field before each line of a message that begins with the path of the field.
+func (k objectKind) addFieldLabels(message string, form url.Values) string {
 	lines := strings.Split(message, "\n")
 	for i, line := range lines {
 		path, rest, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		for _, f := range k.fieldsOf(form) {
-			if strings.HasPrefix(strings.ToLower(path)+"[", strings.ToLower(f.where())+"[") {
-				lines[i] = f.label + " (" + f.where() + "): " + rest
+			if strings.HasPrefix(strings.ToLower(path)+"[", strings.ToLower(f.messagePath())+"[") {
+				lines[i] = f.label + " (" + f.messagePath() + "): " + rest
 			}
 		}
 	}
@@ -153,9 +153,9 @@ func (k objectKind) labelled(message string, form url.Values) string {
 }
 
 // objectForm shows the form for the object in the query, or for a new object.
-func (v *visit) objectForm(k objectKind) error {
-	name := v.r.URL.Query().Get("name")
-	doc, err := v.editable(k, name)
+func (pr *pageRequest) objectForm(k objectKind) error {
+	name := pr.r.URL.Query().Get("name")
+	doc, err := pr.editable(k, name)
 	if err != nil {
 		return err
 	}
@@ -163,23 +163,23 @@ func (v *visit) objectForm(k objectKind) error {
 	if err != nil {
 		return err
 	}
-	if team := v.r.URL.Query().Get("team"); name == "" && team != "" { // the link on the page of a team
+	if team := pr.r.URL.Query().Get("team"); name == "" && team != "" { // the link on the page of a team
 		form.Set(nameField, team)
 		form.Set("team", team)
 	}
-	return v.showObject(k, k.page(name, form))
+	return pr.showObject(k, k.page(name, form))
 }
 
-func (v *visit) showObject(k objectKind, p objectPage) error {
+func (pr *pageRequest) showObject(k objectKind, p objectPage) error {
 	if k.kind == resource.WebhookKind {
-		p.Signing = v.signingInput()
+		p.Signing = pr.signingInput()
 	}
-	return v.show(p.status(), "object.html", p.Title, k.key, p)
+	return pr.show(p.status(), "object.html", p.Title, k.key, p)
 }
 
 // editable returns the YAML of an object without the values that the registry computes. The YAML keeps the
 // resourceVersion, so that the form cannot undo the change of another user. If name is "", the object is new.
-func (v *visit) editable(k objectKind, name string) (string, error) {
+func (pr *pageRequest) editable(k objectKind, name string) (string, error) {
 	var o struct {
 		APIVersion string `json:"apiVersion"`
 		Kind       string `json:"kind"`
@@ -192,7 +192,7 @@ func (v *visit) editable(k objectKind, name string) (string, error) {
 		Spec json.RawMessage `json:"spec,omitempty"`
 	}
 	if name != "" {
-		stored, err := v.control().Object(v.r.Context(), k.resource(), name)
+		stored, err := pr.apiClient().Object(pr.r.Context(), k.resource(), name)
 		if refused, is := refusal(err); is && refused.Code == http.StatusNotFound {
 			return "", meta.ErrNotFound
 		}
@@ -215,23 +215,23 @@ func (v *visit) editable(k objectKind, name string) (string, error) {
 
 // applyObject stores the object of a form, or shows the changes of a dry run. After an error, the form has the input as
 // it was sent.
-func (v *visit) applyObject(k objectKind) error {
-	name := v.r.URL.Query().Get("name")
-	form := v.r.PostForm
-	again := func(m mistake) error {
+func (pr *pageRequest) applyObject(k objectKind) error {
+	name := pr.r.URL.Query().Get("name")
+	form := pr.r.PostForm
+	again := func(m formError) error {
 		p := k.page(name, form)
-		p.mistake = mistake{k.labelled(m.Error, form), m.code}
+		p.formError = formError{k.addFieldLabels(m.Error, form), m.code}
 		p.Open = true
-		return v.showObject(k, p)
+		return pr.showObject(k, p)
 	}
 	doc, err := k.documentOf(form)
 	if err != nil {
-		return again(mistake{Error: inWords(err)})
+		return again(formError{Error: inWords(err)})
 	}
 	q := api.ApplyRequest{Document: doc, DryRun: form.Get("do") != "apply"}
-	apply := v.applyOrCreate
+	apply := pr.applyOrCreate
 	if k.kind == resource.WebhookKind {
-		apply = v.applyWebhook
+		apply = pr.applyWebhook
 	}
 	a, err := apply(q, name == "")
 	if m, is := reasonOf(err); is {
@@ -241,7 +241,9 @@ func (v *visit) applyObject(k objectKind) error {
 		return err
 	}
 	if !q.DryRun {
-		return v.done(k.root(), result{Sign: "ok", Title: a.Object + " is " + a.Result + ".", Lines: a.Warnings})
+		return pr.redirectWithResult(k.root(), formResult{
+			Sign: "ok", Title: a.Object + " is " + a.Result + ".", Lines: a.Warnings,
+		})
 	}
 	if merged, err := k.formOf(doc); err == nil {
 		form = merged
@@ -249,18 +251,18 @@ func (v *visit) applyObject(k objectKind) error {
 	p := k.page(name, form)
 	p.Checked = true
 	if k.kind == resource.RetentionKind {
-		p.Deletes = v.previewRetention(doc)
+		p.Deletes = pr.previewRetention(doc)
 	}
 	p.Changes = a.Changes
-	p.Warnings = append(v.warnings(), a.Warnings...)
+	p.Warnings = append(pr.warnings(), a.Warnings...)
 	p.Open = true
-	return v.showObject(k, p)
+	return pr.showObject(k, p)
 }
 
 // applyOrCreate applies an object. If create is set, it refuses to replace an object with the same name.
-func (v *visit) applyOrCreate(q api.ApplyRequest, create bool) (api.Applied, error) {
+func (pr *pageRequest) applyOrCreate(q api.ApplyRequest, create bool) (api.Applied, error) {
 	if create {
-		a, err := v.control().ApplyObject(v.r.Context(), api.ApplyRequest{Document: q.Document, DryRun: true})
+		a, err := pr.apiClient().ApplyObject(pr.r.Context(), api.ApplyRequest{Document: q.Document, DryRun: true})
 		if err == nil && a.Result != "created" {
 			err = &api.Failure{
 				Code: http.StatusConflict, Message: "there is already " + a.Object + "; change it, or choose another name",
@@ -270,5 +272,5 @@ func (v *visit) applyOrCreate(q api.ApplyRequest, create bool) (api.Applied, err
 			return a, err
 		}
 	}
-	return v.control().ApplyObject(v.r.Context(), q)
+	return pr.apiClient().ApplyObject(pr.r.Context(), q)
 }

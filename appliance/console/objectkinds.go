@@ -143,7 +143,7 @@ func webhookKind() objectKind {
 		fields: []objectField{
 			objectName("For example ci"),
 			{name: "url", label: "URL", path: "spec url", hint: "For example https://ci.example.com/hook", column: true},
-			{name: "addresses", label: "Endpoint location", path: "spec addresses", choices: []option{
+			{name: "addresses", label: "Endpoint location", path: "spec addresses", choices: []selectOption{
 				{Name: "public internet"},
 				{Value: resource.PrivateAddresses, Name: "private network"},
 				{Value: resource.LoopbackAddresses, Name: "the registry's machine"},
@@ -156,7 +156,7 @@ func webhookKind() objectKind {
 				name: "repositories", label: "Repositories", path: "spec repositories", is: listValue, column: true,
 				hint: "Patterns, for example web/*. If empty, all repositories.",
 			},
-			{name: "format", label: "Format", path: "spec format", choices: []option{
+			{name: "format", label: "Format", path: "spec format", choices: []selectOption{
 				{Name: resource.CloudEvents},
 				{Value: resource.GitHub, Name: resource.GitHub},
 				{Value: resource.ArgoCD, Name: "Argo CD Image Updater"},

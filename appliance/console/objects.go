@@ -16,7 +16,7 @@ import (
 type objectsPage struct {
 	Title, About, One, Root string
 	Columns                 []string
-	Preview                 *offer // nil if the kind has none
+	Preview                 *formButton // nil if the kind has none
 	Rows                    []objectRow
 }
 
@@ -30,7 +30,7 @@ type objectRow struct {
 // An objectLine has the columns for an object, or for one item of its list.
 type objectLine struct {
 	Item  string // such as "Rule 2", or ""
-	Cells []fact
+	Cells []statistic
 }
 
 // section returns the section for administrators that has the list and the forms of the kind.
@@ -39,7 +39,7 @@ func (k objectKind) section(icon string) section {
 }
 
 // serve shows a page of the kind, or handles its form.
-func (k objectKind) serve(v *visit, rest string) error {
+func (k objectKind) serve(v *pageRequest, rest string) error {
 	switch posted := v.r.Method == http.MethodPost; {
 	case rest == "change" && posted:
 		return v.applyObject(k)
@@ -55,8 +55,8 @@ func (k objectKind) serve(v *visit, rest string) error {
 	return v.objects(k)
 }
 
-func (v *visit) objects(k objectKind) error {
-	docs, err := v.Operator.Objects(v.r.Context(), k.kind)
+func (pr *pageRequest) objects(k objectKind) error {
+	docs, err := pr.Operator.Objects(pr.r.Context(), k.kind)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (v *visit) objects(k objectKind) error {
 		}
 	}
 	if k.kind == resource.RetentionKind && len(docs) > 0 {
-		p.Preview = &offer{diskRoot, "retention", "Preview deletions", false}
+		p.Preview = &formButton{diskRoot, "retention", "Preview deletions", false}
 	}
 	for _, doc := range docs {
 		one, err := k.row(doc)
@@ -76,7 +76,7 @@ func (v *visit) objects(k objectKind) error {
 		}
 		p.Rows = append(p.Rows, one)
 	}
-	return v.show(http.StatusOK, "objects.html", k.title, k.key, p)
+	return pr.show(http.StatusOK, "objects.html", k.title, k.key, p)
 }
 
 // row returns the row for a stored object.
@@ -117,11 +117,11 @@ func (k objectKind) row(doc []byte) (r objectRow, err error) {
 }
 
 // cells returns the columns for an object, with the list item that has an index.
-func (k objectKind) cells(object *yamlv3.Node, index int) (all []fact) {
+func (k objectKind) cells(object *yamlv3.Node, index int) (all []statistic) {
 	for _, f := range k.fields {
 		switch value := f.ofItem(index).text(object); {
 		case f.column:
-			all = append(all, fact{Name: f.label, Text: value})
+			all = append(all, statistic{Name: f.label, Text: value})
 		case f.joins && value != "":
 			last := &all[len(all)-1]
 			last.Text = strings.TrimSpace(last.Text + " (" + strings.ToLower(f.label) + " " + value + ")")
@@ -131,24 +131,24 @@ func (k objectKind) cells(object *yamlv3.Node, index int) (all []fact) {
 }
 
 // deleteObject asks whether to delete the object in the query, and deletes it.
-func (v *visit) deleteObject(k objectKind) error {
-	name := v.r.URL.Query().Get("name")
+func (pr *pageRequest) deleteObject(k objectKind) error {
+	name := pr.r.URL.Query().Get("name")
 	if name == "" {
 		return meta.ErrNotFound
 	}
-	if _, err := v.editable(k, name); err != nil {
+	if _, err := pr.editable(k, name); err != nil {
 		return err
 	}
 	what := k.resource().Short + "/" + name
-	if v.r.Method != http.MethodPost {
-		return v.ask(k.key, question{
-			Crumbs: []crumb{{k.title, k.root()}, {"Delete", v.r.URL.Path}}, Title: "Delete " + what + "?",
+	if pr.r.Method != http.MethodPost {
+		return pr.confirm(k.key, confirmationPage{
+			Crumbs: []breadcrumb{{k.title, k.root()}, {"Delete", pr.r.URL.Path}}, Title: "Delete " + what + "?",
 			Warning: "This cannot be undone.", Lines: []string{k.gone}, Button: "Delete permanently", Danger: true,
 			Back: k.root(),
 		})
 	}
-	if err := v.control().DeleteObject(v.r.Context(), api.ObjectName{Kind: k.kind, Name: name}); err != nil {
+	if err := pr.apiClient().DeleteObject(pr.r.Context(), api.ObjectName{Kind: k.kind, Name: name}); err != nil {
 		return err
 	}
-	return v.done(k.root(), result{Sign: "ok", Title: what + " was deleted."})
+	return pr.redirectWithResult(k.root(), formResult{Sign: "ok", Title: what + " was deleted."})
 }

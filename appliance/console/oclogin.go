@@ -34,8 +34,8 @@ func ocLoginAsked(q url.Values) (l ocLogin, err error) {
 	return l, nil
 }
 
-// answer returns the callback URL with one parameter and the state.
-func (l ocLogin) answer(key, value string) string {
+// callbackURL returns the callback URL with one parameter and the state.
+func (l ocLogin) callbackURL(key, value string) string {
 	q := url.Values{key: {value}}
 	if l.state != "" {
 		q.Set("state", l.state)
@@ -45,12 +45,12 @@ func (l ocLogin) answer(key, value string) string {
 	return to.String()
 }
 
-// askOCLogin asks whether oc may log in as the user.
-func (v *visit) askOCLogin(rest string) error {
+// confirmOCLogin asks whether oc may log in as the user.
+func (pr *pageRequest) confirmOCLogin(rest string) error {
 	if rest != "" {
 		return meta.ErrNotFound
 	}
-	l, err := ocLoginAsked(v.r.URL.Query())
+	l, err := ocLoginAsked(pr.r.URL.Query())
 	if err != nil {
 		return err
 	}
@@ -60,10 +60,10 @@ func (v *visit) askOCLogin(rest string) error {
 		oc = "http:"
 	}
 	forms := "form-action 'self' " + oc
-	v.w.Header().Set("Content-Security-Policy", strings.Replace(policy, "form-action 'self'", forms, 1))
-	return v.ask("", question{
-		Crumbs: []crumb{{"oc login", v.currentURL()}},
-		Title:  "Let oc log in as " + v.who.String() + "?", Button: "Log in", Back: l.answer("error", "access_denied"),
+	pr.w.Header().Set("Content-Security-Policy", strings.Replace(policy, "form-action 'self'", forms, 1))
+	return pr.confirm("", confirmationPage{
+		Crumbs: []breadcrumb{{"oc login", pr.currentURL()}},
+		Title:  "Let oc log in as " + pr.who.String() + "?", Button: "Log in", Back: l.callbackURL("error", "access_denied"),
 		Lines: []string{
 			"The oc command on this computer can then do everything that you can do, for up to 12 hours.",
 			"Continue only if you have just run oc login --web.",
@@ -72,21 +72,21 @@ func (v *visit) askOCLogin(rest string) error {
 }
 
 // loginOC redirects to oc with an authorization code, which oc exchanges for a token of the user.
-func (v *visit) loginOC(rest string) error {
+func (pr *pageRequest) loginOC(rest string) error {
 	if rest != "" {
 		return errMethod
 	}
-	l, err := ocLoginAsked(v.r.URL.Query())
+	l, err := ocLoginAsked(pr.r.URL.Query())
 	if err != nil {
 		return err
 	}
-	code, err := v.Authority.LoginCode(v.r, l.challenge)
+	code, err := pr.Authority.LoginCode(pr.r, l.challenge)
 	if errors.Is(err, auth.ErrBadCredentials) { // the session's token is limited to some repositories
 		return api.ErrForbidden
 	}
 	if err != nil {
 		return err
 	}
-	http.Redirect(v.w, v.r, l.answer("code", code), http.StatusSeeOther)
+	http.Redirect(pr.w, pr.r, l.callbackURL("code", code), http.StatusSeeOther)
 	return nil
 }

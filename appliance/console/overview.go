@@ -17,7 +17,7 @@ const (
 
 // An overviewPage is the first page.
 type overviewPage struct {
-	State   state
+	State   statusLine
 	About   string // the line below the state
 	Time    time.Time
 	Notices []notice // for administrators
@@ -26,34 +26,34 @@ type overviewPage struct {
 
 	// For administrators.
 	Admin bool
-	Disk  *disk
-	Nodes []node
+	Disk  *diskUsage
+	Nodes []nodeSummary
 
 	// For other users.
-	Teams     []team
+	Teams     []teamSummary
 	TeamsMore int
 	Login     string // the name for podman login; "" if the reader has no password here
 }
 
-// A team is a namespace, as its members see it.
-type team struct {
+// A teamSummary is a namespace, as its members see it.
+type teamSummary struct {
 	Name         string
 	Label        *label
 	May          string
 	Repositories int
 }
 
-// A node is a node of the cluster.
-type node struct {
+// A nodeSummary is a node of the cluster.
+type nodeSummary struct {
 	Name, Zone string
 	State      label
 	Bar        bar
 	Used       string
 }
 
-func (v *visit) overview(string) error {
-	p := overviewPage{Admin: v.viewer.Admin, Time: time.Now()}
-	recent, err := v.Catalog.Repositories(v.r.Context(), v.viewer, api.RepositoriesQuery{
+func (pr *pageRequest) overview(string) error {
+	p := overviewPage{Admin: pr.viewer.Admin, Time: time.Now()}
+	recent, err := pr.Catalog.Repositories(pr.r.Context(), pr.viewer, api.RepositoriesQuery{
 		Filter: api.Filter{Sort: api.ByPushed, Limit: recentMax},
 	})
 	if err != nil {
@@ -62,25 +62,25 @@ func (v *visit) overview(string) error {
 	p.Recent = recent.Items
 	if p.Admin {
 		p.Push = "team"
-		err = v.forAdmin(&p)
+		err = pr.forAdmin(&p)
 	} else {
-		err = v.forTeams(&p)
+		err = pr.forTeams(&p)
 	}
 	if err != nil {
 		return err
 	}
-	return v.show(200, "overview.html", "Overview", "overview", p)
+	return pr.show(200, "overview.html", "Overview", "overview", p)
 }
 
 // forAdmin adds the figures of skerry status and skerry disk to the page.
-func (v *visit) forAdmin(p *overviewPage) error {
-	ctx := v.r.Context()
-	s, err := v.Operator.Status(ctx)
+func (pr *pageRequest) forAdmin(p *overviewPage) error {
+	ctx := pr.r.Context()
+	s, err := pr.Operator.Status(ctx)
 	if err != nil {
 		return err
 	}
 	verdict := health.Judge(s, p.Time)
-	p.State = state{signOf(verdict.Level), verdict.Summary}
+	p.State = statusLine{signOf(verdict.Level), verdict.Summary}
 	p.Notices = noticesOf(verdict.Findings)
 	if s.Partial { // the figures are unknown, and asking for more would hang
 		p.About = "Skerry " + s.Version
@@ -88,35 +88,35 @@ func (v *visit) forAdmin(p *overviewPage) error {
 	}
 	p.About = fmt.Sprintf("%s, %s · %s · Skerry %s", many(s.Contents.Repositories, "repository", "repositories"),
 		many(s.Contents.Tags, "tag", "tags"), lastBackup(s.Backup), s.Version)
-	members, err := v.Operator.Members(ctx)
+	members, err := pr.Operator.Members(ctx)
 	if err != nil {
 		return err
 	}
 	if len(members) > 1 {
 		p.Nodes = nodesOf(members)
 	}
-	usage, err := v.Catalog.DiskUsage(ctx, v.viewer)
+	usage, err := pr.Catalog.DiskUsage(ctx, pr.viewer)
 	if err != nil { // the rest of the page is still useful
-		v.Log.WarnContext(ctx, "cannot measure the disk", "err", err)
+		pr.Log.WarnContext(ctx, "cannot measure the disk", "err", err)
 		p.Notices = append(p.Notices, notice{Sign: "warn", Title: "The disk usage is unknown.", Text: inWords(err)})
 		return nil
 	}
-	p.Disk = diskOf(usage)
+	p.Disk = diskUsageOf(usage)
 	return nil
 }
 
 // forTeams adds the data for a user who is not an administrator.
-func (v *visit) forTeams(p *overviewPage) error {
-	status, err := v.Operator.Status(v.r.Context())
+func (pr *pageRequest) forTeams(p *overviewPage) error {
+	status, err := pr.Operator.Status(pr.r.Context())
 	if err != nil {
 		return err
 	}
-	p.State = stateForTeams(status, p.Time)
-	if err := v.Pushable(); err != nil {
-		p.State = state{"warn", "Pushes are rejected: " + err.Error() + "."}
+	p.State = statusLineForTeams(status, p.Time)
+	if err := pr.Pushable(); err != nil {
+		p.State = statusLine{"warn", "Pushes are rejected: " + err.Error() + "."}
 	}
-	p.About = "You are " + v.who.String()
-	switch groups := v.who.Groups; len(groups) {
+	p.About = "You are " + pr.who.String()
+	switch groups := pr.who.Groups; len(groups) {
 	case 0:
 	case 1:
 		p.About += ", in the group " + groups[0]
@@ -124,21 +124,21 @@ func (v *visit) forTeams(p *overviewPage) error {
 		p.About += ", in the groups " + strings.Join(groups, ", ")
 	}
 	p.About += "."
-	if v.who.HasAccount() || v.who.Method == auth.MethodToken {
-		p.Login = v.who.Name
+	if pr.who.HasAccount() || pr.who.Method == auth.MethodToken {
+		p.Login = pr.who.Name
 	}
-	spaces, err := v.Catalog.Namespaces(v.r.Context(), v.viewer)
+	spaces, err := pr.Catalog.Namespaces(pr.r.Context(), pr.viewer)
 	if err != nil {
 		return err
 	}
 	p.TeamsMore = max(0, len(spaces)-teamsMax)
 	for _, s := range spaces[:min(len(spaces), teamsMax)] {
-		audience, err := v.Authority.NamespaceAudience(s.Name)
+		audience, err := pr.Authority.NamespaceAudience(s.Name)
 		if err != nil {
 			return err
 		}
-		t := team{Name: s.Name, Label: audienceLabel(audience), May: v.teamRole(s.Name), Repositories: s.Repositories}
-		if v.who.Has("system:image-pusher", s.Name) {
+		t := teamSummary{Name: s.Name, Label: audienceLabel(audience), May: pr.teamRole(s.Name), Repositories: s.Repositories}
+		if pr.who.Has("system:image-pusher", s.Name) {
 			p.Push = s.Name
 		}
 		p.Teams = append(p.Teams, t)
@@ -146,9 +146,9 @@ func (v *visit) forTeams(p *overviewPage) error {
 	return nil
 }
 
-func nodesOf(members []api.Member) (all []node) {
+func nodesOf(members []api.Member) (all []nodeSummary) {
 	for _, m := range members {
-		n := node{Name: m.Name, Zone: m.Zone, State: label{"pf-m-green", "ok", "Healthy"}}
+		n := nodeSummary{Name: m.Name, Zone: m.Zone, State: label{"pf-m-green", "ok", "Healthy"}}
 		switch {
 		case m.Away():
 			n.State = label{"pf-m-orange", "warning", "Unreachable"}
@@ -160,7 +160,7 @@ func nodesOf(members []api.Member) (all []node) {
 		if m.KnowsFree() {
 			used := m.Capacity - m.Free
 			n.Used = humanPercent(percent(used, m.Capacity))
-			n.Bar = newBar("sk-thin", n.Used+" in use", m.Capacity, share{"sk-own", used})
+			n.Bar = newBar("sk-thin", n.Used+" in use", m.Capacity, barValue{"sk-own", used})
 		}
 		all = append(all, n)
 	}

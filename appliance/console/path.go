@@ -16,8 +16,8 @@ const (
 	signInPath = root + "signin"
 )
 
-// A place is a parsed path below /console/images/. At most one of namespace and repo is set.
-type place struct {
+// An imageLocation is a parsed path below /console/images/. At most one of namespace and repo is set.
+type imageLocation struct {
 	namespace string
 	repo      meta.RepoName
 	reference string // a tag or a digest; "" for the repository itself
@@ -25,7 +25,7 @@ type place struct {
 
 // parsePlace parses a path. TEAM/ is a namespace, and any other path is an image reference as clients write it. It
 // returns [meta.ErrName] if the path is invalid.
-func parsePlace(text string) (p place, err error) {
+func parsePlace(text string) (p imageLocation, err error) {
 	if text == "" {
 		return p, nil
 	}
@@ -34,7 +34,7 @@ func parsePlace(text string) (p place, err error) {
 		if err != nil || strings.Contains(name, "/") {
 			return p, meta.ErrName
 		}
-		return place{namespace: string(repo)}, nil
+		return imageLocation{namespace: string(repo)}, nil
 	}
 	name, reference, by := strings.Cut(text, "@")
 	if by {

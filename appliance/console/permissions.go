@@ -51,8 +51,8 @@ func (p permission) String() string { return p.Allows() + " " + p.Where() }
 type permissions []permission
 
 // permissionsOf returns the effective permissions of an account or a token. It has none if it cannot log in.
-func (v *visit) permissionsOf(kind meta.SubjectKind, name string) (all permissions, err error) {
-	who, active, err := v.Authority.PrincipalOf(kind, name)
+func (pr *pageRequest) permissionsOf(kind meta.SubjectKind, name string) (all permissions, err error) {
+	who, active, err := pr.Authority.PrincipalOf(kind, name)
 	if !active {
 		return nil, err
 	}
@@ -77,21 +77,21 @@ func (all permissions) String() string {
 }
 
 // teamRole returns what the reader may do in an entire team, followed by further permissions in parts of it.
-func (v *visit) teamRole(team string) string {
-	if v.manages(team) {
+func (pr *pageRequest) teamRole(team string) string {
+	if pr.manages(team) {
 		return roleName(roleAdmin)
 	}
 	var texts []string
-	entire := v.who.Throughout(team)
+	entire := pr.who.Throughout(team)
 	if entire != 0 {
 		texts = append(texts, actionsName(entire))
 	}
-	for _, p := range v.who.Permissions() {
+	for _, p := range pr.who.Permissions() {
 		if p.Touches(team) && p.Actions&^entire != 0 {
 			texts = append(texts, permission(p).String())
 		}
 	}
-	if v.who.Method == auth.MethodKubernetes || len(texts) == 0 { // without a role, only the cluster can show a team
+	if pr.who.Method == auth.MethodKubernetes || len(texts) == 0 { // without a role, only the cluster can show a team
 		texts = append(texts, "Set in Kubernetes")
 	}
 	return strings.Join(slices.Compact(texts), ", ")

@@ -19,8 +19,8 @@ func (p repositoryPage) RuleFields() []textField {
 }
 
 // rulesOf returns the tag rules that apply to a repository.
-func (v *visit) rulesOf(repo meta.RepoName) ([]meta.TagRule, error) {
-	all, err := v.Operator.TagRules(v.r.Context())
+func (pr *pageRequest) rulesOf(repo meta.RepoName) ([]meta.TagRule, error) {
+	all, err := pr.Operator.TagRules(pr.r.Context())
 	return slices.DeleteFunc(all, func(r meta.TagRule) bool { return !meta.MatchGlob(r.Repositories, string(repo)) }), err
 }
 
@@ -35,19 +35,19 @@ func protects(rules []meta.TagRule, repo meta.RepoName, tag meta.Tag) bool {
 }
 
 // protect adds rules that protect the selected tags, or the tags that match a pattern.
-func (v *visit) protect(repo meta.RepoName) error {
-	if !v.viewer.Admin {
-		return cmp.Or(v.permitted(auth.Delete, repo), api.ErrForbidden)
+func (pr *pageRequest) protect(repo meta.RepoName) error {
+	if !pr.viewer.Admin {
+		return cmp.Or(pr.checkAllowed(auth.Delete, repo), api.ErrForbidden)
 	}
-	form := v.r.PostForm
+	form := pr.r.PostForm
 	tags := form["tag"]
 	if pattern := strings.TrimSpace(form.Get("tags")); pattern != "" {
 		tags = append(tags, pattern)
 	}
 	if len(tags) == 0 {
-		return v.done(v.returnURL(), result{Sign: "warn", Title: "No tag was selected."})
+		return pr.redirectWithResult(pr.returnURL(), formResult{Sign: "warn", Title: "No tag was selected."})
 	}
-	err := v.control().ChangeTagRules(v.r.Context(), func(rules []meta.TagRule) ([]meta.TagRule, error) {
+	err := pr.apiClient().ChangeTagRules(pr.r.Context(), func(rules []meta.TagRule) ([]meta.TagRule, error) {
 		for _, tag := range tags {
 			rule := meta.TagRule{Repositories: string(repo), Tags: tag, Except: strings.TrimSpace(form.Get("except"))}
 			if !slices.Contains(rules, rule) {
@@ -57,24 +57,28 @@ func (v *visit) protect(repo meta.RepoName) error {
 		return rules, nil
 	})
 	if err != nil {
-		m, ok := mistakeOf(err)
+		m, ok := formErrorOf(err)
 		if !ok {
 			return err
 		}
-		return v.done(v.returnURL(), result{Sign: "warn", Title: "Nothing was protected.", Lines: []string{m.Error}})
+		return pr.redirectWithResult(pr.returnURL(), formResult{
+			Sign: "warn", Title: "Nothing was protected.", Lines: []string{m.Error},
+		})
 	}
-	return v.done(v.returnURL(), result{Sign: "ok", Title: "Nobody can change or delete " + listing(tags) + " now."})
+	return pr.redirectWithResult(pr.returnURL(), formResult{
+		Sign: "ok", Title: "Nobody can change or delete " + listing(tags) + " now.",
+	})
 }
 
 // unprotect removes a rule, which may apply to other repositories, too.
-func (v *visit) unprotect(repo meta.RepoName) error {
-	if !v.viewer.Admin {
-		return cmp.Or(v.permitted(auth.Delete, repo), api.ErrForbidden)
+func (pr *pageRequest) unprotect(repo meta.RepoName) error {
+	if !pr.viewer.Admin {
+		return cmp.Or(pr.checkAllowed(auth.Delete, repo), api.ErrForbidden)
 	}
-	form := v.r.PostForm
+	form := pr.r.PostForm
 	old := meta.TagRule{Repositories: form.Get("repositories"), Tags: form.Get("tags"), Except: form.Get("except")}
 	found := false
-	err := v.control().ChangeTagRules(v.r.Context(), func(rules []meta.TagRule) ([]meta.TagRule, error) {
+	err := pr.apiClient().ChangeTagRules(pr.r.Context(), func(rules []meta.TagRule) ([]meta.TagRule, error) {
 		at := slices.Index(rules, old)
 		if found = at >= 0; found {
 			rules = slices.Delete(rules, at, at+1)
@@ -85,8 +89,8 @@ func (v *visit) unprotect(repo meta.RepoName) error {
 		return err
 	}
 	if !found {
-		return v.done(v.returnURL(), result{Sign: "warn", Title: "This rule was already removed."})
+		return pr.redirectWithResult(pr.returnURL(), formResult{Sign: "warn", Title: "This rule was already removed."})
 	}
 	title := "Users with push permission can change " + old.Tags + " in " + old.Repositories + " again."
-	return v.done(v.returnURL(), result{Sign: "ok", Title: title})
+	return pr.redirectWithResult(pr.returnURL(), formResult{Sign: "ok", Title: title})
 }

@@ -18,36 +18,36 @@ const (
 	lineMax       = 300 // the most bytes in a line, so that the result fits into a cookie
 )
 
-// A result describes the outcome of a form. It travels in a cookie, and the next page shows it once.
-type result struct {
-	Sign  string   `json:"sign"` // ok or warn
-	Title string   `json:"title"`
-	Lines []string `json:"lines,omitempty"`
-	Undo  *undo    `json:"undo,omitempty"`
+// A formResult describes the outcome of a form. It travels in a cookie, and the next page shows it once.
+type formResult struct {
+	Sign  string    `json:"sign"` // ok or warn
+	Title string    `json:"title"`
+	Lines []string  `json:"lines,omitempty"`
+	Undo  *undoForm `json:"undo,omitempty"`
 }
 
-// An undo is a form that restores the images that a user has deleted from a repository between From and Until. Both are
-// Unix times in milliseconds.
-type undo struct {
+// An undoForm is a form that restores the images that a user has deleted from a repository between From and Until. Both
+// are Unix times in milliseconds.
+type undoForm struct {
 	Path  string `json:"path"`
 	From  int64  `json:"from"`
 	Until int64  `json:"until"`
 }
 
 // Icon returns the icon for Sign.
-func (r result) Icon() string { return signIcon(r.Sign) }
+func (r formResult) Icon() string { return signIcon(r.Sign) }
 
 // Class returns the CSS class for Sign.
-func (r result) Class() string {
+func (r formResult) Class() string {
 	if r.Sign == "ok" {
 		return "pf-m-success"
 	}
 	return "pf-m-warning"
 }
 
-// done redirects to a page of the console, which shows the result.
-func (v *visit) done(to string, r result) error {
-	if warnings := v.warnings(); warnings != nil {
+// redirectWithResult redirects to a page of the console, which shows the result.
+func (pr *pageRequest) redirectWithResult(to string, r formResult) error {
+	if warnings := pr.warnings(); warnings != nil {
 		r.Sign, r.Lines = "warn", append(warnings, r.Lines...)
 	}
 	r.Title = shorten(r.Title)
@@ -61,38 +61,38 @@ func (v *visit) done(to string, r result) error {
 	if err != nil {
 		return err
 	}
-	v.setResult(v.Authority.Seal(cookieResult, text), resultSeconds)
-	v.leadTo(safeRedirectPath(to))
+	pr.setResult(pr.Authority.Seal(cookieResult, text), resultSeconds)
+	pr.redirect(safeRedirectPath(to))
 	return nil
 }
 
-// warnings returns the warnings that the control API has given during this visit, as sentences.
-func (v *visit) warnings() (all []string) {
-	for _, text := range outcome.Warnings(v.r.Context()) {
+// warnings returns the warnings that the control API has given during this request, as sentences.
+func (pr *pageRequest) warnings() (all []string) {
+	for _, text := range outcome.Warnings(pr.r.Context()) {
 		all = append(all, inWords(errors.New(text)))
 	}
 	return all
 }
 
-func (v *visit) setResult(sealed string, seconds int) {
-	http.SetCookie(v.w, &http.Cookie{
+func (pr *pageRequest) setResult(sealed string, seconds int) {
+	http.SetCookie(pr.w, &http.Cookie{
 		Name: cookieResult, Value: sealed, Path: root, MaxAge: seconds, HttpOnly: true, SameSite: http.SameSiteLaxMode,
-		Secure: v.secure,
+		Secure: pr.secure,
 	})
 }
 
 // result returns the result of the last form, and deletes its cookie. It returns nil if there is no result.
-func (v *visit) result() *result {
-	if v.shown != nil {
-		return v.shown
+func (pr *pageRequest) result() *formResult {
+	if pr.shown != nil {
+		return pr.shown
 	}
-	c, err := v.r.Cookie(cookieResult)
-	if err != nil || v.r.Method != http.MethodGet {
+	c, err := pr.r.Cookie(cookieResult)
+	if err != nil || pr.r.Method != http.MethodGet {
 		return nil
 	}
-	v.setResult("", -1)
-	text, err := v.Authority.Unseal(cookieResult, c.Value)
-	var r result
+	pr.setResult("", -1)
+	text, err := pr.Authority.Unseal(cookieResult, c.Value)
+	var r formResult
 	if err != nil || json.Unmarshal(text, &r) != nil {
 		return nil
 	}

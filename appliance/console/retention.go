@@ -8,13 +8,13 @@ import (
 )
 
 // decisionsOf returns a report with the tags that retention deletes. A preview then lists the tags that stay.
-func decisionsOf(r api.RetentionReport) (out report) {
+func decisionsOf(r api.RetentionReport) (out jobReport) {
 	out.Columns = []string{"Image", "Result", "Rule", "Reason"}
 	list := func(deleted bool, result string) {
 		for _, t := range r.Images {
 			if t.Delete == deleted {
 				name := string(t.Repository) + ":" + string(t.Tag)
-				out.add(row{imagesRoot + name, name, []string{result, t.Rule, t.Reason}})
+				out.add(reportRow{imagesRoot + name, name, []string{result, t.Rule, t.Reason}})
 			}
 		}
 	}
@@ -34,10 +34,10 @@ func withAdvice(summary string, r api.RetentionReport) string {
 
 // previewRetention returns what all policies would delete if draft were applied. A changed rule can pass tags on to
 // another policy.
-func (v *visit) previewRetention(draft string) *report {
-	r, err := v.control().Retain(v.r.Context(), api.RetentionRequest{DryRun: true, Draft: draft})
+func (pr *pageRequest) previewRetention(draft string) *jobReport {
+	r, err := pr.apiClient().Retain(pr.r.Context(), api.RetentionRequest{DryRun: true, Draft: draft})
 	if err != nil {
-		return &report{Text: "It is unknown which tags would be deleted. " + inWords(err)}
+		return &jobReport{Text: "It is unknown which tags would be deleted. " + inWords(err)}
 	}
 	out := decisionsOf(r)
 	out.Text = "With these rules, a run of all policies would delete " + many(r.Deleted, "tag", "tags") + " and free " +

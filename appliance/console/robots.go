@@ -21,15 +21,15 @@ const daysMax = 36500
 
 // A robotsPage lists the robots, which are the logins for programs.
 type robotsPage struct {
-	Robots []robot
+	Robots []robotRow
 	Form   robotForm
-	Made   *madeSecret // the secret that the submitted form has created, or nil
+	Made   *newSecretView // the secret that the submitted form has created, or nil
 	Admin  bool
 	Own    string // the prefix of the reader's own tokens; "" for administrators and readers without an account
 }
 
-// A robot is a token with its permissions.
-type robot struct {
+// A robotRow is a token with its permissions.
+type robotRow struct {
 	api.Token
 
 	May       permissions
@@ -38,7 +38,7 @@ type robot struct {
 }
 
 // Ends returns when the secret expires, as text.
-func (r robot) Ends() string {
+func (r robotRow) Ends() string {
 	switch rest := time.Until(r.Expires); {
 	case r.Expires.IsZero():
 		return "never"
@@ -50,29 +50,29 @@ func (r robot) Ends() string {
 }
 
 // Soon reports whether the secret has expired, or expires within tokenEndsSoon.
-func (r robot) Soon() bool { return r.Expired || auth.ExpiresSoon(r.Created, r.Expires, time.Now()) }
+func (r robotRow) Soon() bool { return r.Expired || auth.ExpiresSoon(r.Created, r.Expires, time.Now()) }
 
 // EndsLabel returns the expiry of the secret as a warning label.
-func (r robot) EndsLabel() label { return label{"pf-m-orange", "clock", r.Ends()} }
+func (r robotRow) EndsLabel() label { return label{"pf-m-orange", "clock", r.Ends()} }
 
 // A robotForm creates a robot.
 type robotForm struct {
-	mistake
+	formError
 
 	Name, Role, On, Days string
 }
 
 // Roles returns the roles to choose from.
-func (f robotForm) Roles() (all []option) {
+func (f robotForm) Roles() (all []selectOption) {
 	for _, role := range []string{"system:image-pusher", rolePush, rolePull} {
-		all = append(all, option{role, roleName(role), role == f.Role})
+		all = append(all, selectOption{role, roleName(role), role == f.Role})
 	}
 	return all
 }
 
 // Ends returns the lifetimes to choose from.
-func (f robotForm) Ends() []option {
-	return []option{
+func (f robotForm) Ends() []selectOption {
+	return []selectOption{
 		{"30", "in 30 days", f.Days == "30"},
 		{"90", "in 90 days", f.Days == "" || f.Days == "90"},
 		{"365", "in a year", f.Days == "365"},
@@ -97,23 +97,23 @@ func (f robotForm) OnField() textField {
 	return textField{"on", "Scope", f.On, "A namespace, such as web, or a repository, such as web/shop", true}
 }
 
-// A madeSecret is shown once, in the answer to the form that has created it.
-type madeSecret struct {
+// A newSecretView is shown once, in the answer to the form that has created it.
+type newSecretView struct {
 	Title    string
 	Name     string
 	Secret   string
 	Warnings []string
-	Commands []command
+	Commands []shellCommand
 }
 
-// made returns the part of the page that shows a new secret. It also forbids caches to store the answer.
-func (v *visit) made(title, name, secret string) *madeSecret {
-	v.w.Header().Set("Cache-Control", "no-store")
+// secretView returns the part of the page that shows a new secret. It also forbids caches to store the answer.
+func (pr *pageRequest) secretView(title, name, secret string) *newSecretView {
+	pr.w.Header().Set("Cache-Control", "no-store")
 	// The leading space keeps the command out of the history of shells that are set up for this.
 	login := func(program ...string) string {
-		return " echo " + secret + " | " + plain.Command(append(program, "-u", name, "--password-stdin", v.at.Host)...)
+		return " echo " + secret + " | " + plain.Command(append(program, "-u", name, "--password-stdin", pr.at.Host)...)
 	}
-	return &madeSecret{title, name, secret, v.warnings(), []command{
+	return &newSecretView{title, name, secret, pr.warnings(), []shellCommand{
 		{"Log in with podman", login("podman", "login")},
 		{"Log in with docker", login("docker", "login")},
 		{"Log in with helm", login("helm", "registry", "login")},
@@ -121,77 +121,77 @@ func (v *visit) made(title, name, secret string) *madeSecret {
 }
 
 // forPods adds the command that lets pods pull with the secret.
-func (m *madeSecret) forPods(host string) *madeSecret {
-	m.Commands = append(m.Commands, command{"Pull secret for Kubernetes", " " + plain.Command("kubectl", "create",
-		"secret", "docker-registry", "skerry", "--docker-server="+host, "--docker-username="+m.Name,
-		"--docker-password="+m.Secret)})
-	return m
+func (v *newSecretView) forPods(host string) *newSecretView {
+	v.Commands = append(v.Commands, shellCommand{"Pull secret for Kubernetes", " " + plain.Command("kubectl", "create",
+		"secret", "docker-registry", "skerry", "--docker-server="+host, "--docker-username="+v.Name,
+		"--docker-password="+v.Secret)})
+	return v
 }
 
-func (v *visit) robotsSection(rest string) error {
+func (pr *pageRequest) robotsSection(rest string) error {
 	switch rest {
 	case "":
-		return v.robots(robotForm{}, nil)
+		return pr.robots(robotForm{}, nil)
 	case "-/delete":
-		return v.deleteRobot(v.r.URL.Query().Get("name"))
+		return pr.deleteRobot(pr.r.URL.Query().Get("name"))
 	case "-/secret":
-		return v.renewRobot(v.r.URL.Query().Get("name"))
+		return pr.renewRobot(pr.r.URL.Query().Get("name"))
 	}
 	return meta.ErrNotFound
 }
 
-func (v *visit) robots(form robotForm, made *madeSecret) error {
-	all, err := v.ownRobots()
+func (pr *pageRequest) robots(form robotForm, made *newSecretView) error {
+	all, err := pr.ownRobots()
 	if err != nil {
 		return err
 	}
-	p := robotsPage{Robots: all, Form: form, Made: made, Admin: v.viewer.Admin}
-	if v.who.HasAccount() && !p.Admin {
-		p.Own = v.who.Name + "/"
+	p := robotsPage{Robots: all, Form: form, Made: made, Admin: pr.viewer.Admin}
+	if pr.who.HasAccount() && !p.Admin {
+		p.Own = pr.who.Name + "/"
 	}
-	return v.show(form.status(), "robots.html", "Tokens", "robots", p)
+	return pr.show(form.status(), "robots.html", "Tokens", "robots", p)
 }
 
 // ownRobots returns the robots that the control API shows to the reader.
-func (v *visit) ownRobots() (all []robot, err error) {
-	access, err := v.Operator.For(v.r)
+func (pr *pageRequest) ownRobots() (all []robotRow, err error) {
+	access, err := pr.Operator.For(pr.r)
 	if err != nil {
 		return nil, err
 	}
-	tokens, err := access.Tokens(v.r.Context())
+	tokens, err := access.Tokens(pr.r.Context())
 	if err != nil {
 		return nil, err
 	}
 	for _, t := range tokens {
-		r := robot{Token: t}
-		if used := v.Authority.LastUsed(t.Name); !used.Before(t.Created) { // an earlier robot may have had this name
+		r := robotRow{Token: t}
+		if used := pr.Authority.LastUsed(t.Name); !used.Before(t.Created) { // an earlier robot may have had this name
 			r.Used = used
 		}
-		if r.May, err = v.permissionsOf(meta.SubjectToken, t.Name); err != nil {
+		if r.May, err = pr.permissionsOf(meta.SubjectToken, t.Name); err != nil {
 			return nil, err
 		}
-		r.Renewable = v.renewable(r)
+		r.Renewable = pr.renewable(r)
 		all = append(all, r)
 	}
 	return all, nil
 }
 
 // robotsForm handles the forms about robots.
-func (v *visit) robotsForm(rest string) error {
+func (pr *pageRequest) robotsForm(rest string) error {
 	switch rest {
 	case "-/new":
-		return v.newRobot()
+		return pr.newRobot()
 	case "-/delete":
-		return v.deleteRobot(v.r.PostForm.Get("name"))
+		return pr.deleteRobot(pr.r.PostForm.Get("name"))
 	case "-/secret":
-		return v.renewRobot(v.r.PostForm.Get("name"))
+		return pr.renewRobot(pr.r.PostForm.Get("name"))
 	}
 	return errMethod
 }
 
-// robotAsked parses the form for a new robot, or for a new token of a user.
-func (v *visit) robotAsked() (form robotForm, q api.TokenRequest, err error) {
-	values := v.r.PostForm
+// parseRobotForm parses the form for a new robot, or for a new token of a user.
+func (pr *pageRequest) parseRobotForm() (form robotForm, q api.TokenRequest, err error) {
+	values := pr.r.PostForm
 	form = robotForm{
 		Name: strings.TrimSpace(values.Get("name")), Role: values.Get("role"), On: strings.TrimSpace(values.Get("on")),
 		Days: values.Get("days"),
@@ -202,53 +202,54 @@ func (v *visit) robotAsked() (form robotForm, q api.TokenRequest, err error) {
 		if err != nil || days < 1 || days > daysMax {
 			return form, q, errForm
 		}
-		q.Expires = v.Now().AddDate(0, 0, days)
+		q.Expires = pr.Now().AddDate(0, 0, days)
 	}
 	return form, q, nil
 }
 
-func (v *visit) newRobot() error {
-	form, q, err := v.robotAsked()
+func (pr *pageRequest) newRobot() error {
+	form, q, err := pr.parseRobotForm()
 	if err != nil {
 		return err
 	}
-	secret, err := v.control().AddToken(v.r.Context(), form.Name, q)
+	secret, err := pr.apiClient().AddToken(pr.r.Context(), form.Name, q)
 	if err != nil {
 		var ok bool
-		if form.mistake, ok = mistakeOf(err); !ok {
+		if form.formError, ok = formErrorOf(err); !ok {
 			return err
 		}
-		return v.robots(form, nil)
+		return pr.robots(form, nil)
 	}
-	return v.robots(robotForm{}, v.made("The token "+form.Name+" was created.", form.Name, secret).forPods(v.at.Host))
+	return pr.robots(robotForm{},
+		pr.secretView("The token "+form.Name+" was created.", form.Name, secret).forPods(pr.at.Host))
 }
 
 // deleteRobot asks whether to delete a robot, and deletes it.
-func (v *visit) deleteRobot(name string) error {
-	if v.r.Method == http.MethodPost {
-		if err := v.control().DeleteToken(v.r.Context(), name); err != nil {
+func (pr *pageRequest) deleteRobot(name string) error {
+	if pr.r.Method == http.MethodPost {
+		if err := pr.apiClient().DeleteToken(pr.r.Context(), name); err != nil {
 			return err
 		}
-		return v.done(robotsRoot, result{Sign: "ok", Title: "The token " + name + " was deleted."})
+		return pr.redirectWithResult(robotsRoot, formResult{Sign: "ok", Title: "The token " + name + " was deleted."})
 	}
-	r, err := v.ownRobot(name)
+	r, err := pr.ownRobot(name)
 	if err != nil {
 		return err
 	}
-	return v.ask("robots", question{
-		Crumbs: []crumb{{"Tokens", robotsRoot}, {"Delete", v.r.URL.Path}}, Title: "Delete the token " + name + "?",
+	return pr.confirm("robots", confirmationPage{
+		Crumbs: []breadcrumb{{"Tokens", robotsRoot}, {"Delete", pr.r.URL.Path}}, Title: "Delete the token " + name + "?",
 		Warning: "This cannot be undone.", Button: "Delete token", Danger: true, Back: robotsRoot,
 		Lines:  []string{"Programs that use it can no longer log in.", "Permissions: " + r.May.String() + "."},
-		Hidden: []hidden{{"name", name}},
+		Hidden: []hiddenField{{"name", name}},
 	})
 }
 
-func (v *visit) ownRobot(name string) (r robot, err error) {
-	all, err := v.ownRobots()
+func (pr *pageRequest) ownRobot(name string) (r robotRow, err error) {
+	all, err := pr.ownRobots()
 	if err != nil {
 		return r, err
 	}
-	at := slices.IndexFunc(all, func(r robot) bool { return r.Name == name })
+	at := slices.IndexFunc(all, func(r robotRow) bool { return r.Name == name })
 	if at < 0 {
 		return r, meta.ErrNotFound
 	}
@@ -257,35 +258,35 @@ func (v *visit) ownRobot(name string) (r robot, err error) {
 
 // renewable reports whether the reader may replace the robot's secret. The new secret gives the reader all permissions
 // of the robot.
-func (v *visit) renewable(r robot) bool {
-	return v.viewer.Admin || r.Owner != "" || !slices.ContainsFunc(r.Roles, func(g api.Grant) bool {
-		return !v.who.Has(g.Role, g.On)
+func (pr *pageRequest) renewable(r robotRow) bool {
+	return pr.viewer.Admin || r.Owner != "" || !slices.ContainsFunc(r.Roles, func(g api.Grant) bool {
+		return !pr.who.Has(g.Role, g.On)
 	})
 }
 
 // renewRobot asks whether to replace the secret of a robot, and does so.
-func (v *visit) renewRobot(name string) error {
-	r, err := v.ownRobot(name)
+func (pr *pageRequest) renewRobot(name string) error {
+	r, err := pr.ownRobot(name)
 	if err != nil {
 		return err
 	}
 	if !r.Renewable {
 		return api.ErrForbidden
 	}
-	if v.r.Method != http.MethodPost {
-		return v.ask("robots", question{
-			Crumbs: []crumb{{"Tokens", robotsRoot}, {"New secret", v.r.URL.Path}}, Title: "New secret for " + name + "?",
+	if pr.r.Method != http.MethodPost {
+		return pr.confirm("robots", confirmationPage{
+			Crumbs: []breadcrumb{{"Tokens", robotsRoot}, {"New secret", pr.r.URL.Path}}, Title: "New secret for " + name + "?",
 			Warning: "The old secret is revoked immediately.", Button: "Replace the secret", Danger: true, Back: robotsRoot,
 			Lines: []string{
 				"Programs that use it cannot log in until they have the new one.",
 				"To update them one at a time, create a second token instead.",
 			},
-			Hidden: []hidden{{"name", name}},
+			Hidden: []hiddenField{{"name", name}},
 		})
 	}
-	secret, err := v.control().RenewToken(v.r.Context(), name)
+	secret, err := pr.apiClient().RenewToken(pr.r.Context(), name)
 	if err != nil {
 		return err
 	}
-	return v.robots(robotForm{}, v.made("The token "+name+" has a new secret.", name, secret).forPods(v.at.Host))
+	return pr.robots(robotForm{}, pr.secretView("The token "+name+" has a new secret.", name, secret).forPods(pr.at.Host))
 }

@@ -14,41 +14,41 @@ import (
 )
 
 // rolloutsForm asks whether to change a rollout, and changes it. rest is NAME/-/ACTION.
-func (v *visit) rolloutsForm(rest string) (err error) {
+func (pr *pageRequest) rolloutsForm(rest string) (err error) {
 	name, action, _ := strings.Cut(rest, "/-/")
 	switch action {
 	case "pause", "resume":
-		err = v.pauseRollout(name, action == "pause")
+		err = pr.pauseRollout(name, action == "pause")
 	case api.PinUndo:
-		err = v.pinRollout(api.RolloutPin{Name: name, Action: action}, "Undo", "Undo the last change of "+name+"?")
+		err = pr.pinRollout(api.RolloutPin{Name: name, Action: action}, "Undo", "Undo the last change of "+name+"?")
 	case api.PinClear:
-		err = v.pinRollout(api.RolloutPin{Name: name, Action: action}, "Unpin", "Unpin "+name+"?")
+		err = pr.pinRollout(api.RolloutPin{Name: name, Action: action}, "Unpin", "Unpin "+name+"?")
 	case api.PinPromote:
-		to := v.r.URL.Query().Get("to")
-		err = v.pinRollout(api.RolloutPin{Name: to, Action: action, From: name}, "Promote", "Promote "+name+" to "+to+"?")
+		to := pr.r.URL.Query().Get("to")
+		err = pr.pinRollout(api.RolloutPin{Name: to, Action: action, From: name}, "Promote", "Promote "+name+" to "+to+"?")
 	case "":
 		return errMethod
 	default:
 		return meta.ErrNotFound
 	}
 	if refused, is := refusal(err); is && refused.Code == http.StatusConflict {
-		return v.done(rolloutPath(name), withWarnings("Nothing was changed.", refused.Message))
+		return pr.redirectWithResult(rolloutPath(name), withWarnings("Nothing was changed.", refused.Message))
 	}
 	return err
 }
 
 func rolloutPath(name string) string { return rolloutsRoot + url.PathEscape(name) }
 
-func (v *visit) rolloutQuestion(name, button, title string, lines ...string) question {
-	return question{
-		Crumbs: []crumb{{"Sites", sitesRoot}, {"Rollout " + name, rolloutPath(name)}, {button, v.r.URL.RequestURI()}},
+func (pr *pageRequest) rolloutConfirmation(name, button, title string, lines ...string) confirmationPage {
+	return confirmationPage{
+		Crumbs: []breadcrumb{{"Sites", sitesRoot}, {"Rollout " + name, rolloutPath(name)}, {button, pr.r.URL.RequestURI()}},
 		Title:  title, Lines: lines, Button: button, Back: rolloutPath(name),
 	}
 }
 
 // withWarnings returns a result that warns unless all warnings are empty.
-func withWarnings(title string, warnings ...string) result {
-	r := result{Sign: "ok", Title: title}
+func withWarnings(title string, warnings ...string) formResult {
+	r := formResult{Sign: "ok", Title: title}
 	for _, text := range warnings {
 		if text != "" {
 			r.Sign = "warn"
@@ -58,36 +58,37 @@ func withWarnings(title string, warnings ...string) result {
 	return r
 }
 
-func (v *visit) pauseRollout(name string, pause bool) error {
+func (pr *pageRequest) pauseRollout(name string, pause bool) error {
 	button, effect := "Resume", "Its sites get the latest changes, including a change that waits for confirmation."
 	if pause {
 		button, effect = "Pause", "Its sites download nothing and move no tag for it. Withdrawals still apply."
 	}
-	if v.r.Method == http.MethodPost {
-		changed, err := v.control().ChangeRollout(v.r.Context(), api.RolloutChange{Name: name, Pause: pause})
+	if pr.r.Method == http.MethodPost {
+		changed, err := pr.apiClient().ChangeRollout(pr.r.Context(), api.RolloutChange{Name: name, Pause: pause})
 		if err != nil {
 			return err
 		}
-		return v.done(rolloutPath(name), withWarnings(button+"d the rollout "+name+".", changed.Accepted, changed.Waits))
+		return pr.redirectWithResult(rolloutPath(name),
+			withWarnings(button+"d the rollout "+name+".", changed.Accepted, changed.Waits))
 	}
-	all, err := v.control().Rollouts(v.r.Context(), name)
+	all, err := pr.apiClient().Rollouts(pr.r.Context(), name)
 	if err != nil {
 		return err
 	}
-	q := v.rolloutQuestion(name, button, button+" the rollout "+name+"?", effect)
+	q := pr.rolloutConfirmation(name, button, button+" the rollout "+name+"?", effect)
 	for _, r := range all.Rollouts {
 		if !pause && r.Problem != "" {
 			q.Warning = inWords(errors.New(withoutCommand(r.Problem)))
 		}
 	}
-	return v.ask(sitesKey, q)
+	return pr.confirm(sitesKey, q)
 }
 
 // pinRollout shows what a pin would change. The form then pins exactly that revision, even if it is sent twice.
-func (v *visit) pinRollout(pin api.RolloutPin, button, title string) error {
-	pin.DryRun = v.r.Method != http.MethodPost
-	pin.Expect = digest.Digest(v.r.PostForm.Get("revision"))
-	p, err := v.control().PinRollout(v.r.Context(), pin)
+func (pr *pageRequest) pinRollout(pin api.RolloutPin, button, title string) error {
+	pin.DryRun = pr.r.Method != http.MethodPost
+	pin.Expect = digest.Digest(pr.r.PostForm.Get("revision"))
+	p, err := pr.apiClient().PinRollout(pr.r.Context(), pin)
 	if err != nil {
 		return err
 	}
@@ -96,16 +97,17 @@ func (v *visit) pinRollout(pin api.RolloutPin, button, title string) error {
 		if p.Paused {
 			warnings = append(warnings, "the rollout is paused, so its sites change nothing until you resume it")
 		}
-		return v.done(rolloutPath(p.Name), withWarnings(p.String(), warnings...))
+		return pr.redirectWithResult(rolloutPath(p.Name), withWarnings(p.String(), warnings...))
 	}
-	q := v.rolloutQuestion(p.Name, button, title, "Its sites get the newest images, including those that you have undone.")
+	q := pr.rolloutConfirmation(p.Name, button, title,
+		"Its sites get the newest images, including those that you have undone.")
 	if p.Revision != "" {
 		q.Lines = []string{p.Name + " will be pinned to " + human.Digest(p.Revision) + ", and will not follow pushes."}
-		q.Hidden = []hidden{{"revision", p.Revision.String()}}
+		q.Hidden = []hiddenField{{"revision", p.Revision.String()}}
 	}
-	q.Warning = strings.Join(v.warnings(), " ")
+	q.Warning = strings.Join(pr.warnings(), " ")
 	if p.Change != "" {
 		q.Lines = append(q.Lines, "Change at its sites: "+p.Change)
 	}
-	return v.ask(sitesKey, q)
+	return pr.confirm(sitesKey, q)
 }

@@ -19,8 +19,8 @@ type scannedImages struct {
 }
 
 // pageOfImages returns the page that the request selects. A position after the end selects the first page.
-func (v *visit) pageOfImages(all []*api.ScannedImage) (p scannedImages) {
-	start, err := strconv.Atoi(v.r.URL.Query().Get("after"))
+func (pr *pageRequest) pageOfImages(all []*api.ScannedImage) (p scannedImages) {
+	start, err := strconv.Atoi(pr.r.URL.Query().Get("after"))
 	if err != nil || start < 0 || start >= len(all) {
 		start = 0
 	}
@@ -30,7 +30,7 @@ func (v *visit) pageOfImages(all []*api.ScannedImage) (p scannedImages) {
 		after = strconv.Itoa(end)
 	}
 	p.Rows = scannedRows(all[start:end])
-	p.First, p.Next = pages(v.r.URL, after)
+	p.First, p.Next = pages(pr.r.URL, after)
 	return p
 }
 
@@ -87,8 +87,8 @@ type scanMatches struct {
 }
 
 // findInScans returns the first affected images for the main search, or nil while scans are off.
-func (v *visit) findInScans(text string) *scanMatches {
-	s := v.scanAll(api.ScanQuery{Search: text})
+func (pr *pageRequest) findInScans(text string) *scanMatches {
+	s := pr.scanAll(api.ScanQuery{Search: text})
 	if s == nil {
 		return nil
 	}

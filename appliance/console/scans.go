@@ -34,11 +34,11 @@ type scanView struct {
 }
 
 // scanView runs a query. It returns nil while scans are off.
-func (v *visit) scanView(query func(context.Context) (api.ScanReport, error)) *scanView {
-	if v.Scans == nil {
+func (pr *pageRequest) scanView(query func(context.Context) (api.ScanReport, error)) *scanView {
+	if pr.Scans == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(v.r.Context(), scanTime)
+	ctx, cancel := context.WithTimeout(pr.r.Context(), scanTime)
 	defer cancel()
 	report, err := query(ctx)
 	switch {
@@ -51,8 +51,8 @@ func (v *visit) scanView(query func(context.Context) (api.ScanReport, error)) *s
 }
 
 // scanViewOfRepository is scanView for a query of one repository.
-func (v *visit) scanViewOfRepository(query func(context.Context) (api.ScanReport, error)) *scanView {
-	s := v.scanView(query)
+func (pr *pageRequest) scanViewOfRepository(query func(context.Context) (api.ScanReport, error)) *scanView {
+	s := pr.scanView(query)
 	if s != nil && (errors.Is(s.cause, api.ErrConflict) || s.Images.ExcludedRepositories > 0) {
 		return &scanView{Error: "This repository is not scanned."}
 	}
@@ -60,7 +60,7 @@ func (v *visit) scanViewOfRepository(query func(context.Context) (api.ScanReport
 }
 
 // scansOfList returns the counts for the images on a page of one repository.
-func (v *visit) scansOfList(images []api.TaggedImage) *scanView {
+func (pr *pageRequest) scansOfList(images []api.TaggedImage) *scanView {
 	if len(images) == 0 {
 		return nil
 	}
@@ -68,15 +68,15 @@ func (v *visit) scansOfList(images []api.TaggedImage) *scanView {
 	for _, i := range images {
 		digests = append(digests, i.Digest)
 	}
-	return v.scanViewOfRepository(func(ctx context.Context) (api.ScanReport, error) {
-		return v.Scans.Summaries(ctx, v.viewer, images[0].Repository, digests)
+	return pr.scanViewOfRepository(func(ctx context.Context) (api.ScanReport, error) {
+		return pr.Scans.Summaries(ctx, pr.viewer, images[0].Repository, digests)
 	})
 }
 
 // scanOfPlatform returns the findings of a platform, or nil for an artifact.
-func (v *visit) scanOfPlatform(repo meta.RepoName, d digest.Digest) *scanView {
-	s := v.scanViewOfRepository(func(ctx context.Context) (api.ScanReport, error) {
-		return v.Scans.Scan(ctx, v.viewer, api.ScanQuery{Repository: repo, Reference: d.String()})
+func (pr *pageRequest) scanOfPlatform(repo meta.RepoName, d digest.Digest) *scanView {
+	s := pr.scanViewOfRepository(func(ctx context.Context) (api.ScanReport, error) {
+		return pr.Scans.Scan(ctx, pr.viewer, api.ScanQuery{Repository: repo, Reference: d.String()})
 	})
 	if s != nil && len(s.Items) > 0 && s.Items[0].Coverage == api.NotApplicable {
 		return nil

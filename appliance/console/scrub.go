@@ -9,31 +9,31 @@ import (
 )
 
 // scrub compares every blob of this node with its digest.
-func scrub(ctx context.Context, c *api.Client, tell func(report)) (report, error) {
+func scrub(ctx context.Context, c *api.Client, tell func(jobReport)) (jobReport, error) {
 	r, err := c.Scrub(ctx, api.ScrubRequest{}, func(p api.ScrubReport) { tell(scrubReport(p)) })
 	return scrubReport(r), err
 }
 
-func scrubReport(r api.ScrubReport) (out report) {
+func scrubReport(r api.ScrubReport) (out jobReport) {
 	out.Text = fmt.Sprintf("Read %s of %s.", human.Size(r.Bytes), human.Size(r.TotalBytes))
-	done := newBar("sk-thin", out.Text, r.TotalBytes, share{"sk-own", r.Bytes})
+	done := newBar("sk-thin", out.Text, r.TotalBytes, barValue{"sk-own", r.Bytes})
 	out.Bar = &done
-	out.Facts = []fact{
-		countFact("Corrupt", len(r.Damaged)+len(r.Unreadable)+len(r.CorruptManifests)),
-		countFact("Missing", len(r.Missing)),
+	out.Facts = []statistic{
+		countStatistic("Corrupt", len(r.Damaged)+len(r.Unreadable)+len(r.CorruptManifests)),
+		countStatistic("Missing", len(r.Missing)),
 	}
 	out.Columns = []string{"Digest", "Problem"}
 	for _, d := range r.Damaged {
-		out.add(row{Name: d.String(), Cells: []string{"damaged"}})
+		out.add(reportRow{Name: d.String(), Cells: []string{"damaged"}})
 	}
 	for _, d := range r.Missing {
-		out.add(row{Name: d.String(), Cells: []string{"missing"}})
+		out.add(reportRow{Name: d.String(), Cells: []string{"missing"}})
 	}
 	for _, d := range r.Unreadable {
-		out.add(row{Name: d.String(), Cells: []string{"unreadable"}})
+		out.add(reportRow{Name: d.String(), Cells: []string{"unreadable"}})
 	}
 	for _, name := range r.CorruptManifests {
-		out.add(row{Name: name, Cells: []string{"corrupt manifest"}})
+		out.add(reportRow{Name: name, Cells: []string{"corrupt manifest"}})
 	}
 	return out
 }

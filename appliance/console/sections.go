@@ -7,13 +7,13 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// An audience is the set of readers who may open a section.
-type audience int
+// A sectionAccess is the set of readers who may open a section.
+type sectionAccess int
 
 const (
-	everybody audience = iota
-	users              // readers who are signed in
-	admins             // administrators of the registry
+	everybody sectionAccess = iota
+	users                   // readers who are signed in
+	admins                  // administrators of the registry
 )
 
 // A section is an entry of the menu. It serves its own path and all paths below it.
@@ -22,39 +22,45 @@ type section struct {
 	icon  string
 	name  string // "" if it is not in the menu
 	group string // its heading in the menu; "" for the first entries
-	sees  audience
-	show  func(v *visit, rest string) error // rest is the path below that of the section
-	post  func(v *visit, rest string) error // handles forms; nil if the section has none
+	sees  sectionAccess
+	show  func(v *pageRequest, rest string) error // rest is the path below that of the section
+	post  func(v *pageRequest, rest string) error // handles forms; nil if the section has none
 }
 
 // sections returns all sections in the order of the menu.
 func sections() []section {
 	return []section{
-		{"", "home", "Overview", "", users, (*visit).overview, nil},
-		{"images/", "layers", "Images", "", everybody, (*visit).imagesSection, (*visit).imagesForm},
-		{securityKey + "/", "shield", "Security", "", everybody, (*visit).securitySection, nil},
-		{"deleted/", "deleted", "Deleted", "", users, (*visit).deletedSection, (*visit).restoreChosen},
-		{"activity/", "activity", "Activity", "", users, (*visit).activitySection, nil},
-		{manualKey + "/", "file", "Manual", "", users, (*visit).manualSection, nil},
-		{"teams/", "teams", "Namespaces", "Access", users, (*visit).teamsSection, (*visit).teamsForm},
-		{"accounts/", "user", "Users", "Access", admins, (*visit).accountsSection, (*visit).accountsForm},
-		{"robots/", "robot", "Tokens", "Access", users, (*visit).robotsSection, (*visit).robotsForm},
-		{"tokens/", "", "", "", users, (*visit).tokensSection, (*visit).tokensForm},
-		{"password/", "", "", "", users, (*visit).passwordSection, (*visit).passwordSection},
-		{"oclogin/", "", "", "", users, (*visit).askOCLogin, (*visit).loginOC},
-		{"disk/", "disk", "Disk", "This registry", admins, (*visit).diskSection, (*visit).postDisk},
-		{"nodes/", "nodes", "Nodes and replicas", "This registry", admins, (*visit).nodesSection, (*visit).postNodes},
-		{"upstreams/", "upstreams", "Upstreams", "This registry", admins, (*visit).upstreamsSection, (*visit).postUpstreams},
-		{sitesKey + "/", "globe", "Sites", "This registry", admins, (*visit).sitesSection, (*visit).sitesForm},
-		{"rollouts/", "", "", "", admins, (*visit).rolloutsSection, (*visit).rolloutsForm},
+		{"", "home", "Overview", "", users, (*pageRequest).overview, nil},
+		{"images/", "layers", "Images", "", everybody, (*pageRequest).imagesSection, (*pageRequest).imagesForm},
+		{securityKey + "/", "shield", "Security", "", everybody, (*pageRequest).securitySection, nil},
+		{"deleted/", "deleted", "Deleted", "", users, (*pageRequest).deletedSection, (*pageRequest).restoreChosen},
+		{"activity/", "activity", "Activity", "", users, (*pageRequest).activitySection, nil},
+		{manualKey + "/", "file", "Manual", "", users, (*pageRequest).manualSection, nil},
+		{"teams/", "teams", "Namespaces", "Access", users, (*pageRequest).teamsSection, (*pageRequest).teamsForm},
+		{"accounts/", "user", "Users", "Access", admins, (*pageRequest).accountsSection, (*pageRequest).accountsForm},
+		{"robots/", "robot", "Tokens", "Access", users, (*pageRequest).robotsSection, (*pageRequest).robotsForm},
+		{"tokens/", "", "", "", users, (*pageRequest).tokensSection, (*pageRequest).tokensForm},
+		{"password/", "", "", "", users, (*pageRequest).passwordSection, (*pageRequest).passwordSection},
+		{"oclogin/", "", "", "", users, (*pageRequest).confirmOCLogin, (*pageRequest).loginOC},
+		{"disk/", "disk", "Disk", "This registry", admins, (*pageRequest).diskSection, (*pageRequest).postDisk},
+		{
+			"nodes/", "nodes", "Nodes and replicas", "This registry", admins,
+			(*pageRequest).nodesSection, (*pageRequest).postNodes,
+		},
+		{
+			"upstreams/", "upstreams", "Upstreams", "This registry", admins,
+			(*pageRequest).upstreamsSection, (*pageRequest).postUpstreams,
+		},
+		{sitesKey + "/", "globe", "Sites", "This registry", admins, (*pageRequest).sitesSection, (*pageRequest).sitesForm},
+		{"rollouts/", "", "", "", admins, (*pageRequest).rolloutsSection, (*pageRequest).rolloutsForm},
 		quotaKind().section("layers"),
 		retentionKind().section("clock"),
 		webhookKind().section("globe"),
-		{"jobs/", "", "", "", admins, (*visit).job, nil},
+		{"jobs/", "", "", "", admins, (*pageRequest).job, nil},
 	}
 }
 
-// key returns the name of the section for [visit.show].
+// key returns the name of the section for [pageRequest.show].
 func (s section) key() string {
 	if s.path == "" {
 		return "overview"
@@ -73,21 +79,21 @@ func sectionOf(path string) (s section, rest string, err error) {
 	return s, "", meta.ErrNotFound
 }
 
-// enter returns an error unless the reader may open the section.
-func (v *visit) enter(s section) error {
+// checkSectionAccess returns an error unless the reader may open the section.
+func (pr *pageRequest) checkSectionAccess(s section) error {
 	switch {
 	case s.sees == everybody:
 		return nil
-	case v.anonymous():
+	case pr.anonymous():
 		return api.ErrUnauthorized
-	case s.sees == admins && !v.viewer.Admin:
+	case s.sees == admins && !pr.viewer.Admin:
 		return api.ErrForbidden
 	}
 	return nil
 }
 
 // anonymous reports whether the reader has not signed in.
-func (v *visit) anonymous() bool { return v.who == nil || v.who.Anonymous() }
+func (pr *pageRequest) anonymous() bool { return pr.who == nil || pr.who.Anonymous() }
 
 // A menuGroup has the entries of the menu below a heading.
 type menuGroup struct {
@@ -101,9 +107,9 @@ type menuEntry struct {
 }
 
 // menu returns the sections that the reader may open. here is the key of the current one.
-func (v *visit) menu(here string) (groups []menuGroup) {
+func (pr *pageRequest) menu(here string) (groups []menuGroup) {
 	for _, s := range sections() {
-		if s.name == "" || v.enter(s) != nil || s.key() == sitesKey && !v.HasSites() {
+		if s.name == "" || pr.checkSectionAccess(s) != nil || s.key() == sitesKey && !pr.HasSites() {
 			continue
 		}
 		if n := len(groups); n == 0 || groups[n-1].Name != s.group {
@@ -116,21 +122,21 @@ func (v *visit) menu(here string) (groups []menuGroup) {
 }
 
 // imagesSection serves all pages about images. Their paths are image names.
-func (v *visit) imagesSection(rest string) error {
+func (pr *pageRequest) imagesSection(rest string) error {
 	if rest == "-/new" {
-		return v.newRepository()
+		return pr.newRepository()
 	}
 	if name, action, asks := strings.Cut(rest, "/-/"); asks {
-		return v.imagesQuestion(name, action)
+		return pr.imagesConfirmation(name, action)
 	}
 	p, err := parsePlace(rest)
 	switch {
 	case err != nil:
 		return err
 	case p.repo == "":
-		return v.images(p.namespace)
+		return pr.images(p.namespace)
 	case p.reference == "":
-		return v.repository(p.repo)
+		return pr.repository(p.repo)
 	}
-	return v.image(p.repo, p.reference)
+	return pr.image(p.repo, p.reference)
 }

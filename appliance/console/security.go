@@ -31,7 +31,9 @@ type securityPage struct {
 }
 
 // Search returns the field for the search.
-func (p securityPage) Search() search { return search{p.Query, "CVE or package, such as log4j"} }
+func (p securityPage) Search() searchField {
+	return searchField{p.Query, "CVE or package, such as log4j"}
+}
 
 // Says returns what the page lists, as text.
 func (p securityPage) Says() string {
@@ -41,35 +43,35 @@ func (p securityPage) Says() string {
 	return "All images"
 }
 
-func (v *visit) securitySection(rest string) error {
+func (pr *pageRequest) securitySection(rest string) error {
 	if rest != "" {
 		return meta.ErrNotFound
 	}
-	q := v.r.URL.Query()
-	p := securityPage{Query: v.searched(q.Get("q")), Admin: v.viewer.Admin}
+	q := pr.r.URL.Query()
+	p := securityPage{Query: pr.searchTerm(q.Get("q")), Admin: pr.viewer.Admin}
 	var query api.ScanQuery
 	if len(p.Query) >= api.ScanSearchMin {
 		query.Search = p.Query
 	}
 	p.Short = p.Query != query.Search
-	p.Scan = v.scanAll(query)
+	p.Scan = pr.scanAll(query)
 	switch view := q.Get("view"); {
 	case p.Scan == nil || p.Scan.Error != "":
 	case query.Search != "":
-		p.Matches = &scanMatches{p.Scan, p.Query, v.pageOfImages(p.Scan.Items)}
+		p.Matches = &scanMatches{p.Scan, p.Query, pr.pageOfImages(p.Scan.Items)}
 	case view == "affected":
-		p.List = &scanList{"Images with findings", v.pageOfImages(worstFirst(p.Scan.Items))}
+		p.List = &scanList{"Images with findings", pr.pageOfImages(worstFirst(p.Scan.Items))}
 	case view == "unchecked":
-		p.List = &scanList{"Images that were not fully checked", v.pageOfImages(unchecked(p.Scan.Items))}
+		p.List = &scanList{"Images that were not fully checked", pr.pageOfImages(unchecked(p.Scan.Items))}
 	default:
 		p.Summary = summarize(p.Scan.ScanReport)
 	}
-	return v.show(http.StatusOK, "security.html", "Security", securityKey, p)
+	return pr.show(http.StatusOK, "security.html", "Security", securityKey, p)
 }
 
 // scanAll runs a query of all images. It returns nil while scans are off.
-func (v *visit) scanAll(q api.ScanQuery) *scanView {
-	return v.scanView(func(ctx context.Context) (api.ScanReport, error) { return v.Scans.Scan(ctx, v.viewer, q) })
+func (pr *pageRequest) scanAll(q api.ScanQuery) *scanView {
+	return pr.scanView(func(ctx context.Context) (api.ScanReport, error) { return pr.Scans.Scan(ctx, pr.viewer, q) })
 }
 
 // A scanList is a list of images with their counts.
@@ -151,7 +153,8 @@ func (s *scanSummary) count(i *api.ScannedImage, inUse bool) {
 
 func coverageBar(c api.ScanCoverage) bar {
 	return newBar("", "Covered: "+c.String(), int64(c.Covered+c.Incomplete+c.Pending),
-		share{"sk-own", int64(c.Covered)}, share{"sk-gone", int64(c.Incomplete)}, share{"sk-other", int64(c.Pending)})
+		barValue{"sk-own", int64(c.Covered)}, barValue{"sk-gone", int64(c.Incomplete)},
+		barValue{"sk-other", int64(c.Pending)})
 }
 
 // worstFirst returns the images that have findings: those in use first, and then those with the most severe ones.

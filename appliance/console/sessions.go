@@ -16,7 +16,7 @@ type Sessions struct{ Authority *auth.Authority }
 // renew a session.
 func (s Sessions) Resume(r *http.Request) *http.Request {
 	at, known := s.Authority.Address(r)
-	v := visit{r: r, secure: known && at.Scheme == "https"}
+	v := pageRequest{r: r, secure: known && at.Scheme == "https"}
 	_, sealed := v.session()
 	in, _, err := s.Authority.Resume(r, sealed)
 	if err != nil {

@@ -16,60 +16,61 @@ const (
 
 // signInAt redirects to another server for the sign-in, and handles the callback from that server. Both requests have
 // the same URL, which must be registered at the server.
-func (v *visit) signInAt(server string) error {
-	if !v.r.URL.Query().Has("state") {
-		back := v.at
+func (pr *pageRequest) signInAt(server string) error {
+	if !pr.r.URL.Query().Has("state") {
+		back := pr.at
 		back.Path = signInPath + "/" + server
-		to := safeRedirectPath(v.r.URL.Query().Get("to"))
-		address, sealed, err := v.Authority.BeginSignIn(v.r.Context(), server, back.String(), to)
+		to := safeRedirectPath(pr.r.URL.Query().Get("to"))
+		address, sealed, err := pr.Authority.BeginSignIn(pr.r.Context(), server, back.String(), to)
 		if err != nil {
-			return v.notSignedIn(signInPage{To: to}, err)
+			return pr.notSignedIn(signInPage{To: to}, err)
 		}
-		v.setAttempt(sealed, attemptSeconds)
-		v.leadTo(address)
+		pr.setAttempt(sealed, attemptSeconds)
+		pr.redirect(address)
 		return nil
 	}
 	var kept string
-	if c, err := v.r.Cookie(cookieAttempt); err == nil {
+	if c, err := pr.r.Cookie(cookieAttempt); err == nil {
 		kept = c.Value
 	}
-	v.setAttempt("", -1)
-	session, to, err := v.Authority.FinishSignIn(v.r, server, kept)
+	pr.setAttempt("", -1)
+	session, to, err := pr.Authority.FinishSignIn(pr.r, server, kept)
 	p := signInPage{To: safeRedirectPath(to)}
 	switch {
 	case errors.Is(err, auth.ErrAttempt):
 		p.Error = "This sign-in took too long, or started in another browser. Try again."
 	case errors.Is(err, auth.ErrRefused):
-		v.Log.WarnContext(v.r.Context(), "sign-in rejected by the other server", "server", server, "err", err)
+		pr.Log.WarnContext(pr.r.Context(), "sign-in rejected by the other server", "server", server, "err", err)
 		p.Error = "You were not signed in there, or you have no access to this registry."
 	case errors.Is(err, auth.ErrTooLong):
 		p.Error = "Too many of your groups have roles, so the session does not fit into a browser. Ask an administrator."
 	case err != nil:
-		return v.notSignedIn(p, err)
+		return pr.notSignedIn(p, err)
 	}
 	if p.Error != "" {
-		return v.signIn(http.StatusForbidden, p)
+		return pr.signIn(http.StatusForbidden, p)
 	}
 	name := cookiePlain
-	if v.at.Scheme == "https" {
+	if pr.at.Scheme == "https" {
 		name = cookieSecure
 	}
-	v.setSessionCookie(name, session)
-	return v.signedIn(p.To)
+	pr.setSessionCookie(name, session)
+	return pr.redirectAfterSignIn(p.To)
 }
 
-// signedIn leads to a page after a sign-in. That page shows the warnings of the sign-in, such as a group overage.
-func (v *visit) signedIn(to string) error {
-	if v.warnings() != nil {
-		return v.done(to, result{Title: "You are signed in."})
+// redirectAfterSignIn leads to a page after a sign-in. That page shows the warnings of the sign-in, such as a group
+// overage.
+func (pr *pageRequest) redirectAfterSignIn(to string) error {
+	if pr.warnings() != nil {
+		return pr.redirectWithResult(to, formResult{Title: "You are signed in."})
 	}
-	v.leadTo(to)
+	pr.redirect(to)
 	return nil
 }
 
-func (v *visit) setAttempt(sealed string, seconds int) {
-	http.SetCookie(v.w, &http.Cookie{
+func (pr *pageRequest) setAttempt(sealed string, seconds int) {
+	http.SetCookie(pr.w, &http.Cookie{
 		Name: cookieAttempt, Value: sealed, Path: signInPath, MaxAge: seconds, HttpOnly: true, SameSite: http.SameSiteLaxMode,
-		Secure: v.secure,
+		Secure: pr.secure,
 	})
 }

@@ -13,16 +13,16 @@ import (
 
 // A newSitePage has the form for a new site, or the join token of the site that the form has created.
 type newSitePage struct {
-	mistake
+	formError
 
 	Name, Labels, Platforms string
 	Disk, Managed           bool
-	Made                    *madeSecret
+	Made                    *newSecretView
 }
 
 // Crumbs returns the path to the page.
-func (newSitePage) Crumbs() []crumb {
-	return []crumb{{"Sites", sitesRoot}, {"New site", sitesRoot + "-/new"}}
+func (newSitePage) Crumbs() []breadcrumb {
+	return []breadcrumb{{"Sites", sitesRoot}, {"New site", sitesRoot + "-/new"}}
 }
 
 // Fields returns the text fields of the form.
@@ -52,83 +52,83 @@ func (p newSitePage) document() ([]byte, error) {
 }
 
 // sitesForm shows and handles the forms of the Sites page.
-func (v *visit) sitesForm(rest string) error {
+func (pr *pageRequest) sitesForm(rest string) error {
 	switch rest {
 	case "-/new":
-		return v.newSite()
+		return pr.newSite()
 	case "-/withdraw":
-		return v.withdraw()
+		return pr.withdraw()
 	}
 	return errMethod
 }
 
-func (v *visit) newSite() error {
-	form := v.r.PostForm
+func (pr *pageRequest) newSite() error {
+	form := pr.r.PostForm
 	p := newSitePage{
 		Name: strings.TrimSpace(form.Get("name")), Labels: form.Get("labels"), Platforms: form.Get("platforms"),
 		Disk: form.Has("disk"), Managed: form.Has("managed"),
 	}
-	if v.r.Method == http.MethodPost {
-		if err := v.addSite(&p); err != nil {
+	if pr.r.Method == http.MethodPost {
+		if err := pr.addSite(&p); err != nil {
 			return err
 		}
 	}
-	return v.show(p.status(), "newsite.html", "New site", sitesKey, p)
+	return pr.show(p.status(), "newsite.html", "New site", sitesKey, p)
 }
 
-// addSite creates the site of a form, and gives p its join token or a mistake.
-func (v *visit) addSite(p *newSitePage) error {
+// addSite creates the site of a form, and gives p its join token or a formError.
+func (pr *pageRequest) addSite(p *newSitePage) error {
 	doc, err := p.document()
 	if err != nil {
 		p.Error = inWords(err)
 		return nil
 	}
-	_, err = v.applyOrCreate(api.ApplyRequest{Document: string(doc)}, true)
+	_, err = pr.applyOrCreate(api.ApplyRequest{Document: string(doc)}, true)
 	if m, is := reasonOf(err); is {
-		p.mistake = m
+		p.formError = m
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	t, err := v.control().SiteToken(v.r.Context(), api.SiteTokenRequest{Site: p.Name, Disk: p.Disk})
+	t, err := pr.apiClient().SiteToken(pr.r.Context(), api.SiteTokenRequest{Site: p.Name, Disk: p.Disk})
 	if err != nil {
 		p.Error = "The site was created, but has no join token. Run skerry site token " + p.Name + ". " + inWords(err)
 		p.code = http.StatusServiceUnavailable
 		return nil
 	}
-	valid, centre := "once, within 7 days", v.at.Scheme+"://"+v.at.Host
+	valid, centre := "once, within 7 days", pr.at.Scheme+"://"+pr.at.Host
 	if p.Disk {
 		valid, centre = "once", "--disk"
 	}
-	p.Made = v.made("The site "+p.Name+" was created. Its join token works "+valid+".", p.Name, t.Token)
-	p.Made.Commands = []command{{"Run at the site", " " + plain.Command("skerry", "site", "join", centre, t.Token)}}
+	p.Made = pr.secretView("The site "+p.Name+" was created. Its join token works "+valid+".", p.Name, t.Token)
+	p.Made.Commands = []shellCommand{{"Run at the site", " " + plain.Command("skerry", "site", "join", centre, t.Token)}}
 	return nil
 }
 
 // withdraw asks for an image, and withdraws it.
-func (v *visit) withdraw() error {
-	q := question{
-		Crumbs: []crumb{{"Sites", sitesRoot}, {"Withdraw", v.r.URL.Path}}, Title: "Withdraw an image from all sites?",
+func (pr *pageRequest) withdraw() error {
+	q := confirmationPage{
+		Crumbs: []breadcrumb{{"Sites", sitesRoot}, {"Withdraw", pr.r.URL.Path}}, Title: "Withdraw an image from all sites?",
 		Lines: []string{
 			"Sites remove the image at their next contact, even outside their windows.",
 			"They get the previous version instead, unless the rollout is pinned or paused.",
 			"The image is kept in this registry. To allow it again, run skerry rollout withdraw --lift IMAGE.",
 		},
-		Label: "Image", Hint: "For example team/app:4.2", Typed: strings.TrimSpace(v.r.PostForm.Get("typed")),
+		Label: "Image", Hint: "For example team/app:4.2", Typed: strings.TrimSpace(pr.r.PostForm.Get("typed")),
 		Button: "Withdraw image", Danger: true, Back: sitesRoot,
 	}
-	if v.r.Method != http.MethodPost {
-		return v.ask(sitesKey, q)
+	if pr.r.Method != http.MethodPost {
+		return pr.confirm(sitesKey, q)
 	}
-	w, err := v.control().Withdraw(v.r.Context(), api.WithdrawRequest{Image: q.Typed})
+	w, err := pr.apiClient().Withdraw(pr.r.Context(), api.WithdrawRequest{Image: q.Typed})
 	if err != nil {
-		return v.askAgain(sitesKey, q, err)
+		return pr.confirmAgain(sitesKey, q, err)
 	}
 	if len(w.Elsewhere) > 0 {
 		w.Warnings = append(w.Warnings, "the same image remains as "+listing(w.Elsewhere))
 	}
 	r := withWarnings("Withdrew "+q.Typed+".", w.Warnings...)
 	r.Lines = append(r.Lines, w.Changes...)
-	return v.done(sitesRoot, r)
+	return pr.redirectWithResult(sitesRoot, r)
 }

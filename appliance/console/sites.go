@@ -32,7 +32,9 @@ type sitesPage struct {
 }
 
 // Search returns the field for the selector.
-func (p sitesPage) Search() search { return search{p.Selector, "Labels, for example kind=ship"} }
+func (p sitesPage) Search() searchField {
+	return searchField{p.Selector, "Labels, for example kind=ship"}
+}
 
 // States returns the states that the filter offers.
 func (sitesPage) States() []string { return api.SiteStates() }
@@ -73,92 +75,92 @@ func (s siteRow) LabelText() string {
 type sitePage struct {
 	siteRow
 
-	Crumbs []crumb
+	Crumbs []breadcrumb
 }
 
 // A rolloutPage shows one rollout.
 type rolloutPage struct {
 	api.RolloutStatus
 
-	Crumbs      []crumb
+	Crumbs      []breadcrumb
 	Withdrawals []api.Withdrawal
 	Hold        *api.Hold
 	Shown       siteTable
 	History     []api.RolloutRevision
-	NoHistory   string   // why the history is unknown
-	Others      []option // the rollouts to which this one can be promoted
+	NoHistory   string         // why the history is unknown
+	Others      []selectOption // the rollouts to which this one can be promoted
 }
 
 // sitesSection shows the table of sites, or the site called rest.
-func (v *visit) sitesSection(rest string) error {
+func (pr *pageRequest) sitesSection(rest string) error {
 	if strings.HasPrefix(rest, "-/") {
-		return v.sitesForm(rest)
+		return pr.sitesForm(rest)
 	}
-	if !v.HasSites() {
+	if !pr.HasSites() {
 		return meta.ErrNotFound
 	}
 	if rest == "" {
-		return v.sites()
+		return pr.sites()
 	}
-	s, err := v.control().Site(v.r.Context(), rest)
+	s, err := pr.apiClient().Site(pr.r.Context(), rest)
 	if err != nil {
 		return err
 	}
-	p := sitePage{siteRow{s}, []crumb{{"Sites", sitesRoot}, {s.Name, sitesRoot + s.Name}}}
-	return v.show(http.StatusOK, "site.html", "Site "+s.Name, sitesKey, p)
+	p := sitePage{siteRow{s}, []breadcrumb{{"Sites", sitesRoot}, {s.Name, sitesRoot + s.Name}}}
+	return pr.show(http.StatusOK, "site.html", "Site "+s.Name, sitesKey, p)
 }
 
-func (v *visit) sites() (err error) {
-	query, status := v.r.URL.Query(), http.StatusOK
+func (pr *pageRequest) sites() (err error) {
+	query, status := pr.r.URL.Query(), http.StatusOK
 	p := sitesPage{Selector: query.Get("q"), State: query.Get("state")}
-	if p.Rollouts, err = v.control().Rollouts(v.r.Context(), ""); err != nil {
+	if p.Rollouts, err = pr.apiClient().Rollouts(pr.r.Context(), ""); err != nil {
 		return err
 	}
-	all, err := v.control().Sites(v.r.Context(), api.SitesQuery{Selector: p.Selector, State: p.State})
+	all, err := pr.apiClient().Sites(pr.r.Context(), api.SitesQuery{Selector: p.Selector, State: p.State})
 	if refused, is := errors.AsType[*api.Failure](err); is && refused.Code == http.StatusBadRequest {
 		status, p.Wrong = refused.Code, inWords(refused)
 	} else if err != nil {
 		return err
 	}
-	if p.Table, err = siteTableOf(all, v.r.URL); err != nil {
+	if p.Table, err = siteTableOf(all, pr.r.URL); err != nil {
 		return err
 	}
-	return v.show(status, "sites.html", "Sites", sitesKey, p)
+	return pr.show(status, "sites.html", "Sites", sitesKey, p)
 }
 
 // rolloutsSection shows the rollout called rest. The list of rollouts is on the page of the sites.
-func (v *visit) rolloutsSection(rest string) error {
-	if !v.HasSites() {
+func (pr *pageRequest) rolloutsSection(rest string) error {
+	if !pr.HasSites() {
 		return meta.ErrNotFound
 	}
 	if rest == "" {
-		v.leadTo(sitesRoot)
+		pr.redirect(sitesRoot)
 		return nil
 	}
 	if strings.Contains(rest, "/-/") {
-		return v.rolloutsForm(rest)
+		return pr.rolloutsForm(rest)
 	}
-	all, err := v.control().Rollouts(v.r.Context(), rest)
+	all, err := pr.apiClient().Rollouts(pr.r.Context(), rest)
 	if err != nil || len(all.Rollouts) == 0 {
 		return cmp.Or(err, meta.ErrNotFound)
 	}
 	p := rolloutPage{RolloutStatus: all.Rollouts[0], Withdrawals: all.Withdrawals, Hold: all.Hold}
-	p.Crumbs = []crumb{{"Sites", sitesRoot}, {"Rollout " + p.Name, rolloutsRoot + p.Name}}
-	if p.Shown, err = siteTableOf(p.Table, v.r.URL); err != nil {
+	p.Crumbs = []breadcrumb{{"Sites", sitesRoot}, {"Rollout " + p.Name, rolloutsRoot + p.Name}}
+	if p.Shown, err = siteTableOf(p.Table, pr.r.URL); err != nil {
 		return err
 	}
-	if p.History, err = v.control().RolloutHistory(v.r.Context(), p.Name); err != nil {
+	if p.History, err = pr.apiClient().RolloutHistory(pr.r.Context(), p.Name); err != nil {
 		p.NoHistory = inWords(err)
 	}
-	if all, err = v.control().Rollouts(v.r.Context(), ""); err != nil {
+	if all, err = pr.apiClient().Rollouts(pr.r.Context(), ""); err != nil {
 		return err
 	}
 	for _, other := range all.Rollouts {
 		if other.Name != p.Name {
-			p.Others = append(p.Others, option{Value: other.Name, Name: other.Name})
+			p.Others = append(p.Others, selectOption{Value: other.Name, Name: other.Name})
 		}
 	}
-	return v.show(http.StatusOK, "rollout.html", "Rollout "+p.Name, sitesKey, p)
+	return pr.show(http.StatusOK, "rollout.html", "Rollout "+p.Name, sitesKey, p)
 }
 
 // siteTableOf returns the page of a table that the address names. Beyond the end, it returns the last page, because

@@ -10,8 +10,8 @@ import (
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
-// A state is a sentence about the registry, with a sign: ok, warn or bad.
-type state struct{ Sign, Text string }
+// A statusLine is a sentence about the registry, with a sign: ok, warn or bad.
+type statusLine struct{ Sign, Text string }
 
 func signOf(l problem.Level) string {
 	return map[problem.Level]string{
@@ -19,17 +19,17 @@ func signOf(l problem.Level) string {
 	}[l]
 }
 
-// stateForTeams returns the state for a user who is not an administrator. Such a user must not see the findings,
+// statusLineForTeams returns the state for a user who is not an administrator. Such a user must not see the findings,
 // because they name images and nodes.
-func stateForTeams(s api.Status, now time.Time) state {
+func statusLineForTeams(s api.Status, now time.Time) statusLine {
 	switch verdict := health.Judge(s, now); verdict.Level {
 	case problem.OK:
-		return state{"ok", verdict.Summary}
+		return statusLine{"ok", verdict.Summary}
 	case problem.Critical:
-		return state{"bad", health.Service(s) + " The registry needs an administrator."}
+		return statusLine{"bad", health.Service(s) + " The registry needs an administrator."}
 	case problem.Warning, problem.Note:
 	}
-	return state{"warn", health.Service(s)}
+	return statusLine{"warn", health.Service(s)}
 }
 
 // A notice describes a problem that needs an administrator's attention.
@@ -38,8 +38,8 @@ type notice struct {
 	Title  string
 	Text   string // the remedy, or details
 	Reason problem.Reason
-	Manual string // the section of the manual with the remedy
-	Page   crumb  // where to look; zero if the console has no page for the problem
+	Manual string     // the section of the manual with the remedy
+	Page   breadcrumb // where to look; zero if the console has no page for the problem
 }
 
 func noticesOf(findings []problem.Problem) (all []notice) {
@@ -50,14 +50,14 @@ func noticesOf(findings []problem.Problem) (all []notice) {
 }
 
 // pageOf returns the page for the problems with a reason.
-func pageOf(reason problem.Reason) crumb {
+func pageOf(reason problem.Reason) breadcrumb {
 	key := reason.Row().Topic.Page()
 	for _, s := range sections() {
 		if s.key() == key {
-			return crumb{s.name, root + s.path}
+			return breadcrumb{s.name, root + s.path}
 		}
 	}
-	return crumb{}
+	return breadcrumb{}
 }
 
 // clusterNotices returns the notices for the page of the nodes.

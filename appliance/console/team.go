@@ -34,16 +34,16 @@ func roleName(role string) string {
 type teamPage struct {
 	api.Team
 
-	Crumbs       []crumb
+	Crumbs       []breadcrumb
 	Repositories int
 	May          string // the reader's role in the team
 	Manages      bool
 	Audience     auth.Audience
 	Label        *label
 	Members      []teamMember
-	About        aboutForm
+	About        descriptionForm
 	Add          memberForm
-	Quotas       []quota // only if the reader manages the team
+	Quotas       []quotaRow // only if the reader manages the team
 	Admin        bool
 }
 
@@ -86,30 +86,30 @@ func kindName(kind meta.SubjectKind) string {
 func (m teamMember) RoleName() string { return roleName(m.Role) }
 
 // Roles returns the roles to choose from, including the member's current role.
-func (m teamMember) Roles() []option {
+func (m teamMember) Roles() []selectOption {
 	all := roleOptions(m.Role)
-	if !slices.ContainsFunc(all, func(o option) bool { return o.Chosen }) {
-		all = append(all, option{m.Role, m.RoleName() + " (" + m.Role + ")", true})
+	if !slices.ContainsFunc(all, func(o selectOption) bool { return o.Chosen }) {
+		all = append(all, selectOption{m.Role, m.RoleName() + " (" + m.Role + ")", true})
 	}
 	return all
 }
 
-// An option is an entry of a selection list.
-type option struct {
+// A selectOption is an entry of a selection list.
+type selectOption struct {
 	Value, Name string
 	Chosen      bool
 }
 
-func roleOptions(chosen string) (all []option) {
+func roleOptions(chosen string) (all []selectOption) {
 	for _, role := range []string{rolePull, rolePush, roleAdmin} {
-		all = append(all, option{role, roleName(role), role == chosen})
+		all = append(all, selectOption{role, roleName(role), role == chosen})
 	}
 	return all
 }
 
 // A memberForm adds a member.
 type memberForm struct {
-	mistake
+	formError
 
 	Name, Kind, Role string
 }
@@ -122,24 +122,24 @@ func (f memberForm) NameField() textField {
 }
 
 // Kinds returns the kinds of members to choose from.
-func (f memberForm) Kinds() (all []option) {
+func (f memberForm) Kinds() (all []selectOption) {
 	for _, kind := range []meta.SubjectKind{meta.SubjectUser, meta.SubjectGroup, meta.SubjectToken} {
-		all = append(all, option{string(kind), kindName(kind), string(kind) == f.Kind})
+		all = append(all, selectOption{string(kind), kindName(kind), string(kind) == f.Kind})
 	}
 	return all
 }
 
 // Roles returns the roles to choose from.
-func (f memberForm) Roles() []option { return roleOptions(f.Role) }
+func (f memberForm) Roles() []selectOption { return roleOptions(f.Role) }
 
-// An aboutForm changes the title and the description of a team.
-type aboutForm struct {
-	mistake
+// A descriptionForm changes the title and the description of a team.
+type descriptionForm struct {
+	formError
 	api.Team
 }
 
 // Fields returns the fields of the form.
-func (f aboutForm) Fields() []textField {
+func (f descriptionForm) Fields() []textField {
 	return []textField{
 		{"title", "Display name", f.Title, "", false},
 		{"description", "Description", f.Description, "", false},
@@ -147,14 +147,14 @@ func (f aboutForm) Fields() []textField {
 }
 
 // team shows the page of a team. After a rejected form, form or about holds the input and the error.
-func (v *visit) team(name string, form memberForm, about *aboutForm) error {
+func (pr *pageRequest) team(name string, form memberForm, about *descriptionForm) error {
 	if repo, err := meta.ParseRepoName(name); err != nil || repo.Namespace() != name {
 		return meta.ErrNotFound
 	}
 	p := teamPage{
-		Team: api.Team{Name: name}, Crumbs: []crumb{{"Namespaces", teamsRoot}, {name, teamsRoot + name}}, Add: form,
+		Team: api.Team{Name: name}, Crumbs: []breadcrumb{{"Namespaces", teamsRoot}, {name, teamsRoot + name}}, Add: form,
 	}
-	spaces, err := v.Catalog.Namespaces(v.r.Context(), v.viewer)
+	spaces, err := pr.Catalog.Namespaces(pr.r.Context(), pr.viewer)
 	if err != nil {
 		return err
 	}
@@ -163,13 +163,13 @@ func (v *visit) team(name string, form memberForm, about *aboutForm) error {
 			p.Repositories = s.Repositories
 		}
 	}
-	if p.Manages = v.manages(name); !p.Manages && p.Repositories == 0 {
+	if p.Manages = pr.manages(name); !p.Manages && p.Repositories == 0 {
 		return meta.ErrNotFound
 	}
-	if p.Audience, err = v.Authority.NamespaceAudience(name); err != nil {
+	if p.Audience, err = pr.Authority.NamespaceAudience(name); err != nil {
 		return err
 	}
-	texts, err := v.teamTexts()
+	texts, err := pr.teamTexts()
 	if err != nil {
 		return err
 	}
@@ -181,19 +181,19 @@ func (v *visit) team(name string, form memberForm, about *aboutForm) error {
 		p.About = *about
 	}
 	p.Label = audienceLabel(p.Audience)
-	p.May = v.teamRole(name)
-	p.Admin = v.viewer.Admin
+	p.May = pr.teamRole(name)
+	p.Admin = pr.viewer.Admin
 	if p.Manages {
-		grants, err := v.grants()
+		grants, err := pr.grants()
 		if err != nil {
 			return err
 		}
 		p.Members = membersOf(name, grants)
-		if p.Quotas, err = v.quotas(name); err != nil {
+		if p.Quotas, err = pr.quotas(name); err != nil {
 			return err
 		}
 	}
-	return v.show(max(form.status(), p.About.status()), "team.html", name, "teams", p)
+	return pr.show(max(form.status(), p.About.status()), "team.html", name, "teams", p)
 }
 
 // membersOf returns the members of a team. Grants on the team itself come before grants on a pattern.
@@ -223,12 +223,12 @@ func onPattern(on string) string {
 	return "on " + on
 }
 
-// A quota is a limit with its current usage.
-type quota struct{ Name, Used, Hard, Object, Contact string }
+// A quotaRow is a limit with its current usage.
+type quotaRow struct{ Name, Used, Hard, Object, Contact string }
 
 // quotas returns the limits of a team and of its repositories.
-func (v *visit) quotas(team string) (all []quota, err error) {
-	docs, err := v.Operator.Objects(v.r.Context(), "ResourceQuota")
+func (pr *pageRequest) quotas(team string) (all []quotaRow, err error) {
+	docs, err := pr.Operator.Objects(pr.r.Context(), "ResourceQuota")
 	for _, doc := range docs {
 		var o struct {
 			Metadata struct{ Name string }
@@ -253,7 +253,7 @@ func (v *visit) quotas(team string) (all []quota, err error) {
 				if limit.resource == "storage" {
 					used, hard = bytesOf(used), bytesOf(hard)
 				}
-				all = append(all, quota{limit.name + of, used, hard, o.Metadata.Name, o.Spec.Contact})
+				all = append(all, quotaRow{limit.name + of, used, hard, o.Metadata.Name, o.Spec.Contact})
 			}
 		}
 	}

@@ -11,9 +11,9 @@ import (
 )
 
 // teamsForm handles the forms of a team.
-func (v *visit) teamsForm(rest string) error {
+func (pr *pageRequest) teamsForm(rest string) error {
 	if rest == "-/new" {
-		return v.newTeam()
+		return pr.newTeam()
 	}
 	team, action, _ := strings.Cut(rest, "/-/")
 	if repo, err := meta.ParseRepoName(team); err != nil || repo.Namespace() != team {
@@ -21,58 +21,60 @@ func (v *visit) teamsForm(rest string) error {
 	}
 	switch action {
 	case "add":
-		return v.addMember(team)
+		return pr.addMember(team)
 	case "members":
-		return v.changeMembers(team)
+		return pr.changeMembers(team)
 	case "about":
-		return v.describeTeam(team)
+		return pr.describeTeam(team)
 	case "access":
-		return v.changeAudience(team)
+		return pr.changeAudience(team)
 	}
 	return errMethod
 }
 
-func (v *visit) addMember(team string) error {
-	form := v.r.PostForm
+func (pr *pageRequest) addMember(team string) error {
+	form := pr.r.PostForm
 	add := memberForm{Name: strings.TrimSpace(form.Get("name")), Kind: form.Get("kind"), Role: form.Get("role")}
 	g := api.Grant{Role: add.Role, Kind: meta.SubjectKind(add.Kind), Subject: add.Name, On: team}
-	err := v.control().Grant(v.r.Context(), g)
+	err := pr.apiClient().Grant(pr.r.Context(), g)
 	if err != nil {
 		var ok bool
-		if add.mistake, ok = mistakeOf(err); !ok || !v.manages(team) {
-			return v.hidden(team, err)
+		if add.formError, ok = formErrorOf(err); !ok || !pr.manages(team) {
+			return pr.hideTeamError(team, err)
 		}
-		return v.team(team, add, nil)
+		return pr.team(team, add, nil)
 	}
-	r := result{Sign: "ok", Title: add.Name + " has the role " + roleName(add.Role) + " in " + team + " now."}
-	if v.viewer.Admin { // others must not learn which groups exist
-		users, err := v.Operator.Users(v.r.Context())
+	r := formResult{Sign: "ok", Title: add.Name + " has the role " + roleName(add.Role) + " in " + team + " now."}
+	if pr.viewer.Admin { // others must not learn which groups exist
+		users, err := pr.Operator.Users(pr.r.Context())
 		if remark := g.GroupRemark(users); err == nil && remark != "" {
 			r.Sign, r.Lines = "warn", []string{remark}
 		}
 	}
-	return v.done(teamsRoot+team, r)
+	return pr.redirectWithResult(teamsRoot+team, r)
 }
 
 // describeTeam changes the title and the description of a team.
-func (v *visit) describeTeam(team string) error {
-	form := v.r.PostForm
-	about := aboutForm{Team: api.Team{
+func (pr *pageRequest) describeTeam(team string) error {
+	form := pr.r.PostForm
+	about := descriptionForm{Team: api.Team{
 		Name: team, Title: strings.TrimSpace(form.Get("title")), Description: strings.TrimSpace(form.Get("description")),
 	}}
-	if err := v.control().SetTeam(v.r.Context(), about.Team); err != nil {
+	if err := pr.apiClient().SetTeam(pr.r.Context(), about.Team); err != nil {
 		var ok bool
-		if about.mistake, ok = mistakeOf(err); !ok || !v.manages(team) {
-			return v.hidden(team, err)
+		if about.formError, ok = formErrorOf(err); !ok || !pr.manages(team) {
+			return pr.hideTeamError(team, err)
 		}
-		return v.team(team, memberForm{}, &about)
+		return pr.team(team, memberForm{}, &about)
 	}
-	return v.done(teamsRoot+team, result{Sign: "ok", Title: "The description of " + team + " was changed."})
+	return pr.redirectWithResult(teamsRoot+team, formResult{
+		Sign: "ok", Title: "The description of " + team + " was changed.",
+	})
 }
 
-// hidden returns [meta.ErrNotFound] if the reader may not know that the team exists, and err otherwise.
-func (v *visit) hidden(team string, err error) error {
-	all, failed := v.ownTeams()
+// hideTeamError returns [meta.ErrNotFound] if the reader may not know that the team exists, and err otherwise.
+func (pr *pageRequest) hideTeamError(team string, err error) error {
+	all, failed := pr.ownTeams()
 	if failed == nil && !slices.ContainsFunc(all, func(t teamRow) bool { return t.Name == team }) {
 		return meta.ErrNotFound
 	}
@@ -80,18 +82,18 @@ func (v *visit) hidden(team string, err error) error {
 }
 
 // changeMembers revokes one role, or gives the members the roles that were selected for them.
-func (v *visit) changeMembers(team string) error {
-	form, control, ctx := v.r.PostForm, v.control(), v.r.Context()
+func (pr *pageRequest) changeMembers(team string) error {
+	form, control, ctx := pr.r.PostForm, pr.apiClient(), pr.r.Context()
 	if key := form.Get("remove"); key != "" {
 		old, err := grantOf(key)
 		if err == nil {
 			err = control.Revoke(ctx, old)
 		}
 		if err != nil {
-			return v.hidden(team, err)
+			return pr.hideTeamError(team, err)
 		}
 		title := old.Subject + " no longer has the role " + roleName(old.Role) + " on " + old.On + "."
-		return v.done(teamsRoot+team, result{Sign: "ok", Title: title})
+		return pr.redirectWithResult(teamsRoot+team, formResult{Sign: "ok", Title: title})
 	}
 	keys := form["member"]
 	roles := form["role"]
@@ -112,14 +114,16 @@ func (v *visit) changeMembers(team string) error {
 			err = control.Revoke(ctx, old)
 		}
 		if err != nil {
-			return v.hidden(team, err)
+			return pr.hideTeamError(team, err)
 		}
 		changed = append(changed, old.Subject)
 	}
 	if len(changed) == 0 {
-		return v.done(teamsRoot+team, result{Sign: "warn", Title: "No role was changed."})
+		return pr.redirectWithResult(teamsRoot+team, formResult{Sign: "warn", Title: "No role was changed."})
 	}
-	return v.done(teamsRoot+team, result{Sign: "ok", Title: "Changed the role of " + listing(changed) + "."})
+	return pr.redirectWithResult(teamsRoot+team, formResult{
+		Sign: "ok", Title: "Changed the role of " + listing(changed) + ".",
+	})
 }
 
 // grantOf parses the key of a [teamMember].
@@ -134,8 +138,8 @@ func grantOf(key string) (g api.Grant, err error) {
 }
 
 // changeAudience sets whether anonymous clients, all signed-in users or only members may pull from a team.
-func (v *visit) changeAudience(team string) error {
-	want := auth.Audience(v.r.PostForm.Get("access"))
+func (pr *pageRequest) changeAudience(team string) error {
+	want := auth.Audience(pr.r.PostForm.Get("access"))
 	groups := map[auth.Audience]string{
 		auth.AudienceAnonymous: auth.GroupUnauthenticated, auth.AudienceShared: auth.GroupAuthenticated,
 		auth.AudiencePrivate: "",
@@ -144,18 +148,18 @@ func (v *visit) changeAudience(team string) error {
 	if !known {
 		return errForm
 	}
-	if want == auth.AudienceAnonymous && v.manages(team) && !v.r.PostForm.Has("sure") {
-		return v.ask("teams", question{
-			Crumbs: []crumb{{"Namespaces", teamsRoot}, {team, teamsRoot + team}, {"Access", v.r.URL.Path}},
+	if want == auth.AudienceAnonymous && pr.manages(team) && !pr.r.PostForm.Has("sure") {
+		return pr.confirm("teams", confirmationPage{
+			Crumbs: []breadcrumb{{"Namespaces", teamsRoot}, {team, teamsRoot + team}, {"Access", pr.r.URL.Path}},
 			Title:  "Let everybody pull from " + team + "?", Button: "Let everybody pull", Back: teamsRoot + team,
 			Lines: []string{
-				"Everybody who reaches " + v.at.Host + " can then pull all images of the namespace, without signing in.",
+				"Everybody who reaches " + pr.at.Host + " can then pull all images of the namespace, without signing in.",
 				"You can change this again.",
 			},
-			Hidden: []hidden{{"access", string(want)}, {"sure", "1"}},
+			Hidden: []hiddenField{{"access", string(want)}, {"sure", "1"}},
 		})
 	}
-	control, ctx := v.control(), v.r.Context()
+	control, ctx := pr.apiClient(), pr.r.Context()
 	grants, err := control.Grants(ctx)
 	if group != "" && err == nil {
 		err = control.Grant(ctx, api.Grant{Role: rolePull, Kind: meta.SubjectGroup, Subject: group, On: team})
@@ -166,32 +170,32 @@ func (v *visit) changeAudience(team string) error {
 			err = control.Revoke(ctx, g)
 		}
 	}
-	if err == nil && !v.manages(team) { // no change was needed, so the control API has refused nothing
+	if err == nil && !pr.manages(team) { // no change was needed, so the control API has refused nothing
 		err = api.ErrForbidden
 	}
 	if err != nil {
-		return v.hidden(team, err)
+		return pr.hideTeamError(team, err)
 	}
-	return v.audienceResult(team, want)
+	return pr.audienceResult(team, want)
 }
 
 // audienceResult redirects to the team's page with the new audience. It warns if other roles make the audience differ
 // from want.
-func (v *visit) audienceResult(team string, want auth.Audience) error {
-	now, err := v.Authority.NamespaceAudience(team)
+func (pr *pageRequest) audienceResult(team string, want auth.Audience) error {
+	now, err := pr.Authority.NamespaceAudience(team)
 	if err != nil {
 		return err
 	}
-	open, err := v.Authority.Openings(team)
+	open, err := pr.Authority.Openings(team)
 	if err != nil {
 		return err
 	}
-	r := result{Sign: "ok", Title: "Only members may pull from " + team + " now."}
+	r := formResult{Sign: "ok", Title: "Only members may pull from " + team + " now."}
 	switch {
 	case now == "":
-		r = result{Sign: "warn", Title: "Members may pull from " + team + ", and so may all whom Kubernetes allows it."}
+		r = formResult{Sign: "warn", Title: "Members may pull from " + team + ", and so may all whom Kubernetes allows it."}
 	case now != want:
-		r = result{Sign: "warn", Title: "Another role still lets others pull from " + team + "."}
+		r = formResult{Sign: "warn", Title: "Another role still lets others pull from " + team + "."}
 		for _, p := range open {
 			if want == auth.AudiencePrivate || p.Group == auth.GroupUnauthenticated {
 				r.Lines = append(r.Lines, "The group "+p.Group+" has "+permission(p).String()+".")
@@ -203,5 +207,5 @@ func (v *visit) audienceResult(team string, want auth.Audience) error {
 	case now == auth.AudienceShared:
 		r.Title = "Everybody who is signed in may pull from " + team + " now."
 	}
-	return v.done(teamsRoot+team, r)
+	return pr.redirectWithResult(teamsRoot+team, r)
 }

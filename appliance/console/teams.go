@@ -23,14 +23,14 @@ type teamsPage struct {
 }
 
 // Search returns the field that filters the list.
-func (p teamsPage) Search() search { return search{p.Query, "Namespace or member"} }
+func (p teamsPage) Search() searchField { return searchField{p.Query, "Namespace or member"} }
 
 // Says returns the number of listed teams, as text.
 func (p teamsPage) Says() string { return many(len(p.Teams), "namespace", "namespaces") }
 
 // A teamRow is a team in the list.
 type teamRow struct {
-	team
+	teamSummary
 
 	Title   string
 	Members []string // the subjects with a role in the team; empty unless the reader manages it
@@ -45,25 +45,25 @@ func (r teamRow) Has() string {
 }
 
 // teamsSection serves the list of teams, and a page for each team.
-func (v *visit) teamsSection(rest string) error {
+func (pr *pageRequest) teamsSection(rest string) error {
 	name, action, _ := strings.Cut(rest, "/-/")
 	switch {
 	case rest == "":
-		return v.teams()
+		return pr.teams()
 	case rest == "-/new":
-		return v.newTeam()
+		return pr.newTeam()
 	case action != "":
 		return meta.ErrNotFound
 	}
-	return v.team(name, memberForm{}, nil)
+	return pr.team(name, memberForm{}, nil)
 }
 
-func (v *visit) teams() error {
-	all, err := v.ownTeams()
+func (pr *pageRequest) teams() error {
+	all, err := pr.ownTeams()
 	if err != nil {
 		return err
 	}
-	p := teamsPage{Query: v.searched(v.r.URL.Query().Get("q")), Count: len(all), Admin: v.viewer.Admin}
+	p := teamsPage{Query: pr.searchTerm(pr.r.URL.Query().Get("q")), Count: len(all), Admin: pr.viewer.Admin}
 	found := func(name string) bool {
 		return meta.MatchGlob("*"+strings.ToLower(strings.Trim(p.Query, "*"))+"*", strings.ToLower(name))
 	}
@@ -72,16 +72,16 @@ func (v *visit) teams() error {
 			p.Teams = append(p.Teams, t)
 		}
 	}
-	return v.show(http.StatusOK, "teams.html", "Namespaces", "teams", p)
+	return pr.show(http.StatusOK, "teams.html", "Namespaces", "teams", p)
 }
 
 // ownTeams returns the teams that the reader manages, or in which the reader may pull from at least one repository.
-func (v *visit) ownTeams() (all []teamRow, err error) {
-	spaces, err := v.Catalog.Namespaces(v.r.Context(), v.viewer)
+func (pr *pageRequest) ownTeams() (all []teamRow, err error) {
+	spaces, err := pr.Catalog.Namespaces(pr.r.Context(), pr.viewer)
 	if err != nil {
 		return nil, err
 	}
-	grants, err := v.grants()
+	grants, err := pr.grants()
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (v *visit) ownTeams() (all []teamRow, err error) {
 		i, known := at[name]
 		if !known {
 			i, at[name] = len(all), len(all)
-			all = append(all, teamRow{team: team{Name: name}})
+			all = append(all, teamRow{teamSummary: teamSummary{Name: name}})
 		}
 		return &all[i]
 	}
@@ -98,26 +98,26 @@ func (v *visit) ownTeams() (all []teamRow, err error) {
 		add(s.Name).Repositories = s.Repositories
 	}
 	for _, g := range grants {
-		if repo, err := meta.ParseRepoName(g.On); err != nil || repo.Namespace() != g.On || !v.manages(g.On) {
+		if repo, err := meta.ParseRepoName(g.On); err != nil || repo.Namespace() != g.On || !pr.manages(g.On) {
 			continue // the grant is on a pattern, a repository, or a team that the reader does not manage
 		}
 		add(g.On)
 	}
-	texts, err := v.teamTexts()
+	texts, err := pr.teamTexts()
 	if err != nil {
 		return nil, err
 	}
 	for i, t := range all {
-		if v.manages(t.Name) {
+		if pr.manages(t.Name) {
 			all[i].Members = memberNames(membersOf(t.Name, grants))
 		}
 		all[i].Title = texts[t.Name].Title
-		audience, err := v.Authority.NamespaceAudience(t.Name)
+		audience, err := pr.Authority.NamespaceAudience(t.Name)
 		if err != nil {
 			return nil, err
 		}
 		all[i].Label = audienceLabel(audience)
-		all[i].May = v.teamRole(t.Name)
+		all[i].May = pr.teamRole(t.Name)
 	}
 	slices.SortFunc(all, func(a, b teamRow) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
@@ -136,21 +136,21 @@ func memberNames(members []teamMember) (names []string) {
 }
 
 // manages reports whether the reader may grant roles on a team.
-func (v *visit) manages(team string) bool {
-	return v.viewer.Admin || !v.anonymous() && v.who.Delegates(team)
+func (pr *pageRequest) manages(team string) bool {
+	return pr.viewer.Admin || !pr.anonymous() && pr.who.Delegates(team)
 }
 
 // teamTexts returns the titles and descriptions that the control API shows to the reader. Robots get none.
-func (v *visit) teamTexts() (map[string]api.Team, error) {
+func (pr *pageRequest) teamTexts() (map[string]api.Team, error) {
 	all := map[string]api.Team{}
-	access, err := v.Operator.For(v.r)
+	access, err := pr.Operator.For(pr.r)
 	if errors.Is(err, api.ErrForbidden) {
 		return all, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	teams, err := access.Teams(v.r.Context())
+	teams, err := access.Teams(pr.r.Context())
 	for _, t := range teams {
 		all[t.Name] = t
 	}
@@ -158,15 +158,15 @@ func (v *visit) teamTexts() (map[string]api.Team, error) {
 }
 
 // grants returns the grants that the control API shows to the reader. For a robot it returns nil.
-func (v *visit) grants() ([]api.Grant, error) {
-	access, err := v.Operator.For(v.r)
+func (pr *pageRequest) grants() ([]api.Grant, error) {
+	access, err := pr.Operator.For(pr.r)
 	if errors.Is(err, api.ErrForbidden) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return access.Grants(v.r.Context())
+	return access.Grants(pr.r.Context())
 }
 
 // isEverybody reports whether a grant gives the pull role to all signed-in or all anonymous clients. Pages show such a
@@ -178,23 +178,23 @@ func isEverybody(g api.Grant) bool {
 
 // newTeam asks for the name of a team, and redirects to its page. The team exists only once it has a member or an
 // image.
-func (v *visit) newTeam() error {
-	if !v.viewer.Admin {
+func (pr *pageRequest) newTeam() error {
+	if !pr.viewer.Admin {
 		return api.ErrForbidden
 	}
-	q := question{
-		Crumbs: []crumb{{"Namespaces", teamsRoot}, {"New", v.r.URL.Path}}, Title: "New namespace",
+	q := confirmationPage{
+		Crumbs: []breadcrumb{{"Namespaces", teamsRoot}, {"New", pr.r.URL.Path}}, Title: "New namespace",
 		Lines: []string{"The namespace is the first part of its image names.", "Next, add its first member."},
 		Label: "Name", Hint: "Lowercase letters, digits, and . _ - between them", Button: "Continue", Back: teamsRoot,
-		Typed: strings.TrimSpace(v.r.PostForm.Get("typed")),
+		Typed: strings.TrimSpace(pr.r.PostForm.Get("typed")),
 	}
-	if v.r.Method != http.MethodPost {
-		return v.ask("teams", q)
+	if pr.r.Method != http.MethodPost {
+		return pr.confirm("teams", q)
 	}
 	if name, err := meta.ParseRepoName(q.Typed); err != nil || name.Namespace() != q.Typed {
 		q.Error = "This name is invalid."
-		return v.ask("teams", q)
+		return pr.confirm("teams", q)
 	}
-	v.leadTo(teamsRoot + q.Typed)
+	pr.redirect(teamsRoot + q.Typed)
 	return nil
 }

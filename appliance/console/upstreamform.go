@@ -11,7 +11,7 @@ import (
 
 // A connectionPage is the form that adds an upstream, or changes the connection to one. It never shows a password.
 type connectionPage struct {
-	mistake
+	formError
 
 	Existing            string // the name of the upstream; "" for a new one
 	Address, Name       string
@@ -28,8 +28,8 @@ func (p connectionPage) Title() string {
 }
 
 // Crumbs returns the path to the page.
-func (p connectionPage) Crumbs() []crumb {
-	return []crumb{{"Upstreams", upstreamsRoot}, {p.Title(), upstreamsRoot + "connect"}}
+func (p connectionPage) Crumbs() []breadcrumb {
+	return []breadcrumb{{"Upstreams", upstreamsRoot}, {p.Title(), upstreamsRoot + "connect"}}
 }
 
 // Fields returns the text fields above the password.
@@ -70,23 +70,23 @@ func (p connectionPage) request() api.UpstreamSetup {
 	return q
 }
 
-func (v *visit) connectionForm() (err error) {
-	p := connectionPage{Existing: v.r.URL.Query().Get("name")}
+func (pr *pageRequest) connectionForm() (err error) {
+	p := connectionPage{Existing: pr.r.URL.Query().Get("name")}
 	if p.Existing != "" {
-		if p.Insecure, err = v.insecureUpstream(p.Existing); err != nil {
+		if p.Insecure, err = pr.insecureUpstream(p.Existing); err != nil {
 			return err
 		}
 	}
-	return v.showConnection(p)
+	return pr.showConnection(p)
 }
 
-func (v *visit) showConnection(p connectionPage) error {
-	return v.show(p.status(), "connection.html", p.Title(), "upstreams", p)
+func (pr *pageRequest) showConnection(p connectionPage) error {
+	return pr.show(p.status(), "connection.html", p.Title(), "upstreams", p)
 }
 
 // insecureUpstream reports whether image.config allows plain HTTP for an upstream.
-func (v *visit) insecureUpstream(name string) (bool, error) {
-	all, err := v.upstreamObjects()
+func (pr *pageRequest) insecureUpstream(name string) (bool, error) {
+	all, err := pr.upstreamObjects()
 	if err != nil {
 		return false, err
 	}
@@ -95,7 +95,7 @@ func (v *visit) insecureUpstream(name string) (bool, error) {
 		return false, meta.ErrNotFound
 	}
 	kind, _ := resource.KindOf(resource.ImageKind) // this kind always exists
-	doc, err := v.control().Object(v.r.Context(), kind, resource.SingleName)
+	doc, err := pr.apiClient().Object(pr.r.Context(), kind, resource.SingleName)
 	if err != nil {
 		return false, err
 	}
@@ -104,28 +104,28 @@ func (v *visit) insecureUpstream(name string) (bool, error) {
 }
 
 // saveConnection handles the form. After an error or a failed test, it shows the form again.
-func (v *visit) saveConnection() error {
-	field := func(name string) string { return strings.TrimSpace(v.r.PostForm.Get(name)) }
+func (pr *pageRequest) saveConnection() error {
+	field := func(name string) string { return strings.TrimSpace(pr.r.PostForm.Get(name)) }
 	p := connectionPage{
-		Existing: v.r.URL.Query().Get("name"), Address: field("address"), Name: field(nameField),
+		Existing: pr.r.URL.Query().Get("name"), Address: field("address"), Name: field(nameField),
 		Username: field("username"), CA: field("ca"), Insecure: field("insecure") != "", Anonymous: field("anonymous") != "",
 	}
 	q := p.request()
-	q.Password = v.r.PostForm.Get("password")
+	q.Password = pr.r.PostForm.Get("password")
 	q.SkipTest = field("do") == "save"
-	r, err := v.control().SetUpUpstream(v.r.Context(), q)
+	r, err := pr.apiClient().SetUpUpstream(pr.r.Context(), q)
 	if m, is := reasonOf(err); is {
-		p.mistake = m
-		return v.showConnection(p)
+		p.formError = m
+		return pr.showConnection(p)
 	}
 	if err != nil {
 		return err
 	}
 	if r.Problem != "" {
 		p.Error = "Nothing was saved, because the connection test failed: " + r.Problem + "." + connectionRemedy(r.Needs)
-		return v.showConnection(p)
+		return pr.showConnection(p)
 	}
-	saved := result{
+	saved := formResult{
 		Sign: "ok", Title: "upstream/" + r.Name + " is saved.",
 		Lines: []string{cmp.Or(r.Passed, "The connection was not tested.")},
 	}
@@ -135,7 +135,7 @@ func (v *visit) saveConnection() error {
 			saved.Lines = append(saved.Lines, "Note: "+warning+".")
 		}
 	}
-	return v.done(upstreamsRoot, saved)
+	return pr.redirectWithResult(upstreamsRoot, saved)
 }
 
 func connectionRemedy(needs string) string {

@@ -18,16 +18,18 @@ const upstreamsRoot = root + "upstreams/"
 
 // An upstreamsPage lists the upstreams and their mirrors.
 type upstreamsPage struct {
-	Upstreams []upstream
-	Mirrors   []mirror
+	Upstreams []upstreamRow
+	Mirrors   []mirrorRow
 	Jobs      []jobState
 }
 
 // Plan returns the button that estimates the downloads of all mirrors.
-func (p upstreamsPage) Plan() offer { return offer{upstreamsRoot, "plan", "Estimate download", false} }
+func (p upstreamsPage) Plan() formButton {
+	return formButton{upstreamsRoot, "plan", "Estimate download", false}
+}
 
-// An upstream is another registry, with the state of the network link to it.
-type upstream struct {
+// An upstreamRow is another registry, with the state of the network link to it.
+type upstreamRow struct {
 	api.UpstreamStatus
 
 	Label   label
@@ -38,38 +40,38 @@ type upstream struct {
 	Mirrors string
 }
 
-// A mirror is a repository that is kept up to date.
-type mirror struct {
+// A mirrorRow is a repository that is kept up to date.
+type mirrorRow struct {
 	Repository, Tags, Every string
 	Problem                 string
 }
 
 // upstreamsSection lists the upstreams, or shows the form for an upstream or for an import.
-func (v *visit) upstreamsSection(rest string) error {
+func (pr *pageRequest) upstreamsSection(rest string) error {
 	switch rest {
 	case "":
-		return v.upstreams()
+		return pr.upstreams()
 	case "connect":
-		return v.connectionForm()
+		return pr.connectionForm()
 	case "import":
-		return v.importForm(importPageOf(v.r.URL.Query()))
+		return pr.importForm(importPageOf(pr.r.URL.Query()))
 	}
-	return upstreamKind().serve(v, rest)
+	return upstreamKind().serve(pr, rest)
 }
 
-func (v *visit) upstreams() error {
-	s, err := v.Operator.Status(v.r.Context())
+func (pr *pageRequest) upstreams() error {
+	s, err := pr.Operator.Status(pr.r.Context())
 	if err = cmp.Or(err, s.Incomplete()); err != nil {
 		return err
 	}
-	objects, err := v.upstreamObjects()
+	objects, err := pr.upstreamObjects()
 	if err != nil {
 		return err
 	}
-	p := upstreamsPage{Jobs: v.Jobs.now(upstreamsRoot)}
+	p := upstreamsPage{Jobs: pr.Jobs.now(upstreamsRoot)}
 	for _, u := range s.Upstreams {
 		mirrors := mirrorsOf(objects[u.Name], u)
-		one := upstream{UpstreamStatus: u, Label: lineLabel(u.State), Month: human.Size(u.Used), Note: lineNote(u)}
+		one := upstreamRow{UpstreamStatus: u, Label: lineLabel(u.State), Month: human.Size(u.Used), Note: lineNote(u)}
 		if u.Monthly > 0 {
 			one.Month += " of " + human.Size(u.Monthly)
 			one.Over = max(u.Used, u.Forecast) > u.Monthly
@@ -77,7 +79,7 @@ func (v *visit) upstreams() error {
 			if one.Over {
 				class = "sk-gone"
 			}
-			b := newBar("sk-thin", one.Month+" used", u.Monthly, share{class, u.Used})
+			b := newBar("sk-thin", one.Month+" used", u.Monthly, barValue{class, u.Used})
 			one.Bar = &b
 		}
 		if u.Saved > 0 {
@@ -94,13 +96,13 @@ func (v *visit) upstreams() error {
 		p.Upstreams = append(p.Upstreams, one)
 		p.Mirrors = append(p.Mirrors, mirrors...)
 	}
-	return v.show(http.StatusOK, "upstreams.html", "Upstreams", "upstreams", p)
+	return pr.show(http.StatusOK, "upstreams.html", "Upstreams", "upstreams", p)
 }
 
 // upstreamObjects returns the configuration of the upstreams by their names.
-func (v *visit) upstreamObjects() (map[string]resource.UpstreamObject, error) {
+func (pr *pageRequest) upstreamObjects() (map[string]resource.UpstreamObject, error) {
 	kind, _ := resource.KindOf(resource.UpstreamKind) // this kind always exists
-	docs, err := v.control().Objects(v.r.Context(), kind)
+	docs, err := pr.apiClient().Objects(pr.r.Context(), kind)
 	if err != nil {
 		return nil, err
 	}
@@ -154,9 +156,9 @@ func lineText(l api.LineStatus) string {
 }
 
 // mirrorsOf returns the mirrored repositories of an upstream.
-func mirrorsOf(o resource.UpstreamObject, u api.UpstreamStatus) (all []mirror) {
+func mirrorsOf(o resource.UpstreamObject, u api.UpstreamStatus) (all []mirrorRow) {
 	for _, m := range o.Spec.Mirror {
-		one := mirror{Repository: u.Name + "/" + m.Repository, Tags: tagsText(m.TagFilter), Every: "1 h"}
+		one := mirrorRow{Repository: u.Name + "/" + m.Repository, Tags: tagsText(m.TagFilter), Every: "1 h"}
 		if m.Every != nil {
 			one.Every = formatDuration(m.Every.Duration)
 		}
@@ -184,14 +186,14 @@ func tagsText(f resource.TagFilter) string {
 }
 
 // postUpstreams imports images, estimates the downloads of the mirrors, or changes an upstream.
-func (v *visit) postUpstreams(rest string) error {
+func (pr *pageRequest) postUpstreams(rest string) error {
 	switch rest {
 	case "":
-		return v.start("Download estimate", crumb{"Upstreams", upstreamsRoot}, plan(api.MirrorPlanRequest{}))
+		return pr.startJob("Download estimate", breadcrumb{"Upstreams", upstreamsRoot}, plan(api.MirrorPlanRequest{}))
 	case "connect":
-		return v.saveConnection()
+		return pr.saveConnection()
 	case "import":
-		return v.importImages()
+		return pr.importImages()
 	}
-	return upstreamKind().serve(v, rest)
+	return upstreamKind().serve(pr, rest)
 }

@@ -13,8 +13,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A search is the field that filters a list.
-type search struct{ Text, Hint string }
+// A searchField is the field that filters a list.
+type searchField struct{ Text, Hint string }
 
 // signIcon returns the icon for a sign: ok, warn, bad or dim.
 func signIcon(sign string) string {
@@ -22,7 +22,7 @@ func signIcon(sign string) string {
 }
 
 // Icon returns the icon of the state.
-func (s state) Icon() string { return signIcon(s.Sign) }
+func (s statusLine) Icon() string { return signIcon(s.Sign) }
 
 // Icon returns the icon of the notice.
 func (n notice) Icon() string { return signIcon(n.Sign) }
@@ -48,8 +48,8 @@ func listed(n int, more bool, one, several string) string {
 }
 
 // Crumbs returns the breadcrumbs of the namespace.
-func (p imagesPage) Crumbs() []crumb {
-	return []crumb{{"Images", imagesRoot}, {p.Namespace, imagesRoot + p.Namespace + "/"}}
+func (p imagesPage) Crumbs() []breadcrumb {
+	return []breadcrumb{{"Images", imagesRoot}, {p.Namespace, imagesRoot + p.Namespace + "/"}}
 }
 
 // Count returns the numbers of repositories and namespaces that the reader may see, as text.
@@ -62,7 +62,7 @@ func (p imagesPage) Count() string {
 }
 
 // Search returns the field that filters the list.
-func (p imagesPage) Search() search { return search{p.Query, "Repository, tag or digest"} }
+func (p imagesPage) Search() searchField { return searchField{p.Query, "Repository, tag or digest"} }
 
 // Says returns the number of listed repositories, as text.
 func (p imagesPage) Says() string { return listed(p.Rows, p.Next != "", "repository", "repositories") }
@@ -82,34 +82,34 @@ func (p imagesPage) Columns() int {
 }
 
 // Has returns the number of repositories in the namespace, on all pages, as text.
-func (g group) Has() string { return many(g.Count, "repository", "repositories") }
+func (g namespaceGroup) Has() string { return many(g.Count, "repository", "repositories") }
 
 // pushCommand returns the command that pushes into a namespace, or nil if namespace is "".
-func pushCommand(host, namespace string) *command {
+func pushCommand(host, namespace string) *shellCommand {
 	if namespace == "" {
 		return nil
 	}
-	return &command{"Push", plain.Command("podman", "push", "IMAGE", host+"/"+namespace+"/NAME:TAG")}
+	return &shellCommand{"Push", plain.Command("podman", "push", "IMAGE", host+"/"+namespace+"/NAME:TAG")}
 }
 
 // FirstPush returns the command that pushes the first image.
-func (p imagesPage) FirstPush(host string) *command { return pushCommand(host, p.Push) }
+func (p imagesPage) FirstPush(host string) *shellCommand { return pushCommand(host, p.Push) }
 
 // FirstPush returns the command that pushes the first image.
-func (p overviewPage) FirstPush(host string) *command { return pushCommand(host, p.Push) }
+func (p overviewPage) FirstPush(host string) *shellCommand { return pushCommand(host, p.Push) }
 
 // Terminal returns example commands to log in, push and pull.
-func (p overviewPage) Terminal(host string) (all []command) {
+func (p overviewPage) Terminal(host string) (all []shellCommand) {
 	login := plain.Command("podman", "login", host)
 	if p.Login != "" {
 		login = plain.Command("podman", "login", "-u", p.Login, host)
 	}
-	all = append(all, command{"Log in", login})
+	all = append(all, shellCommand{"Log in", login})
 	if push := pushCommand(host, p.Push); push != nil {
 		all = append(all, *push)
 	}
 	if len(p.Recent) > 0 {
-		all = append(all, command{"Pull", plain.Command("podman", "pull", host+"/"+string(p.Recent[0].Name)+":TAG")})
+		all = append(all, shellCommand{"Pull", plain.Command("podman", "pull", host+"/"+string(p.Recent[0].Name)+":TAG")})
 	}
 	return all
 }
@@ -124,7 +124,9 @@ func (p repositoryPage) About() string {
 }
 
 // Search returns the field that filters the list.
-func (p repositoryPage) Search() search { return search{p.Query, "Filter tags, for example 2.14*"} }
+func (p repositoryPage) Search() searchField {
+	return searchField{p.Query, "Filter tags, for example 2.14*"}
+}
 
 // Says returns the number of listed images, as text.
 func (p repositoryPage) Says() string { return listed(len(p.Images), p.Next != "", "image", "images") }
@@ -163,11 +165,11 @@ func (p repositoryPage) Tabs() []tab {
 func (p repositoryPage) Untagged() bool { return p.View == viewUntagged }
 
 // Choice returns the checkbox that selects an image.
-func (p repositoryPage) Choice(i api.TaggedImage) choice {
+func (p repositoryPage) Choice(i api.TaggedImage) rowCheckbox {
 	if i.Tag != "" {
-		return choice{"tag", string(i.Tag), human.Tag(i.Tag)}
+		return rowCheckbox{"tag", string(i.Tag), human.Tag(i.Tag)}
 	}
-	return choice{"digest", i.Digest.String(), human.Digest(i.Digest)}
+	return rowCheckbox{"digest", i.Digest.String(), human.Digest(i.Digest)}
 }
 
 // What returns the platforms of an image without the prefix linux/, or the type of an artifact.
@@ -212,7 +214,7 @@ func (p imagePage) PlatformName(i api.Platform) string {
 }
 
 // Shared returns how many other repositories have the layer, as text.
-func (l layer) Shared() string {
+func (l layerRow) Shared() string {
 	if l.Others == 0 {
 		return "Only here"
 	}

@@ -19,37 +19,38 @@ const (
 // carries it encrypted, so that it is not lost.
 type signingInput struct{ Sealed string }
 
-func (v *visit) signingInput() *signingInput {
-	secret, err := v.signingSecret()
+func (pr *pageRequest) signingInput() *signingInput {
+	secret, err := pr.signingSecret()
 	if err != nil || secret == "" {
 		return &signingInput{}
 	}
-	return &signingInput{v.Authority.Seal(sealedField, []byte(secret))}
+	return &signingInput{pr.Authority.Seal(sealedField, []byte(secret))}
 }
 
 // signingSecret returns the secret that was typed into the form, or "".
-func (v *visit) signingSecret() (string, error) {
-	typed, sealed := v.r.PostForm.Get(signingField), v.r.PostForm.Get(sealedField)
+func (pr *pageRequest) signingSecret() (string, error) {
+	typed, sealed := pr.r.PostForm.Get(signingField), pr.r.PostForm.Get(sealedField)
 	if typed != "" || sealed == "" {
 		return typed, nil
 	}
-	secret, err := v.Authority.Unseal(sealedField, sealed)
+	secret, err := pr.Authority.Unseal(sealedField, sealed)
 	if err != nil {
 		return "", errForm
 	}
 	return string(secret), nil
 }
 
-// applyWebhook is like [visit.applyOrCreate], but first stores the signing secret of the form if the webhook is valid.
-func (v *visit) applyWebhook(q api.ApplyRequest, create bool) (api.Applied, error) {
-	secret, err := v.signingSecret()
+// applyWebhook is like [pageRequest.applyOrCreate], but first stores the signing secret of the form if the webhook is
+// valid.
+func (pr *pageRequest) applyWebhook(q api.ApplyRequest, create bool) (api.Applied, error) {
+	secret, err := pr.signingSecret()
 	if err != nil {
 		return api.Applied{}, err
 	}
 	if secret == "" {
-		return v.applyOrCreate(q, create)
+		return pr.applyOrCreate(q, create)
 	}
-	a, err := v.applyOrCreate(api.ApplyRequest{Document: q.Document, DryRun: true}, create)
+	a, err := pr.applyOrCreate(api.ApplyRequest{Document: q.Document, DryRun: true}, create)
 	if err != nil {
 		return a, err
 	}
@@ -61,10 +62,10 @@ func (v *visit) applyWebhook(q api.ApplyRequest, create bool) (api.Applied, erro
 	if q.Document, err = overlay(q.Document, webhookKind().fields, map[string]string{"secret": name}); err != nil {
 		return a, err
 	}
-	if err := v.storeSigningSecret(name, secret, q.DryRun); err != nil {
+	if err := pr.storeSigningSecret(name, secret, q.DryRun); err != nil {
 		return a, err
 	}
-	a, err = v.applyOrCreate(q, create)
+	a, err = pr.applyOrCreate(q, create)
 	a.Changes = append(a.Changes, resource.Change{Path: "signing secret", To: "a new value"})
 	if a.Result == "unchanged" {
 		a.Result = "configured"
@@ -73,9 +74,9 @@ func (v *visit) applyWebhook(q api.ApplyRequest, create bool) (api.Applied, erro
 }
 
 // storeSigningSecret sets the signing key of a Secret. It creates the Secret, or keeps its other keys.
-func (v *visit) storeSigningSecret(name, secret string, dryRun bool) error {
+func (pr *pageRequest) storeSigningSecret(name, secret string, dryRun bool) error {
 	kind, _ := resource.KindOf(resource.SecretKind) // this kind always exists
-	stored, err := v.control().Object(v.r.Context(), kind, name)
+	stored, err := pr.apiClient().Object(pr.r.Context(), kind, name)
 	if refused, is := refusal(err); is && refused.Code == http.StatusNotFound {
 		stored, err = json.Marshal(map[string]any{
 			"apiVersion": kind.APIVersion(), "kind": kind.Name, "metadata": map[string]string{"name": name},
@@ -93,13 +94,13 @@ func (v *visit) storeSigningSecret(name, secret string, dryRun bool) error {
 	if err != nil {
 		return err
 	}
-	would, err := v.control().ApplyObject(v.r.Context(), api.ApplyRequest{Document: doc, DryRun: true})
+	would, err := pr.apiClient().ApplyObject(pr.r.Context(), api.ApplyRequest{Document: doc, DryRun: true})
 	if taken := api.CheckNamesakes(would); taken != nil {
 		return &api.Failure{Code: http.StatusConflict, Message: taken.Error()} // so that the form shows it
 	}
 	if err != nil || dryRun {
 		return err
 	}
-	_, err = v.control().ApplyObject(v.r.Context(), api.ApplyRequest{Document: doc})
+	_, err = pr.apiClient().ApplyObject(pr.r.Context(), api.ApplyRequest{Document: doc})
 	return err
 }

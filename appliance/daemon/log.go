@@ -16,15 +16,15 @@ import (
 	"skerry.dev/skerry/blobstore/stall"
 )
 
-// level is the log level in force. The level of the Config object, if there is one, overrides the level in the settings
-// of the node.
-type level struct {
+// logLevel is the log level in force. The level of the Config object, if there is one, overrides the level in the
+// settings of the node.
+type logLevel struct {
 	machine slog.LevelVar
 	asked   atomic.Pointer[slog.Level]
 }
 
 // Level implements [slog.Leveler].
-func (l *level) Level() slog.Level {
+func (l *logLevel) Level() slog.Level {
 	if asked := l.asked.Load(); asked != nil {
 		return *asked
 	}
@@ -45,16 +45,16 @@ func newCopiedLogger(w, also io.Writer, format string, level slog.Leveler) *slog
 	}
 	if toJournal(w) {
 		opts.ReplaceAttr = withoutTime
-		w, also = journal{w}, timed{also}
+		w, also = journalWriter{w}, timestampWriter{also}
 	}
 	return slog.New(slog.NewTextHandler(io.MultiWriter(also, w), opts))
 }
 
-// timed puts the current time before each line. It is for the copy of a log whose lines have no time.
-type timed struct{ to io.Writer }
+// timestampWriter puts the current time before each line. It is for the copy of a log whose lines have no time.
+type timestampWriter struct{ to io.Writer }
 
 // Write implements [io.Writer].
-func (t timed) Write(p []byte) (int, error) {
+func (t timestampWriter) Write(p []byte) (int, error) {
 	line := time.Now().AppendFormat([]byte(slog.TimeKey+"="), "2006-01-02T15:04:05.000Z07:00 ")
 	if _, err := t.to.Write(append(line, p...)); err != nil {
 		return 0, err
@@ -62,19 +62,19 @@ func (t timed) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// A queued writer is a lane of the queue in front of an output.
-type queued struct {
+// A queuedWriter is a lane of the queue in front of an output.
+type queuedWriter struct {
 	*stall.Lane
 	output io.Writer
 }
 
 // Queued returns a writer to lane, which is in front of output. [ErrorOutput] recognizes the journal behind it.
-func Queued(lane *stall.Lane, output io.Writer) io.Writer { return queued{lane, output} }
+func Queued(lane *stall.Lane, output io.Writer) io.Writer { return queuedWriter{lane, output} }
 
 // ErrorOutput returns a writer to w whose lines have the priority of errors, if w is connected to the journal.
 func ErrorOutput(w io.Writer) io.Writer {
 	if toJournal(screen.Raw(w)) {
-		return journalErrors{w}
+		return journalErrorWriter{w}
 	}
 	return w
 }
@@ -82,7 +82,7 @@ func ErrorOutput(w io.Writer) io.Writer {
 // toJournal reports whether w is connected to the journal of systemd. systemd names that stream in JOURNAL_STREAM; see
 // systemd.exec(5).
 func toJournal(w io.Writer) bool {
-	if q, ok := w.(queued); ok {
+	if q, ok := w.(queuedWriter); ok {
 		w = q.output
 	}
 	f, ok := w.(*os.File)
@@ -117,11 +117,11 @@ func withNamedPaths(_ []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// journal replaces the level of each record with the priority prefix of sd-daemon(3). Each Write must be one record of
-// a text handler without the time, so that the level comes first.
-type journal struct{ to io.Writer }
+// journalWriter replaces the level of each record with the priority prefix of sd-daemon(3). Each Write must be one
+// record of a text handler without the time, so that the level comes first.
+type journalWriter struct{ to io.Writer }
 
-func (j journal) Write(p []byte) (int, error) {
+func (j journalWriter) Write(p []byte) (int, error) {
 	line := append([]byte("<6>"), p...)
 	for name, priority := range map[string]string{"DEBUG": "<7>", "INFO": "<6>", "WARN": "<4>", "ERROR": "<3>"} {
 		if rest, ok := bytes.CutPrefix(p, []byte("level="+name+" ")); ok {
@@ -134,10 +134,10 @@ func (j journal) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// journalErrors gives each line the priority of an error. Each Write must start at the start of a line.
-type journalErrors struct{ to io.Writer }
+// journalErrorWriter gives each line the priority of an error. Each Write must start at the start of a line.
+type journalErrorWriter struct{ to io.Writer }
 
-func (j journalErrors) Write(p []byte) (int, error) {
+func (j journalErrorWriter) Write(p []byte) (int, error) {
 	for line := range bytes.Lines(p) {
 		if _, err := fmt.Fprintf(j.to, "<3>%s", line); err != nil {
 			return 0, err

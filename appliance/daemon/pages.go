@@ -30,13 +30,13 @@ func returnProgramPages() {
 	}
 }
 
-// A mapping is a range of addresses.
-type mapping struct{ start, end uintptr }
+// An addressRange is a range of addresses.
+type addressRange struct{ start, end uintptr }
 
 // cleanMappings returns the mappings of file that the kernel can map again with the same content. Such a mapping is
 // read-only and has no anonymous pages. That excludes relocated tables, and code with a breakpoint of a debugger.
-func cleanMappings(smaps io.Reader, file string) (found []mapping) {
-	var current mapping // the mapping that the next lines describe; zero if it is not a candidate
+func cleanMappings(smaps io.Reader, file string) (found []addressRange) {
+	var current addressRange // the mapping that the next lines describe; zero if it is not a candidate
 	lines := bufio.NewScanner(smaps)
 	for lines.Scan() {
 		line := lines.Bytes()
@@ -45,7 +45,7 @@ func cleanMappings(smaps io.Reader, file string) (found []mapping) {
 			found = append(found, current)
 		}
 		if field := bytes.Fields(line); bytes.IndexByte(field[0], '-') > 0 { // the first line of the next mapping
-			current = mapping{}
+			current = addressRange{}
 			if len(field) == 6 && string(field[5]) == file && field[1][0] == 'r' && field[1][1] == '-' {
 				_, _ = fmt.Sscanf(string(field[0]), "%x-%x", &current.start, &current.end)
 			}

@@ -26,7 +26,7 @@ Anonymous:             0 kB
 Anonymous:             0 kB
 `
 	got := cleanMappings(strings.NewReader(smaps), "/usr/bin/skerry")
-	want := []mapping{{0x400000, 0x1d40000}, {0x1d40000, 0x3c19000}}
+	want := []addressRange{{0x400000, 0x1d40000}, {0x1d40000, 0x3c19000}}
 	if !slices.Equal(got, want) {
 		t.Errorf("clean mappings are %x, want %x", got, want)
 	}

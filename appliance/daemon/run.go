@@ -39,7 +39,7 @@ type process struct {
 	hangup     <-chan os.Signal
 	sources    settings.Sources // for reloads
 
-	level   level
+	level   logLevel
 	recent  diagnose.Recent                        // the last lines of the log
 	inForce atomic.Pointer[settings.Configuration] // equals conf; for readers that must not wait for a reload
 	serious problemList                            // see watchHealth

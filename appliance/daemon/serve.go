@@ -131,7 +131,7 @@ func newProcess(ctx context.Context, cfg Config, supervisor *supervisor, hangup 
 	p := &process{supervisor: supervisor, hangup: hangup, conf: conf}
 	p.level.machine.Set(conf.Level())
 	logTo := func(lane *stall.Lane) *slog.Logger {
-		return newCopiedLogger(queued{lane, cfg.Stderr}, &p.recent, conf.Values.LogFormat, &p.level)
+		return newCopiedLogger(queuedWriter{lane, cfg.Stderr}, &p.recent, conf.Values.LogFormat, &p.level)
 	}
 	lines := cfg.Queue.NewLane()
 	records := cfg.Queue.NewLane()

@@ -20,7 +20,7 @@ const (
 
 // hashFor returns the hash that a user or a token must have after the step. file is the hash of the document, or "" if
 // the stored one stays. If the result is "" and the step has no override, the object is new and has no hash.
-func (r *run) hashFor(s *step, file string) (string, error) {
+func (r *syncRun) hashFor(s *planStep, file string) (string, error) {
 	field, stored := hashField(s.kind.Name), r.state.hashOf(s.key())
 	m, sum := s.after, fingerprint(file)
 	r.state.gone[s.key().subject()] = false
@@ -30,17 +30,17 @@ func (r *run) hashFor(s *step, file string) (string, error) {
 	case m == nil:
 		return file, r.checkNotRevoked(s, file)
 	case file == "" && (m.Applied[field] == "" || r.Reset && stored == ""):
-		m.note(field, unmanaged)
+		m.updateFingerprint(field, unmanaged)
 		return stored, nil
 	case file != "" && r.Reset:
-		m.note(field, sum)
+		m.updateFingerprint(field, sum)
 		m.Revoked = slices.DeleteFunc(m.Revoked, func(other string) bool { return other == sum })
 		return file, nil
 	case file != "" && sum != m.Applied[field]:
 		if file != stored { // otherwise an interrupted sync has stored it
 			m.rememberRevoked(field, stored)
 		}
-		m.note(field, sum)
+		m.updateFingerprint(field, sum)
 		return file, r.checkNotRevoked(s, file)
 	case stored == "":
 		r.state.gone[s.key().subject()] = true
@@ -52,7 +52,7 @@ func (r *run) hashFor(s *step, file string) (string, error) {
 }
 
 // checkNotRevoked returns an error if a hash was in a file before, and was revoked by hand (I16).
-func (r *run) checkNotRevoked(s *step, hash string) error {
+func (r *syncRun) checkNotRevoked(s *planStep, hash string) error {
 	const reset = "; to allow it again, use --set with --reset"
 	sum := fingerprint(hash)
 	switch token, revoked := r.state.revoked[sum]; {
@@ -72,7 +72,7 @@ func errHidden(field string) error {
 		field, resource.Hidden)
 }
 
-func (r *run) planUser(ctx context.Context, s *step, spec resource.UserSpec) (err error) {
+func (r *syncRun) planUser(ctx context.Context, s *planStep, spec resource.UserSpec) (err error) {
 	was := r.state.accounts[s.name]
 	if directory := directoryOf(was); directory != "" {
 		return mistake("this account comes from the directory %s; remove the User, and keep its RoleBindings", directory)
@@ -106,7 +106,7 @@ func (r *run) planUser(ctx context.Context, s *step, spec resource.UserSpec) (er
 }
 
 // completeNewUser checks an account that does not exist yet. Without a hash, it gets an unknown password.
-func (r *run) completeNewUser(s *step, spec resource.UserSpec, next *meta.Account) error {
+func (r *syncRun) completeNewUser(s *planStep, spec resource.UserSpec, next *meta.Account) error {
 	if other := r.state.folded[auth.FoldName(s.name)]; other != "" && other != s.name {
 		return mistake("the files also have the user %s, and names must differ in more than letter case", other)
 	}
@@ -125,7 +125,7 @@ func (r *run) completeNewUser(s *step, spec resource.UserSpec, next *meta.Accoun
 }
 
 // disabledAfter reports whether a user is disabled after the step. file is nil if the document omits the field.
-func (r *run) disabledAfter(s *step, was meta.Account, file *bool) bool {
+func (r *syncRun) disabledAfter(s *planStep, was meta.Account, file *bool) bool {
 	stored, m := auth.Disabled(was), s.after
 	switch {
 	case m == nil && file == nil:
@@ -135,8 +135,8 @@ func (r *run) disabledAfter(s *step, was meta.Account, file *bool) bool {
 	case file == nil && stored && m.Applied[fieldDisabled] == "" && r.Reset:
 		return false
 	case file == nil && m.Applied[fieldDisabled] != "":
-		m.note(fieldDisabled, unmanaged)
-	case file != nil && (m.note(fieldDisabled, fingerprint(flag(*file))) || r.Reset || was.Name == ""):
+		m.updateFingerprint(fieldDisabled, unmanaged)
+	case file != nil && (m.updateFingerprint(fieldDisabled, fingerprint(flag(*file))) || r.Reset || was.Name == ""):
 		return *file
 	}
 	s.Overrides = append(s.Overrides, m.disabledOverride(stored)...)
@@ -144,7 +144,7 @@ func (r *run) disabledAfter(s *step, was meta.Account, file *bool) bool {
 }
 
 // disabledOverride describes a user whom a command has disabled or enabled.
-func (m member) disabledOverride(stored bool) []string {
+func (m setMember) disabledOverride(stored bool) []string {
 	switch last := m.Applied[fieldDisabled]; {
 	case last == unmanaged, last == fingerprint(flag(stored)):
 		return nil
@@ -157,7 +157,7 @@ func (m member) disabledOverride(stored bool) []string {
 // expiryNotice is how long before its end a token from a file causes a warning.
 const expiryNotice = 14 * 24 * time.Hour
 
-func (r *run) planToken(s *step, spec resource.TokenSpec) (err error) {
+func (r *syncRun) planToken(s *planStep, spec resource.TokenSpec) (err error) {
 	was, exists := r.state.tokens[s.name]
 	if owner := auth.OwnerOf(was); owner != "" {
 		return mistake("this is a personal token of %s, which files cannot declare; choose another name", owner)
@@ -201,7 +201,7 @@ func expiryVerb(t meta.Token, now time.Time) string {
 
 // rolesToKeep returns the roles of a token that is created again. The record keeps them while the token does not exist,
 // so that a crash neither loses them, nor looks like a deletion by hand.
-func (r *run) rolesToKeep(s *step) (roles []meta.Binding) {
+func (r *syncRun) rolesToKeep(s *planStep) (roles []meta.Binding) {
 	kept := r.state.members[s.key()].Renewal
 	if t, exists := r.state.tokens[s.name]; exists {
 		kept = &renewal{Hash: t.Secret}

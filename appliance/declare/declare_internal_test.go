@@ -17,7 +17,7 @@ func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, memberKind)
 	recordtest.Frozen(t, voteKind)
 	recordtest.Frozen(t, syncedKind)
-	recordtest.Frozen(t, joinedKind)
+	recordtest.Frozen(t, joinRecordKind)
 }
 
 func TestComputedNamesNeverChange(t *testing.T) { // records have them

@@ -28,7 +28,7 @@ const (
 	directorySet = "directory"
 
 	// syncedKind is the kind of the record about the last sync of the directory. Its name is directorySet.
-	syncedKind record.Kind[synced] = "DirectorySynced"
+	syncedKind record.Kind[syncRecord] = "DirectorySynced"
 
 	// reloadWait is how long a reload waits for its sync. After that, the sync continues alone.
 	reloadWait = 30 * time.Second
@@ -38,8 +38,8 @@ const (
 	leftAloneMax = 100
 )
 
-// synced is the result of the last sync of the directory.
-type synced struct {
+// syncRecord is the result of the last sync of the directory.
+type syncRecord struct {
 	Digest    string            `json:"digest,omitempty"`    // of the documents; "" while a sync is unfinished
 	LeftAlone map[string]string `json:"leftAlone,omitempty"` // why an object was kept or skipped, by its name
 }
@@ -59,8 +59,8 @@ func NewDirectory(s *Syncer, live *config.Live) *Directory {
 	return &Directory{Syncer: s, live: live, reloads: make(chan chan error, 1), first: make(chan struct{})}
 }
 
-// contents has the files of the directory, as of the start or of the last reload.
-type contents struct {
+// directoryFiles has the files of the directory, as of the start or of the last reload.
+type directoryFiles struct {
 	set     bool // the node has the setting
 	request api.SyncRequest
 	digest  string // "" if err is set
@@ -68,7 +68,7 @@ type contents struct {
 }
 
 // read reads the directory, and validates its documents as far as that needs no state.
-func (d *Directory) read() (c contents) {
+func (d *Directory) read() (c directoryFiles) {
 	settings := d.live.Now()
 	if c.set = settings.ObjectsDir != ""; !c.set {
 		return c
@@ -176,7 +176,7 @@ func (d *Directory) noteResult(ctx context.Context, err error) {
 }
 
 // round votes for the files, and syncs them if that is due. It reports whether nothing remains to do before a reload.
-func (d *Directory) round(ctx context.Context, files contents) (settled bool, err error) {
+func (d *Directory) round(ctx context.Context, files directoryFiles) (settled bool, err error) {
 	switch err := d.vote(ctx, files); {
 	case !files.set:
 		return err == nil, nil
@@ -186,7 +186,7 @@ func (d *Directory) round(ctx context.Context, files contents) (settled bool, er
 	if due, done, err := d.due(files.digest); err != nil || !due {
 		return done, err
 	}
-	r := &run{Syncer: d.Syncer, SyncRequest: files.request, actor: auth.ActorLocal}
+	r := &syncRun{Syncer: d.Syncer, SyncRequest: files.request, actor: auth.ActorLocal}
 	r.record = d.Access.RecorderFor("objects-dir", "sync")
 	err = d.locked(ctx, func(ctx context.Context) error {
 		due, done, err := d.due(files.digest) // another node may have been faster
@@ -202,7 +202,7 @@ func (d *Directory) round(ctx context.Context, files contents) (settled bool, er
 // due reports whether all nodes have the files with this digest, and no sync has completed them. done is true if one
 // has.
 func (d *Directory) due(sum string) (due, done bool, err error) {
-	var last synced
+	var last syncRecord
 	if err := syncedKind.Load(d.Meta.DB, "", directorySet, &last); err != nil || last.Digest == sum {
 		return false, err == nil, err
 	}
@@ -211,7 +211,7 @@ func (d *Directory) due(sum string) (due, done bool, err error) {
 }
 
 // syncFiles syncs the set. The caller must hold the lock.
-func (d *Directory) syncFiles(ctx context.Context, r *run, sum string) error {
+func (d *Directory) syncFiles(ctx context.Context, r *syncRun, sum string) error {
 	ctx = outcome.WithWarnings(ctx)
 	items, err := itemsOf(r.SyncRequest)
 	if err != nil {
@@ -222,10 +222,10 @@ func (d *Directory) syncFiles(ctx context.Context, r *run, sum string) error {
 		return err
 	}
 	// After a crash, even the earlier files need a sync.
-	if err := syncedKind.Put(ctx, d.Meta, "", directorySet, synced{}); err != nil {
+	if err := syncedKind.Put(ctx, d.Meta, "", directorySet, syncRecord{}); err != nil {
 		return err
 	}
-	result, changed := synced{Digest: sum, LeftAlone: map[string]string{}}, 0
+	result, changed := syncRecord{Digest: sum, LeftAlone: map[string]string{}}, 0
 	r.done = func(a api.Applied) {
 		switch {
 		case a.Incomplete() && len(result.LeftAlone) < leftAloneMax:
@@ -295,7 +295,7 @@ func (d *Directory) Problems() (all []problem.Problem) {
 		all = append(all, problem.ObjectsDirFails.New(fmt.Sprintf("%.2000s", line)).About("node/"+d.live.Now().Node))
 	}
 	votes, err := d.votes()
-	var last synced
+	var last syncRecord
 	if err = errors.Join(err, syncedKind.Load(d.Meta.DB, "", directorySet, &last)); err != nil {
 		return append(all, problem.StateUnknown.New("cannot read the state of objects-dir: "+err.Error()))
 	}
@@ -317,7 +317,7 @@ func (d *Directory) deletedSince(object, why string) bool {
 	if err != nil || !strings.HasPrefix(why, api.ResultKept) {
 		return false
 	}
-	r := &run{Syncer: d.Syncer}
+	r := &syncRun{Syncer: d.Syncer}
 	if k.IsView() {
 		if r.state, err = d.readState(); err != nil {
 			return false

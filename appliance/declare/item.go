@@ -29,11 +29,11 @@ var (
 	notOfAnyKey = lazy.Regexp(`[^a-z0-9]+`)
 )
 
-// A key identifies an object or a view.
-type key struct{ kind, name string }
+// An itemKey identifies an object or a view.
+type itemKey struct{ kind, name string }
 
 // String returns the name as commands print it, such as user/ann.
-func (k key) String() string {
+func (k itemKey) String() string {
 	kind, _ := resource.KindOf(k.kind)
 	return cmp.Or(kind.Short, k.kind) + "/" + k.name
 }
@@ -48,7 +48,7 @@ type item struct {
 	value any
 }
 
-func (i item) key() key { return key{i.kind.Name, i.name} }
+func (i item) key() itemKey { return itemKey{i.kind.Name, i.name} }
 
 // errorAt returns err with the place and the name of the item.
 func (i item) errorAt(err error) error {
@@ -109,7 +109,7 @@ func itemsOf(q api.SyncRequest) (items []item, err error) {
 		return nil, refusal([]error{errors.New("there are no objects")})
 	}
 	var mistakes []error
-	first := map[key]item{}
+	first := map[itemKey]item{}
 	for _, doc := range q.Documents {
 		more, err := decode(doc)
 		if err != nil {
@@ -120,7 +120,7 @@ func itemsOf(q api.SyncRequest) (items []item, err error) {
 			case !twice:
 				first[i.key()] = i
 				items = append(items, i)
-			case !i.same(other):
+			case !i.equal(other):
 				mistakes = append(mistakes, i.errorAt(fmt.Errorf("%s has this object, too; remove one", other.place)))
 			}
 		}
@@ -139,8 +139,8 @@ func atPlace(place string, err error) error {
 	return fmt.Errorf("%s: %s", place, strings.ReplaceAll(err.Error(), "\n", "\n"+place+": "))
 }
 
-// same reports whether two items with the same key ask for the same.
-func (i item) same(other item) bool {
+// equal reports whether two items with the same key ask for the same.
+func (i item) equal(other item) bool {
 	switch i.value.(type) {
 	case meta.Binding, meta.TagRule:
 		return i.value == other.value

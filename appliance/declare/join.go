@@ -19,11 +19,11 @@ import (
 	"skerry.dev/skerry/meta/record"
 )
 
-// joinedKind is the kind of the records about the tokens of site-join-file that were used. The name is the fingerprint
-// of the token.
-const joinedKind record.Kind[joined] = "SiteJoinFile"
+// joinRecordKind is the kind of the records about the tokens of site-join-file that were used. The name is the
+// fingerprint of the token.
+const joinRecordKind record.Kind[joinRecord] = "SiteJoinFile"
 
-type joined struct {
+type joinRecord struct {
 	Site string `json:"site"`
 }
 
@@ -89,14 +89,14 @@ func (j *JoinFile) join(ctx context.Context) error {
 	}
 	q, err := readJoinFile(file)
 	if errors.Is(err, fs.ErrNotExist) { // the file may be deleted after its use
-		if used, listErr := joinedKind.List(store.DB); listErr == nil && len(used) > 0 || j.joined() {
+		if used, listErr := joinRecordKind.List(store.DB); listErr == nil && len(used) > 0 || j.joined() {
 			return nil
 		}
 	}
 	if err != nil {
 		return err
 	}
-	if _, err := joinedKind.Stored(store.DB, "", fingerprint(q.Token)); !errors.Is(err, meta.ErrNotFound) {
+	if _, err := joinRecordKind.Stored(store.DB, "", fingerprint(q.Token)); !errors.Is(err, meta.ErrNotFound) {
 		return err
 	}
 	status, err := j.centre.ChangeCentre(ctx, q)
@@ -104,7 +104,7 @@ func (j *JoinFile) join(ctx context.Context) error {
 		return err
 	}
 	j.syncer.Access.RecorderFor("site-join-file", "join")(ctx, outcome.Outcome{Object: "centre: join " + q.URL})
-	return joinedKind.Put(ctx, store, "", fingerprint(q.Token), joined{status.Name})
+	return joinRecordKind.Put(ctx, store, "", fingerprint(q.Token), joinRecord{status.Name})
 }
 
 // readJoinFile reads the URL and the token. Its errors never have the content of the file.

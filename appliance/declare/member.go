@@ -18,7 +18,7 @@ import (
 
 // memberKind is the kind of the records about the members of sets. The namespace is the kind of the member, and the
 // name is the fingerprint of its name, which may be too long itself.
-const memberKind record.Kind[member] = "SetMember"
+const memberKind record.Kind[setMember] = "SetMember"
 
 // These fields are changed by hand in an emergency.
 const (
@@ -35,8 +35,8 @@ const unmanaged = "unmanaged"
 // revokedMax limits the revoked hashes that a record keeps.
 const revokedMax = 64
 
-// A member is the record of an object of a set.
-type member struct {
+// A setMember is the record of an object of a set.
+type setMember struct {
 	Name string `json:"name"`
 	Set  string `json:"set,omitempty"` // "" after pruning; then the record stays only for Revoked
 	// Applied has the fingerprint of each emergency field, as the file had it at the last sync. An unset one is absent.
@@ -60,8 +60,8 @@ type role struct {
 	On   string `json:"on"`
 }
 
-// hasEmergencies reports whether a kind has emergency fields.
-func hasEmergencies(kind string) bool { return slices.Contains(emergencyKinds(), kind) }
+// hasEmergencyFields reports whether a kind has emergency fields.
+func hasEmergencyFields(kind string) bool { return slices.Contains(emergencyKinds(), kind) }
 
 func emergencyKinds() []string {
 	return []string{resource.UserKind, resource.TokenKind, resource.RolloutKind}
@@ -90,13 +90,13 @@ func flag(set bool) string {
 }
 
 // clone returns a copy that shares no memory that a plan changes.
-func (m member) clone() *member {
+func (m setMember) clone() *setMember {
 	m.Applied, m.Revoked = maps.Clone(m.Applied), slices.Clone(m.Revoked)
 	return &m
 }
 
-// note stores the fingerprint of a field, and reports whether it differs from the last one.
-func (m *member) note(field, sum string) (changed bool) {
+// updateFingerprint stores the fingerprint of a field, and reports whether it differs from the last one.
+func (m *setMember) updateFingerprint(field, sum string) (changed bool) {
 	changed = m.Applied[field] != sum
 	if m.Applied == nil {
 		m.Applied = map[string]string{}
@@ -110,7 +110,7 @@ func (m *member) note(field, sum string) (changed bool) {
 
 // revokedNow returns the fingerprint of the last hash from the file if a command has revoked that hash, and otherwise
 // "". stored is the hash in force, or "".
-func (m member) revokedNow(field, stored string) string {
+func (m setMember) revokedNow(field, stored string) string {
 	last := m.Applied[field]
 	if last == unmanaged || last == fingerprint(stored) || auth.Rehashed(stored) {
 		return ""
@@ -119,7 +119,7 @@ func (m member) revokedNow(field, stored string) string {
 }
 
 // rememberRevoked adds the result of revokedNow to Revoked.
-func (m *member) rememberRevoked(field, stored string) {
+func (m *setMember) rememberRevoked(field, stored string) {
 	if last := m.revokedNow(field, stored); last != "" && !slices.Contains(m.Revoked, last) {
 		m.Revoked = append(m.Revoked[max(0, len(m.Revoked)+1-revokedMax):], last)
 	}
@@ -128,15 +128,15 @@ func (m *member) rememberRevoked(field, stored string) {
 // Deleting must be called before a command deletes a user or a token. If an interrupted sync has left the record
 // incomplete, Deleting completes it. Otherwise the next sync would create the credential again (I16).
 func (s *Syncer) Deleting(ctx context.Context, subject meta.Grantee) {
-	k := key{string(subject.Kind), subject.Name}
+	k := itemKey{string(subject.Kind), subject.Name}
 	m, err := memberKind.Get(s.Meta.DB, k.kind, fingerprint(k.name))
 	if errors.Is(err, meta.ErrNotFound) || err == nil && m.Pending == "" {
 		return
 	}
-	st := newState()
+	st := newStoredState()
 	if err = errors.Join(err, st.refresh(s.Meta.DB, k)); err == nil {
 		if m.Pending == unmanaged || m.Pending == fingerprint(st.hashOf(k)) {
-			m.note(hashField(k.kind), m.Pending)
+			m.updateFingerprint(hashField(k.kind), m.Pending)
 		}
 		m.Pending, m.Renewal = "", nil
 		err = memberKind.Put(ctx, s.Meta, k.kind, fingerprint(k.name), m)
@@ -147,8 +147,8 @@ func (s *Syncer) Deleting(ctx context.Context, subject meta.Grantee) {
 }
 
 // readMembers returns the records of the members of some kinds.
-func readMembers(db *meta.DB, kinds ...string) (map[key]member, error) {
-	all := map[key]member{}
+func readMembers(db *meta.DB, kinds ...string) (map[itemKey]setMember, error) {
+	all := map[itemKey]setMember{}
 	for _, kind := range kinds {
 		stored, err := db.ResourcesIn(string(memberKind), kind)
 		if err != nil {
@@ -159,14 +159,14 @@ func readMembers(db *meta.DB, kinds ...string) (map[key]member, error) {
 			if err != nil {
 				return nil, err
 			}
-			all[key{kind, m.Name}] = m
+			all[itemKey{kind, m.Name}] = m
 		}
 	}
 	return all, nil
 }
 
 // storeMember stores a record if it has changed. It deletes a record that has no use, and ignores nil.
-func (r *run) storeMember(ctx context.Context, k key, m *member) (err error) {
+func (r *syncRun) storeMember(ctx context.Context, k itemKey, m *setMember) (err error) {
 	if m == nil {
 		return nil
 	}

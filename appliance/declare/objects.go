@@ -16,10 +16,10 @@ import (
 )
 
 // planObject plans a configuration object. If it changes, the dry run of skerry apply validates it.
-func (r *run) planObject(ctx context.Context, s *step) (err error) {
+func (r *syncRun) planObject(ctx context.Context, s *planStep) (err error) {
 	d, doc := s.value.(resource.Document), s.doc // planOne has tested the other types
 	if s.kind.Name == resource.RolloutKind {
-		if doc, err = r.withEmergencies(s); err != nil {
+		if doc, err = r.withEmergencyFields(s); err != nil {
 			return err
 		}
 		if d, err = resource.DecodeJSON(doc); err != nil {
@@ -44,7 +44,7 @@ func (r *run) planObject(ctx context.Context, s *step) (err error) {
 }
 
 // applyObject applies a document as skerry apply does, and gives the result to the step.
-func (r *run) applyObject(ctx context.Context, s *step, doc []byte, dryRun bool) error {
+func (r *syncRun) applyObject(ctx context.Context, s *planStep, doc []byte, dryRun bool) error {
 	applied, err := r.Objects.Operator().ApplyObject(ctx, api.ApplyRequest{Document: string(doc), DryRun: dryRun}, r.actor)
 	if err != nil {
 		return err
@@ -59,20 +59,20 @@ func (r *run) applyObject(ctx context.Context, s *step, doc []byte, dryRun bool)
 	return nil
 }
 
-// withEmergencies returns the document of a Rollout with the pin and the pause that must stay. The document names the
-// stored version, so it cannot overwrite a later pause.
-func (r *run) withEmergencies(s *step) ([]byte, error) {
+// withEmergencyFields returns the document of a Rollout with the pin and the pause that must stay. The document names
+// the stored version, so it cannot overwrite a later pause.
+func (r *syncRun) withEmergencyFields(s *planStep) ([]byte, error) {
 	if s.after == nil {
 		return s.doc, nil
 	}
-	var file struct{ Spec emergency }
+	var file struct{ Spec emergencyFields }
 	var tree map[string]any
 	if err := errors.Join(json.Unmarshal(s.doc, &file), json.Unmarshal(s.doc, &tree)); err != nil {
 		return nil, mistake("%w", err)
 	}
-	newPin := s.after.note(fieldRevision, fingerprint(string(file.Spec.Revision)))
-	newPause := s.after.note(fieldPaused, fingerprint(flag(file.Spec.Paused)))
-	stored, version, err := r.storedEmergency(s.name)
+	newPin := s.after.updateFingerprint(fieldRevision, fingerprint(string(file.Spec.Revision)))
+	newPause := s.after.updateFingerprint(fieldPaused, fingerprint(flag(file.Spec.Paused)))
+	stored, version, err := r.storedEmergencyFields(s.name)
 	if err != nil || version == 0 || r.Reset {
 		return s.doc, err
 	}
@@ -90,27 +90,28 @@ func (r *run) withEmergencies(s *step) ([]byte, error) {
 	return json.Marshal(tree)
 }
 
-// An emergency has the fields of a Rollout that undo, pin and pause change.
-type emergency struct {
+// An emergencyFields has the fields of a Rollout that undo, pin and pause change.
+type emergencyFields struct {
 	Revision digest.Digest
 	Paused   bool
 }
 
-// storedEmergency returns these fields of a stored Rollout, and its version. The version is 0 if there is no Rollout.
-func (s *Syncer) storedEmergency(name string) (emergency, uint64, error) {
+// storedEmergencyFields returns these fields of a stored Rollout, and its version. The version is 0 if there is no
+// Rollout.
+func (s *Syncer) storedEmergencyFields(name string) (emergencyFields, uint64, error) {
 	stored, err := s.Meta.Resource(resource.RolloutKind, "", name)
 	if errors.Is(err, meta.ErrNotFound) {
-		return emergency{}, 0, nil
+		return emergencyFields{}, 0, nil
 	}
 	if err != nil {
-		return emergency{}, 0, err
+		return emergencyFields{}, 0, err
 	}
 	rollout, err := resource.ReadRollout(stored.Doc)
-	return emergency{rollout.Spec.Revision, rollout.Spec.Paused}, stored.Version, err
+	return emergencyFields{rollout.Spec.Revision, rollout.Spec.Paused}, stored.Version, err
 }
 
 // rolloutOverrides describes how a Rollout differs from its file.
-func (m member) rolloutOverrides(stored emergency) (all []string) {
+func (m setMember) rolloutOverrides(stored emergencyFields) (all []string) {
 	switch {
 	case fingerprint(string(stored.Revision)) == m.Applied[fieldRevision]:
 	case stored.Revision == "":

@@ -13,8 +13,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A step is the plan for one object.
-type step struct {
+// A planStep is the plan for one object.
+type planStep struct {
 	item
 	api.Applied
 	target  string                      // the name of the object in the audit log
@@ -23,12 +23,12 @@ type step struct {
 	silent  bool // only the record changes, and users need not know
 
 	// before and after are the records to store around the change. They are nil without a set.
-	before, after *member
+	before, after *setMember
 }
 
-func newStep(i item) *step {
+func newPlanStep(i item) *planStep {
 	name := i.key().String()
-	return &step{item: i, target: name, Applied: api.Applied{Object: name, Result: api.ResultUnchanged}}
+	return &planStep{item: i, target: name, Applied: api.Applied{Object: name, Result: api.ResultUnchanged}}
 }
 
 // isMistake reports whether an error is about a document. Other errors mean that the registry cannot plan now.
@@ -42,7 +42,7 @@ func mistake(format string, args ...any) error {
 }
 
 // plan returns all steps of the request in their order. It changes nothing. Its error lists all mistakes.
-func (r *run) plan(ctx context.Context, items []item) (steps []*step, err error) {
+func (r *syncRun) plan(ctx context.Context, items []item) (steps []*planStep, err error) {
 	var kinds []string
 	for _, k := range append(resource.Kinds(), resource.Views()...) {
 		kinds = append(kinds, k.Name)
@@ -65,10 +65,10 @@ func (r *run) plan(ctx context.Context, items []item) (steps []*step, err error)
 			steps = append(steps, s)
 		}
 	}
-	if mistakes = append(mistakes, r.checkTogether(steps)...); len(mistakes) > 0 || !r.Prune {
+	if mistakes = append(mistakes, r.checkAcrossSteps(steps)...); len(mistakes) > 0 || !r.Prune {
 		return steps, refusal(mistakes)
 	}
-	removals, err := r.planRemovals(ctx, r.dropped())
+	removals, err := r.planRemovals(ctx, r.droppedMembers())
 	if err != nil {
 		return nil, err
 	}
@@ -76,9 +76,9 @@ func (r *run) plan(ctx context.Context, items []item) (steps []*step, err error)
 }
 
 // index prepares the state for a plan.
-func (st *state) index(items []item) {
+func (st *storedState) index(items []item) {
 	st.holders, st.revoked, st.folded = map[string]string{}, map[string]string{}, map[string]string{}
-	st.gone, st.planned, st.admins = map[resource.Subject]bool{}, map[key]bool{}, map[string]bool{}
+	st.gone, st.planned, st.admins = map[resource.Subject]bool{}, map[itemKey]bool{}, map[string]bool{}
 	for _, i := range items {
 		st.planned[i.key()] = true
 	}
@@ -109,8 +109,8 @@ func isStopped(a meta.Account) bool {
 }
 
 // planOne returns the step that stores an item.
-func (r *run) planOne(ctx context.Context, i item) (s *step, err error) {
-	s = newStep(i)
+func (r *syncRun) planOne(ctx context.Context, i item) (s *planStep, err error) {
+	s = newPlanStep(i)
 	last := r.state.members[i.key()]
 	if r.Set != "" {
 		if err := r.checkSet(i, last); err != nil {
@@ -144,7 +144,7 @@ func (r *run) planOne(ctx context.Context, i item) (s *step, err error) {
 }
 
 // checkSet returns an error if an object belongs to another set. A deleted one is free.
-func (r *run) checkSet(i item, last member) error {
+func (r *syncRun) checkSet(i item, last setMember) error {
 	if last.Set == "" || last.Set == r.Set {
 		return nil
 	}
@@ -155,7 +155,7 @@ func (r *run) checkSet(i item, last member) error {
 	return mistake("it belongs to the set %s; remove it from these files, or first prune or delete it there", last.Set)
 }
 
-func (r *run) exists(i item) (bool, error) {
+func (r *syncRun) exists(i item) (bool, error) {
 	if i.kind.IsView() {
 		return r.state.specOf(i.key()) != nil, nil
 	}
@@ -163,7 +163,7 @@ func (r *run) exists(i item) (bool, error) {
 }
 
 // differs notes the changes that turn a view into next, and reports whether there are any.
-func (r *run) differs(s *step, next any) (_ bool, err error) {
+func (r *syncRun) differs(s *planStep, next any) (_ bool, err error) {
 	old := r.state.specOf(s.key())
 	if s.Changes, err = s.kind.ViewChanges(old, next); err != nil {
 		return false, err
@@ -177,8 +177,8 @@ func (r *run) differs(s *step, next any) (_ bool, err error) {
 	return s.Result != api.ResultUnchanged, nil
 }
 
-// checkTogether returns the mistakes that no single step shows.
-func (r *run) checkTogether(steps []*step) (mistakes []error) {
+// checkAcrossSteps returns the mistakes that no single step shows.
+func (r *syncRun) checkAcrossSteps(steps []*planStep) (mistakes []error) {
 	adminRemains := slices.Contains(slices.Collect(maps.Values(r.state.admins)), true)
 	rules := len(r.state.rules)
 	for _, s := range steps {

@@ -17,8 +17,8 @@ import (
 // problemsListed limits the problems with one reason that name an object. One more problem counts the other objects.
 const problemsListed = 10
 
-// watched has what the status shows about members, as of two generations of the metadata. It is immutable.
-type watched struct {
+// memberStatus has what the status shows about members, as of two generations of the metadata. It is immutable.
+type memberStatus struct {
 	generations [2]uint64
 	overrides   []problem.Problem
 	tokens      []meta.Token
@@ -26,13 +26,13 @@ type watched struct {
 
 // Problems returns the overrides of all sets, and their tokens that expire soon or have expired.
 func (s *Syncer) Problems() []problem.Problem {
-	w := s.watched.Load()
+	w := s.memberStatus.Load()
 	if now := [2]uint64{s.Meta.ResourceGeneration(), s.Meta.AccessGeneration()}; w == nil || w.generations != now {
-		w = &watched{generations: now}
+		w = &memberStatus{generations: now}
 		if err := s.watch(w); err != nil {
 			return problem.StateUnknown.If("cannot read the members of sets: " + err.Error())
 		}
-		s.watched.Store(w)
+		s.memberStatus.Store(w)
 	}
 	all, now := slices.Clone(w.overrides), s.Cluster.Clock.Latest()
 	for _, t := range w.tokens {
@@ -51,7 +51,7 @@ func (s *Syncer) Problems() []problem.Problem {
 }
 
 // watch fills w. It is cheap if there is no set.
-func (s *Syncer) watch(w *watched) error {
+func (s *Syncer) watch(w *memberStatus) error {
 	members, err := readMembers(s.Meta.DB, emergencyKinds()...)
 	if err != nil || len(members) == 0 {
 		return err
@@ -61,7 +61,7 @@ func (s *Syncer) watch(w *watched) error {
 		return err
 	}
 	st.members = members
-	byName := func(a, b key) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name)) }
+	byName := func(a, b itemKey) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name)) }
 	for _, k := range slices.SortedFunc(maps.Keys(members), byName) {
 		m := members[k]
 		if m.Set == "" {
@@ -84,10 +84,10 @@ func (s *Syncer) watch(w *watched) error {
 }
 
 // overridesOf describes how commands have changed a member since its last sync.
-func (s *Syncer) overridesOf(st *state, k key) ([]string, error) {
+func (s *Syncer) overridesOf(st *storedState, k itemKey) ([]string, error) {
 	m, field := st.members[k], hashField(k.kind)
 	if field == "" {
-		stored, version, err := s.storedEmergency(k.name)
+		stored, version, err := s.storedEmergencyFields(k.name)
 		if err != nil || version == 0 {
 			return nil, err
 		}

@@ -12,8 +12,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// dropped returns the members of the set that the files no longer name.
-func (r *run) dropped() (items []item) {
+// droppedMembers returns the members of the set that the files no longer name.
+func (r *syncRun) droppedMembers() (items []item) {
 	for k, m := range r.state.members {
 		if kind, known := resource.KindOf(k.kind); known && m.Set == r.Set && !r.state.planned[k] {
 			items = append(items, item{kind: kind, name: k.name})
@@ -24,8 +24,8 @@ func (r *run) dropped() (items []item) {
 }
 
 // planRemovals returns the steps that delete items, which must be in the order of their writes.
-func (r *run) planRemovals(ctx context.Context, items []item) (steps []*step, err error) {
-	removed := map[key]bool{}
+func (r *syncRun) planRemovals(ctx context.Context, items []item) (steps []*planStep, err error) {
+	removed := map[itemKey]bool{}
 	for _, i := range slices.Backward(items) { // so the roles of a user are known before the user
 		s, err := r.planRemoval(ctx, i, removed)
 		if err != nil {
@@ -37,8 +37,8 @@ func (r *run) planRemovals(ctx context.Context, items []item) (steps []*step, er
 	return steps, nil
 }
 
-func (r *run) planRemoval(ctx context.Context, i item, removed map[key]bool) (*step, error) {
-	s := newStep(i)
+func (r *syncRun) planRemoval(ctx context.Context, i item, removed map[itemKey]bool) (*planStep, error) {
+	s := newPlanStep(i)
 	s.removes = true
 	exists, err := r.exists(i)
 	if err != nil {
@@ -46,29 +46,29 @@ func (r *run) planRemoval(ctx context.Context, i item, removed map[key]bool) (*s
 	}
 	if !exists {
 		s.Result, s.silent = api.ResultAbsent, r.Prune
-		r.release(s)
+		r.endMembership(s)
 		return s, nil
 	}
 	if !i.kind.IsView() {
 		if why, err := r.Objects.OwnedByCluster(ctx, i.kind, i.name, true); err != nil || why != "" {
 			s.Result, s.Warnings, s.silent = api.ResultSkipped, []string{why}, r.Prune
-			r.release(s)
+			r.endMembership(s)
 			return s, err
 		}
 	}
-	if why := r.guard(i, removed); why != "" {
+	if why := r.reasonToKeep(i, removed); why != "" {
 		s.Result, s.Warnings = api.ResultKept, []string{why}
 		return s, nil
 	}
 	s.Result = api.ResultDeleted
 	r.remove(s)
-	r.release(s)
+	r.endMembership(s)
 	return s, nil
 }
 
-// release lets a step of pruning end the membership of its object. The record forgets the fingerprints first, so that a
-// crash does not look like a deletion by hand. Revoked hashes stay known.
-func (r *run) release(s *step) {
+// endMembership lets a step of pruning end the membership of its object. The record forgets the fingerprints first, so
+// that a crash does not look like a deletion by hand. Revoked hashes stay known.
+func (r *syncRun) endMembership(s *planStep) {
 	if !r.Prune {
 		return
 	}
@@ -82,11 +82,11 @@ func (r *run) release(s *step) {
 }
 
 // remove lets a step delete its object, with the function of the command.
-func (r *run) remove(s *step) {
+func (r *syncRun) remove(s *planStep) {
 	accounts := r.Access.Declared().Commands()
 	switch s.kind.Name {
 	case resource.UserKind:
-		s.Warnings = r.state.goesWith(s.name)
+		s.Warnings = r.state.describeDependents(s.name)
 		s.change = func(ctx context.Context) error {
 			deleted, err := r.Access.Operator().DeleteUser(ctx, s.name, r.actor)
 			s.Warnings = slices.Concat(s.Warnings, deleted.Revoked, deleted.Warnings)
@@ -120,8 +120,8 @@ func ignoreAbsent(err error) error {
 	return err
 }
 
-// goesWith describes the roles and the tokens that end with a user.
-func (st *state) goesWith(user string) (all []string) {
+// describeDependents describes the roles and the tokens that end with a user.
+func (st *storedState) describeDependents(user string) (all []string) {
 	for _, b := range st.roles[resource.Subject{Kind: meta.SubjectUser, Name: user}] {
 		all = append(all, fmt.Sprintf("the role %s on %s goes with it", b.Role, b.On))
 	}
@@ -134,13 +134,14 @@ func (st *state) goesWith(user string) (all []string) {
 	return all
 }
 
-// guard returns why an object must not be deleted, or "". removed has the objects that the request deletes before it.
-func (r *run) guard(i item, removed map[key]bool) string {
+// reasonToKeep returns why an object must not be deleted, or "". removed has the objects that the request deletes
+// before it.
+func (r *syncRun) reasonToKeep(i item, removed map[itemKey]bool) string {
 	switch {
 	case i.kind.Name == resource.UserKind && r.state.administers(i.name, removed):
 		return "files never delete an administrator; first set admin: false and remove the role cluster-admin, " +
 			"or run skerry user delete"
-	case r.isCallers(i):
+	case r.isNeededByCaller(i):
 		return "your own access depends on it; let another administrator delete it"
 	case r.mayRemove(i.kind):
 		return ""
@@ -154,7 +155,7 @@ func (r *run) guard(i item, removed map[key]bool) string {
 }
 
 // mayRemove reports whether the request may delete objects of a kind. The default kinds protect no image.
-func (r *run) mayRemove(k resource.Kind) bool {
+func (r *syncRun) mayRemove(k resource.Kind) bool {
 	switch k.Name {
 	case resource.UserKind, resource.TokenKind, resource.RoleBindingKind, resource.NamespaceKind, resource.QuotaKind,
 		resource.LimitRangeKind, resource.WebhookKind:
@@ -167,19 +168,19 @@ func (r *run) mayRemove(k resource.Kind) bool {
 }
 
 // administers reports whether an account is an administrator, by its flag or by a role that is not removed.
-func (st *state) administers(name string, removed map[key]bool) bool {
+func (st *storedState) administers(name string, removed map[itemKey]bool) bool {
 	a := st.accounts[name]
 	roles := slices.Clone(st.roles[resource.Subject{Kind: meta.SubjectUser, Name: name}])
 	for _, group := range a.Groups {
 		roles = append(roles, st.roles[resource.Subject{Kind: meta.SubjectGroup, Name: group}]...)
 	}
 	return a.Admin || slices.ContainsFunc(roles, func(b meta.Binding) bool {
-		return auth.Administers(b) && !removed[key{resource.RoleBindingKind, bindingName(b)}]
+		return auth.Administers(b) && !removed[itemKey{resource.RoleBindingKind, bindingName(b)}]
 	})
 }
 
-// isCallers reports whether the caller needs an object to log in, or to administer the registry.
-func (r *run) isCallers(i item) bool {
+// isNeededByCaller reports whether the caller needs an object to log in, or to administer the registry.
+func (r *syncRun) isNeededByCaller(i item) bool {
 	if r.actor == auth.ActorLocal { // the socket needs no login
 		return false
 	}
@@ -211,14 +212,14 @@ func (r *run) isCallers(i item) bool {
 
 // withRemovals appends the removals to the other steps. The deletion of a user or a token also ends its roles, which
 // the files may still name.
-func (r *run) withRemovals(steps, removals []*step) ([]*step, error) {
+func (r *syncRun) withRemovals(steps, removals []*planStep) ([]*planStep, error) {
 	pruned := map[resource.Subject]bool{}
 	for _, s := range removals {
 		if s.change != nil && hashField(s.kind.Name) != "" {
 			pruned[s.key().subject()] = true
 		}
 	}
-	var first, last []*step
+	var first, last []*planStep
 	var mistakes []error
 	for _, s := range steps {
 		switch b, _ := s.value.(meta.Binding); {

@@ -15,17 +15,17 @@ const (
 	patternMax = 512
 )
 
-func (r *run) planBinding(s *step, b meta.Binding) error {
+func (r *syncRun) planBinding(s *planStep, b meta.Binding) error {
 	_, hasToken := r.state.tokens[b.Subject]
 	_, exists := r.state.bindings[s.name]
 	switch {
-	case r.state.personal(subjectOf(b)):
+	case r.state.isPersonalToken(subjectOf(b)):
 		return mistake("%s is a personal token, whose roles files cannot declare", b.Subject)
 	case r.state.gone[subjectOf(b)] && !exists:
 		s.Result = api.ResultAbsent
-		s.Overrides = []string{key{string(b.Kind), b.Subject}.String() + " was deleted by hand, with its roles"}
+		s.Overrides = []string{itemKey{string(b.Kind), b.Subject}.String() + " was deleted by hand, with its roles"}
 		return nil
-	case b.Kind == meta.SubjectToken && !hasToken && !r.state.planned[key{resource.TokenKind, b.Subject}]:
+	case b.Kind == meta.SubjectToken && !hasToken && !r.state.planned[itemKey{resource.TokenKind, b.Subject}]:
 		return mistake("the token %s does not exist; add a Token from skerry token generate", b.Subject)
 	}
 	if exists {
@@ -34,7 +34,7 @@ func (r *run) planBinding(s *step, b meta.Binding) error {
 	if _, err := r.differs(s, bindingSpec(b)); err != nil {
 		return err
 	}
-	user := key{resource.UserKind, b.Subject}
+	user := itemKey{resource.UserKind, b.Subject}
 	if b.Kind == meta.SubjectUser && r.state.accounts[b.Subject].Name == "" && !r.state.planned[user] {
 		s.Warnings = append(s.Warnings, "there is no local user "+b.Subject+
 			", so the role is for a client certificate, an OIDC user or an LDAP user with this name")
@@ -44,14 +44,14 @@ func (r *run) planBinding(s *step, b meta.Binding) error {
 }
 
 // grant lets a step create a binding.
-func (r *run) grant(s *step, b meta.Binding) {
+func (r *syncRun) grant(s *planStep, b meta.Binding) {
 	s.Result, s.target = api.ResultCreated, api.Grant(b).Target()
 	s.change = func(ctx context.Context) error {
 		return r.Access.Declared().Commands().Grant(ctx, api.Grant(b), r.actor)
 	}
 }
 
-func (r *run) planNamespace(s *step, spec resource.NamespaceSpec) error {
+func (r *syncRun) planNamespace(s *planStep, spec resource.NamespaceSpec) error {
 	team, err := r.Access.Declared().CheckTeam(api.Team{Name: s.name, Title: spec.Title, Description: spec.Description})
 	if err != nil {
 		return err
@@ -66,7 +66,7 @@ func (r *run) planNamespace(s *step, spec resource.NamespaceSpec) error {
 	return nil
 }
 
-func (r *run) planRule(s *step, rule meta.TagRule) error {
+func (r *syncRun) planRule(s *planStep, rule meta.TagRule) error {
 	if differs, err := r.differs(s, ruleSpec(rule)); err != nil || !differs {
 		return err
 	}
@@ -78,7 +78,7 @@ func (r *run) planRule(s *step, rule meta.TagRule) error {
 }
 
 // replaceRule lets a step replace the rule with its name by next, in one change. Without next, it removes the rule.
-func (r *run) replaceRule(s *step, next ...meta.TagRule) {
+func (r *syncRun) replaceRule(s *planStep, next ...meta.TagRule) {
 	s.change = func(ctx context.Context) error {
 		was, err := r.Meta.TagRules()
 		if err != nil {

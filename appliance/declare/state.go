@@ -9,14 +9,14 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A state has the records behind the views, by the names of the views, and the members of sets.
-type state struct {
+// A storedState has the records behind the views, by the names of the views, and the members of sets.
+type storedState struct {
 	accounts map[string]meta.Account
 	tokens   map[string]meta.Token
 	bindings map[string]meta.Binding
 	teams    map[string]api.Team
 	rules    map[string]meta.TagRule
-	members  map[key]member
+	members  map[itemKey]setMember
 
 	roles    map[resource.Subject][]meta.Binding
 	disabled []string // names without an account
@@ -25,21 +25,21 @@ type state struct {
 	holders map[string]string         // the token that has a hash, or gets it
 	revoked map[string]string         // the token that had a revoked hash, by its fingerprint
 	gone    map[resource.Subject]bool // members that were deleted by hand, and stay deleted
-	planned map[key]bool              // the objects of the request
+	planned map[itemKey]bool          // the objects of the request
 	admins  map[string]bool           // whether an account is an enabled administrator after the plan
 	folded  map[string]string         // the spelling of each new user
 }
 
-func newState() *state {
-	return &state{
+func newStoredState() *storedState {
+	return &storedState{
 		accounts: map[string]meta.Account{}, tokens: map[string]meta.Token{}, bindings: map[string]meta.Binding{},
 		teams: map[string]api.Team{}, rules: map[string]meta.TagRule{}, roles: map[resource.Subject][]meta.Binding{},
 	}
 }
 
 // readState reads the records of all views, and the members of the given kinds.
-func (s *Syncer) readState(kinds ...string) (*state, error) {
-	st := newState()
+func (s *Syncer) readState(kinds ...string) (*storedState, error) {
+	st := newStoredState()
 	all, err := s.Meta.Access()
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (s *Syncer) readState(kinds ...string) (*state, error) {
 	return st, err
 }
 
-func (st *state) add(all meta.Access) {
+func (st *storedState) add(all meta.Access) {
 	for _, a := range all.Accounts {
 		st.accounts[a.Name] = a
 	}
@@ -81,7 +81,7 @@ func (st *state) add(all meta.Access) {
 }
 
 // refresh reads a user or a token again. It ignores other kinds.
-func (st *state) refresh(db *meta.DB, k key) error {
+func (st *storedState) refresh(db *meta.DB, k itemKey) error {
 	switch k.kind {
 	case resource.UserKind:
 		delete(st.accounts, k.name)
@@ -97,7 +97,7 @@ func (st *state) refresh(db *meta.DB, k key) error {
 }
 
 // subject returns the key of a user or a token as the subject of roles.
-func (k key) subject() resource.Subject {
+func (k itemKey) subject() resource.Subject {
 	return resource.Subject{Kind: meta.SubjectKind(k.kind), Name: k.name}
 }
 
@@ -107,7 +107,7 @@ func subjectOf(b meta.Binding) resource.Subject {
 
 // hashOf returns the stored hash of a user or a token, or "" if there is none. A token that a sync has deleted in
 // order to create it again still counts.
-func (st *state) hashOf(k key) string {
+func (st *storedState) hashOf(k itemKey) string {
 	if k.kind == resource.UserKind {
 		return st.accounts[k.name].Secret
 	}
@@ -122,7 +122,7 @@ func (st *state) hashOf(k key) string {
 
 // specOf returns the spec of a view with its hash. It returns nil if there is no such view, which is also the case for
 // accounts of a directory, for personal tokens and for their roles.
-func (st *state) specOf(k key) any {
+func (st *storedState) specOf(k itemKey) any {
 	switch k.kind {
 	case resource.UserKind:
 		if a, exists := st.accounts[k.name]; exists && directoryOf(a) == "" {
@@ -133,7 +133,7 @@ func (st *state) specOf(k key) any {
 			return tokenSpec(t)
 		}
 	case resource.RoleBindingKind:
-		if b, exists := st.bindings[k.name]; exists && !st.personal(subjectOf(b)) {
+		if b, exists := st.bindings[k.name]; exists && !st.isPersonalToken(subjectOf(b)) {
 			return bindingSpec(b)
 		}
 	case resource.NamespaceKind:
@@ -148,8 +148,8 @@ func (st *state) specOf(k key) any {
 	return nil
 }
 
-// personal reports whether a subject is a personal token.
-func (st *state) personal(s resource.Subject) bool {
+// isPersonalToken reports whether a subject is a personal token.
+func (st *storedState) isPersonalToken(s resource.Subject) bool {
 	return s.Kind == meta.SubjectToken && auth.OwnerOf(st.tokens[s.Name]) != ""
 }
 

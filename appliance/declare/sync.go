@@ -46,31 +46,31 @@ type Config struct {
 // A Syncer applies, compares, deletes and exports documents. It is safe for concurrent use.
 type Syncer struct {
 	Config
-	busy    chan struct{} // has a value while this node holds or awaits the lock
-	watched atomic.Pointer[watched]
+	busy         chan struct{} // has a value while this node holds or awaits the lock
+	memberStatus atomic.Pointer[memberStatus]
 }
 
 // New returns a Syncer.
 func New(cfg Config) *Syncer { return &Syncer{Config: cfg, busy: make(chan struct{}, 1)} }
 
-// A run is one request. It is for one goroutine.
-type run struct {
+// A syncRun is one request. It is for one goroutine.
+type syncRun struct {
 	*Syncer
 	api.SyncRequest
 	actor  string
 	record access.Recorder   // nil if the caller writes the audit record
 	done   func(api.Applied) // gets the result for each object
-	state  *state
+	state  *storedState
 }
 
 // Sync implements [api.SyncOperator].
 func (s *Syncer) Sync(r *http.Request, q api.SyncRequest, actor string, done func(api.Applied)) error {
-	return (&run{Syncer: s, SyncRequest: q, actor: actor, record: s.Access.RecorderOf(r, actor), done: done}).
+	return (&syncRun{Syncer: s, SyncRequest: q, actor: actor, record: s.Access.RecorderOf(r, actor), done: done}).
 		sync(r.Context())
 }
 
 // sync validates all documents, and then makes the changes.
-func (r *run) sync(ctx context.Context) error {
+func (r *syncRun) sync(ctx context.Context) error {
 	items, err := itemsOf(r.SyncRequest)
 	if err != nil {
 		return err
@@ -142,7 +142,7 @@ func (s *Syncer) locked(ctx context.Context, f func(context.Context) error) erro
 }
 
 // write carries out the steps in order, and stops at the first error. In a dry run it only reports them.
-func (r *run) write(ctx context.Context, steps []*step) error {
+func (r *syncRun) write(ctx context.Context, steps []*planStep) error {
 	for _, s := range steps {
 		if !r.DryRun {
 			var err error
@@ -160,7 +160,7 @@ func (r *run) write(ctx context.Context, steps []*step) error {
 
 // writeFresh carries out a step, and repeats it after a failure that may pass. For example, a killed process leaves the
 // lock of the accounts behind for some seconds.
-func (r *run) writeFresh(ctx context.Context, s *step) (*step, error) {
+func (r *syncRun) writeFresh(ctx context.Context, s *planStep) (*planStep, error) {
 	for tries := 1; ; tries++ {
 		fresh, err := r.planAgain(ctx, s)
 		if err != nil {
@@ -176,8 +176,8 @@ func (r *run) writeFresh(ctx context.Context, s *step) (*step, error) {
 
 // planAgain plans a step anew if it changes an object with emergency fields, because commands do not take the lock of
 // syncs.
-func (r *run) planAgain(ctx context.Context, s *step) (*step, error) {
-	if s.change == nil || s.removes || !hasEmergencies(s.kind.Name) {
+func (r *syncRun) planAgain(ctx context.Context, s *planStep) (*planStep, error) {
+	if s.change == nil || s.removes || !hasEmergencyFields(s.kind.Name) {
 		return s, nil
 	}
 	if err := r.state.refresh(r.Meta.DB, s.key()); err != nil {
@@ -188,7 +188,7 @@ func (r *run) planAgain(ctx context.Context, s *step) (*step, error) {
 
 // writeOne stores the record of a member, changes the object, and completes the record. After a crash in between, the
 // object is a member already, and the same request changes it again.
-func (r *run) writeOne(ctx context.Context, s *step) error {
+func (r *syncRun) writeOne(ctx context.Context, s *planStep) error {
 	if s.change != nil {
 		if err := errors.Join(ctx.Err(), r.Access.Audit.Full()); err != nil {
 			return err

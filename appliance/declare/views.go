@@ -40,7 +40,7 @@ func (o operator) Reveal(ctx context.Context, q api.ObjectName, actor string) ([
 	if !is {
 		return o.objects.Reveal(ctx, q, actor)
 	}
-	o.syncer.Log.InfoContext(ctx, "secret values read", "object", key{q.Kind, q.Name}.String(), "actor", actor)
+	o.syncer.Log.InfoContext(ctx, "secret values read", "object", itemKey{q.Kind, q.Name}.String(), "actor", actor)
 	return o.view(k, q.Name, true)
 }
 
@@ -49,14 +49,14 @@ func (o operator) view(k resource.Kind, name string, reveal bool) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	spec := st.specOf(key{k.Name, name})
+	spec := st.specOf(itemKey{k.Name, name})
 	if spec == nil {
-		return nil, errNoView(key{k.Name, name})
+		return nil, errNoView(itemKey{k.Name, name})
 	}
 	return document(k, name, spec, reveal)
 }
 
-func errNoView(k key) error { return fmt.Errorf("%w: there is no %.300s", meta.ErrNotFound, k) }
+func errNoView(k itemKey) error { return fmt.Errorf("%w: there is no %.300s", meta.ErrNotFound, k) }
 
 // Objects implements [api.ObjectOperator].
 func (o operator) Objects(ctx context.Context, kind string) ([][]byte, error) {
@@ -87,7 +87,7 @@ func (o operator) ApplyObject(ctx context.Context, q api.ApplyRequest, actor str
 	if items, _ := decode(api.Document{Object: doc}); len(items) > 1 { // the answer has one result
 		return api.Applied{}, mistake("spec.repositories: this operation takes one pattern; use skerry apply for more")
 	}
-	return o.one(ctx, api.SyncRequest{Documents: []api.Document{{Object: doc}}, DryRun: q.DryRun}, actor)
+	return o.syncOne(ctx, api.SyncRequest{Documents: []api.Document{{Object: doc}}, DryRun: q.DryRun}, actor)
 }
 
 // DeleteObject implements [api.ObjectOperator].
@@ -101,29 +101,29 @@ func (o operator) DeleteObject(ctx context.Context, q api.ObjectName, actor stri
 		return err
 	}
 	request := api.SyncRequest{Documents: []api.Document{{Object: doc}}, Delete: true, PruneKinds: []string{k.Short}}
-	result, err := o.one(ctx, request, actor)
+	result, err := o.syncOne(ctx, request, actor)
 	if err == nil && result.Incomplete() {
 		return fmt.Errorf("%w: %s stays: %s", api.ErrConflict, result.Object, result.Warnings[0])
 	}
 	return err
 }
 
-// one carries out a request with one item. The route writes the audit record.
-func (o operator) one(ctx context.Context, q api.SyncRequest, actor string) (result api.Applied, err error) {
-	r := &run{Syncer: o.syncer, SyncRequest: q, actor: actor, done: func(a api.Applied) { result = a }}
+// syncOne carries out a request with one item. The route writes the audit record.
+func (o operator) syncOne(ctx context.Context, q api.SyncRequest, actor string) (result api.Applied, err error) {
+	r := &syncRun{Syncer: o.syncer, SyncRequest: q, actor: actor, done: func(a api.Applied) { result = a }}
 	err = r.sync(ctx)
 	return result, err
 }
 
 // documents returns all views of a kind, sorted by name.
-func (st *state) documents(k resource.Kind, reveal bool) (docs [][]byte, err error) {
+func (st *storedState) documents(k resource.Kind, reveal bool) (docs [][]byte, err error) {
 	names := map[string][]string{
 		resource.UserKind: sortedKeys(st.accounts), resource.TokenKind: sortedKeys(st.tokens),
 		resource.RoleBindingKind: sortedKeys(st.bindings), resource.NamespaceKind: sortedKeys(st.teams),
 		resource.TagRuleKind: sortedKeys(st.rules),
 	}
 	for _, name := range names[k.Name] {
-		if spec := st.specOf(key{k.Name, name}); spec != nil {
+		if spec := st.specOf(itemKey{k.Name, name}); spec != nil {
 			doc, err := document(k, name, spec, reveal)
 			if err != nil {
 				return nil, err
@@ -176,12 +176,12 @@ func (s *Syncer) Export(ctx context.Context, q api.ExportRequest, actor string) 
 			e.Items = append(e.Items, doc)
 		}
 	}
-	e.Omitted = st.omitted()
+	e.Omitted = st.describeOmitted()
 	return e, nil
 }
 
-// omitted describes the disabled names that no view has. Another registry would let them in.
-func (st *state) omitted() (all []string) {
+// describeOmitted describes the disabled names that no view has. Another registry would let them in.
+func (st *storedState) describeOmitted() (all []string) {
 	names := slices.Clone(st.disabled)
 	for name, a := range st.accounts {
 		if directoryOf(a) != "" && auth.Disabled(a) {

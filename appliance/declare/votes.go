@@ -24,7 +24,7 @@ type vote struct {
 }
 
 // vote records the files of this node if they have changed. A node without the setting has no record.
-func (d *Directory) vote(ctx context.Context, files contents) error {
+func (d *Directory) vote(ctx context.Context, files directoryFiles) error {
 	switch last, err := voteKind.Get(d.Meta.DB, "", d.Cluster.Server); {
 	case errors.Is(err, meta.ErrNotFound) && !files.set:
 		return nil

@@ -15,14 +15,14 @@ import (
 // unpackedMax limits what one node can add to an archive, in bytes.
 const unpackedMax = 256 << 20
 
-// A file is one file of an archive.
-type file struct {
+// An archiveFile is one file of an archive.
+type archiveFile struct {
 	name string
 	text []byte
 }
 
 // pack returns a tar.gz of the files.
-func pack(files []file, at time.Time) ([]byte, error) {
+func pack(files []archiveFile, at time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	zip := gzip.NewWriter(&b)
 	out := tar.NewWriter(zip)
@@ -42,7 +42,7 @@ func pack(files []file, at time.Time) ([]byte, error) {
 }
 
 // unpack returns the files of a tar.gz.
-func unpack(archive []byte) (files []file, err error) {
+func unpack(archive []byte) (files []archiveFile, err error) {
 	zip, err := gzip.NewReader(bytes.NewReader(archive))
 	if err != nil {
 		return nil, fmt.Errorf("read archive: %w", err)
@@ -60,7 +60,7 @@ func unpack(archive []byte) (files []file, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("read archive: %w", err)
 		}
-		files = append(files, file{head.Name, text})
+		files = append(files, archiveFile{head.Name, text})
 	}
 }
 

@@ -69,7 +69,7 @@ func (c *Collector) ask(ctx context.Context, n meta.Node) []byte {
 	if err == nil {
 		return answer
 	}
-	r := report{hider: newHider(nil)}
+	r := nodeReport{redactor: newRedactor(nil)}
 	if errors.Is(err, peer.ErrUnknownCall) {
 		fmt.Fprintf(&r.problems, "the node runs version %s, which cannot be asked for its files; upgrade it, or run "+
 			"skerry status and read the log there\n", n.Version)
@@ -85,7 +85,7 @@ type archive struct {
 	top   string
 	at    time.Time
 	names map[string]bool
-	files []file
+	files []archiveFile
 }
 
 // node adds the archive of a node.
@@ -100,10 +100,12 @@ func (a *archive) node(name string, packed []byte) {
 	a.names[dir] = true
 	files, err := unpack(packed)
 	if err != nil {
-		files = append(files, file{problemsFile, fmt.Appendf(nil, "the response of the node is corrupt: %s\n", oneLine(err))})
+		files = append(files, archiveFile{
+			problemsFile, fmt.Appendf(nil, "the response of the node is corrupt: %s\n", oneLine(err)),
+		})
 	}
 	for _, f := range files {
-		a.files = append(a.files, file{a.top + "/" + dir + "/" + directory(f.name), f.text})
+		a.files = append(a.files, archiveFile{a.top + "/" + dir + "/" + directory(f.name), f.text})
 	}
 }
 
@@ -111,7 +113,7 @@ func (a *archive) node(name string, packed []byte) {
 func (a *archive) pack() ([]byte, error) {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, readme, a.at.UTC().Format(time.RFC3339))
-	return pack(append([]file{{a.top + "/README.txt", b.Bytes()}}, a.files...), a.at)
+	return pack(append([]archiveFile{{a.top + "/README.txt", b.Bytes()}}, a.files...), a.at)
 }
 
 const readme = `The state of a Skerry registry at %s, with a directory for each node.

@@ -32,17 +32,18 @@ type Source interface {
 	Objects(ctx context.Context, kind string) ([][]byte, error)
 }
 
-// A report collects the files of one node.
-type report struct {
-	hider
-	files    []file
+// A nodeReport collects the files of one node.
+type nodeReport struct {
+	redactor
+	files    []archiveFile
 	problems bytes.Buffer
 }
 
-// newReport returns a report with the files that only the process can give. The function returns the objects of a kind.
-func newReport(p config.Process, objects func(kind string) ([][]byte, error)) *report {
+// newNodeReport returns a report with the files that only the process can give. The function returns the objects of a
+// kind.
+func newNodeReport(p config.Process, objects func(kind string) ([][]byte, error)) *nodeReport {
 	webhooks, _ := objects(resource.WebhookKind) // addObjects reports the error
-	r := &report{hider: newHider(append(webhookURLs(webhooks), p.Secrets...))}
+	r := &nodeReport{redactor: newRedactor(append(webhookURLs(webhooks), p.Secrets...))}
 	r.add("settings.txt", p.Settings, nil)
 	if len(p.Log) > 0 {
 		r.add("log.txt", p.Log, nil)
@@ -51,17 +52,17 @@ func newReport(p config.Process, objects func(kind string) ([][]byte, error)) *r
 }
 
 // add adds a file, or the error that prevents it.
-func (r *report) add(name string, text []byte, err error) {
+func (r *nodeReport) add(name string, text []byte, err error) {
 	if err != nil {
 		fmt.Fprintf(&r.problems, "%s: %s\n", name, oneLine(err))
 	}
 	if len(text) > 0 {
-		r.files = append(r.files, file{name, r.hide(text)})
+		r.files = append(r.files, archiveFile{name, r.redact(text)})
 	}
 }
 
 // addJSON adds a file with v in JSON.
-func (r *report) addJSON(name string, v any, err error) {
+func (r *nodeReport) addJSON(name string, v any, err error) {
 	if err != nil {
 		r.add(name, nil, err)
 		return
@@ -71,7 +72,7 @@ func (r *report) addJSON(name string, v any, err error) {
 }
 
 // addObjects adds the configuration objects. The function must hide their secret values.
-func (r *report) addObjects(objects func(kind string) ([][]byte, error)) {
+func (r *nodeReport) addObjects(objects func(kind string) ([][]byte, error)) {
 	var all bytes.Buffer
 	var errs []error
 	for _, k := range resource.Kinds() {
@@ -88,10 +89,10 @@ func (r *report) addObjects(objects func(kind string) ([][]byte, error)) {
 }
 
 // pack returns the report as an archive.
-func (r *report) pack() ([]byte, error) {
+func (r *nodeReport) pack() ([]byte, error) {
 	files := r.files
 	if r.problems.Len() > 0 {
-		files = append(files, file{problemsFile, r.hide(r.problems.Bytes())})
+		files = append(files, archiveFile{problemsFile, r.redact(r.problems.Bytes())})
 	}
 	return pack(files, time.Now())
 }
@@ -99,7 +100,7 @@ func (r *report) pack() ([]byte, error) {
 // Node returns an archive with the files of this node. It hides secrets.
 func (c *Collector) Node(ctx context.Context) ([]byte, error) {
 	objects := func(kind string) ([][]byte, error) { return c.Source.Objects(ctx, kind) }
-	r := newReport(c.process(), objects)
+	r := newNodeReport(c.process(), objects)
 	status, err := c.Source.Status(ctx)
 	r.addJSON("status.json", status, err)
 	if err == nil {

@@ -131,10 +131,10 @@ func (c caKey) advance(ctx context.Context, actor string) (busy bool, err error)
 	return false, c.storeTrust(ctx, t, actor)
 }
 
-// A confirmedCA is a caKey for a request, which also waits until the nodes have put the last phase into force.
-type confirmedCA struct{ caKey }
+// A waitingCAKey is a caKey for a request, which also waits until the nodes have put the last phase into force.
+type waitingCAKey struct{ caKey }
 
-func (c confirmedCA) advance(ctx context.Context, actor string) (busy bool, err error) {
+func (c waitingCAKey) advance(ctx context.Context, actor string) (busy bool, err error) {
 	if busy, err := c.caKey.advance(ctx, actor); busy || err != nil {
 		return busy, err
 	}

@@ -65,8 +65,8 @@ type Clock interface {
 	Doubt() error
 }
 
-// A kind is one key of the registry. Any node may call its methods.
-type kind interface {
+// A rotatableKey is one key of the registry. Any node may call its methods.
+type rotatableKey interface {
 	name() string
 	// status returns false if the registry does not have the key.
 	status(ctx context.Context) (key api.Key, exists bool, err error)
@@ -79,7 +79,7 @@ type kind interface {
 // A Rotator lists and replaces keys. It is safe for concurrent use.
 type Rotator struct {
 	Config
-	kinds []kind // immutable
+	kinds []rotatableKey // immutable
 }
 
 var _ api.KeysOperator = (*Rotator)(nil)
@@ -87,9 +87,9 @@ var _ api.KeysOperator = (*Rotator)(nil)
 // New returns a Rotator. It writes nothing before the first rotation.
 func New(cfg Config) *Rotator {
 	r := &Rotator{Config: cfg}
-	r.kinds = []kind{tokenKey{r}, centreKey{r}}
+	r.kinds = []rotatableKey{tokenKey{r}, centreKey{r}}
 	if cfg.Node != nil {
-		r.kinds = slices.Insert(r.kinds, 1, kind(caKey{r}))
+		r.kinds = slices.Insert(r.kinds, 1, rotatableKey(caKey{r}))
 	}
 	return r
 }
@@ -129,7 +129,7 @@ func (r *Rotator) RotateKey(ctx context.Context, q api.KeyRotation, actor string
 		return done, err
 	}
 	if ca, is := k.(caKey); is {
-		k = confirmedCA{ca}
+		k = waitingCAKey{ca}
 	}
 	err = k.rotate(ctx, q, actor)
 	if errors.Is(err, meta.ErrConflict) {
@@ -152,7 +152,7 @@ func (r *Rotator) RotateKey(ctx context.Context, q api.KeyRotation, actor string
 }
 
 // find returns the kind with a name.
-func (r *Rotator) find(name string) (kind, error) {
+func (r *Rotator) find(name string) (rotatableKey, error) {
 	var names []string
 	for _, k := range r.kinds {
 		if k.name() == name {
@@ -164,7 +164,7 @@ func (r *Rotator) find(name string) (kind, error) {
 }
 
 // await advances a rotation until it needs no further call, or for awaitMax. It returns the result of the last step.
-func (r *Rotator) await(ctx context.Context, k kind, actor string) (busy bool, err error) {
+func (r *Rotator) await(ctx context.Context, k rotatableKey, actor string) (busy bool, err error) {
 	end := time.Now().Add(awaitMax)
 	for {
 		if busy, err = step(ctx, k, actor); !busy || time.Now().After(end) || !wait.For(ctx, advanceEvery) {
@@ -174,7 +174,7 @@ func (r *Rotator) await(ctx context.Context, k kind, actor string) (busy bool, e
 }
 
 // step advances a rotation once. After an error, the rotation is busy.
-func step(ctx context.Context, k kind, actor string) (busy bool, err error) {
+func step(ctx context.Context, k rotatableKey, actor string) (busy bool, err error) {
 	busy, err = k.advance(ctx, actor)
 	if errors.Is(err, meta.ErrConflict) { // another node was faster
 		return true, nil

@@ -50,7 +50,7 @@ func (r *Rotator) lockOut(ctx context.Context, q api.KeyRotation, actor string) 
 	for _, m := range plan.removeLater {
 		_ = r.remove(ctx, m, actor, &done) // after an error, the next step removes the node
 	}
-	_, failed := r.await(ctx, confirmedCA{caKey{r}}, actor)
+	_, failed := r.await(ctx, waitingCAKey{caKey{r}}, actor)
 	if err := r.report(ctx, &done, failed); err != nil {
 		done.Remains = append(done.Remains, fmt.Sprintf("this list is incomplete: %v. Repeat the command", err))
 	}

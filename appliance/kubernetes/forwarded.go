@@ -34,7 +34,7 @@ func (i *Integration) ForwardedUser(r *http.Request) (auth.KubernetesUser, error
 		return auth.KubernetesUser{}, errors.Join(auth.ErrBadCredentials, err)
 	}
 	q := kube.RequestOf(r)
-	u := users{i.kube, i.owners, i.Meta.DB}.guest(who)
+	u := userVerifier{i.kube, i.owners, i.Meta.DB}.withPermissions(who)
 	otherwise := u.May
 	u.May = func(ctx context.Context, actions auth.Action, repo string) error {
 		if actions&^actionsOf(q, repo) == 0 {

@@ -18,10 +18,10 @@ import (
 // Images that a Kubernetes cluster runs are neither pruned nor collected. The leader watches the objects of the cluster
 // for all nodes, and the other nodes ask the leader. A node that does not know which images are in use removes nothing.
 
-// inUse tells the metadata which images are in use.
-type inUse struct{ named usage.Images }
+// imagesInUse tells the metadata which images are in use.
+type imagesInUse struct{ named usage.Images }
 
-var _ meta.InUse = inUse{}
+var _ meta.InUse = imagesInUse{}
 
 // PruneGuard uses an answer for one second, or for ten times as long as the answer took.
 const (
@@ -30,10 +30,14 @@ const (
 )
 
 // Manifest implements [meta.InUse]. A digest in use counts in every repository.
-func (u inUse) Manifest(_ meta.RepoName, d digest.Digest) bool { return u.named.Digest(d.String()) }
+func (u imagesInUse) Manifest(_ meta.RepoName, d digest.Digest) bool {
+	return u.named.Digest(d.String())
+}
 
 // Tag implements [meta.InUse].
-func (u inUse) Tag(repo meta.RepoName, t meta.Tag) bool { return u.named.Tag(string(repo), string(t)) }
+func (u imagesInUse) Tag(repo meta.RepoName, t meta.Tag) bool {
+	return u.named.Tag(string(repo), string(t))
+}
 
 // InUse returns the images in use, or nil if there is no Kubernetes cluster. Pods that have ended count until they are
 // older than young. If stale is not nil, it says why the result is out of date, so more images may be in use. The error
@@ -58,7 +62,7 @@ func (i *Integration) inUse(ctx context.Context, q peer.InUseQuestion) (u meta.I
 		if u.Stale != "" {
 			stale = errors.New(u.Stale)
 		}
-		return inUse{usage.ImagesOf(u.Names)}, stale, nil
+		return imagesInUse{usage.ImagesOf(u.Names)}, stale, nil
 	}
 	if i.kube == nil {
 		return nil, nil, i.Cluster.FollowedElsewhere()
@@ -67,7 +71,7 @@ func (i *Integration) inUse(ctx context.Context, q peer.InUseQuestion) (u meta.I
 	if err != nil {
 		return nil, nil, err
 	}
-	return inUse{named}, stale, nil
+	return imagesInUse{named}, stale, nil
 }
 
 // named returns the images in use, as the watch of this node knows them.

@@ -97,7 +97,7 @@ func New(cfg Config) *Integration {
 		i.pods = i.newGuard()
 		i.usage = usage.NewWatch(i.kube)
 		i.triggers = trigger.New(trigger.Config{
-			Cluster: i.kube, Tags: namedTags{i.Meta.DB}, Hosts: i.Objects.ImageHosts, Log: i.Log,
+			Cluster: i.kube, Tags: tagReader{i.Meta.DB}, Hosts: i.Objects.ImageHosts, Log: i.Log,
 		})
 	}
 	return i
@@ -176,7 +176,7 @@ func (i *Integration) Auth() auth.Kubernetes {
 	if i.kube == nil {
 		return nil
 	}
-	return users{i.kube, i.owners, i.Meta.DB}
+	return userVerifier{i.kube, i.owners, i.Meta.DB}
 }
 
 // Collectors returns the metrics of image streams.

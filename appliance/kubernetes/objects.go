@@ -23,16 +23,16 @@ func Source(c *kube.Cluster) objects.Kubernetes {
 }
 
 // Registry returns the access to this registry for the objects of the Kubernetes cluster.
-func (i *Integration) Registry() kubeoperator.Registry { return configured{i} }
+func (i *Integration) Registry() kubeoperator.Registry { return configTarget{i} }
 
-// configured lets the objects of the Kubernetes cluster configure this registry.
-type configured struct{ i *Integration }
+// configTarget lets the objects of the Kubernetes cluster configure this registry.
+type configTarget struct{ i *Integration }
 
-var _ kubeoperator.Registry = configured{}
+var _ kubeoperator.Registry = configTarget{}
 
 // Object implements [kubeoperator.Registry].
-func (reg configured) Object(k resource.Kind, name string) ([]byte, error) {
-	r, err := reg.i.Objects.Get(k, name)
+func (t configTarget) Object(k resource.Kind, name string) ([]byte, error) {
+	r, err := t.i.Objects.Get(k, name)
 	if errors.Is(err, meta.ErrNotFound) {
 		return nil, nil
 	}
@@ -46,26 +46,26 @@ func (reg configured) Object(k resource.Kind, name string) ([]byte, error) {
 }
 
 // Take implements [kubeoperator.Registry].
-func (reg configured) Take(ctx context.Context, doc []byte) (wrong string, err error) {
+func (t configTarget) Take(ctx context.Context, doc []byte) (wrong string, err error) {
 	d, err := resource.Decode(doc)
 	if err != nil {
 		return err.Error(), nil //nolint:nilerr // an invalid object is a result, not an error
 	}
 	if d.Kind.Name == resource.PrunerKind {
-		would, err := reg.i.Objects.Apply(ctx, doc, true)
+		would, err := t.i.Objects.Apply(ctx, doc, true)
 		if err != nil || resource.Unsets(would.Changes) { // the object has only defaults, so no user has set it
 			return "", err
 		}
 	}
-	_, err = reg.i.Objects.Apply(ctx, doc, false)
+	_, err = t.i.Objects.Apply(ctx, doc, false)
 	return "", notStored(err)
 }
 
 // Follow implements [kubeoperator.Registry].
-func (reg configured) Follow(
+func (t configTarget) Follow(
 	ctx context.Context, incoming []resource.Reference,
 ) (map[resource.Reference]resource.ReferenceStatus, error) {
-	states, err := reg.i.Objects.FollowReferences(ctx, incoming)
+	states, err := t.i.Objects.FollowReferences(ctx, incoming)
 	return states, notStored(err)
 }
 
@@ -78,12 +78,12 @@ func notStored(err error) error {
 }
 
 // Note implements [kubeoperator.Registry].
-func (reg configured) Note(ctx context.Context, came resource.Kubernetes) error {
+func (t configTarget) Note(ctx context.Context, came resource.Kubernetes) error {
 	next, err := json.Marshal(came)
 	if err != nil {
 		return fmt.Errorf("encode the state of the cluster's objects: %w", err)
 	}
-	have, err := objects.ClusterObjectsKind.Stored(reg.i.Meta.DB, "", resource.SingleName)
+	have, err := objects.ClusterObjectsKind.Stored(t.i.Meta.DB, "", resource.SingleName)
 	none := errors.Is(err, meta.ErrNotFound)
 	switch {
 	case err != nil && !none:
@@ -91,19 +91,19 @@ func (reg configured) Note(ctx context.Context, came resource.Kubernetes) error 
 	case len(came.Kinds) == 0 && none, bytes.Equal(have.Doc, next):
 		return nil
 	case len(came.Kinds) == 0:
-		return objects.ClusterObjectsKind.Delete(ctx, reg.i.Meta, "", resource.SingleName)
+		return objects.ClusterObjectsKind.Delete(ctx, t.i.Meta, "", resource.SingleName)
 	}
-	return notStored(objects.ClusterObjectsKind.Put(ctx, reg.i.Meta, "", resource.SingleName, came))
+	return notStored(objects.ClusterObjectsKind.Put(ctx, t.i.Meta, "", resource.SingleName, came))
 }
 
 // Status implements [kubeoperator.Registry].
-func (reg configured) Status(k resource.Kind) ([]byte, error) {
-	r, err := reg.i.Objects.Get(k, resource.SingleName)
+func (t configTarget) Status(k resource.Kind) ([]byte, error) {
+	r, err := t.i.Objects.Get(k, resource.SingleName)
 	if err != nil {
 		return nil, err
 	}
-	return reg.i.Objects.WithStatus(r, objects.View{})
+	return t.i.Objects.WithStatus(r, objects.View{})
 }
 
 // CA implements [kubeoperator.Registry].
-func (reg configured) CA() []byte { return reg.i.CA() }
+func (t configTarget) CA() []byte { return t.i.CA() }

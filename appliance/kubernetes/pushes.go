@@ -14,13 +14,13 @@ func (i *Integration) Pushes() registry.Streams {
 	if i.kube == nil {
 		return nil
 	}
-	return pushes{&imagestream.Pushes{Streams: i.streams}}
+	return streamPushes{&imagestream.Pushes{Streams: i.streams}}
 }
 
-type pushes struct{ *imagestream.Pushes }
+type streamPushes struct{ *imagestream.Pushes }
 
 // Admit implements [registry.Streams].
-func (s pushes) Admit(ctx context.Context, p registry.TagPush) error {
+func (s streamPushes) Admit(ctx context.Context, p registry.TagPush) error {
 	limit, err := objects.StreamLimit(s.Meta.DB, p.Repo.Namespace())
 	if err != nil {
 		return err
@@ -32,6 +32,6 @@ func (s pushes) Admit(ctx context.Context, p registry.TagPush) error {
 }
 
 // Await implements [registry.Streams].
-func (s pushes) Await(ctx context.Context, p registry.TagPush) bool {
+func (s streamPushes) Await(ctx context.Context, p registry.TagPush) bool {
 	return s.Pushes.Await(ctx, imagestream.Push(p))
 }

@@ -7,13 +7,13 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// namedTags lets package trigger read the tags in the metadata.
-type namedTags struct{ db *meta.DB }
+// tagReader lets package trigger read the tags in the metadata.
+type tagReader struct{ db *meta.DB }
 
-var _ trigger.Tags = namedTags{}
+var _ trigger.Tags = tagReader{}
 
 // Digest implements [trigger.Tags].
-func (t namedTags) Digest(repo, tag string) (string, error) {
+func (t tagReader) Digest(repo, tag string) (string, error) {
 	info, err := t.db.ResolveTag(meta.RepoName(repo), meta.Tag(tag))
 	if errors.Is(err, meta.ErrNotFound) || errors.Is(err, meta.ErrRepositoryUnknown) {
 		return "", nil
@@ -22,4 +22,4 @@ func (t namedTags) Digest(repo, tag string) (string, error) {
 }
 
 // Changed implements [trigger.Tags].
-func (t namedTags) Changed() <-chan struct{} { return t.db.Changed() }
+func (t tagReader) Changed() <-chan struct{} { return t.db.Changed() }

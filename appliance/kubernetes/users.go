@@ -15,28 +15,28 @@ import (
 	"skerry.dev/skerry/tls"
 )
 
-// users lets package auth verify the users of the Kubernetes cluster.
-type users struct {
+// userVerifier lets package auth verify the users of the Kubernetes cluster.
+type userVerifier struct {
 	kube   *kube.Cluster
 	owners *owner.Owners
 	db     *meta.DB
 }
 
-var _ auth.Kubernetes = users{}
+var _ auth.Kubernetes = userVerifier{}
 
 // UserByToken implements [auth.Kubernetes].
-func (n users) UserByToken(ctx context.Context, token string) (auth.KubernetesUser, error) {
-	return n.user(ctx, token, false)
+func (v userVerifier) UserByToken(ctx context.Context, token string) (auth.KubernetesUser, error) {
+	return v.user(ctx, token, false)
 }
 
 // UserByGivenToken implements [auth.Kubernetes].
-func (n users) UserByGivenToken(ctx context.Context, token string) (auth.KubernetesUser, error) {
-	return n.user(ctx, token, true)
+func (v userVerifier) UserByGivenToken(ctx context.Context, token string) (auth.KubernetesUser, error) {
+	return v.user(ctx, token, true)
 }
 
 // user returns the user that a token belongs to. If given is set, the scopes of the token do not count.
-func (n users) user(ctx context.Context, token string, given bool) (auth.KubernetesUser, error) {
-	u, until, err := n.kube.User(ctx, token)
+func (v userVerifier) user(ctx context.Context, token string, given bool) (auth.KubernetesUser, error) {
+	u, until, err := v.kube.User(ctx, token)
 	if err != nil {
 		return auth.KubernetesUser{}, asAuth(err)
 	}
@@ -44,17 +44,17 @@ func (n users) user(ctx context.Context, token string, given bool) (auth.Kuberne
 		u.Extra = maps.Clone(u.Extra) // the cache has the original
 		delete(u.Extra, kube.ScopesOfTokens)
 	}
-	g := n.guest(u)
+	g := v.withPermissions(u)
 	g.Until = until
 	return g, nil
 }
 
 // HasSignIn implements [auth.Kubernetes].
-func (n users) HasSignIn() bool { return n.kube.HasOAuth() }
+func (v userVerifier) HasSignIn() bool { return v.kube.HasOAuth() }
 
 // SignInClient implements [auth.Kubernetes].
-func (n users) SignInClient(ctx context.Context) (c auth.OAuthClient, err error) {
-	s, err := n.kube.OAuth(ctx)
+func (v userVerifier) SignInClient(ctx context.Context) (c auth.OAuthClient, err error) {
+	s, err := v.kube.OAuth(ctx)
 	if err != nil {
 		return c, asAuth(err)
 	}
@@ -70,10 +70,10 @@ func (n users) SignInClient(ctx context.Context) (c auth.OAuthClient, err error)
 }
 
 // Anyone implements [auth.Kubernetes].
-func (n users) Anyone() auth.KubernetesUser { return n.guest(kube.Anonymous()) }
+func (v userVerifier) Anyone() auth.KubernetesUser { return v.withPermissions(kube.Anonymous()) }
 
-// guest returns u with the permissions that the cluster grants.
-func (n users) guest(u kube.User) auth.KubernetesUser {
+// withPermissions returns u with the permissions that the cluster grants.
+func (v userVerifier) withPermissions(u kube.User) auth.KubernetesUser {
 	return auth.KubernetesUser{Name: u.Name, May: func(ctx context.Context, actions auth.Action, repo string) error {
 		for _, a := range []struct {
 			action auth.Action
@@ -88,9 +88,9 @@ func (n users) guest(u kube.User) auth.KubernetesUser {
 			if actions&a.action == 0 {
 				continue
 			}
-			err := n.owners.May(ctx, u, a.act, meta.RepoName(repo))
-			if err == nil && a.action == auth.Push && !n.has(repo) {
-				err = n.kube.MayBegin(ctx, u, repo)
+			err := v.owners.May(ctx, u, a.act, meta.RepoName(repo))
+			if err == nil && a.action == auth.Push && !v.repositoryExists(repo) {
+				err = v.kube.MayBegin(ctx, u, repo)
 			}
 			if err != nil {
 				return asAuth(err)
@@ -100,9 +100,9 @@ func (n users) guest(u kube.User) auth.KubernetesUser {
 	}}
 }
 
-// has reports whether the repository exists.
-func (n users) has(repo string) bool {
-	_, _, err := n.db.Tags(meta.RepoName(repo), "", 1)
+// repositoryExists reports whether the repository exists.
+func (v userVerifier) repositoryExists(repo string) bool {
+	_, _, err := v.db.Tags(meta.RepoName(repo), "", 1)
 	return !errors.Is(err, meta.ErrRepositoryUnknown)
 }
 

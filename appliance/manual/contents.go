@@ -17,7 +17,7 @@ type Entry struct {
 // Contents returns all pages by topic.
 func Contents() ([]Topic, error) {
 	var all []Topic
-	for _, g := range groups() {
+	for _, g := range pageGroups() {
 		topic := Topic{Title: g.title}
 		for _, name := range g.pages {
 			source, err := read(name)
@@ -34,20 +34,20 @@ func Contents() ([]Topic, error) {
 
 // Names returns the names of the pages in [Contents].
 func Names() (names []string) {
-	for _, g := range groups() {
+	for _, g := range pageGroups() {
 		names = append(names, g.pages...)
 	}
 	return names
 }
 
-type group struct {
+type pageGroup struct {
 	title string
 	pages []string
 }
 
-// groups has the same topics and order as the README. A test compares them.
-func groups() []group {
-	return []group{
+// pageGroups has the same topics and order as the README. A test compares them.
+func pageGroups() []pageGroup {
+	return []pageGroup{
 		{"Start", []string{"tutorial", "architecture"}},
 		{"Install", []string{
 			"install", "kubernetes-install", "kubernetes-drains", "openshift", "migration", "openshift-migration",

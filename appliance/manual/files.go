@@ -41,8 +41,8 @@ func Image(name string) ([]byte, error) {
 	return image, nil
 }
 
-// A target is the destination of a link. Exactly one field is set.
-type target struct {
+// A linkTarget is the destination of a link. Exactly one field is set.
+type linkTarget struct {
 	reference string // an embedded page
 	url       string // a web site
 	file      string // a file in the source tree that is not embedded
@@ -52,20 +52,20 @@ type target struct {
 const inSource = " in the source code"
 
 // resolve returns the target of a link on a page.
-func resolve(page, link string) target {
+func resolve(page, link string) linkTarget {
 	if strings.Contains(link, ":") {
-		return target{url: link}
+		return linkTarget{url: link}
 	}
 	file, anchor, _ := strings.Cut(link, "#")
 	if file == "" {
-		return target{reference: join(page, anchor)}
+		return linkTarget{reference: join(page, anchor)}
 	}
 	file = path.Join(pagesDir, path.Dir(page), file)
 	name := strings.TrimSuffix(strings.TrimPrefix(file, pagesDir), ".md")
 	if _, err := read(name); err != nil {
-		return target{file: file}
+		return linkTarget{file: file}
 	}
-	return target{reference: join(name, anchor)}
+	return linkTarget{reference: join(name, anchor)}
 }
 
 // join returns the reference to a section, or to the page if anchor is "".

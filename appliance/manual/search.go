@@ -39,8 +39,8 @@ func Search(text string) ([]Hit, error) {
 	return hits, nil
 }
 
-// An indexed is a section that is prepared for searches.
-type indexed struct {
+// An indexedSection is a section that is prepared for searches.
+type indexedSection struct {
 	hit      Hit      // without excerpt and score
 	passages []string // paragraphs, table rows and lines of code
 	text     string   // the title and the passages
@@ -49,14 +49,14 @@ type indexed struct {
 // index is built by the first search.
 var index = sync.OnceValues(buildIndex) //nolint:gochecknoglobals // the embedded pages never change
 
-func buildIndex() (all []indexed, err error) {
+func buildIndex() (all []indexedSection, err error) {
 	for _, name := range Names() {
 		p, err := Open(name)
 		if err != nil {
 			return nil, err
 		}
 		for i, s := range p.Sections {
-			entry := indexed{hit: Hit{Reference: name, Page: p.Title(), Title: s.Title}}
+			entry := indexedSection{hit: Hit{Reference: name, Page: p.Title(), Title: s.Title}}
 			if i > 0 {
 				entry.hit.Reference = join(name, s.Anchor)
 			}
@@ -101,7 +101,7 @@ func parseQuery(text string) (q query) {
 }
 
 // matches reports whether a section has all words. The title of its page may supply all but one of them.
-func (q query) matches(s indexed) (found bool) {
+func (q query) matches(s indexedSection) (found bool) {
 	for _, word := range q.words {
 		if has(s.text, word) {
 			found = true
@@ -113,7 +113,7 @@ func (q query) matches(s indexed) (found bool) {
 }
 
 // hit scores a section by its titles, its best passage and the number of its matching passages.
-func (q query) hit(s indexed) Hit {
+func (q query) hit(s indexedSection) Hit {
 	const titleWeight, passageWeight, matchingMax = 3, 2, 5
 	best, bestScore, matching := "", -1, 0
 	for _, passage := range s.passages {

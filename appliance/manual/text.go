@@ -131,7 +131,7 @@ func (p *Page) inlineText(n ast.Node) string {
 	return content
 }
 
-func targetText(to target) string {
+func targetText(to linkTarget) string {
 	switch {
 	case to.url != "":
 		return to.url

@@ -13,10 +13,10 @@ import (
 // another registry may take minutes to send a blob.
 const beginMax = 20 * time.Second
 
-// openSoon is like openWhole. If the blob is in another registry and takes longer than beginMax, it sends the headers
-// already; then begun is true. If it returns an error as well, the caller must write nothing. Then the connection
-// breaks, and the client repeats the request.
-func (r repository) openSoon(
+// openWithEarlyHeaders is like openWhole. If the blob is in another registry and takes longer than beginMax, it sends
+// the headers already; then begun is true. If it returns an error as well, the caller must write nothing. Then the
+// connection breaks, and the client repeats the request.
+func (r repository) openWithEarlyHeaders(
 	w http.ResponseWriter, req *http.Request, b meta.Blob,
 ) (f io.ReadSeekCloser, begun bool, err error) {
 	open := func() (io.ReadSeekCloser, error) { return r.openWhole(req, b) }

@@ -38,7 +38,7 @@ type Deltas interface {
 // headBlob answers whether a blob exists, which clients ask before they push it. It answers 404 for a blob whose bytes
 // are missing or in quarantine, even if the metadata has it. So the client pushes the blob again, which repairs it. GET
 // answers 500 for such a blob.
-func (h *front) headBlob(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) headBlob(w http.ResponseWriter, r *http.Request, t target) error {
 	if _, err := h.allow(w, r, Access{t.repo, Pull}); err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (h *front) headBlob(w http.ResponseWriter, r *http.Request, t target) error
 	if err != nil {
 		return err
 	}
-	h.pulled(t.repo, t.digest)
+	h.notifyPulled(t.repo, t.digest)
 	if b.Remote {
 		return h.headClaimed(w, r, t, b)
 	}
@@ -64,7 +64,7 @@ func (h *front) headBlob(w http.ResponseWriter, r *http.Request, t target) error
 		return err // translate turns blobstore.ErrNotFound into 404
 	}
 	if time.Until(b.Lease) < touchBefore {
-		if _, err := h.allow(discard{}, r, Access{t.repo, Push}); err == nil {
+		if _, err := h.allow(discardWriter{}, r, Access{t.repo, Push}); err == nil {
 			h.meta.Touch(b)
 		}
 	}
@@ -77,8 +77,8 @@ func (h *front) headBlob(w http.ResponseWriter, r *http.Request, t target) error
 
 // headClaimed answers HEAD for a blob that is in another registry. A client that may push gets 404, so that it pushes
 // the blob. Other clients get the headers, because GET will fetch the blob.
-func (h *front) headClaimed(w http.ResponseWriter, r *http.Request, t target, b meta.Blob) error {
-	if _, err := h.allow(discard{}, r, Access{t.repo, Push}); err == nil {
+func (h *frontHandler) headClaimed(w http.ResponseWriter, r *http.Request, t target, b meta.Blob) error {
+	if _, err := h.allow(discardWriter{}, r, Access{t.repo, Push}); err == nil {
 		return unknown(t)
 	}
 	blobHeaders(w.Header(), b, true)
@@ -100,7 +100,7 @@ func blobHeaders(head http.Header, b meta.Blob, length bool) {
 }
 
 // getBlob serves a blob or ranges of it, or 304 if the client has it already.
-func (h *front) getBlob(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) getBlob(w http.ResponseWriter, r *http.Request, t target) error {
 	actor, err := h.allow(w, r, Access{t.repo, Pull})
 	if err != nil {
 		return err
@@ -108,8 +108,8 @@ func (h *front) getBlob(w http.ResponseWriter, r *http.Request, t target) error 
 	return h.repository(t.repo, actor).serve(w, r, t)
 }
 
-// sentDelta answers a request that asks for a delta of b, and reports whether it did.
-func (r repository) sentDelta(w http.ResponseWriter, req *http.Request, b meta.Blob) bool {
+// trySendDelta answers a request that asks for a delta of b, and reports whether it did.
+func (r repository) trySendDelta(w http.ResponseWriter, req *http.Request, b meta.Blob) bool {
 	return r.deltas != nil && req.URL.RawQuery != "" && r.deltas.Serve(w, req, r.name, b, r.actor)
 }
 
@@ -119,8 +119,8 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 	if err != nil {
 		return err
 	}
-	r.pulled(t.repo, t.digest)
-	if b.Remote && r.passedOn(w, req) || r.sentDelta(w, req, b) {
+	r.notifyPulled(t.repo, t.digest)
+	if b.Remote && r.tryForward(w, req) || r.trySendDelta(w, req, b) {
 		return nil
 	}
 	if b.Size <= smallBytes && !conditional(req) && !b.Remote {
@@ -128,12 +128,12 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 	}
 	r.recheck(req, b)
 	if r.redirect != nil && !b.Remote && !severalRanges(req) {
-		sent, err := r.sendAway(w, req, b)
+		sent, err := r.redirectToStore(w, req, b)
 		if sent || err != nil {
 			return err
 		}
 	}
-	f, begun, err := r.openSoon(w, req, b)
+	f, begun, err := r.openWithEarlyHeaders(w, req, b)
 	if err != nil && begun {
 		r.log.WarnContext(req.Context(), "blob cut short", "repo", r.name, "digest", b.Digest, "err", err)
 		return nil
@@ -144,8 +144,8 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 	defer func() { _ = f.Close() }() // nothing was written
 	if conditional(req) {
 		blobHeaders(w.Header(), b, false)
-		http.ServeContent(tls.BulkWriter(headersFirst(w, b), req), req, "", time.Time{}, r.logged(req.Context(), b, f))
-		r.sending(req, b, contentLength(w.Header()))
+		http.ServeContent(tls.BulkWriter(headersFirst(w, b), req), req, "", time.Time{}, r.logReadErrors(req.Context(), b, f))
+		r.recordDownload(req, b, contentLength(w.Header()))
 		return nil
 	}
 	blobHeaders(w.Header(), b, true)
@@ -154,16 +154,16 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 	if req.Context().Err() != nil || errors.As(err, &failed) && failed.Op == "write" { // the client has gone
 		return nil
 	}
-	r.sending(req, b, b.Size)
+	r.recordDownload(req, b, b.Size)
 	if err != nil { // the answer has begun, so only the missing rest tells the client, which then repeats the request
 		r.log.WarnContext(req.Context(), "blob cut short", "repo", r.name, "digest", b.Digest, "err", err)
 	}
 	return nil
 }
 
-// sendAway redirects the client to the object store, if that is allowed. It checks first that the blob is there,
+// redirectToStore redirects the client to the object store, if that is allowed. It checks first that the blob is there,
 // because the client would not understand the error of the object store.
-func (r repository) sendAway(w http.ResponseWriter, req *http.Request, b meta.Blob) (bool, error) {
+func (r repository) redirectToStore(w http.ResponseWriter, req *http.Request, b meta.Blob) (bool, error) {
 	to, err := r.redirect(req, b.Digest)
 	if err != nil || to == "" {
 		return false, err
@@ -181,7 +181,7 @@ func (r repository) sendAway(w http.ResponseWriter, req *http.Request, b meta.Bl
 	head["Location"] = []string{to}
 	head["Content-Length"] = valueZero
 	w.WriteHeader(http.StatusTemporaryRedirect)
-	r.sending(req, b, b.Size)
+	r.recordDownload(req, b, b.Size)
 	return true, nil
 }
 
@@ -227,14 +227,14 @@ func sendLarge(w http.ResponseWriter, r *http.Request, f io.Reader) error {
 	return err
 }
 
-// discard is a response writer for questions to the Authorizer that must not change the answer.
-type discard struct{}
+// discardWriter is a response writer for questions to the Authorizer that must not change the answer.
+type discardWriter struct{}
 
 // Header implements [http.ResponseWriter].
-func (discard) Header() http.Header { return http.Header{} }
+func (discardWriter) Header() http.Header { return http.Header{} }
 
 // Write implements [http.ResponseWriter].
-func (discard) Write(p []byte) (int, error) { return len(p), nil }
+func (discardWriter) Write(p []byte) (int, error) { return len(p), nil }
 
 // WriteHeader implements [http.ResponseWriter].
-func (discard) WriteHeader(int) {}
+func (discardWriter) WriteHeader(int) {}

@@ -14,9 +14,9 @@ const (
 	progressBytes  = 60 << 10 // 1 KiB/s
 )
 
-// A body is a request body that fails if it makes no progress. Its errors are *errBody, which distinguishes them from
-// errors of the disk.
-type body struct {
+// A deadlineBody is a request body that fails if it makes no progress. Its errors are *bodyReadError, which
+// distinguishes them from errors of the disk.
+type deadlineBody struct {
 	from    io.Reader
 	control *http.ResponseController // nil if the server has no deadlines, as in tests
 	got     int                      // bytes since the deadline was last moved
@@ -24,15 +24,16 @@ type body struct {
 	read    time.Time                // when Read last returned
 }
 
-// watch returns the body of r. The server removes the deadline at the end of the body, and before the next request.
-func watch(w http.ResponseWriter, r *http.Request) *body {
-	b := &body{from: r.Body, control: http.NewResponseController(w)}
+// newDeadlineBody returns the body of r. The server removes the deadline at the end of the body, and before the next
+// request.
+func newDeadlineBody(w http.ResponseWriter, r *http.Request) *deadlineBody {
+	b := &deadlineBody{from: r.Body, control: http.NewResponseController(w)}
 	b.extend(time.Now())
 	return b
 }
 
 // extend moves the deadline to the end of the next window.
-func (b *body) extend(now time.Time) {
+func (b *deadlineBody) extend(now time.Time) {
 	if b.control == nil {
 		return
 	}
@@ -43,7 +44,7 @@ func (b *body) extend(now time.Time) {
 }
 
 // Read implements [io.Reader].
-func (b *body) Read(p []byte) (int, error) {
+func (b *deadlineBody) Read(p []byte) (int, error) {
 	// After a pause in which this registry was busy, for example with an object store, the client gets a new window.
 	if b.control != nil && !b.read.IsZero() && time.Since(b.read) >= time.Second {
 		b.extend(time.Now())
@@ -59,7 +60,7 @@ func (b *body) Read(p []byte) (int, error) {
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		return n, &errBody{err}
+		return n, &bodyReadError{err}
 	}
 	return n, err
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // getCatalog lists the repositories that have a manifest and that the caller may see.
-func (h *front) getCatalog(w http.ResponseWriter, r *http.Request) error {
+func (h *frontHandler) getCatalog(w http.ResponseWriter, r *http.Request) error {
 	if _, err := h.allow(w, r, Access{"", Catalog}); err != nil {
 		return err
 	}
@@ -39,11 +39,11 @@ func (h *front) getCatalog(w http.ResponseWriter, r *http.Request) error {
 
 // visible returns a page of names that the caller may see. more counts only such names, because a link must not reveal
 // others.
-func (h *front) visible(r *http.Request, p page) (names []meta.RepoName, more bool, err error) {
+func (h *frontHandler) visible(r *http.Request, p pageRange) (names []meta.RepoName, more bool, err error) {
 	if h.auth == nil {
 		return h.meta.Repositories(p.last, p.n)
 	}
-	caller, err := h.auth.Authorize(discard{}, r, Access{"", Catalog})
+	caller, err := h.auth.Authorize(discardWriter{}, r, Access{"", Catalog})
 	if err != nil {
 		return nil, false, err
 	}
@@ -58,7 +58,7 @@ func (h *front) visible(r *http.Request, p page) (names []meta.RepoName, more bo
 		}
 		names = slices.Grow(names, min(len(all), p.n-len(names)))
 		for _, name := range all {
-			_, err := h.allow(discard{}, r, Access{name, Catalog})
+			_, err := h.allow(discardWriter{}, r, Access{name, Catalog})
 			switch {
 			case errors.Is(err, ErrDenied), errors.Is(err, ErrUnauthorized):
 			case err != nil:

@@ -16,10 +16,10 @@ func (e *ChallengeError) Error() string { return ErrUnauthorized.Error() }
 // Unwrap returns [ErrUnauthorized].
 func (e *ChallengeError) Unwrap() error { return ErrUnauthorized }
 
-// unauthorized returns the fault for a request that needs a login. Without a detail, docker push takes the standard
+// unauthorized returns the httpError for a request that needs a login. Without a detail, docker push takes the standard
 // message for a short failure, and tries again for a minute.
-func unauthorized(t target) *fault {
-	f := &fault{status: http.StatusUnauthorized, code: codeUnauthorized, message: ErrUnauthorized.Error()}
+func unauthorized(t target) *httpError {
+	f := &httpError{status: http.StatusUnauthorized, code: codeUnauthorized, message: ErrUnauthorized.Error()}
 	if t.repo != "" {
 		f.detail = map[string]string{"name": string(t.repo)}
 	}

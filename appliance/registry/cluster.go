@@ -60,7 +60,7 @@ func (n *namespace) confirm(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	n.metrics.readBehind.Inc()
-	return &fault{
+	return &httpError{
 		status: http.StatusServiceUnavailable, code: codeUnavailable, cause: fmt.Errorf("%w: %w", meta.ErrUnavailable, err),
 		message: "this node is behind the other nodes; try again, or use another node",
 	}
@@ -78,9 +78,9 @@ func (n *namespace) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// missed reports whether a lookup by digest must be confirmed and repeated, because it found nothing. A lookup that
-// finds something needs no confirmation, because digests never change their content.
-func (n *namespace) missed(err error) bool {
+// needsConfirmation reports whether a lookup by digest must be confirmed and repeated, because it found nothing. A
+// lookup that finds something needs no confirmation, because digests never change their content.
+func (n *namespace) needsConfirmation(err error) bool {
 	return n.cluster != nil && (errors.Is(err, meta.ErrNotFound) || errors.Is(err, meta.ErrRepositoryUnknown))
 }
 
@@ -89,7 +89,7 @@ func (n *namespace) confirmedBlob(
 	w http.ResponseWriter, r *http.Request, repo meta.RepoName, d digest.Digest,
 ) (meta.Blob, error) {
 	b, err := n.meta.Blob(repo, d)
-	if !n.missed(err) {
+	if !n.needsConfirmation(err) {
 		return b, err
 	}
 	if err := n.confirm(w, r); err != nil {
@@ -98,8 +98,8 @@ func (n *namespace) confirmedBlob(
 	return n.meta.Blob(repo, d)
 }
 
-// linked lets the other nodes copy a blob that was pushed here.
-func (n *namespace) linked(d digest.Digest, size int64) {
+// announceBlob lets the other nodes copy a blob that was pushed here.
+func (n *namespace) announceBlob(d digest.Digest, size int64) {
 	if n.cluster != nil {
 		n.cluster.Linked(d, size)
 	}
@@ -123,7 +123,7 @@ func (n *namespace) uploadName(id string) string {
 
 // forwardUpload forwards a request for an upload that another node has. That node authorizes the request itself. If
 // this node has the upload, elsewhere removes the name of the node from t.upload.
-func (h *front) forwardUpload(w http.ResponseWriter, r *http.Request, t *target) (answered bool, err error) {
+func (h *frontHandler) forwardUpload(w http.ResponseWriter, r *http.Request, t *target) (answered bool, err error) {
 	node, id, named := strings.Cut(t.upload, ".")
 	switch {
 	case !named: // the upload was started when this node was alone

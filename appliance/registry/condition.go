@@ -25,9 +25,10 @@ func matchesETag(values []string, d digest.Digest) bool {
 	return false
 }
 
-// condition checks If-Match and If-None-Match of a request that changes tags. It returns the digest that the tags must
-// still have when the change is applied, which is empty for new tags. It returns nil if there is no condition.
-func (h *front) condition(
+// checkPreconditions checks If-Match and If-None-Match of a request that changes tags. It returns the digest that the
+// tags must still have when the change is applied, which is empty for new tags. It returns nil if there is no
+// condition.
+func (h *frontHandler) checkPreconditions(
 	w http.ResponseWriter, r *http.Request, repo meta.RepoName, tags ...meta.Tag,
 ) (*digest.Digest, error) {
 	match, noneMatch := r.Header["If-Match"], r.Header["If-None-Match"]
@@ -48,12 +49,12 @@ func (h *front) condition(
 	return &now.Digest, nil
 }
 
-// tagChanged turns the conflict of a conditional change into its fault. It returns other errors as they are.
+// tagChanged turns the conflict of a conditional change into its httpError. It returns other errors as they are.
 func tagChanged(err error) error {
 	if !errors.Is(err, meta.ErrConflict) {
 		return err
 	}
-	return &fault{
+	return &httpError{
 		status: http.StatusPreconditionFailed, code: codeDenied,
 		message: "another client has changed the tag since it was read; check the tag, and try again",
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // deleteManifest deletes a tag, or a manifest with all its tags and its parts.
-func (h *front) deleteManifest(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) deleteManifest(w http.ResponseWriter, r *http.Request, t target) error {
 	actor, err := h.allowDelete(w, r, t.repo)
 	if err != nil {
 		return err
@@ -24,7 +24,7 @@ func (h *front) deleteManifest(w http.ResponseWriter, r *http.Request, t target)
 		err = h.deleteImage(w, r, repo, t.digest)
 	case t.tag != "":
 		var was *digest.Digest
-		if was, err = h.condition(w, r, t.repo, t.tag); err == nil {
+		if was, err = h.checkPreconditions(w, r, t.repo, t.tag); err == nil {
 			err = repo.deleteTag(r.Context(), t.tag, was)
 		}
 	default:
@@ -39,7 +39,7 @@ func (h *front) deleteManifest(w http.ResponseWriter, r *http.Request, t target)
 }
 
 // deleteImage deletes a manifest, and then the parts that nothing else needs.
-func (h *front) deleteImage(w http.ResponseWriter, r *http.Request, repo repository, d digest.Digest) error {
+func (h *frontHandler) deleteImage(w http.ResponseWriter, r *http.Request, repo repository, d digest.Digest) error {
 	tags, err := h.meta.TagsOn(repo.name, d)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func (r repository) deleteManifest(ctx context.Context, d digest.Digest) error {
 		err = deletion.Manifest(ctx, r.meta, r.name, d, r.actor)
 	}
 	if errors.Is(err, deletion.ErrPart) {
-		return &fault{status: http.StatusForbidden, code: codeDenied, message: err.Error()}
+		return &httpError{status: http.StatusForbidden, code: codeDenied, message: err.Error()}
 	}
 	if err != nil {
 		return fmt.Errorf("delete manifest %s@%s: %w", r.name, d, err)

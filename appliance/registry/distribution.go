@@ -30,8 +30,8 @@ const seam = "skerry"
 var register = sync.OnceValue(func() error {
 	logrus.SetLevel(logrus.ErrorLevel) // this package logs the rest itself, where it is of interest
 	logrus.SetOutput(io.Discard)
-	logrus.SetFormatter(noFormat{})
-	logrus.AddHook(bridge{})
+	logrus.SetFormatter(nopFormatter{})
+	logrus.AddHook(logrusHook{})
 	return registrymw.Register(seam, fromOptions)
 })
 
@@ -52,7 +52,7 @@ func newApp(ctx context.Context, ns *namespace, secret string) (app http.Handler
 	if err := register(); err != nil {
 		return nil, fmt.Errorf("register namespace: %w", err)
 	}
-	bridgeLog.Store(ns.log)
+	hookLog.Store(ns.log)
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("create distribution's app: %v", p)
@@ -74,19 +74,19 @@ func newApp(ctx context.Context, ns *namespace, secret string) (app http.Handler
 	return handlers.NewApp(ctx, cfg), nil
 }
 
-// bridgeLog is the logger that gets the log entries of distribution.
-var bridgeLog atomic.Pointer[slog.Logger]
+// hookLog is the logger that gets the log entries of distribution.
+var hookLog atomic.Pointer[slog.Logger]
 
-// A bridge is the logrus hook that passes distribution's log entries to bridgeLog. App logs every answer from 400 up as
-// an error, and its causes, too. Only answers from 500 up remain errors.
-type bridge struct{}
+// A logrusHook is the logrus hook that passes distribution's log entries to hookLog. App logs every answer from 400 up
+// as an error, and its causes, too. Only answers from 500 up remain errors.
+type logrusHook struct{}
 
 // Levels implements logrus.Hook.
-func (bridge) Levels() []logrus.Level { return logrus.AllLevels }
+func (logrusHook) Levels() []logrus.Level { return logrus.AllLevels }
 
 // Fire implements logrus.Hook.
-func (bridge) Fire(e *logrus.Entry) error {
-	log := bridgeLog.Load()
+func (logrusHook) Fire(e *logrus.Entry) error {
+	log := hookLog.Load()
 	level := slog.LevelDebug
 	status, _ := e.Data["http.response.status"].(int)
 	if status >= http.StatusInternalServerError || e.Level < logrus.ErrorLevel {
@@ -103,8 +103,8 @@ func (bridge) Fire(e *logrus.Entry) error {
 	return nil
 }
 
-// noFormat saves logrus the work of formatting entries that are discarded.
-type noFormat struct{}
+// nopFormatter saves logrus the work of formatting entries that are discarded.
+type nopFormatter struct{}
 
 // Format implements logrus.Formatter.
-func (noFormat) Format(*logrus.Entry) ([]byte, error) { return nil, nil }
+func (nopFormatter) Format(*logrus.Entry) ([]byte, error) { return nil, nil }

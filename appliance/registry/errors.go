@@ -42,13 +42,13 @@ func (e *DeniedError) Error() string { return e.Reason }
 // Unwrap returns [ErrDenied].
 func (*DeniedError) Unwrap() error { return ErrDenied }
 
-// denied returns the fault for [ErrDenied].
-func denied(err error) *fault {
+// denied returns the httpError for [ErrDenied].
+func denied(err error) *httpError {
 	message := "requested access to the resource is denied; ask an administrator for a role on the repository"
 	if e, is := errors.AsType[*DeniedError](err); is {
 		message = e.Reason
 	}
-	return &fault{status: http.StatusForbidden, code: codeDenied, message: message}
+	return &httpError{status: http.StatusForbidden, code: codeDenied, message: message}
 }
 
 // These are the error codes of the distribution specification. It has no others below 500. From 500 on it defines none,
@@ -82,8 +82,9 @@ const statusClientGone = 499
 // retryAfter is the header Retry-After of a 503, in seconds. In most cases a new leader is elected within that time.
 const retryAfter = "2"
 
-// A fault is an error with its answer. The message and the detail are for the client, and the cause is for the log.
-type fault struct {
+// An httpError is an error with its answer. The message and the detail are for the client, and the cause is for the
+// log.
+type httpError struct {
 	status  int
 	code    string
 	message string
@@ -92,70 +93,70 @@ type fault struct {
 }
 
 // Error implements error.
-func (f *fault) Error() string {
-	if f.cause != nil {
-		return f.message + ": " + f.cause.Error()
+func (e *httpError) Error() string {
+	if e.cause != nil {
+		return e.message + ": " + e.cause.Error()
 	}
-	return f.message
+	return e.message
 }
 
 // Unwrap returns the cause.
-func (f *fault) Unwrap() error { return f.cause }
+func (e *httpError) Unwrap() error { return e.cause }
 
-// nameInvalid returns the fault for an invalid name of a repository.
-func nameInvalid(name, rule string) *fault {
-	return &fault{
+// nameInvalid returns the httpError for an invalid name of a repository.
+func nameInvalid(name, rule string) *httpError {
+	return &httpError{
 		status: http.StatusBadRequest, code: codeNameInvalid, message: "invalid repository name: " + rule,
 		detail: map[string]string{"name": name},
 	}
 }
 
-// tagInvalid returns the fault for an invalid tag.
-func tagInvalid(tag string) *fault {
-	return &fault{
+// tagInvalid returns the httpError for an invalid tag.
+func tagInvalid(tag string) *httpError {
+	return &httpError{
 		status: http.StatusBadRequest, code: codeTagInvalid,
 		message: "invalid tag: at most 128 letters, digits, . _ - and neither . nor - first",
 		detail:  map[string]string{"tag": tag},
 	}
 }
 
-// digestInvalid returns the fault for an invalid digest.
-func digestInvalid(d, rule string) *fault {
-	return &fault{
+// digestInvalid returns the httpError for an invalid digest.
+func digestInvalid(d, rule string) *httpError {
+	return &httpError{
 		status: http.StatusBadRequest, code: codeDigestInvalid, message: "invalid digest: " + rule,
 		detail: map[string]string{"digest": d},
 	}
 }
 
-// bytesMissing returns the fault for a blob that is in the metadata but cannot be read. If the reason is an unavailable
-// store or another registry, it returns the cause itself.
+// bytesMissing returns the httpError for a blob that is in the metadata but cannot be read. If the reason is an
+// unavailable store or another registry, it returns the cause itself.
 func bytesMissing(d digest.Digest, cause error) error {
 	var foreign *remote.Error
 	if errors.Is(cause, blobstore.ErrUnavailable) || errors.Is(cause, blobstore.ErrRefused) || ofStore(cause) ||
 		errors.Is(cause, context.Canceled) || errors.As(cause, &foreign) || noDescriptors(cause) {
 		return cause
 	}
-	return &fault{
+	return &httpError{
 		status: http.StatusInternalServerError, code: codeBlobUnavailable,
 		message: "the blob is missing or corrupt on this node; push the blob again to repair it",
 		detail:  map[string]string{"digest": d.String()}, cause: cause,
 	}
 }
 
-// An errBody is a failure to read the request body, as opposed to a failure to store it.
-type errBody struct{ cause error }
+// A bodyReadError is a failure to read the request body, as opposed to a failure to store it.
+type bodyReadError struct{ cause error }
 
 // Error implements error.
-func (e *errBody) Error() string { return "read request body: " + e.cause.Error() }
+func (e *bodyReadError) Error() string { return "read request body: " + e.cause.Error() }
 
 // Unwrap returns the cause.
-func (e *errBody) Unwrap() error { return e.cause }
+func (e *bodyReadError) Unwrap() error { return e.cause }
 
 // translate turns an error into an answer. It is the only place that does so. t is the target of the request.
-func translate(t target, err error) *fault {
+func translate(t target, err error) *httpError {
 	var (
-		f         *fault
-		body      *errBody
+		f         *httpError
+		body      *bodyReadError
 		tooLarge  *http.MaxBytesError
 		missing   *meta.MissingError
 		immutable *meta.ImmutableError
@@ -169,40 +170,40 @@ func translate(t target, err error) *fault {
 	case errors.As(err, &f):
 		return f
 	case errors.As(err, &store): // even if the blob came from another registry
-		return storeFault(store, err)
+		return storeError(store, err)
 	case errors.As(err, &foreign):
-		return foreignFault(t, foreign)
+		return foreignError(t, foreign)
 	case errors.As(err, &refused):
-		return &fault{status: http.StatusForbidden, code: codeDenied, message: refused.Error()}
+		return &httpError{status: http.StatusForbidden, code: codeDenied, message: refused.Error()}
 	case errors.As(err, &limit):
-		return &fault{status: http.StatusTooManyRequests, code: codeTooMany, message: limit.Error()}
+		return &httpError{status: http.StatusTooManyRequests, code: codeTooMany, message: limit.Error()}
 	case errors.Is(err, ErrUnauthorized):
 		return unauthorized(t)
 	case errors.Is(err, ErrDenied):
 		return denied(err)
 	case errors.As(err, &tooLarge):
-		return &fault{
+		return &httpError{
 			status: http.StatusRequestEntityTooLarge, code: codeManifestInvalid,
 			message: "the manifest is too large: the limit is " + strconv.FormatInt(tooLarge.Limit, 10) + " bytes",
 		}
 	case errors.As(err, &body):
-		return bodyFault(t, body)
+		return bodyError(t, body)
 	case errors.Is(err, ErrManifest):
-		return &fault{status: http.StatusBadRequest, code: codeManifestInvalid, message: err.Error()}
+		return &httpError{status: http.StatusBadRequest, code: codeManifestInvalid, message: err.Error()}
 	case errors.As(err, &missing):
-		return &fault{
+		return &httpError{
 			status: http.StatusNotFound, code: codeManifestBlobUnknown,
 			message: "the manifest refers to blobs or manifests that are not in the repository; push them first",
 			detail:  map[string][]digest.Digest{"digests": missing.Digests},
 		}
 	case errors.As(err, &immutable):
-		return &fault{
+		return &httpError{
 			status: http.StatusForbidden, code: codeDenied,
 			message: "the tag is immutable; push another tag, or ask an administrator to change the rule",
 			detail:  map[string]any{"tag": immutable.Tag, "rule": immutable.Rule},
 		}
 	case errors.As(err, &quota):
-		return quotaFault(quota)
+		return quotaError(quota)
 	case errors.Is(err, meta.ErrRepositoryUnknown), errors.Is(err, meta.ErrNotFound),
 		errors.Is(err, blobstore.ErrNotFound):
 		return unknown(t)
@@ -211,8 +212,8 @@ func translate(t target, err error) *fault {
 }
 
 // unknown returns the 404 for what t names.
-func unknown(t target) *fault {
-	f := &fault{status: http.StatusNotFound}
+func unknown(t target) *httpError {
+	f := &httpError{status: http.StatusNotFound}
 	switch t.kind {
 	case kindManifest:
 		f.code = codeManifestUnknown
@@ -233,9 +234,9 @@ func unknown(t target) *fault {
 	return f
 }
 
-// bodyFault returns the fault for a request body that did not arrive completely.
-func bodyFault(t target, e *errBody) *fault {
-	f := &fault{
+// bodyError returns the httpError for a request body that did not arrive completely.
+func bodyError(t target, e *bodyReadError) *httpError {
+	f := &httpError{
 		status: http.StatusBadRequest, code: codeSizeInvalid, message: "the request body ended early; send it again",
 		cause: e,
 	}
@@ -250,9 +251,9 @@ func bodyFault(t target, e *errBody) *fault {
 }
 
 // fail answers with err, and logs it if it is a fault of this registry.
-func (h *front) fail(w http.ResponseWriter, r *http.Request, t target, err error) {
+func (h *frontHandler) fail(w http.ResponseWriter, r *http.Request, t target, err error) {
 	f := translate(t, err)
-	h.logFault(r, f)
+	h.logError(r, f)
 	if f.status == statusClientGone {
 		return
 	}
@@ -270,7 +271,7 @@ func (h *front) fail(w http.ResponseWriter, r *http.Request, t target, err error
 	if f.status == http.StatusRequestTimeout {
 		head["Connection"] = []string{"close"}
 	}
-	body, err := json.Marshal(envelope{[]entry{{f.code, f.message, f.detail}}})
+	body, err := json.Marshal(errorResponse{[]errorEntry{{f.code, f.message, f.detail}}})
 	if err != nil { // a detail cannot be encoded as JSON
 		body = []byte(`{"errors":[{"code":"UNKNOWN"}]}`)
 	}
@@ -283,7 +284,7 @@ func (h *front) fail(w http.ResponseWriter, r *http.Request, t target, err error
 }
 
 // adviseRetry sets the header Retry-After if waiting may help against err, whose answer is f.
-func adviseRetry(head http.Header, f *fault, err error) {
+func adviseRetry(head http.Header, f *httpError, err error) {
 	var limit *LimitError
 	if errors.As(err, &limit) {
 		head["Retry-After"] = []string{strconv.Itoa(limit.RetryAfter)}
@@ -304,13 +305,13 @@ func WithRoom(ctx context.Context, advise func(context.Context) string) context.
 	return context.WithValue(ctx, roomKey{}, advise)
 }
 
-// An envelope is the body of an answer with an error.
-type envelope struct {
-	Errors []entry `json:"errors"`
+// An errorResponse is the body of an answer with an error.
+type errorResponse struct {
+	Errors []errorEntry `json:"errors"`
 }
 
-// An entry is an error in an envelope.
-type entry struct {
+// An errorEntry is an error in an errorResponse.
+type errorEntry struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
 	Detail  any    `json:"detail,omitempty"`
@@ -322,19 +323,19 @@ const logPause = time.Minute
 // A logLimiter limits how often a problem is logged that concerns all requests.
 type logLimiter struct{ last atomic.Pointer[time.Time] } // when it was last logged; nil if it never was
 
-// recent reports whether the problem was logged within logPause. If not, the caller must log it now.
-func (l *logLimiter) recent() bool {
+// loggedRecently reports whether the problem was logged within logPause. If not, the caller must log it now.
+func (l *logLimiter) loggedRecently() bool {
 	last, now := l.last.Load(), time.Now()
 	return last != nil && now.Sub(*last) < logPause || !l.last.CompareAndSwap(last, &now)
 }
 
-// logFault logs a request that was refused. Only faults of this registry are above debug level.
-func (h *front) logFault(r *http.Request, f *fault) {
+// logError logs a request that was refused. Only faults of this registry are above debug level.
+func (h *frontHandler) logError(r *http.Request, f *httpError) {
 	level := slog.LevelDebug
 	switch {
 	case f.status == http.StatusInternalServerError:
 		level = slog.LevelError
-	case f.status > http.StatusInternalServerError && (!errors.Is(f, meta.ErrUnavailable) || !h.disagree.recent()):
+	case f.status > http.StatusInternalServerError && (!errors.Is(f, meta.ErrUnavailable) || !h.disagree.loggedRecently()):
 		level = slog.LevelWarn
 	}
 	if ctx := r.Context(); h.log.Enabled(ctx, level) {
@@ -375,7 +376,7 @@ func asDistribution(t target, err error) error {
 }
 
 // distributionCode returns the error code of distribution whose status is nearest.
-func distributionCode(f *fault) errcode.ErrorCode {
+func distributionCode(f *httpError) errcode.ErrorCode {
 	switch {
 	case f.code == codeDigestInvalid:
 		return errcode.ErrorCodeDigestInvalid

@@ -30,7 +30,7 @@ const (
 
 // Target is target with its fields in sight.
 type Target struct {
-	Kind   kind
+	Kind   targetKind
 	Repo   meta.RepoName
 	Ref    string
 	Tag    meta.Tag
@@ -53,7 +53,7 @@ func Oracle(ctx context.Context, cfg Config) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	app := h.(*front).app
+	app := h.(*frontHandler).app
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		app.ServeHTTP(w, r.WithContext(withGrant(r.Context(), grant{actor: anonymous})))
 	}), nil
@@ -65,7 +65,7 @@ func AppAlone(ctx context.Context, cfg Config) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.(*front).app, nil
+	return h.(*frontHandler).app, nil
 }
 
 // Recorder is what handlers get to answer through instead of w.

@@ -44,7 +44,7 @@ func program(r *http.Request) string {
 }
 
 // getDirectory serves the index page of a directory, or its list.
-func (h *front) getDirectory(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
+func (h *frontHandler) getDirectory(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
 	if err := h.checkWhole(q); err != nil {
 		return err
 	}
@@ -68,8 +68,8 @@ func (h *front) getDirectory(w http.ResponseWriter, r *http.Request, q *fileRequ
 
 // sendList answers with the files below a directory: as a page, or as lines for sha256sum -c. A list can have many
 // megabytes, so it is not kept in memory. It is made once for its length, and once for the client.
-func (h *front) sendList(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
-	l := &list{q: q, search: h.search(w, r, q.repo, q.at.Name, wholeTree)}
+func (h *frontHandler) sendList(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
+	l := &listWriter{q: q, search: h.search(w, r, q.repo, q.at.Name, wholeTree)}
 	write, kind, policy := l.checksums, typeText, filePolicy
 	if wantsPage(r) {
 		l.search.scope = oneDirectory
@@ -82,7 +82,7 @@ func (h *front) sendList(w http.ResponseWriter, r *http.Request, q *fileRequest)
 		return err
 	}
 	if !l.found {
-		return h.noFile(w, r, q)
+		return h.fileNotFound(w, r, q)
 	}
 	h.auditFile(r, q, http.StatusOK)
 	head := w.Header()
@@ -108,15 +108,15 @@ func (n *byteCount) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// A list writes the files of a directory.
-type list struct {
+// A listWriter writes the files of a directory.
+type listWriter struct {
 	q      *fileRequest
 	search fileSearch
 	found  bool // a file was written
 }
 
 // lines writes the result of line for each file.
-func (l *list) lines(w io.Writer, line func(fileset.File) string) error {
+func (l *listWriter) lines(w io.Writer, line func(fileset.File) string) error {
 	return l.search.each(l.q.found, func(f fileset.File) error {
 		l.found = true
 		_, err := io.WriteString(w, line(f))
@@ -124,7 +124,7 @@ func (l *list) lines(w io.Writer, line func(fileset.File) string) error {
 	})
 }
 
-func (l *list) checksums(w io.Writer) error {
+func (l *listWriter) checksums(w io.Writer) error {
 	return l.lines(w, func(f fileset.File) string {
 		name := f.In(l.q.at.Name)
 		if name == "-" { // sha256sum would read its standard input
@@ -136,7 +136,7 @@ func (l *list) checksums(w io.Writer) error {
 
 // linksAndChecksums is for wget -r and for wget -O- | sha256sum -c, which send the same request. The links are comments
 // for sha256sum. They come first, because a name in the other lines can look like the start of an HTML comment.
-func (l *list) linksAndChecksums(w io.Writer) error {
+func (l *listWriter) linksAndChecksums(w io.Writer) error {
 	if err := l.lines(w, func(f fileset.File) string { return "# " + l.link(f.Name, "") + "\n" }); err != nil {
 		return err
 	}
@@ -144,12 +144,12 @@ func (l *list) linksAndChecksums(w io.Writer) error {
 }
 
 // link returns a link with a whole path, because the address of a directory need not end with a slash.
-func (l *list) link(to, text string) string {
+func (l *listWriter) link(to, text string) string {
 	return `<a href="` + html.EscapeString(fileset.Path(l.q.at.Image(), to)) + `">` + htmlText(text) + "</a>"
 }
 
 // page writes a page with the files and the subdirectories.
-func (l *list) page(w io.Writer) error {
+func (l *listWriter) page(w io.Writer) error {
 	dir := l.q.at.Name
 	row := func(name, to, size, sum string) string {
 		return fmt.Sprintf("<tr><td>%s<td align=right>%s<td><code>%s</code>\n", l.link(to, name), size, sum)

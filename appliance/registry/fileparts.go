@@ -17,19 +17,19 @@ import (
 // This file keeps one part of a split directory from passing for the directory (ADR 138).
 
 // checkWhole returns an error if q has found a part. A part cannot list a directory, or tell that a file is absent.
-func (h *front) checkWhole(q *fileRequest) error {
-	in, err := h.contents.of(h.meta, q.repo, q.found)
+func (h *frontHandler) checkWhole(q *fileRequest) error {
+	in, err := h.fileIndexes.get(h.meta, q.repo, q.found)
 	if err != nil || !in.isPart {
 		return err
 	}
-	return &fault{ // I15
+	return &httpError{ // I15
 		status: http.StatusServiceUnavailable, code: codeUnavailable,
 		message: q.at.Image() + ": " + fileset.ErrOnlyPart.Error(),
 	}
 }
 
 // checkPartTags returns an error if a push would tag a part, even one without a mark.
-func (h *front) checkPartTags(r *http.Request, p push) error {
+func (h *frontHandler) checkPartTags(r *http.Request, p manifestPush) error {
 	if !fileset.HasName(p.digest, p.tags...) || !json.Valid(p.payload) {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (h *front) checkPartTags(r *http.Request, p push) error {
 
 // findDirectory returns a split directory that has the manifest m as a part, or "". This finds the parts of version
 // 1.2.0, which have no mark. Only repositories that the caller may pull count.
-func (h *front) findDirectory(r *http.Request, m manifest.Skimmed, d digest.Digest) (string, error) {
+func (h *frontHandler) findDirectory(r *http.Request, m manifest.Skimmed, d digest.Digest) (string, error) {
 	file := firstFile(m)
 	if file == "" {
 		return "", nil
@@ -69,8 +69,8 @@ func (h *front) findDirectory(r *http.Request, m manifest.Skimmed, d digest.Dige
 
 // couldPull reports whether the caller may pull a repository, with this token or with another. The token of a push
 // covers only the target.
-func (h *front) couldPull(r *http.Request, repo meta.RepoName) bool {
-	_, err := h.allow(discard{}, r, Access{repo, Pull})
+func (h *frontHandler) couldPull(r *http.Request, repo meta.RepoName) bool {
+	_, err := h.allow(discardWriter{}, r, Access{repo, Pull})
 	challenge, is := errors.AsType[*ChallengeError](err)
 	return err == nil || is && challenge.OnlyScope
 }
@@ -89,13 +89,13 @@ func firstFile(m manifest.Skimmed) digest.Digest {
 }
 
 // directoryIn returns a split directory of a repository that has d as one of several parts, or "".
-func (h *front) directoryIn(repo meta.RepoName, d digest.Digest) (digest.Digest, error) {
+func (h *frontHandler) directoryIn(repo meta.RepoName, d digest.Digest) (digest.Digest, error) {
 	indexes, err := h.meta.Containing(repo, d)
 	if err != nil {
 		return "", err
 	}
 	for _, index := range indexes {
-		in, err := h.contents.of(h.meta, repo, index)
+		in, err := h.fileIndexes.get(h.meta, repo, index)
 		if err != nil {
 			return "", err
 		}

@@ -40,13 +40,13 @@ func WithStrangers(ctx context.Context, answer http.HandlerFunc) context.Context
 }
 
 // serveFiles answers a request below /files/, and counts it.
-func (h *front) serveFiles(w http.ResponseWriter, r *http.Request) {
+func (h *frontHandler) serveFiles(w http.ResponseWriter, r *http.Request) {
 	rec := h.metrics.begin(w)
 	defer h.metrics.end(rec, r, kindFile)
 	q, err := parseFile(r.URL)
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		rec.Header()["Allow"] = []string{methods(kindFile)}
-		err = &fault{
+		err = &httpError{
 			status: http.StatusMethodNotAllowed, code: codeUnsupported,
 			message: "files can only be read here; to change them, run skerry upload",
 		}
@@ -61,17 +61,17 @@ func (h *front) serveFiles(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// parseFile parses a path below /files/. An error is a *fault.
+// parseFile parses a path below /files/. An error is an *httpError.
 func parseFile(u *url.URL) (q fileRequest, err error) {
 	if strings.Contains(u.RawPath, "%2f") || strings.Contains(u.RawPath, "%2F") { // see parseRoute
-		return q, &fault{status: http.StatusBadRequest, message: "a slash must not be percent-encoded"}
+		return q, &httpError{status: http.StatusBadRequest, message: "a slash must not be percent-encoded"}
 	}
 	q.at, err = fileset.Parse(strings.TrimPrefix(u.Path, fileset.Root))
 	switch {
 	case errors.Is(err, fileset.ErrNoReference):
-		return q, &fault{status: http.StatusNotFound, message: err.Error()}
+		return q, &httpError{status: http.StatusNotFound, message: err.Error()}
 	case err != nil:
-		return q, &fault{status: http.StatusBadRequest, message: err.Error()}
+		return q, &httpError{status: http.StatusBadRequest, message: err.Error()}
 	}
 	q.target, err = target{kind: kindManifest, ref: q.at.Reference}.complete(q.at.Repository, q.at.Reference)
 	if err == nil && q.at.ByDigest != (q.digest != "") {
@@ -81,7 +81,7 @@ func parseFile(u *url.URL) (q fileRequest, err error) {
 }
 
 // getFile serves a file, or the list of a directory.
-func (h *front) getFile(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
+func (h *frontHandler) getFile(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
 	seen := &auditWriter{ResponseWriter: w}
 	actor, err := h.allow(seen, r, Access{q.repo, Pull})
 	q.caller = seen.caller
@@ -101,17 +101,17 @@ func (h *front) getFile(w http.ResponseWriter, r *http.Request, q *fileRequest) 
 	case !found:
 		return h.getDirectory(w, r, q)
 	case f.Packed && strings.HasSuffix(r.URL.Path, "/"):
-		return packedFault(q, f)
+		return packedError(q, f)
 	}
 	return h.sendFile(w, r, q, f)
 }
 
 // findFile returns a file of the manifest that q has found, with the time for Last-Modified.
-func (h *front) findFile(
+func (h *frontHandler) findFile(
 	w http.ResponseWriter, r *http.Request, q *fileRequest, name string,
 ) (f fileset.File, found bool, err error) {
 	s := h.search(w, r, q.repo, name, oneFile)
-	files, err := s.in(q.found)
+	files, err := s.searchManifest(q.found)
 	if err != nil || len(files) == 0 {
 		return f, false, err
 	}
@@ -123,10 +123,10 @@ func (h *front) findFile(
 // packedDepthMax is down to which depth a 404 looks for a packed directory, for a better message.
 const packedDepthMax = 3
 
-// noFile returns the error for a path that is neither a file nor a directory.
-func (h *front) noFile(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
+// fileNotFound returns the error for a path that is neither a file nor a directory.
+func (h *frontHandler) fileNotFound(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
 	if q.at.Name == "" {
-		return &fault{
+		return &httpError{
 			status: http.StatusNotFound,
 			message: q.at.Image() + " has no files; only layers with a name are files; " +
 				"if ORAS has packed its top directory, unpack it with skerry download",
@@ -134,16 +134,16 @@ func (h *front) noFile(w http.ResponseWriter, r *http.Request, q *fileRequest) e
 	}
 	elements := strings.SplitN(q.at.Name, "/", packedDepthMax+1)
 	for n := 1; n < len(elements); n++ {
-		files, err := h.search(w, r, q.repo, strings.Join(elements[:n], "/"), oneFile).in(q.found)
+		files, err := h.search(w, r, q.repo, strings.Join(elements[:n], "/"), oneFile).searchManifest(q.found)
 		if err == nil && len(files) > 0 && files[0].Packed {
-			return packedFault(q, files[0])
+			return packedError(q, files[0])
 		}
 	}
-	return &fault{status: http.StatusNotFound, message: q.at.Image() + " has no file " + q.at.Name}
+	return &httpError{status: http.StatusNotFound, message: q.at.Image() + " has no file " + q.at.Name}
 }
 
-func packedFault(q *fileRequest, dir fileset.File) *fault {
-	return &fault{
+func packedError(q *fileRequest, dir fileset.File) *httpError {
+	return &httpError{
 		status: http.StatusNotFound,
 		message: q.at.Image() + " has the directory " + dir.Name + " only as an archive of ORAS; " +
 			"unpack it with skerry download, and serve its files with skerry upload --replace",
@@ -151,7 +151,7 @@ func packedFault(q *fileRequest, dir fileset.File) *fault {
 }
 
 // countFile records that a client gets a file. The download is a pull, unless it is a range after the first byte.
-func (h *front) countFile(r *http.Request, q *fileRequest) {
+func (h *frontHandler) countFile(r *http.Request, q *fileRequest) {
 	h.auditFile(r, q, http.StatusOK)
 	if first, _ := firstRange(r); first == 0 && pulls(r) {
 		h.meta.Pulled(q.repo, q.tag, q.found)
@@ -161,9 +161,9 @@ func (h *front) countFile(r *http.Request, q *fileRequest) {
 	}
 }
 
-// A reading is a client that reads a file in ranges.
-type reading struct {
-	sending
+// A rangeReader is a client that reads a file in ranges.
+type rangeReader struct {
+	blobDownload
 	actor string
 	at    fileset.Address
 }
@@ -173,16 +173,16 @@ type reading struct {
 const readingPause = time.Minute
 
 // auditFile records a GET as the pull of the manifest, if pulls are recorded.
-func (h *front) auditFile(r *http.Request, q *fileRequest, status int) {
+func (h *frontHandler) auditFile(r *http.Request, q *fileRequest, status int) {
 	if h.audit == nil || !h.auditPulls || r.Method != http.MethodGet {
 		return
 	}
 	if first, _ := firstRange(r); first != 0 && status == http.StatusOK {
-		key := reading{sendingTo(r, q.found), q.caller.Name, q.at}
-		if last, known := h.readings.Get(key); known && time.Since(last) < readingPause {
+		key := rangeReader{downloadOf(r, q.found), q.caller.Name, q.at}
+		if last, known := h.rangeReaders.Get(key); known && time.Since(last) < readingPause {
 			return
 		}
-		h.readings.Add(key, time.Now())
+		h.rangeReaders.Add(key, time.Now())
 	}
 	h.audit(r, Event{
 		Action: Pull, Object: ObjectManifest, Caller: q.caller, Repo: q.repo, Reference: q.ref,
@@ -191,9 +191,9 @@ func (h *front) auditFile(r *http.Request, q *fileRequest, status int) {
 }
 
 // failFile answers with err in one line of text, which firmware and curl show.
-func (h *front) failFile(w http.ResponseWriter, r *http.Request, q *fileRequest, err error) {
+func (h *frontHandler) failFile(w http.ResponseWriter, r *http.Request, q *fileRequest, err error) {
 	f := translate(q.target, err)
-	h.logFault(r, f)
+	h.logError(r, f)
 	answer, is := r.Context().Value(strangerKey{}).(http.HandlerFunc)
 	switch {
 	case f.status == statusClientGone:

@@ -12,21 +12,21 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A scope says which files a search returns for its name.
-type scope int
+// A searchScope says which files a search returns for its name.
+type searchScope int
 
 const (
-	oneFile      scope = iota // the file with that name
-	oneDirectory              // the files in that directory, and one file of each subdirectory
-	wholeTree                 // all files below that directory
+	oneFile      searchScope = iota // the file with that name
+	oneDirectory                    // the files in that directory, and one file of each subdirectory
+	wholeTree                       // all files below that directory
 )
 
 // A fileSearch looks for files in the manifests of a repository. It belongs to one request.
 type fileSearch struct {
-	*front
+	*frontHandler
 	repo  meta.RepoName
 	name  string
-	scope scope
+	scope searchScope
 	// need returns an error unless the repository has a manifest.
 	need func(d digest.Digest) error
 	// seen has the results of the manifests that were read, because the revisions of a tag share most parts.
@@ -34,11 +34,13 @@ type fileSearch struct {
 }
 
 // search returns a search that asks the other nodes and the upstream for missing manifests.
-func (h *front) search(w http.ResponseWriter, r *http.Request, repo meta.RepoName, name string, s scope) fileSearch {
+func (h *frontHandler) search(
+	w http.ResponseWriter, r *http.Request, repo meta.RepoName, name string, s searchScope,
+) fileSearch {
 	need := func(d digest.Digest) error {
 		_, _, err := h.lookUp(w, r, target{kind: kindManifest, repo: repo, ref: d.String(), digest: d}, true)
 		if err == nil {
-			h.pulled(repo, d)
+			h.notifyPulled(repo, d)
 		}
 		return err
 	}
@@ -52,17 +54,17 @@ type searchStep struct {
 	part     bool // of a split directory; it has only files
 }
 
-// in searches the manifest top, and the manifests below it if it is an index.
-func (s fileSearch) in(top digest.Digest) (fileset.Set, error) {
-	return s.from(searchStep{digest: top})
+// searchManifest searches the manifest top, and the manifests below it if it is an index.
+func (s fileSearch) searchManifest(top digest.Digest) (fileset.Set, error) {
+	return s.searchFrom(searchStep{digest: top})
 }
 
-func (s fileSearch) from(first searchStep) (fileset.Set, error) {
+func (s fileSearch) searchFrom(first searchStep) (fileset.Set, error) {
 	var found []fileset.Set
 	queue := []searchStep{first}
 	for i := 0; i < len(queue); i++ {
 		if i > fileset.PartsMax {
-			return nil, &fault{status: http.StatusNotImplemented, message: fileset.ErrTooManyParts.Error()}
+			return nil, &httpError{status: http.StatusNotImplemented, message: fileset.ErrTooManyParts.Error()}
 		}
 		in, err := s.open(queue[i])
 		if err != nil {
@@ -74,13 +76,14 @@ func (s fileSearch) from(first searchStep) (fileset.Set, error) {
 		}
 		found = append(found, files)
 		if !queue[i].part {
-			queue = append(queue, s.below(in)...)
+			queue = append(queue, s.childSteps(in)...)
 		}
 	}
 	return fileset.Join(found...), nil
 }
 
-// each calls visit for the results of [fileSearch.in]. Of a split directory, only one part is in memory at a time.
+// each calls visit for the results of [fileSearch.searchManifest]. Of a split directory, only one part is in memory at
+// a time.
 func (s fileSearch) each(top digest.Digest, visit func(fileset.File) error) error {
 	steps := []searchStep{{digest: top}}
 	in, err := s.open(steps[0])
@@ -88,13 +91,13 @@ func (s fileSearch) each(top digest.Digest, visit func(fileset.File) error) erro
 		return err
 	}
 	if in.parts != nil {
-		steps = s.below(in)
+		steps = s.childSteps(in)
 	}
 	for _, step := range steps {
 		if len(steps) > 1 {
 			clear(s.seen)
 		}
-		files, err := s.from(step)
+		files, err := s.searchFrom(step)
 		for i := 0; i < len(files) && err == nil; i++ {
 			err = visit(files[i])
 		}
@@ -106,23 +109,23 @@ func (s fileSearch) each(top digest.Digest, visit func(fileset.File) error) erro
 }
 
 // open returns the content of a manifest. The content of a missing platform is empty.
-func (s fileSearch) open(step searchStep) (*content, error) {
+func (s fileSearch) open(step searchStep) (*fileIndex, error) {
 	err := s.need(step.digest)
 	switch {
 	case err == nil:
-		return s.contents.of(s.meta, s.repo, step.digest)
+		return s.fileIndexes.get(s.meta, s.repo, step.digest)
 	case translate(target{kind: kindManifest}, err).status != http.StatusNotFound:
 		return nil, err
 	case step.optional:
-		return &content{}, nil
+		return &fileIndex{}, nil
 	}
-	return nil, &fault{ // I15
+	return nil, &httpError{ // I15
 		status: http.StatusServiceUnavailable, code: codeUnavailable, message: fileset.MissingPart(step.digest).Error(),
 	}
 }
 
-// below returns the entries of an index that can have results.
-func (s fileSearch) below(in *content) (steps []searchStep) {
+// childSteps returns the entries of an index that can have results.
+func (s fileSearch) childSteps(in *fileIndex) (steps []searchStep) {
 	entries := in.entries
 	switch {
 	case in.parts == nil:

@@ -26,22 +26,22 @@ const (
 	typeHTML = "text/html; charset=utf-8"
 )
 
-// A heldOpener is a [Blobs] with blobs on other nodes.
-type heldOpener interface {
+// A peerBlobOpener is a [Blobs] with blobs on other nodes.
+type peerBlobOpener interface {
 	// OpenHeld opens a blob on the disk of any node. The first read is expected at off.
 	OpenHeld(ctx context.Context, d digest.Digest, off int64) (io.ReadSeekCloser, error)
 }
 
-// An arriving blob gives bytes to its reader before their digest was compared, unless the reader waits first. Every
+// An unverifiedBlob gives bytes to its reader before their digest was compared, unless the reader waits first. Every
 // such result of [Blobs] or [Origins] must implement it.
-type arriving interface{ AwaitVerified() error }
+type unverifiedBlob interface{ AwaitVerified() error }
 
 // sendFile serves a file or one range of it. Firmware checks no digests, so it sends only bytes of a verified blob
 // (I6). It never redirects, because UEFI does not follow.
-func (h *front) sendFile(w http.ResponseWriter, r *http.Request, q *fileRequest, f fileset.File) error {
+func (h *frontHandler) sendFile(w http.ResponseWriter, r *http.Request, q *fileRequest, f fileset.File) error {
 	b, err := h.confirmedBlob(w, r, q.repo, f.Digest)
 	if errors.Is(err, meta.ErrNotFound) {
-		return &fault{
+		return &httpError{
 			status:  http.StatusNotFound,
 			message: q.at.Image() + " names the file " + f.Name + ", but lacks its bytes; upload the file again",
 		}
@@ -49,9 +49,9 @@ func (h *front) sendFile(w http.ResponseWriter, r *http.Request, q *fileRequest,
 	if err != nil {
 		return err
 	}
-	h.pulled(q.repo, b.Digest)
+	h.notifyPulled(q.repo, b.Digest)
 	repo := h.repository(q.repo, q.caller.Name)
-	if b.Remote && r.Method == http.MethodGet && repo.passedOn(w, r) {
+	if b.Remote && r.Method == http.MethodGet && repo.tryForward(w, r) {
 		return nil
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
@@ -65,7 +65,7 @@ func (h *front) sendFile(w http.ResponseWriter, r *http.Request, q *fileRequest,
 	h.countFile(r, q)
 	typeHeaders(w.Header(), r, f)
 	h.cacheHeaders(w.Header(), q, f)
-	http.ServeContent(tls.BulkWriter(w, r), r, "", f.Created, repo.logged(ctx, b, body))
+	http.ServeContent(tls.BulkWriter(w, r), r, "", f.Created, repo.logReadErrors(ctx, b, body))
 	return nil
 }
 
@@ -93,15 +93,15 @@ func (r repository) openFile(req *http.Request, b meta.Blob, giveUp func(error))
 				return nil, bytesMissing(b.Digest, err)
 			}
 		}
-		return unclosed{io.NewSectionReader(bytes.NewReader(nil), 0, b.Size)}, nil
+		return nopSeekCloser{io.NewSectionReader(bytes.NewReader(nil), 0, b.Size)}, nil
 	case b.Size <= smallBytes && !b.Remote: // Read compares the digest each time
 		buf := make([]byte, b.Size+1)
 		if err := r.blobs.Read(req.Context(), b.Digest, b.Size, buf); err != nil {
 			return nil, bytesMissing(b.Digest, err)
 		}
-		return unclosed{bytes.NewReader(buf[:b.Size])}, nil
+		return nopSeekCloser{bytes.NewReader(buf[:b.Size])}, nil
 	}
-	late := stillComing()
+	late := fetchInProgress()
 	timer := time.AfterFunc(beginMax, func() { giveUp(late) })
 	f, err := r.openSized(req, b, func() (io.ReadSeekCloser, error) { return r.openVerified(req, b) })
 	if timer.Stop() {
@@ -115,7 +115,7 @@ func (r repository) openFile(req *http.Request, b meta.Blob, giveUp func(error))
 
 // openVerified opens b, and waits until no byte of it is unverified.
 func (r repository) openVerified(req *http.Request, b meta.Blob) (f io.ReadSeekCloser, err error) {
-	if held, is := r.blobs.(heldOpener); is && !b.Remote {
+	if held, is := r.blobs.(peerBlobOpener); is && !b.Remote {
 		first, _ := firstRange(req)
 		if f, err = held.OpenHeld(req.Context(), b.Digest, max(0, min(first, b.Size-1))); err != nil {
 			return nil, bytesMissing(b.Digest, err)
@@ -123,7 +123,7 @@ func (r repository) openVerified(req *http.Request, b meta.Blob) (f io.ReadSeekC
 	} else if f, err = r.openFor(req, b); err != nil {
 		return nil, err
 	}
-	coming, is := f.(arriving)
+	coming, is := f.(unverifiedBlob)
 	if !is {
 		return r.ifStored(b, f)
 	}
@@ -134,7 +134,7 @@ func (r repository) openVerified(req *http.Request, b meta.Blob) (f io.ReadSeekC
 	if errors.Is(err, blobstore.ErrFull) || errors.Is(err, context.Canceled) || errors.As(err, new(*remote.Error)) {
 		return nil, err
 	}
-	return nil, &fault{
+	return nil, &httpError{
 		status: http.StatusServiceUnavailable, code: codeUnavailable, cause: err,
 		message: "the upstream registry sent the file incomplete or with wrong bytes, so nothing of it is served; try again",
 	}
@@ -149,23 +149,23 @@ func (r repository) ifStored(b meta.Blob, f io.ReadSeekCloser) (io.ReadSeekClose
 		return f, nil
 	}
 	_ = f.Close() // nothing was written
-	return nil, stillComing()
+	return nil, fetchInProgress()
 }
 
-// stillComing returns the fault for a file that has not arrived yet.
-func stillComing() *fault {
-	return &fault{
+// fetchInProgress returns the httpError for a file that has not arrived yet.
+func fetchInProgress() *httpError {
+	return &httpError{
 		status: http.StatusServiceUnavailable, code: codeUnavailable,
 		message: "the file is still being fetched, and is sent only when it is complete and verified; try again, " +
 			"or run skerry import before machines need it",
 	}
 }
 
-// unclosed is a blob in memory.
-type unclosed struct{ io.ReadSeeker }
+// nopSeekCloser is a blob in memory.
+type nopSeekCloser struct{ io.ReadSeeker }
 
 // Close implements [io.Closer].
-func (unclosed) Close() error { return nil }
+func (nopSeekCloser) Close() error { return nil }
 
 // typeHeaders sets the headers that tell a client what to do with a file.
 func typeHeaders(head http.Header, r *http.Request, f fileset.File) {
@@ -193,7 +193,7 @@ func typeHeaders(head http.Header, r *http.Request, f fileset.File) {
 }
 
 // cacheHeaders sets the headers that tell caches how long they may keep a file.
-func (h *front) cacheHeaders(head http.Header, q *fileRequest, f fileset.File) {
+func (h *frontHandler) cacheHeaders(head http.Header, q *fileRequest, f fileset.File) {
 	head.Set("Etag", `"`+f.Digest.String()+`"`)
 	keep := "no-cache"
 	if q.digest != "" {

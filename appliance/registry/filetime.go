@@ -33,7 +33,7 @@ func (s fileSearch) lastModified(q *fileRequest, f fileset.File) (time.Time, err
 	}
 	var last fileset.File // as the tag has served it
 	for _, e := range slices.Backward(events[served:]) {
-		files, err := s.in(e.Digest)
+		files, err := s.searchManifest(e.Digest)
 		if err != nil { // the revision is gone, and may have had other bytes with the same time
 			last = fileset.File{Created: latest(last.Created, f.Created)}
 		} else if len(files) > 0 {

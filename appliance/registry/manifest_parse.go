@@ -13,11 +13,11 @@ type Manifest = manifest.References
 
 // parse returns the references of a manifest that is pushed. Errors wrap [ErrManifest]. An unclear manifest is refused
 // only if it is new, so that an image that is stored can still be tagged and copied.
-func (r repository) parse(ctx context.Context, p push) (Manifest, error) {
+func (r repository) parse(ctx context.Context, p manifestPush) (Manifest, error) {
 	m, err := manifest.Parse(p.mediaType, p.payload)
 	if errors.Is(err, manifest.ErrUnclear) {
 		_, _, absent := r.meta.StatManifest(r.name, p.digest)
-		if absent == nil || ctx.Value(ownKey{}) != nil { // the registry itself pushes only what it has
+		if absent == nil || ctx.Value(internalRequestKey{}) != nil { // the registry itself pushes only what it has
 			err = nil
 		}
 	}

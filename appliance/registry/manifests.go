@@ -15,7 +15,7 @@ import (
 
 // getManifest serves a manifest as it was pushed. It ignores the header Accept, which the specification allows, because
 // the client can read the media type.
-func (h *front) getManifest(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) getManifest(w http.ResponseWriter, r *http.Request, t target) error {
 	actor, err := h.allow(w, r, Access{t.repo, Pull})
 	if err != nil {
 		return err
@@ -24,7 +24,7 @@ func (h *front) getManifest(w http.ResponseWriter, r *http.Request, t target) er
 	if err != nil {
 		return err
 	}
-	h.pulled(t.repo, m.Digest)
+	h.notifyPulled(t.repo, m.Digest)
 	if pulls(r) {
 		h.meta.Pulled(t.repo, t.tag, m.Digest)
 		if h.notePull != nil {
@@ -51,7 +51,7 @@ func (h *front) getManifest(w http.ResponseWriter, r *http.Request, t target) er
 }
 
 // lookUp is findManifest for a client. It asks the other nodes and the upstream where that is necessary.
-func (h *front) lookUp(
+func (h *frontHandler) lookUp(
 	w http.ResponseWriter, r *http.Request, t target, stat bool,
 ) (m meta.Manifest, size int64, err error) {
 	if t.digest == "" {
@@ -61,7 +61,7 @@ func (h *front) lookUp(
 		h.refresh(w, r, t)
 	}
 	m, size, err = h.findManifest(t, stat)
-	if t.digest != "" && h.missed(err) {
+	if t.digest != "" && h.needsConfirmation(err) {
 		if err := h.confirm(w, r); err != nil {
 			return meta.Manifest{}, 0, err
 		}
@@ -69,7 +69,7 @@ func (h *front) lookUp(
 	}
 	if err != nil {
 		var here bool
-		if here, err = h.imported(r, t, err); here {
+		if here, err = h.tryImport(r, t, err); here {
 			m, size, err = h.findManifest(t, stat)
 		}
 	}
@@ -77,7 +77,7 @@ func (h *front) lookUp(
 }
 
 // findManifest reads the manifest that t names, in one transaction. With stat it does not read the payload.
-func (h *front) findManifest(t target, stat bool) (m meta.Manifest, size int64, err error) {
+func (h *frontHandler) findManifest(t target, stat bool) (m meta.Manifest, size int64, err error) {
 	switch {
 	case t.tag == "" && t.digest == "":
 		return m, 0, unknown(t) // the reference is neither a tag nor a digest, so it cannot exist
@@ -94,7 +94,7 @@ func (h *front) findManifest(t target, stat bool) (m meta.Manifest, size int64, 
 }
 
 // putManifest stores a manifest by tag, by digest, or by digest with tags.
-func (h *front) putManifest(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) putManifest(w http.ResponseWriter, r *http.Request, t target) error {
 	actor, err := h.allowPush(w, r, t.repo)
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (h *front) putManifest(w http.ResponseWriter, r *http.Request, t target) er
 	if t.tag == "" && t.digest == "" {
 		return tagInvalid(t.ref)
 	}
-	p := push{mediaType: r.Header.Get("Content-Type")}
+	p := manifestPush{mediaType: r.Header.Get("Content-Type")}
 	asked, err := tagParams(r.URL)
 	if err != nil {
 		return err
@@ -114,7 +114,7 @@ func (h *front) putManifest(w http.ResponseWriter, r *http.Request, t target) er
 	if size < 0 {
 		size = h.manifestMax
 	}
-	leave, err := h.manifestRoom.enter(r.Context(), min(size, h.manifestMax))
+	leave, err := h.manifestLimiter.acquire(r.Context(), min(size, h.manifestMax))
 	if err != nil {
 		return err
 	}
@@ -150,7 +150,9 @@ func (h *front) putManifest(w http.ResponseWriter, r *http.Request, t target) er
 }
 
 // checkTags returns an error if a push must not set its tags. Otherwise it returns the condition of the push.
-func (h *front) checkTags(w http.ResponseWriter, r *http.Request, repo meta.RepoName, p push) (*digest.Digest, error) {
+func (h *frontHandler) checkTags(
+	w http.ResponseWriter, r *http.Request, repo meta.RepoName, p manifestPush,
+) (*digest.Digest, error) {
 	if err := h.checkPartTags(r, p); err != nil {
 		return nil, err
 	}
@@ -159,7 +161,7 @@ func (h *front) checkTags(w http.ResponseWriter, r *http.Request, repo meta.Repo
 			return nil, err
 		}
 	}
-	return h.condition(w, r, repo, p.tags...)
+	return h.checkPreconditions(w, r, repo, p.tags...)
 }
 
 // tagParams returns the tag parameters of a request. There may be none.
@@ -169,7 +171,7 @@ func tagParams(u *url.URL) ([]string, error) {
 	}
 	tags := u.Query()["tag"]
 	if len(tags) > tagsMax {
-		return nil, &fault{
+		return nil, &httpError{
 			status: http.StatusRequestURITooLong, code: codeUnsupported,
 			message: "too many tags in one push; the limit of this registry is " + strconv.Itoa(tagsMax),
 		}
@@ -178,7 +180,7 @@ func tagParams(u *url.URL) ([]string, error) {
 }
 
 // readManifest reads the request body, which must not be larger than manifestMax.
-func (h *front) readManifest(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+func (h *frontHandler) readManifest(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if r.ContentLength > h.manifestMax {
 		return nil, &http.MaxBytesError{Limit: h.manifestMax}
 	}
@@ -186,7 +188,7 @@ func (h *front) readManifest(w http.ResponseWriter, r *http.Request) ([]byte, er
 	if r.ContentLength > 0 {
 		buf.Grow(int(r.ContentLength) + bytes.MinRead) // ReadFrom needs the extra room to find the end
 	}
-	n, err := buf.ReadFrom(io.LimitReader(watch(w, r), h.manifestMax+1))
+	n, err := buf.ReadFrom(io.LimitReader(newDeadlineBody(w, r), h.manifestMax+1))
 	h.metrics.manifestReceived.Add(float64(n))
 	if err != nil {
 		return nil, err
@@ -204,7 +206,7 @@ func digestOf(want digest.Digest, payload []byte) (digest.Digest, error) {
 	}
 	got := want.Algorithm().FromBytes(payload)
 	if got != want {
-		return "", &fault{
+		return "", &httpError{
 			status: http.StatusBadRequest, code: codeDigestInvalid,
 			message: "the manifest does not have the digest it was pushed under",
 			detail:  map[string]digest.Digest{"want": want, "got": got},

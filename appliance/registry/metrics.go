@@ -22,7 +22,7 @@ type Metrics struct {
 	readBehind prometheus.Counter
 	readStale  prometheus.Counter
 
-	byRoute [kinds][methodCount]*series // nil if a route does not support the method
+	byRoute [kinds][methodCount]*routeMetrics // nil if a route does not support the method
 
 	manifestPulled, manifestPushed, manifestDeleted, tagDeleted,
 	blobPulled, blobPushed, blobMounted, blobDeleted prometheus.Counter // of operations
@@ -30,8 +30,8 @@ type Metrics struct {
 	manifestSent, blobSent, somethingSent prometheus.Counter // of sent
 }
 
-// A series has the metrics of one method of one route.
-type series struct {
+// A routeMetrics has the metrics of one method of one route.
+type routeMetrics struct {
 	classes  [4]prometheus.Counter // 2xx to 5xx
 	duration prometheus.Observer
 }
@@ -68,7 +68,7 @@ func methodOf(name string) int {
 }
 
 // route returns the name of a kind of path in metrics.
-func (k kind) route() string {
+func (k targetKind) route() string {
 	return [kinds]string{
 		"other", "ping", "catalog", "tags", "manifest", "blob", "uploads", "upload", "referrers", "file",
 	}[k]
@@ -98,7 +98,7 @@ func NewMetrics() *Metrics {
 		}),
 	}
 	for i := range kinds {
-		k := kind(i)
+		k := targetKind(i)
 		for _, name := range append(strings.Split(methods(k), ", "), "OTHER") {
 			if method := methodOf(name); method != methodOther || name == "OTHER" {
 				m.byRoute[k][method] = m.series(k, name)
@@ -115,8 +115,8 @@ func counters(name, help string, labels ...string) *prometheus.CounterVec {
 }
 
 // series returns the metrics of a method of a route.
-func (m *Metrics) series(k kind, method string) *series {
-	s := &series{duration: m.durations.WithLabelValues(k.route(), method)}
+func (m *Metrics) series(k targetKind, method string) *routeMetrics {
+	s := &routeMetrics{duration: m.durations.WithLabelValues(k.route(), method)}
 	for i, class := range []string{"2xx", "3xx", "4xx", "5xx"} {
 		s.classes[i] = m.requests.WithLabelValues(k.route(), method, class)
 	}
@@ -160,7 +160,7 @@ func (m *Metrics) begin(w http.ResponseWriter) *recorder {
 }
 
 // end counts a request that was answered through rec. Afterwards rec must not be used any more.
-func (m *Metrics) end(rec *recorder, r *http.Request, k kind) {
+func (m *Metrics) end(rec *recorder, r *http.Request, k targetKind) {
 	method := methodOf(r.Method)
 	s := m.byRoute[k][method]
 	if s == nil {
@@ -179,7 +179,7 @@ func (m *Metrics) end(rec *recorder, r *http.Request, k kind) {
 }
 
 // countSent adds the bytes of an answer.
-func (m *Metrics) countSent(k kind, n int64) {
+func (m *Metrics) countSent(k targetKind, n int64) {
 	to := m.somethingSent
 	switch k {
 	case kindManifest:
@@ -192,7 +192,7 @@ func (m *Metrics) countSent(k kind, n int64) {
 }
 
 // countPull counts a successful GET of a manifest or a blob.
-func (m *Metrics) countPull(k kind) {
+func (m *Metrics) countPull(k targetKind) {
 	switch k {
 	case kindManifest:
 		m.manifestPulled.Inc()

@@ -48,9 +48,9 @@ type Origins interface {
 var ErrUnlisted = errors.New("the referrers are not cached, and the upstream did not list them")
 
 // refreshReferrers updates the referrers of a cached manifest. If that fails, it adds a warning to the response, and
-// may return a fault. The fault is always temporary, because clients take other statuses for a registry without the
+// may return an httpError. That is always temporary, because clients take other statuses for a registry without the
 // referrers API.
-func (h *front) refreshReferrers(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) refreshReferrers(w http.ResponseWriter, r *http.Request, t target) error {
 	err := h.origins.Refer(r, t.repo, t.digest)
 	if err != nil {
 		h.warnStale(w)
@@ -58,7 +58,7 @@ func (h *front) refreshReferrers(w http.ResponseWriter, r *http.Request, t targe
 	if !errors.Is(err, ErrUnlisted) {
 		return nil
 	}
-	f := &fault{status: http.StatusServiceUnavailable, code: codeUnavailable, message: ErrUnlisted.Error(), cause: err}
+	f := &httpError{status: http.StatusServiceUnavailable, code: codeUnavailable, message: ErrUnlisted.Error(), cause: err}
 	if said, is := errors.AsType[*remote.Error](err); is {
 		f.message += ": " + said.Error()
 		if said.Status == http.StatusTooManyRequests {
@@ -68,16 +68,16 @@ func (h *front) refreshReferrers(w http.ResponseWriter, r *http.Request, t targe
 	return f
 }
 
-// pulled calls [Origins.Pulled], if there are origins.
-func (n *namespace) pulled(repo meta.RepoName, d digest.Digest) {
+// notifyPulled calls [Origins.Pulled], if there are origins.
+func (n *namespace) notifyPulled(repo meta.RepoName, d digest.Digest) {
 	if n.origins != nil {
 		n.origins.Pulled(repo, d)
 	}
 }
 
-// imported tries to import a manifest that was not found. It returns true if the lookup must be repeated. Otherwise it
+// tryImport tries to import a manifest that was not found. It returns true if the lookup must be repeated. Otherwise it
 // returns the error to answer with.
-func (n *namespace) imported(r *http.Request, t target, missing error) (bool, error) {
+func (n *namespace) tryImport(r *http.Request, t target, missing error) (bool, error) {
 	absent := errors.Is(missing, meta.ErrNotFound) || errors.Is(missing, meta.ErrRepositoryUnknown)
 	if n.origins == nil || !absent || t.tag == "" && t.digest == "" {
 		return false, missing
@@ -87,7 +87,7 @@ func (n *namespace) imported(r *http.Request, t target, missing error) (bool, er
 	case errors.Is(err, meta.ErrNotFound):
 		return false, missing
 	case errors.Is(err, meta.ErrUnavailable):
-		return false, &fault{
+		return false, &httpError{
 			status: http.StatusServiceUnavailable, code: codeUnavailable, cause: err,
 			message: "the image is not on this node, and none is fetched while the nodes of this registry cannot agree " +
 				"(no quorum, or a new leader is being elected); try again",
@@ -97,7 +97,7 @@ func (n *namespace) imported(r *http.Request, t target, missing error) (bool, er
 }
 
 // refresh updates a tag from the upstream. If that fails, it adds a warning to the answer.
-func (h *front) refresh(w http.ResponseWriter, r *http.Request, t target) {
+func (h *frontHandler) refresh(w http.ResponseWriter, r *http.Request, t target) {
 	if h.origins == nil {
 		return
 	}
@@ -122,13 +122,13 @@ func immutableWarning(rule meta.TagRule) string {
 }
 
 // warnStale adds the warning that an answer may be stale.
-func (h *front) warnStale(w http.ResponseWriter) {
+func (h *frontHandler) warnStale(w http.ResponseWriter) {
 	w.Header()["Warning"] = valueUnasked
 	h.metrics.readStale.Inc()
 }
 
 // tags returns up to n tags after last. For a cached repository they come from the upstream, if it answers.
-func (h *front) tags(w http.ResponseWriter, r *http.Request, repo meta.RepoName, last string, n int) (
+func (h *frontHandler) tags(w http.ResponseWriter, r *http.Request, repo meta.RepoName, last string, n int) (
 	tags []meta.Tag, more bool, err error,
 ) {
 	var unasked error
@@ -168,9 +168,9 @@ var valueUnasked = []string{`110 skerry "Response is Stale: its upstream was not
 //nolint:gochecknoglobals // Go has no constant slices
 var valueUnconfirmed = []string{`110 skerry "Response is Stale: the upstream did not confirm that the tag is absent"`}
 
-// passedOn forwards a request for a remote blob to the node that fetches for the repository. It returns false if this
+// tryForward forwards a request for a remote blob to the node that fetches for the repository. It returns false if this
 // node must answer, because it is that node or because that node cannot be reached.
-func (r repository) passedOn(w http.ResponseWriter, req *http.Request) bool {
+func (r repository) tryForward(w http.ResponseWriter, req *http.Request) bool {
 	if r.cluster == nil || r.origins == nil {
 		return false
 	}
@@ -204,9 +204,10 @@ func (r repository) openFor(req *http.Request, b meta.Blob) (io.ReadSeekCloser, 
 	return r.origins.Blob(req, r.name, b)
 }
 
-// foreignFault returns the fault for an error of another registry. Clients show its message if the status is below 500.
-func foreignFault(t target, e *remote.Error) *fault {
-	f := &fault{message: e.Error(), cause: e}
+// foreignError returns the httpError for an error of another registry. Clients show its message if the status is below
+// 500.
+func foreignError(t target, e *remote.Error) *httpError {
+	f := &httpError{message: e.Error(), cause: e}
 	if errors.Is(e, remote.ErrBlocked) {
 		f.status = http.StatusForbidden
 		f.code = codeDenied

@@ -11,20 +11,20 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A kind is the kind of object that a path names.
-type kind uint8
+// A targetKind is the kind of object that a path names.
+type targetKind uint8
 
 const (
-	kindUnknown   kind = iota // a path that the front does not serve
-	kindBase                  // /v2/
-	kindCatalog               // /v2/_catalog
-	kindTags                  // /v2/<name>/tags/list
-	kindManifest              // /v2/<name>/manifests/<reference>
-	kindBlob                  // /v2/<name>/blobs/<digest>
-	kindUploads               // /v2/<name>/blobs/uploads/
-	kindUpload                // /v2/<name>/blobs/uploads/<id>
-	kindReferrers             // /v2/<name>/referrers/<digest>
-	kindFile                  // /files/<name>:<tag>/<path>; only in metrics
+	kindUnknown   targetKind = iota // a path that the front does not serve
+	kindBase                        // /v2/
+	kindCatalog                     // /v2/_catalog
+	kindTags                        // /v2/<name>/tags/list
+	kindManifest                    // /v2/<name>/manifests/<reference>
+	kindBlob                        // /v2/<name>/blobs/<digest>
+	kindUploads                     // /v2/<name>/blobs/uploads/
+	kindUpload                      // /v2/<name>/blobs/uploads/<id>
+	kindReferrers                   // /v2/<name>/referrers/<digest>
+	kindFile                        // /files/<name>:<tag>/<path>; only in metrics
 )
 
 // kinds is the number of kinds.
@@ -32,7 +32,7 @@ const kinds = int(kindFile) + 1
 
 // A target is a parsed path. All of its fields are valid, and no other code sees the URL.
 type target struct {
-	kind   kind
+	kind   targetKind
 	repo   meta.RepoName
 	ref    string        // of a manifest: the reference in the request, a tag or a digest
 	tag    meta.Tag      // of a manifest; empty if ref is not a tag
@@ -64,8 +64,8 @@ func Reference(u *url.URL) (tag meta.Tag, ok bool) {
 // For example, /v2/a/blobs/uploads/manifests/x is tag x of a/blobs/uploads. References, digests and IDs contain no
 // slash, so the last two or three elements decide.
 //
-// An error is a *fault about the name or the digest. A reference that is neither a tag nor a digest is no error here,
-// because reading it gives 404, and writing it gives 400.
+// An error is an *httpError about the name or the digest. A reference that is neither a tag nor a digest is no error
+// here, because reading it gives 404, and writing it gives 400.
 func parsePath(u *url.URL) (target, error) {
 	t, err := parseRoute(u)
 	if err == nil && t.kind == kindUnknown && !isClean(u.Path) {

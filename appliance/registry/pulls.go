@@ -6,18 +6,18 @@ import (
 	"slices"
 )
 
-// ownKey is the key of a context value that marks requests of the registry itself.
-type ownKey struct{}
+// internalRequestKey is the key of a context value that marks requests of the registry itself.
+type internalRequestKey struct{}
 
 // Own returns a handler for requests that the registry sends to itself. They do not count as pulls. A DELETE
 // takes no parts along, because the sender has a plan for those.
 func Own(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), ownKey{}, true)))
+		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), internalRequestKey{}, true)))
 	})
 }
 
-func isOwn(r *http.Request) bool { return r.Context().Value(ownKey{}) != nil }
+func isOwn(r *http.Request) bool { return r.Context().Value(internalRequestKey{}) != nil }
 
 // pullsManifest reports whether a request for a manifest must be recorded if pulls are. Unlike in [pulls], no header of
 // the client prevents that.

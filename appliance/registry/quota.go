@@ -9,10 +9,10 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// quotaFault returns the fault for a push that a quota does not allow. Clients show the message and do not try again,
-// because the code is DENIED.
-func quotaFault(e *meta.QuotaError) *fault {
-	return &fault{
+// quotaError returns the httpError for a push that a quota does not allow. Clients show the message and do not try
+// again, because the code is DENIED.
+func quotaError(e *meta.QuotaError) *httpError {
+	return &httpError{
 		status: http.StatusForbidden, code: codeDenied, message: e.Error(),
 		detail: map[string]any{
 			"quota": e.Quota, "limits": e.Limits, "used": e.Used, "asked": e.Asked, "allowed": e.Allowed,
@@ -20,15 +20,15 @@ func quotaFault(e *meta.QuotaError) *fault {
 	}
 }
 
-// unlimited reports whether quotas do not apply to the actor. They stop no rollout, whichever way it arrives. They also
-// reject no image that OpenShift's registry had accepted before a migration.
-func (r repository) unlimited() bool {
+// exemptFromQuotas reports whether quotas do not apply to the actor. They stop no rollout, whichever way it arrives.
+// They also reject no image that OpenShift's registry had accepted before a migration.
+func (r repository) exemptFromQuotas() bool {
 	return auth.FromRolloutDisk(r.actor) || auth.FromStreamsLoad(r.actor)
 }
 
 // roomFor is [meta.DB.RoomFor] for the actor.
 func (r repository) roomFor(d digest.Digest) error {
-	if r.unlimited() {
+	if r.exemptFromQuotas() {
 		return nil
 	}
 	return r.meta.RoomFor(r.name, d)

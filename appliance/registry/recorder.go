@@ -38,14 +38,14 @@ func (r *recorder) WriteHeader(status int) {
 // Write implements http.ResponseWriter.
 func (r *recorder) Write(p []byte) (int, error) {
 	n, err := r.ResponseWriter.Write(p)
-	r.wrote(int64(n))
+	r.addSent(int64(n))
 	return n, err
 }
 
 // WriteString implements io.StringWriter.
 func (r *recorder) WriteString(s string) (int, error) {
 	n, err := io.WriteString(r.ResponseWriter, s)
-	r.wrote(int64(n))
+	r.addSent(int64(n))
 	return n, err
 }
 
@@ -56,7 +56,7 @@ func (r *recorder) ReadFrom(src io.Reader) (n int64, err error) {
 	} else {
 		n, err = io.Copy(r.ResponseWriter, src)
 	}
-	r.wrote(n)
+	r.addSent(n)
 	return n, err
 }
 
@@ -66,8 +66,8 @@ func (r *recorder) Flush() { _ = http.NewResponseController(r.ResponseWriter).Fl
 // Unwrap lets http.ResponseController use the original writer.
 func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
-// wrote adds n bytes to the length of the answer.
-func (r *recorder) wrote(n int64) {
+// addSent adds n bytes to the length of the answer.
+func (r *recorder) addSent(n int64) {
 	if r.status == 0 {
 		r.status = http.StatusOK
 	}

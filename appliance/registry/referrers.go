@@ -13,7 +13,7 @@ import (
 // getReferrers answers with an index of the manifests whose subject is t.digest. It never answers 404, because clients
 // would then use the fallback tag. Manifests that a client listed under that tag were pushed here, too, so they are
 // found.
-func (h *front) getReferrers(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) getReferrers(w http.ResponseWriter, r *http.Request, t target) error {
 	if _, err := h.allow(w, r, Access{t.repo, Pull}); err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (h *front) getReferrers(w http.ResponseWriter, r *http.Request, t target) e
 
 // referrersPage returns the index with one page of referrers. A page has at least one, and is limited by number and by
 // size. If there are more, next is the last one of the page.
-func (h *front) referrersPage(t target, artifactType string, last digest.Digest) (
+func (h *frontHandler) referrersPage(t target, artifactType string, last digest.Digest) (
 	body []byte, next digest.Digest, err error,
 ) {
 	refs, more, err := h.meta.Referrers(t.repo, t.digest, artifactType, last, pageMax)

@@ -160,26 +160,26 @@ type Config struct {
 	ManifestBytesMax int64
 }
 
-// A front answers requests for /v2/ and /files/. It is immutable.
-type front struct {
+// A frontHandler answers requests for /v2/ and /files/. It is immutable.
+type frontHandler struct {
 	*namespace
-	auth         Authorizer
-	audit        func(*http.Request, Event)
-	auditPulls   bool
-	notePull     func(*http.Request, string, meta.RepoName, meta.Tag, digest.Digest)
-	readOnly     func() bool
-	writeState   func() error
-	majority     func() error
-	mayTag       func(*http.Request, meta.RepoName, []meta.Tag, digest.Digest, []byte) error
-	streams      Streams
-	inUse        func(context.Context) (meta.InUse, error)
-	manifestMax  int64
-	manifestRoom manifestRoom
-	public       func(meta.RepoName) bool
-	contents     *contents
-	readings     lru.Cache[reading, time.Time] // when each was last recorded
-	app          http.Handler                  // of distribution
-	disagree     logLimiter                    // for the warning that the cluster cannot commit changes
+	auth            Authorizer
+	audit           func(*http.Request, Event)
+	auditPulls      bool
+	notePull        func(*http.Request, string, meta.RepoName, meta.Tag, digest.Digest)
+	readOnly        func() bool
+	writeState      func() error
+	majority        func() error
+	mayTag          func(*http.Request, meta.RepoName, []meta.Tag, digest.Digest, []byte) error
+	streams         Streams
+	inUse           func(context.Context) (meta.InUse, error)
+	manifestMax     int64
+	manifestLimiter manifestLimiter
+	public          func(meta.RepoName) bool
+	fileIndexes     *fileIndexCache
+	rangeReaders    lru.Cache[rangeReader, time.Time] // when each was last recorded
+	app             http.Handler                      // of distribution
+	disagree        logLimiter                        // for the warning that the cluster cannot commit changes
 }
 
 // Handler returns the handler for /v2/, /files/ and everything below them. It needs no closing.
@@ -203,28 +203,28 @@ func Handler(ctx context.Context, cfg Config) (http.Handler, error) {
 		return nil, fmt.Errorf("registry: ManifestBytesMax is %d; it must be from 1 to %d",
 			cfg.ManifestBytesMax, manifestBytesMax)
 	}
-	sent := lru.New[sending, *atomic.Int64](sendingsMax)
-	readings := lru.New[reading, time.Time](sendingsMax)
-	h := &front{
+	sent := lru.New[blobDownload, *atomic.Int64](sendingsMax)
+	readings := lru.New[rangeReader, time.Time](sendingsMax)
+	h := &frontHandler{
 		namespace: &namespace{
 			meta: cfg.Meta, blobs: cfg.Blobs, redirect: cfg.Redirect, compare: cfg.Compare, sent: sent, cluster: cfg.Cluster,
 			origins: cfg.Origins, deltas: cfg.Deltas, log: cfg.Log, metrics: cfg.Metrics,
 		},
-		auth:         cfg.Auth,
-		audit:        cfg.Audit,
-		auditPulls:   cfg.AuditPulls,
-		notePull:     cfg.Pulled,
-		readOnly:     cfg.ReadOnly,
-		writeState:   cfg.WriteState,
-		majority:     cfg.Changeable,
-		mayTag:       cfg.MayTag,
-		streams:      cfg.Streams,
-		inUse:        cfg.InUse,
-		manifestMax:  cfg.ManifestBytesMax,
-		manifestRoom: newManifestRoom(),
-		public:       cfg.Public,
-		contents:     newContents(),
-		readings:     readings,
+		auth:            cfg.Auth,
+		audit:           cfg.Audit,
+		auditPulls:      cfg.AuditPulls,
+		notePull:        cfg.Pulled,
+		readOnly:        cfg.ReadOnly,
+		writeState:      cfg.WriteState,
+		majority:        cfg.Changeable,
+		mayTag:          cfg.MayTag,
+		streams:         cfg.Streams,
+		inUse:           cfg.InUse,
+		manifestMax:     cfg.ManifestBytesMax,
+		manifestLimiter: newManifestLimiter(),
+		public:          cfg.Public,
+		fileIndexes:     newFileIndexCache(),
+		rangeReaders:    readings,
 	}
 	var err error
 	if h.app, err = newApp(ctx, h.namespace, cfg.Secret); err != nil {
@@ -257,7 +257,7 @@ const (
 )
 
 // ServeHTTP answers a request and counts it.
-func (h *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (h *frontHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if strings.HasPrefix(r.URL.Path, fileset.Root) {
 		h.serveFiles(w, r)
 		return
@@ -268,11 +268,11 @@ func (h *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = h.applyNSParameter(rec, r, &t)
 	}
-	h.answer(rec, r, t, err)
+	h.respond(rec, r, t, err)
 }
 
-// answer calls the method for a request, and turns an error into an answer.
-func (h *front) answer(w http.ResponseWriter, r *http.Request, t target, err error) {
+// respond calls the method for a request, and turns an error into an answer.
+func (h *frontHandler) respond(w http.ResponseWriter, r *http.Request, t target, err error) {
 	if err == nil && t.kind == kindUnknown {
 		h.app.ServeHTTP(w, r) // without a grant, so that App can do nothing, whatever it makes of the path
 		return
@@ -293,7 +293,7 @@ func (h *front) answer(w http.ResponseWriter, r *http.Request, t target, err err
 		err = h.serve(w, r, t)
 	}
 	if err != nil {
-		err = h.orElsewhere(w, r, t, err)
+		err = h.serveFallback(w, r, t, err)
 	}
 	if err != nil {
 		h.fail(w, r, t, err)
@@ -301,7 +301,7 @@ func (h *front) answer(w http.ResponseWriter, r *http.Request, t target, err err
 }
 
 // serve calls the method for a route.
-func (h *front) serve(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) serve(w http.ResponseWriter, r *http.Request, t target) error {
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
 	if t.kind == kindUpload {
 		if answered, err := h.forwardUpload(w, r, &t); answered || err != nil {
@@ -342,7 +342,7 @@ func (h *front) serve(w http.ResponseWriter, r *http.Request, t target) error {
 }
 
 // serveRest lets distribution delete blobs. It answers 405 for methods that a route does not support.
-func (h *front) serveRest(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) serveRest(w http.ResponseWriter, r *http.Request, t target) error {
 	if t.kind == kindBlob && r.Method == http.MethodDelete {
 		actor, err := h.allowDelete(w, r, t.repo)
 		if err != nil {
@@ -362,14 +362,14 @@ func (h *front) serveRest(w http.ResponseWriter, r *http.Request, t target) erro
 		w.Header()["Content-Length"] = valueZero
 		return nil
 	}
-	return &fault{
+	return &httpError{
 		status: http.StatusMethodNotAllowed, code: codeUnsupported,
 		message: "the path does not support this method; the header Allow has those that it supports",
 	}
 }
 
 // methods returns the methods of a route.
-func methods(k kind) string {
+func methods(k targetKind) string {
 	switch k {
 	case kindManifest:
 		return "DELETE, GET, HEAD, OPTIONS, PUT"
@@ -387,7 +387,7 @@ func methods(k kind) string {
 }
 
 // getBase answers GET /v2/, with which clients check that this is a registry and that their login is valid.
-func (h *front) getBase(w http.ResponseWriter, r *http.Request) error {
+func (h *frontHandler) getBase(w http.ResponseWriter, r *http.Request) error {
 	if h.deltas != nil {
 		h.deltas.Announce(w.Header())
 	}
@@ -405,7 +405,7 @@ func (h *front) getBase(w http.ResponseWriter, r *http.Request) error {
 }
 
 // allow returns the actor if it may do everything in access.
-func (h *front) allow(w http.ResponseWriter, r *http.Request, access ...Access) (actor string, err error) {
+func (h *frontHandler) allow(w http.ResponseWriter, r *http.Request, access ...Access) (actor string, err error) {
 	if h.auth == nil {
 		return anonymous, nil
 	}
@@ -420,7 +420,7 @@ func (h *front) allow(w http.ResponseWriter, r *http.Request, access ...Access) 
 }
 
 // allowPush is allow for a push. It asks for the same access as clients do when they request a token for a push.
-func (h *front) allowPush(w http.ResponseWriter, r *http.Request, repo meta.RepoName) (actor string, err error) {
+func (h *frontHandler) allowPush(w http.ResponseWriter, r *http.Request, repo meta.RepoName) (actor string, err error) {
 	actor, err = h.allow(w, r, Access{repo, Pull}, Access{repo, Push})
 	if err != nil {
 		return "", err
@@ -429,8 +429,8 @@ func (h *front) allowPush(w http.ResponseWriter, r *http.Request, repo meta.Repo
 }
 
 // writable returns an error if the state of the registry forbids writes.
-func (h *front) writable() error {
-	if err := h.changeable(); err != nil {
+func (h *frontHandler) writable() error {
+	if err := h.checkNotReadOnly(); err != nil {
 		return err
 	}
 	if h.writeState == nil {
@@ -439,12 +439,12 @@ func (h *front) writable() error {
 	return h.writeState()
 }
 
-// changeable returns an error if the registry is read-only.
-func (h *front) changeable() error {
+// checkNotReadOnly returns an error if the registry is read-only.
+func (h *frontHandler) checkNotReadOnly() error {
 	if h.readOnly == nil || !h.readOnly() {
 		return nil
 	}
-	return &fault{
+	return &httpError{
 		status: http.StatusMethodNotAllowed, code: codeUnsupported,
 		message: "the registry is read-only: pulls work, but pushes and deletes do not until an administrator turns " +
 			"read-only mode off",
@@ -452,10 +452,12 @@ func (h *front) changeable() error {
 }
 
 // allowDelete is allow for a delete. It ignores writeState, because deletes must be possible on a full disk.
-func (h *front) allowDelete(w http.ResponseWriter, r *http.Request, repo meta.RepoName) (actor string, err error) {
+func (h *frontHandler) allowDelete(
+	w http.ResponseWriter, r *http.Request, repo meta.RepoName,
+) (actor string, err error) {
 	actor, err = h.allow(w, r, Access{repo, Delete})
 	if err != nil {
 		return "", err
 	}
-	return actor, h.changeable()
+	return actor, h.checkNotReadOnly()
 }

@@ -31,13 +31,13 @@ type namespace struct {
 	origins  Origins                                            // nil if there are none
 	deltas   Deltas                                             // nil if all layers are sent whole
 	compare  func(context.Context, digest.Digest)               // Config.Compare
-	sent     lru.Cache[sending, *atomic.Int64]                  // the number of sent bytes
+	sent     lru.Cache[blobDownload, *atomic.Int64]             // the number of sent bytes
 	log      *slog.Logger
 	metrics  *Metrics
 }
 
 // A repository is one repository, used by one actor. The caller must have authorized the actor. Both the front and App
-// use it. Its errors are those of meta and blobstore, and faults.
+// use it. Its errors are those of meta and blobstore, and httpErrors.
 type repository struct {
 	*namespace
 	name  meta.RepoName
@@ -55,8 +55,8 @@ func (n *namespace) repository(name meta.RepoName, actor string) repository {
 // unambiguous.
 func (r repository) uploadScope() string { return string(r.name) + " " + r.actor }
 
-// A push is a manifest to be stored. The digest was computed from the payload.
-type push struct {
+// A manifestPush is a manifest to be stored. The digest was computed from the payload.
+type manifestPush struct {
 	digest    digest.Digest
 	mediaType string
 	payload   []byte
@@ -66,17 +66,17 @@ type push struct {
 
 // push stores a manifest and sets its tags, with one command in the log. The command checks that everything referenced
 // is linked. push returns the parsed manifest.
-func (r repository) push(ctx context.Context, p push) (Manifest, error) {
+func (r repository) push(ctx context.Context, p manifestPush) (Manifest, error) {
 	m, err := r.parse(ctx, p)
 	if err != nil {
 		return m, err
 	}
 	c := meta.PutManifest{
 		Repo: r.name, Digest: p.digest, MediaType: m.MediaType, Payload: p.payload, Tags: p.tags, Actor: r.actor,
-		Blobs: m.Blobs, Manifests: m.Manifests, Unlimited: r.unlimited(), Was: p.was,
+		Blobs: m.Blobs, Manifests: m.Manifests, Unlimited: r.exemptFromQuotas(), Was: p.was,
 		Subject: m.Subject, ArtifactType: m.ArtifactType, Annotations: m.Annotations,
 	}
-	if err := r.sort(ctx, m, &c); err != nil {
+	if err := r.classifyReferences(ctx, m, &c); err != nil {
 		return m, err
 	}
 	err = r.putWhenReplicated(ctx, c.Blobs, func() error { return tagChanged(r.meta.PutManifest(ctx, c)) })
@@ -94,10 +94,10 @@ func (r repository) push(ctx context.Context, p push) (Manifest, error) {
 	return m, nil
 }
 
-// sort decides whether ambiguous references are blobs or manifests, by what the repository has. The metadata checks
-// again when it applies the command. If a blob is unlinked in between, the push fails, and no reference is left
-// dangling.
-func (r repository) sort(ctx context.Context, m Manifest, c *meta.PutManifest) error {
+// classifyReferences decides whether ambiguous references are blobs or manifests, by what the repository has. The
+// metadata checks again when it applies the command. If a blob is unlinked in between, the push fails, and no reference
+// is left dangling.
+func (r repository) classifyReferences(ctx context.Context, m Manifest, c *meta.PutManifest) error {
 	if len(m.Foreign)+len(m.Either) > 0 {
 		if err := r.catchUp(ctx); err != nil { // the content may have been pushed to another node
 			return err
@@ -213,7 +213,7 @@ func (r repository) commit(ctx context.Context, u *blobstore.Upload, d digest.Di
 	if err != nil {
 		return fmt.Errorf("link blob %s@%s: %w", r.name, d, err)
 	}
-	r.linked(d, size)
+	r.announceBlob(d, size)
 	r.metrics.blobPushed.Inc()
 	r.log.DebugContext(ctx, "blob pushed", "repo", r.name, "digest", d, "bytes", size, "actor", r.actor)
 	return nil

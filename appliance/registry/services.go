@@ -44,7 +44,7 @@ func (n *namespace) Repository(ctx context.Context, name reference.Named) (distr
 	if err != nil {
 		return nil, distribution.ErrRepositoryNameInvalid{Name: name.Name(), Reason: err}
 	}
-	return service{n.repository(repo, g.actor), name}, nil
+	return repositoryService{n.repository(repo, g.actor), name}, nil
 }
 
 // Repositories implements distribution.Namespace.
@@ -72,44 +72,46 @@ func (n *namespace) Blobs() distribution.BlobEnumerator { return nil }
 // BlobStatter implements distribution.Namespace. It is never called, because a digest alone gives no permission.
 func (n *namespace) BlobStatter() distribution.BlobStatter { return nil }
 
-// A service implements distribution.Repository.
-type service struct {
+// A repositoryService implements distribution.Repository.
+type repositoryService struct {
 	repository
 	named reference.Named
 }
 
 // Named implements distribution.Repository.
-func (s service) Named() reference.Named { return s.named }
+func (s repositoryService) Named() reference.Named { return s.named }
 
 // Manifests implements distribution.Repository.
-func (s service) Manifests(context.Context, ...distribution.ManifestServiceOption) (
+func (s repositoryService) Manifests(context.Context, ...distribution.ManifestServiceOption) (
 	distribution.ManifestService, error,
 ) {
 	return manifestService{s}, nil
 }
 
 // Blobs implements distribution.Repository.
-func (s service) Blobs(context.Context) distribution.BlobStore { return blobService{s} }
+func (s repositoryService) Blobs(context.Context) distribution.BlobStore { return blobService{s} }
 
 // Tags implements distribution.Repository.
-func (s service) Tags(context.Context) distribution.TagService { return tagService{s} }
+func (s repositoryService) Tags(context.Context) distribution.TagService { return tagService{s} }
 
 // manifest returns the target for a manifest.
-func (s service) manifest(d digest.Digest) target {
+func (s repositoryService) manifest(d digest.Digest) target {
 	return target{kind: kindManifest, repo: s.name, ref: d.String(), digest: d}
 }
 
 // tag returns the target for a tag.
-func (s service) tag(tag string) target {
+func (s repositoryService) tag(tag string) target {
 	t, _ := meta.ParseTag(tag)
 	return target{kind: kindManifest, repo: s.name, ref: tag, tag: t}
 }
 
 // blob returns the target for a blob.
-func (s service) blob(d digest.Digest) target { return target{kind: kindBlob, repo: s.name, digest: d} }
+func (s repositoryService) blob(d digest.Digest) target {
+	return target{kind: kindBlob, repo: s.name, digest: d}
+}
 
 // A manifestService implements distribution.ManifestService.
-type manifestService struct{ service }
+type manifestService struct{ repositoryService }
 
 // Exists implements distribution.ManifestService.
 func (s manifestService) Exists(_ context.Context, d digest.Digest) (bool, error) {
@@ -138,7 +140,7 @@ func (s manifestService) Put(
 	if err != nil {
 		return "", fmt.Errorf("encode manifest: %w", err)
 	}
-	p := push{digest: digest.FromBytes(payload), mediaType: mediaType, payload: payload}
+	p := manifestPush{digest: digest.FromBytes(payload), mediaType: mediaType, payload: payload}
 	for _, o := range opts {
 		if with, ok := o.(distribution.WithTagOption); ok {
 			tag, err := meta.ParseTag(with.Tag)
@@ -175,7 +177,7 @@ func (s manifestService) Delete(ctx context.Context, d digest.Digest) error {
 }
 
 // A tagService implements distribution.TagService.
-type tagService struct{ service }
+type tagService struct{ repositoryService }
 
 // Get implements distribution.TagService.
 func (s tagService) Get(_ context.Context, tag string) (ocispec.Descriptor, error) {
@@ -238,7 +240,7 @@ func (s tagService) List(_ context.Context, limit int, last string) ([]string, e
 }
 
 // A blobService implements distribution.BlobStore.
-type blobService struct{ service }
+type blobService struct{ repositoryService }
 
 // Stat implements distribution.BlobStore.
 func (s blobService) Stat(_ context.Context, d digest.Digest) (ocispec.Descriptor, error) {
@@ -305,13 +307,13 @@ func (s blobService) Create(ctx context.Context, opts ...distribution.BlobCreate
 		}
 	}
 	u, err := s.blobs.Create(s.uploadScope(), "", -1)
-	return &writer{u, s}, asDistribution(target{kind: kindUploads, repo: s.name}, err)
+	return &blobWriter{u, s}, asDistribution(target{kind: kindUploads, repo: s.name}, err)
 }
 
 // Resume implements distribution.BlobStore.
 func (s blobService) Resume(_ context.Context, id string) (distribution.BlobWriter, error) {
 	u, err := s.blobs.Resume(s.uploadScope(), id)
-	return &writer{u, s}, asDistribution(target{kind: kindUpload, repo: s.name}, err)
+	return &blobWriter{u, s}, asDistribution(target{kind: kindUpload, repo: s.name}, err)
 }
 
 // Delete implements distribution.BlobStore. A blob that an image needs stays until the image is deleted. This is no
@@ -328,14 +330,14 @@ func (s blobService) Delete(ctx context.Context, d digest.Digest) error {
 	return asDistribution(s.blob(d), err)
 }
 
-// A writer implements distribution.BlobWriter for an upload.
-type writer struct {
+// A blobWriter implements distribution.BlobWriter for an upload.
+type blobWriter struct {
 	*blobstore.Upload
 	blobService
 }
 
 // Commit implements distribution.BlobWriter.
-func (w *writer) Commit(ctx context.Context, p ocispec.Descriptor) (ocispec.Descriptor, error) {
+func (w *blobWriter) Commit(ctx context.Context, p ocispec.Descriptor) (ocispec.Descriptor, error) {
 	p.Size = w.Size()
 	err := w.commit(ctx, w.Upload, p.Digest)
 	if errors.Is(err, blobstore.ErrDigest) {
@@ -345,4 +347,4 @@ func (w *writer) Commit(ctx context.Context, p ocispec.Descriptor) (ocispec.Desc
 }
 
 // Cancel implements distribution.BlobWriter.
-func (w *writer) Cancel(context.Context) error { return w.Upload.Cancel() }
+func (w *blobWriter) Cancel(context.Context) error { return w.Upload.Cancel() }

@@ -33,10 +33,10 @@ func stagedLength(r *http.Request) int64 {
 }
 
 // stageUpload answers how many bytes of a blob have arrived, and where to send the rest.
-func (h *front) stageUpload(
+func (h *frontHandler) stageUpload(
 	w http.ResponseWriter, r *http.Request, repo repository, d digest.Digest, size int64,
 ) error {
-	if path, is := r.Context().Value(fileKey{}).(string); is && h.adopt(w, r, repo, path, d) {
+	if path, is := r.Context().Value(fileKey{}).(string); is && h.adoptFile(w, r, repo, path, d) {
 		return nil
 	}
 	u, waited, err := repo.stage(r.Context(), d, size)
@@ -44,7 +44,7 @@ func (h *front) stageUpload(
 		return err
 	}
 	if waited && u.Size() == 0 { // the other request may have completed the blob
-		if done, err := h.mount(w, r, repo, mount{digest: d, from: repo.name}); done || err != nil {
+		if done, err := h.mount(w, r, repo, mountRequest{digest: d, from: repo.name}); done || err != nil {
 			return errors.Join(err, u.Cancel())
 		}
 	}

@@ -11,10 +11,10 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// storeFault returns the fault for an error with a reason of the object store. A refusal is never 401, 403 or 404,
+// storeError returns the httpError for an error with a reason of the object store. A refusal is never 401, 403 or 404,
 // because the client would take it for an answer about its own login or blob.
-func storeFault(store *blobstore.ReasonError, cause error) *fault {
-	f := &fault{cause: cause}
+func storeError(store *blobstore.ReasonError, cause error) *httpError {
+	f := &httpError{cause: cause}
 	switch {
 	case errors.Is(store, blobstore.ErrRefused):
 		f.status = http.StatusInternalServerError
@@ -36,27 +36,27 @@ func storeFault(store *blobstore.ReasonError, cause error) *fault {
 // ofStore reports whether err has a reason of the object store.
 func ofStore(err error) bool { return errors.As(err, new(*blobstore.ReasonError)) }
 
-// logged returns f for [http.ServeContent], which drops the errors of reading. A file stays as it is, so that the
-// kernel can send it.
-func (r repository) logged(ctx context.Context, b meta.Blob, f io.ReadSeeker) io.ReadSeeker {
+// logReadErrors returns f for [http.ServeContent], which drops the errors of reading. A file stays as it is, so that
+// the kernel can send it.
+func (r repository) logReadErrors(ctx context.Context, b meta.Blob, f io.ReadSeeker) io.ReadSeeker {
 	if _, file := f.(*os.File); file {
 		return f
 	}
-	return reporter{f, func(err error) {
+	return errorReportingReader{f, func(err error) {
 		if ctx.Err() == nil {
 			r.log.WarnContext(ctx, "blob cut short", "repo", r.name, "digest", b.Digest, "err", err)
 		}
 	}}
 }
 
-// A reporter passes the errors of reading to a function, too.
-type reporter struct {
+// An errorReportingReader passes the errors of reading to a function, too.
+type errorReportingReader struct {
 	io.ReadSeeker
 	report func(error)
 }
 
 // Read implements [io.Reader].
-func (r reporter) Read(p []byte) (int, error) {
+func (r errorReportingReader) Read(p []byte) (int, error) {
 	n, err := r.ReadSeeker.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
 		r.report(err)

@@ -29,11 +29,11 @@ type TagPush struct {
 
 // pushToStream is [repository.push] for a client that may use the image stream as soon as it has the response. stored
 // is called before the wait for the stream.
-func (h *front) pushToStream(w http.ResponseWriter, r *http.Request, to repository, p push, stored func()) (
-	Manifest, error,
-) {
+func (h *frontHandler) pushToStream(
+	w http.ResponseWriter, r *http.Request, to repository, p manifestPush, stored func(),
+) (Manifest, error) {
 	ctx := r.Context()
-	if h.streams == nil || len(p.tags) == 0 || to.unlimited() || !h.streams.Synced(to.name) {
+	if h.streams == nil || len(p.tags) == 0 || to.exemptFromQuotas() || !h.streams.Synced(to.name) {
 		return to.push(ctx, p)
 	}
 	tags := TagPush{Repo: to.name, Tags: p.tags, Digest: p.digest, Actor: to.actor}

@@ -10,7 +10,7 @@ import (
 
 // getTags lists tags in bytewise order, which is one of the two orders that the specification allows. Without the
 // parameter n, a page has pageMax tags. If there are more, the header Link has the next page.
-func (h *front) getTags(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) getTags(w http.ResponseWriter, r *http.Request, t target) error {
 	if _, err := h.allow(w, r, Access{t.repo, Pull}); err != nil {
 		return err
 	}
@@ -41,16 +41,16 @@ func (h *front) getTags(w http.ResponseWriter, r *http.Request, t target) error 
 	return sendJSON(w, r, valueJSON, body)
 }
 
-// A page is the requested part of a list.
-type page struct {
+// A pageRange is the requested part of a list.
+type pageRange struct {
 	n    int    // at most pageMax
 	last string // the entry before the page
 }
 
 // parsePage parses the parameters n and last. It reduces an n above pageMax instead of refusing it, because the header
 // Link leads to the rest.
-func parsePage(u *url.URL, n int) (page, error) {
-	p := page{n: n}
+func parsePage(u *url.URL, n int) (pageRange, error) {
+	p := pageRange{n: n}
 	if u.RawQuery == "" {
 		return p, nil
 	}
@@ -59,7 +59,7 @@ func parsePage(u *url.URL, n int) (page, error) {
 	if s := q.Get("n"); s != "" {
 		asked, err := strconv.ParseUint(s, 10, 63)
 		if err != nil {
-			return p, &fault{
+			return p, &httpError{
 				status: http.StatusBadRequest, code: codeUnsupported, message: "n must be a number, 0 or more",
 				detail: map[string]string{"n": s},
 			}

@@ -25,10 +25,10 @@ const (
 )
 
 // postUpload mounts a blob, receives a whole blob, or starts an upload.
-func (h *front) postUpload(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) postUpload(w http.ResponseWriter, r *http.Request, t target) error {
 	q, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return &fault{status: http.StatusBadRequest, code: codeUnsupported, message: "malformed query"}
+		return &httpError{status: http.StatusBadRequest, code: codeUnsupported, message: "malformed query"}
 	}
 	from, _ := meta.ParseRepoName(q.Get("from")) // empty if the parameter is missing or invalid
 	actor, from, err := h.allowMount(w, r, t.repo, from)
@@ -42,7 +42,7 @@ func (h *front) postUpload(w http.ResponseWriter, r *http.Request, t target) err
 	// If the blob cannot be mounted, the client uploads it. That also applies if the digest is invalid.
 	wanted, err := parseDigest(q.Get("mount"))
 	if err == nil {
-		done, err := h.mount(w, r, repo, mount{digest: wanted, from: from, anywhere: !q.Has("from")})
+		done, err := h.mount(w, r, repo, mountRequest{digest: wanted, from: from, anywhere: !q.Has("from")})
 		if done || err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ const majorityWait = 2 * time.Second
 
 // awaitMajority returns an error if no majority of the nodes can store the end of an upload. Uploads that have begun go
 // on, because the majority may come back meanwhile.
-func (h *front) awaitMajority(ctx context.Context) error {
+func (h *frontHandler) awaitMajority(ctx context.Context) error {
 	if h.majority == nil {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (h *front) awaitMajority(ctx context.Context) error {
 // allowMount is allow for a push, and for a pull from the source of a mount. If the caller may not pull from the
 // source, or if that is uncertain, the returned source is empty, and the client uploads the bytes. If the caller's
 // token is too narrow, it is asked for another one.
-func (h *front) allowMount(w http.ResponseWriter, r *http.Request, repo, from meta.RepoName) (
+func (h *frontHandler) allowMount(w http.ResponseWriter, r *http.Request, repo, from meta.RepoName) (
 	string, meta.RepoName, error,
 ) {
 	if from == "" {
@@ -121,8 +121,8 @@ func (h *front) allowMount(w http.ResponseWriter, r *http.Request, repo, from me
 	return actor, "", nil
 }
 
-// A mount is a request to link a blob from another repository.
-type mount struct {
+// A mountRequest is a request to link a blob from another repository.
+type mountRequest struct {
 	digest   digest.Digest
 	from     meta.RepoName // empty if it is not given or not allowed
 	anywhere bool          // from is not given, so any repository that the caller may pull is possible
@@ -130,7 +130,9 @@ type mount struct {
 
 // mount links a blob from another repository, and answers 201. If that is impossible, it returns false and does not
 // answer.
-func (h *front) mount(w http.ResponseWriter, r *http.Request, repo repository, m mount) (done bool, err error) {
+func (h *frontHandler) mount(
+	w http.ResponseWriter, r *http.Request, repo repository, m mountRequest,
+) (done bool, err error) {
 	if m.anywhere {
 		if m.from, err = h.findSource(r, m.digest); err != nil {
 			return false, err
@@ -148,7 +150,7 @@ func (h *front) mount(w http.ResponseWriter, r *http.Request, repo repository, m
 
 // findSource returns a repository that has the blob and that the caller may pull. It returns "" if the search takes
 // long, because a mount only saves bytes.
-func (h *front) findSource(r *http.Request, d digest.Digest) (meta.RepoName, error) {
+func (h *frontHandler) findSource(r *http.Request, d digest.Digest) (meta.RepoName, error) {
 	sources, err := h.meta.BlobSources(d, mountSourcesMax)
 	if err != nil {
 		return "", fmt.Errorf("find blob %s: %w", d, err)
@@ -157,7 +159,7 @@ func (h *front) findSource(r *http.Request, d digest.Digest) (meta.RepoName, err
 	defer cancel()
 	r = r.WithContext(ctx)
 	for _, name := range sources {
-		if _, err := h.allow(discard{}, r, Access{name, Pull}); err == nil {
+		if _, err := h.allow(discardWriter{}, r, Access{name, Pull}); err == nil {
 			return name, nil
 		}
 		if ctx.Err() != nil {
@@ -186,8 +188,8 @@ func askedDigest(q url.Values) (alg digest.Algorithm, d digest.Digest, err error
 
 // pushWhole receives a blob in one request. If the request fails, the bytes are dropped, because the client cannot
 // resume it.
-func (h *front) pushWhole(w http.ResponseWriter, r *http.Request, repo repository, d digest.Digest) error {
-	if path, is := r.Context().Value(fileKey{}).(string); is && h.adopt(w, r, repo, path, d) {
+func (h *frontHandler) pushWhole(w http.ResponseWriter, r *http.Request, repo repository, d digest.Digest) error {
+	if path, is := r.Context().Value(fileKey{}).(string); is && h.adoptFile(w, r, repo, path, d) {
 		return nil
 	}
 	u, err := h.blobs.Create(repo.uploadScope(), d.Algorithm(), r.ContentLength)
@@ -213,9 +215,11 @@ func WithFile(ctx context.Context, path string) context.Context {
 	return context.WithValue(ctx, fileKey{}, path)
 }
 
-// adopt turns a file into a blob without copying it, and answers 201. If that is impossible, it returns false, and the
-// body is read.
-func (h *front) adopt(w http.ResponseWriter, r *http.Request, repo repository, path string, d digest.Digest) bool {
+// adoptFile turns a file into a blob without copying it, and answers 201. If that is impossible, it returns false, and
+// the body is read.
+func (h *frontHandler) adoptFile(
+	w http.ResponseWriter, r *http.Request, repo repository, path string, d digest.Digest,
+) bool {
 	u, err := h.blobs.Adopt(repo.uploadScope(), path, d.Algorithm())
 	if err == nil {
 		if err = repo.commit(r.Context(), u, d); err != nil {
@@ -249,8 +253,8 @@ func (n *namespace) uploadHeaders(head http.Header, repo meta.RepoName, id strin
 	head[headUUID] = []string{id}
 }
 
-// whereToGoOn adds these headers to an error, if the client can continue the upload after it.
-func (r repository) whereToGoOn(w http.ResponseWriter, u *blobstore.Upload, err error) error {
+// withResumeHeaders adds these headers to an error, if the client can continue the upload after it.
+func (r repository) withResumeHeaders(w http.ResponseWriter, u *blobstore.Upload, err error) error {
 	if !errors.Is(err, blobstore.ErrFull) { // a full disk has ended the upload
 		r.uploadHeaders(w.Header(), r.name, u.ID(), u.Size())
 	}
@@ -259,7 +263,7 @@ func (r repository) whereToGoOn(w http.ResponseWriter, u *blobstore.Upload, err 
 
 // resume takes hold of the upload that t names, if the caller has started it. If the disk is too full to continue,
 // resume drops the upload, because clients start a blob again after a 507.
-func (h *front) resume(w http.ResponseWriter, r *http.Request, t target) (repository, *blobstore.Upload, error) {
+func (h *frontHandler) resume(w http.ResponseWriter, r *http.Request, t target) (repository, *blobstore.Upload, error) {
 	actor, err := h.allow(w, r, Access{t.repo, Pull}, Access{t.repo, Push})
 	if err != nil {
 		return repository{}, nil, err
@@ -269,7 +273,7 @@ func (h *front) resume(w http.ResponseWriter, r *http.Request, t target) (reposi
 	if refused != nil && (!errors.Is(refused, blobstore.ErrFull) || unwritable(refused) != nil) {
 		return repository{}, nil, refused
 	}
-	u, err := repo.hold(r.Context(), t.upload)
+	u, err := repo.acquireUpload(r.Context(), t.upload)
 	if refused == nil {
 		return repo, u, err
 	}
@@ -283,8 +287,8 @@ func (h *front) resume(w http.ResponseWriter, r *http.Request, t target) (reposi
 // back before the server has noticed.
 const busyWait = time.Second
 
-// hold takes hold of an upload of the actor.
-func (r repository) hold(ctx context.Context, id string) (*blobstore.Upload, error) {
+// acquireUpload takes hold of an upload of the actor.
+func (r repository) acquireUpload(ctx context.Context, id string) (*blobstore.Upload, error) {
 	for pause := time.Millisecond; ; pause *= 2 {
 		u, err := r.blobs.Resume(r.uploadScope(), id)
 		if !errors.Is(err, blobstore.ErrBusy) || pause > busyWait/2 {
@@ -299,14 +303,14 @@ func (r repository) hold(ctx context.Context, id string) (*blobstore.Upload, err
 }
 
 // patchUpload appends a chunk or a stream to an upload.
-func (h *front) patchUpload(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) patchUpload(w http.ResponseWriter, r *http.Request, t target) error {
 	repo, u, err := h.resume(w, r, t)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = u.Close() }() // the upload stays
 	if err := h.append(w, r, u); err != nil {
-		return repo.whereToGoOn(w, u, err)
+		return repo.withResumeHeaders(w, u, err)
 	}
 	h.uploadHeaders(w.Header(), repo.name, u.ID(), u.Size())
 	w.Header()["Content-Length"] = valueZero
@@ -315,7 +319,7 @@ func (h *front) patchUpload(w http.ResponseWriter, r *http.Request, t target) er
 }
 
 // putUpload appends the rest of a blob, and publishes it under the given digest.
-func (h *front) putUpload(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) putUpload(w http.ResponseWriter, r *http.Request, t target) error {
 	repo, u, err := h.resume(w, r, t)
 	if err != nil {
 		return err
@@ -329,7 +333,7 @@ func (h *front) putUpload(w http.ResponseWriter, r *http.Request, t target) erro
 		err = h.append(w, r, u)
 	}
 	if err != nil {
-		return repo.whereToGoOn(w, u, err)
+		return repo.withResumeHeaders(w, u, err)
 	}
 	if err = repo.roomFor(d); err == nil { // many clients name the digest only now
 		err = repo.commit(r.Context(), u, d)
@@ -346,7 +350,7 @@ func (h *front) putUpload(w http.ResponseWriter, r *http.Request, t target) erro
 
 // append appends the request body to the upload, after it has checked that the body continues the upload. If the body
 // breaks off, the received part is kept. On a full disk it is kept only if the client can find it again.
-func (h *front) append(w http.ResponseWriter, r *http.Request, u *blobstore.Upload) error {
+func (h *frontHandler) append(w http.ResponseWriter, r *http.Request, u *blobstore.Upload) error {
 	want, err := chunkSize(r, u.Size())
 	if err != nil {
 		return err
@@ -365,13 +369,13 @@ func (h *front) append(w http.ResponseWriter, r *http.Request, u *blobstore.Uplo
 }
 
 // receive copies the request body into u. want is the length in Content-Range, or -1.
-func (h *front) receive(w http.ResponseWriter, r *http.Request, u *blobstore.Upload, want int64) error {
+func (h *frontHandler) receive(w http.ResponseWriter, r *http.Request, u *blobstore.Upload, want int64) error {
 	if r.ContentLength == 0 {
 		return nil
 	}
 	d, _ := parseDigest(r.URL.Query().Get("digest")) // empty unless this is the last request of the upload
 	u.Send(r.Context(), d)
-	n, err := u.ReadFrom(watch(w, r))
+	n, err := u.ReadFrom(newDeadlineBody(w, r))
 	h.metrics.blobReceived.Add(float64(n))
 	if err != nil {
 		return err
@@ -382,9 +386,9 @@ func (h *front) receive(w http.ResponseWriter, r *http.Request, u *blobstore.Upl
 	return nil
 }
 
-// sizeInvalid returns the fault for a chunk whose length does not match Content-Range.
-func sizeInvalid(want, got int64) *fault {
-	return &fault{
+// sizeInvalid returns the httpError for a chunk whose length does not match Content-Range.
+func sizeInvalid(want, got int64) *httpError {
+	return &httpError{
 		status: http.StatusBadRequest, code: codeSizeInvalid,
 		message: "the chunk does not have the length that Content-Range says",
 		detail:  map[string]int64{"contentRange": want, "contentLength": got},
@@ -403,7 +407,7 @@ func chunkSize(r *http.Request, size int64) (int64, error) {
 		return 0, err
 	}
 	if start != size || end < start {
-		return 0, &fault{
+		return 0, &httpError{
 			status: http.StatusRequestedRangeNotSatisfiable, code: codeUploadInvalid,
 			message: "the chunk must start where the upload ends; Range shows the bytes received",
 			detail:  map[string]int64{"next": size, "start": start, "end": end},
@@ -424,7 +428,7 @@ func parseRange(s string) (start, end int64, err error) {
 	a, err1 := strconv.ParseUint(first, 10, 62)
 	b, err2 := strconv.ParseUint(last, 10, 62)
 	if !ok || err1 != nil || err2 != nil {
-		return 0, 0, &fault{
+		return 0, 0, &httpError{
 			status: http.StatusBadRequest, code: codeUploadInvalid, message: "Content-Range must be <first>-<last>",
 			detail: map[string]string{"contentRange": s},
 		}
@@ -433,7 +437,7 @@ func parseRange(s string) (start, end int64, err error) {
 }
 
 // getUpload answers how many bytes have arrived, even while another request is sending more.
-func (h *front) getUpload(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) getUpload(w http.ResponseWriter, r *http.Request, t target) error {
 	// allowPush would refuse this while the registry is read-only or full, but nothing is changed here.
 	actor, err := h.allow(w, r, Access{t.repo, Pull}, Access{t.repo, Push})
 	if err != nil {
@@ -450,15 +454,15 @@ func (h *front) getUpload(w http.ResponseWriter, r *http.Request, t target) erro
 
 // deleteUpload cancels an upload. The caller needs no permission to delete, because the upload is its own. It works on
 // a full disk, where it helps.
-func (h *front) deleteUpload(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) deleteUpload(w http.ResponseWriter, r *http.Request, t target) error {
 	actor, err := h.allow(w, r, Access{t.repo, Pull}, Access{t.repo, Push})
 	if err != nil {
 		return err
 	}
-	if err := h.changeable(); err != nil {
+	if err := h.checkNotReadOnly(); err != nil {
 		return err
 	}
-	u, err := h.repository(t.repo, actor).hold(r.Context(), t.upload)
+	u, err := h.repository(t.repo, actor).acquireUpload(r.Context(), t.upload)
 	if err != nil {
 		return err
 	}

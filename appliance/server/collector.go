@@ -57,22 +57,22 @@ func collect(c prometheus.Collector) []prometheus.Metric {
 	}()
 	receiving.Wait()
 	for i, m := range received {
-		e := &evaluated{Metric: m}
+		e := &evaluatedMetric{Metric: m}
 		e.err = m.Write(&e.value)
 		received[i] = e
 	}
 	return received
 }
 
-// An evaluated metric has its value already. A GaugeFunc would call its function only after the deadline of Collect.
-type evaluated struct {
+// An evaluatedMetric has its value already. A GaugeFunc would call its function only after the deadline of Collect.
+type evaluatedMetric struct {
 	prometheus.Metric
 	value dto.Metric
 	err   error
 }
 
 // Write implements [prometheus.Metric].
-func (e *evaluated) Write(to *dto.Metric) error {
+func (e *evaluatedMetric) Write(to *dto.Metric) error {
 	v := &e.value
 	*to = dto.Metric{
 		Label: v.Label, TimestampMs: v.TimestampMs,

@@ -19,8 +19,8 @@ type limiter struct {
 	waitMax          time.Duration // 0 means no limit
 }
 
-// limits are the limiters for reads and writes. The zero value limits nothing.
-type limits struct{ reads, writes atomic.Pointer[limiter] }
+// requestLimiters are the limiters for reads and writes. The zero value limits nothing.
+type requestLimiters struct{ reads, writes atomic.Pointer[limiter] }
 
 // newLimiter returns nil if l has no limit.
 func newLimiter(l resource.Limits) *limiter {
@@ -30,9 +30,9 @@ func newLimiter(l resource.Limits) *limiter {
 	return &limiter{make(chan struct{}, l.MaxRunning), make(chan struct{}, max(0, l.MaxInQueue)), l.MaxWait}
 }
 
-// enter waits for a free place, and reports whether the request may run. If it returns true, the caller must call
+// acquire waits for a free place, and reports whether the request may run. If it returns true, the caller must call
 // leave.
-func (l *limiter) enter(ctx context.Context) bool {
+func (l *limiter) acquire(ctx context.Context) bool {
 	select {
 	case l.running <- struct{}{}:
 		return true
@@ -57,10 +57,10 @@ func (l *limiter) enter(ctx context.Context) bool {
 	}
 }
 
-func (l *limiter) leave() { <-l.running }
+func (l *limiter) release() { <-l.running }
 
 // set replaces the limiters whose limits have changed.
-func (l *limits) set(before, now resource.Config) {
+func (l *requestLimiters) set(before, now resource.Config) {
 	if before.Reads != now.Reads { // an unchanged limiter keeps its waiting requests
 		l.reads.Store(newLimiter(now.Reads))
 	}
@@ -93,12 +93,12 @@ func (s *Server) Limited(h http.Handler) http.Handler {
 			h.ServeHTTP(w, r)
 			return
 		}
-		if !limit.enter(ctx) {
+		if !limit.acquire(ctx) {
 			w.Header().Set("Retry-After", "1")
 			Deny(w, http.StatusTooManyRequests, "TOOMANYREQUESTS", "Too many requests, please try again later.")
 			return
 		}
-		defer limit.leave()
+		defer limit.release()
 		h.ServeHTTP(w, r)
 	})
 }

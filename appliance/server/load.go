@@ -12,9 +12,9 @@ const (
 	busyThreshold = 2
 )
 
-// A load measures whether clients keep this node busy, so that background work can wait. It is safe for concurrent use.
-// The zero value is ready.
-type load struct {
+// A loadMeter measures whether clients keep this node busy, so that background work can wait. It is safe for concurrent
+// use. The zero value is ready.
+type loadMeter struct {
 	mu     sync.Mutex
 	until  time.Time     // the end of the current period
 	spent  time.Duration // on requests that ended in the current period
@@ -22,23 +22,23 @@ type load struct {
 }
 
 // add records a request that took d and has ended.
-func (l *load) add(d time.Duration) {
+func (l *loadMeter) add(d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.turnLocked()
+	l.advancePeriodLocked()
 	l.spent += d
 }
 
 // Busy reports whether clients keep this node busy.
-func (l *load) Busy() bool {
+func (l *loadMeter) Busy() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.turnLocked()
+	l.advancePeriodLocked()
 	return max(l.spent, l.before) >= busyThreshold*busyFor
 }
 
-// turnLocked begins a new period if the current one is over. The caller must hold l.mu.
-func (l *load) turnLocked() {
+// advancePeriodLocked begins a new period if the current one is over. The caller must hold l.mu.
+func (l *loadMeter) advancePeriodLocked() {
 	now := time.Now()
 	if now.Before(l.until) {
 		return

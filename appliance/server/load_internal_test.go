@@ -8,7 +8,7 @@ import (
 
 func TestLoadIsBusyWhileRequestsFillTheTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var l load
+		var l loadMeter
 		is := func(want bool, when string) {
 			t.Helper()
 			if l.Busy() != want {

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// A check is one condition of a probe. Its function returns an error if the condition is not met.
-type check struct {
+// A probeCheck is one condition of a probe. Its function returns an error if the condition is not met.
+type probeCheck struct {
 	name string
 	err  func() error
 }
@@ -22,32 +22,32 @@ const takesPartMax = 30 * time.Second
 
 // livenessChecks returns the checks of /livez, which only need an answer. If a restart can repair a problem, the
 // process ends by itself.
-func (s *Server) livenessChecks() []check {
-	return []check{{"ping", func() error { return nil }}}
+func (s *Server) livenessChecks() []probeCheck {
+	return []probeCheck{{"ping", func() error { return nil }}}
 }
 
 // pullChecks returns the checks for pulls. They need no other node (I8).
-func (s *Server) pullChecks() []check {
-	return append(s.nodeChecks(), check{"membership", s.Cluster.Fenced})
+func (s *Server) pullChecks() []probeCheck {
+	return append(s.nodeChecks(), probeCheck{"membership", s.Cluster.Fenced})
 }
 
 // nodeChecks returns the checks that pulls and the start have in common.
-func (s *Server) nodeChecks() []check {
+func (s *Server) nodeChecks() []probeCheck {
 	return append(s.livenessChecks(),
-		check{"shutdown", s.notClosing},
-		check{"management-state", s.Objects.NotRemoved},
-		check{"one-registry", s.Cluster.Yields},
-		check{"metadata", func() error { _, err := s.Meta.Stats(); return cmp.Or(err, s.Cluster.BehindError()) }},
-		check{"storage", func() error { _, err := s.Storage.LastUsage(); return err }},
+		probeCheck{"shutdown", s.notClosing},
+		probeCheck{"management-state", s.Objects.NotRemoved},
+		probeCheck{"one-registry", s.Cluster.Yields},
+		probeCheck{"metadata", func() error { _, err := s.Meta.Stats(); return cmp.Or(err, s.Cluster.BehindError()) }},
+		probeCheck{"storage", func() error { _, err := s.Storage.LastUsage(); return err }},
 	)
 }
 
 // pushChecks returns the checks for pushes: those for pulls, and those of writingAlone.
-func (s *Server) pushChecks() []check { return append(s.pullChecks(), s.writingAlone()...) }
+func (s *Server) pushChecks() []probeCheck { return append(s.pullChecks(), s.writingAlone()...) }
 
 // writingAlone returns the checks that only pushes need. They read only memory.
-func (s *Server) writingAlone() []check {
-	return []check{
+func (s *Server) writingAlone() []probeCheck {
+	return []probeCheck{
 		{"read-only", s.notReadOnly},
 		{"disk", s.diskTakesUploads},
 		{"object-store", s.Storage.Err},
@@ -61,8 +61,8 @@ func (s *Server) writingAlone() []check {
 
 // startupChecks returns the checks that a node must pass before the next one may be stopped. It must serve pulls and
 // vote. A fenced node passes in the end, because a restart would not help it.
-func (s *Server) startupChecks() []check {
-	return append(s.nodeChecks(), check{"majority", s.takesPart})
+func (s *Server) startupChecks() []probeCheck {
+	return append(s.nodeChecks(), probeCheck{"majority", s.takesPart})
 }
 
 // takesPart returns an error until a leader has contacted this node after its start. If no other pod serves pulls,
@@ -151,7 +151,7 @@ func (s *Server) ServeProbe(w http.ResponseWriter, r *http.Request) {
 }
 
 // checksOf returns the checks of the probe at a path, or nil if there is no such probe.
-func (s *Server) checksOf(path string) []check {
+func (s *Server) checksOf(path string) []probeCheck {
 	switch path {
 	case "/healthz", "/livez":
 		return s.livenessChecks()
@@ -166,7 +166,7 @@ func (s *Server) checksOf(path string) []check {
 }
 
 // report runs the checks, and lists their results.
-func report(probe string, checks []check, exclude []string) (list []byte, ok bool) {
+func report(probe string, checks []probeCheck, exclude []string) (list []byte, ok bool) {
 	var b bytes.Buffer
 	ok = true
 	for _, c := range checks {
@@ -182,7 +182,7 @@ func report(probe string, checks []check, exclude []string) (list []byte, ok boo
 		fmt.Fprintf(&b, "[+]%s ok\n", c.name)
 	}
 	for _, name := range exclude {
-		if !slices.ContainsFunc(checks, func(c check) bool { return c.name == name }) {
+		if !slices.ContainsFunc(checks, func(c probeCheck) bool { return c.name == name }) {
 			fmt.Fprintf(&b, "warn: no check is called %q\n", name)
 		}
 	}

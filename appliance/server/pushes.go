@@ -17,17 +17,17 @@ import (
 // pushPause is the maximum pause between two requests of a push. After that, the client counts as gone.
 const pushPause = time.Minute
 
-// pushes tracks the pushes of clients to this node, so that a garbage collection without a grace keeps their blobs. If
-// the disk was full or the client disconnected in the middle of a blob, the push is forgotten at once. The zero value
-// is ready. It is safe for concurrent use.
-type pushes struct {
+// pushTracker tracks the pushes of clients to this node, so that a garbage collection without a grace keeps their
+// blobs. If the disk was full or the client disconnected in the middle of a blob, the push is forgotten at once. The
+// zero value is ready. It is safe for concurrent use.
+type pushTracker struct {
 	mu    sync.Mutex // guards the rest; never held across disk I/O
-	repos map[meta.RepoName]*pushing
+	repos map[meta.RepoName]*pushState
 	tidy  time.Time // when stale entries were last removed
 }
 
-// pushing is the state of the pushes to one repository.
-type pushing struct {
+// pushState is the state of the pushes to one repository.
+type pushState struct {
 	requests int                        // the number of running uploads
 	blobs    map[digest.Digest]struct{} // uploaded blobs; their manifest may still follow
 	last     time.Time                  // of the last uploaded blob
@@ -47,7 +47,7 @@ type statusWriter struct {
 }
 
 // watch serves h and tracks its uploads.
-func (p *pushes) watch(h http.Handler) http.Handler {
+func (p *pushTracker) watch(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		repo, is := uploadTo(r)
 		if !is {
@@ -99,7 +99,7 @@ func uploadedDigest(r *http.Request) digest.Digest {
 }
 
 // begin records the start of an upload request.
-func (p *pushes) begin(repo meta.RepoName, now time.Time) {
+func (p *pushTracker) begin(repo meta.RepoName, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if now.Sub(p.tidy) > pushPause {
@@ -113,16 +113,16 @@ func (p *pushes) begin(repo meta.RepoName, now time.Time) {
 	one := p.repos[repo]
 	if one == nil {
 		if p.repos == nil {
-			p.repos = make(map[meta.RepoName]*pushing)
+			p.repos = make(map[meta.RepoName]*pushState)
 		}
-		one = &pushing{blobs: make(map[digest.Digest]struct{})}
+		one = &pushState{blobs: make(map[digest.Digest]struct{})}
 		p.repos[repo] = one
 	}
 	one.requests++
 }
 
 // end records the end of an upload request. status is 0 if the client disconnected.
-func (p *pushes) end(repo meta.RepoName, began time.Time, status int, d digest.Digest) {
+func (p *pushTracker) end(repo meta.RepoName, began time.Time, status int, d digest.Digest) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	one := p.repos[repo]
@@ -139,7 +139,9 @@ func (p *pushes) end(repo meta.RepoName, began time.Time, status int, d digest.D
 
 // Now returns the repositories to which clients are pushing. The function awaited reports whether a manifest for some
 // of the given blobs is still missing.
-func (p *pushes) Now(awaited func(meta.RepoName, []digest.Digest) (bool, error)) (repos []meta.RepoName, err error) {
+func (p *pushTracker) Now(
+	awaited func(meta.RepoName, []digest.Digest) (bool, error),
+) (repos []meta.RepoName, err error) {
 	for repo, blobs := range p.open() {
 		if blobs != nil {
 			if is, err := awaited(repo, blobs); err != nil {
@@ -155,7 +157,7 @@ func (p *pushes) Now(awaited func(meta.RepoName, []digest.Digest) (bool, error))
 
 // open returns the blobs of each repository with a push that may be running. The value is nil if a request is running
 // now.
-func (p *pushes) open() map[meta.RepoName][]digest.Digest {
+func (p *pushTracker) open() map[meta.RepoName][]digest.Digest {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	open := make(map[meta.RepoName][]digest.Digest)

@@ -38,7 +38,7 @@ type Server struct {
 	opened  time.Time
 	closing atomic.Bool   // the node stops or reopens, and accepts no new requests
 	closed  chan struct{} // closed with closing
-	limits  limits
+	limits  requestLimiters
 }
 
 // New returns a Server that accepts requests.

@@ -117,9 +117,9 @@ func (f Facts) Webhook(doc []byte) (resource.WebhookStatus, error) {
 	return webhook.StatusOf(f().Objects, hook)
 }
 
-// circumstances are everything that the conditions of the objects depend on, except certificates. They are read from
+// conditionInputs are everything that the conditions of the objects depend on, except certificates. They are read from
 // memory. The status is rendered again if they have changed.
-type circumstances struct {
+type conditionInputs struct {
 	objects  uint64 // meta.DB.ResourceGeneration
 	served   string // why requests are refused; "" if they are served
 	writes   string // why pushes are refused; "" if they are accepted
@@ -130,7 +130,7 @@ type circumstances struct {
 	tried    time.Time // always different while a move to another storage is pending, so that it is tried again
 }
 
-// renderEvery returns the interval at which the status is rendered without a known change. The circumstances lack the
+// renderEvery returns the interval at which the status is rendered without a known change. The conditionInputs lack the
 // certificates of routes, and the state of a bucket or a Kubernetes cluster.
 func (p *Parts) renderEvery() time.Duration {
 	if len(p.Objects.Effective().Routes) > 0 || p.Storage.Bucket != nil || p.Cluster.Kube != nil {
@@ -143,7 +143,7 @@ func (p *Parts) renderEvery() time.Duration {
 func (f Facts) Key() any {
 	p := f()
 	now := time.Now()
-	c := circumstances{
+	c := conditionInputs{
 		objects: p.Meta.ResourceGeneration(),
 		served:  text(p.Server.Refused()), writes: text(p.Server.WriteError()),
 		problems: fmt.Sprint(p.problems(), p.Cluster.Problems()),

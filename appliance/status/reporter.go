@@ -28,23 +28,23 @@ type Reporter struct {
 	parts func() *Parts
 	log   *slog.Logger
 
-	answers atomic.Pointer[answers] // never nil
-	local   atomic.Pointer[local]   // never nil
+	remote atomic.Pointer[remoteStatus]      // never nil
+	local  atomic.Pointer[localProblemCache] // never nil
 
 	wantAnswers chan chan struct{} // Run closes each channel when it has new answers
 	wantLocal   chan struct{}
 }
 
-// answers are the parts of the status that may come from other nodes.
-type answers struct {
+// remoteStatus has the parts of the status that may come from other nodes.
+type remoteStatus struct {
 	sites   *api.SitesSummary
 	scans   *api.ScansStatus
 	objects *objects.Effective // in force when they were asked for
 	at      time.Time
 }
 
-// local has the problems with the trait [problem.Local], as of the last status.
-type local struct {
+// localProblemCache has the problems with the trait [problem.Local], as of the last status.
+type localProblemCache struct {
 	problems []problem.Problem
 	until    time.Time
 }
@@ -52,8 +52,8 @@ type local struct {
 // NewReporter returns a Reporter. The caller must run it, and may use it only when all parts are open.
 func NewReporter(parts func() *Parts, log *slog.Logger) *Reporter {
 	r := &Reporter{parts: parts, log: log, wantAnswers: make(chan chan struct{}), wantLocal: make(chan struct{})}
-	r.answers.Store(&answers{})
-	r.local.Store(&local{until: time.Now().Add(localAgain)})
+	r.remote.Store(&remoteStatus{})
+	r.local.Store(&localProblemCache{until: time.Now().Add(localAgain)})
 	return r
 }
 
@@ -65,7 +65,7 @@ func (r *Reporter) Run(ctx context.Context) error {
 			r.ask(ctx)
 			close(done)
 		case <-r.wantLocal:
-			r.local.Store(&local{r.local.Load().problems, time.Now().Add(localAgain)})
+			r.local.Store(&localProblemCache{r.local.Load().problems, time.Now().Add(localAgain)})
 			_, _ = r.status(ctx, func(*api.Status) {}) // the node's own views report the error
 		case <-ctx.Done():
 			return nil
@@ -136,7 +136,7 @@ func (r *Reporter) status(ctx context.Context, complete func(*api.Status)) (api.
 	}
 	complete(&s)
 	s.Problems = p.list(s)
-	next := &local{onlyLocal(s.Problems), time.Now().Add(localEvery)}
+	next := &localProblemCache{onlyLocal(s.Problems), time.Now().Add(localEvery)}
 	if len(next.problems) > 0 {
 		next.until = time.Now().Add(localAgain)
 	}
@@ -151,20 +151,20 @@ func onlyLocal(all []problem.Problem) []problem.Problem {
 }
 
 // ask gets new answers. Each question has a timeout of its own.
-func (r *Reporter) ask(ctx context.Context) *answers {
+func (r *Reporter) ask(ctx context.Context) *remoteStatus {
 	p := r.parts()
-	got := &answers{objects: p.Objects.Effective()}
+	got := &remoteStatus{objects: p.Objects.Effective()}
 	got.sites, got.scans = p.Sites.Summary(ctx), p.Scans.Status(ctx)
 	got.at = time.Now()
 	if ctx.Err() == nil { // otherwise their errors are about the caller
-		r.answers.Store(got)
+		r.remote.Store(got)
 	}
 	return got
 }
 
 // cached returns recent answers. It waits for a slow node only if there are no valid ones.
-func (r *Reporter) cached(ctx context.Context) *answers {
-	last := r.answers.Load()
+func (r *Reporter) cached(ctx context.Context) *remoteStatus {
+	last := r.remote.Load()
 	switch age := time.Since(last.at); {
 	case age > answersValid:
 		return r.ask(ctx)
@@ -182,5 +182,5 @@ func (r *Reporter) cached(ctx context.Context) *answers {
 	case <-done:
 	case <-ctx.Done():
 	}
-	return r.answers.Load()
+	return r.remote.Load()
 }

@@ -19,14 +19,14 @@ import (
 // groupsMax is how many groups an account can have.
 const groupsMax = 100
 
-// taken is the error for an entry whose name cannot be its account.
-type taken struct{ error }
+// nameTakenError is the error for an entry whose name cannot be its account.
+type nameTakenError struct{ error }
 
-// ofAnother is the error for an entry whose name belongs to another directory.
-type ofAnother struct{ error }
+// otherDirectoryError is the error for an entry whose name belongs to another directory.
+type otherDirectoryError struct{ error }
 
 // accountOf returns the account of an entry. If there is none yet, the result has only a name.
-func (p *provider) accountOf(ctx context.Context, e ldap.Entry, all *set) (meta.Account, error) {
+func (p *provider) accountOf(ctx context.Context, e ldap.Entry, all *providerSet) (meta.Account, error) {
 	if a, err := p.d.cfg.Meta.Account(e.Name); err == nil && p.owns(a, e) {
 		return a, nil
 	}
@@ -50,7 +50,8 @@ func (p *provider) accountOf(ctx context.Context, e ldap.Entry, all *set) (meta.
 			return meta.Account{}, err
 		}
 		if other.Name == e.Name || errors.Is(err, ldap.ErrUnusable) {
-			return meta.Account{}, ofAnother{fmt.Errorf("%s has a user %s, but %s has this name, too, and comes first; %s",
+			return meta.Account{}, otherDirectoryError{fmt.Errorf(
+				"%s has a user %s, but %s has this name, too, and comes first; %s",
 				p.spec.Name, e.Name, earlier.spec.Name, otherAttribute)}
 		}
 	}
@@ -69,11 +70,11 @@ func (p *provider) checkName(e ldap.Entry, accounts []meta.Account) error {
 	has := fmt.Sprintf("%s has a user %s, but ", p.spec.Name, e.Name)
 	switch err := auth.CheckName(e.Name); {
 	case slices.Contains([]string{auth.ActorLocal, auth.ActorPruner, auth.ActorImport}, e.Name):
-		return taken{errors.New(has + "the registry uses this name itself; " + otherAttribute)}
+		return nameTakenError{errors.New(has + "the registry uses this name itself; " + otherAttribute)}
 	case err != nil:
-		return taken{fmt.Errorf("%san account cannot have this name (%w); %s", has, err, otherAttribute)}
+		return nameTakenError{fmt.Errorf("%san account cannot have this name (%w); %s", has, err, otherAttribute)}
 	case strings.ContainsAny(e.Name, `/\`): // the one is for tokens, the other for domains
-		return taken{errors.New(has + "the name of its account cannot have a slash; " + otherAttribute)}
+		return nameTakenError{errors.New(has + "the name of its account cannot have a slash; " + otherAttribute)}
 	}
 	i := slices.IndexFunc(accounts, func(a meta.Account) bool { return strings.ToLower(a.Name) == e.Name })
 	if i < 0 {
@@ -82,18 +83,20 @@ func (p *provider) checkName(e ldap.Entry, accounts []meta.Account) error {
 	name := accounts[i].Name
 	switch m, is := auth.MemberOf(accounts[i]); {
 	case !is:
-		return taken{fmt.Errorf("%sthe local account %s comes first; if it is the same person, run "+
+		return nameTakenError{fmt.Errorf("%sthe local account %s comes first; if it is the same person, run "+
 			"skerry user passwd %[2]s --ldap %s", has, name, p.spec.Name)}
 	case m.Directory != p.spec.Name:
-		return ofAnother{fmt.Errorf("%sthe account %s belongs to %s; %s", has, name, m.Directory, otherAttribute)}
+		return otherDirectoryError{fmt.Errorf("%sthe account %s belongs to %s; %s", has, name, m.Directory, otherAttribute)}
 	}
-	return taken{fmt.Errorf("%sthe account %s belongs to another entry with this name; to remove it with its tokens and "+
-		"roles, run skerry user delete %[2]s", has, name)}
+	return nameTakenError{fmt.Errorf(
+		"%sthe account %s belongs to another entry with this name; to remove it with its tokens and "+
+			"roles, run skerry user delete %[2]s", has, name)}
 }
 
-// wanted returns the groups of the directory that have roles, spelled as in the roles. Those with older roles come
-// first, so that the administrator of one team cannot push the groups of another team out of the limit of an account.
-func (p *provider) wanted() (groups []string, err error) {
+// groupsWithRoles returns the groups of the directory that have roles, spelled as in the roles. Those with older roles
+// come first, so that the administrator of one team cannot push the groups of another team out of the limit of an
+// account.
+func (p *provider) groupsWithRoles() (groups []string, err error) {
 	bindings, err := p.d.cfg.Meta.Bindings()
 	bindings = slices.DeleteFunc(bindings, func(b meta.Binding) bool {
 		name, is := auth.DirectoryGroup(p.spec.Name, b.Subject)
@@ -127,7 +130,7 @@ func groupsOf(s *ldap.Session, e ldap.Entry, wanted []string) (groups []string, 
 
 // readGroups asks the directory for the groups with roles that a user is in.
 func (p *provider) readGroups(ctx context.Context, e ldap.Entry) (groups []string, err error) {
-	wanted, err := p.wanted()
+	wanted, err := p.groupsWithRoles()
 	if err != nil || len(wanted) == 0 {
 		return nil, err
 	}
@@ -138,8 +141,8 @@ func (p *provider) readGroups(ctx context.Context, e ldap.Entry) (groups []strin
 	return groups, err
 }
 
-// active returns an account as it must be for an entry that can log in.
-func (p *provider) active(a meta.Account, e ldap.Entry, groups []string) meta.Account {
+// activeAccount returns an account as it must be for an entry that can log in.
+func (p *provider) activeAccount(a meta.Account, e ldap.Entry, groups []string) meta.Account {
 	m, is := auth.MemberOf(a)
 	a.Groups = LocalGroups(a, p.spec.Name)
 	if !is || !p.owns(a, e) {
@@ -168,9 +171,9 @@ func LocalGroups(a meta.Account, directory string) []string {
 func (p *provider) admit(ctx context.Context, e ldap.Entry, was meta.Account) (meta.Account, error) {
 	groups, err := p.readGroups(ctx, e)
 	if err != nil {
-		return was, p.failed(ctx, err)
+		return was, p.recordFailure(ctx, err)
 	}
-	next := p.active(was, e, groups)
+	next := p.activeAccount(was, e, groups)
 	if err = p.replace(ctx, was, next); err == nil {
 		return next, nil
 	}
@@ -191,17 +194,17 @@ func (p *provider) admit(ctx context.Context, e ldap.Entry, was meta.Account) (m
 // disableAccount stops the account of a user who has left. The remembered logins end, even if the account cannot be
 // changed.
 func (p *provider) disableAccount(ctx context.Context, a meta.Account, why ldap.Denial) {
-	p.memory.forget(func(l *login) bool { return l.account == a.Name })
+	p.cache.remove(func(l *cachedLogin) bool { return l.account == a.Name })
 	if a.Secret == "" {
 		return
 	}
-	if err := p.replace(ctx, a, p.stopped(a, string(why))); err != nil { // the next check tries again
+	if err := p.replace(ctx, a, p.stoppedAccount(a, string(why))); err != nil { // the next check tries again
 		p.d.cfg.Log.WarnContext(ctx, "account not stored", "directory", p.spec.Name, "name", a.Name, "err", err)
 	}
 }
 
-// stopped returns an account that cannot be used.
-func (p *provider) stopped(a meta.Account, why string) meta.Account {
+// stoppedAccount returns an account that cannot be used.
+func (p *provider) stoppedAccount(a meta.Account, why string) meta.Account {
 	m, _ := auth.MemberOf(a)
 	if m.Stopped != why {
 		m.Stopped = why
@@ -243,7 +246,7 @@ func (p *provider) replace(ctx context.Context, was, next meta.Account) error {
 
 // Adopt gives an account to the user with its name in a directory. The account keeps its tokens and roles.
 func (d *Directories) Adopt(ctx context.Context, name, directory, actor string) error {
-	p := d.current().named(directory)
+	p := d.current().byName(directory)
 	if p == nil {
 		return errNoDirectory(directory)
 	}
@@ -271,7 +274,7 @@ func (d *Directories) Adopt(ctx context.Context, name, directory, actor string) 
 		if err := p.checkAdoption(was, e); err != nil {
 			return fmt.Errorf("%w: %w", api.ErrConflict, err)
 		}
-		return d.cfg.Meta.ReplaceAccount(ctx, p.active(was, e, groups), was.Secret, actor)
+		return d.cfg.Meta.ReplaceAccount(ctx, p.activeAccount(was, e, groups), was.Secret, actor)
 	})
 }
 

@@ -22,14 +22,14 @@ const (
 	pardonsMax = 2
 )
 
-// attempts has the wrong passwords that this node has sent for one entry.
-type attempts struct {
-	used time.Time // guarded by memory.mu
+// failedAttempts has the wrong passwords that this node has sent for one entry.
+type failedAttempts struct {
+	used time.Time // guarded by loginCache.mu
 
-	mu      sync.Mutex // guards the fields below; held during a bind, so that parallel guesses cannot pass the limit
-	changed string     // the last change of the password that was seen
-	wrong   []wrong    // oldest first
-	told    bool       // the limit has refused a login since the last bind
+	mu      sync.Mutex      // guards the fields below; held during a bind, so that parallel guesses cannot pass the limit
+	changed string          // the last change of the password that was seen
+	wrong   []failedAttempt // oldest first
+	told    bool            // the limit has refused a login since the last bind
 
 	// If the directory hides when a password changes, any modification of the entry may be a new password.
 	version  string // the last one that was seen
@@ -37,22 +37,22 @@ type attempts struct {
 	pardons  int
 }
 
-type wrong struct {
-	password sum
-	sent     moment
+type failedAttempt struct {
+	password passwordHash
+	sent     timestamp
 	// lock is the lock that the entry had. OpenLDAP may call the right password wrong while an account is locked.
 	lock string
 }
 
 // bind checks a password, unless it is known to be wrong. Over the limit it returns an [*auth.LimitError], unless the
 // login is remembered with this very name. A guesser could choose endless other spellings, each with its own limits.
-func (p *provider) bind(ctx context.Context, e ldap.Entry, q request) error {
-	a := p.memory.attemptsOf(e.ID)
+func (p *provider) bind(ctx context.Context, e ldap.Entry, q loginRequest) error {
+	a := p.cache.attemptsOf(e.ID)
 	hash := p.d.sum(e.ID, q.password)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.follow(e)
-	a.wrong = slices.DeleteFunc(a.wrong, func(w wrong) bool {
+	a.resetIfPasswordChanged(e)
+	a.wrong = slices.DeleteFunc(a.wrong, func(w failedAttempt) bool {
 		age := p.d.age(w.sent)
 		return age >= wrongFor || w.lock != "" && (w.lock != e.Lock || age >= wrongWindow)
 	})
@@ -73,10 +73,10 @@ func (p *provider) bind(ctx context.Context, e ldap.Entry, q request) error {
 	err := p.client.Bind(ctx, e, q.password)
 	switch {
 	case err == nil:
-		a.wrong = slices.DeleteFunc(a.wrong, func(w wrong) bool { return w.password == hash })
+		a.wrong = slices.DeleteFunc(a.wrong, func(w failedAttempt) bool { return w.password == hash })
 		a.pardons = 0
 	case errors.Is(err, ldap.Wrong):
-		a.wrong = append(a.wrong, wrong{hash, p.d.now(), e.Lock})
+		a.wrong = append(a.wrong, failedAttempt{hash, p.d.now(), e.Lock})
 		a.told = false
 		if e.Changed == "" && e.Version != "" && !a.restless {
 			after, err := p.find(ctx, q.name)
@@ -86,8 +86,8 @@ func (p *provider) bind(ctx context.Context, e ldap.Entry, q request) error {
 	return err
 }
 
-// follow forgets the wrong passwords if the entry may have a new password.
-func (a *attempts) follow(e ldap.Entry) {
+// resetIfPasswordChanged forgets the wrong passwords if the entry may have a new password.
+func (a *failedAttempts) resetIfPasswordChanged(e ldap.Entry) {
 	modified := e.Changed == "" && e.Version != a.version && !a.restless
 	a.version = e.Version
 	switch {
@@ -101,7 +101,7 @@ func (a *attempts) follow(e ldap.Entry) {
 
 // pauseFor returns when a password was last rejected, and for how long it must not be sent after that. If the entry
 // does not show password changes, the pause starts short, and doubles with each rejection.
-func (a *attempts) pauseFor(password sum, e ldap.Entry) (last moment, pause time.Duration) {
+func (a *failedAttempts) pauseFor(password passwordHash, e ldap.Entry) (last timestamp, pause time.Duration) {
 	first := wrongFor
 	if e.Changed == "" {
 		first = wrongWindow
@@ -116,7 +116,7 @@ func (a *attempts) pauseFor(password sum, e ldap.Entry) (last moment, pause time
 
 // forgetWrongPasswords forgets the wrong passwords of an entry.
 func (p *provider) forgetWrongPasswords(id string) {
-	a := p.memory.attemptsOf(id)
+	a := p.cache.attemptsOf(id)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.wrong = nil

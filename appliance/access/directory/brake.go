@@ -15,16 +15,16 @@ import (
 // brakeMin is how many accounts must be missing at once before that can count as an error.
 const brakeMin = 3
 
-// A census has the accounts of a directory, and the entries that the directory has for them.
-type census struct {
+// An accountSnapshot has the accounts of a directory, and the entries that the directory has for them.
+type accountSnapshot struct {
 	accounts []meta.Account
 	entries  map[string]ldap.Entry // by ID
 	brake    error                 // not nil if so many entries are missing that the answer cannot be trusted
 }
 
-// count reads the accounts, and then their entries. In this order, a change that is based on the census cannot undo a
-// newer one.
-func (p *provider) count(ctx context.Context) (c census, err error) {
+// readSnapshot reads the accounts, and then their entries. In this order, a change that is based on the snapshot cannot
+// undo a newer one.
+func (p *provider) readSnapshot(ctx context.Context) (c accountSnapshot, err error) {
 	all, err := p.d.cfg.Meta.Accounts()
 	var ids []string
 	for _, a := range all {
@@ -63,7 +63,7 @@ func (p *provider) checkNotFoundTrusted(ctx context.Context) error {
 	p.counting.Lock()
 	defer p.counting.Unlock()
 	if time.Since(p.counted) > fresh {
-		c, err := p.count(ctx)
+		c, err := p.readSnapshot(ctx)
 		p.counted, p.brake = time.Now(), c.brake
 		if err != nil {
 			p.brake = err
@@ -72,9 +72,9 @@ func (p *provider) checkNotFoundTrusted(ctx context.Context) error {
 	return p.brake
 }
 
-// missing handles a user with an account whom the directory does not find. It returns [auth.ErrUnavailable] if that
-// answer cannot be trusted.
-func (p *provider) missing(ctx context.Context, q request) error {
+// handleMissingUser handles a user with an account whom the directory does not find. It returns [auth.ErrUnavailable]
+// if that answer cannot be trusted.
+func (p *provider) handleMissingUser(ctx context.Context, q loginRequest) error {
 	name := q.name
 	if q.last != nil {
 		name = q.last.account
@@ -88,11 +88,11 @@ func (p *provider) missing(ctx context.Context, q request) error {
 		return unavailable("many users are not found in " + p.spec.Name + "; ask an administrator of the registry")
 	case m.Stopped == "":
 		if err := p.checkNotFoundTrusted(ctx); err != nil {
-			return p.failed(ctx, err)
+			return p.recordFailure(ctx, err)
 		}
 	}
 	if q.last != nil {
-		p.memory.forget(func(l *login) bool { return l.account == name })
+		p.cache.remove(func(l *cachedLogin) bool { return l.account == name })
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (d *Directories) CheckPresent(name string) error {
 
 // ConfirmLeft stops the accounts that the last check has marked as missing, and returns their names.
 func (d *Directories) ConfirmLeft(ctx context.Context, directory string) ([]string, error) {
-	p := d.current().named(directory)
+	p := d.current().byName(directory)
 	if p == nil {
 		return nil, errNoDirectory(directory)
 	}
@@ -134,7 +134,7 @@ func (d *Directories) ConfirmLeft(ctx context.Context, directory string) ([]stri
 		if m, _ := auth.MemberOf(a); m.Directory != directory || !m.Missing {
 			continue
 		}
-		if err := p.replace(ctx, a, p.stopped(a, notFound)); err != nil && !p.isStopped(a.Name) {
+		if err := p.replace(ctx, a, p.stoppedAccount(a, notFound)); err != nil && !p.isStopped(a.Name) {
 			return nil, fmt.Errorf("suspend %s: %w; run the command again", a.Name, err)
 		}
 		names = append(names, a.Name)

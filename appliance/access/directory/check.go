@@ -20,11 +20,11 @@ const (
 	// notFound is the reason for a stopped account whose entry was deleted, or does not match the filter.
 	notFound = "not found"
 	// findingsKind is the kind in the metadata of the result of the last check, so that each node can show it.
-	findingsKind record.Kind[findings] = "LDAPFindings"
+	findingsKind record.Kind[checkResult] = "LDAPFindings"
 )
 
-// findings are the problems that a check has found.
-type findings struct {
+// checkResult are the problems that a check has found.
+type checkResult struct {
 	UID      string   `json:"uid"`            // of the object
 	Away     bool     `json:"away,omitempty"` // the leader cannot use the directory
 	Problems []string `json:"problems,omitempty"`
@@ -32,7 +32,7 @@ type findings struct {
 
 // check compares the accounts with the directory. It returns false if it must be repeated soon.
 func (p *provider) check(ctx context.Context) (finished bool) {
-	f := findings{UID: p.spec.UID, Away: p.away()}
+	f := checkResult{UID: p.spec.UID, Away: p.isUnreachable()}
 	var err error
 	if !f.Away {
 		f.Problems, err = p.compare(ctx)
@@ -49,7 +49,7 @@ func (p *provider) check(ctx context.Context) (finished bool) {
 
 // compare changes the accounts that differ from their entries. It stops accounts first, because that needs no groups.
 func (p *provider) compare(ctx context.Context) (problems []string, err error) {
-	c, err := p.count(ctx)
+	c, err := p.readSnapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -61,9 +61,9 @@ func (p *provider) compare(ctx context.Context) (problems []string, err error) {
 		hidden = append(hidden, e.Hidden...)
 		switch {
 		case e.Left != "":
-			err = p.update(ctx, a, p.stopped(a, string(e.Left)))
+			err = p.update(ctx, a, p.stoppedAccount(a, string(e.Left)))
 		case !found && c.brake == nil:
-			err = p.update(ctx, a, p.stopped(a, notFound))
+			err = p.update(ctx, a, p.stoppedAccount(a, notFound))
 		case !found && m.Stopped == "":
 			err = p.update(ctx, a, markedMissing(a))
 		case found && (!e.Unsure() || m.Stopped == "" || m.Stopped == notFound): // otherwise only a login restores it
@@ -103,7 +103,7 @@ func (p *provider) hiddenWarnings(hidden []string) (warnings []string) {
 func (p *provider) refresh(
 	ctx context.Context, accounts []meta.Account, entries map[string]ldap.Entry,
 ) (problems []string, err error) {
-	wanted, err := p.wanted()
+	wanted, err := p.groupsWithRoles()
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +147,7 @@ func (p *provider) refreshOne(
 		problem = fmt.Errorf("%s is in more than %d groups that have roles, so the newest of these roles do not count; "+
 			"grant them to fewer groups", a.Name, groupsMax)
 	}
-	return problem, p.update(ctx, a, p.active(a, e, groups))
+	return problem, p.update(ctx, a, p.activeAccount(a, e, groups))
 }
 
 // ambiguous returns a problem for each wanted name that several groups have.
@@ -176,7 +176,7 @@ func (p *provider) update(ctx context.Context, was, next meta.Account) error {
 }
 
 // publish stores the findings, if they have changed.
-func (p *provider) publish(ctx context.Context, f findings) error {
+func (p *provider) publish(ctx context.Context, f checkResult) error {
 	doc, err := json.Marshal(f)
 	if last, _ := json.Marshal(p.findings()); err != nil || bytes.Equal(doc, last) || p.retired.Load() {
 		return err
@@ -188,10 +188,10 @@ func (p *provider) publish(ctx context.Context, f findings) error {
 }
 
 // findings returns the result of the last check.
-func (p *provider) findings() findings {
+func (p *provider) findings() checkResult {
 	f, err := findingsKind.Get(p.d.cfg.Meta.DB, "", p.spec.Name)
 	if err != nil || f.UID != p.spec.UID {
-		return findings{UID: p.spec.UID}
+		return checkResult{UID: p.spec.UID}
 	}
 	return f
 }

@@ -53,23 +53,23 @@ type Directories struct {
 
 	reading    sync.Mutex    // held while the objects are read
 	generation atomic.Uint64 // of the objects in set; stored after set
-	set        atomic.Pointer[set]
+	set        atomic.Pointer[providerSet]
 
-	mu      sync.Mutex // guards the fields below
-	flights map[sum]*flight
-	closed  bool
+	mu            sync.Mutex // guards the fields below
+	pendingLogins map[passwordHash]*pendingLogin
+	closed        bool
 }
 
 var _ auth.Directories = (*Directories)(nil)
 
-// A set has the directories that exist at one time, sorted by name. Only the content of answers changes.
-type set struct {
-	names   []string
-	all     []*provider
-	answers *answers
+// A providerSet has the directories that exist at one time, sorted by name. Only the content of answers changes.
+type providerSet struct {
+	names    []string
+	all      []*provider
+	refusals *refusalCache
 }
 
-func (s *set) named(name string) *provider {
+func (s *providerSet) byName(name string) *provider {
 	if i := slices.Index(s.names, name); i >= 0 {
 		return s.all[i]
 	}
@@ -79,9 +79,10 @@ func (s *set) named(name string) *provider {
 // Open reads the objects. It does not connect. The caller must call [Directories.Run] and [Directories.Close].
 func Open(cfg Config) (*Directories, error) {
 	d := &Directories{
-		cfg: cfg, key: rand.Text(), metrics: newMetrics(), asks: make(chan struct{}, asksMax), flights: map[sum]*flight{},
+		cfg: cfg, key: rand.Text(), metrics: newMetrics(), asks: make(chan struct{}, asksMax),
+		pendingLogins: map[passwordHash]*pendingLogin{},
 	}
-	d.set.Store(&set{})
+	d.set.Store(&providerSet{})
 	d.generation.Store(cfg.Meta.ResourceGeneration())
 	return d, d.read()
 }
@@ -113,14 +114,14 @@ func (d *Directories) Run(ctx context.Context) error {
 
 // Close ends the logins that still wait for a directory, and closes all connections.
 func (d *Directories) Close() {
-	d.endFlights()
+	d.cancelLogins()
 	for _, p := range d.set.Load().all {
 		p.retire()
 	}
 }
 
 // current returns the directories as the objects describe them now. If no object has changed, it reads only memory.
-func (d *Directories) current() *set {
+func (d *Directories) current() *providerSet {
 	if d.generation.Load() == d.cfg.Meta.ResourceGeneration() {
 		return d.set.Load()
 	}
@@ -147,12 +148,12 @@ func (d *Directories) read() error {
 		return fmt.Errorf("read the directories: %w", err)
 	}
 	last := d.set.Load()
-	next := &set{answers: newAnswers()}
+	next := &providerSet{refusals: newRefusalCache()}
 	for _, o := range objects {
 		spec, err := resource.ReadLDAP(o.Doc)
 		spec.Name = o.Name // also if the object is invalid, because its groups must stay reserved
 		cfg, missing := d.clientConfig(spec, "", nil)
-		p := last.named(o.Name)
+		p := last.byName(o.Name)
 		if p == nil || !reflect.DeepEqual(p.spec, spec) || !reflect.DeepEqual(p.settings, cfg) ||
 			(p.client == nil) != (err != nil || missing != nil) {
 			p = d.newProvider(spec, cfg, errors.Join(err, missing), p)
@@ -212,30 +213,30 @@ func (d *Directories) value(kind, name, key string, decode func([]byte) (map[str
 	return data[key], err
 }
 
-// A sum is a keyed hash of a password, and of the name or the ID that the password was sent for.
-type sum [sha256.Size]byte
+// A passwordHash is a keyed hash of a password, and of the name or the ID that the password was sent for.
+type passwordHash [sha256.Size]byte
 
 // sum returns the hash. whose must not contain a zero byte.
-func (d *Directories) sum(whose, password string) sum {
+func (d *Directories) sum(whose, password string) passwordHash {
 	mac := hmac.New(sha256.New, []byte(d.key))
 	mac.Write([]byte(whose + "\x00" + password))
-	return sum(mac.Sum(nil))
+	return passwordHash(mac.Sum(nil))
 }
 
-// A moment is a time by two clocks. The steady one does not follow a clock that is set back, and the registry's one
+// A timestamp is a time by two clocks. The steady one does not follow a clock that is set back, and the registry's one
 // also counts the time in which the machine was suspended.
-type moment struct{ steady, shown time.Time }
+type timestamp struct{ steady, shown time.Time }
 
-func (d *Directories) now() moment { return moment{d.cfg.Machine(), d.cfg.Now()} }
+func (d *Directories) now() timestamp { return timestamp{d.cfg.Machine(), d.cfg.Now()} }
 
 // age returns the time since m, by the clock that says more.
-func (d *Directories) age(m moment) time.Duration {
+func (d *Directories) age(m timestamp) time.Duration {
 	return max(d.cfg.Machine().Sub(m.steady), d.cfg.Now().Sub(m.shown))
 }
 
 // within reports whether less than limit has passed since m. Each request with a known password calls it, so it reads
 // the cheap clocks of this machine first. It reads the registry's clock only if one of these is past the limit.
-func (d *Directories) within(m moment, limit time.Duration) bool {
+func (d *Directories) within(m timestamp, limit time.Duration) bool {
 	now := d.cfg.Machine()
 	return now.Sub(m.steady) < limit && now.Unix()-m.steady.Unix() < int64(limit/time.Second) || d.age(m) < limit
 }

@@ -10,14 +10,15 @@ import (
 	"skerry.dev/skerry/appliance/auth/ldap"
 )
 
-// A fit says how well the domain in DOMAIN\name fits a directory. Only the directories with the best fit get the login.
-type fit int
+// A domainMatch says how well the domain in DOMAIN\name fits a directory. Only the directories with the best fit get
+// the login.
+type domainMatch int
 
 const (
-	excluded     fit = iota // spec.domains lists other domains
-	tolerated               // the domain is not known to be the directory's, but users may be used to typing it
-	undiscovered            // the directory has not reported its domain yet
-	similar                 // the object's name, or the first label of a DNS name
+	excluded     domainMatch = iota // spec.domains lists other domains
+	tolerated                       // the domain is not known to be the directory's, but users may be used to typing it
+	undiscovered                    // the directory has not reported its domain yet
+	similar                         // the object's name, or the first label of a DNS name
 	exact
 )
 
@@ -30,7 +31,7 @@ func selectByDomain(ctx context.Context, all []*provider, name string) (selected
 	}
 	best := excluded
 	for _, p := range all {
-		switch f := p.fitOf(ctx, domain); {
+		switch f := p.matchDomain(ctx, domain); {
 		case f > best:
 			best, selected = f, []*provider{p}
 		case f == best:
@@ -50,7 +51,7 @@ func selectByDomain(ctx context.Context, all []*provider, name string) (selected
 	}
 }
 
-func (p *provider) fitOf(ctx context.Context, domain string) fit {
+func (p *provider) matchDomain(ctx context.Context, domain string) domainMatch {
 	names, complete := p.domains(ctx)
 	is := func(name string) bool { return strings.EqualFold(name, domain) }
 	startsWith := func(name string) bool {
@@ -75,9 +76,9 @@ func (p *provider) domains(ctx context.Context) (names []string, complete bool) 
 	if p.client == nil {
 		return p.spec.Domains, false
 	}
-	if _, complete := p.client.Domains(); !complete && !p.away() && ctx.Err() == nil {
+	if _, complete := p.client.Domains(); !complete && !p.isUnreachable() && ctx.Err() == nil {
 		if err := p.client.Do(ctx, func(*ldap.Session) error { return nil }); err != nil {
-			_ = p.failed(ctx, err) // the login may be for another directory
+			_ = p.recordFailure(ctx, err) // the login may be for another directory
 		}
 	}
 	return p.client.Domains()

@@ -9,7 +9,7 @@ import (
 // AwaitFlights returns when the logins that are at the directories have their answers.
 func (d *Directories) AwaitFlights() {
 	d.mu.Lock()
-	all := slices.Collect(maps.Values(d.flights))
+	all := slices.Collect(maps.Values(d.pendingLogins))
 	d.mu.Unlock()
 	for _, f := range all {
 		<-f.done
@@ -19,6 +19,6 @@ func (d *Directories) AwaitFlights() {
 // Visit does once what the leader does at each interval.
 func (d *Directories) Visit(ctx context.Context) {
 	for _, p := range d.current().all {
-		p.visit(ctx, true)
+		p.reconnectAndCheck(ctx, true)
 	}
 }

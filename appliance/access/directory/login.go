@@ -24,25 +24,25 @@ const (
 	nameMax    = 255
 )
 
-// A flight is a login that is at the directories. Equal logins share it. It goes on if its clients stop waiting, so
-// that a late "no" still ends a remembered login.
-type flight struct {
+// A pendingLogin is a login that is at the directories. Equal logins share it. It goes on if its clients stop waiting,
+// so that a late "no" still ends a remembered login.
+type pendingLogin struct {
 	began  time.Time
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the fields below are set
 
 	at    *provider
-	login *login
+	login *cachedLogin
 	err   error
 }
 
-// A request is a login that a client has sent.
-type request struct {
+// A loginRequest is a login that a client has sent.
+type loginRequest struct {
 	name, password string
-	key            sum
-	set            *set
+	key            passwordHash
+	set            *providerSet
 	// last is the remembered login, and at is its directory. Both are nil if there is none.
-	last *login
+	last *cachedLogin
 	at   *provider
 }
 
@@ -57,9 +57,9 @@ func (d *Directories) Login(ctx context.Context, name, password string) (a auth.
 	if !isName(name) || !ldap.Sendable(password) {
 		return a, &auth.Refusal{Reason: "the name or the password is empty, too long, or has control characters"}
 	}
-	q := request{name: name, password: password, key: d.sum(name, password), set: d.current()}
-	if !q.recall() {
-		var f *flight
+	q := loginRequest{name: name, password: password, key: d.sum(name, password), set: d.current()}
+	if !q.loadCachedLogin() {
+		var f *pendingLogin
 		if f, err = d.await(ctx, q); err == nil {
 			return f.at.accepted(f.login), nil
 		}
@@ -71,15 +71,16 @@ func (d *Directories) Login(ctx context.Context, name, password string) (a auth.
 	return q.at.accepted(q.last), nil
 }
 
-// recall sets the remembered login of a request. It reports whether that may be accepted without asking the directory.
-func (q *request) recall() bool {
-	q.at, q.last = nil, nil
-	for _, p := range q.set.all {
-		if l := p.memory.recall(q.key); l != nil && p.accountUnchanged(l) {
-			q.at, q.last = p, l
+// loadCachedLogin sets the remembered login of a request. It reports whether that may be accepted without asking the
+// directory.
+func (r *loginRequest) loadCachedLogin() bool {
+	r.at, r.last = nil, nil
+	for _, p := range r.set.all {
+		if l := p.cache.get(r.key); l != nil && p.accountUnchanged(l) {
+			r.at, r.last = p, l
 		}
 	}
-	return q.last != nil && q.at.validFromCache(q.last)
+	return r.last != nil && r.at.validFromCache(r.last)
 }
 
 // isName reports whether a name may be sent to a directory.
@@ -89,40 +90,40 @@ func isName(name string) bool {
 }
 
 // accountUnchanged reports whether the account of a login is still as it was, and can be used.
-func (p *provider) accountUnchanged(l *login) bool {
+func (p *provider) accountUnchanged(l *cachedLogin) bool {
 	account, err := p.d.cfg.Meta.Account(l.account)
 	m, _ := auth.MemberOf(account)
 	return err == nil && m.Stopped == "" && m.Binding() == l.binding
 }
 
 // validDuringOutage reports whether a login may be accepted if the directory gives no answer.
-func (p *provider) validDuringOutage(l *login) bool {
+func (p *provider) validDuringOutage(l *cachedLogin) bool {
 	return !l.forgotten.Load() && p.d.within(l.accepted, p.spec.KeepLogins)
 }
 
 // validFromCache reports whether a login may be accepted without asking the directory.
-func (p *provider) validFromCache(l *login) bool {
+func (p *provider) validFromCache(l *cachedLogin) bool {
 	known := knownFor
 	if p.spec.KeepLogins > 0 {
 		known = min(known, p.spec.KeepLogins)
 	}
-	if p.away() {
+	if p.isUnreachable() {
 		known = p.spec.KeepLogins
 	}
 	return !p.retired.Load() && !l.forgotten.Load() && p.d.within(l.accepted, known)
 }
 
-func (p *provider) accepted(l *login) auth.Accepted {
+func (p *provider) accepted(l *cachedLogin) auth.Accepted {
 	return auth.Accepted{Account: l.account, Binding: l.binding, Holds: func() bool { return p.validFromCache(l) }}
 }
 
 // await returns the answer of the directories. For a remembered login it waits only briefly.
-func (d *Directories) await(ctx context.Context, q request) (*flight, error) {
-	if a := q.set.answers.get(q.key); a.err != nil && d.age(a.given) < a.life &&
+func (d *Directories) await(ctx context.Context, q loginRequest) (*pendingLogin, error) {
+	if a := q.set.refusals.get(q.key); a.err != nil && d.age(a.given) < a.life &&
 		a.generation == d.cfg.Meta.AccessGeneration() {
 		return nil, a.err
 	}
-	f := d.joinFlight(ctx, q)
+	f := d.joinLogin(ctx, q)
 	if f == nil {
 		return nil, errCrowded()
 	}
@@ -140,33 +141,33 @@ func (d *Directories) await(ctx context.Context, q request) (*flight, error) {
 	}
 }
 
-// joinFlight returns the flight of a login, and starts it if necessary. It returns nil if there are too many.
-func (d *Directories) joinFlight(ctx context.Context, q request) *flight {
+// joinLogin returns the pendingLogin of a request, and starts it if necessary. It returns nil if there are too many.
+func (d *Directories) joinLogin(ctx context.Context, q loginRequest) *pendingLogin {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if f := d.flights[q.key]; f != nil || d.closed || len(d.flights) >= flightsMax {
+	if f := d.pendingLogins[q.key]; f != nil || d.closed || len(d.pendingLogins) >= flightsMax {
 		return f
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	f := &flight{began: time.Now(), cancel: cancel, done: make(chan struct{})}
-	d.flights[q.key] = f
-	go func() { // ends with the timeouts in runFlight, or with Close
+	f := &pendingLogin{began: time.Now(), cancel: cancel, done: make(chan struct{})}
+	d.pendingLogins[q.key] = f
+	go func() { // ends with the timeouts in runLogin, or with Close
 		defer close(f.done)
 		defer cancel()
-		d.runFlight(ctx, q, f)
+		d.runLogin(ctx, q, f)
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		delete(d.flights, q.key)
+		delete(d.pendingLogins, q.key)
 	}()
 	return f
 }
 
-// runFlight waits for its turn, asks the directories, and keeps a refusal for a short time.
-func (d *Directories) runFlight(ctx context.Context, q request, f *flight) {
+// runLogin waits for its turn, asks the directories, and keeps a refusal for a short time.
+func (d *Directories) runLogin(ctx context.Context, q loginRequest, f *pendingLogin) {
 	const queueMax = 4 * time.Second // with ldap.Patience, less than the 15 seconds that docker waits
 
-	// Another flight may have ended between the request's look at the memory and the start of this one.
-	if q.recall() {
+	// Another login may have ended between the request's look at the cache and the start of this one.
+	if q.loadCachedLogin() {
 		f.at, f.login = q.at, q.last
 		return
 	}
@@ -188,20 +189,20 @@ func (d *Directories) runFlight(ctx context.Context, q request, f *flight) {
 	if limit.Reason != "" || errors.Is(f.err, auth.ErrBadCredentials) {
 		// A person who has mended the cause gets in at the second attempt. A program in a loop asks ever more rarely.
 		var life time.Duration
-		if last := q.set.answers.get(q.key); last.err != nil || errors.As(f.err, new(wrongPassword)) {
+		if last := q.set.refusals.get(q.key); last.err != nil || errors.As(f.err, new(wrongPasswordError)) {
 			life = min(answerLifeMax, max(time.Second, 2*last.life))
 		}
-		q.set.answers.put(q.key, answer{again, d.now(), life, d.cfg.Meta.AccessGeneration()})
+		q.set.refusals.put(q.key, cachedRefusal{again, d.now(), life, d.cfg.Meta.AccessGeneration()})
 	} else if f.err == nil {
-		q.set.answers.put(q.key, answer{})
+		q.set.refusals.put(q.key, cachedRefusal{})
 	}
 }
 
-// endFlights ends all flights, and waits for them.
-func (d *Directories) endFlights() {
+// cancelLogins ends all pending logins, and waits for them.
+func (d *Directories) cancelLogins() {
 	d.mu.Lock()
 	d.closed = true
-	all := slices.Collect(maps.Values(d.flights))
+	all := slices.Collect(maps.Values(d.pendingLogins))
 	d.mu.Unlock()
 	for _, f := range all {
 		f.cancel()

@@ -16,7 +16,7 @@ func (d *Directories) Status() (all []api.LDAPStatus) {
 	for _, p := range d.current().all {
 		f := p.findings()
 		s := api.LDAPStatus{Name: p.spec.Name, Insecure: p.spec.Insecure, Findings: f.Problems}
-		if t := p.trouble.Load(); t != nil {
+		if t := p.lastFailure.Load(); t != nil {
 			s.Problem = t.err.Error()
 			s.Since = t.since
 			s.Away = t.away
@@ -26,7 +26,7 @@ func (d *Directories) Status() (all []api.LDAPStatus) {
 			s.Findings = append(s.Findings, "the leader cannot use "+s.Name+", so people who leave keep their tokens; "+
 				"run skerry status on the leader")
 		}
-		for _, l := range p.memory.all() {
+		for _, l := range p.cache.all() {
 			if p.validDuringOutage(l) && p.accountUnchanged(l) {
 				s.Remembered++
 				if end := l.accepted.shown.Add(p.spec.KeepLogins); end.After(s.Until) {
@@ -43,7 +43,7 @@ func (d *Directories) Status() (all []api.LDAPStatus) {
 // itself. It reads only memory.
 func (d *Directories) Problems() (all []problem.Problem) {
 	for _, p := range d.set.Load().all {
-		if t := p.trouble.Load(); t != nil && errors.Is(t.err, ldap.ErrRefused) {
+		if t := p.lastFailure.Load(); t != nil && errors.Is(t.err, ldap.ErrRefused) {
 			all = append(all, problem.LDAPRefused.New(t.err.Error()).About("ldap/"+p.spec.Name).
 				Titled("The directory "+p.spec.Name+" rejects the registry's bind credentials."))
 		}
@@ -105,7 +105,7 @@ func (d *Directories) Collect(to chan<- prometheus.Metric) {
 	d.metrics.seconds.Collect(to)
 	for _, p := range d.current().all {
 		up, refused := 1.0, 0.0
-		if t := p.trouble.Load(); t != nil {
+		if t := p.lastFailure.Load(); t != nil {
 			up = 0
 			if errors.Is(t.err, ldap.ErrRefused) {
 				refused = 1

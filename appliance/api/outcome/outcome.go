@@ -16,14 +16,16 @@ type Outcome struct {
 	Change string // created, configured, unchanged or deleted; only for configuration objects
 }
 
-type key struct{}
+type outcomeKey struct{}
 
 // Track returns a context with a new Outcome for one request.
-func Track(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, new(Outcome)) }
+func Track(ctx context.Context) context.Context {
+	return context.WithValue(ctx, outcomeKey{}, new(Outcome))
+}
 
 // Of returns the Outcome of a request, which the caller may change. Without [Track], changes have no effect.
 func Of(ctx context.Context) *Outcome {
-	if o, is := ctx.Value(key{}).(*Outcome); is {
+	if o, is := ctx.Value(outcomeKey{}).(*Outcome); is {
 		return o
 	}
 	return new(Outcome)

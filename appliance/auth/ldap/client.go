@@ -107,7 +107,7 @@ func (c *Client) Reset() {
 // Do calls f with a session. If the connection fails or the server hangs, Do calls f again with another session. f must
 // not keep the session. Errors wrap [ErrAway] if no server can be used.
 func (c *Client) Do(ctx context.Context, f func(*Session) error) error {
-	return c.failOver(ctx, c.first.Load(), func(t target) error {
+	return c.failOver(ctx, c.first.Load(), func(t targetServer) error {
 		if s := c.takeIdle(t); s != nil {
 			err := c.run(ctx, s, f)
 			hangs := errors.Is(err, os.ErrDeadlineExceeded)
@@ -121,11 +121,11 @@ func (c *Client) Do(ctx context.Context, f func(*Session) error) error {
 
 // Trace is [Client.Do] with a new session. It calls done after each step of the connection that succeeds.
 func (c *Client) Trace(ctx context.Context, done func(step, text string), f func(*Session) error) error {
-	return c.failOver(ctx, c.first.Load(), func(t target) error { return c.runNew(ctx, t, done, f) })
+	return c.failOver(ctx, c.first.Load(), func(t targetServer) error { return c.runNew(ctx, t, done, f) })
 }
 
 // takeIdle returns the unused session, or nil if there is no recent one with this server.
-func (c *Client) takeIdle(t target) *Session {
+func (c *Client) takeIdle(t targetServer) *Session {
 	s := c.idle.Swap(nil)
 	if s == nil {
 		return nil
@@ -134,12 +134,14 @@ func (c *Client) takeIdle(t target) *Session {
 		s.conn.close()
 		return nil
 	}
-	s.conn.patience = t.patience()
+	s.conn.responseTimeout = t.responseTimeout()
 	return s
 }
 
 // runNew calls f with a new session.
-func (c *Client) runNew(ctx context.Context, t target, done func(step, text string), f func(*Session) error) error {
+func (c *Client) runNew(
+	ctx context.Context, t targetServer, done func(step, text string), f func(*Session) error,
+) error {
 	s, err := c.open(ctx, t, done)
 	if err != nil {
 		return err
@@ -149,7 +151,7 @@ func (c *Client) runNew(ctx context.Context, t target, done func(step, text stri
 
 // run calls f, and keeps the session if it is still usable.
 func (c *Client) run(ctx context.Context, s *Session, f func(*Session) error) error {
-	stop := context.AfterFunc(ctx, s.conn.cut)
+	stop := context.AfterFunc(ctx, s.conn.abort)
 	s.bySID = map[string]*group{}
 	s.byName = map[string][]string{}
 	err := f(s)
@@ -164,15 +166,15 @@ func (c *Client) run(ctx context.Context, s *Session, f func(*Session) error) er
 }
 
 // open connects to a server, and logs in with the registry's account.
-func (c *Client) open(ctx context.Context, t target, done func(step, text string)) (*Session, error) {
-	ctx, cancel := context.WithTimeout(ctx, t.patience())
+func (c *Client) open(ctx context.Context, t targetServer, done func(step, text string)) (*Session, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.responseTimeout())
 	defer cancel()
 	conn, err := c.dial(ctx, t)
 	if err != nil {
 		return nil, err
 	}
 	done("connect", conn.about)
-	stop := context.AfterFunc(ctx, conn.cut)
+	stop := context.AfterFunc(ctx, conn.abort)
 	s := &Session{cfg: c.cfg, conn: conn, server: t.server}
 	if err = s.begin(done); err == nil {
 		err = c.discoverDomains(s)
@@ -182,7 +184,7 @@ func (c *Client) open(ctx context.Context, t target, done func(step, text string
 	}
 	if err != nil {
 		conn.close()
-		return nil, awayError{err}
+		return nil, unreachableError{err}
 	}
 	return s, nil
 }
@@ -194,15 +196,15 @@ func (c *Client) Bind(ctx context.Context, e Entry, password string) error {
 	if !Sendable(password) || e.DN == "" || first < 0 {
 		return Wrong
 	}
-	return c.failOver(ctx, int64(first), func(t target) error {
-		ctx, cancel := context.WithTimeout(ctx, t.patience())
+	return c.failOver(ctx, int64(first), func(t targetServer) error {
+		ctx, cancel := context.WithTimeout(ctx, t.responseTimeout())
 		defer cancel()
 		conn, err := c.dial(ctx, t)
 		if err != nil {
 			return err
 		}
 		defer conn.close()
-		defer context.AfterFunc(ctx, conn.cut)()
+		defer context.AfterFunc(ctx, conn.abort)()
 		return c.cfg.bind(conn, e.DN, password)
 	})
 }

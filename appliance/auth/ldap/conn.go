@@ -29,46 +29,48 @@ const (
 
 // A conn is a connection to a server.
 type conn struct {
-	ldap     *goldap.Conn
-	wire     *wire
-	about    string        // for people
-	patience time.Duration // for one response
+	ldap            *goldap.Conn
+	transport       *limitedConn
+	about           string        // for people
+	responseTimeout time.Duration // for one response
 }
 
-// A wire is a network connection that limits the size of answers.
-type wire struct {
+// A limitedConn is a network connection that limits the size of answers.
+type limitedConn struct {
 	net.Conn
 	left   atomic.Int64 // bytes
 	broken atomic.Pointer[error]
 }
 
 // Read implements [io.Reader]. It keeps the first error, because go-ldap does not pass it on.
-func (w *wire) Read(b []byte) (int, error) {
-	n, err := w.Conn.Read(b)
-	if w.left.Add(-int64(n)) < 0 {
+func (c *limitedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if c.left.Add(-int64(n)) < 0 {
 		n = 0
 		err = fmt.Errorf("a response has more than %d MiB", answerMax>>20)
 	}
 	if err != nil {
-		w.broken.CompareAndSwap(nil, &err)
+		c.broken.CompareAndSwap(nil, &err)
 	}
 	return n, err
 }
 
 // dial connects to a server, and starts TLS.
-func (c *Client) dial(ctx context.Context, t target) (*conn, error) {
+func (c *Client) dial(ctx context.Context, t targetServer) (*conn, error) {
 	scheme, address, _ := strings.Cut(t.server, "://")
 	raw, err := c.cfg.Dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, c.cfg.silent(err)
 	}
-	made := &conn{wire: &wire{Conn: raw}, about: address + ", without TLS", patience: t.patience()}
-	made.wire.left.Store(answerMax)
-	defer context.AfterFunc(ctx, made.cut)()
-	var over net.Conn = made.wire
+	made := &conn{
+		transport: &limitedConn{Conn: raw}, about: address + ", without TLS", responseTimeout: t.responseTimeout(),
+	}
+	made.transport.left.Store(answerMax)
+	defer context.AfterFunc(ctx, made.abort)()
+	var over net.Conn = made.transport
 	if scheme == "ldaps" || !c.cfg.Insecure {
-		if over, made.about, err = c.secure(ctx, made.wire, scheme, address); err != nil {
-			made.cut()
+		if over, made.about, err = c.secure(ctx, made.transport, scheme, address); err != nil {
+			made.abort()
 			return nil, err
 		}
 	}
@@ -77,7 +79,7 @@ func (c *Client) dial(ctx context.Context, t target) (*conn, error) {
 	return made, nil
 }
 
-func (c *Client) secure(ctx context.Context, w *wire, scheme, address string) (net.Conn, string, error) {
+func (c *Client) secure(ctx context.Context, w *limitedConn, scheme, address string) (net.Conn, string, error) {
 	if scheme == "ldap" {
 		var answer *ber.Packet
 		_, err := io.WriteString(w, startTLS)
@@ -97,7 +99,7 @@ func (c *Client) secure(ctx context.Context, w *wire, scheme, address string) (n
 	secured, about, err := c.tls.Handshake(ctx, w, host)
 	switch {
 	case errors.Is(err, tls.ErrCertificate):
-		return nil, "", awayError{err}
+		return nil, "", unreachableError{err}
 	case err != nil:
 		err = w.cause(err)
 		if ctx.Err() != nil { // the handshake has closed the connection itself
@@ -109,28 +111,28 @@ func (c *Client) secure(ctx context.Context, w *wire, scheme, address string) (n
 }
 
 // cause returns the error that has ended the connection, or else err.
-func (w *wire) cause(err error) error {
-	if first := w.broken.Load(); first != nil {
+func (c *limitedConn) cause(err error) error {
+	if first := c.broken.Load(); first != nil {
 		return *first
 	}
 	return err
 }
 
-// ask runs one request with its limits.
-func (c *conn) ask(request func() error) error {
-	c.wire.left.Store(answerMax)
-	defer time.AfterFunc(c.patience, c.cut).Stop()
+// do runs one request with its limits.
+func (c *conn) do(request func() error) error {
+	c.transport.left.Store(answerMax)
+	defer time.AfterFunc(c.responseTimeout, c.abort).Stop()
 	return request()
 }
 
-// cut ends the connection after a timeout, so that a running request fails.
-func (c *conn) cut() {
-	timeout := fmt.Errorf("%s: %w", c.wire.RemoteAddr(), os.ErrDeadlineExceeded)
-	c.wire.broken.CompareAndSwap(nil, &timeout)
-	_ = c.wire.Close() // it may be closed already
+// abort ends the connection after a timeout, so that a running request fails.
+func (c *conn) abort() {
+	timeout := fmt.Errorf("%s: %w", c.transport.RemoteAddr(), os.ErrDeadlineExceeded)
+	c.transport.broken.CompareAndSwap(nil, &timeout)
+	_ = c.transport.Close() // it may be closed already
 }
 
 func (c *conn) close() {
-	_ = c.wire.Close() // first, because TLS would wait to send its goodbye to a silent server
+	_ = c.transport.Close() // first, because TLS would wait to send its goodbye to a silent server
 	_ = c.ldap.Close()
 }

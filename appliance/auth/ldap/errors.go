@@ -22,12 +22,12 @@ var (
 	ErrUnusable = errors.New("the entry cannot be used")
 )
 
-// An awayError is [ErrAway] with the message of its cause.
-type awayError struct{ error }
+// An unreachableError is [ErrAway] with the message of its cause.
+type unreachableError struct{ error }
 
-func (e awayError) Unwrap() []error { return []error{ErrAway, e.error} }
+func (e unreachableError) Unwrap() []error { return []error{ErrAway, e.error} }
 
-func awayf(format string, args ...any) error { return awayError{fmt.Errorf(format, args...)} }
+func awayf(format string, args ...any) error { return unreachableError{fmt.Errorf(format, args...)} }
 
 // An unusableError is [ErrUnusable] with its own message.
 type unusableError struct{ error }
@@ -42,7 +42,7 @@ func (c Config) silent(err error) error {
 func (c Config) explain(on *conn, what string, err error) error {
 	var answer *goldap.Error
 	if !errors.As(err, &answer) || answer.ResultCode >= goldap.ErrorNetwork {
-		return c.silent(on.wire.cause(err))
+		return c.silent(on.transport.cause(err))
 	}
 	switch code := answer.ResultCode; code {
 	case goldap.LDAPResultStrongAuthRequired, goldap.LDAPResultConfidentialityRequired:
@@ -99,7 +99,7 @@ func Sendable(password string) bool {
 // bind logs in. It returns a [Denial] if the directory refuses the login.
 func (c Config) bind(on *conn, dn, password string) error {
 	var result *goldap.SimpleBindResult
-	err := on.ask(func() (err error) {
+	err := on.do(func() (err error) {
 		policy := []goldap.Control{goldap.NewControlBeheraPasswordPolicy()}
 		result, err = on.ldap.SimpleBind(goldap.NewSimpleBindRequest(dn, password, policy))
 		return err

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// A target is the server for one attempt.
-type target struct {
+// A targetServer is the server for one attempt.
+type targetServer struct {
 	server string
 	last   bool // no other server is left to try
 }
 
-// patience returns the timeout for one response. It leaves time for the next server.
-func (t target) patience() time.Duration {
+// responseTimeout returns the timeout for one response. It leaves time for the next server.
+func (t targetServer) responseTimeout() time.Duration {
 	if t.last {
 		return Patience
 	}
@@ -23,11 +23,11 @@ func (t target) patience() time.Duration {
 
 // failOver calls try for each server, from the index first, until the result is not [ErrAway]. Later requests start
 // after the servers that have failed.
-func (c *Client) failOver(ctx context.Context, first int64, try func(target) error) (err error) {
+func (c *Client) failOver(ctx context.Context, first int64, try func(targetServer) error) (err error) {
 	n := int64(len(c.cfg.Servers))
 	for i := range n {
 		at := (first + i) % n
-		failed := try(target{server: c.cfg.Servers[at], last: i == n-1})
+		failed := try(targetServer{server: c.cfg.Servers[at], last: i == n-1})
 		if !errors.Is(failed, ErrAway) {
 			return failed
 		}

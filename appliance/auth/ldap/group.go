@@ -50,23 +50,23 @@ func (s *Session) MemberOf(e Entry, wanted []string) (in []string, err error) {
 		return nil, err
 	}
 	for _, name := range wanted {
-		if !slices.ContainsFunc(all, func(g group) bool { return g.isCalled(name) }) {
+		if !slices.ContainsFunc(all, func(g group) bool { return g.hasName(name) }) {
 			continue
 		}
 		dns, err := s.Named(name)
 		if err != nil {
 			return nil, err
 		}
-		if len(dns) == 1 && slices.ContainsFunc(all, func(g group) bool { return g.isCalled(name) && sameDN(g.dn, dns[0]) }) {
+		if len(dns) == 1 && slices.ContainsFunc(all, func(g group) bool { return g.hasName(name) && sameDN(g.dn, dns[0]) }) {
 			in = append(in, name)
 		}
 	}
 	return in, nil
 }
 
-// isCalled reports whether a role with this name may mean the group. A name in the form of a DN is only compared with
+// hasName reports whether a role with this name may mean the group. A name in the form of a DN is only compared with
 // the DN, because another group could have that text as its cn.
-func (g group) isCalled(name string) bool {
+func (g group) hasName(name string) bool {
 	if isDN(name) {
 		return sameDN(g.dn, name)
 	}

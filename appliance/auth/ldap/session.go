@@ -144,7 +144,7 @@ func (s *Session) complete(root *goldap.Entry) (about string) {
 func (s *Session) request(base string, scope int, filter string, most int, attributes ...string) (
 	found []*goldap.Entry, err error,
 ) {
-	err = s.conn.ask(func() error {
+	err = s.conn.do(func() error {
 		result, err := s.conn.ldap.Search(goldap.NewSearchRequest(base, scope, goldap.NeverDerefAliases, most, 0, false,
 			filter, attributes, nil))
 		if result != nil {

@@ -42,11 +42,11 @@ func Command() *cli.Command {
 			},
 			{
 				Name: "list", Usage: "list the snapshots in a backup directory", ArgsUsage: "DIR/",
-				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: onBackup(listPoints),
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: onBackup(listSnapshots),
 			},
 			{
 				Name: "check", Usage: "read and verify a backup directory or an archive", ArgsUsage: "DIR/|FILE",
-				Flags: cmdutil.ConnectFlags(pointFlag(), identityFlag(), cmdutil.OutputFlag()), Action: onBackup(checkBackup),
+				Flags: cmdutil.ConnectFlags(snapshotFlag(), identityFlag(), cmdutil.OutputFlag()), Action: onBackup(checkBackup),
 			},
 		},
 	}
@@ -59,7 +59,7 @@ func keepFlag() cli.Flag {
 	}
 }
 
-func pointFlag() cli.Flag {
+func snapshotFlag() cli.Flag {
 	return &cli.IntFlag{Name: "point", Usage: "check only snapshot `N`", DefaultText: "all snapshots"}
 }
 
@@ -90,7 +90,7 @@ func createBackup(c *cli.Context, target string) error {
 		return err
 	}
 	if namesDirectory(target) || target != "-" && (c.IsSet("keep") || wasDirectory(c, client, target)) {
-		return addPoint(c, client, to, target)
+		return addSnapshot(c, client, to, target)
 	}
 	return writeArchive(c, client, to, target)
 }

@@ -17,14 +17,14 @@ func ByFlagsCommand() *cli.Command {
 			&cli.BoolFlag{Name: "init", Usage: "the same as skerry backup init"},
 			&cli.BoolFlag{Name: "list", Usage: "the same as skerry backup list"},
 			&cli.BoolFlag{Name: "check", Usage: "the same as skerry backup check"},
-			keepFlag(), pointFlag(), recipientFlag(), identityFlag(), cmdutil.OutputFlag(),
+			keepFlag(), snapshotFlag(), recipientFlag(), identityFlag(), cmdutil.OutputFlag(),
 		),
 		Action: func(c *cli.Context) error {
 			switch {
 			case c.Bool("init"):
 				return onBackup(initBackups)(c)
 			case c.Bool("list"):
-				return onBackup(listPoints)(c)
+				return onBackup(listSnapshots)(c)
 			case c.Bool("check"):
 				return onBackup(checkBackup)(c)
 			}

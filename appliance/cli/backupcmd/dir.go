@@ -88,8 +88,8 @@ func sameDisk(a, b string) bool {
 	return syscall.Stat(a, &first) == nil && syscall.Stat(b, &second) == nil && first.Dev == second.Dev
 }
 
-// addPoint makes a backup into a directory.
-func addPoint(c *cli.Context, client *api.Client, to encryption.Recipients, name string) error {
+// addSnapshot makes a backup into a directory.
+func addSnapshot(c *cli.Context, client *api.Client, to encryption.Recipients, name string) error {
 	began := time.Now()
 	var added *backup.Added
 	err := withBackups(c, name, "backup", func(d *backup.Dir) (err error) {
@@ -138,19 +138,19 @@ func noteBackup(c *cli.Context, client *api.Client, n api.BackupNote) {
 	}
 }
 
-// listPoints prints the points of a backup directory.
-func listPoints(c *cli.Context, name string) error {
-	var points []backup.Point
+// listSnapshots prints the snapshots of a backup directory.
+func listSnapshots(c *cli.Context, name string) error {
+	var snapshots []backup.Point
 	err := withBackups(c, name, "list", func(d *backup.Dir) (err error) {
-		points, err = d.Points()
+		snapshots, err = d.Points()
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return cmdutil.Show(c, points, func(w io.Writer) {
+	return cmdutil.Show(c, snapshots, func(w io.Writer) {
 		cmdutil.Row(w, "SNAPSHOT", "TIME", "NODE", "BLOBS", "SIZE", "STATE")
-		for _, p := range points {
+		for _, p := range snapshots {
 			if p.Error != "" {
 				cmdutil.Row(w, p.Number, "", "", "", "", "corrupt: "+p.Error)
 				continue
@@ -212,7 +212,7 @@ func checkBackup(c *cli.Context, name string) error {
 	return cmdutil.ErrFound
 }
 
-// verdictRows prints the result of the check of one point or archive.
+// verdictRows prints the result of the check of one snapshot or archive.
 func verdictRows(w io.Writer, v backup.Verdict) {
 	name := "Archive"
 	if v.Point != 0 {

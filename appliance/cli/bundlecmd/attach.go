@@ -134,10 +134,10 @@ func (a *attacher) attach(ctx context.Context, s releaseSignature) error {
 	copies := slices.DeleteFunc(slices.Clone(a.releases), func(r api.Release) bool { return r.Digest != s.subject })
 	switch {
 	case err != nil:
-		a.leaveOut(s, err.Error()+"; check the file and --release-key")
+		a.skip(s, err.Error()+"; check the file and --release-key")
 		return nil
 	case len(copies) == 0:
-		a.leaveOut(s, "release "+s.subject.String()+" not found: push it with a tag such as 4.20.3-x86_64")
+		a.skip(s, "release "+s.subject.String()+" not found: push it with a tag such as 4.20.3-x86_64")
 	}
 	for _, r := range copies {
 		if err := a.push(ctx, string(r.Repository), s); err != nil {
@@ -148,7 +148,7 @@ func (a *attacher) attach(ctx context.Context, s releaseSignature) error {
 	return nil
 }
 
-func (a *attacher) leaveOut(s releaseSignature, why string) {
+func (a *attacher) skip(s releaseSignature, why string) {
 	a.report.Lacking = append(a.report.Lacking, s.source+": "+why)
 }
 

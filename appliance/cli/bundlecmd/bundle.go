@@ -90,7 +90,7 @@ func bundleCreate(c *cli.Context) error {
 	m := cmdutil.NewMeter(c, "create")
 	from.Waits = m.ShowWait
 	from.Spool = bundle.SpoolIn(dir)
-	var result created
+	var result createResult
 	creator := bundle.Creator{From: from, Progress: m.Show, Named: func(ctx context.Context) (bundle.Wanted, error) {
 		file.Catalogs = from
 		file.Updates.From = from
@@ -135,8 +135,8 @@ func bundleCreate(c *cli.Context) error {
 	return errors.Join(err, cmdutil.ReportLeftOut(c, lacking.Images))
 }
 
-// created is the result of bundle create.
-type created struct {
+// createResult is the result of bundle create.
+type createResult struct {
 	bundle.Index
 	imageset.Releases
 	Lacking []string `json:"lacking,omitempty"` // requested images that are not in the bundle
@@ -146,7 +146,7 @@ type created struct {
 }
 
 // describe reads the contents of the finished bundle.
-func (r *created) describe(dir string) {
+func (r *createResult) describe(dir string) {
 	r.contents = r.Contents(dir)
 	for _, name := range r.contents.BareCharts {
 		r.Notes = append(r.Notes, "the images of the chart "+name+", unless they are listed too; to take them, name "+
@@ -154,7 +154,7 @@ func (r *created) describe(dir string) {
 	}
 }
 
-func (r created) print(w io.Writer, dir string) {
+func (r createResult) print(w io.Writer, dir string) {
 	cmdutil.Row(w, "Wrote", dir, human.Size(r.Bytes()), cmdutil.Count(len(r.Parts), "file"))
 	printContents(w, r.contents)
 	showKeys(w, r.Releases)

@@ -102,7 +102,7 @@ func bundleLoad(c *cli.Context) error {
 		return m.Fail(err)
 	}
 	m.End()
-	result := loaded{LoadReport: r}
+	result := loadResult{LoadReport: r}
 	var unwritten error
 	if c.IsSet("registry") {
 		result.MirrorSets, unwritten = mirrorSets(c, l, from, r.Complete())
@@ -128,13 +128,13 @@ func bundleLoad(c *cli.Context) error {
 	return err
 }
 
-// loaded is the result of bundle load.
-type loaded struct {
+// loadResult is the result of bundle load.
+type loadResult struct {
 	bundle.LoadReport
 	MirrorSets string `json:"mirrorSets,omitempty"` // YAML; only with --registry
 }
 
-func (r loaded) print(w io.Writer) {
+func (r loadResult) print(w io.Writer) {
 	cmdutil.Row(w, "Loaded", cmdutil.Count(r.Manifests, "manifest"), cmdutil.Count(r.Tags, "tag")+" changed")
 	cmdutil.Row(w, "Sent", cmdutil.Count(r.Blobs, "blob"), human.Size(r.Bytes))
 	cmdutil.Row(w, "There before", cmdutil.Count(r.Present, "blob"))
@@ -147,7 +147,7 @@ func (r loaded) print(w io.Writer) {
 	printMissingBase(w, r.Lacking)
 }
 
-func (r loaded) printNextSteps(c *cli.Context, w io.Writer, from bundle.Source) {
+func (r loadResult) printNextSteps(c *cli.Context, w io.Writer, from bundle.Source) {
 	if r.MirrorSets != "" {
 		cmdutil.Row(w, "Next", "on OpenShift, apply "+cmp.Or(c.String("mirror-sets"), "the objects below"))
 	}

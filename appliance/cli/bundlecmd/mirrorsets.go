@@ -23,7 +23,7 @@ import (
 // mirrorSets returns the objects that lead an OpenShift cluster to the loaded images in --registry. It also writes them
 // to --mirror-sets. complete tells whether all images were loaded.
 func mirrorSets(c *cli.Context, l bundle.Loader, from bundle.Source, complete bool) (string, error) {
-	s := surveyMirrors(l, from)
+	s := collectMirrorSets(l, from)
 	s.Host, _, _ = registryFlag(c) // the load has checked the flag
 	if !complete && len(s.Catalogs) > 0 {
 		s.NoSources = true
@@ -39,16 +39,16 @@ func mirrorSets(c *cli.Context, l bundle.Loader, from bundle.Source, complete bo
 	return string(text), nil
 }
 
-// A mirrorSurvey collects what a cluster must know about the images of a source.
-type mirrorSurvey struct {
+// A mirrorSetCollector collects what a cluster must know about the images of a source.
+type mirrorSetCollector struct {
 	nodeconfig.Foreign
 	from  bundle.Source
 	hosts []string // the registries that oc-mirror has removed from the names
 	notes []string
 }
 
-func surveyMirrors(l bundle.Loader, from bundle.Source) *mirrorSurvey {
-	s := &mirrorSurvey{from: from}
+func collectMirrorSets(l bundle.Loader, from bundle.Source) *mirrorSetCollector {
+	s := &mirrorSetCollector{from: from}
 	for _, r := range from.Repositories() {
 		s.addCatalogs(r, l.Into(r.Name), s.readAttachments(r))
 	}
@@ -79,7 +79,7 @@ func imageTags(m bundle.Manifest) []string {
 }
 
 // readAttachments adds the release signatures in a repository, and returns the records about its images.
-func (s *mirrorSurvey) readAttachments(r bundle.Repository) map[digest.Digest]olm.Record {
+func (s *mirrorSetCollector) readAttachments(r bundle.Repository) map[digest.Digest]olm.Record {
 	records := map[digest.Digest]olm.Record{}
 	for _, one := range r.Manifests {
 		text, _ := s.from.Document(one.Digest) // the load has reported a corrupt manifest
@@ -100,7 +100,7 @@ func (s *mirrorSurvey) readAttachments(r bundle.Repository) map[digest.Digest]ol
 	return records
 }
 
-func (s *mirrorSurvey) addSignature(release digest.Digest, artifact []byte) error {
+func (s *mirrorSetCollector) addSignature(release digest.Digest, artifact []byte) error {
 	layer, err := payload.Content(artifact, payload.SignatureType)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (s *mirrorSurvey) addSignature(release digest.Digest, artifact []byte) erro
 	return err
 }
 
-func (s *mirrorSurvey) addCatalogs(r bundle.Repository, into string, records map[digest.Digest]olm.Record) {
+func (s *mirrorSetCollector) addCatalogs(r bundle.Repository, into string, records map[digest.Digest]olm.Record) {
 	for _, m := range r.Manifests {
 		if !records[m.Digest].Catalog {
 			continue

@@ -34,7 +34,7 @@ func TestMirrorSetsLeadToAnotherRegistry(t *testing.T) {
 		}})
 	}
 	objects := func() string {
-		s := surveyMirrors(bundle.Loader{Prefix: "site", MaxDepth: 2}, from)
+		s := collectMirrorSets(bundle.Loader{Prefix: "site", MaxDepth: 2}, from)
 		s.Host = "far.test"
 		text, _ := s.Objects()
 		return string(text)

@@ -38,7 +38,7 @@ func LayOut(text string, width int) string {
 		return align(text, gap)
 	}
 	var out strings.Builder
-	var t grid
+	var t tableRows
 	for line := range strings.Lines(text) {
 		if strings.Contains(line, "\t") {
 			t = append(t, strings.Split(strings.TrimSuffix(line, "\n"), "\t"))
@@ -58,20 +58,20 @@ func align(text string, space int) string {
 	return b.String()
 }
 
-// A grid is the rows of one table. The rows may differ in length.
-type grid [][]string
+// A tableRows is the rows of one table. The rows may differ in length.
+type tableRows [][]string
 
-func (g grid) format(space int) string {
+func (r tableRows) format(space int) string {
 	var b strings.Builder
-	for _, cells := range g {
+	for _, cells := range r {
 		b.WriteString(strings.Join(cells, "\t") + "\n")
 	}
 	return align(b.String(), space)
 }
 
 // width returns the length of the longest line.
-func (g grid) width(space int) (widest int) {
-	for line := range strings.Lines(g.format(space)) {
+func (r tableRows) width(space int) (widest int) {
+	for line := range strings.Lines(r.format(space)) {
 		widest = max(widest, utf8.RuneCountInString(strings.TrimRight(line, " \n")))
 	}
 	return widest
@@ -79,27 +79,27 @@ func (g grid) width(space int) (widest int) {
 
 // fit formats the table, and gives up as little as is needed for the width: first the ends of digests, then space
 // between the columns, then columns of little use. It never cuts a name, so a table can stay too wide.
-func (g grid) fit(width int) string {
-	if g.width(gap) > width {
-		g.shortenDigests()
+func (r tableRows) fit(width int) string {
+	if r.width(gap) > width {
+		r.shortenDigests()
 	}
-	if g.width(gap) <= width {
-		return g.format(gap)
+	if r.width(gap) <= width {
+		return r.format(gap)
 	}
-	if head := strings.Join(g[0], ""); head != strings.ToUpper(head) { // a list of facts has no heading
-		return g.format(gapNarrow)
+	if head := strings.Join(r[0], ""); head != strings.ToUpper(head) { // a list of facts has no heading
+		return r.format(gapNarrow)
 	}
 	var hidden []string
 	for _, name := range []string{
 		"BEHIND", "VERSION", "FORECAST", "SPEED", "RATE", "NEW ON DISK", "PROGRESSING", "SINCE", "BY", "LAST PULL", "CLOCK",
 		"DELETED", "ZONE",
 	} {
-		if i := slices.Index(g[0], name); i > 0 && g.wrapped(width).width(gapNarrow) > width {
-			g.remove(i)
+		if i := slices.Index(r[0], name); i > 0 && r.wrapped(width).width(gapNarrow) > width {
+			r.remove(i)
 			hidden = append(hidden, name)
 		}
 	}
-	text := g.wrapped(width).format(gapNarrow)
+	text := r.wrapped(width).format(gapNarrow)
 	if len(hidden) > 0 {
 		text += "(-o wide also shows " + strings.Join(hidden, ", ") + ")\n"
 	}
@@ -108,31 +108,31 @@ func (g grid) fit(width int) string {
 
 // shortenDigests leaves 12 characters of each digest, which commands accept. A row of only a label and a digest stays,
 // because the user has asked for that digest.
-func (g grid) shortenDigests() {
+func (r tableRows) shortenDigests() {
 	long := regexp.MustCompile(`\bsha256:([0-9a-f]{12})[0-9a-f]{52}\b`)
-	for _, cells := range g {
+	for _, cells := range r {
 		for i := 0; i < len(cells) && len(cells) > 2; i++ {
 			cells[i] = long.ReplaceAllString(cells[i], "$1")
 		}
 	}
 }
 
-func (g grid) remove(column int) {
-	for i, cells := range g {
+func (r tableRows) remove(column int) {
+	for i, cells := range r {
 		if column < len(cells) {
-			g[i] = slices.Delete(cells, column, column+1)
+			r[i] = slices.Delete(cells, column, column+1)
 		}
 	}
 }
 
 // wrapped returns the table with the sentences of its last column on several lines, if there is room for that.
-func (g grid) wrapped(width int) (all grid) {
-	last := len(g[0]) - 1
-	room := width - utf8.RuneCountInString(strings.SplitN(g.format(gapNarrow), "\n", 2)[0]) + len(g[0][last])
+func (r tableRows) wrapped(width int) (all tableRows) {
+	last := len(r[0]) - 1
+	room := width - utf8.RuneCountInString(strings.SplitN(r.format(gapNarrow), "\n", 2)[0]) + len(r[0][last])
 	if room < textWidthMin {
-		return g
+		return r
 	}
-	for _, cells := range g {
+	for _, cells := range r {
 		if len(cells) != last+1 {
 			all = append(all, cells)
 			continue

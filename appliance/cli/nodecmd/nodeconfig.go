@@ -215,8 +215,8 @@ func installNodeConfig(
 	return err
 }
 
-// installed is a plan whose files have been written.
-type installed struct {
+// installResult is a plan whose files have been written.
+type installResult struct {
 	plan    nodeconfig.Plan
 	changes []nodeconfig.Change
 	needs   []string // changes that the runtime's own configuration still needs
@@ -224,12 +224,12 @@ type installed struct {
 
 // installAll writes the files of each plan. If one plan fails, the files of all plans are restored. For that, each plan
 // is installed inside the check of the plan before it.
-func installAll(c *cli.Context, machine nodeconfig.Machine, plans []nodeconfig.Plan) (all []installed, err error) {
+func installAll(c *cli.Context, machine nodeconfig.Machine, plans []nodeconfig.Plan) (all []installResult, err error) {
 	if len(plans) == 0 {
 		return nil, nil
 	}
 	var others error
-	now := installed{plan: plans[0], needs: []string{plans[0].Needs}}
+	now := installResult{plan: plans[0], needs: []string{plans[0].Needs}}
 	now.changes, err = machine.Install(now.plan, func() (err error) {
 		if machine.Root == "" {
 			if now.needs, err = checkWithRuntime(c.Context, now.plan.Runtime); err != nil {
@@ -245,7 +245,7 @@ func installAll(c *cli.Context, machine nodeconfig.Machine, plans []nodeconfig.P
 	case err != nil:
 		return nil, refused(now.plan.Runtime, err)
 	}
-	return append([]installed{now}, all...), nil
+	return append([]installResult{now}, all...), nil
 }
 
 func removeNodeConfig(c *cli.Context, machine nodeconfig.Machine, runtimes []nodeconfig.Runtime) error {

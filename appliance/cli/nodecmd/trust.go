@@ -68,7 +68,7 @@ func trust(c *cli.Context) error {
 		}
 		return err
 	}
-	places, err := trustPlaces(c.Args().Slice(), c.String("root"))
+	places, err := findTrustStores(c.Args().Slice(), c.String("root"))
 	if err != nil {
 		return err
 	}

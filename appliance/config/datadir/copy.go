@@ -96,7 +96,7 @@ func (d *Dir) RoomAgain() bool {
 
 // copyDir returns a writable copy of a data directory.
 func copyDir(data string) (_ *Dir, err error) {
-	origin, err := openPin(data)
+	origin, err := openPinnedDir(data)
 	if err != nil {
 		return nil, err
 	}

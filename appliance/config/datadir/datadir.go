@@ -57,11 +57,11 @@ type Dir struct {
 	Origin string
 
 	lock   *os.File
-	top    *pin // of Path
-	origin *pin // of Origin; the same as top unless d is a copy
+	top    *pinnedDir // of Path
+	origin *pinnedDir // of Origin; the same as top unless d is a copy
 
-	mu   sync.Mutex      // guards subs
-	subs map[string]*pin // by name; see Sub
+	mu   sync.Mutex            // guards subs
+	subs map[string]*pinnedDir // by name; see Sub
 
 	listens bool // Close removes the socket
 
@@ -83,7 +83,7 @@ func open(path string) (*Dir, error) {
 	if err := makeDir(path); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
-	top, err := openPin(path)
+	top, err := openPinnedDir(path)
 	if err != nil {
 		return nil, fmt.Errorf("open data directory: %w", err)
 	}
@@ -92,10 +92,10 @@ func open(path string) (*Dir, error) {
 		top.close()
 		return nil, err
 	}
-	return &Dir{Path: top.path, Origin: path, lock: f, top: top, origin: top, subs: map[string]*pin{}}, nil
+	return &Dir{Path: top.path, Origin: path, lock: f, top: top, origin: top, subs: map[string]*pinnedDir{}}, nil
 }
 
-func takeLock(dir *pin) (*os.File, error) {
+func takeLock(dir *pinnedDir) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir.path, lock), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open lock of the data directory: %w", NamedError(err))
@@ -138,7 +138,7 @@ func (d *Dir) Sub(name string) (string, error) {
 	if err := d.Mkdir(name); err != nil {
 		return "", err
 	}
-	p, err := openPin(d.Join(name))
+	p, err := openPinnedDir(d.Join(name))
 	if err != nil {
 		return "", err
 	}
@@ -159,7 +159,7 @@ func (d *Dir) Check() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for name, p := range d.subs {
-		if p.replaced() {
+		if p.isReplaced() {
 			return fmt.Errorf("the directory %s %w", filepath.Join(d.Origin, name), ErrReplaced)
 		}
 	}

@@ -142,7 +142,7 @@ func socketPath(dir string) (path string, done func(), err error) {
 	if len(path) < len(unix.RawSockaddrUnix{}.Path) && path[0] != '@' { // @ begins an address without a file
 		return path, func() {}, nil
 	}
-	p, err := openPin(dir)
+	p, err := openPinnedDir(dir)
 	if err != nil {
 		return "", nil, err
 	}

@@ -7,21 +7,21 @@ import (
 	"skerry.dev/skerry/appliance/plain"
 )
 
-type path struct{ Value }
+type pathValue struct{ Value }
 
 // Path returns a Value that accepts the path of a file or a directory on this machine.
-func Path(at *string) Value { return path{Text(at)} }
+func Path(at *string) Value { return pathValue{Text(at)} }
 
 // IsPath reports whether the value of the setting is a [Path].
 func (s Setting) IsPath() bool {
-	_, is := s.Value.(path)
+	_, is := s.Value.(pathValue)
 	return is
 }
 
 // suspectCharacter returns the character of a word that its author probably does not mean, or nil.
 func (s Setting) suspectCharacter(word string) *plain.Typo {
 	switch s.Value.(type) {
-	case scalar[time.Duration], size:
+	case scalarValue[time.Duration], sizeValue:
 		return nil // their parsers accept all spaces, and name other characters
 	}
 	switch {

@@ -17,25 +17,25 @@ const (
 	entriesMax = 20_000
 )
 
-// file reads the keys of a file into the table.
-type file struct {
+// fileParser reads the keys of a file into the table.
+type fileParser struct {
 	table Table
 	name  string
 	seen  map[string]int // the line of each key
-	*resolving
+	*resolver
 }
 
-func (f file) at(n *yaml.Node) Origin { return f.place(n.Line, n.Column) }
+func (f fileParser) originOf(n *yaml.Node) Origin { return f.originAt(n.Line, n.Column) }
 
-func (f file) place(line, column int) Origin {
+func (f fileParser) originAt(line, column int) Origin {
 	return Origin{Source: File, Where: fmt.Sprintf("%s:%d:%d", f.name, line, column)}
 }
 
 // read parses the file, which must be empty or hold one flat YAML mapping.
-func (f file) read(content []byte) {
+func (f fileParser) read(content []byte) {
 	tally := plain.Tally{Max: plain.Limits{Entries: entriesMax}}
 	if err := tally.YAML(content); errors.Is(err, plain.ErrLimit) { // the parser below reports other mistakes
-		f.mistake(Origin{Source: File, Where: f.name}, "", err.Error())
+		f.addMistake(Origin{Source: File, Where: f.name}, "", err.Error())
 		return
 	}
 	dec := yaml.NewDecoder(bytes.NewReader(content))
@@ -45,7 +45,7 @@ func (f file) read(content []byte) {
 		return
 	}
 	if err != nil {
-		f.broken(content, err)
+		f.reportSyntaxError(content, err)
 		return
 	}
 	f.mapping(doc.Content[0])
@@ -53,16 +53,16 @@ func (f file) read(content []byte) {
 	switch err := dec.Decode(&more); {
 	case errors.Is(err, io.EOF):
 	case err != nil:
-		f.broken(content, err)
+		f.reportSyntaxError(content, err)
 	case more.Content[0].Tag == "!!null" && errors.Is(dec.Decode(new(yaml.Node)), io.EOF): // the file ends with ---
 	default:
-		f.mistake(f.at(&more), "", "a second document: there can only be one")
+		f.addMistake(f.originOf(&more), "", "a second document: there can only be one")
 	}
 }
 
-// typo returns the mistake for a typo in the file. key is "" if the typo is in no value.
-func (f file) typo(t *plain.Typo, key string) Mistake {
-	m := Mistake{Origin: f.place(t.Line, t.Column), Key: key, Text: t.Text}
+// typoMistake returns the mistake for a typo in the file. key is "" if the typo is in no value.
+func (f fileParser) typoMistake(t *plain.Typo, key string) Mistake {
+	m := Mistake{Origin: f.originAt(t.Line, t.Column), Key: key, Text: t.Text}
 	if t.Column == 0 {
 		m.Where = fmt.Sprintf("%s:%d", f.name, t.Line)
 	}
@@ -72,31 +72,32 @@ func (f file) typo(t *plain.Typo, key string) Mistake {
 	return m
 }
 
-func (f file) broken(content []byte, err error) {
-	f.mistakes = append(f.mistakes, f.typo(plain.ExplainYAML(content, err), ""))
+func (f fileParser) reportSyntaxError(content []byte, err error) {
+	f.mistakes = append(f.mistakes, f.typoMistake(plain.ExplainYAML(content, err), ""))
 }
 
-// stray reports a stray character in a node that should be a key, or have keys. It returns false if there is none.
-func (f file) stray(n *yaml.Node) bool {
+// reportStrayCharacter reports a stray character in a node that should be a key, or have keys. It returns false if
+// there is none.
+func (f fileParser) reportStrayCharacter(n *yaml.Node) bool {
 	t := plain.Stray(n.Value).In(n)
 	if t != nil {
-		f.mistakes = append(f.mistakes, f.typo(t, ""))
+		f.mistakes = append(f.mistakes, f.typoMistake(t, ""))
 	}
 	return t != nil
 }
 
-func (f file) mapping(n *yaml.Node) {
+func (f fileParser) mapping(n *yaml.Node) {
 	if n.Kind == yaml.ScalarNode && n.Tag == "!!null" {
 		return // the file has only comments
 	}
 	if n.Kind != yaml.MappingNode {
-		if !f.stray(n) {
-			f.mistake(f.at(n), "", "expected lines of the form \"key: value\"")
+		if !f.reportStrayCharacter(n) {
+			f.addMistake(f.originOf(n), "", "expected lines of the form \"key: value\"")
 		}
 		return
 	}
 	if len(n.Content) > 2*keysMax {
-		f.mistake(f.at(n), "", fmt.Sprintf("there are more keys than the limit of %d: "+
+		f.addMistake(f.originOf(n), "", fmt.Sprintf("there are more keys than the limit of %d: "+
 			"this is not a configuration file", keysMax))
 		return
 	}
@@ -105,16 +106,16 @@ func (f file) mapping(n *yaml.Node) {
 	}
 }
 
-func (f file) entry(key, value *yaml.Node) {
+func (f fileParser) entry(key, value *yaml.Node) {
 	s, ok := f.table.Find(key.Value)
 	if !ok {
-		if !f.stray(key) {
-			f.mistake(f.at(key), key.Value, unknown("key", key.Value, f.table.keys()))
+		if !f.reportStrayCharacter(key) {
+			f.addMistake(f.originOf(key), key.Value, unknown("key", key.Value, f.table.keys()))
 		}
 		return
 	}
 	if first, twice := f.seen[s.Key]; twice {
-		f.mistake(f.at(key), s.Key, fmt.Sprintf("key %q is given twice, first in line %d", s.Key, first))
+		f.addMistake(f.originOf(key), s.Key, fmt.Sprintf("key %q is given twice, first in line %d", s.Key, first))
 		return
 	}
 	f.seen[s.Key] = key.Line
@@ -125,20 +126,20 @@ func (f file) entry(key, value *yaml.Node) {
 	var doubt *Mistake
 	for _, n := range append([]*yaml.Node{value}, value.Content...) {
 		if t := s.suspectCharacter(n.Value).In(n); t != nil && doubt == nil && n.Tag != "!!null" {
-			doubt = new(f.typo(t, s.Key))
+			doubt = new(f.typoMistake(t, s.Key))
 		}
 	}
 	switch {
 	case err == nil:
-		f.origins[s.Key] = f.at(key)
+		f.origins[s.Key] = f.originOf(key)
 		f.doubts[s.Key] = doubt
 		if len(words) == 0 && s.IfEmpty != "" {
-			f.empty[s.Key] = fmt.Sprintf("%s: %s is empty, so %s", f.at(key).Where, s.Key, s.IfEmpty)
+			f.empty[s.Key] = fmt.Sprintf("%s: %s is empty, so %s", f.originOf(key).Where, s.Key, s.IfEmpty)
 		}
 	case doubt != nil:
 		f.mistakes = append(f.mistakes, *doubt)
 	default:
-		f.mistake(f.at(value), s.Key, s.Key+": "+err.Error())
+		f.addMistake(f.originOf(value), s.Key, s.Key+": "+err.Error())
 	}
 }
 

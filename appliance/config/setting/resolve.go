@@ -28,15 +28,15 @@ type Resolved struct {
 	Doubts Mistakes
 }
 
-// resolving holds the state of one call of Resolve.
-type resolving struct {
+// resolver holds the state of one call of Resolve.
+type resolver struct {
 	origins  map[string]Origin
 	doubts   map[string]*Mistake // about the value that is set; nil if there is none
 	empty    map[string]string   // the warning for each limit that is empty in the file
 	mistakes Mistakes
 }
 
-func (r *resolving) mistake(at Origin, key, text string) {
+func (r *resolver) addMistake(at Origin, key, text string) {
 	r.mistakes = append(r.mistakes, Mistake{Origin: at, Key: key, Text: text})
 }
 
@@ -44,12 +44,12 @@ func (r *resolving) mistake(at Origin, key, text string) {
 // is of type [Mistakes], and also lists the mistakes in overridden sources. Valid values are set even if Resolve
 // returns an error.
 func (t Table) Resolve(src Sources) (Resolved, error) {
-	r := &resolving{origins: map[string]Origin{}, doubts: map[string]*Mistake{}, empty: map[string]string{}}
+	r := &resolver{origins: map[string]Origin{}, doubts: map[string]*Mistake{}, empty: map[string]string{}}
 	for _, s := range t {
 		r.origins[s.Key] = Origin{Where: "default"}
 	}
 	if src.Content != nil {
-		file{table: t, name: src.Name, seen: map[string]int{}, resolving: r}.read(src.Content)
+		fileParser{table: t, name: src.Name, seen: map[string]int{}, resolver: r}.read(src.Content)
 	}
 	given := variables(src.Environ)
 	for _, s := range t {
@@ -78,7 +78,7 @@ func (t Table) Resolve(src Sources) (Resolved, error) {
 	return resolved, nil
 }
 
-func (r *resolving) set(s Setting, at Origin, words []string) {
+func (r *resolver) set(s Setting, at Origin, words []string) {
 	var doubt *Mistake
 	for _, word := range words {
 		if t := s.suspectCharacter(word); t != nil && doubt == nil {
@@ -91,7 +91,7 @@ func (r *resolving) set(s Setting, at Origin, words []string) {
 	case doubt != nil:
 		r.mistakes = append(r.mistakes, *doubt)
 	default:
-		r.mistake(at, s.Key, err.Error())
+		r.addMistake(at, s.Key, err.Error())
 	}
 }
 

@@ -40,7 +40,7 @@ type Value interface {
 
 var errNotOne = errors.New("expected one value")
 
-type scalar[T any] struct {
+type scalarValue[T any] struct {
 	at      *T
 	shape   Shape
 	parse   func(string) (T, error)
@@ -48,17 +48,17 @@ type scalar[T any] struct {
 	choices []T
 }
 
-func (v scalar[T]) Shape() Shape    { return v.shape }
-func (v scalar[T]) Texts() []string { return []string{v.format(*v.at)} }
+func (v scalarValue[T]) Shape() Shape    { return v.shape }
+func (v scalarValue[T]) Texts() []string { return []string{v.format(*v.at)} }
 
-func (v scalar[T]) Choices() (all []string) {
+func (v scalarValue[T]) Choices() (all []string) {
 	for _, c := range v.choices {
 		all = append(all, v.format(c))
 	}
 	return all
 }
 
-func (v scalar[T]) Set(words []string) error {
+func (v scalarValue[T]) Set(words []string) error {
 	if len(words) != 1 {
 		return errNotOne
 	}
@@ -69,7 +69,7 @@ func (v scalar[T]) Set(words []string) error {
 	return err
 }
 
-func (v scalar[T]) restore(words []string) {
+func (v scalarValue[T]) restore(words []string) {
 	if x, err := v.parse(words[0]); err == nil { // cannot fail, because the words come from Texts
 		*v.at = x
 	}
@@ -78,12 +78,12 @@ func (v scalar[T]) restore(words []string) {
 // Text returns a Value that accepts any word.
 func Text(at *string) Value {
 	same := func(s string) string { return s }
-	return scalar[string]{at: at, parse: func(s string) (string, error) { return s, nil }, format: same}
+	return scalarValue[string]{at: at, parse: func(s string) (string, error) { return s, nil }, format: same}
 }
 
 // Choice returns a Value that accepts only the given words.
 func Choice[T ~string](at *T, words ...T) Value {
-	return scalar[T]{
+	return scalarValue[T]{
 		at: at, choices: words,
 		parse: func(s string) (T, error) {
 			if slices.Contains(words, T(s)) {
@@ -112,7 +112,7 @@ func or[T ~string](words []T) string {
 
 // OnOff returns a Value that accepts true or false.
 func OnOff(at *bool) Value {
-	return scalar[bool]{
+	return scalarValue[bool]{
 		at: at, shape: Switch, format: strconv.FormatBool,
 		parse: func(s string) (bool, error) {
 			b, err := strconv.ParseBool(s)
@@ -126,7 +126,7 @@ func OnOff(at *bool) Value {
 
 // OffOn is like [OnOff], but stores the opposite. It is for settings that are true by default.
 func OffOn(at *bool) Value {
-	v := OnOff(at).(scalar[bool])
+	v := OnOff(at).(scalarValue[bool])
 	v.format = func(off bool) string { return strconv.FormatBool(!off) }
 	parse := v.parse
 	v.parse = func(s string) (bool, error) {
@@ -141,11 +141,11 @@ func Number[T int | uint64](at *T) Value {
 	return number(at, 0, math.MaxInt64, "a non-negative integer")
 }
 
-type size struct{ Value }
+type sizeValue struct{ Value }
 
 // Size returns a Value that accepts a number of bytes, as [plain.Size] does.
 func Size(at *int) Value {
-	return size{scalar[int]{at: at, format: strconv.Itoa, parse: func(s string) (int, error) {
+	return sizeValue{scalarValue[int]{at: at, format: strconv.Itoa, parse: func(s string) (int, error) {
 		n, err := plain.Size(s)
 		return int(min(n, math.MaxInt)), err
 	}}}
@@ -157,7 +157,7 @@ func Percent(at *int) Value {
 }
 
 func number[T int | uint64](at *T, low, high uint64, want string) Value {
-	return scalar[T]{
+	return scalarValue[T]{
 		at:     at,
 		format: func(x T) string { return strconv.FormatUint(uint64(x), 10) },
 		parse: func(s string) (T, error) {
@@ -180,7 +180,7 @@ func Period(at *time.Duration) Value {
 		}
 		return ParsePeriod(s)
 	}
-	return scalar[time.Duration]{at: at, parse: parse, format: formatPeriod}
+	return scalarValue[time.Duration]{at: at, parse: parse, format: formatPeriod}
 }
 
 const day = 24 * time.Hour
@@ -212,17 +212,17 @@ func formatPeriod(d time.Duration) string {
 	return s
 }
 
-type list struct{ at *[]string }
+type listValue struct{ at *[]string }
 
 // List returns a Value that accepts any number of non-empty words.
-func List(at *[]string) Value { return list{at} }
+func List(at *[]string) Value { return listValue{at} }
 
-func (v list) Shape() Shape           { return Many }
-func (v list) Texts() []string        { return slices.Clone(*v.at) }
-func (v list) Choices() []string      { return nil }
-func (v list) restore(words []string) { *v.at = slices.Clone(words) }
+func (v listValue) Shape() Shape           { return Many }
+func (v listValue) Texts() []string        { return slices.Clone(*v.at) }
+func (v listValue) Choices() []string      { return nil }
+func (v listValue) restore(words []string) { *v.at = slices.Clone(words) }
 
-func (v list) Set(words []string) error {
+func (v listValue) Set(words []string) error {
 	if slices.Contains(words, "") {
 		return errors.New("an element is empty")
 	}

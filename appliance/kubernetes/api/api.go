@@ -87,7 +87,7 @@ func New(cfg Config) *API {
 	return &API{cfg, imageapi.New(imageapi.Config{
 		Meta: cfg.Meta, Log: cfg.Log, Host: cfg.Objects.ImageHost, Blob: cfg.Blob,
 		Confirm: cfg.Confirm, Lead: cfg.Lead, ReadOnly: cfg.Objects.ReadOnly,
-		Images: images{cfg.Editor}, Upstreams: upstreams{cfg.Importer, cfg.Objects},
+		Images: imageEditor{cfg.Editor}, Upstreams: upstreamImporter{cfg.Importer, cfg.Objects},
 	})}
 }
 

@@ -33,10 +33,10 @@ type Importer interface {
 	ImportAsPush(ctx context.Context, q api.ImportRequest, actor string) (api.ImportReport, error)
 }
 
-// images changes images with the request of the user, as skerry rm and skerry tag do.
-type images struct{ editor Editor }
+// imageEditor changes images with the request of the user, as skerry rm and skerry tag do.
+type imageEditor struct{ editor Editor }
 
-var _ imageapi.Images = images{}
+var _ imageapi.Images = imageEditor{}
 
 // requestOf returns the request that ctx belongs to. It has the credentials of the user.
 func requestOf(ctx context.Context) *http.Request {
@@ -45,13 +45,13 @@ func requestOf(ctx context.Context) *http.Request {
 }
 
 // Tag implements [imageapi.Images].
-func (i images) Tag(ctx context.Context, source, target string) error {
+func (i imageEditor) Tag(ctx context.Context, source, target string) error {
 	_, err := i.editor.CopyImage(requestOf(ctx), api.CopyRequest{Source: source, Target: target})
 	return answerOf(err)
 }
 
 // Delete implements [imageapi.Images].
-func (i images) Delete(ctx context.Context, name string) error {
+func (i imageEditor) Delete(ctx context.Context, name string) error {
 	ignore := func(api.ImagesReport) {}
 	report, err := i.editor.DeleteImages(requestOf(ctx), api.ImagesRequest{Images: []string{name}}, ignore)
 	if err != nil || len(report.Refused) == 0 {
@@ -71,42 +71,42 @@ func (i images) Delete(ctx context.Context, name string) error {
 // reasonsMax is how many images are named in an error.
 const reasonsMax = 5
 
-// upstreams imports images as skerry import does, but within the quotas.
-type upstreams struct {
+// upstreamImporter imports images as skerry import does, but within the quotas.
+type upstreamImporter struct {
 	importer Importer
 	objects  Objects
 }
 
-var _ imageapi.Upstreams = upstreams{}
+var _ imageapi.Upstreams = upstreamImporter{}
 
 // MayImport implements [imageapi.Upstreams].
-func (u upstreams) MayImport(repository string) bool {
+func (u upstreamImporter) MayImport(repository string) bool {
 	return u.objects.Sources().MayImport(repository)
 }
 
 // ImportMode implements [imageapi.Upstreams].
-func (u upstreams) ImportMode() string { return u.objects.Sources().ImportMode() }
+func (u upstreamImporter) ImportMode() string { return u.objects.Sources().ImportMode() }
 
 // Tags implements [imageapi.Upstreams].
-func (u upstreams) Tags(ctx context.Context, repository string) ([]string, error) {
+func (u upstreamImporter) Tags(ctx context.Context, repository string) ([]string, error) {
 	tags, err := u.importer.Tags(ctx, repository)
 	return tags, answerOf(err)
 }
 
 // Digest implements [imageapi.Upstreams].
-func (u upstreams) Digest(ctx context.Context, image string) (digest.Digest, error) {
+func (u upstreamImporter) Digest(ctx context.Context, image string) (digest.Digest, error) {
 	d, err := u.importer.Digest(ctx, image)
 	return d, answerOf(err)
 }
 
 // Find implements [imageapi.Upstreams].
-func (u upstreams) Find(ctx context.Context, image string) (meta.Manifest, error) {
+func (u upstreamImporter) Find(ctx context.Context, image string) (meta.Manifest, error) {
 	m, err := u.importer.Find(ctx, image)
 	return m, answerOf(err)
 }
 
 // Import implements [imageapi.Upstreams].
-func (u upstreams) Import(
+func (u upstreamImporter) Import(
 	ctx context.Context, image string, repo meta.RepoName, tag meta.Tag, mode, actor string,
 ) (digest.Digest, error) {
 	q := api.ImportRequest{Source: image, Repository: repo, Tag: tag, Mode: mode}

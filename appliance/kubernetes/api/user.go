@@ -23,13 +23,14 @@ type user struct {
 	request *http.Request
 	login   func(*http.Request) (*auth.Principal, error)
 	access  func() uint64 // see [meta.DB.AccessGeneration]
-	last    atomic.Pointer[checked]
+	last    atomic.Pointer[cachedLogin]
 	// mayImport returns nil if the user of a cluster may import images from any registry. It is nil for other users.
 	mayImport func(context.Context) error
 }
 
-// A checked is the result of a login. A watch lasts long, and meanwhile the user may lose a role, or the login may end.
-type checked struct {
+// A cachedLogin is the result of a login. A watch lasts long, and meanwhile the user may lose a role, or the login may
+// end.
+type cachedLogin struct {
 	who        *auth.Principal
 	generation uint64
 	until      time.Time
@@ -38,15 +39,15 @@ type checked struct {
 // checkEvery is how often the login behind a long request is checked if no account, token or role has changed.
 const checkEvery = time.Minute
 
-// now returns the principal with its current permissions.
-func (u *user) now() (*auth.Principal, error) {
+// currentPrincipal returns the principal with its current permissions.
+func (u *user) currentPrincipal() (*auth.Principal, error) {
 	generation := u.access()
 	if last := u.last.Load(); last.generation == generation && time.Now().Before(last.until) {
 		return last.who, nil
 	}
 	who, err := u.login(u.request)
 	if err == nil {
-		u.last.Store(&checked{who, generation, time.Now().Add(checkEvery)})
+		u.last.Store(&cachedLogin{who, generation, time.Now().Add(checkEvery)})
 	}
 	return who, err
 }
@@ -77,7 +78,7 @@ func (u *user) Allow(ctx context.Context, verb apiserver.Verb, repository string
 	if verb == imageapi.VerbImport && u.mayImport != nil && u.mayImport(ctx) == nil {
 		return nil
 	}
-	who, err := u.now()
+	who, err := u.currentPrincipal()
 	if errors.Is(err, auth.ErrUnavailable) {
 		return err
 	}
@@ -110,7 +111,7 @@ func (a *API) user(r *http.Request) (apiserver.User, error) {
 		return nil, refusal(err)
 	}
 	u := &user{Principal: p, request: r, login: a.login, access: a.Meta.AccessGeneration}
-	u.last.Store(&checked{p, generation, time.Now().Add(checkEvery)})
+	u.last.Store(&cachedLogin{p, generation, time.Now().Add(checkEvery)})
 	if a.Kubernetes.IsForwarded(r) {
 		u.mayImport = func(ctx context.Context) error { return a.Kubernetes.MayImport(ctx, r) }
 	}

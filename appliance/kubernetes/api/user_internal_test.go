@@ -20,11 +20,11 @@ func TestALoginIsCheckedAgainAfterAMinuteOrAChangeOfAccounts(t *testing.T) {
 			login:  func(*http.Request) (*auth.Principal, error) { return new(auth.Principal), refusal },
 			access: func() uint64 { return generation },
 		}
-		u.last.Store(new(checked))
+		u.last.Store(new(cachedLogin))
 		want := func(when string, answer, want error) {
 			t.Helper()
 			refusal = answer
-			if _, err := u.now(); !errors.Is(err, want) {
+			if _, err := u.currentPrincipal(); !errors.Is(err, want) {
 				t.Errorf("%s: %v, want %v", when, err, want)
 			}
 		}

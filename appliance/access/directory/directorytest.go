@@ -58,8 +58,8 @@ func (d *Directories) Test(ctx context.Context, q api.LDAPTest, doc *resource.Do
 		defer p.retire()
 		candidates = []*provider{p}
 	} else if account, err := d.cfg.Meta.Account(q.User); err == nil {
-		if m, _ := auth.MemberOf(account); all.named(m.Directory) != nil {
-			candidates = []*provider{all.named(m.Directory)}
+		if m, _ := auth.MemberOf(account); all.byName(m.Directory) != nil {
+			candidates = []*provider{all.byName(m.Directory)}
 		}
 	}
 	switch {
@@ -73,33 +73,33 @@ func (d *Directories) Test(ctx context.Context, q api.LDAPTest, doc *resource.Do
 		return api.LDAPReport{Steps: []api.LDAPStep{}, Failed: "domain", Problem: err.Error()}, nil
 	}
 	for _, p := range selected {
-		t := trial{p: p, q: q, set: all, last: time.Now(), report: api.LDAPReport{Directory: p.spec.Name}}
+		t := directoryTest{p: p, q: q, set: all, last: time.Now(), report: api.LDAPReport{Directory: p.spec.Name}}
 		err := t.run(ctx)
 		if doc != nil && err == nil {
-			err = t.unclaimed()
+			err = t.warnOfUnclaimedRoles()
 		}
 		r = t.report
 		if err != nil {
 			r.Failed, r.Problem = t.next(), err.Error()
 		}
-		if !errors.Is(err, ldap.ErrNoUser) && !errors.As(err, new(ofAnother)) {
+		if !errors.Is(err, ldap.ErrNoUser) && !errors.As(err, new(otherDirectoryError)) {
 			break
 		}
 	}
 	return r, nil
 }
 
-// A trial is the test of one directory.
-type trial struct {
+// A directoryTest is the test of one directory.
+type directoryTest struct {
 	p      *provider
 	q      api.LDAPTest
-	set    *set
+	set    *providerSet
 	last   time.Time // when the last step ended
 	report api.LDAPReport
 	step   string // the step that runs, or "" during those of the connection
 }
 
-func (t *trial) done(step, text string) {
+func (t *directoryTest) done(step, text string) {
 	t.report.Steps = append(t.report.Steps, api.LDAPStep{
 		Name: step, Text: text, Milliseconds: time.Since(t.last).Milliseconds(),
 	})
@@ -107,7 +107,7 @@ func (t *trial) done(step, text string) {
 }
 
 // next returns the step that has failed.
-func (t *trial) next() string {
+func (t *directoryTest) next() string {
 	if t.step != "" {
 		return t.step
 	}
@@ -119,10 +119,10 @@ func (t *trial) next() string {
 	return "directory"
 }
 
-func (t *trial) run(ctx context.Context) error {
+func (t *directoryTest) run(ctx context.Context) error {
 	if t.p.client == nil {
 		t.step = "settings"
-		return t.p.trouble.Load().err
+		return t.p.lastFailure.Load().err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*ldap.Patience)
 	defer cancel()
@@ -160,12 +160,12 @@ func (t *trial) run(ctx context.Context) error {
 }
 
 // groups reads the groups of a user, and finds the roles.
-func (t *trial) groups(s *ldap.Session, e ldap.Entry, account meta.Account) error {
+func (t *directoryTest) groups(s *ldap.Session, e ldap.Entry, account meta.Account) error {
 	text, err := describeGroups(s, e)
 	if err != nil {
 		return err
 	}
-	wanted, err := t.p.wanted()
+	wanted, err := t.p.groupsWithRoles()
 	if err != nil {
 		return err
 	}
@@ -186,7 +186,7 @@ func (t *trial) groups(s *ldap.Session, e ldap.Entry, account meta.Account) erro
 		t.report.Warnings = append(t.report.Warnings,
 			"the uid "+uid+" gives no groups, because another entry also has it; remove it from one of them")
 	}
-	groups = append(t.p.active(account, e, groups).Groups, auth.GroupAuthenticated)
+	groups = append(t.p.activeAccount(account, e, groups).Groups, auth.GroupAuthenticated)
 	bindings, err := t.p.d.cfg.Meta.Bindings()
 	for _, b := range bindings {
 		if b.Kind == meta.SubjectUser && b.Subject == account.Name ||
@@ -222,9 +222,9 @@ func describeGroups(s *ldap.Session, e ldap.Entry) (string, error) {
 	return text, err
 }
 
-// unclaimed warns about the roles of names without an account. They may be meant for certificates or OIDC users, but
-// the users of a new directory can take these names.
-func (t *trial) unclaimed() error {
+// warnOfUnclaimedRoles warns about the roles of names without an account. They may be meant for certificates or OIDC
+// users, but the users of a new directory can take these names.
+func (t *directoryTest) warnOfUnclaimedRoles() error {
 	const shownMax = 20
 	all, err := t.p.d.cfg.Meta.Access()
 	var names []string
@@ -247,7 +247,7 @@ func (t *trial) unclaimed() error {
 
 // password checks the password, if the request has one. The limits on wrong passwords do not apply, because only
 // administrators can test.
-func (t *trial) password(ctx context.Context, e ldap.Entry) (err error) {
+func (t *directoryTest) password(ctx context.Context, e ldap.Entry) (err error) {
 	if t.q.Password != "" {
 		err = t.p.client.Bind(ctx, e, t.q.Password)
 	}
@@ -265,7 +265,7 @@ func (t *trial) password(ctx context.Context, e ldap.Entry) (err error) {
 		t.done(t.step, "not tested")
 	default:
 		t.p.forgetWrongPasswords(e.ID)
-		t.set.answers.put(t.p.d.sum(strings.ToLower(t.q.User), t.q.Password), answer{})
+		t.set.refusals.put(t.p.d.sum(strings.ToLower(t.q.User), t.q.Password), cachedRefusal{})
 		t.report.Accepted = true
 		t.done(t.step, "accepted")
 	}

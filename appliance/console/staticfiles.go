@@ -19,15 +19,16 @@ var static embed.FS
 
 const filesRoot = root + "-/"
 
-// A files serves the embedded files. Their path contains a hash of all files, so that browsers can cache them forever.
-type files struct {
+// A staticFiles serves the embedded files. Their path contains a hash of all files, so that browsers can cache them
+// forever.
+type staticFiles struct {
 	path   string            // with a slash at the end
 	packed map[string][]byte // the gzipped files by name; fonts are left out
 }
 
-// readFiles compresses the files, which takes some milliseconds.
-func readFiles() *files {
-	f := &files{packed: map[string][]byte{}}
+// readStaticFiles compresses the files, which takes some milliseconds.
+func readStaticFiles() *staticFiles {
+	f := &staticFiles{packed: map[string][]byte{}}
 	hash := sha256.New()
 	all, _ := fs.Glob(static, "static/*") // fails only for a bad pattern
 	for _, name := range all {
@@ -46,7 +47,7 @@ func readFiles() *files {
 	return f
 }
 
-func (f *files) serve(w http.ResponseWriter, r *http.Request) {
+func (f *staticFiles) serve(w http.ResponseWriter, r *http.Request) {
 	dir, name := path.Split(r.URL.Path)
 	b, err := static.ReadFile("static/" + name)
 	if err != nil {

@@ -20,15 +20,15 @@ const (
 	delegateGrantsMax = 1000
 )
 
-// A delegate implements the part of the control API that is open to users who do not administer the registry. They
+// A userOperator implements the part of the control API that is open to users who do not administer the registry. They
 // change their own password, create tokens of their own, and administer the namespaces in which they have the role
 // registry-admin. Everything else does not exist for them.
-type delegate struct {
-	all accounts
+type userOperator struct {
+	all accountOperator
 	who *auth.Principal
 }
 
-var _ api.DelegateOperator = delegate{}
+var _ api.DelegateOperator = userOperator{}
 
 // Admits returns the name of a caller who may use the control API on the public address. Users who do not administer
 // the registry are let in only for passwords, tokens and roles, and accounts.For limits them.
@@ -43,7 +43,7 @@ func (a *Control) Admits(r *http.Request) (string, error) {
 }
 
 // For implements api.AccessOperator. Administrators may use everything, and robots nothing.
-func (o accounts) For(r *http.Request) (api.DelegateOperator, error) {
+func (o accountOperator) For(r *http.Request) (api.DelegateOperator, error) {
 	if auth.IsLocal(r) {
 		return o, nil
 	}
@@ -58,44 +58,44 @@ func (o accounts) For(r *http.Request) (api.DelegateOperator, error) {
 	if !p.IsUser() {
 		return nil, err
 	}
-	return delegate{o, p}, nil
+	return userOperator{o, p}, nil
 }
 
 // SetPassword implements api.DelegateOperator.
-func (d delegate) SetPassword(
+func (o userOperator) SetPassword(
 	ctx context.Context, name string, q api.PasswordRequest, actor string,
 ) (string, error) {
-	if !d.who.HasAccount() || name != d.who.Name {
+	if !o.who.HasAccount() || name != o.who.Name {
 		return "", fmt.Errorf("%w: %s may not change the password of %s; ask an administrator",
-			api.ErrForbidden, d.who, name)
+			api.ErrForbidden, o.who, name)
 	}
-	if d.who.Directory != "" {
-		return "", errMember(name, d.who.Directory)
+	if o.who.Directory != "" {
+		return "", errMember(name, o.who.Directory)
 	}
-	return d.all.SetPassword(ctx, name, q, actor)
+	return o.all.SetPassword(ctx, name, q, actor)
 }
 
-// sees reports whether a token belongs to the user, or is a robot of a namespace that the user administers. A robot
-// that has roles elsewhere belongs to the administrators of the registry.
-func (d delegate) sees(t meta.Token, bindings []meta.Binding) bool {
+// canSeeToken reports whether a token belongs to the user, or is a robot of a namespace that the user administers. A
+// robot that has roles elsewhere belongs to the administrators of the registry.
+func (o userOperator) canSeeToken(t meta.Token, bindings []meta.Binding) bool {
 	if owner := auth.OwnerOf(t); owner != "" {
 		// A deleted account with the same name may have left a token.
-		return d.who.HasAccount() && owner == d.who.Name && !t.Created.Before(d.who.Since)
+		return o.who.HasAccount() && owner == o.who.Name && !t.Created.Before(o.who.Since)
 	}
 	namespace, _, ok := strings.Cut(t.Name, "/")
-	return ok && auth.CheckPattern(namespace) == nil && d.who.Delegates(namespace) &&
+	return ok && auth.CheckPattern(namespace) == nil && o.who.Delegates(namespace) &&
 		!slices.ContainsFunc(bindings, func(b meta.Binding) bool {
-			return b.Kind == meta.SubjectToken && b.Subject == t.Name && !d.who.Delegates(b.On)
+			return b.Kind == meta.SubjectToken && b.Subject == t.Name && !o.who.Delegates(b.On)
 		})
 }
 
 // visible returns the tokens that the user sees, and all bindings.
-func (d delegate) visible() (tokens []meta.Token, all meta.Access, err error) {
-	if all, err = d.all.access.Meta.Access(); err != nil {
+func (o userOperator) visible() (tokens []meta.Token, all meta.Access, err error) {
+	if all, err = o.all.access.Meta.Access(); err != nil {
 		return nil, all, err
 	}
 	for _, t := range all.Tokens {
-		if d.sees(t, all.Bindings) {
+		if o.canSeeToken(t, all.Bindings) {
 			tokens = append(tokens, t)
 		}
 	}
@@ -107,79 +107,80 @@ func named(name string) func(meta.Token) bool {
 }
 
 // Tokens implements api.DelegateOperator.
-func (d delegate) Tokens(context.Context) ([]api.Token, error) {
-	tokens, all, err := d.visible()
+func (o userOperator) Tokens(context.Context) ([]api.Token, error) {
+	tokens, all, err := o.visible()
 	if err != nil {
 		return nil, err
 	}
-	return d.all.describeTokens(tokens, all.Bindings)
+	return o.all.describeTokens(tokens, all.Bindings)
 }
 
 // AddToken implements api.DelegateOperator. A token ann/NAME belongs to the account ann, and a robot team/NAME to the
 // namespace team.
-func (d delegate) AddToken(ctx context.Context, name string, q api.TokenRequest, actor string) (string, error) {
-	tokens, _, err := d.visible()
+func (o userOperator) AddToken(ctx context.Context, name string, q api.TokenRequest, actor string) (string, error) {
+	tokens, _, err := o.visible()
 	if err != nil {
 		return "", err
 	}
 	namespace, _, ok := strings.Cut(name, "/")
-	owner, may := "", d.who.Delegates
+	owner, may := "", o.who.Delegates
 	switch {
-	case d.who.HasAccount() && strings.HasPrefix(name, d.who.Name+"/"):
-		owner = d.who.Name
+	case o.who.HasAccount() && strings.HasPrefix(name, o.who.Name+"/"):
+		owner = o.who.Name
 		may = func(string) bool { return true }
 		if q.Role == "" {
 			return "", fmt.Errorf("%w: give a role and at least one repository", api.ErrInvalid)
 		}
-	case !ok || auth.CheckPattern(namespace) != nil || !d.who.Delegates(namespace):
-		return "", d.refused(name)
+	case !ok || auth.CheckPattern(namespace) != nil || !o.who.Delegates(namespace):
+		return "", o.tokenNameError(name)
 	}
 	for _, on := range q.On {
-		if !may(on) || !d.who.Has(q.Role, on) {
+		if !may(on) || !o.who.Has(q.Role, on) {
 			return "", fmt.Errorf("%w: %s cannot give %s on %s to a token, because %[2]s does not have all of these permissions",
-				api.ErrForbidden, d.who, q.Role, on)
+				api.ErrForbidden, o.who, q.Role, on)
 		}
 	}
 	if len(tokens) >= delegateTokensMax {
-		return "", fmt.Errorf("%w: %s already has %d tokens; delete some first", api.ErrConflict, d.who, len(tokens))
+		return "", fmt.Errorf("%w: %s already has %d tokens; delete some first", api.ErrConflict, o.who, len(tokens))
 	}
-	return d.all.addToken(ctx, name, q, actor, owner)
+	return o.all.addToken(ctx, name, q, actor, owner)
 }
 
-// refused returns the error for the name of a token that the user may not create. It says which names are allowed.
-func (d delegate) refused(name string) error {
+// tokenNameError returns the error for the name of a token that the user may not create. It says which names are
+// allowed.
+func (o userOperator) tokenNameError(name string) error {
 	allowed := "ask an administrator"
-	if d.who.HasAccount() {
-		allowed = fmt.Sprintf("name a token of your own %s/NAME", d.who.Name)
+	if o.who.HasAccount() {
+		allowed = fmt.Sprintf("name a token of your own %s/NAME", o.who.Name)
 	}
-	return fmt.Errorf("%w: %s may not create the token %s; %s", api.ErrForbidden, d.who, name, allowed)
+	return fmt.Errorf("%w: %s may not create the token %s; %s", api.ErrForbidden, o.who, name, allowed)
 }
 
 // DeleteToken implements api.DelegateOperator.
-func (d delegate) DeleteToken(ctx context.Context, name, actor string) error {
-	tokens, _, err := d.visible()
+func (o userOperator) DeleteToken(ctx context.Context, name, actor string) error {
+	tokens, _, err := o.visible()
 	if err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(tokens, named(name)) {
 		return fmt.Errorf("delete token %.255q: %w", name, meta.ErrNotFound)
 	}
-	return d.all.access.Meta.DeleteToken(ctx, name, actor) // the user may not see what the token has created
+	return o.all.access.Meta.DeleteToken(ctx, name, actor) // the user may not see what the token has created
 }
 
 // Grants implements api.DelegateOperator. It returns the roles in the namespaces that the user administers, and the
 // roles of the user, of the user's groups and of the user's tokens. Roles from elsewhere do not say who granted them.
-func (d delegate) Grants(context.Context) ([]api.Grant, error) {
-	tokens, all, err := d.visible()
+func (o userOperator) Grants(context.Context) ([]api.Grant, error) {
+	tokens, all, err := o.visible()
 	grants := []api.Grant{}
 	for _, b := range all.Bindings {
 		visible := b.Kind == meta.SubjectToken && slices.ContainsFunc(tokens, named(b.Subject))
 		switch {
 		case b.Disables():
-		case visible, d.who.Delegates(b.On) && !d.ownedByOther(b, all.Tokens):
+		case visible, o.who.Delegates(b.On) && !o.ownedByOther(b, all.Tokens):
 			grants = append(grants, api.Grant(b))
-		case b.Kind == meta.SubjectUser && b.Subject == d.who.Name,
-			b.Kind == meta.SubjectGroup && slices.Contains(d.who.Groups, b.Subject):
+		case b.Kind == meta.SubjectUser && b.Subject == o.who.Name,
+			b.Kind == meta.SubjectGroup && slices.Contains(o.who.Groups, b.Subject):
 			b.Actor = ""
 			grants = append(grants, api.Grant(b))
 		}
@@ -188,67 +189,67 @@ func (d delegate) Grants(context.Context) ([]api.Grant, error) {
 }
 
 // ownedByOther reports whether a binding is that of a token that belongs to another account. Its owner limits it.
-func (d delegate) ownedByOther(b meta.Binding, tokens []meta.Token) bool {
+func (o userOperator) ownedByOther(b meta.Binding, tokens []meta.Token) bool {
 	if b.Kind != meta.SubjectToken {
 		return false
 	}
 	i := slices.IndexFunc(tokens, named(b.Subject))
-	return i >= 0 && auth.OwnerOf(tokens[i]) != "" && !d.sees(tokens[i], nil)
+	return i >= 0 && auth.OwnerOf(tokens[i]) != "" && !o.canSeeToken(tokens[i], nil)
 }
 
 // Grant implements api.DelegateOperator.
-func (d delegate) Grant(ctx context.Context, g api.Grant, actor string) error {
-	if err := d.allowed(g); err != nil {
+func (o userOperator) Grant(ctx context.Context, g api.Grant, actor string) error {
+	if err := o.checkMayGrant(g); err != nil {
 		return err
 	}
-	tokens, _, err := d.visible()
+	tokens, _, err := o.visible()
 	if err != nil {
 		return err
 	}
 	if g.Kind == meta.SubjectToken && !slices.ContainsFunc(tokens, named(g.Subject)) {
 		return noSuchToken(g.Subject)
 	}
-	grants, err := d.Grants(ctx)
+	grants, err := o.Grants(ctx)
 	if err != nil {
 		return err
 	}
 	if len(grants) >= delegateGrantsMax {
 		return fmt.Errorf("%w: there are already %d roles; revoke some first", api.ErrConflict, len(grants))
 	}
-	return d.all.Grant(ctx, g, actor)
+	return o.all.Grant(ctx, g, actor)
 }
 
 // Revoke implements api.DelegateOperator.
-func (d delegate) Revoke(ctx context.Context, g api.Grant, actor string) error {
-	if err := d.allowed(g); err != nil {
+func (o userOperator) Revoke(ctx context.Context, g api.Grant, actor string) error {
+	if err := o.checkMayGrant(g); err != nil {
 		return err
 	}
-	tokens, all, err := d.visible()
+	tokens, all, err := o.visible()
 	if err != nil {
 		return err
 	}
-	if d.ownedByOther(meta.Binding(g), all.Tokens) {
+	if o.ownedByOther(meta.Binding(g), all.Tokens) {
 		return fmt.Errorf("revoke %s of %s %s on %s: %w", g.Role, g.Kind, g.Subject, g.On, meta.ErrNotFound)
 	}
-	if err := d.all.access.Meta.Revoke(ctx, meta.Binding(g), actor); err != nil || !auth.CreatesTokens(g.Role) {
+	if err := o.all.access.Meta.Revoke(ctx, meta.Binding(g), actor); err != nil || !auth.CreatesTokens(g.Role) {
 		return err
 	}
-	return d.all.warnOfRemains(ctx, func(all inventory) ([]string, error) {
-		seen := all.only(func(c credential) bool {
+	return o.all.warnOfRemains(ctx, func(all credentialList) ([]string, error) {
+		seen := all.filter(func(c credential) bool {
 			return c.kind == accessToken && slices.ContainsFunc(tokens, named(c.name))
 		})
-		return d.all.demote(ctx, seen, meta.Binding(g), actor)
+		return o.all.demote(ctx, seen, meta.Binding(g), actor)
 	})
 }
 
-// allowed returns an error unless the user may grant and revoke a role for a pattern.
-func (d delegate) allowed(g api.Grant) error {
+// checkMayGrant returns an error unless the user may grant and revoke a role for a pattern.
+func (o userOperator) checkMayGrant(g api.Grant) error {
 	if err := auth.CheckBinding(meta.Binding(g)); err != nil {
 		return invalid(err)
 	}
-	if !d.who.Delegates(g.On) || !d.who.Has(g.Role, g.On) {
+	if !o.who.Delegates(g.On) || !o.who.Has(g.Role, g.On) {
 		return fmt.Errorf("%w: %s may not grant or revoke %s on %s; this needs the role registry-admin there, "+
-			"and all permissions of the role", api.ErrForbidden, d.who, g.Role, g.On)
+			"and all permissions of the role", api.ErrForbidden, o.who, g.Role, g.On)
 	}
 	return nil
 }

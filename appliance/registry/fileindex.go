@@ -21,8 +21,8 @@ const (
 	parsingMax = 4
 )
 
-// A content is what /files/ needs of one manifest. It is immutable.
-type content struct {
+// A fileIndex is what /files/ needs of one manifest. It is immutable.
+type fileIndex struct {
 	files   fileset.Table
 	entries []digest.Digest // of an index; at most one more than are searched
 	parts   fileset.Parts   // the same entries, if the index is a split directory
@@ -30,9 +30,9 @@ type content struct {
 	bytes   int             // in memory
 }
 
-func newContent(payload []byte) *content {
+func newFileIndex(payload []byte) *fileIndex {
 	skimmed := manifest.Skim(payload)
-	in := &content{files: fileset.NewTable(skimmed), isPart: fileset.IsPart(skimmed)}
+	in := &fileIndex{files: fileset.NewTable(skimmed), isPart: fileset.IsPart(skimmed)}
 	if skimmed.IsIndex() {
 		m := manifest.Stored(payload)
 		in.parts = fileset.PartsOf(m)
@@ -47,10 +47,10 @@ func newContent(payload []byte) *content {
 	return in
 }
 
-// contents remembers where manifests have their files, because an installer asks for thousands of files of a manifest
-// of megabytes. It is safe for concurrent use.
-type contents struct {
-	known lru.Cache[digest.Digest, *content]
+// fileIndexCache remembers where manifests have their files, because an installer asks for thousands of files of a
+// manifest of megabytes. It is safe for concurrent use.
+type fileIndexCache struct {
+	known lru.Cache[digest.Digest, *fileIndex]
 	mu    sync.Mutex // guards bytes; held while entries of known are added or removed
 	bytes int
 
@@ -58,14 +58,14 @@ type contents struct {
 	parsing chan struct{}      // has a value for each manifest that is being parsed
 }
 
-func newContents() *contents {
-	c := &contents{parsing: make(chan struct{}, parsingMax)}
-	c.known = lru.NewWithEvict(contentsMax, func(_ digest.Digest, old *content) { c.bytes -= old.bytes })
+func newFileIndexCache() *fileIndexCache {
+	c := &fileIndexCache{parsing: make(chan struct{}, parsingMax)}
+	c.known = lru.NewWithEvict(contentsMax, func(_ digest.Digest, old *fileIndex) { c.bytes -= old.bytes })
 	return c
 }
 
-// of returns the content of a manifest. The caller must have checked that repo has the manifest.
-func (c *contents) of(store *meta.Store, repo meta.RepoName, d digest.Digest) (*content, error) {
+// get returns the content of a manifest. The caller must have checked that repo has the manifest.
+func (c *fileIndexCache) get(store *meta.Store, repo meta.RepoName, d digest.Digest) (*fileIndex, error) {
 	if in, known := c.known.Get(d); known {
 		return in, nil
 	}
@@ -76,15 +76,15 @@ func (c *contents) of(store *meta.Store, repo meta.RepoName, d digest.Digest) (*
 		if err != nil {
 			return nil, err
 		}
-		in := newContent(stored.Payload)
+		in := newFileIndex(stored.Payload)
 		c.add(d, in)
 		return in, nil
 	})
-	in, _ := parsed.(*content) // nil after an error
+	in, _ := parsed.(*fileIndex) // nil after an error
 	return in, err
 }
 
-func (c *contents) add(d digest.Digest, in *content) {
+func (c *fileIndexCache) add(d digest.Digest, in *fileIndex) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, known, _ := c.known.PeekOrAdd(d, in); known {

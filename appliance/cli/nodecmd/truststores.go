@@ -19,8 +19,8 @@ import (
 	"skerry.dev/skerry/blobstore/durable"
 )
 
-// places has the clients of a machine, and the directories below which they look for CA certificates.
-type places struct {
+// trustStores has the clients of a machine, and the directories below which they look for CA certificates.
+type trustStores struct {
 	root    string // "" means /
 	user    string // the home directory of a user other than root, for per-user files; "" for root
 	clients []string
@@ -34,9 +34,9 @@ const (
 	system     = "system"
 )
 
-// trustPlaces returns the places for the named clients. If clients is empty, it uses the installed clients.
-func trustPlaces(clients []string, root string) (places, error) {
-	p := places{clients: clients}
+// findTrustStores returns the places for the named clients. If clients is empty, it uses the installed clients.
+func findTrustStores(clients []string, root string) (trustStores, error) {
+	p := trustStores{clients: clients}
 	var err error
 	switch {
 	case root != "":
@@ -53,7 +53,7 @@ func trustPlaces(clients []string, root string) (places, error) {
 		}
 	}
 	for _, name := range []string{podman, docker, containerd} {
-		if len(clients) == 0 && p.has(name) {
+		if len(clients) == 0 && p.hasClient(name) {
 			p.clients = append(p.clients, name)
 		}
 	}
@@ -63,23 +63,23 @@ func trustPlaces(clients []string, root string) (places, error) {
 	return p, nil
 }
 
-// has reports whether a client is installed.
-func (p places) has(client string) bool {
+// hasClient reports whether a client is installed.
+func (s trustStores) hasClient(client string) bool {
 	dirs := []string{"etc/" + client}
 	if client == podman {
 		dirs = []string{"etc/containers", "usr/share/containers"}
 	}
 	for _, dir := range dirs {
-		if st, err := os.Stat(p.path(dir)); err == nil && st.IsDir() {
+		if st, err := os.Stat(s.path(dir)); err == nil && st.IsDir() {
 			return true
 		}
 	}
 	_, err := exec.LookPath(client)
-	return err == nil && p.root == ""
+	return err == nil && s.root == ""
 }
 
-func (p places) path(elem ...string) string {
-	return filepath.Join(append([]string{"/", p.root}, elem...)...)
+func (s trustStores) path(elem ...string) string {
+	return filepath.Join(append([]string{"/", s.root}, elem...)...)
 }
 
 // A trustFile is a file that a client needs to trust one host. If mark is not empty, an existing file that does not
@@ -94,22 +94,22 @@ type trustFile struct {
 const hostsMark = "# Written by skerry trust.\n"
 
 // files returns the files of a client for a host, in the order in which they must be written.
-func (p places) files(client, host string, ca []byte) []trustFile {
+func (s trustStores) files(client, host string, ca []byte) []trustFile {
 	switch client {
 	case podman:
-		dir := p.path("etc", "containers", "certs.d", host)
-		if p.user != "" {
-			dir = filepath.Join(p.user, ".config", "containers", "certs.d", host)
+		dir := s.path("etc", "containers", "certs.d", host)
+		if s.user != "" {
+			dir = filepath.Join(s.user, ".config", "containers", "certs.d", host)
 		}
 		return []trustFile{{path: filepath.Join(dir, "ca.crt"), content: ca}}
 	case docker:
-		dir := p.path("etc", "docker", "certs.d", host)
-		if p.user != "" {
-			dir = filepath.Join(p.user, ".config", "docker", "certs.d", host)
+		dir := s.path("etc", "docker", "certs.d", host)
+		if s.user != "" {
+			dir = filepath.Join(s.user, ".config", "docker", "certs.d", host)
 		}
 		return []trustFile{{path: filepath.Join(dir, "ca.crt"), content: ca}}
 	case containerd:
-		dir := p.path("etc", "containerd", "certs.d", host)
+		dir := s.path("etc", "containerd", "certs.d", host)
 		// If the host lacks an image, containerd asks the server. Without a CA for the server, a missing image would be
 		// reported as a certificate error. Some releases of containerd require a host in each file.
 		toml := fmt.Sprintf(hostsMark+"server = %q\nca = \"ca.crt\"\n\n[host.%[1]q]\n  ca = \"ca.crt\"\n", "https://"+host)
@@ -119,24 +119,24 @@ func (p places) files(client, host string, ca []byte) []trustFile {
 		}
 	}
 	name := "skerry-" + strings.NewReplacer(":", "_", "[", "", "]", "").Replace(host) + ".crt"
-	dir, _ := p.system()
+	dir, _ := s.systemStore()
 	return []trustFile{{path: filepath.Join(dir, name), content: ca}}
 }
 
-// system returns the directory for additional CAs of the system, and the command that activates them. It uses Red Hat's
-// layout if that directory exists, and Debian's otherwise.
-func (p places) system() (dir string, update []string) {
-	dir = p.path("etc", "pki", "ca-trust", "source", "anchors")
+// systemStore returns the directory for additional CAs of the system, and the command that activates them. It uses Red
+// Hat's layout if that directory exists, and Debian's otherwise.
+func (s trustStores) systemStore() (dir string, update []string) {
+	dir = s.path("etc", "pki", "ca-trust", "source", "anchors")
 	if st, err := os.Stat(dir); err == nil && st.IsDir() {
 		return dir, []string{"update-ca-trust", "extract"}
 	}
-	return p.path("usr", "local", "share", "ca-certificates"), []string{"update-ca-certificates"}
+	return s.path("usr", "local", "share", "ca-certificates"), []string{"update-ca-certificates"}
 }
 
 // add writes the files that are missing or differ. After an error, the files written so far stay, and the next run
 // continues from there.
-func (p places) add(ctx context.Context, w io.Writer, hosts []string, ca []byte) error {
-	return p.each(ctx, w, hosts, ca, func(f trustFile) (string, error) {
+func (s trustStores) add(ctx context.Context, w io.Writer, hosts []string, ca []byte) error {
+	return s.forEachFile(ctx, w, hosts, ca, func(f trustFile) (string, error) {
 		have, err := plain.ReadBytes(f.path, plain.FileBytesMax)
 		switch {
 		case err == nil && bytes.Equal(have, f.content), fromNodeConfig(have):
@@ -157,8 +157,8 @@ func fromNodeConfig(content []byte) bool {
 }
 
 // remove deletes the files that add writes, and the directory of a host if it is then empty.
-func (p places) remove(ctx context.Context, w io.Writer, hosts []string) error {
-	return p.each(ctx, w, hosts, nil, func(f trustFile) (string, error) {
+func (s trustStores) remove(ctx context.Context, w io.Writer, hosts []string) error {
+	return s.forEachFile(ctx, w, hosts, nil, func(f trustFile) (string, error) {
 		have, err := plain.ReadBytes(f.path, plain.FileBytesMax)
 		if errors.Is(err, fs.ErrNotExist) {
 			return "unchanged", nil
@@ -182,14 +182,14 @@ func (p places) remove(ctx context.Context, w io.Writer, hosts []string) error {
 	})
 }
 
-// each calls do for every file, and prints the result. If system is among the clients, it then updates the system's
-// CAs.
-func (p places) each(
+// forEachFile calls do for every file, and prints the result. If system is among the clients, it then updates the
+// system's CAs.
+func (s trustStores) forEachFile(
 	ctx context.Context, w io.Writer, hosts []string, ca []byte, do func(trustFile) (string, error),
 ) error {
-	for _, client := range p.clients {
+	for _, client := range s.clients {
 		for _, host := range hosts {
-			files := p.files(client, host, ca)
+			files := s.files(client, host, ca)
 			if ca == nil {
 				slices.Reverse(files)
 			}
@@ -205,17 +205,17 @@ func (p places) each(
 			}
 		}
 	}
-	if !slices.Contains(p.clients, system) {
+	if !slices.Contains(s.clients, system) {
 		return nil
 	}
-	return p.update(ctx, w) // even if no file has changed, because the last update may have failed
+	return s.update(ctx, w) // even if no file has changed, because the last update may have failed
 }
 
 // update runs the command that activates the system's CAs. With --root, it only prints the command.
-func (p places) update(ctx context.Context, w io.Writer) error {
-	_, update := p.system()
-	if p.root != "" {
-		cmdutil.Row(w, system, "to be run in "+p.root, strings.Join(update, " "))
+func (s trustStores) update(ctx context.Context, w io.Writer) error {
+	_, update := s.systemStore()
+	if s.root != "" {
+		cmdutil.Row(w, system, "to be run in "+s.root, strings.Join(update, " "))
 		return nil
 	}
 	if out, err := exec.CommandContext(ctx, update[0], update[1:]...).CombinedOutput(); err != nil { //nolint:gosec // ours

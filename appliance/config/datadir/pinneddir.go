@@ -21,17 +21,17 @@ const descriptors = "/proc/self/fd/"
 
 var descriptorPath = lazy.Regexp(descriptors + `\d+`)
 
-// A pin is an open directory. Its path leads through the file descriptor, so it reaches this directory even after a
-// disk was mounted over it. That is the effect of openat, for libraries that only accept paths (ADR 99).
-type pin struct {
+// A pinnedDir is an open directory. Its path leads through the file descriptor, so it reaches this directory even after
+// a disk was mounted over it. That is the effect of openat, for libraries that only accept paths (ADR 99).
+type pinnedDir struct {
 	name string // the path that the operator knows
 	path string // valid until close; equal to name on a system without /proc
 	file *os.File
 	info fs.FileInfo
 }
 
-// openPin opens the directory at path.
-func openPin(path string) (*pin, error) {
+// openPinnedDir opens the directory at path.
+func openPinnedDir(path string) (*pinnedDir, error) {
 	f, err := os.OpenFile(path, unix.O_PATH|unix.O_DIRECTORY, 0)
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func openPin(path string) (*pin, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &pin{name: path, path: PinnedPath(f), file: f, info: info}, nil
+	return &pinnedDir{name: path, path: PinnedPath(f), file: f, info: info}, nil
 }
 
 // PinnedPath returns a path that leads to a directory for as long as it is open, regardless of later mounts. Without
@@ -56,7 +56,7 @@ func PinnedPath(dir *os.File) string {
 // withPinnedDir calls change with the pinned path of the directory dir. It returns [ErrReplaced] instead if dir is not
 // the directory that the caller has examined.
 func withPinnedDir(dir string, examined fs.FileInfo, change func(pinned string) error) error {
-	p, err := openPin(dir)
+	p, err := openPinnedDir(dir)
 	if err != nil {
 		return err
 	}
@@ -67,13 +67,13 @@ func withPinnedDir(dir string, examined fs.FileInfo, change func(pinned string) 
 	return NamedError(change(p.path))
 }
 
-// replaced reports whether the name leads to another directory now. It returns false if the name leads nowhere.
-func (p *pin) replaced() bool {
+// isReplaced reports whether the name leads to another directory now. It returns false if the name leads nowhere.
+func (p *pinnedDir) isReplaced() bool {
 	info, err := os.Stat(p.name)
 	return err == nil && !os.SameFile(info, p.info)
 }
 
-func (p *pin) close() {
+func (p *pinnedDir) close() {
 	_ = p.file.Close() // nothing is written through this descriptor
 }
 

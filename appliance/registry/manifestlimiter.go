@@ -16,13 +16,15 @@ const (
 	manifestRoomWait = 50 * time.Second
 )
 
-// A manifestRoom limits the large manifests that are handled at once.
-type manifestRoom struct{ *semaphore.Weighted }
+// A manifestLimiter limits the large manifests that are handled at once.
+type manifestLimiter struct{ *semaphore.Weighted }
 
-func newManifestRoom() manifestRoom { return manifestRoom{semaphore.NewWeighted(manifestRoomSize)} }
+func newManifestLimiter() manifestLimiter {
+	return manifestLimiter{semaphore.NewWeighted(manifestRoomSize)}
+}
 
-// enter waits for room for a manifest. The caller must call leave when it is stored, and may repeat that.
-func (m manifestRoom) enter(ctx context.Context, size int64) (leave func(), err error) {
+// acquire waits for room for a manifest. The caller must call leave when it is stored, and may repeat that.
+func (m manifestLimiter) acquire(ctx context.Context, size int64) (leave func(), err error) {
 	if size < largeManifest {
 		return func() {}, nil
 	}

@@ -18,20 +18,20 @@ const hidden = "(hidden)"
 // secretMin is the length from which on a known secret is searched. A shorter one would be found in ordinary words.
 const secretMin = 4
 
-// A hider removes secrets from text.
-type hider struct {
+// A redactor removes secrets from text.
+type redactor struct {
 	known    *strings.Replacer
-	patterns []pattern
+	patterns []secretPattern
 }
 
-// A pattern finds secrets by their form.
-type pattern struct {
+// A secretPattern finds secrets by their form.
+type secretPattern struct {
 	form *regexp.Regexp
 	with string
 }
 
-// newHider returns a hider for the known secrets, and for everything that has the form of one.
-func newHider(secrets []string) hider {
+// newRedactor returns a redactor for the known secrets, and for everything that has the form of one.
+func newRedactor(secrets []string) redactor {
 	var pairs []string
 	longest := func(a, b string) int { return len(b) - len(a) } // a secret can begin with another one
 	for _, s := range slices.SortedStableFunc(slices.Values(secrets), longest) {
@@ -42,11 +42,11 @@ func newHider(secrets []string) hider {
 			pairs = append(pairs, form, hidden)
 		}
 	}
-	return hider{strings.NewReplacer(pairs...), secretForms()}
+	return redactor{strings.NewReplacer(pairs...), secretPatterns()}
 }
 
 // Hide removes everything from a text that has the form of a secret, such as the password in a URL.
-func Hide(text string) string { return string(newHider(nil).hide([]byte(text))) }
+func Hide(text string) string { return string(newRedactor(nil).redact([]byte(text))) }
 
 // encodedForms returns s as logs, JSON and URLs write it.
 func encodedForms(s string) []string {
@@ -58,11 +58,11 @@ func encodedForms(s string) []string {
 	}
 }
 
-// secretForms returns the forms of secrets that settings do not have: those of clients and upstreams in the log.
-func secretForms() []pattern {
+// secretPatterns returns the forms of secrets that settings do not have: those of clients and upstreams in the log.
+func secretPatterns() []secretPattern {
 	const names = `password|passwd|secret|token|access_token|refresh_token|id_token|identitytoken|signature|credential|sig`
-	form := func(text, with string) pattern { return pattern{regexp.MustCompile(text), with} }
-	return []pattern{
+	form := func(text, with string) secretPattern { return secretPattern{regexp.MustCompile(text), with} }
+	return []secretPattern{
 		form(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(-----END [A-Z ]*PRIVATE KEY-----|$)`, hidden),
 		form(`://[^/?#\s"'<>\\]*@`, "://"+hidden+"@"), // the login in a URL
 		form(`\b(Bearer|Basic|bearer|basic) [A-Za-z0-9._~+/-]{6,}=*`, "$1 "+hidden),
@@ -73,10 +73,10 @@ func secretForms() []pattern {
 	}
 }
 
-// hide returns text without secrets.
-func (h hider) hide(text []byte) []byte {
-	s := h.known.Replace(string(text))
-	for _, p := range h.patterns {
+// redact returns text without secrets.
+func (r redactor) redact(text []byte) []byte {
+	s := r.known.Replace(string(text))
+	for _, p := range r.patterns {
 		s = p.form.ReplaceAllString(s, p.with)
 	}
 	return []byte(s)

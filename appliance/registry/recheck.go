@@ -19,20 +19,20 @@ import (
 // sendingsMax is how many transfers of large blobs are remembered.
 const sendingsMax = 4096
 
-// A sending is a large blob and the address of the client that got it. Clients verify the digest, and repeat the
+// A blobDownload is a large blob and the address of the client that got it. Clients verify the digest, and repeat the
 // request if the bytes were wrong. To hash each blob while it is sent would cost several times as much as sending it.
-type sending struct {
+type blobDownload struct {
 	client string
 	digest digest.Digest
 }
 
-// sendingTo returns the sending of d to the client of r.
-func sendingTo(r *http.Request, d digest.Digest) sending {
+// downloadOf returns the download of d by the client of r.
+func downloadOf(r *http.Request, d digest.Digest) blobDownload {
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {
 		host = r.RemoteAddr
 	}
-	return sending{host, d}
+	return blobDownload{host, d}
 }
 
 // recheck compares the bytes of b with the digest if the client has received all of them recently, at once or in
@@ -41,7 +41,7 @@ func (n *namespace) recheck(r *http.Request, b meta.Blob) {
 	if n.compare == nil || b.Remote {
 		return
 	}
-	if sent, known := n.sent.Get(sendingTo(r, b.Digest)); known && sent.Load() >= b.Size {
+	if sent, known := n.sent.Get(downloadOf(r, b.Digest)); known && sent.Load() >= b.Size {
 		n.compare(r.Context(), b.Digest)
 	}
 }
@@ -92,9 +92,9 @@ func (r repository) openSized(
 	}
 }
 
-// sending records how many bytes of b a client has received.
-func (n *namespace) sending(r *http.Request, b meta.Blob, bytes int64) {
-	to := sendingTo(r, b.Digest)
+// recordDownload records how many bytes of b a client has received.
+func (n *namespace) recordDownload(r *http.Request, b meta.Blob, bytes int64) {
+	to := downloadOf(r, b.Digest)
 	first := new(atomic.Int64)
 	sent, known, _ := n.sent.PeekOrAdd(to, first)
 	if !known {

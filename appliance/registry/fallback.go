@@ -11,7 +11,7 @@ import (
 
 // applyNSParameter handles the parameter ns, which names the registry of the image (OCI distribution specification,
 // "Registry Proxying"). It sets the target to the repository here that should have the image.
-func (h *front) applyNSParameter(w http.ResponseWriter, r *http.Request, t *target) error {
+func (h *frontHandler) applyNSParameter(w http.ResponseWriter, r *http.Request, t *target) error {
 	if h.origins == nil || t.repo == "" || !strings.Contains(r.URL.RawQuery, "ns=") ||
 		r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return nil
@@ -24,7 +24,7 @@ func (h *front) applyNSParameter(w http.ResponseWriter, r *http.Request, t *targ
 	places := h.origins.Places(host, t.repo)
 	t.called = t.repo
 	if len(places) == 0 {
-		return &fault{
+		return &httpError{
 			status: http.StatusNotFound, code: codeNameUnknown,
 			message: "this registry has no upstream " + host + " and no image of that name: " +
 				"skerry get upstreams lists the upstreams",
@@ -34,10 +34,10 @@ func (h *front) applyNSParameter(w http.ResponseWriter, r *http.Request, t *targ
 	return nil
 }
 
-// orElsewhere answers a read that failed with err from another repository that may have the image under the name that
+// serveFallback answers a read that failed with err from another repository that may have the image under the name that
 // the client uses. If none of them has the image, it returns err.
-func (h *front) orElsewhere(w http.ResponseWriter, r *http.Request, t target, err error) (failed error) {
-	if h.origins == nil || t.repo == "" || !h.mayBeElsewhere(r, t, err) {
+func (h *frontHandler) serveFallback(w http.ResponseWriter, r *http.Request, t target, err error) (failed error) {
+	if h.origins == nil || t.repo == "" || !h.mayFallBack(r, t, err) {
 		return err
 	}
 	ns := t.called != ""
@@ -48,7 +48,7 @@ func (h *front) orElsewhere(w http.ResponseWriter, r *http.Request, t target, er
 		}
 	}
 	if errors.Is(err, ErrUnauthorized) {
-		r = asEverybody(r) // otherwise a wrong password would count twice
+		r = asAnonymous(r) // otherwise a wrong password would count twice
 	}
 	r = r.WithContext(auth.WithCalled(r.Context(), string(t.called)))
 	stale := w.Header()["Warning"] // of any repository, because it may have the object
@@ -72,7 +72,7 @@ func (h *front) orElsewhere(w http.ResponseWriter, r *http.Request, t target, er
 		if ns && errors.Is(now, ErrUnauthorized) && !errors.Is(err, ErrUnauthorized) {
 			err = now // containerd sends its login only after a challenge
 		}
-		if t.digest == "" && !h.mayBeElsewhere(r, at, now) {
+		if t.digest == "" && !h.mayFallBack(r, at, now) {
 			return withDoubt(t, err, now) // this repository may have the tag, but cannot tell now
 		}
 	}
@@ -93,24 +93,24 @@ func withDoubt(t target, err, failure error) error {
 }
 
 // serveForAny answers a request, without its login if the repository refuses that.
-func (h *front) serveForAny(w http.ResponseWriter, r *http.Request, t target) error {
+func (h *frontHandler) serveForAny(w http.ResponseWriter, r *http.Request, t target) error {
 	err := h.serve(w, r, t)
 	if errors.Is(err, ErrUnauthorized) && r.Header["Authorization"] != nil {
-		err = h.serve(w, asEverybody(r), t)
+		err = h.serve(w, asAnonymous(r), t)
 	}
 	return err
 }
 
-// mayBeElsewhere reports whether another repository may answer a request that failed with err. Without the parameter
+// mayFallBack reports whether another repository may answer a request that failed with err. Without the parameter
 // ns, only GET may be answered so. Clients use HEAD to find out what they need not push.
-func (h *front) mayBeElsewhere(r *http.Request, t target, err error) bool {
+func (h *frontHandler) mayFallBack(r *http.Request, t target, err error) bool {
 	switch {
 	case t.kind != kindManifest && t.kind != kindBlob && t.kind != kindTags:
 		return false
 	case r.Method != http.MethodGet && (r.Method != http.MethodHead || t.called == ""):
 		return false
 	case errors.Is(err, ErrUnauthorized), errors.Is(err, ErrDenied):
-		return !h.holds(t) && !h.origins.Asks(t.repo)
+		return !h.hasTarget(t) && !h.origins.Asks(t.repo)
 	}
 	var foreign *remote.Error
 	if t.digest != "" || !errors.As(err, &foreign) {
@@ -122,8 +122,8 @@ func (h *front) mayBeElsewhere(r *http.Request, t target, err error) bool {
 		t.tag.AttachedTo() != "" && remote.Missing(foreign)
 }
 
-// holds reports whether the repository itself has the object that t names.
-func (h *front) holds(t target) bool {
+// hasTarget reports whether the repository itself has the object that t names.
+func (h *frontHandler) hasTarget(t target) bool {
 	var err error
 	switch t.kind {
 	case kindBlob:
@@ -136,8 +136,8 @@ func (h *front) holds(t target) bool {
 	return err == nil
 }
 
-// asEverybody returns r without its login.
-func asEverybody(r *http.Request) *http.Request {
+// asAnonymous returns r without its login.
+func asAnonymous(r *http.Request) *http.Request {
 	r = r.Clone(r.Context())
 	r.Header.Del("Authorization")
 	return r

@@ -12,13 +12,13 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A wrongPassword is the refusal of a password that the directory has called wrong.
-type wrongPassword struct{ error }
+// A wrongPasswordError is the refusal of a password that the directory has called wrong.
+type wrongPasswordError struct{ error }
 
-func (w wrongPassword) Unwrap() error { return w.error }
+func (w wrongPasswordError) Unwrap() error { return w.error }
 
 // ask finds the directory that has the user, and lets it decide. A password goes to one directory at most.
-func (d *Directories) ask(ctx context.Context, q request) (*provider, *login, error) {
+func (d *Directories) ask(ctx context.Context, q loginRequest) (*provider, *cachedLogin, error) {
 	candidates, err := selectByDomain(ctx, q.set.all, q.name)
 	if err != nil {
 		return nil, nil, err
@@ -26,7 +26,7 @@ func (d *Directories) ask(ctx context.Context, q request) (*provider, *login, er
 	owner := q.at
 	if account, err := d.cfg.Meta.Account(q.name); err == nil && owner == nil {
 		m, _ := auth.MemberOf(account)
-		owner = q.set.named(m.Directory)
+		owner = q.set.byName(m.Directory)
 	}
 	if slices.Contains(candidates, owner) {
 		candidates = []*provider{owner}
@@ -35,7 +35,7 @@ func (d *Directories) ask(ctx context.Context, q request) (*provider, *login, er
 	for _, p := range candidates {
 		e, err := p.find(ctx, q.name)
 		if errors.Is(err, ldap.ErrNoUser) && p == owner {
-			if err := p.missing(ctx, q); err != nil {
+			if err := p.handleMissingUser(ctx, q); err != nil {
 				return nil, nil, err
 			}
 		}
@@ -45,11 +45,11 @@ func (d *Directories) ask(ctx context.Context, q request) (*provider, *login, er
 		}
 		switch {
 		case err == nil:
-			l, err := p.decide(ctx, q, e, account)
+			l, err := p.checkPassword(ctx, q, e, account)
 			return p, l, err
-		case errors.Is(err, ldap.ErrNoUser), errors.As(err, new(ofAnother)):
+		case errors.Is(err, ldap.ErrNoUser), errors.As(err, new(otherDirectoryError)):
 			reasons = append(reasons, err.Error())
-		case errors.Is(err, ldap.ErrUnusable), errors.As(err, new(taken)):
+		case errors.Is(err, ldap.ErrUnusable), errors.As(err, new(nameTakenError)):
 			return nil, nil, &auth.Refusal{Reason: err.Error()}
 		default: // a later directory must not answer instead, because another person could have the name there
 			return nil, nil, err
@@ -60,7 +60,7 @@ func (d *Directories) ask(ctx context.Context, q request) (*provider, *login, er
 
 // find returns the entry of a name, [ldap.ErrNoUser], [ldap.ErrUnusable] or [auth.ErrUnavailable].
 func (p *provider) find(ctx context.Context, name string) (e ldap.Entry, err error) {
-	if p.away() || ctx.Err() != nil {
+	if p.isUnreachable() || ctx.Err() != nil {
 		return e, p.unavailable()
 	}
 	err = p.client.Do(ctx, func(s *ldap.Session) (err error) {
@@ -68,13 +68,15 @@ func (p *provider) find(ctx context.Context, name string) (e ldap.Entry, err err
 		return err
 	})
 	if err != nil && !errors.Is(err, ldap.ErrNoUser) && !errors.Is(err, ldap.ErrUnusable) {
-		err = p.failed(ctx, err)
+		err = p.recordFailure(ctx, err)
 	}
 	return e, err
 }
 
-// decide checks the password of an entry. account has no secret if it does not exist yet.
-func (p *provider) decide(ctx context.Context, q request, e ldap.Entry, account meta.Account) (*login, error) {
+// checkPassword checks the password of an entry. account has no secret if it does not exist yet.
+func (p *provider) checkPassword(
+	ctx context.Context, q loginRequest, e ldap.Entry, account meta.Account,
+) (*cachedLogin, error) {
 	if e.Left != "" { // whatever the password is
 		p.disableAccount(ctx, account, e.Left)
 	}
@@ -83,11 +85,11 @@ func (p *provider) decide(ctx context.Context, q request, e ldap.Entry, account 
 	var denial ldap.Denial
 	switch {
 	case errors.As(err, &denial):
-		p.memory.forget(func(l *login) bool { return l.password == hash })
+		p.cache.remove(func(l *cachedLogin) bool { return l.password == hash })
 	case errors.As(err, new(*auth.LimitError)), errors.Is(err, auth.ErrUnavailable):
 		return nil, err
 	case err != nil && e.Left == "":
-		return nil, p.failed(ctx, err)
+		return nil, p.recordFailure(ctx, err)
 	case err != nil:
 		denial = ldap.Wrong
 	}
@@ -100,26 +102,26 @@ func (p *provider) decide(ctx context.Context, q request, e ldap.Entry, account 
 		denial = e.Left
 	}
 	if denial != "" {
-		return nil, p.refusal(denial, err, e)
+		return nil, p.refusalError(denial, err, e)
 	}
 	if account, err = p.admit(ctx, e, account); err != nil {
 		return nil, err
 	}
 	m, _ := auth.MemberOf(account)
-	l := &login{account: account.Name, binding: m.Binding(), password: hash, accepted: p.d.now()}
-	p.memory.remember(q.key, l, e.Changed == "") // without that time, only a new password shows that the old one ended
+	l := &cachedLogin{account: account.Name, binding: m.Binding(), password: hash, accepted: p.d.now()}
+	p.cache.put(q.key, l, e.Changed == "") // without that time, only a new password shows that the old one ended
 	return l, nil
 }
 
-// refusal returns the error for a login that the directory has refused. response is the result of the bind.
-func (p *provider) refusal(denial ldap.Denial, response error, e ldap.Entry) error {
+// refusalError returns the error for a login that the directory has refused. response is the result of the bind.
+func (p *provider) refusalError(denial ldap.Denial, response error, e ldap.Entry) error {
 	reason := string(denial)
 	if errors.Is(response, denial) || errors.Is(response, ldap.Rejected) { // it may have details
 		reason = response.Error()
 	}
 	r := &auth.Refusal{Reason: fmt.Sprintf("%s refuses %s: %s", p.spec.Name, e.DN, reason)}
 	if denial == ldap.Wrong {
-		return wrongPassword{r}
+		return wrongPasswordError{r}
 	}
 	r.Sentence = denialMessage(denial, p.spec.Name)
 	return r
