@@ -24,11 +24,11 @@ type fault struct {
 	Resource  string `json:"resource"`  // with its subresource, as in imagestreams/status; all when empty
 	Namespace string `json:"namespace"` // all when empty
 	Status    int    `json:"status"`    // of the answer: 409, 429, 500, …; 0 gives none until the client goes
-	Times     int    `json:"times"`     // how many requests it befalls; all when 0
+	Times     int    `json:"times"`     // how many requests it affects; all when 0
 	After     bool   `json:"after"`     // do what was asked, and only then answer so
 }
 
-func (f fault) befalls(i *request.RequestInfo) bool {
+func (f fault) affects(i *request.RequestInfo) bool {
 	resource := i.Resource
 	if i.Subresource != "" {
 		resource += "/" + i.Subresource
@@ -71,11 +71,11 @@ func (f *faults) control() http.Handler {
 	return mux
 }
 
-// next takes the fault that befalls a request, if any.
+// next takes the fault that affects a request, if any.
 func (f *faults) next(i *request.RequestInfo) *fault {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	n := slices.IndexFunc(f.wanted, func(f fault) bool { return f.befalls(i) })
+	n := slices.IndexFunc(f.wanted, func(f fault) bool { return f.affects(i) })
 	if n < 0 {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (f *faults) wrap(
 			return
 		}
 		if fault.After {
-			next.ServeHTTP(&unheard{header: http.Header{}}, r)
+			next.ServeHTTP(&discardWriter{header: http.Header{}}, r)
 		}
 		resource := imagev1.Resource(info.Resource)
 		switch fault.Status {
@@ -127,56 +127,56 @@ func (f *faults) wrap(
 	})
 }
 
-// unheard is an answer that nobody gets.
-type unheard struct{ header http.Header }
+// discardWriter discards a response.
+type discardWriter struct{ header http.Header }
 
-func (u *unheard) Header() http.Header       { return u.header }
-func (*unheard) Write(b []byte) (int, error) { return len(b), nil }
-func (*unheard) WriteHeader(int)             {}
+func (w *discardWriter) Header() http.Header       { return w.header }
+func (*discardWriter) Write(b []byte) (int, error) { return len(b), nil }
+func (*discardWriter) WriteHeader(int)             {}
 
 // follow passes on what w sees until watches expire; then the client has to list again.
 func (f *faults) follow(w watch.Interface) watch.Interface {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	m := &mortal{Interface: w, out: make(chan watch.Event), stopped: make(chan struct{})}
-	go m.run(f.expired) // ends with the client's request, which calls Stop
-	return m
+	x := &expiringWatch{Interface: w, out: make(chan watch.Event), stopped: make(chan struct{})}
+	go x.run(f.expired) // ends with the client's request, which calls Stop
+	return x
 }
 
-// A mortal is a watch that can expire.
-type mortal struct {
+// An expiringWatch is a watch that can expire.
+type expiringWatch struct {
 	watch.Interface
 	out     chan watch.Event
 	once    sync.Once
 	stopped chan struct{}
 }
 
-func (m *mortal) ResultChan() <-chan watch.Event { return m.out }
+func (x *expiringWatch) ResultChan() <-chan watch.Event { return x.out }
 
-func (m *mortal) Stop() {
-	m.once.Do(func() { close(m.stopped) })
-	m.Interface.Stop()
+func (x *expiringWatch) Stop() {
+	x.once.Do(func() { close(x.stopped) })
+	x.Interface.Stop()
 }
 
-func (m *mortal) run(expired <-chan struct{}) {
-	defer close(m.out)
+func (x *expiringWatch) run(expired <-chan struct{}) {
+	defer close(x.out)
 	for {
 		var event watch.Event
 		var more bool
 		select {
-		case event, more = <-m.Interface.ResultChan():
+		case event, more = <-x.Interface.ResultChan():
 			if !more {
 				return
 			}
 		case <-expired:
 			status := apierrors.NewResourceExpired("a test wants it so").Status()
 			event = watch.Event{Type: watch.Error, Object: &status}
-		case <-m.stopped:
+		case <-x.stopped:
 			return
 		}
 		select {
-		case m.out <- event:
-		case <-m.stopped:
+		case x.out <- event:
+		case <-x.stopped:
 			return
 		}
 		if event.Type == watch.Error {

@@ -41,14 +41,14 @@ func (r resource) Watch(ctx context.Context, options *internalversion.ListOption
 	return r.faults.follow(w), nil
 }
 
-// both is a strategy for everything that is done to objects.
-type both interface {
+// writeStrategy is a strategy for everything that is done to objects.
+type writeStrategy interface {
 	rest.RESTCreateStrategy
 	rest.RESTUpdateStrategy
 }
 
 // open prepares the store of a kind.
-func open(b backend, s both, plural, singular string, object, list func() runtime.Object) (*registry.Store, error) {
+func open(b backend, s writeStrategy, plural, singular string, object, list func() runtime.Object) (*registry.Store, error) {
 	store := &registry.Store{
 		NewFunc: object, NewListFunc: list,
 		DefaultQualifiedResource: imagev1.Resource(plural), SingularQualifiedResource: imagev1.Resource(singular),
