@@ -31,12 +31,12 @@ type Skip struct {
 type Selection struct {
 	Skipped []Skip
 	Notes   []string
-	files   []source
+	files   []selectedFile
 	temp    string // the directory with the files of an image; "" for other files
 }
 
-// A source is a selected file.
-type source struct {
+// A selectedFile is a selected file.
+type selectedFile struct {
 	name string
 	entry
 }
@@ -63,7 +63,7 @@ type tree interface {
 // Collect selects files of this machine. A file gets the last element of its path as its name. A directory stands for
 // the files below it, also those whose names begin with a dot. Symbolic links within the directory are followed.
 func Collect(ctx context.Context, paths []string) (*Selection, error) {
-	return choose(ctx, machine{}, paths)
+	return choose(ctx, localFS{}, paths)
 }
 
 // Close removes the files that were taken out of an image.
@@ -94,13 +94,13 @@ func choose(ctx context.Context, t tree, paths []string) (*Selection, error) {
 			return nil, err
 		}
 	}
-	slices.SortStableFunc(w.files, func(a, b source) int { return strings.Compare(a.name, b.name) })
+	slices.SortStableFunc(w.files, func(a, b selectedFile) int { return strings.Compare(a.name, b.name) })
 	for i := 1; i < len(w.files); i++ {
 		if a, b := w.files[i-1], w.files[i]; a.name == b.name && a.path != b.path {
 			return nil, fmt.Errorf("%s and %s would both get the name %s; rename one, or leave it out", a.path, b.path, a.name)
 		}
 	}
-	w.files = slices.CompactFunc(w.files, func(a, b source) bool { return a.name == b.name })
+	w.files = slices.CompactFunc(w.files, func(a, b selectedFile) bool { return a.name == b.name })
 	return &w.Selection, nil
 }
 
@@ -144,7 +144,7 @@ func (w *walker) walk(ctx context.Context, prefix string, dirs []string) error {
 
 func (w *walker) add(name string, e entry) {
 	if clean, valid := fileset.Clean(name); valid {
-		w.files = append(w.files, source{clean, e})
+		w.files = append(w.files, selectedFile{clean, e})
 		if clean != name {
 			w.Notes = append(w.Notes, renamed(clean))
 		}
@@ -168,10 +168,10 @@ func cause(err error) error {
 	return err
 }
 
-// machine is the file system of this machine.
-type machine struct{}
+// localFS is the file system of this machine.
+type localFS struct{}
 
-func (machine) find(name string) (e entry, err error) {
+func (localFS) find(name string) (e entry, err error) {
 	info, err := os.Stat(name)
 	if err != nil {
 		return e, err
@@ -191,7 +191,7 @@ func (machine) find(name string) (e entry, err error) {
 	return e, err
 }
 
-func (machine) list(dir string) (names []string, err error) {
+func (localFS) list(dir string) (names []string, err error) {
 	all, err := os.ReadDir(dir)
 	for _, e := range all {
 		names = append(names, e.Name())
@@ -199,6 +199,6 @@ func (machine) list(dir string) (names []string, err error) {
 	return names, err
 }
 
-func (machine) leaves(top, found string) bool {
+func (localFS) leaves(top, found string) bool {
 	return !strings.HasPrefix(found, strings.TrimSuffix(top, "/")+"/")
 }

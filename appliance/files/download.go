@@ -57,10 +57,10 @@ func (d Downloader) Download(ctx context.Context, at fileset.Address, dir string
 		return report, fmt.Errorf("%s has no files; to take files out of a container image, use --from", at.Image())
 	}
 	image := "/" + at.Image() // of this registry, even if the name begins with a host
-	writers := make([]writer, len(files))
+	writers := make([]fileWriter, len(files))
 	for i, f := range files {
 		f.Name = nameAt(at, f.Name)
-		writers[i] = writer{file: f, get: func(from int64, into func([]byte) error) error {
+		writers[i] = fileWriter{file: f, get: func(from int64, into func([]byte) error) error {
 			return d.From.Stream(ctx, image, ocispec.Descriptor{Digest: f.Digest, Size: f.Size}, from, into)
 		}}
 	}
@@ -76,15 +76,15 @@ func (s *Selection) Save(ctx context.Context, dir string) (Report, error) {
 }
 
 func (s *Selection) save(ctx context.Context, dir string, report *Report) error {
-	writers := make([]writer, len(s.files))
+	writers := make([]fileWriter, len(s.files))
 	for i, f := range s.files {
-		d, err := hashFile(ctx, f.entry, newTally(nil, 0))
+		d, err := hashFile(ctx, f.entry, newTotalProgress(nil, 0))
 		if err != nil {
 			return err
 		}
 		file := fileset.File{Name: f.name, Digest: d, Size: f.size, Created: f.modified}
-		writers[i] = writer{file: file, perm: f.perm, get: func(from int64, into func([]byte) error) error {
-			content, err := openAt(ctx, f.entry, from, &share{of: newTally(nil, 0)})
+		writers[i] = fileWriter{file: file, perm: f.perm, get: func(from int64, into func([]byte) error) error {
+			content, err := openAt(ctx, f.entry, from, &fileProgress{total: newTotalProgress(nil, 0)})
 			if err != nil {
 				return err
 			}
@@ -107,11 +107,11 @@ func (f writerFunc) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// A fetch passes the bytes of a file to into, starting at the offset from.
-type fetch func(from int64, into func([]byte) error) error
+// A fetchFunc passes the bytes of a file to into, starting at the offset from.
+type fetchFunc func(from int64, into func([]byte) error) error
 
 // writeAll writes files into dir, and adds them to the report.
-func writeAll(ctx context.Context, dir string, writers []writer, show Progress, report *Report) error {
+func writeAll(ctx context.Context, dir string, writers []fileWriter, show Progress, report *Report) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil { //nolint:gosec // the umask decides, as for cp
 		return err
 	}
@@ -120,13 +120,13 @@ func writeAll(ctx context.Context, dir string, writers []writer, show Progress, 
 		return err
 	}
 	defer root.Close()
-	done := newTally(show, 0)
+	done := newTotalProgress(show, 0)
 	for _, w := range writers {
 		done.total += w.file.Size
 	}
 	for _, w := range writers {
 		f := w.file
-		w.root, w.part = root, &share{of: done}
+		w.root, w.progress = root, &fileProgress{total: done}
 		if why := obstacle(root, f.Name); why != "" {
 			report.Skipped = append(report.Skipped, Skip{f.Name, why})
 		} else {
@@ -136,7 +136,7 @@ func writeAll(ctx context.Context, dir string, writers []writer, show Progress, 
 			report.Files = report.Files + 1
 			report.Bytes = report.Bytes + f.Size
 		}
-		w.part.reach(f.Size)
+		w.progress.setDone(f.Size)
 	}
 	return nil
 }
@@ -160,15 +160,15 @@ func obstacle(root *os.Root, name string) string {
 	return "the target cannot have this name: " + cause(err).Error()
 }
 
-// A writer writes one file.
-type writer struct {
+// A fileWriter writes one file.
+type fileWriter struct {
 	file fileset.File
 	perm fs.FileMode // see [entry]
-	get  fetch
+	get  fetchFunc
 
 	// writeAll sets these.
-	root *os.Root
-	part *share
+	root     *os.Root
+	progress *fileProgress
 }
 
 // errWrong is returned for bytes that do not match their digest.
@@ -177,8 +177,8 @@ var errWrong = errors.New("the bytes do not match their digest, so the file was 
 
 // write gives the file its bytes, unless it has them already. The bytes collect under a temporary name, where the next
 // call finds them.
-func (w writer) write(ctx context.Context) error {
-	if w.there() {
+func (w fileWriter) write(ctx context.Context) error {
+	if w.isUpToDate() {
 		return nil
 	}
 	temp := path.Join(path.Dir(w.file.Name), ".skerry-"+w.file.Digest.Encoded()[:16]+".part")
@@ -198,8 +198,8 @@ func (w writer) write(ctx context.Context) error {
 	return w.root.Rename(temp, w.file.Name)
 }
 
-// there reports whether the file exists with the right bytes.
-func (w writer) there() bool {
+// isUpToDate reports whether the file exists with the right bytes.
+func (w fileWriter) isUpToDate() bool {
 	f, err := w.root.Open(w.file.Name)
 	if err != nil {
 		return false
@@ -213,7 +213,7 @@ func (w writer) there() bool {
 }
 
 // fill completes the file temp, and returns how many bytes it had before. It removes a file with wrong bytes.
-func (w writer) fill(temp string) (kept int64, err error) {
+func (w fileWriter) fill(temp string) (kept int64, err error) {
 	mode := cmp.Or(w.perm, 0o666)
 	old, absent := w.root.Stat(w.file.Name)
 	if absent == nil {
@@ -229,7 +229,7 @@ func (w writer) fill(temp string) (kept int64, err error) {
 		err = w.get(at, func(p []byte) error {
 			_, _ = check.Write(p) // never fails
 			at += int64(len(p))
-			w.part.reach(at)
+			w.progress.setDone(at)
 			_, err := f.Write(p)
 			return err
 		})

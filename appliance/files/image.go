@@ -46,14 +46,14 @@ func (i Image) Extract(ctx context.Context, paths []string) (s *Selection, err e
 
 // extract reads each layer twice, because a link may name a file that has already passed.
 func (i Image) extract(ctx context.Context, temp string, paths []string) (*Selection, error) {
-	came := newTally(i.Progress, 0)
+	came := newTotalProgress(i.Progress, 0)
 	view := overlay{names: layer.NewTree(overlayBytesMax), packed: i.packed}
 	for _, l := range i.Layers {
 		came.total += l.Size
 	}
 	saved := func(n int) string { return filepath.Join(temp, "layer-"+strconv.Itoa(n)) }
 	for n, l := range i.Layers {
-		err := i.fetch(ctx, l, saved(n), &share{of: came})
+		err := i.fetch(ctx, l, saved(n), &fileProgress{total: came})
 		if err == nil && i.packed != "" {
 			err = checkArchive(l, saved(n))
 		}
@@ -87,7 +87,7 @@ func (i Image) extract(ctx context.Context, temp string, paths []string) (*Selec
 }
 
 // fetch saves a layer in a file, and verifies its digest.
-func (i Image) fetch(ctx context.Context, l ocispec.Descriptor, file string, part *share) error {
+func (i Image) fetch(ctx context.Context, l ocispec.Descriptor, file string, part *fileProgress) error {
 	if err := l.Digest.Validate(); err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (i Image) fetch(ctx context.Context, l ocispec.Descriptor, file string, par
 	err = i.From.Stream(ctx, i.Name, l, 0, func(p []byte) error {
 		_, _ = check.Write(p) // never fails
 		at += int64(len(p))
-		part.reach(at)
+		part.setDone(at)
 		_, err := f.Write(p)
 		return err
 	})

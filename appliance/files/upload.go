@@ -60,13 +60,13 @@ func (u Uploader) Upload(ctx context.Context, s *Selection) (Report, error) {
 	if _, err := m.merge(ctx, files); err != nil {
 		return report, err
 	}
-	read := newTally(u.Reading, report.Bytes)
+	read := newTotalProgress(u.Reading, report.Bytes)
 	err := forEach(ctx, len(files), func(ctx context.Context, i int) (err error) {
 		files[i].Digest, err = hashFile(ctx, s.files[i].entry, read)
 		return err
 	})
 	if err == nil {
-		err = u.send(ctx, s.files, files, newTally(u.Sending, report.Bytes))
+		err = u.send(ctx, s.files, files, newTotalProgress(u.Sending, report.Bytes))
 	}
 	if err != nil {
 		return report, err
@@ -77,7 +77,7 @@ func (u Uploader) Upload(ctx context.Context, s *Selection) (Report, error) {
 }
 
 // send pushes the empty configuration and the files. Equal files are sent once.
-func (u Uploader) send(ctx context.Context, sources []source, files fileset.Set, sent *tally) error {
+func (u Uploader) send(ctx context.Context, sources []selectedFile, files fileset.Set, sent *totalProgress) error {
 	empty := ocispec.DescriptorEmptyJSON
 	err := u.To.PushBlob(ctx, u.Repository, empty, func(int64) (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(empty.Data)), nil
@@ -92,7 +92,7 @@ func (u Uploader) send(ctx context.Context, sources []source, files fileset.Set,
 		}
 	}
 	return forEach(ctx, len(files), func(ctx context.Context, i int) error {
-		f, part := files[i], &share{of: sent}
+		f, part := files[i], &fileProgress{total: sent}
 		if first[f.Digest] == i {
 			blob := ocispec.Descriptor{Digest: f.Digest, Size: f.Size}
 			err := u.To.PushBlob(ctx, u.Repository, blob, func(at int64) (io.ReadCloser, error) {
@@ -102,13 +102,13 @@ func (u Uploader) send(ctx context.Context, sources []source, files fileset.Set,
 				return sendError(sources[i], err)
 			}
 		}
-		part.reach(f.Size)
+		part.setDone(f.Size)
 		return nil
 	})
 }
 
 // sendError names the file that could not be sent.
-func sendError(f source, err error) error {
+func sendError(f selectedFile, err error) error {
 	refused, is := errors.AsType[*bundle.RefusedError](err)
 	if is && refused.Status == http.StatusBadRequest && strings.Contains(refused.Words, "digest") {
 		return changed(f.entry)
@@ -134,8 +134,8 @@ func forEach(ctx context.Context, n int, do func(ctx context.Context, i int) err
 }
 
 // hashFile returns the digest of a file.
-func hashFile(ctx context.Context, e entry, read *tally) (digest.Digest, error) {
-	f, err := openAt(ctx, e, 0, &share{of: read})
+func hashFile(ctx context.Context, e entry, read *totalProgress) (digest.Digest, error) {
+	f, err := openAt(ctx, e, 0, &fileProgress{total: read})
 	if err != nil {
 		return "", err
 	}
@@ -143,25 +143,25 @@ func hashFile(ctx context.Context, e entry, read *tally) (digest.Digest, error) 
 	return digest.FromReader(f)
 }
 
-// A reading is an open file whose size was known before. It reports its progress.
-type reading struct {
-	file    *os.File
-	entry   entry
-	at      int64
-	part    *share
-	stopped func() error
+// A progressReader is an open file whose size was known before. It reports its progress.
+type progressReader struct {
+	file     *os.File
+	entry    entry
+	at       int64
+	progress *fileProgress
+	stopped  func() error
 }
 
-func openAt(ctx context.Context, e entry, at int64, part *share) (io.ReadCloser, error) {
+func openAt(ctx context.Context, e entry, at int64, part *fileProgress) (io.ReadCloser, error) {
 	f, err := os.Open(e.path)
 	if err != nil {
 		return nil, err
 	}
-	return &reading{file: f, entry: e, at: at, part: part, stopped: ctx.Err}, nil
+	return &progressReader{file: f, entry: e, at: at, progress: part, stopped: ctx.Err}, nil
 }
 
 // Read implements [io.Reader]. It fails if the file has another size than before.
-func (r *reading) Read(p []byte) (int, error) {
+func (r *progressReader) Read(p []byte) (int, error) {
 	if err := r.stopped(); err != nil {
 		return 0, err
 	}
@@ -169,32 +169,34 @@ func (r *reading) Read(p []byte) (int, error) {
 	if r.at += int64(n); r.at > r.entry.size || errors.Is(err, io.EOF) && r.at < r.entry.size {
 		return 0, changed(r.entry)
 	}
-	r.part.reach(r.at)
+	r.progress.setDone(r.at)
 	return n, err
 }
 
 // Close implements [io.Closer].
-func (r *reading) Close() error { return r.file.Close() }
+func (r *progressReader) Close() error { return r.file.Close() }
 
-// A tally adds up the progress of several files.
-type tally struct {
+// A totalProgress adds up the progress of several files.
+type totalProgress struct {
 	show  Progress // may be nil
 	total int64
 	done  atomic.Int64
 }
 
-func newTally(show Progress, total int64) *tally { return &tally{show: show, total: total} }
-
-// A share is the part of one file in a tally.
-type share struct {
-	of *tally
-	at atomic.Int64
+func newTotalProgress(show Progress, total int64) *totalProgress {
+	return &totalProgress{show: show, total: total}
 }
 
-// reach records that the first n bytes of the file are done.
-func (s *share) reach(n int64) {
-	done := s.of.done.Add(n - s.at.Swap(n))
-	if s.of.show != nil && s.of.total > 0 {
-		s.of.show(done, s.of.total)
+// A fileProgress is the part of one file in a totalProgress.
+type fileProgress struct {
+	total *totalProgress
+	at    atomic.Int64
+}
+
+// setDone records that the first n bytes of the file are done.
+func (p *fileProgress) setDone(n int64) {
+	done := p.total.done.Add(n - p.at.Swap(n))
+	if p.total.show != nil && p.total.total > 0 {
+		p.total.show(done, p.total.total)
 	}
 }

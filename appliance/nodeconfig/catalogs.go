@@ -97,7 +97,7 @@ func clusterCatalog(name, host, image string) object {
 
 // catalogRules returns digest rules that keep OpenShift's default sources away from filtered catalogs, on which they
 // crash. A runtime uses only the longest source that matches, so such a rule hides the tag mirror of the registry.
-func (s Site) catalogRules() (digests []mirrored) {
+func (s Site) catalogRules() (digests []mirrorRule) {
 	var sources []string
 	for _, image := range s.FilteredCatalogs {
 		if match := defaultCatalog().FindStringSubmatch(image); match != nil {

@@ -95,9 +95,9 @@ func (m Machine) ownMirrors(r Runtime, file string) (notes []string) {
 func (m Machine) podmanConflicts() (notes []string, lost bool) {
 	for _, v := range m.views() {
 		twice, passed := v.tablesTwice()
-		hidden := v.hidden()
+		hidden := v.shadowedFileNotes()
 		lost = lost || passed || len(hidden) > 0
-		for _, note := range slices.Concat(twice, hidden, v.unsigned()) {
+		for _, note := range slices.Concat(twice, hidden, v.signatureNotes()) {
 			if !slices.Contains(notes, note) {
 				notes = append(notes, note)
 			}
@@ -109,10 +109,10 @@ func (m Machine) podmanConflicts() (notes []string, lost bool) {
 // tablesTwice returns a note for each registry that has a table both in skerry.conf and in another file. podman uses
 // only the table that it reads last, and prefers one for a part of the registry. lost is true if such a table is in the
 // other file.
-func (v view) tablesTwice() (notes []string, lost bool) {
-	files := v.registries()
-	own := v.installed().prefixes()
-	ours := slices.Index(files, v.ours())
+func (pp podmanPaths) tablesTwice() (notes []string, lost bool) {
+	files := pp.registryFiles()
+	own := pp.installed().prefixes()
+	ours := slices.Index(files, pp.ownFile())
 	for i, file := range files {
 		conf, err := readRegistriesConf(file)
 		if err != nil {
@@ -134,9 +134,9 @@ func (v view) tablesTwice() (notes []string, lost bool) {
 	return notes, lost
 }
 
-// hidden returns a note for each installed file that podman does not read, because a directory with precedence has the
-// same name. Images then do not come through this registry.
-func (v view) hidden() (notes []string) {
+// shadowedFileNotes returns a note for each installed file that podman does not read, because a directory with
+// precedence has the same name. Images then do not come through this registry.
+func (pp podmanPaths) shadowedFileNotes() (notes []string) {
 	check := func(ours string, dirs []string, with string) {
 		at := slices.Index(dirs, filepath.Dir(ours))
 		for _, dir := range dirs[:at] {
@@ -146,9 +146,9 @@ func (v view) hidden() (notes []string) {
 			}
 		}
 	}
-	check(v.ours(), v.dirs("registries", ".conf.d"), "")
-	for _, host := range v.hosts() {
-		check(filepath.Join(v.root, adminDir, "certs.d", host), v.dirs("certs", ".d"), "*.crt")
+	check(pp.ownFile(), pp.dirs("registries", ".conf.d"), "")
+	for _, host := range pp.hosts() {
+		check(filepath.Join(pp.root, adminDir, "certs.d", host), pp.dirs("certs", ".d"), "*.crt")
 	}
 	return notes
 }

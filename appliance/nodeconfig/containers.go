@@ -15,31 +15,31 @@ const (
 	vendorDir = "/usr/share/containers"
 )
 
-// A view has the places in which podman looks for its configuration, for one user.
-type view struct {
+// A podmanPaths has the places in which podman looks for its configuration, for one user.
+type podmanPaths struct {
 	root string
 	home string // the user's own directory containers, with root; "" for none
 	mode string // rootful or rootless
 	uid  string // "" if no directory is named after it
 }
 
-// views returns the view of root, of ordinary users, and of each user with own settings.
-func (m Machine) views() []view {
+// views returns the paths of root, of ordinary users, and of each user with own settings.
+func (m Machine) views() []podmanPaths {
 	root := filepath.Join("/", m.Root)
-	all := []view{{root: root, mode: "rootful"}, {root: root, mode: "rootless"}}
+	all := []podmanPaths{{root: root, mode: "rootful"}, {root: root, mode: "rootless"}}
 	for _, dir := range []string{adminDir, vendorDir} {
 		for _, uid := range glob(root, dir+"/*.rootless*.d/[0-9]*") {
-			v := view{root: root, mode: "rootless", uid: filepath.Base(uid)}
+			v := podmanPaths{root: root, mode: "rootless", uid: filepath.Base(uid)}
 			if strings.Trim(v.uid, "0123456789") == "" && !slices.Contains(all, v) {
 				all = append(all, v)
 			}
 		}
 	}
 	for _, home := range glob(root, "root/.config/containers") {
-		all = append(all, view{root: root, home: home, mode: "rootful"})
+		all = append(all, podmanPaths{root: root, home: home, mode: "rootful"})
 	}
 	for _, home := range glob(root, "home/*/.config/containers") {
-		all = append(all, view{root: root, home: home, mode: "rootless"})
+		all = append(all, podmanPaths{root: root, home: home, mode: "rootless"})
 	}
 	return all
 }
@@ -51,11 +51,11 @@ func glob(root, pattern string) []string {
 	return all
 }
 
-// main returns the path of a file like policy.json. podman reads only the first one that exists. If none exists, main
+// mainFile returns the path of a file like policy.json. podman reads only the first one that exists. If none exists, it
 // returns the administrator's.
-func (v view) main(name string) string {
-	admin := filepath.Join(v.root, adminDir)
-	for _, dir := range []string{v.home, admin, filepath.Join(v.root, vendorDir)} {
+func (pp podmanPaths) mainFile(name string) string {
+	admin := filepath.Join(pp.root, adminDir)
+	for _, dir := range []string{pp.home, admin, filepath.Join(pp.root, vendorDir)} {
 		if dir != "" && exists(filepath.Join(dir, name)) {
 			return filepath.Join(dir, name)
 		}
@@ -64,16 +64,16 @@ func (v view) main(name string) string {
 }
 
 // dirs returns all directories like registries.conf.d, which is name + ending. Earlier ones have precedence.
-func (v view) dirs(name, ending string) (all []string) {
-	if v.home != "" {
-		all = append(all, filepath.Join(v.home, name+ending))
+func (pp podmanPaths) dirs(name, ending string) (all []string) {
+	if pp.home != "" {
+		all = append(all, filepath.Join(pp.home, name+ending))
 	}
 	for _, dir := range []string{adminDir, vendorDir} {
-		special := filepath.Join(v.root, dir, name+"."+v.mode+ending)
-		if v.uid != "" {
-			all = append(all, filepath.Join(special, v.uid))
+		special := filepath.Join(pp.root, dir, name+"."+pp.mode+ending)
+		if pp.uid != "" {
+			all = append(all, filepath.Join(special, pp.uid))
 		}
-		all = append(all, special, filepath.Join(v.root, dir, name+ending))
+		all = append(all, special, filepath.Join(pp.root, dir, name+ending))
 	}
 	return all
 }
@@ -96,13 +96,13 @@ func dropIns(dirs []string, extension string) (files []string) {
 	return files
 }
 
-// registries returns the files with the tables of registries, in the order in which podman reads them.
-func (v view) registries() []string {
-	return append([]string{v.main("registries.conf")}, dropIns(v.dirs("registries", ".conf.d"), ".conf")...)
+// registryFiles returns the files with the tables of registries, in the order in which podman reads them.
+func (pp podmanPaths) registryFiles() []string {
+	return append([]string{pp.mainFile("registries.conf")}, dropIns(pp.dirs("registries", ".conf.d"), ".conf")...)
 }
 
-// ours returns the path of the file that this package installs.
-func (v view) ours() string { return filepath.Join(v.root, podmanFile) }
+// ownFile returns the path of the file that this package installs.
+func (pp podmanPaths) ownFile() string { return filepath.Join(pp.root, podmanFile) }
 
 func exists(name string) bool {
 	_, err := os.Stat(name)

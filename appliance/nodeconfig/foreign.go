@@ -36,7 +36,7 @@ func ReleaseSource(repository string) string {
 // and ConfigMaps end with a hash, so that they do not replace those of another load.
 func (f Foreign) Objects() (text []byte, notes []string) {
 	s := Site{Endpoints: []Endpoint{{Host: f.Host}}, Catalogs: f.Catalogs, Releases: f.Releases}
-	var digests, tags []mirrored
+	var digests, tags []mirrorRule
 	bySource := func(a, b Copy) int { return cmp.Compare(a.Source, b.Source) }
 	for _, c := range slices.SortedStableFunc(slices.Values(f.Copies), bySource) {
 		digests = append(digests, s.rule(c.Source, c.Repository))
@@ -63,15 +63,15 @@ func (f Foreign) Objects() (text []byte, notes []string) {
 }
 
 // mirrorSets returns the ImageDigestMirrorSet and the ImageTagMirrorSet, each only if it has rules.
-func mirrorSets(digests, tags []mirrored) (sets []object) {
+func mirrorSets(digests, tags []mirrorRule) (sets []object) {
 	if len(digests) > 0 {
 		o := newObject("config.openshift.io/v1", "ImageDigestMirrorSet", "", "skerry")
-		o.Spec = map[string][]mirrored{"imageDigestMirrors": digests}
+		o.Spec = map[string][]mirrorRule{"imageDigestMirrors": digests}
 		sets = append(sets, o)
 	}
 	if len(tags) > 0 {
 		o := newObject("config.openshift.io/v1", "ImageTagMirrorSet", "", "skerry")
-		o.Spec = map[string][]mirrored{"imageTagMirrors": tags}
+		o.Spec = map[string][]mirrorRule{"imageTagMirrors": tags}
 		sets = append(sets, o)
 	}
 	return sets

@@ -79,7 +79,7 @@ func (m Machine) reconcileFiles(r Runtime, wanted []File, check func() error) (c
 	if err != nil {
 		return nil, fmt.Errorf("nothing was written:\n%w", err)
 	}
-	var w writer
+	var w undoWriter
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, w.undo())
@@ -98,8 +98,9 @@ func (m Machine) reconcileFiles(r Runtime, wanted []File, check func() error) (c
 	return changes, nil
 }
 
-// A job is the planned change of one file, from the content have to the content want. A nil content means no file.
-type job struct {
+// A fileChange is the planned change of one file, from the content have to the content want. A nil content means no
+// file.
+type fileChange struct {
 	path       string
 	have, want []byte
 	base       []byte // have without the content of this package
@@ -107,22 +108,22 @@ type job struct {
 	left       bool
 }
 
-func (j job) done() string {
+func (c fileChange) done() string {
 	switch {
-	case j.left:
+	case c.left:
 		return Left
-	case same(j.have, j.want):
+	case same(c.have, c.want):
 		return Unchanged
-	case j.ours != nil:
+	case c.ours != nil:
 		return written
-	case j.want == nil:
+	case c.want == nil:
 		return removed
 	}
 	return restored
 }
 
 // jobs plans the change of each file that is wanted or was installed earlier. It writes nothing.
-func (m Machine) jobs(r Runtime, wanted []File) (jobs []job, err error) {
+func (m Machine) jobs(r Runtime, wanted []File) (jobs []fileChange, err error) {
 	known, err := m.known(r)
 	if err != nil {
 		return nil, err
@@ -172,8 +173,8 @@ func (m Machine) record(r Runtime, tree, path string) string {
 }
 
 // job plans the change of one file. If f.Content is nil, the file is no longer wanted.
-func (m Machine) job(r Runtime, f File) (job, error) {
-	j := job{path: f.Path, ours: f.Content}
+func (m Machine) job(r Runtime, f File) (fileChange, error) {
+	j := fileChange{path: f.Path, ours: f.Content}
 	have, err := read(filepath.Join("/", m.Root, f.Path))
 	if err != nil {
 		return j, err
@@ -232,9 +233,9 @@ func contentWithoutOurs(have, before []byte, ours File) (base []byte, left bool,
 	return have, true, nil
 }
 
-// do carries out a job. It writes the records before the file, and removes them after the file. So a crash in between
-// only leaves extra records, which the next run corrects.
-func (m Machine) do(w *writer, r Runtime, j job) error {
+// do carries out a change. It writes the records before the file, and removes them after the file. So a crash in
+// between only leaves extra records, which the next run corrects.
+func (m Machine) do(w *undoWriter, r Runtime, j fileChange) error {
 	if j.ours == nil && j.left {
 		return nil
 	}

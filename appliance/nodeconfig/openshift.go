@@ -28,8 +28,8 @@ func newObject(apiVersion, kind, namespace, name string) object {
 	return o
 }
 
-// A mirrored is a rule of an ImageDigestMirrorSet or ImageTagMirrorSet.
-type mirrored struct {
+// A mirrorRule is a rule of an ImageDigestMirrorSet or ImageTagMirrorSet.
+type mirrorRule struct {
 	Source  string   `yaml:"source"`
 	Mirrors []string `yaml:"mirrors"`
 	Policy  string   `yaml:"mirrorSourcePolicy,omitempty"`
@@ -83,7 +83,7 @@ func (s Site) trustedCA() object {
 	return o
 }
 
-func (s Site) rules() (all []mirrored) {
+func (s Site) rules() (all []mirrorRule) {
 	for _, u := range s.Upstreams {
 		rule := s.rule(u.Registry, u.Name)
 		if u.Offline {
@@ -91,6 +91,6 @@ func (s Site) rules() (all []mirrored) {
 		}
 		all = append(all, rule)
 	}
-	slices.SortFunc(all, func(a, b mirrored) int { return cmp.Compare(a.Source, b.Source) })
+	slices.SortFunc(all, func(a, b mirrorRule) int { return cmp.Compare(a.Source, b.Source) })
 	return all
 }

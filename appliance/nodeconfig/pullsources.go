@@ -25,14 +25,14 @@ type PullSource struct {
 // PullSources reads the configuration for this process. home is the user's home directory. If file is not empty, it
 // replaces the main registries.conf.
 func (m Machine) PullSources(home, file string) (s PullSources, err error) {
-	v := view{root: filepath.Join("/", m.Root), mode: "rootful"}
+	v := podmanPaths{root: filepath.Join("/", m.Root), mode: "rootful"}
 	if uid := os.Geteuid(); uid != 0 {
 		v.mode, v.uid = "rootless", strconv.Itoa(uid)
 	}
 	if home != "" {
 		v.home = filepath.Join(m.Root, home, ".config", "containers")
 	}
-	files := v.registries()
+	files := v.registryFiles()
 	if file != "" {
 		if _, err := plain.ReadFile(file); err != nil {
 			return s, fmt.Errorf("CONTAINERS_REGISTRIES_CONF: %w; correct the variable, or unset it", err)

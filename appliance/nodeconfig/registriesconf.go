@@ -58,8 +58,8 @@ func (c registriesConf) prefixes() (all []string) {
 }
 
 // installed returns the settings in skerry.conf.
-func (v view) installed() registriesConf {
-	conf, _ := readRegistriesConf(v.ours()) // tablesTwice reports an invalid file
+func (pp podmanPaths) installed() registriesConf {
+	conf, _ := readRegistriesConf(pp.ownFile()) // tablesTwice reports an invalid file
 	return conf
 }
 

@@ -74,8 +74,8 @@ func (s Site) elsewhere(source string, places []string) []string {
 }
 
 // rule returns the rule that leads from a source to repositories on each endpoint.
-func (s Site) rule(source string, repositories ...string) mirrored {
-	rule := mirrored{Source: source}
+func (s Site) rule(source string, repositories ...string) mirrorRule {
+	rule := mirrorRule{Source: source}
 	for _, repository := range repositories {
 		for _, e := range s.Endpoints {
 			rule.Mirrors = append(rule.Mirrors, e.Host+"/"+repository)
@@ -87,7 +87,7 @@ func (s Site) rule(source string, repositories ...string) mirrored {
 // releaseRules returns the rules for releases that lie under other names (ADR 83). Only pulls by digest go to those
 // names, because any pusher can make a release. A runtime uses only the longest source that matches, so both kinds of
 // rules repeat the mirrors of the whole registry.
-func (s Site) releaseRules() (digests, tags []mirrored) {
+func (s Site) releaseRules() (digests, tags []mirrorRule) {
 	places := s.releasePlaces()
 	for _, source := range slices.Sorted(maps.Keys(places)) {
 		other := s.elsewhere(source, places[source])
@@ -119,8 +119,8 @@ func (s Site) installConfig() Plan {
 		}
 	}
 	var fields struct {
-		Sources []mirrored `yaml:"imageDigestSources"`
-		CA      string     `yaml:"additionalTrustBundle,omitempty"`
+		Sources []mirrorRule `yaml:"imageDigestSources"`
+		CA      string       `yaml:"additionalTrustBundle,omitempty"`
 	}
 	fields.CA = string(s.CA)
 	for _, source := range slices.Sorted(maps.Keys(places)) {

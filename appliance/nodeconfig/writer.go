@@ -12,20 +12,20 @@ import (
 	"skerry.dev/skerry/blobstore/durable"
 )
 
-// A writer changes files one by one, and can undo all its changes.
-type writer struct {
-	old []saved
+// An undoWriter changes files one by one, and can undo all its changes.
+type undoWriter struct {
+	old []originalFile
 }
 
-// A saved is a file before its change. The content is nil if the file did not exist.
-type saved struct {
+// An originalFile is a file before its change. The content is nil if the file did not exist.
+type originalFile struct {
 	path    string
 	content []byte
 	info    fs.FileInfo
 }
 
 // undo restores all files to their state before the first change.
-func (w *writer) undo() (err error) {
+func (w *undoWriter) undo() (err error) {
 	slices.Reverse(w.old)
 	for _, s := range w.old {
 		err = errors.Join(err, replace(s.path, s.content, s.info))
@@ -36,7 +36,7 @@ func (w *writer) undo() (err error) {
 
 // put writes content to the file at path, or removes the file if content is nil. A new file gets the mode and the owner
 // of the file like, if that exists, because some files contain passwords.
-func (w *writer) put(path string, content []byte, like string) error {
+func (w *undoWriter) put(path string, content []byte, like string) error {
 	have, err := read(path)
 	if err != nil || same(have, content) {
 		return err
@@ -45,7 +45,7 @@ func (w *writer) put(path string, content []byte, like string) error {
 	if err != nil {
 		info, _ = os.Stat(like)
 	}
-	w.old = append(w.old, saved{path: path, content: have, info: info})
+	w.old = append(w.old, originalFile{path: path, content: have, info: info})
 	return replace(path, content, info)
 }
 

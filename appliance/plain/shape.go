@@ -65,9 +65,9 @@ func (t *Tally) JSON(text []byte) error {
 	return t.check(e.depth)
 }
 
-// measureJSON returns the extent of JSON without its bytes, and the fields of its largest mapping. It ends at the
+// measureJSON returns the size of JSON without its bytes, and the fields of its largest mapping. It ends at the
 // first level past the limit.
-func measureJSON(text []byte) (e extent, fields int) {
+func measureJSON(text []byte) (e expandedSize, fields int) {
 	var levels [DepthMax + 2]struct {
 		list   bool
 		fields int
@@ -133,7 +133,7 @@ func (t *Tally) yaml(text []byte, check func(*yaml.Node) error) error {
 	if err := t.beforeParser(Text(text)); err != nil {
 		return err
 	}
-	x := expansion{Tally: t, anchors: map[*yaml.Node]extent{}}
+	x := aliasCounter{Tally: t, anchors: map[*yaml.Node]expandedSize{}}
 	for in := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var doc yaml.Node // a node has its aliases as pointers
 		if err := in.Decode(&doc); errors.Is(err, io.EOF) {
@@ -216,17 +216,17 @@ func lenInJSON(text string) (n int) {
 	return n
 }
 
-// An extent is the size of a value, with copies in the place of its aliases.
-type extent struct{ entries, items, bytes, depth int }
+// An expandedSize is the size of a value, with copies in the place of its aliases.
+type expandedSize struct{ entries, items, bytes, depth int }
 
-// An expansion adds the copies that aliases stand for to a tally, and does not make them.
-type expansion struct {
+// An aliasCounter adds the copies that aliases stand for to a tally, and does not make them.
+type aliasCounter struct {
 	*Tally
-	anchors map[*yaml.Node]extent // of the values that have ended
+	anchors map[*yaml.Node]expandedSize // of the values that have ended
 }
 
-// measure returns the extent of n, which is inside of so many lists and mappings.
-func (x expansion) measure(n *yaml.Node, depth int) (extent, error) {
+// measure returns the size of n, which is inside of so many lists and mappings.
+func (x aliasCounter) measure(n *yaml.Node, depth int) (expandedSize, error) {
 	if n.Kind == yaml.AliasNode {
 		e, ended := x.anchors[n.Alias]
 		if !ended {
@@ -237,7 +237,7 @@ func (x expansion) measure(n *yaml.Node, depth int) (extent, error) {
 		x.aliasBytes = x.aliasBytes + e.bytes
 		return e, x.check(depth + e.depth)
 	}
-	e := extent{entries: len(n.Content), bytes: lenInJSON(n.Value)}
+	e := expandedSize{entries: len(n.Content), bytes: lenInJSON(n.Value)}
 	if n.Kind == yaml.MappingNode {
 		e.entries /= 2
 		x.fields = max(x.fields, e.entries)
@@ -255,7 +255,7 @@ func (x expansion) measure(n *yaml.Node, depth int) (extent, error) {
 		if err != nil {
 			return e, err
 		}
-		e = extent{e.entries + inner.entries, e.items + inner.items, e.bytes + inner.bytes, max(e.depth, inner.depth+1)}
+		e = expandedSize{e.entries + inner.entries, e.items + inner.items, e.bytes + inner.bytes, max(e.depth, inner.depth+1)}
 	}
 	if n.Anchor != "" {
 		x.anchors[n] = e

@@ -13,8 +13,8 @@ import (
 // and each cgroup that the registry is in.
 func Fits() bool { return freeMemory(os.DirFS("/")) >= MemoryMax }
 
-// A controller has the names of the files of one version of cgroups.
-type controller struct{ dir, limit, usage, prefix string }
+// A cgroupFiles has the names of the files of one version of cgroups.
+type cgroupFiles struct{ dir, limit, usage, prefix string }
 
 // freeMemory returns how many bytes may still be used. The page cache counts as free.
 func freeMemory(root fs.FS) int64 {
@@ -27,9 +27,9 @@ func freeMemory(root fs.FS) int64 {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		switch name, group, _ := strings.Cut(rest, ":"); name {
 		case "":
-			free = min(free, controller{"sys/fs/cgroup", "memory.max", "memory.current", ""}.free(root, group))
+			free = min(free, cgroupFiles{"sys/fs/cgroup", "memory.max", "memory.current", ""}.free(root, group))
 		case "memory":
-			v1 := controller{"sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_"}
+			v1 := cgroupFiles{"sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_"}
 			free = min(free, v1.free(root, group))
 		}
 	}
@@ -37,7 +37,7 @@ func freeMemory(root fs.FS) int64 {
 }
 
 // free returns the least free memory of a cgroup and of its parents.
-func (c controller) free(root fs.FS, group string) int64 {
+func (c cgroupFiles) free(root fs.FS, group string) int64 {
 	free := int64(math.MaxInt64)
 	for group = path.Join("/", group); ; group = path.Dir(group) {
 		dir := path.Join(c.dir, group)

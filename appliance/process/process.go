@@ -66,7 +66,7 @@ func (j Job) Run(ctx context.Context) (time.Duration, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 
-	var said firstLine
+	var said firstLineWriter
 	cmd := j.command(ctx)
 	cmd.Stderr = &said
 	runtime.LockOSThread() // the kernel sends Pdeathsig when the starting thread ends
@@ -75,7 +75,7 @@ func (j Job) Run(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, fmt.Errorf("start skerry %s: %w", j.Args[0], err)
 	}
-	output := &notingReader{from: out}
+	output := &activityReader{from: out}
 	helpers.Go(func() {
 		stop(j.watch(ctx, output, func() (time.Duration, int64) { return usage(cmd.Process.Pid) }))
 	})
@@ -146,10 +146,10 @@ func Demote(awaited bool) {
 	}
 }
 
-// A firstLine keeps the beginning of what a process says.
-type firstLine struct{ line string }
+// A firstLineWriter keeps the beginning of what a process says.
+type firstLineWriter struct{ line string }
 
-func (f *firstLine) Write(p []byte) (int, error) {
+func (f *firstLineWriter) Write(p []byte) (int, error) {
 	if f.line == "" {
 		f.line, _, _ = strings.Cut(string(p[:min(len(p), 300)]), "\n")
 	}

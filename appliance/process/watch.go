@@ -17,13 +17,13 @@ import (
 
 const watchEvery = 25 * time.Millisecond
 
-// A notingReader notes that bytes have arrived.
-type notingReader struct {
+// An activityReader notes that bytes have arrived.
+type activityReader struct {
 	from    io.Reader
 	arrived atomic.Bool
 }
 
-func (r *notingReader) Read(p []byte) (int, error) {
+func (r *activityReader) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
 	if n > 0 {
 		r.arrived.Store(true)
@@ -33,7 +33,7 @@ func (r *notingReader) Read(p []byte) (int, error) {
 
 // watch returns an error as soon as a process is over a limit, or when ctx ends. The kernel's limits do not fit: Go
 // reserves far more addresses than it uses, and the systemd unit forbids setrlimit.
-func (j Job) watch(ctx context.Context, output *notingReader, usage func() (cpu time.Duration, memory int64)) error {
+func (j Job) watch(ctx context.Context, output *activityReader, usage func() (cpu time.Duration, memory int64)) error {
 	var cpuBefore time.Duration
 	for began := time.Now(); wait.For(ctx, watchEvery); {
 		cpu, memory := usage()

@@ -20,7 +20,7 @@ func TestOnlyAProcessThatRenewsItsLimitsOutlivesThem(t *testing.T) {
 		{true, true, "of CPU time", writes + time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			began, output := time.Now(), &notingReader{}
+			began, output := time.Now(), &activityReader{}
 			j := Job{Args: []string{"child"}, CPU: time.Minute, Renews: c.renews}
 			err := j.watch(t.Context(), output, func() (cpu time.Duration, memory int64) {
 				if time.Since(began) <= writes {

@@ -19,60 +19,60 @@ type absentLayer struct {
 
 func (l absentLayer) key() image { return image{l.Repository, l.Digest} }
 
-// An attempt is the state of an absent layer.
-type attempt struct {
+// A layerFetch is the state of an absent layer.
+type layerFetch struct {
 	absentLayer
 	failure      // of the last attempt; a success also has a pause, because the layer can be evicted again
 	awaited bool // by a client
 }
 
-// absences has the layers to fetch. It is safe for concurrent use.
-type absences struct {
+// fetchQueue has the layers to fetch. It is safe for concurrent use.
+type fetchQueue struct {
 	changed chan struct{} // holds a token if a layer may be due
 
 	mu    sync.Mutex
-	all   []*attempt
-	byKey map[image]*attempt
+	all   []*layerFetch
+	byKey map[image]*layerFetch
 }
 
 // set replaces the layers. Those that remain keep their pauses. A layer may be listed twice.
-func (a *absences) set(layers []absentLayer) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	before := a.byKey
-	a.all, a.byKey = nil, map[image]*attempt{}
+func (q *fetchQueue) set(layers []absentLayer) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	before := q.byKey
+	q.all, q.byKey = nil, map[image]*layerFetch{}
 	for _, l := range layers {
-		if listed := a.byKey[l.key()]; listed != nil {
+		if listed := q.byKey[l.key()]; listed != nil {
 			listed.Download = listed.Download || l.Download
 			continue
 		}
-		next := &attempt{absentLayer: l}
-		a.all, a.byKey[l.key()] = append(a.all, next), next
+		next := &layerFetch{absentLayer: l}
+		q.all, q.byKey[l.key()] = append(q.all, next), next
 	}
-	for key, next := range a.byKey {
+	for key, next := range q.byKey {
 		if last := before[key]; last != nil && last.Download == next.Download {
 			*next = *last
 		}
 	}
-	signal(a.changed)
+	signal(q.changed)
 }
 
 // retryNow ends all pauses.
-func (a *absences) retryNow() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, l := range a.all {
+func (q *fetchQueue) retryNow() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, l := range q.all {
 		l.failure = failure{}
 	}
-	signal(a.changed)
+	signal(q.changed)
 }
 
 // next returns the layer whose turn it is, and the time until it is due.
-func (a *absences) next() (l absentLayer, due time.Duration, found bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	var first *attempt
-	for _, l := range a.all {
+func (q *fetchQueue) next() (l absentLayer, due time.Duration, found bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	var first *layerFetch
+	for _, l := range q.all {
 		if first == nil || l.retry.Before(first.retry) || l.retry.Equal(first.retry) && l.awaited && !first.awaited {
 			first = l
 		}
@@ -83,21 +83,21 @@ func (a *absences) next() (l absentLayer, due time.Duration, found bool) {
 	return first.absentLayer, time.Until(first.retry), true
 }
 
-// note records the outcome of an attempt.
-func (a *absences) note(l absentLayer, err error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if last := a.byKey[l.key()]; last != nil && last.Download == l.Download {
+// record records the outcome of an attempt.
+func (q *fetchQueue) record(l absentLayer, err error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if last := q.byKey[l.key()]; last != nil && last.Download == l.Download {
 		pause := longer(last.pause)
 		last.failure = failure{err, pause, time.Now().Add(pause)}
 	}
 }
 
 // unfinishedBeside counts the other layers in the namespace of l whose downloads continue.
-func (a *absences) unfinishedBeside(l absentLayer) (n int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, other := range a.all {
+func (q *fetchQueue) unfinishedBeside(l absentLayer) (n int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, other := range q.all {
 		if errors.Is(other.err, errFetching) && other.Download && other.key() != l.key() &&
 			other.Repository.Namespace() == l.Repository.Namespace() {
 			n++
@@ -108,11 +108,11 @@ func (a *absences) unfinishedBeside(l absentLayer) (n int) {
 
 // expect reports whether the download of one of the layers has not failed yet, and lets these downloads go first. It
 // ignores layers that may only be shared, because they would reveal that another repository has them (I7).
-func (a *absences) expect(repo meta.RepoName, layers []digest.Digest) (coming bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (q *fetchQueue) expect(repo meta.RepoName, layers []digest.Digest) (coming bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	for _, d := range layers {
-		if l := a.byKey[image{repo, d}]; l != nil && l.Download && l.err == nil {
+		if l := q.byKey[image{repo, d}]; l != nil && l.Download && l.err == nil {
 			l.awaited, coming = true, true
 		}
 	}
@@ -120,11 +120,11 @@ func (a *absences) expect(repo meta.RepoName, layers []digest.Digest) (coming bo
 }
 
 // lastError returns why the download of one of the layers has failed, or nil.
-func (a *absences) lastError(repo meta.RepoName, layers []digest.Digest) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (q *fetchQueue) lastError(repo meta.RepoName, layers []digest.Digest) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	for _, d := range layers {
-		if l := a.byKey[image{repo, d}]; l != nil && l.Download && l.err != nil {
+		if l := q.byKey[image{repo, d}]; l != nil && l.Download && l.err != nil {
 			return l.err
 		}
 	}

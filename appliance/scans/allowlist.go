@@ -18,12 +18,12 @@ const notesMax = 10
 
 // An allowlist decides which findings of one report are ignored, and remembers the entries that had no effect.
 type allowlist struct {
-	all  []*exception
-	byID map[string][]*exception // those in force, by the IDs of the findings that a search for their ID returns
+	all  []*allowlistEntry
+	byID map[string][]*allowlistEntry // those in force, by the IDs of the findings that a search for their ID returns
 }
 
-// An exception is an entry of the allowlist.
-type exception struct {
+// An allowlistEntry is an entry of the allowlist.
+type allowlistEntry struct {
 	resource.ScanIgnore
 	idle string // why it has no effect so far, or ""
 	used bool
@@ -31,9 +31,9 @@ type exception struct {
 
 // newAllowlist returns the allowlist of a Scanner. resolve is nil without a database.
 func newAllowlist(spec resource.ScannerSpec, now time.Time, resolve func(string) ([]string, error)) (allowlist, error) {
-	l := allowlist{byID: map[string][]*exception{}}
+	l := allowlist{byID: map[string][]*allowlistEntry{}}
 	for _, entry := range spec.Ignore {
-		e := &exception{ScanIgnore: entry, idle: spec.Idle(entry, now)}
+		e := &allowlistEntry{ScanIgnore: entry, idle: spec.Idle(entry, now)}
 		l.all = append(l.all, e)
 		if e.idle != "" || resolve == nil {
 			continue
@@ -57,8 +57,8 @@ func (l allowlist) ids() []string { return slices.Collect(maps.Keys(l.byID)) }
 // reason returns why a finding is ignored, or "". A CVE stands only for itself. So it accepts an update that fixes
 // several CVEs only together with entries for all of them.
 func (l allowlist) reason(repo meta.RepoName, h *results.Hit) string {
-	var parts []*exception
-	var whole *exception
+	var parts []*allowlistEntry
+	var whole *allowlistEntry
 	for _, e := range l.byID[h.ID] {
 		switch {
 		case !e.Covers(repo):
@@ -85,13 +85,13 @@ func (l allowlist) reason(repo meta.RepoName, h *results.Hit) string {
 }
 
 // reasonOfUpdate returns the reasons of the entries if they accept all CVEs of an update, and otherwise "".
-func reasonOfUpdate(h *results.Hit, entries []*exception) string {
+func reasonOfUpdate(h *results.Hit, entries []*allowlistEntry) string {
 	cves := slices.DeleteFunc(slices.Clone(h.Aliases), func(id string) bool { return !scan.IsCVE(id) })
 	if len(cves) == 0 { // results of an earlier version
 		return ""
 	}
 	left := slices.DeleteFunc(cves, func(id string) bool {
-		return slices.ContainsFunc(entries, func(e *exception) bool { return strings.EqualFold(e.ID, id) })
+		return slices.ContainsFunc(entries, func(e *allowlistEntry) bool { return strings.EqualFold(e.ID, id) })
 	})
 	var reasons []string
 	for _, e := range entries {

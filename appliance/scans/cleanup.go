@@ -15,8 +15,8 @@ import (
 // cleanEvery is the pause before old databases that were kept are considered again.
 const cleanEvery = time.Hour
 
-// A cleanup is an attempt to delete old databases.
-type cleanup struct {
+// A cleanupAttempt is an attempt to delete old databases.
+type cleanupAttempt struct {
 	images []digest.Digest
 	at     time.Time
 }
@@ -33,7 +33,7 @@ func (s *Service) deleteOldDatabases(ctx context.Context, spec resource.ScannerS
 		if len(old) == 0 || slices.Equal(old, s.cleaned.images) && time.Since(s.cleaned.at) < cleanEvery {
 			return
 		}
-		s.cleaned = cleanup{old, time.Now()}
+		s.cleaned = cleanupAttempt{old, time.Now()}
 		err = s.deleteConfirmed(ctx, spec, old)
 	}
 	if err != nil && ctx.Err() == nil {
@@ -61,7 +61,7 @@ func (s *Service) oldDatabases(repo meta.RepoName, tag meta.Tag) (old []digest.D
 	if err != nil {
 		return nil, fmt.Errorf("read the history of the tag: %w", err)
 	}
-	e, done := s.store.use()
+	e, done := s.store.acquire()
 	defer done()
 	for _, event := range history {
 		if event.Digest == history[0].Digest || slices.Contains(old, event.Digest) {

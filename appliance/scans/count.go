@@ -13,7 +13,9 @@ import (
 const matchesMax = 25
 
 // countAll subtracts the ignored findings from the stored counts.
-func (r *report) countAll(repo meta.RepoName, search *results.Search, entry *results.Entry) (api.ScanCounts, error) {
+func (r *reportBuilder) countAll(
+	repo meta.RepoName, search *results.Search, entry *results.Entry,
+) (api.ScanCounts, error) {
 	counts := entry.Counts
 	var ignored int32
 	err := search.In(entry, func(h *results.Hit) {
@@ -26,7 +28,7 @@ func (r *report) countAll(repo meta.RepoName, search *results.Search, entry *res
 }
 
 // countMatches counts the hits of a search. It adds those to the image that no other platform has added.
-func (r *report) countMatches(
+func (r *reportBuilder) countMatches(
 	repo meta.RepoName, search *results.Search, entry *results.Entry, to *api.ScannedImage,
 ) (api.ScanCounts, error) {
 	var counts results.Counts

@@ -86,33 +86,33 @@ func databaseLayer(m meta.Manifest) digest.Digest {
 
 // chooseDatabase returns the tagged database if it can be used, and otherwise that of the present results. Queries
 // report why.
-func (r *round) chooseDatabase(ctx context.Context) (database, error) {
+func (r *scanRound) chooseDatabase(ctx context.Context) (database, error) {
 	next, err := r.tagged(r.spec)
-	if err != nil || next.Layer == r.edition.Database.Layer || !r.failures.due(next.task()) {
-		return r.edition.Database, nil
+	if err != nil || next.Layer == r.resultSet.Database.Layer || !r.failures.due(next.task()) {
+		return r.resultSet.Database, nil
 	}
 	if r.unpacked.Layer == next.Layer && r.store.has(next) { // its match has failed
 		return r.unpacked, nil
 	}
 	err = r.unpack(ctx, next)
-	if noRoom(err) && r.store.drop(r.edition.Database) {
+	if noRoom(err) && r.store.drop(r.resultSet.Database) {
 		err = r.unpack(ctx, next)
 	}
 	if noRoom(err) || ctx.Err() != nil {
 		return database{}, errors.Join(err, ctx.Err())
 	}
-	r.failures.note(next.task(), err)
+	r.failures.record(next.task(), err)
 	if err != nil {
 		r.Log.WarnContext(ctx, "cannot use the vulnerability database", "database", r.spec.Database, "err", err)
-		return r.edition.Database, nil
+		return r.resultSet.Database, nil
 	}
 	return r.unpacked, nil
 }
 
 // unpack unpacks a database beside that of the present results, and sets r.unpacked. Only complete files get their
 // final names.
-func (r *round) unpack(ctx context.Context, d database) error {
-	r.store.keepOnly(r.edition.Database)
+func (r *scanRound) unpack(ctx context.Context, d database) error {
+	r.store.keepOnly(r.resultSet.Database)
 	room, err := r.room()
 	if err != nil {
 		return err

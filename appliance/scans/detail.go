@@ -21,8 +21,8 @@ const listedMax = 50_000
 // attestation is the platform of a manifest in an index that is not an image.
 const attestation = "unknown/unknown"
 
-// addNamed adds the images of the question, without reading the rest of the repository.
-func (r *report) addNamed(ctx context.Context, repo meta.RepoName) error {
+// addNamed adds the images of the request, without reading the rest of the repository.
+func (r *reportBuilder) addNamed(ctx context.Context, repo meta.RepoName) error {
 	for _, d := range r.Digests {
 		top, names, err := r.service.rootOf(image{repo, d})
 		if err := cmp.Or(err, ctx.Err()); err != nil {
@@ -43,7 +43,7 @@ func (r *report) addNamed(ctx context.Context, repo meta.RepoName) error {
 }
 
 // rootOf returns an image, and the names that its indexes give to the platforms.
-func (s *Service) rootOf(i image) (top root, names map[digest.Digest]string, err error) {
+func (s *Service) rootOf(i image) (top rootImage, names map[digest.Digest]string, err error) {
 	names = map[digest.Digest]string{}
 	top.digest = i.digest
 	top.tags, err = s.Meta.TagsOn(i.repo, i.digest)
@@ -64,7 +64,7 @@ func (s *Service) rootOf(i image) (top root, names map[digest.Digest]string, err
 }
 
 // addDetails adds the names of the platforms, and their findings.
-func (r *report) addDetails(i *api.ScannedImage, top root, names map[digest.Digest]string) error {
+func (r *reportBuilder) addDetails(i *api.ScannedImage, top rootImage, names map[digest.Digest]string) error {
 	for _, d := range top.absent {
 		if names[d] != attestation {
 			i.AbsentPlatforms = append(i.AbsentPlatforms, cmp.Or(names[d], d.String()))
@@ -84,9 +84,9 @@ func (r *report) addDetails(i *api.ScannedImage, top root, names map[digest.Dige
 }
 
 // list adds at most limit findings and unassessed items to a platform.
-func (r *report) list(repo meta.RepoName, p *api.ScannedPlatform, limit int) error {
-	entry, at := r.edition.lookUp(image{repo, p.Digest})
-	err := r.edition.segments[at].Each(entry, func(h results.Hit) bool {
+func (r *reportBuilder) list(repo meta.RepoName, p *api.ScannedPlatform, limit int) error {
+	entry, at := r.resultSet.lookUp(image{repo, p.Digest})
+	err := r.resultSet.segments[at].Each(entry, func(h results.Hit) bool {
 		switch {
 		case len(p.Findings)+len(p.Unassessed) >= limit:
 			p.Truncated = true

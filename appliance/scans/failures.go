@@ -25,15 +25,15 @@ type failure struct {
 	retry time.Time
 }
 
-// failures has the tasks whose last attempt has failed. They are only in memory. The zero value is ready, and is safe
-// for concurrent use.
-type failures struct {
+// failedTasks has the tasks whose last attempt has failed. They are only in memory. The zero value is ready, and is
+// safe for concurrent use.
+type failedTasks struct {
 	mu  sync.Mutex
 	all map[task]failure
 }
 
-// note records the outcome of a task.
-func (f *failures) note(t task, err error) {
+// record records the outcome of a task.
+func (f *failedTasks) record(t task, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err == nil {
@@ -51,21 +51,21 @@ func (f *failures) note(t task, err error) {
 }
 
 // last returns the error of a task, or nil.
-func (f *failures) last(t task) error {
+func (f *failedTasks) last(t task) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.all[t].err
 }
 
 // due reports whether a task may be tried now.
-func (f *failures) due(t task) bool {
+func (f *failedTasks) due(t task) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return !time.Now().Before(f.all[t].retry)
 }
 
 // untilRetry returns the time until the next round if nothing changes.
-func (f *failures) untilRetry() time.Duration {
+func (f *failedTasks) untilRetry() time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	least := time.Hour
@@ -76,7 +76,7 @@ func (f *failures) untilRetry() time.Duration {
 }
 
 // ofLayers returns the number of layers that could not be read, and one of the errors.
-func (f *failures) ofLayers() (n int, err error) {
+func (f *failedTasks) ofLayers() (n int, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for t, failed := range f.all {
@@ -89,13 +89,13 @@ func (f *failures) ofLayers() (n int, err error) {
 }
 
 // forgetDue removes the tasks that were due at the start of a complete round, because no image needs them any more.
-func (f *failures) forgetDue(start time.Time) {
+func (f *failedTasks) forgetDue(start time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.all, func(_ task, failed failure) bool { return !failed.retry.After(start) })
 }
 
-func (f *failures) clear() {
+func (f *failedTasks) clear() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.all = nil

@@ -23,12 +23,12 @@ var (
 )
 
 // absentLayers returns the layers of an image that clients have skipped, and that the cache should get (ADR 142).
-func (r *round) absentLayers(i image, top root, useOf useLookup) (all []absentLayer) {
-	entry, _ := r.edition.lookUp(i)
+func (r *scanRound) absentLayers(i image, top rootImage, useOf useLookup) (all []absentLayer) {
+	entry, _ := r.resultSet.lookUp(i)
 	if entry != nil && entry.Variant == 0 || entry == nil && !r.isCache(i.repo) {
 		return nil
 	}
-	c, err := r.contentOf(i)
+	c, err := r.imageLayersOf(i)
 	if err != nil || len(c.claimed) == 0 { // readImage reports the error
 		return nil
 	}
@@ -43,7 +43,7 @@ func (r *round) absentLayers(i image, top root, useOf useLookup) (all []absentLa
 
 // worthDownloading reports whether clients have asked for an image lately. Otherwise a new Scanner would download all
 // that was ever evicted, and all images of image streams. Imports and rollouts do their own downloads.
-func (r *round) worthDownloading(i image, use api.ScanUse) bool {
+func (r *scanRound) worthDownloading(i image, use api.ScanUse) bool {
 	use.Rollouts = nil
 	if use.Level(r.Now()) >= api.UsePulled {
 		return true
@@ -64,7 +64,7 @@ func (s *Service) fetchLoop(ctx context.Context) {
 		var retry <-chan time.Time
 		switch {
 		case found && due <= 0:
-			s.absent.note(l, s.fetchOrQueue(ctx, l))
+			s.absent.record(l, s.fetchOrQueue(ctx, l))
 			continue
 		case found:
 			retry = time.After(due)
@@ -96,7 +96,7 @@ func (s *Service) fetch(ctx context.Context, l absentLayer) (err error) {
 	if node := s.Cache().Completer(l.Repository); node == "" {
 		err = s.Cache().Complete(ctx, l.Repository, l.Digest, l.Download)
 	} else {
-		_, err = s.forward(ctx, node, question{Fetch: &l})
+		_, err = s.forward(ctx, node, reportRequest{Fetch: &l})
 	}
 	if err != nil && ctx.Err() != nil {
 		err = errFetching

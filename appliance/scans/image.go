@@ -31,8 +31,8 @@ func (i image) key() results.Key {
 	return results.Key(sum[:])
 }
 
-// A content is an image with the state of its layers.
-type content struct {
+// An imageLayers is an image with the state of its layers.
+type imageLayers struct {
 	scan.Image
 	unread  []meta.Blob     // the stored layers without an inventory
 	claimed []digest.Digest // the absent layers that an upstream should have
@@ -50,8 +50,8 @@ func (s *store) inventory(layer digest.Digest) string {
 	return scan.InventoryFile(s.path(layersDir), layer)
 }
 
-// contentOf reads the manifest of a platform or of an artifact.
-func (s *Service) contentOf(i image) (c content, err error) {
+// imageLayersOf reads the manifest of a platform or of an artifact.
+func (s *Service) imageLayersOf(i image) (c imageLayers, err error) {
 	m, err := s.Meta.Manifest(i.repo, i.digest)
 	if err != nil {
 		return c, fmt.Errorf("read image %s: %w", i.digest, err)
@@ -76,7 +76,7 @@ func (s *Service) contentOf(i image) (c content, err error) {
 }
 
 // locate notes in c whether a layer is absent or unread.
-func (s *Service) locate(c *content, repo meta.RepoName, l *scan.Layer) error {
+func (s *Service) locate(c *imageLayers, repo meta.RepoName, l *scan.Layer) error {
 	if l.Encrypted() {
 		return nil
 	}
@@ -107,9 +107,9 @@ func (s *Service) locate(c *content, repo meta.RepoName, l *scan.Layer) error {
 	return nil
 }
 
-// prove creates the proofs of an image.
-func (c content) prove() error {
-	for _, file := range c.proofs {
+// createProofs creates the proofs of an image.
+func (l imageLayers) createProofs() error {
+	for _, file := range l.proofs {
 		if exists(file) {
 			continue
 		}

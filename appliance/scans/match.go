@@ -25,15 +25,15 @@ var (
 )
 
 // matchAll replaces all results, and removes the files that no image needs. It reads no layer.
-func (r *round) matchAll(ctx context.Context, d database) error {
+func (r *scanRound) matchAll(ctx context.Context, d database) error {
 	all, err := r.platforms(ctx, func(image) bool { return true })
 	if err != nil {
 		return err
 	}
-	b := &batch{service: r.Service, images: all}
-	err = r.match(ctx, b, &edition{Database: d, Version: r.Version, Matched: r.Now()})
-	if errors.Is(err, scan.ErrDatabase) && d.Layer != r.edition.Database.Layer {
-		r.failures.note(d.task(), err)
+	b := &matchBatch{service: r.Service, images: all}
+	err = r.match(ctx, b, &resultSet{Database: d, Version: r.Version, Matched: r.Now()})
+	if errors.Is(err, scan.ErrDatabase) && d.Layer != r.resultSet.Database.Layer {
+		r.failures.record(d.task(), err)
 		return nil // the previous database still serves new images
 	}
 	if err != nil {
@@ -45,15 +45,15 @@ func (r *round) matchAll(ctx context.Context, d database) error {
 		_, needed := slices.BinarySearch(b.files, nameHash(name))
 		return needed
 	})
-	r.Log.InfoContext(ctx, "images matched", "images", r.edition.segments[0].Len(), "database", d.Layer)
+	r.Log.InfoContext(ctx, "images matched", "images", r.resultSet.segments[0].Len(), "database", d.Layer)
 	return nil
 }
 
 // matchNew adds results. It includes the images of the newest segments unless these are much larger, so the number of
 // segments, and of matches for each image, grows only with the logarithm of the number of images.
-func (r *round) matchNew(ctx context.Context, ready []image) error {
+func (r *scanRound) matchNew(ctx context.Context, ready []image) error {
 	urgent := slices.Contains(r.urgent, ready[0])
-	next := *r.edition
+	next := *r.resultSet
 	kept := len(next.segments)
 	for size := len(ready); kept > 0; kept-- {
 		last := next.segments[kept-1].Len()
@@ -68,17 +68,17 @@ func (r *round) matchNew(ctx context.Context, ready []image) error {
 		isReady[i] = true
 	}
 	all, err := r.platforms(ctx, func(i image) bool {
-		_, at := r.edition.lookUp(i)
+		_, at := r.resultSet.lookUp(i)
 		return isReady[i] || at >= kept
 	})
 	if err != nil {
 		return err
 	}
-	b := &batch{service: r.Service, images: all}
+	b := &matchBatch{service: r.Service, images: all}
 	if err := r.match(ctx, b, &next); err != nil {
 		return err
 	}
-	pending := len(b.sent) - r.edition.segments[kept].Len()
+	pending := len(b.sent) - r.resultSet.segments[kept].Len()
 	if pending > b.unread {
 		return errInventory
 	}
@@ -87,7 +87,7 @@ func (r *round) matchNew(ctx context.Context, ready []image) error {
 }
 
 // match adds a segment with the images of b to next, and publishes it.
-func (r *round) match(ctx context.Context, b *batch, next *edition) error {
+func (r *scanRound) match(ctx context.Context, b *matchBatch, next *resultSet) error {
 	d := next.Database
 	if d.Layer != "" && !r.store.has(d) {
 		if err := r.unpack(ctx, d); err != nil {
@@ -115,25 +115,25 @@ func (r *round) match(ctx context.Context, b *batch, next *edition) error {
 		segment.Close()
 		return errors.Join(err, os.RemoveAll(segment.Dir))
 	}
-	r.edition = next
+	r.resultSet = next
 	r.matched += segment.Len()
 	return nil
 }
 
-// A batch sends images to the worker, and assigns the results to them.
-type batch struct {
+// A matchBatch sends images to the worker, and assigns the results to them.
+type matchBatch struct {
 	service *Service
 	images  []image
 
 	mu       sync.Mutex // guards the rest, because the worker takes the images in another goroutine
-	sent     []sent
+	sent     []sentImage
 	received int
 	unread   int      // the sent images with a layer that has no inventory, for example because it has just arrived
 	files    []uint32 // the nameHash of each file that the images need
 	err      error
 }
 
-type sent struct {
+type sentImage struct {
 	*image
 	variant uint32
 }
@@ -141,7 +141,7 @@ type sent struct {
 // nameHash stands for the name of a file. If two names have the same hash, a file is only kept too long.
 func nameHash(file string) uint32 { return crc32.ChecksumIEEE([]byte(filepath.Base(file))) }
 
-func (b *batch) run(ctx context.Context, w *results.Writer, job scan.MatchJob) error {
+func (b *matchBatch) run(ctx context.Context, w *results.Writer, job scan.MatchJob) error {
 	if len(b.images) == 0 {
 		return nil
 	}
@@ -170,10 +170,10 @@ func (b *batch) run(ctx context.Context, w *results.Writer, job scan.MatchJob) e
 }
 
 // send prepares an image for the worker. It returns false after an error, or if the image was deleted meanwhile.
-func (b *batch) send(i *image) (scan.Image, bool) {
-	c, err := b.service.contentOf(*i)
+func (b *matchBatch) send(i *image) (scan.Image, bool) {
+	c, err := b.service.imageLayersOf(*i)
 	if err == nil {
-		err = c.prove()
+		err = c.createProofs()
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -183,7 +183,7 @@ func (b *batch) send(i *image) (scan.Image, bool) {
 		}
 		return c.Image, false
 	}
-	b.sent = append(b.sent, sent{i, c.variant})
+	b.sent = append(b.sent, sentImage{i, c.variant})
 	if len(c.unread) > 0 {
 		b.unread++
 	}
@@ -196,7 +196,7 @@ func (b *batch) send(i *image) (scan.Image, bool) {
 	return c.Image, true
 }
 
-func (b *batch) receive(w *results.Writer, result *scan.Result) error {
+func (b *matchBatch) receive(w *results.Writer, result *scan.Result) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if result == nil || b.received == len(b.sent) || b.sent[b.received].digest != result.Digest {

@@ -16,9 +16,9 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A question is a query after the access check. The node that the client has contacted selects the repositories, so the
-// scanning node never looks into a hidden one.
-type question struct {
+// A reportRequest is a query after the access check. The node that the client has contacted selects the repositories,
+// so the scanning node never looks into a hidden one.
+type reportRequest struct {
 	Repositories []meta.RepoName `json:"repositories"`
 	Digests      []digest.Digest `json:"digests,omitempty"` // if set, only these images of the only repository
 	ID           string          `json:"id,omitempty"`
@@ -32,9 +32,9 @@ type question struct {
 	Fetch *absentLayer `json:"fetch,omitempty"`
 }
 
-func (q question) isSearch() bool { return q.ID != "" || q.Package != "" || q.Search != "" }
+func (r reportRequest) isSearch() bool { return r.ID != "" || r.Package != "" || r.Search != "" }
 
-type answer struct {
+type reportResponse struct {
 	api.ScanReport
 	CriticalInUse int `json:"criticalInUse"`
 }
@@ -50,7 +50,7 @@ func (unavailableError) Unwrap() error { return meta.ErrUnavailable }
 
 // Scan implements [api.ScansOperator].
 func (s *Service) Scan(ctx context.Context, v api.Viewer, query api.ScanQuery) (api.ScanReport, error) {
-	q := question{
+	q := reportRequest{
 		ID: strings.TrimSpace(query.ID), Package: query.Package, Search: strings.TrimSpace(query.Search), Admin: v.Admin,
 	}
 	if query.Search != "" && (len(q.Search) < api.ScanSearchMin || q.ID+q.Package != "") {
@@ -100,7 +100,7 @@ func inUseFirst(all []*api.ScannedImage, now time.Time) []*api.ScannedImage {
 func (s *Service) Summaries(
 	ctx context.Context, v api.Viewer, repo meta.RepoName, images []digest.Digest,
 ) (api.ScanReport, error) {
-	a, err := s.ask(ctx, question{Repositories: []meta.RepoName{repo}, Digests: images, Admin: v.Admin})
+	a, err := s.ask(ctx, reportRequest{Repositories: []meta.RepoName{repo}, Digests: images, Admin: v.Admin})
 	return a.ScanReport, err
 }
 
@@ -115,7 +115,7 @@ func (s *Service) confirmedSpec(ctx context.Context) (resource.ScannerSpec, erro
 	return spec, err
 }
 
-func (s *Service) selectImage(ctx context.Context, v api.Viewer, query api.ScanQuery, q *question) error {
+func (s *Service) selectImage(ctx context.Context, v api.Viewer, query api.ScanQuery, q *reportRequest) error {
 	d, err := s.Resolve(ctx, v, query.Repository, query.Reference)
 	q.Repositories = []meta.RepoName{query.Repository}
 	q.Digests = []digest.Digest{d}
@@ -143,13 +143,13 @@ func (s *Service) visible(ctx context.Context, v api.Viewer) ([]meta.RepoName, e
 }
 
 // ask lets the scanning node respond.
-func (s *Service) ask(ctx context.Context, q question) (a answer, err error) {
+func (s *Service) ask(ctx context.Context, q reportRequest) (a reportResponse, err error) {
 	spec, here, err := s.duty()
 	if err != nil {
 		return a, err
 	}
 	if here {
-		return s.answer(ctx, spec, q)
+		return s.buildReport(ctx, spec, q)
 	}
 	if a, err = s.forward(ctx, spec.Node, q); err == nil {
 		return a, nil
@@ -158,11 +158,11 @@ func (s *Service) ask(ctx context.Context, q question) (a answer, err error) {
 	if q.Admin { // it can have addresses
 		cause = " (" + err.Error() + ")"
 	}
-	return answer{}, unavailableError("no results from the scanning node " + spec.Node +
+	return reportResponse{}, unavailableError("no results from the scanning node " + spec.Node +
 		"; start it, or select another node with skerry patch scanner cluster -p 'spec: {node: NAME}'" + cause)
 }
 
-func (s *Service) forward(ctx context.Context, node string, q question) (a answer, err error) {
+func (s *Service) forward(ctx context.Context, node string, q reportRequest) (a reportResponse, err error) {
 	nodes := s.Meta.Nodes()
 	at := slices.IndexFunc(nodes, func(n meta.Node) bool { return n.Name == node && !n.Gone() })
 	if at < 0 {
@@ -178,9 +178,9 @@ func (s *Service) forward(ctx context.Context, node string, q question) (a answe
 	return a, err
 }
 
-// AnswerNode responds to the question of another node.
+// AnswerNode responds to the request of another node.
 func (s *Service) AnswerNode(ctx context.Context, text []byte) (any, error) {
-	var q question
+	var q reportRequest
 	if err := json.Unmarshal(text, &q); err != nil {
 		return nil, fmt.Errorf("read the query: %w", err)
 	}
@@ -188,11 +188,11 @@ func (s *Service) AnswerNode(ctx context.Context, text []byte) (any, error) {
 		return nil, err
 	}
 	if l := q.Fetch; l != nil {
-		return answer{}, s.Cache().Complete(ctx, l.Repository, l.Digest, l.Download)
+		return reportResponse{}, s.Cache().Complete(ctx, l.Repository, l.Digest, l.Download)
 	}
 	spec, here, err := s.duty()
 	if !here {
 		return nil, errors.Join(fmt.Errorf("node %s does not scan", s.Node), err)
 	}
-	return s.answer(ctx, spec, q)
+	return s.buildReport(ctx, spec, q)
 }

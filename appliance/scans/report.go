@@ -14,55 +14,57 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A report builds the answer to one question on the scanning node.
-type report struct {
-	question
-	answer
+// A reportBuilder builds the answer to one request on the scanning node.
+type reportBuilder struct {
+	reportRequest
+	reportResponse
 	service   *Service
 	now       time.Time
-	edition   *edition
-	users     *users
+	resultSet *resultSet
+	usage     *imageUsage
 	allowlist allowlist
 	parsed    int               // manifests without a result
 	searches  []*results.Search // for each segment; without an ID and a package, for the findings of the allowlist
 }
 
-func (s *Service) answer(ctx context.Context, spec resource.ScannerSpec, q question) (_ answer, err error) {
+func (s *Service) buildReport(
+	ctx context.Context, spec resource.ScannerSpec, q reportRequest,
+) (_ reportResponse, err error) {
 	if len(q.Digests) == 0 && !q.Totals {
 		select {
 		case s.queries <- struct{}{}:
 			defer func() { <-s.queries }()
 		case <-ctx.Done():
-			return answer{}, ctx.Err()
+			return reportResponse{}, ctx.Err()
 		}
 	}
-	r := report{question: q, service: s, now: s.Now()}
-	if r.users, err = s.users(ctx, q.Admin); err != nil {
-		return answer{}, err
+	r := reportBuilder{reportRequest: q, service: s, now: s.Now()}
+	if r.usage, err = s.readUsage(ctx, q.Admin); err != nil {
+		return reportResponse{}, err
 	}
-	r.users.few = len(q.Digests) > 0
-	e, done := s.store.use()
+	r.usage.few = len(q.Digests) > 0
+	e, done := s.store.acquire()
 	defer done()
-	r.edition = e
+	r.resultSet = e
 	r.ScanState = s.state(spec, e, q.Admin)
 	if err := r.prepare(spec); err != nil {
-		return answer{}, datadir.NamedError(err)
+		return reportResponse{}, datadir.NamedError(err)
 	}
 	scanned := slices.DeleteFunc(slices.Clone(q.Repositories), func(repo meta.RepoName) bool { return !spec.Scans(repo) })
 	r.Images.ExcludedRepositories = len(q.Repositories) - len(scanned)
 	for _, repo := range scanned {
 		if err := r.addRepository(ctx, repo); err != nil {
-			return answer{}, datadir.NamedError(err)
+			return reportResponse{}, datadir.NamedError(err)
 		}
 	}
 	r.AllowlistNotes = r.allowlist.notes(scanned, q.Admin && len(q.Digests) == 0)
-	return r.answer, nil
+	return r.reportResponse, nil
 }
 
 // prepare resolves aliases, and starts the searches.
-func (r *report) prepare(spec resource.ScannerSpec) (err error) {
+func (r *reportBuilder) prepare(spec resource.ScannerSpec) (err error) {
 	resolve := r.resolve
-	if r.edition.Database.Layer == "" {
+	if r.resultSet.Database.Layer == "" {
 		resolve = nil
 	}
 	if r.allowlist, err = newAllowlist(spec, r.now, resolve); err != nil {
@@ -78,7 +80,7 @@ func (r *report) prepare(spec resource.ScannerSpec) (err error) {
 		}
 		r.UnknownID = len(ids) == 0
 	}
-	for _, segment := range r.edition.segments {
+	for _, segment := range r.resultSet.segments {
 		switch {
 		case r.Searched == api.SearchedPackage:
 			r.searches = append(r.searches, segment.Containing(r.Search))
@@ -93,7 +95,7 @@ func (r *report) prepare(spec resource.ScannerSpec) (err error) {
 
 // interpretSearch decides whether the text of a search is an ID. An ID that the database lacks must not pass for the
 // name of a package that no image has.
-func (r *report) interpretSearch() error {
+func (r *reportBuilder) interpretSearch() error {
 	if r.Search == "" {
 		return nil
 	}
@@ -109,14 +111,14 @@ func (r *report) interpretSearch() error {
 	return err
 }
 
-func (r *report) resolve(name string) ([]string, error) {
-	if r.edition.Database.Layer == "" {
+func (r *reportBuilder) resolve(name string) ([]string, error) {
+	if r.resultSet.Database.Layer == "" {
 		return nil, nil
 	}
-	return scan.Resolve(r.service.store.pathOf(r.edition.Database, scan.IDsFile), name)
+	return scan.Resolve(r.service.store.pathOf(r.resultSet.Database, scan.IDsFile), name)
 }
 
-func (r *report) addRepository(ctx context.Context, repo meta.RepoName) error {
+func (r *reportBuilder) addRepository(ctx context.Context, repo meta.RepoName) error {
 	if len(r.Digests) > 0 {
 		return r.addNamed(ctx, repo)
 	}
@@ -140,13 +142,13 @@ func (r *report) addRepository(ctx context.Context, repo meta.RepoName) error {
 	return nil
 }
 
-// add counts an image, and lists it if the question selects it.
-func (r *report) add(i api.ScannedImage, top root) (err error) {
+// add counts an image, and lists it if the request selects it.
+func (r *reportBuilder) add(i api.ScannedImage, top rootImage) (err error) {
 	r.countCoverage(&i)
 	if r.Totals && i.Fixable.Critical == 0 || r.isSearch() && !r.Details && len(i.Matches) == 0 {
 		return nil
 	}
-	if i.Use, err = r.users.of(i.Repository, top); err != nil {
+	if i.Use, err = r.usage.of(i.Repository, top); err != nil {
 		return err
 	}
 	if !r.Totals {
@@ -157,7 +159,7 @@ func (r *report) add(i api.ScannedImage, top root) (err error) {
 	return nil
 }
 
-func (r *report) countCoverage(i *api.ScannedImage) {
+func (r *reportBuilder) countCoverage(i *api.ScannedImage) {
 	switch i.Coverage {
 	case api.Covered:
 		r.Images.Covered++
@@ -181,7 +183,7 @@ func (r *report) countCoverage(i *api.ScannedImage) {
 }
 
 // rollUp joins the results of the platforms of an image.
-func (r *report) rollUp(repo meta.RepoName, top root) (api.ScannedImage, error) {
+func (r *reportBuilder) rollUp(repo meta.RepoName, top rootImage) (api.ScannedImage, error) {
 	i := api.ScannedImage{Repository: repo, Tags: top.tags, Digest: top.digest, Coverage: api.NotApplicable}
 	for _, d := range top.platforms {
 		p, err := r.platform(image{repo, d}, &i)
@@ -211,8 +213,8 @@ func (r *report) rollUp(repo meta.RepoName, top root) (api.ScannedImage, error) 
 }
 
 // platform returns the coverage and the counts of a platform. It adds matches and unassessed items to its image.
-func (r *report) platform(i image, to *api.ScannedImage) (p api.ScannedPlatform, err error) {
-	entry, at := r.edition.lookUp(i)
+func (r *reportBuilder) platform(i image, to *api.ScannedImage) (p api.ScannedPlatform, err error) {
+	entry, at := r.resultSet.lookUp(i)
 	if r.isArtifact(i, entry) {
 		return api.ScannedPlatform{Digest: i.digest, Coverage: api.NotApplicable}, nil
 	}
@@ -223,7 +225,7 @@ func (r *report) platform(i image, to *api.ScannedImage) (p api.ScannedPlatform,
 		return api.ScannedPlatform{Digest: i.digest, Coverage: api.Pending}, nil
 	}
 	if r.Details || !entry.Covered && !r.Totals {
-		if p, err = r.edition.segments[at].Describe(entry); err != nil {
+		if p, err = r.resultSet.segments[at].Describe(entry); err != nil {
 			return p, err
 		}
 	}
@@ -245,7 +247,7 @@ func (r *report) platform(i image, to *api.ScannedImage) (p api.ScannedPlatform,
 }
 
 // isArtifact reports whether a manifest is known not to be a container image. entry may be nil.
-func (r *report) isArtifact(i image, entry *results.Entry) bool {
+func (r *reportBuilder) isArtifact(i image, entry *results.Entry) bool {
 	const parsedMax = 200 // keeps a query fast during the first scan
 	if entry != nil {
 		return !entry.Applicable
@@ -254,22 +256,22 @@ func (r *report) isArtifact(i image, entry *results.Entry) bool {
 		return false
 	}
 	r.parsed++
-	c, err := r.service.contentOf(i)
+	c, err := r.service.imageLayersOf(i)
 	return err == nil && !c.Applicable()
 }
 
 // superseded reports whether layers have arrived since an image was matched, or are about to arrive.
-func (r *report) superseded(i image, entry *results.Entry) bool {
+func (r *reportBuilder) superseded(i image, entry *results.Entry) bool {
 	if entry.Variant == 0 {
 		return false
 	}
-	c, err := r.service.contentOf(i)
+	c, err := r.service.imageLayersOf(i)
 	return err != nil || c.variant != entry.Variant || r.service.absent.expect(i.repo, c.claimed)
 }
 
 // explainAbsence adds a gap that says why the upstream has not provided a layer.
-func (r *report) explainAbsence(i image, p *api.ScannedPlatform) {
-	c, _ := r.service.contentOf(i) // superseded has checked the error
+func (r *reportBuilder) explainAbsence(i image, p *api.ScannedPlatform) {
+	c, _ := r.service.imageLayersOf(i) // superseded has checked the error
 	err := r.service.absent.lastError(i.repo, c.claimed)
 	if err == nil {
 		return

@@ -26,13 +26,13 @@ const (
 
 var errPreempted = errors.New("a client waits for another read")
 
-// A round brings the results up to date, or nearer to that. Each round starts from the metadata and the files, so the
-// recovery after a crash needs no code of its own.
-type round struct {
+// A scanRound brings the results up to date, or nearer to that. Each round starts from the metadata and the files, so
+// the recovery after a crash needs no code of its own.
+type scanRound struct {
 	*Service
-	spec    resource.ScannerSpec
-	edition *edition
-	urgent  []image // that clients wait for
+	spec      resource.ScannerSpec
+	resultSet *resultSet
+	urgent    []image // that clients wait for
 
 	surveyTime time.Duration
 	matched    int  // images
@@ -46,9 +46,9 @@ func (s *Service) scan(ctx context.Context, spec resource.ScannerSpec) (gather t
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	e, done := s.store.use()
-	done() // only this goroutine replaces the edition
-	r := &round{Service: s, spec: spec, edition: e}
+	e, done := s.store.acquire()
+	done() // only this goroutine replaces the result set
+	r := &scanRound{Service: s, spec: spec, resultSet: e}
 	s.mu.Lock()
 	s.abort = cancel
 	select {
@@ -68,10 +68,10 @@ func (s *Service) scan(ctx context.Context, spec resource.ScannerSpec) (gather t
 		debug.FreeOSMemory()
 	}
 	if noRoom(err) {
-		s.store.keepOnly(r.edition.Database)
-		s.store.drop(r.edition.Database)
+		s.store.keepOnly(r.resultSet.Database)
+		s.store.drop(r.resultSet.Database)
 	}
-	s.failures.note(task{}, err)
+	s.failures.record(task{}, err)
 	if err != nil {
 		s.Log.WarnContext(ctx, "scans are paused", "err", datadir.NamedError(err))
 	} else if !r.more {
@@ -97,7 +97,7 @@ func (s *Service) room() (int64, error) {
 	return room, err
 }
 
-func (r *round) run(ctx context.Context) error {
+func (r *scanRound) run(ctx context.Context) error {
 	tagged, _ := r.tagged(r.spec) // queries report the error
 	r.seen = tagged.Layer
 	if _, err := r.room(); err != nil {
@@ -115,7 +115,7 @@ func (r *round) run(ctx context.Context) error {
 			return err
 		}
 	}
-	waiting, err := r.survey(ctx)
+	waiting, err := r.pendingImages(ctx)
 	if err != nil {
 		return err
 	}
@@ -127,19 +127,19 @@ func (r *round) run(ctx context.Context) error {
 }
 
 // outdated reports whether all images need a new match.
-func (r *round) outdated(d database) bool {
-	e := r.edition
+func (r *scanRound) outdated(d database) bool {
+	e := r.resultSet
 	return d.Layer != e.Database.Layer || e.Version != r.Version || r.Now().Sub(e.Matched).Abs() >= matchEvery ||
 		d.Layer != "" && !exists(r.store.pathOf(d, scan.IDsFile))
 }
 
 // readImages reads the layers of images, and returns the images that can be matched now. It stops early if results
 // should be published.
-func (r *round) readImages(ctx context.Context, waiting []image) (ready []image, err error) {
+func (r *scanRound) readImages(ctx context.Context, waiting []image) (ready []image, err error) {
 	end := time.Now().Add(max(readTime, surveyShare*r.surveyTime))
 	for _, i := range waiting {
 		urgent := slices.Contains(r.urgent, i)
-		if len(ready) > 0 && (time.Now().After(end) || !urgent && r.hurried(ready)) {
+		if len(ready) > 0 && (time.Now().After(end) || !urgent && r.isAwaited(ready)) {
 			r.more = true
 			break
 		}
@@ -158,14 +158,14 @@ func (r *round) readImages(ctx context.Context, waiting []image) (ready []image,
 	return ready, nil
 }
 
-// hurried reports whether a client waits for these images, or for one that this round does not know.
-func (r *round) hurried(ready []image) bool {
+// isAwaited reports whether a client waits for these images, or for one that this round does not know.
+func (r *scanRound) isAwaited(ready []image) bool {
 	return len(r.wake) > 0 || slices.Contains(r.urgent, ready[0])
 }
 
 // readImage reports whether each layer has an inventory now, or is lost. A layer that fails delays only its images.
-func (r *round) readImage(ctx context.Context, i image, urgent bool) (complete bool, err error) {
-	c, err := r.contentOf(i)
+func (r *scanRound) readImage(ctx context.Context, i image, urgent bool) (complete bool, err error) {
+	c, err := r.imageLayersOf(i)
 	if err != nil {
 		return false, err
 	}
@@ -181,7 +181,7 @@ func (r *round) readImage(ctx context.Context, i image, urgent bool) (complete b
 }
 
 // readLayer records the outcome in r.failures. It returns an error only if the round must end.
-func (r *round) readLayer(ctx context.Context, layer meta.Blob, urgent bool) error {
+func (r *scanRound) readLayer(ctx context.Context, layer meta.Blob, urgent bool) error {
 	t := task{layer: layer.Digest}
 	if !r.failures.due(t) || exists(r.store.inventory(layer.Digest)) { // an image can have a layer twice
 		return nil
@@ -212,6 +212,6 @@ func (r *round) readLayer(ctx context.Context, layer meta.Blob, urgent bool) err
 		err = fmt.Errorf("layer %s: %w", layer.Digest, err)
 		r.Log.WarnContext(ctx, "cannot scan a layer", "err", datadir.NamedError(err))
 	}
-	r.failures.note(t, err)
+	r.failures.record(t, err)
 	return nil
 }

@@ -38,7 +38,7 @@ type Config struct {
 	Resolve func(ctx context.Context, v api.Viewer, repo meta.RepoName, reference string) (digest.Digest, error)
 	// Confirm returns when this node has all committed changes, or reports that it may lack some.
 	Confirm func(context.Context) (stale bool, err error)
-	// Forward sends a question to [Service.AnswerNode] of another node.
+	// Forward sends a request to [Service.AnswerNode] of another node.
 	Forward func(ctx context.Context, to meta.Node, question []byte) ([]byte, error)
 	// InCluster returns the images that the Kubernetes cluster uses, or nil without a cluster.
 	InCluster func(context.Context) (u meta.InUse, stale, err error)
@@ -69,14 +69,14 @@ type Editor interface {
 type Service struct {
 	Config
 	store     store
-	failures  failures
-	absent    absences
-	cleaned   cleanup       // the last one; owned by Run
-	wake      chan struct{} // holds a token if Run must start a round
-	queries   chan struct{} // holds a token for each running query of all images
-	unpacked  database      // the last one that was unpacked; owned by Run
-	seen      digest.Digest // the tagged database in the last round; owned by Run
-	preempted digest.Digest // the last layer whose read was ended for a client; owned by Run
+	failures  failedTasks
+	absent    fetchQueue
+	cleaned   cleanupAttempt // the last one; owned by Run
+	wake      chan struct{}  // holds a token if Run must start a round
+	queries   chan struct{}  // holds a token for each running query of all images
+	unpacked  database       // the last one that was unpacked; owned by Run
+	seen      digest.Digest  // the tagged database in the last round; owned by Run
+	preempted digest.Digest  // the last layer whose read was ended for a client; owned by Run
 
 	mu      sync.Mutex
 	awaited []image            // by clients, the oldest first
@@ -100,7 +100,7 @@ func New(cfg Config) *Service {
 	return &Service{
 		Config: cfg, store: store{dir: cfg.Dir, log: cfg.Log},
 		wake: make(chan struct{}, 1), queries: make(chan struct{}, queriesMax),
-		absent: absences{changed: make(chan struct{}, 1)},
+		absent: fetchQueue{changed: make(chan struct{}, 1)},
 	}
 }
 

@@ -22,8 +22,8 @@ const (
 	databasesMax = 10
 )
 
-// state describes an edition. Only administrators get names, and problems that depend on other repositories.
-func (s *Service) state(spec resource.ScannerSpec, e *edition, admin bool) (state api.ScanState) {
+// state describes a result set. Only administrators get names, and problems that depend on other repositories.
+func (s *Service) state(spec resource.ScannerSpec, e *resultSet, admin bool) (state api.ScanState) {
 	add := func(reason problem.Reason, cause error) {
 		p := api.ScanProblem{Reason: string(reason), Message: reason.Row().Title}
 		if admin {
@@ -69,10 +69,10 @@ func (s *Service) Status(ctx context.Context) *api.ScansStatus {
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTime)
 	defer cancel()
-	var a answer
+	var a reportResponse
 	repos, err := s.repositories()
 	if err == nil {
-		a, err = s.ask(ctx, question{Repositories: repos, Totals: true, Admin: true})
+		a, err = s.ask(ctx, reportRequest{Repositories: repos, Totals: true, Admin: true})
 	}
 	if err != nil {
 		status.Error = err.Error()

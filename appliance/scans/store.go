@@ -19,8 +19,8 @@ import (
 
 const layersDir, databasesDir, resultsDir, publishedFile = "layers", "databases", "results", "published"
 
-// An edition is a set of results from one database. It is immutable.
-type edition struct {
+// A resultSet is a set of results from one database. It is immutable.
+type resultSet struct {
 	Database database  `json:"database"`
 	Version  string    `json:"version"`
 	Matched  time.Time `json:"matched"` // the last match of all images
@@ -28,9 +28,9 @@ type edition struct {
 	segments []*results.Segment // the oldest first
 }
 
-// published is the content of publishedFile.
-type published struct {
-	edition
+// resultSetFile is the content of publishedFile.
+type resultSetFile struct {
+	resultSet
 	Segments []segmentName `json:"segments"`
 	Readers  int           `json:"readers"` // the scan.ReaderVersion of the segments
 }
@@ -41,9 +41,9 @@ type segmentName struct {
 }
 
 // lookUp returns the newest result of an image and the position of its segment, or nil and -1.
-func (e *edition) lookUp(i image) (*results.Entry, int) {
+func (s *resultSet) lookUp(i image) (*results.Entry, int) {
 	key := i.key()
-	for at, segment := range slices.Backward(e.segments) {
+	for at, segment := range slices.Backward(s.segments) {
 		if entry := segment.Entry(key); entry != nil {
 			return entry, at
 		}
@@ -56,40 +56,40 @@ type store struct {
 	dir string
 	log *slog.Logger
 
-	mu  sync.RWMutex // held for reading while a query uses the segments
-	now *edition     // nil until it is loaded
+	mu      sync.RWMutex // held for reading while a query uses the segments
+	current *resultSet   // nil until it is loaded
 }
 
 func (s *store) path(names ...string) string { return filepath.Join(s.dir, filepath.Join(names...)) }
 
-// use returns the edition in force. Its files are kept until the caller calls done.
-func (s *store) use() (e *edition, done func()) {
+// acquire returns the result set in force. Its files are kept until the caller calls done.
+func (s *store) acquire() (e *resultSet, done func()) {
 	s.mu.RLock()
-	for s.now == nil {
+	for s.current == nil {
 		s.mu.RUnlock()
 		s.load()
 		s.mu.RLock()
 	}
-	return s.now, s.mu.RUnlock
+	return s.current, s.mu.RUnlock
 }
 
-// load reads the published edition. The images of a segment that cannot be read become pending.
+// load reads the published result set. The images of a segment that cannot be read become pending.
 func (s *store) load() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.now != nil {
+	if s.current != nil {
 		return
 	}
-	var p published
+	var p resultSetFile
 	text, err := os.ReadFile(s.path(publishedFile))
 	if err == nil {
 		err = json.Unmarshal(text, &p)
 	}
 	if err != nil || !p.Database.valid() {
-		p = published{}
+		p = resultSetFile{}
 	}
 	if p.Readers != scan.ReaderVersion { // the results may lack packages, so their images are pending
-		p = published{edition: edition{Database: p.Database}}
+		p = resultSetFile{resultSet: resultSet{Database: p.Database}}
 	}
 	for _, name := range p.Segments {
 		segment, failed := results.Open(s.path(resultsDir, filepath.Base(name.Name)), name.Sum)
@@ -102,7 +102,7 @@ func (s *store) load() {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.log.Warn("cannot read scan results, they are rebuilt", "err", err)
 	}
-	s.now = &p.edition
+	s.current = &p.resultSet
 }
 
 // prepare creates the directories.
@@ -115,9 +115,10 @@ func (s *store) prepare() error {
 	return nil
 }
 
-// publish puts an edition into force, and removes the other segments. A crash leaves the old edition or the new one.
-func (s *store) publish(e *edition) error {
-	p := published{edition: *e, Readers: scan.ReaderVersion}
+// publish puts a result set into force, and removes the other segments. A crash leaves the old result set or the new
+// one.
+func (s *store) publish(e *resultSet) error {
+	p := resultSetFile{resultSet: *e, Readers: scan.ReaderVersion}
 	kept := map[string]bool{}
 	for _, segment := range e.segments {
 		name := filepath.Base(segment.Dir)
@@ -137,17 +138,17 @@ func (s *store) publish(e *edition) error {
 }
 
 // replace waits for the running queries, and closes the segments that e lacks. If e is nil, the next use loads again.
-func (s *store) replace(e *edition) {
+func (s *store) replace(e *resultSet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.now != nil {
-		for _, segment := range s.now.segments {
+	if s.current != nil {
+		for _, segment := range s.current.segments {
 			if e == nil || !slices.Contains(e.segments, segment) {
 				segment.Close()
 			}
 		}
 	}
-	s.now = e
+	s.current = e
 }
 
 // sweep removes the entries of a directory that are not kept. The next sweep repeats what fails.

@@ -23,14 +23,14 @@ func (s *Service) repositories() (all []meta.RepoName, err error) {
 	}
 }
 
-// A tree has the manifests of a repository.
-type tree struct {
+// A manifestTree has the manifests of a repository.
+type manifestTree struct {
 	all    []meta.HeldManifest
 	listed map[digest.Digest]*meta.HeldManifest // by an index; nil if the repository lacks the manifest
 }
 
 // treeOf reads a repository. One that was deleted meanwhile is empty.
-func (s *Service) treeOf(repo meta.RepoName) (t tree, err error) {
+func (s *Service) treeOf(repo meta.RepoName) (t manifestTree, err error) {
 	if t.all, err = s.Meta.HeldManifests(repo, false); err != nil && !meta.Absent(err) {
 		return t, fmt.Errorf("list the images of %s: %w", repo, err)
 	}
@@ -48,8 +48,8 @@ func (s *Service) treeOf(repo meta.RepoName) (t tree, err error) {
 	return t, nil
 }
 
-// A root is an image as users see it: a manifest that has a tag, or that no index lists.
-type root struct {
+// A rootImage is an image as users see it: a manifest that has a tag, or that no index lists.
+type rootImage struct {
 	digest    digest.Digest
 	tags      []meta.Tag
 	platforms []digest.Digest // the stored ones
@@ -57,19 +57,19 @@ type root struct {
 }
 
 // roots returns the images of the repository.
-func (t tree) roots() iter.Seq[root] {
+func (t manifestTree) roots() iter.Seq[rootImage] {
 	children := func(d digest.Digest) ([]digest.Digest, bool) {
 		if m := t.listed[d]; m != nil {
 			return m.Children, true
 		}
 		return nil, false
 	}
-	return func(yield func(root) bool) {
+	return func(yield func(rootImage) bool) {
 		for _, m := range t.all {
 			if len(m.Tags) == 0 && t.listed[m.Digest] != nil {
 				continue
 			}
-			r := root{digest: m.Digest, tags: m.Tags}
+			r := rootImage{digest: m.Digest, tags: m.Tags}
 			r.descend(m.Children, children)
 			if !yield(r) {
 				return
@@ -79,7 +79,7 @@ func (t tree) roots() iter.Seq[root] {
 }
 
 // descend finds the platforms below the manifests that r lists. It visits each manifest once.
-func (r *root) descend(listed []digest.Digest, children func(digest.Digest) (all []digest.Digest, stored bool)) {
+func (r *rootImage) descend(listed []digest.Digest, children func(digest.Digest) (all []digest.Digest, stored bool)) {
 	if len(listed) == 0 {
 		r.platforms = []digest.Digest{r.digest}
 		return

@@ -12,8 +12,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// users has what is known about the use of images at one moment.
-type users struct {
+// imageUsage has what is known about the use of images at one moment.
+type imageUsage struct {
 	db       *meta.DB
 	cluster  meta.InUse // nil without a Kubernetes cluster
 	unsure   bool       // the cluster may use more images
@@ -24,9 +24,9 @@ type users struct {
 	pulls map[digest.Digest]time.Time // of repo
 }
 
-func (s *Service) users(ctx context.Context, rollouts bool) (*users, error) {
+func (s *Service) readUsage(ctx context.Context, rollouts bool) (*imageUsage, error) {
 	cluster, stale, err := s.InCluster(ctx)
-	u := &users{db: s.Meta, cluster: cluster, unsure: stale != nil || err != nil}
+	u := &imageUsage{db: s.Meta, cluster: cluster, unsure: stale != nil || err != nil}
 	if !rollouts {
 		return u, nil
 	}
@@ -36,7 +36,7 @@ func (s *Service) users(ctx context.Context, rollouts bool) (*users, error) {
 	return u, nil
 }
 
-func (u *users) of(repo meta.RepoName, r root) (use api.ScanUse, err error) {
+func (u *imageUsage) of(repo meta.RepoName, r rootImage) (use api.ScanUse, err error) {
 	switch {
 	case u.cluster != nil && (r.byDigest(u.cluster, repo) || r.byTag(u.cluster, repo)):
 		use.Cluster = "yes"
@@ -58,7 +58,7 @@ func (u *users) of(repo meta.RepoName, r root) (use api.ScanUse, err error) {
 	return use, nil
 }
 
-func (u *users) lastPull(repo meta.RepoName, r root) (last time.Time, err error) {
+func (u *imageUsage) lastPull(repo meta.RepoName, r rootImage) (last time.Time, err error) {
 	if u.few {
 		pulls, err := u.db.ImagePulls(repo, "", r.digest)
 		return pulls.Last, err
@@ -76,11 +76,11 @@ func (u *users) lastPull(repo meta.RepoName, r root) (last time.Time, err error)
 	return last, err
 }
 
-func (r root) byDigest(set meta.InUse, repo meta.RepoName) bool {
+func (r rootImage) byDigest(set meta.InUse, repo meta.RepoName) bool {
 	return set.Manifest(repo, r.digest) ||
 		slices.ContainsFunc(r.platforms, func(d digest.Digest) bool { return set.Manifest(repo, d) })
 }
 
-func (r root) byTag(set meta.InUse, repo meta.RepoName) bool {
+func (r rootImage) byTag(set meta.InUse, repo meta.RepoName) bool {
 	return slices.ContainsFunc(r.tags, func(t meta.Tag) bool { return set.Tag(repo, t) })
 }

@@ -95,7 +95,7 @@ func (t *Tracer) Handler(h http.Handler, describe func(*http.Request) (route, re
 		}
 		ctx := propagation.TraceContext{}.Extract(r.Context(), propagation.HeaderCarrier(r.Header))
 		ctx, s := t.tracer.Start(ctx, method(r)+" "+route, oteltrace.WithSpanKind(oteltrace.SpanKindServer))
-		span, seen := Span{s}, &writer{ResponseWriter: w}
+		span, seen := Span{s}, &statusRecorder{ResponseWriter: w}
 		defer func() { span.answered(seen.status) }()
 		s.SetAttributes(attribute.String("http.request.method", method(r)), attribute.String("http.route", route))
 		if repository != "" {

@@ -202,13 +202,13 @@ func (p *Policy) Certificates() (all []Certificate) {
 
 // authorities yields each authority of the policy, with its scope.
 func (p *Policy) authorities(yield func(scope string, a *authority) bool) {
-	scopes := []rules{p.otherwise}
+	scopes := []scopeRules{p.otherwise}
 	for _, name := range slices.Sorted(maps.Keys(p.scopes)) {
 		scopes = append(scopes, p.scopes[name])
 	}
 	for _, r := range scopes {
 		for _, one := range r.all {
-			if s, is := one.(signed); is && s.authority != nil && !yield(r.scope, s.authority) {
+			if s, is := one.(sigstoreRequirement); is && s.authority != nil && !yield(r.scope, s.authority) {
 				return
 			}
 		}

@@ -67,9 +67,9 @@ func (p *Policy) Check(i Image, all []Signature, now time.Time) (Verdict, error)
 	}
 	v := Verdict{Scope: r.scope}
 	for _, one := range r.all {
-		by, err := one.met(subject{named, i.Digest}, all, now)
+		by, err := one.check(subject{named, i.Digest}, all, now)
 		if origin, wrong := i.origin(); err != nil && wrong == nil {
-			if other, refused := one.met(subject{origin, i.Digest}, all, now); refused == nil {
+			if other, refused := one.check(subject{origin, i.Digest}, all, now); refused == nil {
 				by, err = other, nil
 			}
 		}
@@ -112,7 +112,7 @@ func (i Image) origin() (reference.Named, error) {
 // namespaces above it, the registry, its domains, and the default.
 //
 // If no scope names the registry with its port, a scope of its [naming.PlainTwin] applies in addition.
-func (p *Policy) rulesFor(image reference.Named) rules {
+func (p *Policy) rulesFor(image reference.Named) scopeRules {
 	r, named := p.scopeOf(image)
 	if named {
 		return r
@@ -128,7 +128,7 @@ func (p *Policy) rulesFor(image reference.Named) rules {
 }
 
 // scopeOf returns the rules of the most specific scope of an image, and whether that scope names its registry.
-func (p *Policy) scopeOf(image reference.Named) (r rules, named bool) {
+func (p *Policy) scopeOf(image reference.Named) (r scopeRules, named bool) {
 	names := []string{image.String()}
 	name := image.Name()
 	for names = append(names, name); strings.Contains(name, "/"); names = append(names, name) {

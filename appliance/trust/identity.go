@@ -18,12 +18,12 @@ type identityDocument struct {
 	SignedPrefix     string `json:"signedPrefix"`
 }
 
-// An identity reports whether a signature for the name signed is valid for image. If signed is nil, the signature has
-// no name, but only a digest.
-type identity func(image, signed reference.Named) bool
+// An identityMatcher reports whether a signature for the name signed is valid for image. If signed is nil, the
+// signature has no name, but only a digest.
+type identityMatcher func(image, signed reference.Named) bool
 
 // parse returns the identity that the document describes. Without a document it is that of podman's default.
-func (d *identityDocument) parse() (identity, error) {
+func (d *identityDocument) parse() (identityMatcher, error) {
 	if d == nil {
 		return sameUnlessDigest, nil
 	}

@@ -126,7 +126,7 @@ type entryHash struct {
 	Value     string `json:"value"`
 }
 
-const errOtherEntry = reason("the log entry is about another signature")
+const errOtherEntry = rejectionError("the log entry is about another signature")
 
 // isOf returns an error if the entry belongs to another signature.
 func (e *entry) isOf(s Signature, signer key) error {

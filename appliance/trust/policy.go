@@ -18,12 +18,12 @@ import (
 
 // A Policy determines who must have signed an image. It is immutable.
 type Policy struct {
-	otherwise rules            // the default
-	scopes    map[string]rules // of transports.docker, by cleaned name
+	otherwise scopeRules            // the default
+	scopes    map[string]scopeRules // of transports.docker, by cleaned name
 }
 
-// rules are the requirements for the images in one scope. An image must meet all of them.
-type rules struct {
+// scopeRules are the requirements for the images in one scope. An image must meet all of them.
+type scopeRules struct {
 	scope string // the scope as the policy names it
 	all   []requirement
 	err   error // why the rules cannot be parsed; then they refuse every image
@@ -55,9 +55,9 @@ func Parse(text []byte, file File) (*Policy, error) {
 	}
 	if err != nil {
 		err = fmt.Errorf("read policy: %w", err)
-		return &Policy{otherwise: rules{scope: "default", err: err}}, err
+		return &Policy{otherwise: scopeRules{scope: "default", err: err}}, err
 	}
-	p := &Policy{otherwise: parseRules("default", doc.Default, file), scopes: map[string]rules{}}
+	p := &Policy{otherwise: parseRules("default", doc.Default, file), scopes: map[string]scopeRules{}}
 	wrong := []error{p.otherwise.err, checkCase(text)}
 	for _, transport := range slices.Sorted(maps.Keys(doc.Transports)) {
 		if !slices.Contains(strings.Fields(transports), transport) {
@@ -84,10 +84,10 @@ const transports = `atomic containers-storage dir docker docker-archive docker-d
 	tarball`
 
 // add adds the rules of a scope. If two scopes are spellings of one name, an image must meet the rules of both.
-func (p *Policy) add(scope string, r rules) {
+func (p *Policy) add(scope string, r scopeRules) {
 	scope = naming.Scope(scope)
 	if other, is := p.scopes[scope]; is {
-		r = rules{other.scope + " and " + r.scope, append(other.all, r.all...), errors.Join(other.err, r.err)}
+		r = scopeRules{other.scope + " and " + r.scope, append(other.all, r.all...), errors.Join(other.err, r.err)}
 	}
 	p.scopes[scope] = r
 }
@@ -118,8 +118,8 @@ func checkScope(name string) error {
 }
 
 // parseRules parses the requirements of a scope.
-func parseRules(scope string, text json.RawMessage, file File) rules {
-	r := rules{scope: scope}
+func parseRules(scope string, text json.RawMessage, file File) scopeRules {
+	r := scopeRules{scope: scope}
 	var docs []requirementDocument
 	if err := decodeStrict(text, &docs); err != nil {
 		r.err = fmt.Errorf("%s: %w", scope, err)

@@ -36,9 +36,9 @@ type requirementDocument struct {
 
 // A requirement is a condition for an image.
 type requirement interface {
-	// met returns who signed the image, or an error if the image does not meet the requirement. by is empty if no
+	// check returns who signed the image, or an error if the image does not meet the requirement. by is empty if no
 	// signature is required.
-	met(s subject, all []Signature, now time.Time) (by string, err error)
+	check(s subject, all []Signature, now time.Time) (by string, err error)
 }
 
 // A subject is the image that signatures must be for.
@@ -47,70 +47,75 @@ type subject struct {
 	digest digest.Digest
 }
 
-// A reason is why an image is refused. It uses the texts of podman, which users search for.
-type reason string
+// A rejectionError is why an image is refused. It uses the texts of podman, which users search for.
+type rejectionError string
 
 // Error implements error.
-func (r reason) Error() string { return string(r) }
+func (r rejectionError) Error() string { return string(r) }
 
 // reasonf returns a formatted reason.
-func reasonf(format string, args ...any) reason { return reason(fmt.Sprintf(format, args...)) }
+func reasonf(format string, args ...any) rejectionError {
+	return rejectionError(fmt.Sprintf(format, args...))
+}
 
 // errRejected is the reason if the policy rejects all images of a scope.
-const errRejected = reason("Running image is rejected by policy.")
+const errRejected = rejectionError("Running image is rejected by policy.")
 
 // parse returns the requirement. If there is an error, the result refuses all images.
 func (d requirementDocument) parse(file File) (requirement, error) {
 	switch d.Type {
 	case "insecureAcceptAnything":
-		return anything{}, nil
+		return acceptRequirement{}, nil
 	case "reject":
-		return nothing{}, nil
+		return rejectRequirement{}, nil
 	case "sigstoreSigned":
 		return d.signed(file)
 	case "signedBy":
-		return nothing{}, errors.New("type: signedBy (GPG, simple signing) is not supported; " +
+		return rejectRequirement{}, errors.New("type: signedBy (GPG, simple signing) is not supported; " +
 			"sign images with cosign or skopeo copy --sign-by-sigstore, and use sigstoreSigned")
 	}
-	return nothing{}, fmt.Errorf("type: %q is unknown; use insecureAcceptAnything, reject or sigstoreSigned", d.Type)
+	return rejectRequirement{}, fmt.Errorf("type: %q is unknown; use insecureAcceptAnything, reject or sigstoreSigned",
+		d.Type)
 }
 
-// anything implements insecureAcceptAnything.
-type anything struct{}
+// acceptRequirement implements insecureAcceptAnything.
+type acceptRequirement struct{}
 
-func (anything) met(subject, []Signature, time.Time) (string, error) { return "", nil }
+func (acceptRequirement) check(subject, []Signature, time.Time) (string, error) { return "", nil }
 
-// nothing implements reject.
-type nothing struct{}
+// rejectRequirement implements reject.
+type rejectRequirement struct{}
 
-func (nothing) met(subject, []Signature, time.Time) (string, error) { return "", errRejected }
+func (rejectRequirement) check(subject, []Signature, time.Time) (string, error) {
+	return "", errRejected
+}
 
-// signed implements sigstoreSigned. The image must be signed with one of the keys, or with a certificate of the
-// authority.
-type signed struct {
+// sigstoreRequirement implements sigstoreSigned. The image must be signed with one of the keys, or with a certificate
+// of the authority.
+type sigstoreRequirement struct {
 	keys      []key
 	authority *authority
 	logs      []key // the keys of logs, of which one must have recorded the signature; empty if no log is required
-	identity  identity
+	identity  identityMatcher
 }
 
 // signed returns the requirement of type sigstoreSigned.
 func (d requirementDocument) signed(file File) (requirement, error) {
-	var r signed
+	var r sigstoreRequirement
 	keys, err := texts(file, "key", append([]string{d.KeyPath}, d.KeyPaths...), append([][]byte{d.KeyData}, d.KeyDatas...))
 	if err != nil {
-		return nothing{}, err
+		return rejectRequirement{}, err
 	}
 	if r.keys, err = parseKeys(keys); err != nil {
-		return nothing{}, fmt.Errorf("key: %w", err)
+		return rejectRequirement{}, fmt.Errorf("key: %w", err)
 	}
 	logs, err := texts(file, "rekorPublicKey", append([]string{d.RekorPublicKeyPath}, d.RekorPublicKeyPaths...),
 		append([][]byte{d.RekorPublicKeyData}, d.RekorPublicKeyDatas...))
 	if err != nil {
-		return nothing{}, err
+		return rejectRequirement{}, err
 	}
 	if r.logs, err = parseKeys(logs); err != nil {
-		return nothing{}, fmt.Errorf("rekorPublicKey: %w", err)
+		return rejectRequirement{}, fmt.Errorf("rekorPublicKey: %w", err)
 	}
 	given := 0
 	if len(r.keys) > 0 {
@@ -119,23 +124,25 @@ func (d requirementDocument) signed(file File) (requirement, error) {
 	if d.PKI != nil {
 		given++
 		if r.authority, err = d.PKI.parse(file); err != nil {
-			return nothing{}, fmt.Errorf("pki.%w", err)
+			return rejectRequirement{}, fmt.Errorf("pki.%w", err)
 		}
 	}
 	if d.Fulcio != nil {
 		given++
 		if r.authority, err = d.Fulcio.parse(file); err != nil {
-			return nothing{}, fmt.Errorf("fulcio.%w", err)
+			return rejectRequirement{}, fmt.Errorf("fulcio.%w", err)
 		}
 		if len(r.logs) == 0 {
-			return nothing{}, errors.New("fulcio: rekorPublicKeyData is missing; only the log tells when an image was signed")
+			return rejectRequirement{}, errors.New(
+				"fulcio: rekorPublicKeyData is missing; only the log tells when an image was signed")
 		}
 	}
 	if given != 1 {
-		return nothing{}, errors.New("keyData: give exactly one of keyPath, keyPaths, keyData, keyDatas, fulcio and pki")
+		return rejectRequirement{}, errors.New(
+			"keyData: give exactly one of keyPath, keyPaths, keyData, keyDatas, fulcio and pki")
 	}
 	if r.identity, err = d.SignedIdentity.parse(); err != nil {
-		return nothing{}, fmt.Errorf("signedIdentity.%w", err)
+		return rejectRequirement{}, fmt.Errorf("signedIdentity.%w", err)
 	}
 	return r, nil
 }
@@ -161,8 +168,8 @@ func texts(file File, what string, paths []string, datas [][]byte) (all [][]byte
 	return all, nil
 }
 
-// met implements requirement. One valid signature is enough.
-func (r signed) met(s subject, all []Signature, now time.Time) (string, error) {
+// check implements requirement. One valid signature is enough.
+func (r sigstoreRequirement) check(s subject, all []Signature, now time.Time) (string, error) {
 	var reasons []string
 	for _, one := range all {
 		by, err := r.accept(s, one, now)
@@ -175,16 +182,16 @@ func (r signed) met(s subject, all []Signature, now time.Time) (string, error) {
 	}
 	switch len(reasons) {
 	case 0:
-		return "", reason("A signature was required, but no signature exists")
+		return "", rejectionError("A signature was required, but no signature exists")
 	case 1:
-		return "", reason(reasons[0])
+		return "", rejectionError(reasons[0])
 	}
 	return "", reasonf("None of the signatures were accepted, reasons: %s", strings.Join(reasons, "; "))
 }
 
 // accept returns the signer if the signature is valid for the image. It reads the signed content last, after the signer
 // has been verified.
-func (r signed) accept(s subject, one Signature, now time.Time) (by string, err error) {
+func (r sigstoreRequirement) accept(s subject, one Signature, now time.Time) (by string, err error) {
 	if one.err != nil {
 		return "", one.err
 	}
@@ -222,7 +229,7 @@ func (r signed) accept(s subject, one Signature, now time.Time) (by string, err 
 
 // signedAt returns an error unless one of the logs has the signature. It returns the time at which the certificate must
 // be valid: for Fulcio, the time that the log or a timestamp authority has signed, and otherwise now.
-func (r signed) signedAt(one Signature, signer key, now time.Time) (time.Time, error) {
+func (r sigstoreRequirement) signedAt(one Signature, signer key, now time.Time) (time.Time, error) {
 	logged, err := one.logged(r.logs, signer)
 	switch {
 	case err != nil || r.authority == nil || r.authority.issuer == "":
@@ -234,7 +241,7 @@ func (r signed) signedAt(one Signature, signer key, now time.Time) (time.Time, e
 }
 
 // isFor returns an error if the signature is for another image.
-func (r signed) isFor(s subject, c claim) error {
+func (r sigstoreRequirement) isFor(s subject, c claim) error {
 	if !c.covers(s.digest) {
 		return reasonf("Signature for digest %s does not match", c.digests)
 	}

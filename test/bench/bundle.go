@@ -50,7 +50,7 @@ func benchBundle(ctx context.Context, opts Options, stdout, progress io.Writer) 
 			return err
 		}
 		if round == 0 { // to warm up
-			b.ways = [2][3][]loaded{}
+			b.ways = [2][3][]loadCost{}
 		}
 		fmt.Fprintf(progress, "round %d of %d\n", round, opts.Rounds)
 	}
@@ -62,7 +62,7 @@ type bundleBench struct {
 	skerry string
 	dir    string
 	bytes  int64 // of an image
-	ways   [2][3][]loaded
+	ways   [2][3][]loadCost
 }
 
 // What is loaded, and how.
@@ -72,8 +72,8 @@ const (
 	wholeDir, deltaDir, skopeoDir = "whole", "delta", "skopeo"
 )
 
-// loaded is what it took to bring images from a disk.
-type loaded struct {
+// loadCost is what it took to bring images from a disk.
+type loadCost struct {
 	wall, cpu time.Duration
 	bytes     int64 // that were brought
 	extra     int64 // on the disk for a while, beside what stays
@@ -190,7 +190,7 @@ func (b *bundleBench) round(ctx context.Context) error {
 }
 
 // copy copies the files of a directory, and waits until they are on the disk.
-func (b *bundleBench) copy(ctx context.Context, from string) (l loaded, err error) {
+func (b *bundleBench) copy(ctx context.Context, from string) (l loadCost, err error) {
 	to := b.at("copy")
 	defer func() { err = errors.Join(err, os.RemoveAll(to)) }()
 	l, err = spentBy(exec.CommandContext(ctx, "sh", "-c", `cp -r "$0" "$1" && sync "$1"/* "$1"`, from, to))
@@ -202,7 +202,7 @@ func (b *bundleBench) copy(ctx context.Context, from string) (l loaded, err erro
 }
 
 // spentBy runs a command, and tells what it took.
-func spentBy(c *exec.Cmd) (l loaded, err error) {
+func spentBy(c *exec.Cmd) (l loadCost, err error) {
 	began := time.Now()
 	out, err := c.CombinedOutput()
 	l.wall = time.Since(began)
@@ -214,7 +214,7 @@ func spentBy(c *exec.Cmd) (l loaded, err error) {
 }
 
 // takes runs a command that brings so many bytes into the registry, and tells what both took.
-func (s *Server) takes(ctx context.Context, bytes int64, c *exec.Cmd) (l loaded, err error) {
+func (s *Server) takes(ctx context.Context, bytes int64, c *exec.Cmd) (l loadCost, err error) {
 	if err := rest(ctx, settle); err != nil {
 		return l, err
 	}
@@ -319,11 +319,11 @@ func verdict(s Spread, met bool, aim float64) string {
 }
 
 // middling is what the load took that had the median time.
-func middling(all []loaded) string {
+func middling(all []loadCost) string {
 	if len(all) == 0 {
 		return "–"
 	}
-	slices.SortFunc(all, func(a, b loaded) int { return int(a.wall - b.wall) })
+	slices.SortFunc(all, func(a, b loadCost) int { return int(a.wall - b.wall) })
 	l := all[len(all)/2]
 	text := fmt.Sprintf("%s, CPU %.1f s/GiB", short(l.wall), l.cpu.Seconds()/float64(l.bytes)*(1<<30))
 	if l.disk > 0 {

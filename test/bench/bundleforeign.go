@@ -30,7 +30,7 @@ func (b *bundleBench) intoDistribution(ctx context.Context, opts Options, w io.W
 				filepath.Join(dir, skopeoDir), "HOST/bench",
 			},
 		}
-		var took [2][]loaded
+		var took [2][]loadCost
 		for turn := range 2 * opts.Rounds {
 			l, err := b.fill(ctx, program, set.images*set.bytes, commands[turn%2])
 			if err != nil {
@@ -67,14 +67,14 @@ func (b *bundleBench) writeBoth(ctx context.Context, dir string, images, bytes i
 }
 
 // fill runs a command against an empty Distribution. HOST at the start of an argument stands for its address.
-func (b *bundleBench) fill(ctx context.Context, program string, bytes int64, command []string) (loaded, error) {
+func (b *bundleBench) fill(ctx context.Context, program string, bytes int64, command []string) (loadCost, error) {
 	dir, err := os.MkdirTemp(b.dir, "far-")
 	if err != nil {
-		return loaded{}, err
+		return loadCost{}, err
 	}
 	far, err := start(ctx, anyDistributionKind(program), dir, clientOptions{})
 	if err != nil {
-		return loaded{}, err
+		return loadCost{}, err
 	}
 	defer b.remove(far)
 	c := exec.CommandContext(ctx, command[0], command[1:]...)

@@ -56,12 +56,12 @@ func benchCache(ctx context.Context, opts Options, stdout, progress io.Writer) (
 	b := &cacheBench{opts: opts, skerry: program, dir: dir, noise: Noise{block: noiseBlock()}}
 	fmt.Fprint(stdout, "| Line | Pull | direct | skopeo sync, then a pull | distribution's proxy | Skerry |\n"+
 		"|---|---|---|---|---|---|\n")
-	err = b.over(ctx, stdout, "loopback", opts.Sizes.Large, 0, 0)
+	err = b.compareOver(ctx, stdout, "loopback", opts.Sizes.Large, 0, 0)
 	if err == nil {
-		err = b.over(ctx, stdout, "1 Gbit/s, 1 ms", opts.Sizes.Large, fastRate, fastDelay)
+		err = b.compareOver(ctx, stdout, "1 Gbit/s, 1 ms", opts.Sizes.Large, fastRate, fastDelay)
 	}
 	if err == nil {
-		err = b.over(ctx, stdout, "20 Mbit/s, 200 ms", opts.Sizes.Large/slowShare, slowRate, slowDelay)
+		err = b.compareOver(ctx, stdout, "20 Mbit/s, 200 ms", opts.Sizes.Large/slowShare, slowRate, slowDelay)
 	}
 	return err
 }
@@ -74,21 +74,21 @@ type cacheBench struct {
 	noise  Noise
 }
 
-// A pulled is what one pull took.
-type pulled struct {
+// A pullCost is what one pull took.
+type pullCost struct {
 	wall, cpu  time.Duration
 	line, disk int64
 }
 
-// over compares over one kind of line, each round with an image of its own and empty caches.
-func (b *cacheBench) over(
+// compareOver compares over one kind of line, each round with an image of its own and empty caches.
+func (b *cacheBench) compareOver(
 	ctx context.Context, w io.Writer, name string, bytes, rate int64, delay time.Duration,
 ) error {
-	cold := make([][]pulled, len(cacheWays))
-	warm := make([][]pulled, len(cacheWays))
+	cold := make([][]pullCost, len(cacheWays))
+	warm := make([][]pullCost, len(cacheWays))
 	for round := range b.opts.Rounds {
 		dir := filepath.Join(b.dir, fmt.Sprint(name[:2], round))
-		err := b.round(ctx, dir, bytes, rate, delay, func(way int, first, second pulled) {
+		err := b.round(ctx, dir, bytes, rate, delay, func(way int, first, second pullCost) {
 			cold[way] = append(cold[way], first)
 			warm[way] = append(warm[way], second)
 		})
@@ -99,7 +99,7 @@ func (b *cacheBench) over(
 	size := size(float64(bytes))
 	for _, row := range []struct {
 		what string
-		ways [][]pulled
+		ways [][]pullCost
 	}{{"first of " + size, cold}, {"second", warm}} {
 		cells := []string{name, row.what}
 		for _, all := range row.ways {
@@ -112,7 +112,7 @@ func (b *cacheBench) over(
 	return nil
 }
 
-func (p pulled) String() string {
+func (p pullCost) String() string {
 	text := short(p.wall)
 	if p.cpu > 0 {
 		text += fmt.Sprintf(", CPU %s, %d MB over the line, %d MB to disk", short(p.cpu), p.line/1e6, p.disk/1e6)
@@ -121,14 +121,14 @@ func (p pulled) String() string {
 }
 
 // middle is the pull that took the median time.
-func middle(all []pulled) pulled {
+func middle(all []pullCost) pullCost {
 	all = slices.Clone(all)
-	slices.SortFunc(all, func(a, b pulled) int { return int(a.wall - b.wall) })
+	slices.SortFunc(all, func(a, b pullCost) int { return int(a.wall - b.wall) })
 	return all[len(all)/2]
 }
 
 func (b *cacheBench) round(
-	ctx context.Context, dir string, bytes, rate int64, delay time.Duration, note func(way int, cold, warm pulled),
+	ctx context.Context, dir string, bytes, rate int64, delay time.Duration, note func(way int, cold, warm pullCost),
 ) error {
 	o := clientOptions{Large: true}
 	far, err := start(ctx, distributionKind(b.opts.Distribution, false), filepath.Join(dir, "far"), o)
@@ -154,46 +154,48 @@ func (b *cacheBench) round(
 	return nil
 }
 
-// A cacheWay is how a client gets an image that is at the far end of a line: it returns the server that is asked, the
+// A pullMethod is how a client gets an image that is at the far end of a line: it returns the server that is asked, the
 // image's repository there, and what was spent on it beforehand.
-type cacheWay func(b *cacheBench, ctx context.Context, line *Line, dir string) (*Server, string, pulled, error)
+type pullMethod func(b *cacheBench, ctx context.Context, line *Line, dir string) (*Server, string, pullCost, error)
 
 // cacheWays are those that are compared, in the order of the table.
 //
 //nolint:gochecknoglobals // a table
-var cacheWays = []cacheWay{(*cacheBench).direct, (*cacheBench).synced, (*cacheBench).proxied, (*cacheBench).cached}
-
-func (b *cacheBench) direct(_ context.Context, line *Line, _ string) (*Server, string, pulled, error) {
-	return &Server{client: newClient(line.addr(), clientOptions{Large: true})}, cacheImage, pulled{}, nil
+var cacheWays = []pullMethod{
+	(*cacheBench).direct, (*cacheBench).viaSkopeoSync, (*cacheBench).viaProxy, (*cacheBench).viaCache,
 }
 
-// synced has skopeo bring the image into a registry here.
-func (b *cacheBench) synced(ctx context.Context, line *Line, dir string) (*Server, string, pulled, error) {
+func (b *cacheBench) direct(_ context.Context, line *Line, _ string) (*Server, string, pullCost, error) {
+	return &Server{client: newClient(line.addr(), clientOptions{Large: true})}, cacheImage, pullCost{}, nil
+}
+
+// viaSkopeoSync has skopeo bring the image into a registry here.
+func (b *cacheBench) viaSkopeoSync(ctx context.Context, line *Line, dir string) (*Server, string, pullCost, error) {
 	s, err := start(ctx, distributionKind(b.opts.Distribution, false), dir, clientOptions{Large: true})
 	if err != nil {
-		return nil, "", pulled{}, err
+		return nil, "", pullCost{}, err
 	}
 	came := line.came.Load()
 	l, err := s.takes(ctx, 0, exec.CommandContext(ctx, "skopeo", "sync", "--src", "docker", "--src-tls-verify=false",
 		"--dest", "docker", "--dest-tls-verify=false",
 		line.addr()+"/"+cacheImage+":v1", strings.TrimPrefix(s.client.base, "http://")+"/bench"))
-	return s, cacheImage, pulled{wall: l.wall, cpu: l.cpu, line: line.came.Load() - came, disk: l.disk}, err
+	return s, cacheImage, pullCost{wall: l.wall, cpu: l.cpu, line: line.came.Load() - came, disk: l.disk}, err
 }
 
-func (b *cacheBench) proxied(ctx context.Context, line *Line, dir string) (*Server, string, pulled, error) {
+func (b *cacheBench) viaProxy(ctx context.Context, line *Line, dir string) (*Server, string, pullCost, error) {
 	s, err := start(ctx, proxyKind(b.opts.Distribution, line), dir, clientOptions{Large: true})
-	return s, cacheImage, pulled{}, err
+	return s, cacheImage, pullCost{}, err
 }
 
-func (b *cacheBench) cached(ctx context.Context, line *Line, dir string) (*Server, string, pulled, error) {
+func (b *cacheBench) viaCache(ctx context.Context, line *Line, dir string) (*Server, string, pullCost, error) {
 	s, err := startCache(ctx, b.skerry, line.addr(), dir, clientOptions{Large: true})
-	return s, "far/" + cacheImage, pulled{}, err
+	return s, "far/" + cacheImage, pullCost{}, err
 }
 
 // pullTwice pulls the image from the far end of a line in one way: cold is with all that is spent beforehand.
 func (b *cacheBench) pullTwice(
-	ctx context.Context, way cacheWay, line *Line, dir string,
-) (cold, warm pulled, err error) {
+	ctx context.Context, way pullMethod, line *Line, dir string,
+) (cold, warm pullCost, err error) {
 	s, repo, before, err := way(b, ctx, line, dir)
 	if s != nil && s.cmd != nil {
 		defer s.kill()
@@ -207,12 +209,12 @@ func (b *cacheBench) pullTwice(
 	if err != nil {
 		return cold, warm, s.explainAny(err)
 	}
-	return cold.after(before), warm, nil
+	return cold.plus(before), warm, nil
 }
 
-// after is a pull with what was spent before it.
-func (p pulled) after(o pulled) pulled {
-	return pulled{wall: p.wall + o.wall, cpu: p.cpu + o.cpu, line: p.line + o.line, disk: p.disk + o.disk}
+// plus is a pull with what was spent before it.
+func (p pullCost) plus(o pullCost) pullCost {
+	return pullCost{wall: p.wall + o.wall, cpu: p.cpu + o.cpu, line: p.line + o.line, disk: p.disk + o.disk}
 }
 
 // explainAny is explain, also for what is no process.
@@ -270,7 +272,7 @@ spec: {registry: '%[1]s'}
 }
 
 // pull pulls the image as a client does that has nothing of it, and tells what that cost.
-func pull(ctx context.Context, s *Server, line *Line, repo string) (p pulled, err error) {
+func pull(ctx context.Context, s *Server, line *Line, repo string) (p pullCost, err error) {
 	before, err := s.spent()
 	if err != nil {
 		return p, err
@@ -319,7 +321,7 @@ func (c *Client) blob(ctx context.Context, repo string, d digest.Digest, size in
 }
 
 // spent is what a server has used so far; nothing if it is no process of ours.
-func (s *Server) spent() (p pulled, err error) {
+func (s *Server) spent() (p pullCost, err error) {
 	if s.cmd == nil {
 		return p, nil
 	}

@@ -117,8 +117,8 @@ func (c *Client) do(ctx context.Context, r request) (*http.Response, error) {
 	return c.http.Do(req)
 }
 
-// An answer is what a row may check about a response that has been read.
-type answer struct {
+// A response is what a row may check about a response that has been read.
+type response struct {
 	read     int64 // bytes of body
 	length   int64 // Content-Length
 	location string
@@ -126,7 +126,7 @@ type answer struct {
 
 // expect sends r and reads the response to its end into dst. Any status but want is an
 // error that quotes the response.
-func (c *Client) expect(ctx context.Context, r request, want int, dst io.Writer) (a answer, err error) {
+func (c *Client) expect(ctx context.Context, r request, want int, dst io.Writer) (a response, err error) {
 	response, err := c.do(ctx, r)
 	if err != nil {
 		return a, err
@@ -148,7 +148,7 @@ func (c *Client) expect(ctx context.Context, r request, want int, dst io.Writer)
 }
 
 // read asks for path, the shortest way there is, and reads the answer into dst.
-func (c *Client) read(ctx context.Context, method, path string, dst io.Writer) (answer, error) {
+func (c *Client) read(ctx context.Context, method, path string, dst io.Writer) (response, error) {
 	if c.wire != nil {
 		return c.wire.ask(method, path, dst)
 	}

@@ -59,6 +59,6 @@ func (b *clusterBench) snapshot(ctx context.Context, s *Server) error {
 		return err
 	}
 	b.row(fmt.Sprintf("snapshot of %s manifests, as a backup", count(b.opts.Sizes.Manifests)),
-		fmt.Sprintf("%s, %s", t.single(), size(float64(info.Size()))), "the same on each", "the disk")
+		fmt.Sprintf("%s, %s", t.formatSingle(), size(float64(info.Size()))), "the same on each", "the disk")
 	return os.Remove(file)
 }

@@ -34,7 +34,7 @@ const (
 type largeRound [largeSteps]largeStep
 
 type largeStep struct {
-	turn
+	workCost
 	note string // where the bytes went
 }
 
@@ -87,22 +87,22 @@ func (b *clusterBench) largeRows(r largeRound, suffix string) {
 		{"the same once more", pullAlone, pullAgain, "TLS, and a hash because the same client asks again"},
 	} {
 		one, three := r[row.one], r[row.three]
-		figures := fmt.Sprintf("%s (%.1f times), %s", three.single(), three.cost()/one.cost(), three.note)
-		b.row(row.what+suffix, one.single(), figures, row.bound)
+		figures := fmt.Sprintf("%s (%.1f times), %s", three.formatSingle(), three.cpuPerOp()/one.cpuPerOp(), three.note)
+		b.row(row.what+suffix, one.formatSingle(), figures, row.bound)
 	}
 }
 
 // largeRound measures each step once.
 func (b *clusterBench) largeRound(ctx context.Context, one *Server, three *Trio, r *largeRound) (err error) {
 	var d digest.Digest
-	if r[pushAlone].turn, d, err = b.largeIn(ctx, []*Server{one}, one, one); err != nil {
+	if r[pushAlone].workCost, d, err = b.largeIn(ctx, []*Server{one}, one, one); err != nil {
 		return err
 	}
-	if r[pullAlone].turn, err = b.largeOut(ctx, []*Server{one}, one, d); err != nil {
+	if r[pullAlone].workCost, err = b.largeOut(ctx, []*Server{one}, one, d); err != nil {
 		return err
 	}
 	push := func(step int, through *Server) (err error) {
-		if r[step].turn, d, err = b.largeIn(ctx, three.nodes, three.nodes[0], through); err == nil {
+		if r[step].workCost, d, err = b.largeIn(ctx, three.nodes, three.nodes[0], through); err == nil {
 			r[step].note = fmt.Sprintf("%d copies", len(three.holders(d.Encoded())))
 		}
 		return err
@@ -117,26 +117,28 @@ func (b *clusterBench) largeRound(ctx context.Context, one *Server, three *Trio,
 }
 
 // largeIn pushes a new blob through a server, into an upload that another one may have.
-func (b *clusterBench) largeIn(ctx context.Context, all []*Server, has, through *Server) (turn, digest.Digest, error) {
+func (b *clusterBench) largeIn(
+	ctx context.Context, all []*Server, has, through *Server,
+) (workCost, digest.Digest, error) {
 	b.stamp++
 	l := Large{size: b.opts.Sizes.Large, stamp: b.stamp, block: noiseBlock()}
 	d, err := l.digest()
 	if err != nil {
-		return turn{}, "", err
+		return workCost{}, "", err
 	}
 	free, err := holdPages(b.dir, l.size) // for the second replica
 	if err != nil {
-		return turn{}, "", err
+		return workCost{}, "", err
 	}
 	if err := warm(b.dir, l.size); err != nil {
-		return turn{}, "", errors.Join(err, free())
+		return workCost{}, "", errors.Join(err, free())
 	}
 	t, err := once(ctx, all, func() error { return pushLarge(ctx, has, through, largeRepository, d, l, free) })
 	return t, d, errors.Join(err, free())
 }
 
 // largeOut pulls a blob.
-func (b *clusterBench) largeOut(ctx context.Context, all []*Server, from *Server, d digest.Digest) (turn, error) {
+func (b *clusterBench) largeOut(ctx context.Context, all []*Server, from *Server, d digest.Digest) (workCost, error) {
 	return once(ctx, all, func() error {
 		return from.client.get(ctx, "/v2/"+largeRepository+"/blobs/"+d.String(), b.opts.Sizes.Large)
 	})
@@ -211,8 +213,8 @@ func pushLarge(
 	return through.client.putManifest(ctx, repo, digest.FromBytes(m).String(), manifestType, m)
 }
 
-// once is a turn of one operation.
-func once(ctx context.Context, all []*Server, work func() error) (turn, error) {
+// once is the cost of one operation.
+func once(ctx context.Context, all []*Server, work func() error) (workCost, error) {
 	return spend(ctx, all, func() ([]time.Duration, error) {
 		begun := time.Now()
 		err := work()

@@ -11,7 +11,7 @@ import (
 // failover kills whoever leads and takes the time until another node acknowledges a
 // write, again and again.
 func (b *clusterBench) failover(ctx context.Context) error {
-	return b.with(ctx, func(_ *Server, three *Trio) error {
+	return b.withServers(ctx, func(_ *Server, three *Trio) error {
 		kills, took := 20, []time.Duration(nil)
 		if b.opts.Quick {
 			kills = 3
@@ -67,8 +67,8 @@ const repairBlobs = 16
 
 // repair loses a node for good and takes the time until all blobs have two copies.
 func (b *clusterBench) repair(ctx context.Context) error {
-	return b.with(ctx, func(_ *Server, three *Trio) error {
-		short, err := b.endanger(ctx, three)
+	return b.withServers(ctx, func(_ *Server, three *Trio) error {
+		short, err := b.pushCopiesTo(ctx, three)
 		if err != nil {
 			return err
 		}
@@ -87,15 +87,15 @@ func (b *clusterBench) repair(ctx context.Context) error {
 		})
 		if err == nil {
 			b.row(fmt.Sprintf("repair %s that lost a copy, from the removal of the node", size(float64(b.opts.Sizes.Large))),
-				"-", t.single(), "the disk; four blobs at a time, each with TLS on both sides and a hash")
+				"-", t.formatSingle(), "the disk; four blobs at a time, each with TLS on both sides and a hash")
 		}
 		return err
 	})
 }
 
-// endanger pushes until so many blobs as make up the large one have two copies, one of
+// pushCopiesTo pushes until so many blobs as make up the large one have two copies, one of
 // them on the last node. Blobs that would keep both without it do not count.
-func (b *clusterBench) endanger(ctx context.Context, t *Trio) (short []string, err error) {
+func (b *clusterBench) pushCopiesTo(ctx context.Context, t *Trio) (short []string, err error) {
 	if err := warm(b.dir, 2*b.opts.Sizes.Large); err != nil {
 		return nil, err
 	}

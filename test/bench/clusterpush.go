@@ -11,16 +11,16 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// A pusher is some servers that are measured together, and those that get the images.
-type pusher struct {
+// A pushTarget is some servers that are measured together, and those that get the images.
+type pushTarget struct {
 	to, all []*Server
-	sum     turn
+	sum     workCost
 }
 
 // pushes measures small images, through the leader, through another node, and with no affinity: every image to the next
 // node. One node, three nodes, and three of an earlier version if there is one, take turns.
 func (b *clusterBench) pushes(ctx context.Context) error {
-	return b.with(ctx, func(one *Server, three *Trio) error {
+	return b.withServers(ctx, func(one *Server, three *Trio) error {
 		trios := []*Trio{three}
 		if b.opts.Before != "" {
 			earlier, err := startTrio(ctx, b.opts.Before, filepath.Join(b.dir, "before"))
@@ -32,7 +32,7 @@ func (b *clusterBench) pushes(ctx context.Context) error {
 		}
 		for _, clients := range []int{1, 8} {
 			for way, name := range []string{"through the leader", "through another", "in turn"} {
-				pushers, err := pushersOf(ctx, one, trios, way)
+				pushers, err := pushTargetsOf(ctx, one, trios, way)
 				if err == nil {
 					err = b.pushInTurns(ctx, pushers, clients)
 				}
@@ -46,22 +46,22 @@ func (b *clusterBench) pushes(ctx context.Context) error {
 	})
 }
 
-// pushersOf returns one node, and each trio, with the nodes that get the images.
-func pushersOf(ctx context.Context, one *Server, trios []*Trio, way int) ([]*pusher, error) {
-	pushers := []*pusher{{to: []*Server{one}, all: []*Server{one}}}
+// pushTargetsOf returns one node, and each trio, with the nodes that get the images.
+func pushTargetsOf(ctx context.Context, one *Server, trios []*Trio, way int) ([]*pushTarget, error) {
+	pushers := []*pushTarget{{to: []*Server{one}, all: []*Server{one}}}
 	for _, t := range trios {
 		lead, err := t.leader(ctx, t.nodes[0])
 		if err != nil {
 			return nil, err
 		}
 		to := [][]*Server{t.nodes[lead : lead+1], t.nodes[(lead+1)%3:][:1], t.nodes}[way]
-		pushers = append(pushers, &pusher{to: to, all: t.nodes})
+		pushers = append(pushers, &pushTarget{to: to, all: t.nodes})
 	}
 	return pushers, nil
 }
 
-// pushInTurns lets each pusher work for some slices, in each round.
-func (b *clusterBench) pushInTurns(ctx context.Context, pushers []*pusher, clients int) error {
+// pushInTurns lets each target work for some slices, in each round.
+func (b *clusterBench) pushInTurns(ctx context.Context, pushers []*pushTarget, clients int) error {
 	for range b.opts.Rounds {
 		for _, p := range pushers {
 			t, err := b.pushTurn(ctx, p.to, p.all, clients)
@@ -75,17 +75,17 @@ func (b *clusterBench) pushInTurns(ctx context.Context, pushers []*pusher, clien
 }
 
 // pushRows adds a row for three nodes, and one for those of the earlier version.
-func (b *clusterBench) pushRows(what string, pushers []*pusher) {
+func (b *clusterBench) pushRows(what string, pushers []*pushTarget) {
 	one := pushers[0].sum
 	for i, p := range pushers[1:] {
 		bound := fmt.Sprintf("CPU %.1f times that of one node, rate %.2f times",
-			p.sum.cost()/one.cost(), p.sum.speed()/one.speed())
-		b.row(what+[]string{"", ", before"}[i], one.rate(), p.sum.rate(), bound)
+			p.sum.cpuPerOp()/one.cpuPerOp(), p.sum.opsPerSecond()/one.opsPerSecond())
+		b.row(what+[]string{"", ", before"}[i], one.formatRate(), p.sum.formatRate(), bound)
 	}
 }
 
 // pushTurn has clients push to servers in turn, for some slices, and notes what that cost all.
-func (b *clusterBench) pushTurn(ctx context.Context, to, all []*Server, clients int) (turn, error) {
+func (b *clusterBench) pushTurn(ctx context.Context, to, all []*Server, clients int) (workCost, error) {
 	seed := uint64(time.Now().UnixNano())
 	var next atomic.Int64
 	return spend(ctx, all, func() ([]time.Duration, error) {

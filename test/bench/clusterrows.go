@@ -45,8 +45,8 @@ func (b *clusterBench) table(w io.Writer) error {
 	return err
 }
 
-// with runs f with one node, which is alone, and three, over empty directories.
-func (b *clusterBench) with(ctx context.Context, f func(one *Server, three *Trio) error) error {
+// withServers runs f with one node, which is alone, and three, over empty directories.
+func (b *clusterBench) withServers(ctx context.Context, f func(one *Server, three *Trio) error) error {
 	return b.withProgram(ctx, b.program, f)
 }
 
@@ -67,15 +67,15 @@ func (b *clusterBench) withProgram(ctx context.Context, program string, f func(*
 	return f(one, three)
 }
 
-// A turn is what some work cost all servers together.
-type turn struct {
+// A workCost is what some work cost all servers together.
+type workCost struct {
 	ops       int
 	wall, cpu time.Duration
 	latencies []time.Duration // sorted
 }
 
 // spend does work and notes what CPU the servers used for it, and in the time after.
-func spend(ctx context.Context, servers []*Server, work func() ([]time.Duration, error)) (t turn, err error) {
+func spend(ctx context.Context, servers []*Server, work func() ([]time.Duration, error)) (t workCost, err error) {
 	before, err := cpuOf(servers)
 	if err != nil {
 		return t, err
@@ -107,23 +107,25 @@ func cpuOf(servers []*Server) (sum time.Duration, err error) {
 }
 
 // add adds another turn of the same work.
-func (t *turn) add(more turn) {
-	t.ops = t.ops + more.ops
-	t.wall = t.wall + more.wall
-	t.cpu = t.cpu + more.cpu
-	t.latencies = append(t.latencies, more.latencies...)
-	slices.Sort(t.latencies)
+func (c *workCost) add(more workCost) {
+	c.ops = c.ops + more.ops
+	c.wall = c.wall + more.wall
+	c.cpu = c.cpu + more.cpu
+	c.latencies = append(c.latencies, more.latencies...)
+	slices.Sort(c.latencies)
 }
 
-// cost is the CPU of an operation, in seconds, and speed how many there were in a second.
-func (t turn) cost() float64  { return t.cpu.Seconds() / float64(max(1, t.ops)) }
-func (t turn) speed() float64 { return float64(t.ops) / t.wall.Seconds() }
+// cpuPerOp is the CPU of an operation, in seconds, and opsPerSecond how many there were in a second.
+func (c workCost) cpuPerOp() float64     { return c.cpu.Seconds() / float64(max(1, c.ops)) }
+func (c workCost) opsPerSecond() float64 { return float64(c.ops) / c.wall.Seconds() }
 
-// rate is a turn of many operations.
-func (t turn) rate() string {
-	return fmt.Sprintf("%.0f/s, p50 %s, p99 %s, CPU %s each", t.speed(),
-		short(percentile(t.latencies, 50)), short(percentile(t.latencies, 99)), short(t.cpu/time.Duration(max(1, t.ops))))
+// formatRate formats the cost of many operations.
+func (c workCost) formatRate() string {
+	return fmt.Sprintf("%.0f/s, p50 %s, p99 %s, CPU %s each", c.opsPerSecond(),
+		short(percentile(c.latencies, 50)), short(percentile(c.latencies, 99)), short(c.cpu/time.Duration(max(1, c.ops))))
 }
 
-// single is a turn of one.
-func (t turn) single() string { return fmt.Sprintf("%s, CPU %s", short(t.wall), short(t.cpu)) }
+// formatSingle formats the cost of one.
+func (c workCost) formatSingle() string {
+	return fmt.Sprintf("%s, CPU %s", short(c.wall), short(c.cpu))
+}

@@ -50,13 +50,15 @@ func (b *clusterBench) watches(ctx context.Context) (err error) {
 		})
 	}
 	for _, clients := range []int{1, 8} {
-		pushers := []*pusher{{to: []*Server{quiet}, all: []*Server{quiet}}, {to: []*Server{watched}, all: []*Server{watched}}}
+		pushers := []*pushTarget{
+			{to: []*Server{quiet}, all: []*Server{quiet}}, {to: []*Server{watched}, all: []*Server{watched}},
+		}
 		if err := b.pushInTurns(ctx, pushers, clients); err != nil {
 			return err
 		}
 		without, with := pushers[0].sum, pushers[1].sum
-		b.row(fmt.Sprintf("small image, %d at once, %d watches", clients, watchClients), with.rate(), "",
-			fmt.Sprintf("CPU %.2f times that without watches, %s", with.cost()/without.cost(), without.rate()))
+		b.row(fmt.Sprintf("small image, %d at once, %d watches", clients, watchClients), with.formatRate(), "",
+			fmt.Sprintf("CPU %.2f times that without watches, %s", with.cpuPerOp()/without.cpuPerOp(), without.formatRate()))
 	}
 	return nil
 }

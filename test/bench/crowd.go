@@ -50,21 +50,21 @@ func (b *crowdBench) rows() (groups [][]crowdRow) {
 		{"slow", crowd{http1: true, rate: crowdSlowRate}},
 	} {
 		group := []crowdRow{
-			{k.name, "skerry", b.alone(b.opts.Skerry), k.machines},
-			{k.name, "nginx", b.nginx, k.machines},
-			{k.name, "distribution", b.distribution, k.machines},
+			{k.name, "skerry", b.startSingle(b.opts.Skerry), k.machines},
+			{k.name, "nginx", b.startNginx, k.machines},
+			{k.name, "distribution", b.startDistribution, k.machines},
 		}
 		if b.opts.Before != "" {
-			group = append(group, crowdRow{k.name, "before", b.alone(b.opts.Before), k.machines})
+			group = append(group, crowdRow{k.name, "before", b.startSingle(b.opts.Before), k.machines})
 		}
 		groups = append(groups, group)
 	}
 	return append(groups,
-		[]crowdRow{{"accounts", "skerry", b.accounts, plain}},
-		[]crowdRow{{"three-nodes", "skerry", b.lacking, plain}},
-		[]crowdRow{{"cold-cache", "skerry", b.cold, plain}},
-		[]crowdRow{{"512M", "skerry", b.confined, plain}},
-		[]crowdRow{{"512M-slow", "skerry", b.confined, crowd{http1: true, rate: crowdSlowRate}}},
+		[]crowdRow{{"accounts", "skerry", b.startWithAccounts, plain}},
+		[]crowdRow{{"three-nodes", "skerry", b.startCluster, plain}},
+		[]crowdRow{{"cold-cache", "skerry", b.startColdCache, plain}},
+		[]crowdRow{{"512M", "skerry", b.startInCgroup, plain}},
+		[]crowdRow{{"512M-slow", "skerry", b.startInCgroup, crowd{http1: true, rate: crowdSlowRate}}},
 	)
 }
 
@@ -99,8 +99,8 @@ func benchCrowd(ctx context.Context, opts Options, stdout, progress io.Writer) (
 	return nil
 }
 
-// A crowded is what one crowd has cost.
-type crowded struct {
+// A crowdCost is what one crowd has cost.
+type crowdCost struct {
 	cpu, wall time.Duration
 	memory    int64
 	failed    []error
@@ -109,7 +109,7 @@ type crowded struct {
 // turns measures the rows of a group in turns, each time with a new server. It prints the median of the times, the most
 // memory, and all failures.
 func (b *crowdBench) turns(ctx context.Context, group []crowdRow, machines int, stdout, progress io.Writer) error {
-	rounds := make([][]crowded, len(group))
+	rounds := make([][]crowdCost, len(group))
 	for range b.opts.Rounds {
 		for i, row := range group {
 			c, err := b.turn(ctx, row, machines)
@@ -123,7 +123,7 @@ func (b *crowdBench) turns(ctx context.Context, group []crowdRow, machines int, 
 		}
 	}
 	for i, all := range rounds {
-		slices.SortFunc(all, func(a, b crowded) int { return int(a.cpu - b.cpu) })
+		slices.SortFunc(all, func(a, b crowdCost) int { return int(a.cpu - b.cpu) })
 		median := all[len(all)/2]
 		memory := int64(0)
 		failed := 0
@@ -138,7 +138,7 @@ func (b *crowdBench) turns(ctx context.Context, group []crowdRow, machines int, 
 }
 
 // turn starts the servers of a row, and lets one crowd pull.
-func (b *crowdBench) turn(ctx context.Context, row crowdRow, machines int) (c crowded, err error) {
+func (b *crowdBench) turn(ctx context.Context, row crowdRow, machines int) (c crowdCost, err error) {
 	dir := filepath.Join(b.dir, strings.ToLower(row.kind+"-"+row.server))
 	s, err := row.start(ctx, dir)
 	if err != nil {

@@ -63,7 +63,7 @@ func (c crowd) machine(ctx context.Context, i int) error {
 		}
 		client.password, client.token = "", answer.Token
 	}
-	to := &drain{ctx: ctx, rate: c.rate}
+	to := &throttledDiscard{ctx: ctx, rate: c.rate}
 	for _, f := range c.image {
 		a, err := client.read(ctx, http.MethodGet, "/v2/"+c.repo+"/"+f.path, to)
 		if err != nil {
@@ -98,13 +98,13 @@ func (c crowd) transport(i int) *http.Transport {
 // crowdWindow is the receive buffer that a machine asks for. The kernel doubles it.
 const crowdWindow = 128 << 10
 
-// A drain discards what a machine reads, at most at its rate.
-type drain struct {
+// A throttledDiscard discards what a machine reads, at most at its rate.
+type throttledDiscard struct {
 	ctx  context.Context //nolint:containedctx // a Writer has no other way to it
 	rate int64
 }
 
-func (d *drain) Write(p []byte) (int, error) {
+func (d *throttledDiscard) Write(p []byte) (int, error) {
 	if d.rate == 0 {
 		return len(p), nil
 	}

@@ -75,7 +75,7 @@ func siteOf(s *Server) *site {
 }
 
 // spent returns the CPU time so far, and the most memory since the last call.
-func (s *site) spent() (c crowded, err error) {
+func (s *site) spent() (c crowdCost, err error) {
 	for _, pid := range slices.Concat(s.asked, s.behind) {
 		cpu, err := cpuTime(pid)
 		if err != nil {
@@ -93,8 +93,8 @@ func (s *site) spent() (c crowded, err error) {
 	return c, nil
 }
 
-// filled starts a registry that has the image.
-func (b *crowdBench) filled(ctx context.Context, kind Kind, dir string) (*Server, error) {
+// startWithImage starts a registry that has the image.
+func (b *crowdBench) startWithImage(ctx context.Context, kind Kind, dir string) (*Server, error) {
 	s, err := start(ctx, kind, dir, clientOptions{TLS: true})
 	if err != nil {
 		return nil, err
@@ -107,18 +107,18 @@ func (b *crowdBench) filled(ctx context.Context, kind Kind, dir string) (*Server
 }
 
 func (b *crowdBench) siteOf(ctx context.Context, kind Kind, dir string) (*site, error) {
-	s, err := b.filled(ctx, kind, dir)
+	s, err := b.startWithImage(ctx, kind, dir)
 	if err != nil {
 		return nil, err
 	}
 	return siteOf(s), nil
 }
 
-func (b *crowdBench) alone(program string) func(context.Context, string) (*site, error) {
+func (b *crowdBench) startSingle(program string) func(context.Context, string) (*site, error) {
 	return func(ctx context.Context, dir string) (*site, error) { return b.siteOf(ctx, skerryKind(program), dir) }
 }
 
-func (b *crowdBench) distribution(ctx context.Context, dir string) (_ *site, err error) {
+func (b *crowdBench) startDistribution(ctx context.Context, dir string) (_ *site, err error) {
 	if b.opts.Distribution == "" || b.opts.Distribution == b.opts.Before {
 		if b.opts.Distribution, err = buildDistribution(ctx, b.opts.Dir); err != nil {
 			return nil, err
@@ -127,10 +127,11 @@ func (b *crowdBench) distribution(ctx context.Context, dir string) (_ *site, err
 	return b.siteOf(ctx, distributionKind(b.opts.Distribution, false), dir)
 }
 
-// accounts is a Skerry that has just started. Its machines have different accounts, with passwords that people chose.
-func (b *crowdBench) accounts(ctx context.Context, dir string) (*site, error) {
+// startWithAccounts returns a Skerry that has just started. Its machines have different accounts, with passwords that
+// people chose.
+func (b *crowdBench) startWithAccounts(ctx context.Context, dir string) (*site, error) {
 	const password = "a password that somebody chose"
-	s, err := b.filled(ctx, skerryKind(b.opts.Skerry), dir)
+	s, err := b.startWithImage(ctx, skerryKind(b.opts.Skerry), dir)
 	if err != nil {
 		return nil, err
 	}
@@ -151,8 +152,9 @@ func (b *crowdBench) accounts(ctx context.Context, dir string) (*site, error) {
 	return at, nil
 }
 
-// lacking is three nodes. All machines ask the one that has joined after the push, and so has none of the blobs.
-func (b *crowdBench) lacking(ctx context.Context, dir string) (_ *site, err error) {
+// startCluster starts three nodes. All machines ask the one that has joined after the push, and so has none of the
+// blobs.
+func (b *crowdBench) startCluster(ctx context.Context, dir string) (_ *site, err error) {
 	t := &Trio{program: b.opts.Skerry, dir: dir}
 	defer func() {
 		if err != nil {
@@ -185,8 +187,9 @@ func (b *crowdBench) lacking(ctx context.Context, dir string) (_ *site, err erro
 	return at, nil
 }
 
-// cold is a Skerry that caches an upstream, and has nothing yet. It is an error if it asks for a blob twice.
-func (b *crowdBench) cold(ctx context.Context, dir string) (*site, error) {
+// startColdCache starts a Skerry that caches an upstream, and has nothing yet. It is an error if it asks for a blob
+// twice.
+func (b *crowdBench) startColdCache(ctx context.Context, dir string) (*site, error) {
 	var mu sync.Mutex // guards asked
 	asked := make([]int, len(b.image))
 	far := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -227,8 +230,8 @@ func (b *crowdBench) cold(ctx context.Context, dir string) (*site, error) {
 	return at, nil
 }
 
-// confined is a Skerry in a cgroup with crowdMemory.
-func (b *crowdBench) confined(ctx context.Context, dir string) (*site, error) {
+// startInCgroup starts a Skerry in a cgroup with crowdMemory.
+func (b *crowdBench) startInCgroup(ctx context.Context, dir string) (*site, error) {
 	group, err := memoryGroup(crowdMemory)
 	if err != nil {
 		return nil, fmt.Errorf("make a cgroup, which needs root: %w", err)

@@ -37,8 +37,8 @@ func growthRows() []Row {
 	}
 }
 
-// A growth measures the same work in a large registry and in one of a tenth of its size.
-type growth struct {
+// A growthBench measures the same work in a large registry and in one of a tenth of its size.
+type growthBench struct {
 	*Bench
 	sizes [2]int // the number of images on each side
 }
@@ -54,7 +54,7 @@ func benchGrowth(ctx context.Context, opts Options, stdout, progress io.Writer) 
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	opts.Before, opts.Distribution = opts.Skerry, opts.Skerry
 	b := &Bench{opts: opts, dir: dir, progress: progress, results: map[string]*Result{}, report: newReport(opts, dir)}
-	g := growth{b, [2]int{20_000, 2000}}
+	g := growthBench{b, [2]int{20_000, 2000}}
 	if opts.Quick {
 		g.sizes = [2]int{2000, 200}
 	}
@@ -69,7 +69,7 @@ func benchGrowth(ctx context.Context, opts Options, stdout, progress io.Writer) 
 }
 
 // withImages is [Bench.withPair] for registries with distinct images.
-func (g growth) withImages(ctx context.Context, in func(int) (repo, tag string), do func(*Pair) error) error {
+func (g growthBench) withImages(ctx context.Context, in func(int) (repo, tag string), do func(*Pair) error) error {
 	return g.withPair(ctx, clientOptions{}, func(p *Pair) error {
 		for side, s := range p.servers {
 			if err := plantDistinct(ctx, s, g.sizes[side], in); err != nil {
@@ -85,7 +85,7 @@ func (g growth) withImages(ctx context.Context, in func(int) (repo, tag string),
 }
 
 // restart empties the caches of both servers, and lets the work of a start pass.
-func (g growth) restart(ctx context.Context, p *Pair) error {
+func (g growthBench) restart(ctx context.Context, p *Pair) error {
 	for side, old := range p.servers {
 		if err := old.stop(); err != nil {
 			return err
@@ -100,7 +100,7 @@ func (g growth) restart(ctx context.Context, p *Pair) error {
 }
 
 // cold measures work that a pair can do only once. In each round, prepare calls measure with a pair.
-func (g growth) cold(ctx context.Context, w Work, prepare func(measure func(*Pair) error) error) error {
+func (g growthBench) cold(ctx context.Context, w Work, prepare func(measure func(*Pair) error) error) error {
 	if !g.wants(w.row) {
 		return nil
 	}
@@ -141,7 +141,7 @@ func getting(path, kind string) Op {
 }
 
 // oneRepository measures the reads of a repository in which each image has a tag.
-func (g growth) oneRepository(ctx context.Context) error {
+func (g growthBench) oneRepository(ctx context.Context) error {
 	if !g.wants("stream-tag", "stream-page", "stream-row", "stream-row-push", "stream-row-first", "ls", "ls-first") {
 		return nil
 	}
@@ -176,7 +176,7 @@ func (g growth) oneRepository(ctx context.Context) error {
 }
 
 // oneTeam measures the catalog of a token for one team. Each image has its own repository.
-func (g growth) oneTeam(ctx context.Context) error {
+func (g growthBench) oneTeam(ctx context.Context) error {
 	if !g.wants("catalog-team") {
 		return nil
 	}
@@ -192,7 +192,7 @@ func (g growth) oneTeam(ctx context.Context) error {
 }
 
 // prune measures the deletion of nine of the ten revisions of each tag.
-func (g growth) prune(ctx context.Context) error {
+func (g growthBench) prune(ctx context.Context) error {
 	op := running("large/", "prune", "--keep-tag-revisions", "1", "--keep-younger-than", "0s")
 	for row, in := range map[string]func(int) (string, string){
 		"prune-one":  func(i int) (string, string) { return grownRepo, fmt.Sprint("v", i/10) },
@@ -207,7 +207,7 @@ func (g growth) prune(ctx context.Context) error {
 }
 
 // importUsers measures the import of one user for every four images of the other rows.
-func (g growth) importUsers(ctx context.Context) error {
+func (g growthBench) importUsers(ctx context.Context) error {
 	file := func(s *Server) string { return filepath.Join(filepath.Dir(s.logPath), "htpasswd") }
 	w := Work{row: "user-import", writes: true, op: func(ctx context.Context, s *Server, i int) error {
 		return running("created", "user", "import", file(s))(ctx, s, i)

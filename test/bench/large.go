@@ -42,8 +42,8 @@ func (b *Bench) largeRounds(ctx context.Context, o clientOptions, push, pull, pa
 	return nil
 }
 
-// sendLarge pushes a large blob.
-type sendLarge func(c *Client, ctx context.Context, repo string, d digest.Digest, l Large) error
+// largePushFunc pushes a large blob.
+type largePushFunc func(c *Client, ctx context.Context, repo string, d digest.Digest, l Large) error
 
 func (c *Client) putLarge(ctx context.Context, repo string, d digest.Digest, l Large) error {
 	return c.putBlob(ctx, repo, d, l.reader(), l.size)
@@ -54,7 +54,7 @@ func (c *Client) streamLarge(ctx context.Context, repo string, d digest.Digest, 
 }
 
 // largeTurn has each server take l once as row push, and then give it once as row pull.
-func (b *Bench) largeTurn(ctx context.Context, p *Pair, push, pull string, l Large, send sendLarge) error {
+func (b *Bench) largeTurn(ctx context.Context, p *Pair, push, pull string, l Large, send largePushFunc) error {
 	const repo = "bench/large"
 	d, err := l.digest() // before the turn: the client's hashing is nobody's cost
 	if err != nil {

@@ -68,8 +68,8 @@ func (l *Line) serve() {
 	}
 }
 
-// A piece is on its way until a time.
-type piece struct {
+// A delayedChunk is on its way until a time.
+type delayedChunk struct {
 	bytes  []byte
 	arrive time.Time
 }
@@ -91,7 +91,7 @@ func (l *Line) carry(to io.Writer, from io.Reader, answers bool) {
 		}
 		return
 	}
-	way := make(chan piece, window)
+	way := make(chan delayedChunk, window)
 	go func() {
 		defer close(way)
 		for {
@@ -101,7 +101,7 @@ func (l *Line) carry(to io.Writer, from io.Reader, answers bool) {
 				if answers {
 					l.came.Add(int64(n))
 				}
-				way <- piece{b[:n], l.pass(n, answers).Add(l.delay / 2)}
+				way <- delayedChunk{b[:n], l.pass(n, answers).Add(l.delay / 2)}
 			}
 			if err != nil {
 				return

@@ -158,7 +158,7 @@ func (b *Bench) turn(ctx context.Context, p *Pair, s *Server, w Work) (Sample, e
 	if err := resetPeak(s.pid); err != nil {
 		return Sample{}, fmt.Errorf("reset peak memory: %w", err)
 	}
-	before, err := readUse(s.pid)
+	before, err := readUsage(s.pid)
 	if err != nil {
 		return Sample{}, err
 	}
@@ -173,7 +173,7 @@ func (b *Bench) turn(ctx context.Context, p *Pair, s *Server, w Work) (Sample, e
 			return Sample{}, err
 		}
 	}
-	after, err := readUse(s.pid)
+	after, err := readUsage(s.pid)
 	if err != nil {
 		return Sample{}, err
 	}
@@ -215,13 +215,13 @@ func (b *Bench) drive(ctx context.Context, p *Pair, s *Server, w Work) ([]time.D
 	return slices.Concat(latencies...), err
 }
 
-// use is what a process has used so far; peak since the last reset.
-type use struct {
+// resourceUsage is what a process has used so far; peak since the last reset.
+type resourceUsage struct {
 	cpu           time.Duration
 	peak, written int64
 }
 
-func readUse(pid int) (u use, err error) {
+func readUsage(pid int) (u resourceUsage, err error) {
 	if u.peak, err = peak(pid); err != nil {
 		return u, err
 	}

@@ -37,8 +37,8 @@ http {
 }
 `
 
-// nginx is a web server that has the image as files.
-func (b *crowdBench) nginx(ctx context.Context, dir string) (*site, error) {
+// startNginx starts a web server that has the image as files.
+func (b *crowdBench) startNginx(ctx context.Context, dir string) (*site, error) {
 	kind := Kind{
 		Name: "nginx", Program: "/usr/sbin/nginx", ready: []string{"/v2/"},
 		password: func(string) (string, error) { return "", nil },

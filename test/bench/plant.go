@@ -107,7 +107,7 @@ func (s *Server) plant(ctx context.Context, fill func(context.Context, *meta.Sto
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	commands := make(planter, plantersMax)
+	commands := make(batchProposer, plantersMax)
 	checkpoints, stop := context.WithCancel(ctx)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return db.Run(checkpoints) })
@@ -136,19 +136,19 @@ func (s *Server) plant(ctx context.Context, fill func(context.Context, *meta.Sto
 	return db.Checkpoint(index, position)
 }
 
-// A planter has commands that wait for the next transaction.
-type planter chan planted
+// A batchProposer has commands that wait for the next transaction.
+type batchProposer chan proposal
 
-type planted struct {
+type proposal struct {
 	command []byte
 	result  chan []byte
 }
 
-var _ meta.Proposer = planter(nil)
+var _ meta.Proposer = batchProposer(nil)
 
 // Propose implements meta.Proposer.
-func (p planter) Propose(ctx context.Context, command []byte) ([]byte, error) {
-	c := planted{command, make(chan []byte, 1)}
+func (p batchProposer) Propose(ctx context.Context, command []byte) ([]byte, error) {
+	c := proposal{command, make(chan []byte, 1)}
 	p <- c // has room for all that wait
 	select {
 	case result := <-c.result:
@@ -159,10 +159,10 @@ func (p planter) Propose(ctx context.Context, command []byte) ([]byte, error) {
 }
 
 // apply applies commands until there are no more.
-func (p planter) apply(db *meta.DB) error {
+func (p batchProposer) apply(db *meta.DB) error {
 	index, _ := db.Position()
 	for first := range p {
-		waiting := []planted{first}
+		waiting := []proposal{first}
 		for len(p) > 0 {
 			waiting = append(waiting, <-p)
 		}

@@ -28,21 +28,21 @@ const (
 	perPush Unit = "sync/op"  // calls that wait for the disk
 )
 
-// A group is rows that share servers and content.
-type group struct {
+// A rowGroup is rows that share servers and content.
+type rowGroup struct {
 	name string
 	rows []string
 	run  func(*Bench, context.Context) error
 }
 
-func groups() []group {
+func groups() []rowGroup {
 	names := func(rows []Row) (all []string) {
 		for _, r := range rows {
 			all = append(all, r.Name)
 		}
 		return all
 	}
-	return []group{
+	return []rowGroup{
 		{"small requests", []string{
 			"ping", "manifest-tag", "manifest-digest", "manifest-head", "blob-head", "blob-4k",
 			"blob-head-latency", "blob-4k-latency", "manifest-latency",

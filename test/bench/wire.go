@@ -33,12 +33,12 @@ type wireConn struct {
 const wireTimeout = time.Minute
 
 // ask sends a request without body and reads the response to its end into dst.
-func (w *Wire) ask(method, path string, dst io.Writer) (a answer, err error) {
+func (w *Wire) ask(method, path string, dst io.Writer) (a response, err error) {
 	c, err := w.take()
 	if err != nil {
 		return a, fmt.Errorf("%s %s: %w", method, path, err)
 	}
-	if a, err = c.ask(method, path, w.header, dst); err != nil {
+	if a, err = c.roundTrip(method, path, w.header, dst); err != nil {
 		c.Close() // whatever state it is in
 		return a, fmt.Errorf("%s %s: %w", method, path, err)
 	}
@@ -73,7 +73,7 @@ func (w *Wire) close() {
 	w.idle = nil
 }
 
-func (c *wireConn) ask(method, path, header string, dst io.Writer) (a answer, err error) {
+func (c *wireConn) roundTrip(method, path, header string, dst io.Writer) (a response, err error) {
 	if err := c.SetDeadline(time.Now().Add(wireTimeout)); err != nil {
 		return a, err
 	}

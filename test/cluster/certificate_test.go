@@ -68,7 +68,7 @@ func certifier(t *testing.T) (pemFile string, sign func(name string) cryptotls.C
 func TestACertificateIsTheSamePersonOnEveryNode(t *testing.T) {
 	t.Parallel()
 	people, sign := certifier(t)
-	l := newLocal(t, 3, "--client-ca", people)
+	l := newLocalCluster(t, 3, "--client-ca", people)
 	for _, name := range []string{"ann", "bob"} {
 		command(t, l.nodes[0], "role", "grant", "system:image-pusher", "--user", name, "--on", "team")
 	}
@@ -126,7 +126,7 @@ func TestACertificateIsTheSamePersonOnEveryNode(t *testing.T) {
 // TestLimitsCountTheClientNotTheNode fails logins through another node.
 func TestLimitsCountTheClientNotTheNode(t *testing.T) {
 	t.Parallel()
-	l := newLocal(t, 2)
+	l := newLocalCluster(t, 2)
 	_, head, _ := l.nodes[0].Do(http.MethodPost, "/v2/team/app/blobs/uploads/", nil, nil)
 	at := strings.TrimPrefix(head.Get("Location"), l.nodes[0].URL)
 	guesser := &person{t: t, address: "127.0.0.2", secret: "wrong"}

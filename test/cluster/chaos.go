@@ -18,9 +18,9 @@ import (
 // A target is a node from the view of a client.
 type target struct{ name, url, data string }
 
-// A chaos is a cluster that serves clients while faults are injected. Only the test's own goroutine may call its
+// A chaosRun is a cluster that serves clients while faults are injected. Only the test's own goroutine may call its
 // methods. The fields that workers use are safe for concurrent use.
-type chaos struct {
+type chaosRun struct {
 	*cluster
 	history
 
@@ -29,7 +29,7 @@ type chaos struct {
 	long     bool // the grace is long, so no acknowledged blob is collected
 	password string
 	patience time.Duration // the timeout of client requests
-	books    books
+	writes   writeRecord
 	targets  atomic.Pointer[[]target]
 	epoch    atomic.Int64 // selects the tags that workers currently use
 	asked    atomic.Int64 // the number of requests
@@ -46,10 +46,10 @@ const (
 	roomMore  = 10
 )
 
-// newChaos starts a cluster in which all nodes run the given release, with additional flags.
-func newChaos(t *testing.T, of release, nodes int, seed uint64, flags ...string) *chaos {
+// newChaosRun starts a cluster in which all nodes run the given release, with additional flags.
+func newChaosRun(t *testing.T, of release, nodes int, seed uint64, flags ...string) *chaosRun {
 	t.Helper()
-	x := &chaos{
+	x := &chaosRun{
 		t: t, rand: rand.New(rand.NewPCG(seed, 1)), patience: 10 * time.Second, next: nodes + 1, down: map[*node]bool{},
 		flags: flags,
 	}
@@ -67,7 +67,7 @@ func newChaos(t *testing.T, of release, nodes int, seed uint64, flags ...string)
 	}
 	x.eventually("all nodes vote", x.allVote)
 	x.password = x.nodes[0].Password
-	x.aim()
+	x.publishTargets()
 	t.Cleanup(func() {
 		for _, n := range x.nodes {
 			if !x.down[n] {
@@ -82,15 +82,15 @@ func zone(i int) string { return string(rune('a' + i%3)) }
 
 // args returns the flags for a node. Unless long is set, they make the grace so short that deleted content is
 // collected.
-func (x *chaos) args() []string {
+func (x *chaosRun) args() []string {
 	if x.long {
 		return x.flags
 	}
 	return append([]string{"--grace", "2s"}, x.flags...)
 }
 
-// aim publishes the current nodes to the workers.
-func (x *chaos) aim() {
+// publishTargets publishes the current nodes to the workers.
+func (x *chaosRun) publishTargets() {
 	var all []target
 	for _, n := range x.nodes {
 		all = append(all, target{n.name, n.URL, n.Options.Data})
@@ -98,8 +98,8 @@ func (x *chaos) aim() {
 	x.targets.Store(&all)
 }
 
-// work starts workers. The returned function stops them, and waits until they have ended.
-func (x *chaos) work(workers int, seed uint64) (stop func()) {
+// startWorkers starts workers. The returned function stops them, and waits until they have ended.
+func (x *chaosRun) startWorkers(workers int, seed uint64) (stop func()) {
 	quit := make(chan struct{})
 	var group sync.WaitGroup
 	for i := range workers {
@@ -112,39 +112,39 @@ func (x *chaos) work(workers int, seed uint64) (stop func()) {
 	}
 }
 
-func (x *chaos) worker(number int, seed uint64) *worker {
+func (x *chaosRun) worker(number int, seed uint64) *worker {
 	r := rand.New(rand.NewPCG(seed, uint64(100+number)))
-	return &worker{chaos: x, number: number, rand: r, client: x.nodes[0].Client()}
+	return &worker{chaosRun: x, number: number, rand: r, client: x.nodes[0].Client()}
 }
 
-// end kills a node. It complains if the process has already exited by itself.
-func (x *chaos) end(n *node) {
+// killNode kills a node. It complains if the process has already exited by itself.
+func (x *chaosRun) killNode(n *node) {
 	if x.down[n] {
 		return
 	}
-	x.alive(n)
+	x.checkRunning(n)
 	n.Kill()
 	x.down[n] = true
 	x.read(n)
 }
 
-// alive complains if the process of a node has exited by itself.
-func (x *chaos) alive(n *node) {
+// checkRunning complains if the process of a node has exited by itself.
+func (x *chaosRun) checkRunning(n *node) {
 	select {
 	case <-n.Done():
-		x.books.complain("%s ended by itself", n.name)
+		x.writes.addViolation("%s ended by itself", n.name)
 	default:
 	}
 }
 
-// revive restarts a node if it has exited by itself. It is for faults after which a node may exit.
-func (x *chaos) revive(n *node) {
+// restartIfExited restarts a node if it has exited by itself. It is for faults after which a node may exit.
+func (x *chaosRun) restartIfExited(n *node) {
 	select {
 	case <-n.Done():
 		x.t.Logf("%s ended by itself", n.name)
 		x.down[n] = true
 		x.read(n)
-		x.begin(n)
+		x.startNodes(n)
 	default:
 	}
 }
@@ -153,10 +153,10 @@ func (x *chaos) revive(n *node) {
 var bad = regexp.MustCompile(`(?m)^(panic|fatal error|WARNING: DATA RACE)|level=ERROR.*panic`)
 
 // read checks and saves the log of a process that has ended.
-func (x *chaos) read(n *node) {
+func (x *chaosRun) read(n *node) {
 	log := n.Log()
 	if at := bad.FindStringIndex(log); at != nil {
-		x.books.complain("%s logs: %.2000s", n.name, log[at[0]:])
+		x.writes.addViolation("%s logs: %.2000s", n.name, log[at[0]:])
 	}
 	f, err := os.OpenFile(filepath.Join(x.logs, n.name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -168,8 +168,8 @@ func (x *chaos) read(n *node) {
 	}
 }
 
-// begin starts the nodes that are down. It starts them in parallel, because one node may wait for the others.
-func (x *chaos) begin(nodes ...*node) {
+// startNodes starts the nodes that are down. It starts them in parallel, because one node may wait for the others.
+func (x *chaosRun) startNodes(nodes ...*node) {
 	x.t.Helper()
 	errs := make([]error, len(nodes))
 	var group sync.WaitGroup
@@ -187,11 +187,11 @@ func (x *chaos) begin(nodes ...*node) {
 	}
 }
 
-// one returns a random node.
-func (x *chaos) one() *node { return x.nodes[x.rand.IntN(len(x.nodes))] }
+// randomNode returns a random node.
+func (x *chaosRun) randomNode() *node { return x.nodes[x.rand.IntN(len(x.nodes))] }
 
-// lead returns the leader, according to the first node that knows one. If no node does, it returns a random node.
-func (x *chaos) lead() *node {
+// findLeader returns the leader, according to the first node that knows one. If no node does, it returns a random node.
+func (x *chaosRun) findLeader() *node {
 	for _, at := range x.nodes {
 		out, err := at.attempt("cluster", "members", "-o", "json")
 		var all []member
@@ -206,17 +206,17 @@ func (x *chaos) lead() *node {
 			}
 		}
 	}
-	return x.one()
+	return x.randomNode()
 }
 
 // signal sends a signal to a node's process.
-func (x *chaos) signal(n *node, s syscall.Signal) {
+func (x *chaosRun) signal(n *node, s syscall.Signal) {
 	if err := syscall.Kill(n.PID(), s); err != nil {
 		x.t.Fatalf("signal %s: %v", n.name, err)
 	}
 }
 
 // wait sleeps for a random time between least and most milliseconds.
-func (x *chaos) wait(least, most int) {
+func (x *chaosRun) wait(least, most int) {
 	<-time.After(time.Duration(least+x.rand.IntN(most-least)) * time.Millisecond)
 }

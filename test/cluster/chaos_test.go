@@ -22,15 +22,15 @@ func TestChaos(t *testing.T) {
 	length := setting(t, "CHAOS", time.ParseDuration, 45*time.Second)
 	nodes := setting(t, "NODES", strconv.Atoi, 3)
 	t.Logf("to repeat: make chaos CHAOS=%s NODES=%d SEED=%d", length, nodes, seed)
-	x := newChaos(t, present(t), nodes, seed)
+	x := newChaosRun(t, present(t), nodes, seed)
 	t.Logf("what nothing refers to is kept: %t", x.long)
-	stop := x.work(6, seed)
-	x.torment(time.Now().Add(length))
+	stop := x.startWorkers(6, seed)
+	x.injectFaults(time.Now().Add(length))
 	stop()
-	pause, since := x.books.pause()
+	pause, since := x.writes.longestPause()
 	t.Logf("%d requests, %d images acknowledged; none for at most %s, from %s on",
-		x.asked.Load(), x.books.images, pause.Round(time.Millisecond), since.UTC().Format("15:04:05.000"))
-	x.verdict(x.worker(99, seed))
+		x.asked.Load(), x.writes.images, pause.Round(time.Millisecond), since.UTC().Format("15:04:05.000"))
+	x.checkFinalState(x.worker(99, seed))
 }
 
 // setting reads a setting from the environment.

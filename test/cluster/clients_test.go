@@ -16,7 +16,7 @@ import (
 // A balanced is three nodes behind a balancer, with one login and an image of several layers.
 type balanced struct {
 	*shell
-	*local
+	*localCluster
 	door   *balancer
 	image  string // an OCI layout
 	digest digest.Digest
@@ -25,7 +25,7 @@ type balanced struct {
 // newBalanced starts the nodes and the balancer. The clients know only the balancer's address.
 func newBalanced(t *testing.T) *balanced {
 	t.Helper()
-	b := &balanced{local: newLocal(t, 3)}
+	b := &balanced{localCluster: newLocalCluster(t, 3)}
 	b.shell = newShell(t, b.nodes[0].CA)
 	b.image = b.path("image")
 	var nodes []string

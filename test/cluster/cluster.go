@@ -209,8 +209,8 @@ func (c *cluster) leader(at *node) *node {
 
 // cut drops all packets between a and b.
 func (c *cluster) cut(a, b *node) {
-	a.deaf(b.host)
-	b.deaf(a.host)
+	a.dropFrom(b.host)
+	b.dropFrom(a.host)
 }
 
 // isolate cuts a node off from all other nodes, but not from clients.

@@ -53,17 +53,17 @@ func (d *disk) run(name string, args ...string) {
 
 // fill takes all free space with one file. free deletes that file.
 func (d *disk) fill() {
-	_ = exec.Command("fallocate", "-l", diskSize, d.hog()).Run() // fails when the disk is full, but keeps the space
+	_ = exec.Command("fallocate", "-l", diskSize, d.fillerPath()).Run() // fails when the disk is full, but keeps the space
 }
 
 func (d *disk) free() {
-	if err := os.Remove(d.hog()); err != nil {
+	if err := os.Remove(d.fillerPath()); err != nil {
 		d.t.Fatal(err)
 	}
 }
 
-func (d *disk) hog() string { return filepath.Join(d.dir, "hog") }
+func (d *disk) fillerPath() string { return filepath.Join(d.dir, "hog") }
 
-// hang blocks all writes until answer is called. Reads still work.
+// hang blocks all writes until resume is called. Reads still work.
 func (d *disk) hang()   { d.run("fsfreeze", "-f", d.dir) }
-func (d *disk) answer() { d.run("fsfreeze", "-u", d.dir) }
+func (d *disk) resume() { d.run("fsfreeze", "-u", d.dir) }

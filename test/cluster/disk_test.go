@@ -38,7 +38,7 @@ func TestADiskFillsAndHangs(t *testing.T) {
 		t.Errorf("it did not hang: %v", err)
 	case <-time.After(200 * time.Millisecond):
 	}
-	d.answer()
+	d.resume()
 	if err := <-wrote; err != nil {
 		t.Errorf("when it answers: %v", err)
 	}

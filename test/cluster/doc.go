@@ -8,9 +8,9 @@
 //	chaos.go    a cluster that serves clients while faults are injected
 //	worker.go   the clients' requests, and the checks of the answers (upload.go: pushing blobs)
 //	nemesis.go  the faults; machine.go: faults of one machine's network, disk and clock
-//	books.go    the record of acknowledged writes
+//	writes.go   the record of acknowledged writes
 //	history.go  the clients' operations on tags, which must be linearizable
-//	verdict.go  the checks at the end of a run
+//	verify.go   the checks at the end of a run
 //
 // Most tests run in parallel, because they mostly wait. Each test has its own namespaces, so its addresses do not
 // collide with those of other tests. Tests that measure how long clients wait do not call t.Parallel, so that they have

@@ -15,8 +15,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// A deed is a read or a write of one tag. A tag is modelled as a register that holds a digest, or nothing.
-type deed struct {
+// A tagOperation is a read or a write of one tag. A tag is modelled as a register that holds a digest, or nothing.
+type tagOperation struct {
 	key   string
 	write bool
 	value string // the value of a write
@@ -26,30 +26,30 @@ type deed struct {
 type history struct {
 	clock atomic.Int64
 
-	mu    sync.Mutex // guards the fields below
-	deeds []porcupine.Operation
-	open  []porcupine.Operation // writes that may or may not have taken effect
-	stale int                   // the number of reads with a warning that they may be stale
+	mu         sync.Mutex // guards the fields below
+	operations []porcupine.Operation
+	open       []porcupine.Operation // writes that may or may not have taken effect
+	stale      int                   // the number of reads with a warning that they may be stale
 }
 
-// A fate is the outcome of a deed.
-type fate int
+// An outcome is the result of an operation.
+type outcome int
 
 const (
-	done    fate = iota
-	refused      // had no effect, and reveals no value
+	done    outcome = iota
+	refused         // had no effect, and reveals no value
 	unknown
 	warned // a read with a warning that it may be stale
 )
 
-// note adds a deed to the history. answer is the value that a read has returned.
-func (h *history) note(client int, d deed, call int64, f fate, answer string) {
+// record adds an operation to the history. answer is the value that a read has returned.
+func (h *history) record(client int, d tagOperation, call int64, f outcome, answer string) {
 	op := porcupine.Operation{ClientId: client, Input: d, Call: call, Output: answer, Return: h.clock.Add(1)}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
 	case f == done:
-		h.deeds = append(h.deeds, op)
+		h.operations = append(h.operations, op)
 	case f == warned:
 		h.stale++
 	case f == unknown && d.write:
@@ -62,16 +62,16 @@ func (h *history) note(client int, d deed, call int64, f fate, answer string) {
 func (h *history) all() []porcupine.Operation {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	seen := map[deed]bool{}
-	for _, op := range h.deeds {
-		if d, _ := op.Input.(deed); !d.write {
+	seen := map[tagOperation]bool{}
+	for _, op := range h.operations {
+		if d, _ := op.Input.(tagOperation); !d.write {
 			value, _ := op.Output.(string)
-			seen[deed{key: d.key, value: value}] = true
+			seen[tagOperation{key: d.key, value: value}] = true
 		}
 	}
-	all := slices.Clone(h.deeds)
+	all := slices.Clone(h.operations)
 	for _, op := range h.open {
-		if d, _ := op.Input.(deed); seen[deed{key: d.key, value: d.value}] {
+		if d, _ := op.Input.(tagOperation); seen[tagOperation{key: d.key, value: d.value}] {
 			all = append(all, op)
 		}
 	}
@@ -83,7 +83,7 @@ func registers() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return "" },
 		Step: func(state, input, output any) (bool, any) {
-			d, _ := input.(deed)
+			d, _ := input.(tagOperation)
 			if d.write {
 				return true, d.value
 			}
@@ -92,7 +92,7 @@ func registers() porcupine.Model {
 		Partition: func(all []porcupine.Operation) (parts [][]porcupine.Operation) {
 			byKey := map[string][]porcupine.Operation{}
 			for _, op := range all {
-				d, _ := op.Input.(deed)
+				d, _ := op.Input.(tagOperation)
 				byKey[d.key] = append(byKey[d.key], op)
 			}
 			for _, ops := range byKey {
@@ -108,9 +108,9 @@ func (h *history) check(t testing.TB) {
 	t.Helper()
 	all := h.all()
 	t.Logf("%d deeds with tags; %d writes of unknown fate, %d of them may have showed; %d reads said they may be stale",
-		len(h.deeds), len(h.open), len(all)-len(h.deeds), h.stale)
+		len(h.operations), len(h.open), len(all)-len(h.operations), h.stale)
 	for _, ops := range registers().Partition(all) {
-		d, _ := ops[0].Input.(deed)
+		d, _ := ops[0].Input.(tagOperation)
 		one := registers()
 		one.Partition = nil
 		if result := porcupine.CheckOperationsTimeout(one, ops, time.Minute); result != porcupine.Ok {
@@ -124,7 +124,7 @@ func narrate(ops []porcupine.Operation) string {
 	slices.SortFunc(ops, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
 	var text strings.Builder
 	for _, op := range ops {
-		d, _ := op.Input.(deed)
+		d, _ := op.Input.(tagOperation)
 		what := fmt.Sprintf("reads %.15q", op.Output)
 		if d.write {
 			what = fmt.Sprintf("writes %.15q", d.value)

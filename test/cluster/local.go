@@ -13,16 +13,17 @@ import (
 	"skerry.dev/skerry/test/skerry"
 )
 
-// A local is a cluster on loopback, where other programs can reach it like any registry. Its network cannot be cut.
-type local struct {
+// A localCluster is a cluster on loopback, where other programs can reach it like any registry. Its network cannot be
+// cut.
+type localCluster struct {
 	t     testing.TB
 	nodes []*skerry.Server
 }
 
-// newLocal starts nodes with additional flags, and waits until all vote.
-func newLocal(t testing.TB, nodes int, args ...string) *local {
+// newLocalCluster starts nodes with additional flags, and waits until all vote.
+func newLocalCluster(t testing.TB, nodes int, args ...string) *localCluster {
 	t.Helper()
-	l := &local{t: t}
+	l := &localCluster{t: t}
 	for i := range nodes {
 		with := append([]string{"--node", fmt.Sprint("n", i+1), "--zone", fmt.Sprint("z", i+1)}, args...)
 		if i > 0 {

@@ -13,51 +13,51 @@ import (
 
 // The faults in this file affect one machine: its network, its disk or its clock.
 
-// delayed delays the packets to one node.
-func (x *chaos) delayed() {
-	stop := x.one().slow(time.Duration(20+x.rand.IntN(300)) * time.Millisecond)
+// delayPackets delays the packets to one node.
+func (x *chaosRun) delayPackets() {
+	stop := x.randomNode().slow(time.Duration(20+x.rand.IntN(300)) * time.Millisecond)
 	x.wait(2000, 8000)
 	stop()
 }
 
-// lossy drops some of the packets to one node.
-func (x *chaos) lossy() {
-	x.one().lossy(5 + x.rand.IntN(30))
+// dropPackets drops some of the packets to one node.
+func (x *chaosRun) dropPackets() {
+	x.randomNode().lossy(5 + x.rand.IntN(30))
 	x.wait(2000, 8000)
 	x.heal()
 }
 
-// filled fills the disk of a node, and then frees the space. The node may exit, and is then restarted as a supervisor
+// fillDisk fills the disk of a node, and then frees the space. The node may exit, and is then restarted as a supervisor
 // would do.
-func (x *chaos) filled() {
-	n := x.one()
+func (x *chaosRun) fillDisk() {
+	n := x.randomNode()
 	n.disk.fill()
 	x.wait(2000, 8000)
 	n.disk.free()
 	x.wait(1500, 2500) // if the node exits, it does so within this time
-	x.revive(n)
+	x.restartIfExited(n)
 }
 
-// stalled makes the disk of a node hang repeatedly.
-func (x *chaos) stalled() {
-	n := x.one()
+// stallDisk makes the disk of a node hang repeatedly.
+func (x *chaosRun) stallDisk() {
+	n := x.randomNode()
 	for range 3 + x.rand.IntN(5) {
 		n.disk.hang()
 		x.wait(100, 1500)
-		n.disk.answer()
+		n.disk.resume()
 		x.wait(10, 200)
 	}
 }
 
-// rotten flips a bit in one copy of a replicated blob, and scrubs the node until the copy is repaired.
-func (x *chaos) rotten() {
-	a := x.books.any(x.rand, func(*artifact) bool { return true })
-	n := x.one()
+// corruptBlob flips a bit in one copy of a replicated blob, and scrubs the node until the copy is repaired.
+func (x *chaosRun) corruptBlob() {
+	a := x.writes.randomArtifact(x.rand, func(*artifact) bool { return true })
+	n := x.randomNode()
 	if a == nil {
 		return
 	}
 	b := a.blobs[x.rand.IntN(len(a.blobs))]
-	x.books.spoil(b.digest)
+	x.writes.markCorrupt(b.digest)
 	if err := flip(n.blobFile(b.digest), int64(x.rand.IntN(b.size))); errors.Is(err, os.ErrNotExist) {
 		return // this node has no copy, or the blob was collected
 	} else if err != nil {
@@ -89,8 +89,8 @@ func flip(path string, at int64) error {
 }
 
 // clockSet steps the clock of a node several times, and then corrects it.
-func (x *chaos) clockSet() {
-	n := x.one()
+func (x *chaosRun) clockSet() {
+	n := x.randomNode()
 	for range 1 + x.rand.IntN(3) {
 		unit := []time.Duration{time.Second, 24 * time.Hour}[x.rand.IntN(2)] // up to an hour, or up to ten years
 		n.SetClock(time.Duration(x.rand.IntN(7200)-3600) * unit)
@@ -100,15 +100,15 @@ func (x *chaos) clockSet() {
 }
 
 // clockLost starts a node with a clock that is a month off, and later corrects the clock.
-func (x *chaos) clockLost() {
+func (x *chaosRun) clockLost() {
 	const month = 30 * 24 * time.Hour
-	n := x.one()
-	x.end(n)
+	n := x.randomNode()
+	x.killNode(n)
 	n.Options.Ahead = -month
 	if !x.long && x.rand.IntN(2) == 0 {
 		n.Options.Ahead = month // only with a short grace, because this would end a long one
 	}
-	x.begin(n)
+	x.startNodes(n)
 	x.wait(1000, 5000)
 	n.SetClock(0)
 }

@@ -44,7 +44,7 @@ func TestASiteMovesToAnotherNetwork(t *testing.T) {
 				c.net.ip("-n", n.host.name(), "addr", "add", fmt.Sprintf("fd99::%d/64", n.number), "dev", "eth0", "nodad")
 				args = append(args, "--peers", address(n))
 				for _, gone := range old {
-					n.deaf(gone.host)
+					n.dropFrom(gone.host)
 				}
 				n.Options.Data, n.Password = old[i].Options.Data, old[i].Password
 			}

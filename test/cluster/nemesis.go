@@ -15,72 +15,72 @@ import (
 // the network is whole.
 type fault struct {
 	name string
-	do   func(x *chaos)
+	do   func(x *chaosRun)
 }
 
 func faults() []fault {
 	return []fault{
-		{"kill a node", func(x *chaos) { x.killed(x.one()) }},
-		{"kill the leader", func(x *chaos) { x.killed(x.lead()) }},
-		{"pause a node", func(x *chaos) { x.paused(x.one()) }},
-		{"pause the leader", func(x *chaos) { x.paused(x.lead()) }},
-		{"cut a node off", func(x *chaos) { x.cutOff(x.one()) }},
-		{"cut the leader off", func(x *chaos) { x.cutOff(x.lead()) }},
-		{"have a node hear nobody", (*chaos).deafened},
-		{"have one not hear another", (*chaos).oneWay},
-		{"cut on and off", (*chaos).flapping},
-		{"kill all", (*chaos).outage},
-		{"delay what reaches a node", (*chaos).delayed},
-		{"lose what reaches a node", (*chaos).lossy},
-		{"fill a disk", (*chaos).filled},
-		{"have a disk hang now and then", (*chaos).stalled},
-		{"flip a bit on a disk", (*chaos).rotten},
-		{"set a clock", (*chaos).clockSet},
-		{"start a node in another month", (*chaos).clockLost},
-		{"drain a node, and activate it", (*chaos).drained},
-		{"replace a node", (*chaos).replaced},
-		{"replace a lost disk", (*chaos).lost},
+		{"kill a node", func(x *chaosRun) { x.killAndRestart(x.randomNode()) }},
+		{"kill the leader", func(x *chaosRun) { x.killAndRestart(x.findLeader()) }},
+		{"pause a node", func(x *chaosRun) { x.pauseNode(x.randomNode()) }},
+		{"pause the leader", func(x *chaosRun) { x.pauseNode(x.findLeader()) }},
+		{"cut a node off", func(x *chaosRun) { x.cutOff(x.randomNode()) }},
+		{"cut the leader off", func(x *chaosRun) { x.cutOff(x.findLeader()) }},
+		{"have a node hear nobody", (*chaosRun).dropInbound},
+		{"have one not hear another", (*chaosRun).oneWay},
+		{"cut on and off", (*chaosRun).flapNetwork},
+		{"kill all", (*chaosRun).outage},
+		{"delay what reaches a node", (*chaosRun).delayPackets},
+		{"lose what reaches a node", (*chaosRun).dropPackets},
+		{"fill a disk", (*chaosRun).fillDisk},
+		{"have a disk hang now and then", (*chaosRun).stallDisk},
+		{"flip a bit on a disk", (*chaosRun).corruptBlob},
+		{"set a clock", (*chaosRun).clockSet},
+		{"start a node in another month", (*chaosRun).clockLost},
+		{"drain a node, and activate it", (*chaosRun).drainNode},
+		{"replace a node", (*chaosRun).replaceNode},
+		{"replace a lost disk", (*chaosRun).loseNode},
 	}
 }
 
-func (x *chaos) killed(n *node) {
-	x.end(n)
+func (x *chaosRun) killAndRestart(n *node) {
+	x.killNode(n)
 	x.wait(0, 4000)
-	x.begin(n)
+	x.startNodes(n)
 }
 
-func (x *chaos) paused(n *node) {
+func (x *chaosRun) pauseNode(n *node) {
 	x.signal(n, syscall.SIGSTOP)
 	x.wait(1000, 8000)
 	x.signal(n, syscall.SIGCONT)
 }
 
-func (x *chaos) cutOff(n *node) {
+func (x *chaosRun) cutOff(n *node) {
 	x.isolate(n)
 	x.wait(1000, 8000)
 	x.heal()
 }
 
-func (x *chaos) deafened() {
-	n := x.one()
+func (x *chaosRun) dropInbound() {
+	n := x.randomNode()
 	for _, other := range x.without(n) {
-		n.deaf(other.host)
+		n.dropFrom(other.host)
 	}
 	x.wait(1000, 6000)
 	x.heal()
 }
 
-func (x *chaos) oneWay() {
-	n := x.one()
+func (x *chaosRun) oneWay() {
+	n := x.randomNode()
 	rest := x.without(n)
 	other := rest[x.rand.IntN(len(rest))].host
-	n.deaf(other)
+	n.dropFrom(other)
 	x.wait(1000, 6000)
-	n.hears(other)
+	n.acceptFrom(other)
 }
 
-func (x *chaos) flapping() {
-	n := x.one()
+func (x *chaosRun) flapNetwork() {
+	n := x.randomNode()
 	for range 3 + x.rand.IntN(5) {
 		x.isolate(n)
 		x.wait(100, 1200)
@@ -89,69 +89,69 @@ func (x *chaos) flapping() {
 	}
 }
 
-func (x *chaos) outage() {
+func (x *chaosRun) outage() {
 	for _, n := range x.nodes {
-		x.end(n)
+		x.killNode(n)
 	}
 	x.wait(0, 1000)
-	late := x.one()
-	x.begin(x.without(late)...)
+	late := x.randomNode()
+	x.startNodes(x.without(late)...)
 	x.wait(0, 2000)
-	x.begin(late)
+	x.startNodes(late)
 }
 
-func (x *chaos) drained() {
-	n, by := x.one(), x.one()
-	x.insist(by, "cluster", "drain", n.name)
+func (x *chaosRun) drainNode() {
+	n, by := x.randomNode(), x.randomNode()
+	x.retryCommand(by, "cluster", "drain", n.name)
 	x.wait(1000, 5000)
-	x.insist(by, "cluster", "activate", n.name)
+	x.retryCommand(by, "cluster", "activate", n.name)
 }
 
-// replaced drains and removes a node, and adds a new one.
-func (x *chaos) replaced() {
-	x.whole()
-	n := x.one()
+// replaceNode drains and removes a node, and adds a new one.
+func (x *chaosRun) replaceNode() {
+	x.awaitRedundancy()
+	n := x.randomNode()
 	rest := x.without(n)
-	x.insist(rest[0], "cluster", "drain", n.name)
-	x.insist(rest[0], "cluster", "remove", n.name)
-	x.end(n)
-	x.books.drop() // the node may have the only copy of recent unreferenced blobs
+	x.retryCommand(rest[0], "cluster", "drain", n.name)
+	x.retryCommand(rest[0], "cluster", "remove", n.name)
+	x.killNode(n)
+	x.writes.dropLooseBlobs() // the node may have the only copy of recent unreferenced blobs
 	x.replace(n)
 }
 
-// lost destroys a node and its disk without warning, and adds a new node.
-func (x *chaos) lost() {
-	x.whole()
-	n := x.one()
-	x.end(n)
-	x.books.drop()
+// loseNode destroys a node and its disk without warning, and adds a new node.
+func (x *chaosRun) loseNode() {
+	x.awaitRedundancy()
+	n := x.randomNode()
+	x.killNode(n)
+	x.writes.dropLooseBlobs()
 	x.wait(0, 2000)
-	x.insist(x.without(n)[0], "cluster", "remove", "--force", n.name)
+	x.retryCommand(x.without(n)[0], "cluster", "remove", "--force", n.name)
 	x.replace(n)
 }
 
 // replace adds a new node in place of n, which was killed and removed. It waits until the copies are restored.
-func (x *chaos) replace(n *node) {
+func (x *chaosRun) replace(n *node) {
 	x.t.Helper()
 	n.disk.discard()
 	delete(x.down, n)
 	at := slices.Index(x.nodes, n)
 	x.nodes = slices.Delete(x.nodes, at, at+1)
-	x.aim()
+	x.publishTargets()
 	x.join(x.next, zone(x.next), x.net.host(x.next), x.args()...)
 	x.next++
-	x.aim()
-	x.whole()
+	x.publishTargets()
+	x.awaitRedundancy()
 }
 
-// whole waits until the cluster can survive the permanent loss of another node. A new or recently drained node has no
-// vote for some seconds, and the blobs that it lacks have one copy less.
-func (x *chaos) whole() {
+// awaitRedundancy waits until the cluster can survive the permanent loss of another node. A new or recently drained
+// node has no vote for some seconds, and the blobs that it lacks have one copy less.
+func (x *chaosRun) awaitRedundancy() {
 	x.t.Helper()
 	x.eventually("all nodes vote", x.vote)
-	for before, _ := x.lacking(); before > 0; { // each round must reduce the number of missing copies
+	for before, _ := x.underReplicated(); before > 0; { // each round must reduce the number of missing copies
 		x.eventually("copies are made", func() error {
-			now, one := x.lacking()
+			now, one := x.underReplicated()
 			if now >= before {
 				return fmt.Errorf("%d blobs lack some, as %d did: %s", now, before, one)
 			}
@@ -162,7 +162,7 @@ func (x *chaos) whole() {
 }
 
 // vote is like allVote, but returns an error instead of failing the test if a node does not answer.
-func (x *chaos) vote() error {
+func (x *chaosRun) vote() error {
 	for _, n := range x.nodes {
 		if _, err := n.attempt("cluster", "members"); err != nil {
 			return fmt.Errorf("%s: %w", n.name, err)
@@ -171,8 +171,8 @@ func (x *chaos) vote() error {
 	return x.allVote()
 }
 
-// insist repeats a command until it succeeds, for example after an election.
-func (x *chaos) insist(by *node, args ...string) {
+// retryCommand repeats a command until it succeeds, for example after an election.
+func (x *chaosRun) retryCommand(by *node, args ...string) {
 	x.t.Helper()
 	x.eventually(fmt.Sprint(args), func() error {
 		_, err := by.attempt(args...)
@@ -180,8 +180,8 @@ func (x *chaos) insist(by *node, args ...string) {
 	})
 }
 
-// torment injects faults until the time end. It uses each kind once before it repeats any.
-func (x *chaos) torment(end time.Time) {
+// injectFaults injects faults until the time end. It uses each kind once before it repeats any.
+func (x *chaosRun) injectFaults(end time.Time) {
 	x.t.Helper()
 	all := faults()
 	if only := os.Getenv("FAULT"); only != "" {
@@ -200,7 +200,7 @@ func (x *chaos) torment(end time.Time) {
 		x.t.Logf("%s %s: %s", begun.UTC().Format("15:04:05.000"), f.name, time.Since(begun).Round(time.Millisecond))
 		x.wait(500, 2500)
 		for _, n := range x.nodes {
-			x.alive(n)
+			x.checkRunning(n)
 		}
 		if count%6 == 5 {
 			x.epoch.Add(1)

@@ -96,9 +96,9 @@ func (h *host) program(path string) string {
 	return file
 }
 
-// deaf drops the packets that from sends to h. hears undoes that.
-func (h *host) deaf(from *host)  { h.rule("-A", from) }
-func (h *host) hears(from *host) { h.rule("-D", from) }
+// dropFrom drops the packets that from sends to h. acceptFrom undoes that.
+func (h *host) dropFrom(from *host)   { h.rule("-A", from) }
+func (h *host) acceptFrom(from *host) { h.rule("-D", from) }
 
 func (h *host) rule(do string, from *host) {
 	h.net.t.Helper()

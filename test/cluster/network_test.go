@@ -33,7 +33,7 @@ func TestCutsCut(t *testing.T) {
 	if err := reach(); err != nil {
 		t.Errorf("from the other host: %v", err)
 	}
-	a.deaf(b)
+	a.dropFrom(b)
 	if err := reach(); err == nil {
 		t.Error("cut off, the other host still gets an answer")
 	}

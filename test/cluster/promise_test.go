@@ -21,7 +21,7 @@ import (
 // Then the manifest must be refused, and the client must upload the blob in its next attempt.
 func TestAPromiseThatIsForgottenHarmsNothing(t *testing.T) {
 	t.Parallel()
-	l := newLocal(t, 2, "--grace", "1s")
+	l := newLocalCluster(t, 2, "--grace", "1s")
 	first, told := l.nodes[0], l.nodes[1]
 	do := func(n *skerry.Server, want int, method, path string, body []byte) string {
 		t.Helper()

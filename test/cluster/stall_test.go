@@ -36,7 +36,7 @@ func TestAStalledDiskHoldsUpNoOtherNode(t *testing.T) {
 			stalled = c.without(stalled)[0]
 		}
 		t.Logf("the disk of %s stalls; it leads: %t", stalled.name, leads)
-		answer := sync.OnceFunc(stalled.disk.answer)
+		answer := sync.OnceFunc(stalled.disk.resume)
 		t.Cleanup(answer)
 		stalled.disk.hang()
 		end := time.Now().Add(stallLasts)
@@ -60,7 +60,7 @@ func TestAHungNodeSaysSo(t *testing.T) {
 	c := newClusterOnDisks(t, "a", "b", "c")
 	leader := c.leader(c.nodes[0])
 	hung := c.without(leader)[0]
-	answer := sync.OnceFunc(hung.disk.answer)
+	answer := sync.OnceFunc(hung.disk.resume)
 	t.Cleanup(answer)
 	hung.disk.hang()
 	var img *image

@@ -55,9 +55,9 @@ func (n *node) use(r release) { n.Options.Binary = n.program(r.path) }
 
 // upgrade stops a node, lets the others continue without it, and restarts it with another release, as a package upgrade
 // does. Then it waits until the node has caught up, as the manual advises.
-func (x *chaos) upgrade(n *node, to release) {
+func (x *chaosRun) upgrade(n *node, to release) {
 	x.t.Helper()
-	x.alive(n)
+	x.checkRunning(n)
 	n.Stop()
 	x.read(n)
 	x.wait(1000, 1500)

@@ -23,22 +23,22 @@ func TestUpgradeUnderLoad(t *testing.T) {
 	seed := rand.Uint64N(1e6)
 	t.Logf("from %s to %s, seed %d", from.version, to.version, seed)
 	// The older release waits for the whole drain timeout if clients never pause.
-	x := newChaos(t, from, 3, seed, "--drain-timeout", "5s")
+	x := newChaosRun(t, from, 3, seed, "--drain-timeout", "5s")
 	x.room.Store(100) // few images keep the final check short; this test measures pauses
-	stop := x.work(6, seed)
-	lead := x.lead()
+	stop := x.startWorkers(6, seed)
+	lead := x.findLeader()
 	rest := x.without(lead)
 	for _, n := range append(rest, lead) {
 		x.upgrade(n, to)
 	}
 	x.upgrade(rest[0], from)
 	stop()
-	if pause, _ := x.books.pause(); pause > unwritable {
+	if pause, _ := x.writes.longestPause(); pause > unwritable {
 		t.Errorf("nothing was acknowledged for %s", pause)
 	} else {
 		t.Logf("something was acknowledged at least every %s", pause)
 	}
-	x.verdict(x.worker(99, seed))
+	x.checkFinalState(x.worker(99, seed))
 }
 
 // TestSnapshotsGoBetweenVersions sends a snapshot from the older release to the present one, and the other way round.

@@ -16,23 +16,23 @@ func (w *worker) upload(repo string) *artifact {
 		blobs[1] = w.recent[w.rand.IntN(len(w.recent))]
 	}
 	for _, b := range blobs {
-		if !w.there(repo, b) && !w.pushBlob(repo, b) {
+		if !w.hasBlob(repo, b) && !w.pushBlob(repo, b) {
 			return nil
 		}
-		w.books.take(repo, b)
+		w.writes.addBlob(repo, b)
 	}
 	w.recent = append(w.recent, blobs...)
 	w.recent = w.recent[max(0, len(w.recent)-20):]
 	return newArtifact(repo, blobs)
 }
 
-// there reports whether the repository has a blob, either by HEAD or by a mount from the worker's own repository.
-func (w *worker) there(repo string, b blob) bool {
+// hasBlob reports whether the repository has a blob, either by HEAD or by a mount from the worker's own repository.
+func (w *worker) hasBlob(repo string, b blob) bool {
 	if w.rand.IntN(2) == 0 {
 		r := w.ask(http.MethodHead, blobPath(repo, b.digest), nil, nil)
 		return r.status == http.StatusOK && !r.warned()
 	}
-	path := fmt.Sprintf("/v2/%s/blobs/uploads/?mount=%s&from=%s", repo, b.digest, w.own())
+	path := fmt.Sprintf("/v2/%s/blobs/uploads/?mount=%s&from=%s", repo, b.digest, w.ownRepo())
 	r := w.ask(http.MethodPost, path, nil, nil)
 	if r.status == http.StatusAccepted { // cancel the upload that the registry has started instead
 		w.ask(http.MethodDelete, pathOf(r), nil, nil)

@@ -19,7 +19,7 @@ import (
 
 // A worker is a client that sends each request to a random node.
 type worker struct {
-	*chaos
+	*chaosRun
 	number int
 	rand   *rand.Rand
 	client *http.Client
@@ -40,8 +40,8 @@ func (r reply) warned() bool { return r.head.Get("Warning") != "" }
 // String formats a reply for messages.
 func (r reply) String() string { return fmt.Sprintf("%s answers %d %.300s", r.node, r.status, r.body) }
 
-// fate returns the outcome of a write. Any write that was not clearly refused may have taken effect.
-func (r reply) fate() fate {
+// outcome returns the outcome of a write. Any write that was not clearly refused may have taken effect.
+func (r reply) outcome() outcome {
 	switch {
 	case r.ok():
 		return done
@@ -63,7 +63,7 @@ func (w *worker) askOf(n target, method, path string, head http.Header, body []b
 	r := reply{node: n.name}
 	req, err := http.NewRequestWithContext(ctx, method, n.url+path, bytes.NewReader(body))
 	if err != nil {
-		w.books.complain("%v", err)
+		w.writes.addViolation("%v", err)
 		return r
 	}
 	for k, v := range head {
@@ -91,14 +91,14 @@ func (w *worker) run(stop <-chan struct{}) {
 		case <-time.After(time.Duration(w.rand.IntN(60)) * time.Millisecond):
 		}
 		switch n := w.rand.IntN(100); {
-		case n < 22 && w.books.count() < w.room.Load():
+		case n < 22 && w.writes.count() < w.room.Load():
 			w.pushTagged()
 		case n < 30:
 			w.move()
 		case n < 36:
 			w.untag()
 		case n < 70:
-			w.look()
+			w.readTag()
 		case n < 86:
 			w.pull()
 		case n < 92:
@@ -128,27 +128,27 @@ func (w *worker) pushTagged() {
 // move points a tag to an existing image.
 func (w *worker) move() {
 	repo, tag := w.tag()
-	if a := w.books.any(w.rand, func(a *artifact) bool { return a.repo == repo }); a != nil {
+	if a := w.writes.randomArtifact(w.rand, func(a *artifact) bool { return a.repo == repo }); a != nil {
 		w.write(a, tag)
 	}
 }
 
 // write pushes a manifest under a shared tag, and records the write in the history.
 func (w *worker) write(a *artifact, tag string) {
-	d := deed{key: a.repo + ":" + tag, write: true, value: a.digest.String()}
+	d := tagOperation{key: a.repo + ":" + tag, write: true, value: a.digest.String()}
 	call := w.clock.Add(1)
 	r := w.put(a, tag)
-	w.note(w.number, d, call, r.fate(), "")
+	w.record(w.number, d, call, r.outcome(), "")
 	if r.ok() {
-		w.books.keep(a)
+		w.writes.addManifest(a)
 	}
 }
 
 func (w *worker) put(a *artifact, ref string) reply {
 	r := w.ask(http.MethodPut, "/v2/"+a.repo+"/manifests/"+ref,
 		http.Header{"Content-Type": {ocispec.MediaTypeImageManifest}}, a.manifest)
-	if r.fate() == refused && w.long {
-		w.books.complain("push of %s to %s, whose blobs were acknowledged: %s", a.digest, a.repo, r)
+	if r.outcome() == refused && w.long {
+		w.writes.addViolation("push of %s to %s, whose blobs were acknowledged: %s", a.digest, a.repo, r)
 	}
 	return r
 }
@@ -156,25 +156,25 @@ func (w *worker) put(a *artifact, ref string) reply {
 // untag deletes a tag. A 404 counts as a read that found no value.
 func (w *worker) untag() {
 	repo, tag := w.tag()
-	d := deed{key: repo + ":" + tag, write: true}
+	d := tagOperation{key: repo + ":" + tag, write: true}
 	call := w.clock.Add(1)
 	r := w.ask(http.MethodDelete, "/v2/"+repo+"/manifests/"+tag, nil, nil)
-	f := r.fate()
+	f := r.outcome()
 	if r.status == http.StatusNotFound {
 		d.write, f = false, done
 	}
-	w.note(w.number, d, call, f, "")
+	w.record(w.number, d, call, f, "")
 }
 
-// look reads a tag.
-func (w *worker) look() {
+// readTag reads a tag.
+func (w *worker) readTag() {
 	repo, tag := w.tag()
 	all := *w.targets.Load()
-	w.lookAt(all[w.rand.IntN(len(all))], repo, tag)
+	w.readTagAt(all[w.rand.IntN(len(all))], repo, tag)
 }
 
-// lookAt reads a tag from one node. It reports whether the answer was definite and had no warning.
-func (w *worker) lookAt(n target, repo, tag string) bool {
+// readTagAt reads a tag from one node. It reports whether the answer was definite and had no warning.
+func (w *worker) readTagAt(n target, repo, tag string) bool {
 	call := w.clock.Add(1)
 	r := w.askOf(n, http.MethodGet, "/v2/"+repo+"/manifests/"+tag, nil, nil)
 	f, value := refused, ""
@@ -186,51 +186,51 @@ func (w *worker) lookAt(n target, repo, tag string) bool {
 	case r.status == http.StatusNotFound:
 		f = done
 	}
-	w.note(w.number, deed{key: repo + ":" + tag}, call, f, value)
+	w.record(w.number, tagOperation{key: repo + ":" + tag}, call, f, value)
 	return f == done
 }
 
 // pull reads an acknowledged image. The image may be unavailable, but it must not be missing or wrong.
 func (w *worker) pull() {
-	a := w.books.any(w.rand, func(*artifact) bool { return true })
+	a := w.writes.randomArtifact(w.rand, func(*artifact) bool { return true })
 	if a == nil {
 		return
 	}
-	w.judge(a, "manifest "+a.digest.String(), a.manifest, w.ask(http.MethodGet, manifestPath(a), nil, nil))
+	w.checkRead(a, "manifest "+a.digest.String(), a.manifest, w.ask(http.MethodGet, manifestPath(a), nil, nil))
 	for _, b := range a.blobs {
-		w.judge(a, "blob "+b.digest.String(), b.bytes(), w.ask(http.MethodGet, blobPath(a.repo, b.digest), nil, nil))
+		w.checkRead(a, "blob "+b.digest.String(), b.bytes(), w.ask(http.MethodGet, blobPath(a.repo, b.digest), nil, nil))
 	}
 }
 
-func (w *worker) judge(a *artifact, what string, want []byte, r reply) {
+func (w *worker) checkRead(a *artifact, what string, want []byte, r reply) {
 	switch {
-	case r.status == http.StatusOK && !bytes.Equal(r.body, want) && !w.books.spoiled(digest.FromBytes(want)):
-		w.books.complain("%s of %s has other bytes: %d from %s", what, a.repo, len(r.body), r.node)
-	case r.fate() == refused && !r.warned() && w.books.has(a):
-		w.books.complain("%s of %s was acknowledged: %s", what, a.repo, r)
+	case r.status == http.StatusOK && !bytes.Equal(r.body, want) && !w.writes.mayBeCorrupt(digest.FromBytes(want)):
+		w.writes.addViolation("%s of %s has other bytes: %d from %s", what, a.repo, len(r.body), r.node)
+	case r.outcome() == refused && !r.warned() && w.writes.has(a):
+		w.writes.addViolation("%s of %s was acknowledged: %s", what, a.repo, r)
 	}
 }
 
 // churn pushes an image into the worker's own repository, for remove to delete.
 func (w *worker) churn() {
-	if a := w.upload(w.own()); a != nil {
+	if a := w.upload(w.ownRepo()); a != nil {
 		if r := w.put(a, "c"+a.digest.Encoded()[:8]); r.ok() {
-			w.books.keep(a)
+			w.writes.addManifest(a)
 		}
 	}
 }
 
-func (w *worker) own() string { return fmt.Sprint("own/w", w.number) }
+func (w *worker) ownRepo() string { return fmt.Sprint("own/w", w.number) }
 
 // remove deletes an image from the worker's own repository by digest, with its tag.
 func (w *worker) remove() {
-	a := w.books.any(w.rand, func(a *artifact) bool { return a.repo == w.own() })
+	a := w.writes.randomArtifact(w.rand, func(a *artifact) bool { return a.repo == w.ownRepo() })
 	if a == nil {
 		return
 	}
-	w.books.forget(a)
+	w.writes.forget(a)
 	if r := w.ask(http.MethodDelete, manifestPath(a), nil, nil); r.ok() {
-		w.books.deleted(a)
+		w.writes.deleted(a)
 	}
 }
 

@@ -50,7 +50,7 @@ func New(t testing.TB, near net.Listener, far http.RoundTripper, upstreamURL str
 	}
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/blobs/") {
-			w = &counted{w, &l.blobs}
+			w = &countingWriter{w, &l.blobs}
 		}
 		if f := l.fault.Load(); f != nil {
 			(*f)(w, r, upstream)
@@ -95,15 +95,15 @@ func (l *Line) Is(f Fault) {
 	l.fault.Store(&f)
 }
 
-// counted counts what is written.
-type counted struct {
+// countingWriter counts what is written.
+type countingWriter struct {
 	http.ResponseWriter
 	n *atomic.Int64
 }
 
-func (c *counted) Unwrap() http.ResponseWriter { return c.ResponseWriter }
+func (c *countingWriter) Unwrap() http.ResponseWriter { return c.ResponseWriter }
 
-func (c *counted) Write(p []byte) (int, error) {
+func (c *countingWriter) Write(p []byte) (int, error) {
 	n, err := c.ResponseWriter.Write(p)
 	c.n.Add(int64(n))
 	return n, err
@@ -116,23 +116,23 @@ var ErrCut = errors.New("line: cut")
 // connection after what is returned.
 func Through(change func(r *http.Request, at int, p []byte) ([]byte, error)) Fault {
 	return func(w http.ResponseWriter, r *http.Request, upstream http.Handler) {
-		upstream.ServeHTTP(&changed{w, r, 0, change}, r)
+		upstream.ServeHTTP(&modifyingWriter{w, r, 0, change}, r)
 	}
 }
 
-type changed struct {
+type modifyingWriter struct {
 	http.ResponseWriter
 	r      *http.Request
 	at     int
 	change func(r *http.Request, at int, p []byte) ([]byte, error)
 }
 
-func (c *changed) Unwrap() http.ResponseWriter { return c.ResponseWriter }
+func (w *modifyingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func (c *changed) Write(p []byte) (int, error) {
-	left, cut := c.change(c.r, c.at, p)
-	c.at += len(p)
-	n, err := c.ResponseWriter.Write(left)
+func (w *modifyingWriter) Write(p []byte) (int, error) {
+	left, cut := w.change(w.r, w.at, p)
+	w.at += len(p)
+	n, err := w.ResponseWriter.Write(left)
 	return n, errors.Join(err, cut)
 }
 

@@ -38,7 +38,7 @@ type process struct {
 	addr chan string   // receives the address once, when the process serves
 	done chan struct{} // closed when it has ended and err is set
 	err  error         // the result of cmd.Wait
-	log  tail
+	log  logTail
 
 	alarm atomic.Pointer[string] // the first report of corruption
 	stuck chan struct{}          // has a value after a repair has failed
@@ -149,13 +149,13 @@ func (p *process) kill() {
 	<-p.done
 }
 
-// A tail keeps the end of a growing text. It is safe for concurrent use.
-type tail struct {
+// A logTail keeps the end of a growing text. It is safe for concurrent use.
+type logTail struct {
 	mu   sync.Mutex // guards text; held for one copy
 	text []byte
 }
 
-func (t *tail) add(s string) {
+func (t *logTail) add(s string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.text = append(t.text, s...)
@@ -165,7 +165,7 @@ func (t *tail) add(s string) {
 }
 
 // String returns the text that is kept.
-func (t *tail) String() string {
+func (t *logTail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return string(t.text)

@@ -16,32 +16,32 @@ type event struct {
 	Output  string
 }
 
-// A count is what the events of one stage said so far. The zero value is ready
+// A stageResult is what the events of one stage said so far. The zero value is ready
 // to use; it is owned by one goroutine.
-type count struct {
+type stageResult struct {
 	passed, failed int
 	seen           bool // any event at all
-	packages       map[string]*pkg
+	packages       map[string]*packageResult
 	failures       []string // one line for each test or process that failed
 }
 
-// A pkg is one test process, from its first event until it is reported.
-type pkg struct {
+// A packageResult is one test process, from its first event until it is reported.
+type packageResult struct {
 	name           string
 	passed, failed int
 	seconds        float64
 	running        map[string]*strings.Builder // output by test; "" is the package's own
-	trouble        string                      // output of what failed
+	problem        string                      // output of what failed
 	failures       []string
 }
 
 // add takes e in and returns the package that e ends, or nil.
-func (c *count) add(e event) *pkg {
-	c.seen = true
+func (r *stageResult) add(e event) *packageResult {
+	r.seen = true
 	if e.Package == "" {
 		return nil // build output: the package's own fail event follows
 	}
-	p := c.pkg(e.Package)
+	p := r.pkg(e.Package)
 	switch e.Action {
 	case "run":
 		p.output(e.Test)
@@ -54,8 +54,8 @@ func (c *count) add(e event) *pkg {
 		}
 		p.seconds = e.Elapsed
 		p.close(e.Action == "fail")
-		c.sum(p)
-		delete(c.packages, e.Package)
+		r.sum(p)
+		delete(r.packages, e.Package)
 		return p
 	}
 	return nil
@@ -63,57 +63,57 @@ func (c *count) add(e event) *pkg {
 
 // close ends the stage, whose command succeeded or not, and returns the
 // packages that never ended: their process, or go test itself, was killed.
-func (c *count) close(ok bool) []*pkg {
-	var cut []*pkg
-	for _, name := range slices.Sorted(maps.Keys(c.packages)) {
-		p := c.packages[name]
+func (r *stageResult) close(ok bool) []*packageResult {
+	var cut []*packageResult
+	for _, name := range slices.Sorted(maps.Keys(r.packages)) {
+		p := r.packages[name]
 		p.close(true)
-		c.sum(p)
+		r.sum(p)
 		cut = append(cut, p)
 	}
-	c.packages = nil
+	r.packages = nil
 	switch {
-	case !ok && c.failed == 0:
-		c.failed++
-	case c.seen && c.passed+c.failed == 0:
-		c.failed++ // a test stage without a test
-	case !c.seen && ok:
-		c.passed++
+	case !ok && r.failed == 0:
+		r.failed++
+	case r.seen && r.passed+r.failed == 0:
+		r.failed++ // a test stage without a test
+	case !r.seen && ok:
+		r.passed++
 	}
 	return cut
 }
 
-func (c *count) sum(p *pkg) {
-	c.passed += p.passed
-	c.failed += p.failed
-	c.failures = append(c.failures, p.failures...)
+func (r *stageResult) sum(p *packageResult) {
+	r.passed += p.passed
+	r.failed += p.failed
+	r.failures = append(r.failures, p.failures...)
 }
 
-func (c *count) pkg(name string) *pkg {
-	if c.packages == nil {
-		c.packages = map[string]*pkg{}
+func (r *stageResult) pkg(name string) *packageResult {
+	if r.packages == nil {
+		r.packages = map[string]*packageResult{}
 	}
-	p := c.packages[name]
+	p := r.packages[name]
 	if p == nil {
-		p = &pkg{name: name, running: map[string]*strings.Builder{}}
-		c.packages[name] = p
+		p = &packageResult{name: name, running: map[string]*strings.Builder{}}
+		r.packages[name] = p
 	}
 	return p
 }
 
-func (p *pkg) output(test string) *strings.Builder {
+func (p *packageResult) output(test string) *strings.Builder {
 	if p.running[test] == nil {
 		p.running[test] = &strings.Builder{}
 	}
 	return p.running[test]
 }
 
-func (p *pkg) end(test string, passed bool) {
+func (p *packageResult) end(test string, passed bool) {
 	if passed {
 		p.passed++
 	} else {
 		p.failed++
-		p.trouble += p.output(test).String()
+		p.problem += p.output(test).String()
 		p.failures = append(p.failures, test+" in "+p.name+gist(p.output(test).String()))
 	}
 	delete(p.running, test)
@@ -121,7 +121,7 @@ func (p *pkg) end(test string, passed bool) {
 
 // close ends the tests that are still running, as failures, and counts a
 // failure of the process that no test accounts for.
-func (p *pkg) close(failed bool) {
+func (p *packageResult) close(failed bool) {
 	own := p.output("").String()
 	delete(p.running, "")
 	for _, test := range slices.Sorted(maps.Keys(p.running)) {
@@ -132,7 +132,7 @@ func (p *pkg) close(failed bool) {
 		p.failures = append(p.failures, p.name+gist(own))
 	}
 	if p.failed > 0 {
-		p.trouble += own
+		p.problem += own
 	}
 }
 

@@ -17,7 +17,7 @@ func main() {
 	atOnce := flag.Int("at-once", 2, "run at most `N` stages at the same time")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	out := &lines{to: os.Stdout}
+	out := &progressPrinter{to: os.Stdout}
 	var progress sync.WaitGroup
 	progress.Go(func() { out.showProgress(ctx) }) // ended by stop
 	passed, failed := run(ctx, out, flag.Args(), *atOnce)
@@ -38,13 +38,13 @@ func main() {
 
 // run runs the groups of stages one after another, with at most atOnce stages at the same time, and returns their sum.
 // At the end it names all failures again, because the output of the stages is too long to search.
-func run(ctx context.Context, out *lines, groups []string, atOnce int) (passed, failed int) {
+func run(ctx context.Context, out *progressPrinter, groups []string, atOnce int) (passed, failed int) {
 	running := make(chan struct{}, max(1, atOnce)) // full: the next stage waits
 	var failures []string
 	for _, group := range groups {
 		var wg sync.WaitGroup
 		stages := strings.Split(group, "+")
-		counts := make([]count, len(stages))
+		counts := make([]stageResult, len(stages))
 		for i, name := range stages {
 			running <- struct{}{}
 			wg.Go(func() { // joined below

@@ -14,8 +14,8 @@ import (
 // silenceMax is the longest time without output.
 const silenceMax = 20 * time.Second
 
-// lines writes whole texts to one writer, for several stages at once.
-type lines struct {
+// progressPrinter writes whole texts to one writer, for several stages at once.
+type progressPrinter struct {
 	ended atomic.Int64 // tests of all stages
 
 	mu      sync.Mutex // held for one write
@@ -23,25 +23,25 @@ type lines struct {
 	written time.Time // of the last write
 }
 
-func (l *lines) printf(format string, args ...any) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	fmt.Fprintf(l.to, format, args...)
-	l.written = time.Now()
+func (p *progressPrinter) printf(format string, args ...any) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	fmt.Fprintf(p.to, format, args...)
+	p.written = time.Now()
 }
 
-func (l *lines) silence() time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return time.Since(l.written)
+func (p *progressPrinter) silence() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.written)
 }
 
 // showProgress writes a line whenever nothing was written for silenceMax, until ctx ends.
-func (l *lines) showProgress(ctx context.Context) {
+func (p *progressPrinter) showProgress(ctx context.Context) {
 	began := time.Now()
-	for pause := silenceMax; wait.For(ctx, pause); pause = silenceMax - l.silence() {
-		if l.silence() >= silenceMax {
-			l.printf("... compiling and testing for %.0fs: %d tests done\n", time.Since(began).Seconds(), l.ended.Load())
+	for pause := silenceMax; wait.For(ctx, pause); pause = silenceMax - p.silence() {
+		if p.silence() >= silenceMax {
+			p.printf("... compiling and testing for %.0fs: %d tests done\n", time.Since(began).Seconds(), p.ended.Load())
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 const grace = 10 * time.Second
 
 // stage runs one make target to its end and counts its tests.
-func stage(ctx context.Context, out *lines, name string) count {
+func stage(ctx context.Context, out *progressPrinter, name string) stageResult {
 	start := time.Now()
 	out.printf("=== %s\n", name)
 	cmd := exec.CommandContext(ctx, program(), "--no-print-directory", "-o", "build", name, "JSON=-json")
@@ -48,8 +48,8 @@ func cpu(cmd *exec.Cmd) time.Duration {
 
 // follow runs cmd and counts the events it writes; everything else it writes
 // is passed on.
-func follow(cmd *exec.Cmd, out *lines) (count, error) {
-	var c count
+func follow(cmd *exec.Cmd, out *progressPrinter) (stageResult, error) {
+	var c stageResult
 	r, w := io.Pipe()
 	cmd.Stdout, cmd.Stderr = w, w
 	if err := cmd.Start(); err != nil {
@@ -73,7 +73,7 @@ func follow(cmd *exec.Cmd, out *lines) (count, error) {
 }
 
 // line takes in one line of a stage's output.
-func (c *count) line(out *lines, line string) {
+func (r *stageResult) line(out *progressPrinter, line string) {
 	var e event
 	if !strings.HasPrefix(line, "{") || json.Unmarshal([]byte(line), &e) != nil || e.Action == "" {
 		out.printf("%s", line)
@@ -85,17 +85,17 @@ func (c *count) line(out *lines, line string) {
 	if e.Test != "" && (e.Action == "pass" || e.Action == "fail") {
 		out.ended.Add(1)
 	}
-	if p := c.add(e); p != nil {
+	if p := r.add(e); p != nil {
 		report(out, p)
 	}
 }
 
 // report tells how a package ended, unless it has no tests.
-func report(out *lines, p *pkg) {
+func report(out *progressPrinter, p *packageResult) {
 	switch {
 	case p.failed > 0:
 		out.printf("%s\nFAIL %s: %d passed, %d failed, %.1fs\n",
-			strings.TrimRight(p.trouble, "\n"), p.name, p.passed, p.failed, p.seconds)
+			strings.TrimRight(p.problem, "\n"), p.name, p.passed, p.failed, p.seconds)
 	case p.passed > 0:
 		out.printf("ok   %s: %d passed, %.1fs\n", p.name, p.passed, p.seconds)
 	}

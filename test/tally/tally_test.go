@@ -38,9 +38,9 @@ func TestEveryWayToEndIsCounted(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), "go", "test", "-json", "-vet=off", "-timeout=2s", "./"+c.pkg)
 			cmd.Dir = "testdata/ends"
 			var out strings.Builder
-			got, err := follow(cmd, &lines{to: &out})
+			got, err := follow(cmd, &progressPrinter{to: &out})
 			for _, p := range got.close(err == nil) {
-				report(&lines{to: &out}, p)
+				report(&progressPrinter{to: &out}, p)
 			}
 			if got.passed != c.passed || got.failed != c.failed {
 				t.Errorf("%d passed, %d failed, want %d and %d:\n%s", got.passed, got.failed, c.passed, c.failed, &out)
@@ -63,7 +63,7 @@ func TestStageWithoutEventsCountsAsOneTest(t *testing.T) {
 		{"false", 0, 1},
 		{"no-such-command-anywhere", 0, 1},
 	} {
-		got, err := follow(exec.CommandContext(t.Context(), c.command), &lines{to: io.Discard})
+		got, err := follow(exec.CommandContext(t.Context(), c.command), &progressPrinter{to: io.Discard})
 		got.close(err == nil)
 		if got.passed != c.passed || got.failed != c.failed {
 			t.Errorf("%s: %d passed, %d failed, want %d and %d", c.command, got.passed, got.failed, c.passed, c.failed)
@@ -75,7 +75,7 @@ func TestStageWithoutEventsCountsAsOneTest(t *testing.T) {
 // when go test itself is killed.
 func TestKilledStageCountsWhatWasRunning(t *testing.T) {
 	t.Parallel()
-	var c count
+	var c stageResult
 	for _, e := range []event{
 		{Action: "start", Package: "p"},
 		{Action: "run", Package: "p", Test: "TestDone"},
@@ -104,7 +104,7 @@ cd "${0%/*}" && touch "running-$4" && sleep 0.1 && ls -d running-* | wc -l >"saw
 		t.Fatal(err)
 	}
 	t.Setenv("MAKE", program)
-	passed, failed := run(t.Context(), &lines{to: io.Discard}, []string{"a", "b+c+d+e+f"}, 2)
+	passed, failed := run(t.Context(), &progressPrinter{to: io.Discard}, []string{"a", "b+c+d+e+f"}, 2)
 	if passed != 6 || failed != 0 {
 		t.Fatalf("%d passed, %d failed, want 6 and 0", passed, failed)
 	}
@@ -133,7 +133,7 @@ exit 1
 	}
 	t.Setenv("MAKE", program)
 	var out strings.Builder
-	run(t.Context(), &lines{to: &out}, []string{"unit", "lint"}, 1)
+	run(t.Context(), &progressPrinter{to: &out}, []string{"unit", "lint"}, 1)
 	end := regexp.MustCompile(`\n--- FAIL: Test\w+ in ends/panics \| panic: out of luck.*\n--- FAIL: make lint\n$`)
 	if !end.MatchString(out.String()) {
 		t.Errorf("the output does not end with both failures:\n%s", &out)
@@ -143,9 +143,9 @@ exit 1
 func TestProgressIsShownOnlyAfterSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var got strings.Builder
-		out := &lines{to: &got}
+		out := &progressPrinter{to: &got}
 		time.AfterFunc(15*time.Second, func() {
-			var c count
+			var c stageResult
 			c.line(out, `{"Action": "pass", "Package": "p", "Test": "TestOne"}`)
 			c.line(out, "a message\n")
 		})

@@ -23,31 +23,31 @@ func login(w *tour) {
 }
 
 func usersAndTokens(w *tour) {
-	w.ann = w.as("ann", w.follow("skerry user create ann"))
-	w.rejected(http.StatusForbidden, "", push(w.ann, "team/app:v1"))
-	w.follow("skerry role grant registry-editor --user ann --on team")
+	w.ann = w.as("ann", w.runManual("skerry user create ann"))
+	w.awaitRejection(http.StatusForbidden, "", push(w.ann, "team/app:v1"))
+	w.runManual("skerry role grant registry-editor --user ann --on team")
 	w.await(push(w.ann, "team/app:v1"))
-	w.rejected(http.StatusUnauthorized, "", pull(w.as("ann", "wrong"), "team/app:v1"))
+	w.awaitRejection(http.StatusUnauthorized, "", pull(w.as("ann", "wrong"), "team/app:v1"))
 
-	revoked := w.as("ci", w.follow("skerry token create ci"))
+	revoked := w.as("ci", w.runManual("skerry token create ci"))
 	w.await(pull(revoked, "team/app:v1"))
-	w.follow("skerry token delete ci")
-	w.ci = w.as("ci", w.follow("skerry token create ci"))
+	w.runManual("skerry token delete ci")
+	w.ci = w.as("ci", w.runManual("skerry token create ci"))
 	w.await(push(w.ci, "team/app:by-token"))
-	w.rejected(http.StatusForbidden, "", push(w.ci, "others/app:v1"))
-	w.rejected(http.StatusUnauthorized, "", pull(revoked, "team/app:v1"))
+	w.awaitRejection(http.StatusForbidden, "", push(w.ci, "others/app:v1"))
+	w.awaitRejection(http.StatusUnauthorized, "", pull(revoked, "team/app:v1"))
 
-	w.follow("skerry user edit ann --disable")
-	w.rejected(http.StatusUnauthorized, "", pull(w.ann, "team/app:v1"))
+	w.runManual("skerry user edit ann --disable")
+	w.awaitRejection(http.StatusUnauthorized, "", pull(w.ann, "team/app:v1"))
 	w.run("skerry user edit ann --enable")
 	w.await(pull(w.ann, "team/app:v1"))
 }
 
 // keys rotates the keys. The later steps use the same logins.
 func keys(w *tour) {
-	w.follow("skerry key rotate token")
-	w.follow("skerry key rotate centre")
-	w.shows("centre:", w.manual("skerry key list"))
+	w.runManual("skerry key rotate token")
+	w.runManual("skerry key rotate centre")
+	w.awaitOutput("centre:", w.manual("skerry key list"))
 	w.await(pull(w.ci, "team/app:v1"))
 }
 
@@ -76,12 +76,12 @@ func ldap(w *tour) {
 	create := w.manual("skerry ldap create corp", "dc1.corp.example", w.use.Expose(w.startSlapd(certificate)),
 		"corp-ca.crt", certificate.CA, "skerry@corp.example", "cn=skerry,dc=corp,dc=example")
 	w.write("secret", bindPassword)
-	w.says(0, "dev1 can log in", "echo password-of-dev1 | "+create)
-	w.follow("skerry role grant registry-editor --group 'corp:Registry Editors'")
+	w.output(0, "dev1 can log in", "echo password-of-dev1 | "+create)
+	w.runManual("skerry role grant registry-editor --group 'corp:Registry Editors'")
 	w.dev1 = w.as("dev1", "password-of-dev1")
 	w.await(push(w.dev1, "team/app:by-ldap"))
-	w.rejected(http.StatusForbidden, "", push(w.dev1, "others/app:v1"))
-	w.rejected(http.StatusUnauthorized, "", pull(w.as("dev1", "wrong"), "team/app:v1"))
+	w.awaitRejection(http.StatusForbidden, "", push(w.dev1, "others/app:v1"))
+	w.awaitRejection(http.StatusUnauthorized, "", pull(w.as("dev1", "wrong"), "team/app:v1"))
 }
 
 // startSlapd returns the address of a directory that ends with the test.
@@ -120,10 +120,10 @@ func oidc(w *tour) {
 			"aud": "registry.example", "sub": "job", "repository": "example/app", "repository_owner_id": owner,
 		}))
 	}
-	w.follow("skerry role grant system:image-pusher --group oidc/github:example/app")
+	w.runManual("skerry role grant system:image-pusher --group oidc/github:example/app")
 	w.await(push(job("4711"), "team/app:by-oidc"))
-	w.rejected(http.StatusForbidden, "", push(job("4711"), "team/web:by-oidc"))
-	w.rejected(http.StatusUnauthorized, "", push(job("4712"), "team/app:by-stranger"))
+	w.awaitRejection(http.StatusForbidden, "", push(job("4711"), "team/web:by-oidc"))
+	w.awaitRejection(http.StatusUnauthorized, "", push(job("4712"), "team/app:by-stranger"))
 }
 
 func prepareAuditLog(w *tour, s Settings) { s.Values["audit-log"] = w.use.AuditLog }

@@ -3,14 +3,14 @@ package tour
 import "errors"
 
 func prepareBackups(w *tour, s Settings) {
-	w.follow("age-keygen -o backup.key")
+	w.runManual("age-keygen -o backup.key")
 	s.Values["backup-recipients"] = []string{w.run("age-keygen -y backup.key")}
 	s.Values["backup-dir"] = w.use.BackupDir
 }
 
 // scheduledBackup checks the first backup, which the registry has written from within its sandbox or its pod.
 func scheduledBackup(w *tour) {
-	w.shows(w.use.BackupDir+" from", "skerry status")
+	w.awaitOutput(w.use.BackupDir+" from", "skerry status")
 	dir := " " + w.use.BackupDir + "/"
 	w.await(func() error {
 		out, err := w.registry.Exec(w.read(w.path("backup.key")), "backup check --identity -"+dir)
@@ -28,19 +28,19 @@ func scheduledBackup(w *tour) {
 // encryptedBackup saves the results of all steps, and serves a restored copy.
 func encryptedBackup(w *tour) {
 	const example, dir = "/mnt/backup/skerry/", "backup/"
-	w.follow("skerry backup init", example, dir)
-	w.follow("skerry backup create --server", example, dir, "registry.example:5000", w.registry.Address,
+	w.runManual("skerry backup init", example, dir)
+	w.runManual("skerry backup create --server", example, dir, "registry.example:5000", w.registry.Address,
 		"--password-file", "--username "+w.registry.User+" --password-file")
 	w.hasNoSecrets("the backup", w.run("find backup -type f -exec cat {} +"))
-	w.follow("skerry backup check --identity backup.key", example, dir)
+	w.runManual("skerry backup check --identity backup.key", example, dir)
 
-	restored := w.another("--isolated")
+	restored := w.prepareRegistry("--isolated")
 	restore := func(key string) string {
 		return w.manual("skerry restore --identity", example, dir, "backup.key", key,
 			"/var/lib/skerry", restored.Options.Data)
 	}
 	w.run("age-keygen -o wrong.key")
-	w.says(1, "encrypted", restore("wrong.key"))
+	w.output(1, "encrypted", restore("wrong.key"))
 	w.run(restore("backup.key"))
 	restored.User, restored.Password = w.registry.User, w.registry.Password
 	restored.Restart()

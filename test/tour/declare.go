@@ -20,19 +20,19 @@ func objectsFromFiles(w *tour) {
 	const password = "change-this-now"
 	w.await(push(w.as("edge", password), "edge/app:v1"))
 
-	w.follow("mkdir -p registry/shop")
+	w.runManual("mkdir -p registry/shop")
 	ci := w.as("shop-ci", w.run(w.manual("skerry token generate")+" 2>secret; tail -1 secret"))
 	w.write("registry/shop/shop.yaml", w.block("passwordHash:", "quay.io", "registry.invalid"))
-	w.says(1, "user/kim created", w.manual("skerry diff"))
-	w.follow("skerry apply --set main --prune")
-	w.follow("skerry diff")
+	w.output(1, "user/kim created", w.manual("skerry diff"))
+	w.runManual("skerry apply --set main --prune")
+	w.runManual("skerry diff")
 	w.await(push(ci, "shop/app:v1"))
 	w.await(pull(w.as("kim", password), "shop/app:v1"))
 
 	w.run("skerry token delete shop-ci")
-	w.says(0, "deleted by hand", w.manual("skerry apply --set main --prune"))
-	w.rejected(http.StatusUnauthorized, "", pull(ci, "shop/app:v1"))
-	w.follow("skerry export")
+	w.output(0, "deleted by hand", w.manual("skerry apply --set main --prune"))
+	w.awaitRejection(http.StatusUnauthorized, "", pull(ci, "shop/app:v1"))
+	w.runManual("skerry export")
 	w.run("skerry diff -f registry.yaml")
-	w.follow("skerry delete -R -f registry")
+	w.runManual("skerry delete -R -f registry")
 }

@@ -34,7 +34,7 @@ type tour struct {
 	issuer               *peers.Issuer
 	upstream             *skerry.Server
 	upstreamAddr, cache  string // the upstream's name at the registry, and the prefix of its repositories there
-	events               *endpoint
+	events               *webhookReceiver
 }
 
 func newTour(t *testing.T, use Use) *tour {
@@ -109,8 +109,8 @@ func (w *tour) try(code int, text, script string) (string, error) {
 	return strings.TrimSpace(out.String()), nil
 }
 
-// says is like try, but fails the test. A command gets no second attempt.
-func (w *tour) says(code int, text, script string) string {
+// output is like try, but fails the test. A command gets no second attempt.
+func (w *tour) output(code int, text, script string) string {
 	w.t.Helper()
 	out, err := w.try(code, text, script)
 	w.must(err)
@@ -119,17 +119,17 @@ func (w *tour) says(code int, text, script string) string {
 
 func (w *tour) run(script string) string {
 	w.t.Helper()
-	return w.says(0, "", script)
+	return w.output(0, "", script)
 }
 
-// follow runs a command of the manual.
-func (w *tour) follow(start string, pairs ...string) string {
+// runManual runs a command of the manual.
+func (w *tour) runManual(start string, pairs ...string) string {
 	w.t.Helper()
 	return w.run(w.manual(start, pairs...))
 }
 
-// shows repeats a script until it succeeds and prints the text.
-func (w *tour) shows(text, script string) {
+// awaitOutput repeats a script until it succeeds and prints the text.
+func (w *tour) awaitOutput(text, script string) {
 	w.t.Helper()
 	w.await(func() error {
 		_, err := w.try(0, text, script)
@@ -143,8 +143,8 @@ func (w *tour) await(try func() error) {
 	machine.Await(w.t, "the step has its effect", try)
 }
 
-// rejected repeats a request until the response has this status and text.
-func (w *tour) rejected(status int, text string, request func() error) {
+// awaitRejection repeats a request until the response has this status and text.
+func (w *tour) awaitRejection(status int, text string, request func() error) {
 	w.t.Helper()
 	w.await(func() error {
 		err := request()
@@ -168,8 +168,8 @@ func (w *tour) certify() peers.Certificate {
 	return peers.Certify(w.t, w.t.TempDir(), net.ParseIP(w.use.IP))
 }
 
-// another prepares a further registry on this machine.
-func (w *tour) another(flags ...string) *skerry.Server {
+// prepareRegistry prepares a further registry on this machine.
+func (w *tour) prepareRegistry(flags ...string) *skerry.Server {
 	return skerry.New(w.t, skerry.Options{Args: flags, Env: []string{"SKERRY_CONFIG=/dev/null"}, Ready: patience})
 }
 

@@ -13,10 +13,10 @@ import (
 )
 
 func quota(w *tour) {
-	w.follow("skerry quota create team --hard storage=10Mi")
-	w.shows(`"used"`, w.manual("skerry get resourcequota")+" -o json")
+	w.runManual("skerry quota create team --hard storage=10Mi")
+	w.awaitOutput(`"used"`, w.manual("skerry get resourcequota")+" -o json")
 	w.await(push(w.ann, "team/web:small"))
-	w.rejected(http.StatusForbidden, "exceeded quota team", func() error {
+	w.awaitRejection(http.StatusForbidden, "exceeded quota team", func() error {
 		return w.ann.Push("team/web", "large", make([]byte, 10<<20))
 	})
 }
@@ -25,20 +25,20 @@ func retention(w *tour) {
 	for n := 1; n <= 11; n++ {
 		w.await(push(w.ci, fmt.Sprint("team/web:build-", n)))
 	}
-	w.follow("skerry retention create builds")
-	w.says(0, "Would delete 1 of 11 tags", w.manual("skerry prune --retention --dry-run"))
+	w.runManual("skerry retention create builds")
+	w.output(0, "Would delete 1 of 11 tags", w.manual("skerry prune --retention --dry-run"))
 	w.run("skerry prune --retention")
-	w.rejected(http.StatusNotFound, "", pull(w.ann, "team/web:build-1"))
+	w.awaitRejection(http.StatusNotFound, "", pull(w.ann, "team/web:build-1"))
 	w.await(pull(w.ann, "team/web:build-2"))
 	w.await(pull(w.ann, "team/web:small"))
-	w.notified("dev.skerry.delete team/web:build-1 ")
+	w.awaitEvent("dev.skerry.delete team/web:build-1 ")
 
 	for n := 1; n <= 12; n++ { // an import takes build-10 before build-2
 		w.await(push(w.upstream, fmt.Sprint("base/moved:build-", n)))
 	}
 	w.run("skerry import --tags '*' " + w.upstreamAddr + "/base/moved team/moved")
-	w.says(0, "imported, and among the highest 10", "skerry prune --retention")
-	w.rejected(http.StatusNotFound, "", pull(w.ann, "team/moved:build-1"))
+	w.output(0, "imported, and among the highest 10", "skerry prune --retention")
+	w.awaitRejection(http.StatusNotFound, "", pull(w.ann, "team/moved:build-1"))
 	w.await(pull(w.ann, "team/moved:build-10"))
 }
 
@@ -48,11 +48,11 @@ func files(w *tour) {
 			"skerry.example:5000", w.registry.Address)
 	}
 	w.write("tool.tar.gz", "the tool")
-	w.follow("skerry upload team/tool:1.4 tool.tar.gz")
+	w.runManual("skerry upload team/tool:1.4 tool.tar.gz")
 	w.run("rm tool.tar.gz")
-	w.shows("the tool", curl("curl -u ann -O")+"; cat tool.tar.gz")
-	w.shows("tool.tar.gz: OK", curl("curl -u ann -s"))
-	w.says(0, "status 401", "curl -s -w 'status %{http_code}' --cacert ca.crt "+w.ann.URL+"/files/team/tool:1.4/")
+	w.awaitOutput("the tool", curl("curl -u ann -O")+"; cat tool.tar.gz")
+	w.awaitOutput("tool.tar.gz: OK", curl("curl -u ann -s"))
+	w.output(0, "status 401", "curl -s -w 'status %{http_code}' --cacert ca.crt "+w.ann.URL+"/files/team/tool:1.4/")
 }
 
 // scans imports its database from the upstream.
@@ -60,7 +60,7 @@ func scans(w *tour) {
 	update := func(age time.Duration) {
 		w.upstream.PushTyped("aquasecurity/trivy-db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
 			scantest.Database(w.t, time.Now().Add(-age), scantest.Advisories()...))
-		w.follow("skerry import ghcr.io/aquasecurity/trivy-db:2", "ghcr.io", w.upstreamAddr)
+		w.runManual("skerry import ghcr.io/aquasecurity/trivy-db:2", "ghcr.io", w.upstreamAddr)
 	}
 	for image, file := range map[string]ocitest.File{
 		"team/pay:4.2": scantest.Spring4Shell(w.t), "team/pay:4.3": scantest.Node("harmless", "1.0.0"),
@@ -68,13 +68,13 @@ func scans(w *tour) {
 		w.ci.PushTyped(image, ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip, ocitest.Layer(w.t, file))
 	}
 	update(25 * time.Hour)
-	w.follow("skerry scanner create")
+	w.runManual("skerry scanner create")
 	const gate = "skerry scan team/pay:4.2 --fail-on high"
-	w.says(3, "CVE-2022-22965", w.manual(gate))
-	w.follow(gate, "4.2", "4.3")
-	w.says(0, "team/pay:4.2", w.manual("skerry scan --id CVE-2022-22965"))
-	w.says(0, "team/pay:4.2", w.manual("skerry scan --search spring"))
+	w.output(3, "CVE-2022-22965", w.manual(gate))
+	w.runManual(gate, "4.2", "4.3")
+	w.output(0, "team/pay:4.2", w.manual("skerry scan --id CVE-2022-22965"))
+	w.output(0, "team/pay:4.2", w.manual("skerry scan --search spring"))
 
 	update(time.Hour)
-	w.shows("aquasecurity/trivy-db@", "skerry deleted")
+	w.awaitOutput("aquasecurity/trivy-db@", "skerry deleted")
 }

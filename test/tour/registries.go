@@ -10,7 +10,7 @@ import (
 
 // upstream creates a cache of another Skerry, which has its own CA and no public images.
 func upstream(w *tour) {
-	w.upstream = w.another("--name", w.use.IP)
+	w.upstream = w.prepareRegistry("--name", w.use.IP)
 	w.upstream.Restart()
 	w.upstreamAddr = w.use.Expose(w.upstream.Addr)
 	w.cache = strings.Replace(w.upstreamAddr, ":", "-", 1)
@@ -19,7 +19,7 @@ func upstream(w *tour) {
 	create := w.manual("skerry upstream create r.plant.example:5000",
 		"r.plant.example:5000", w.upstreamAddr, "ca.crt", w.upstream.CA) + " --upstream-password-file site-password"
 	w.write("site-password", "wrong")
-	w.says(1, "credentials", create)
+	w.output(1, "credentials", create)
 	w.run(at(w.upstream, "skerry token create site --role registry-viewer --on '*' >site-password"))
 	w.run(create)
 	w.await(pull(w.admin, w.cache+"/base/os:cached"))
@@ -36,9 +36,9 @@ func imagePolicy(w *tour) {
 
 	w.write("team.pub", string(signer.PublicKey(w.t)))
 	w.run(w.block("cat > policy.json", "quay.io", w.upstreamAddr, "/etc/pki/containers", w.home))
-	w.shows("in force", "skerry status")
+	w.awaitOutput("in force", "skerry status")
 	w.await(func() error { return w.admin.Pull(w.cache+"/team/app", "signed", image.Blobs[1]) })
-	w.rejected(http.StatusForbidden, "A signature was required", func() error {
+	w.awaitRejection(http.StatusForbidden, "A signature was required", func() error {
 		unsigned := "team/app:" + rand.Text() // a node that lags keeps the image of an earlier attempt
 		w.must(push(u, unsigned)())
 		return pull(w.admin, w.cache+"/"+unsigned)()
@@ -47,17 +47,17 @@ func imagePolicy(w *tour) {
 
 // site makes the registry the centre of a ship, and a site of the upstream.
 func site(w *tour) {
-	ship := w.another()
+	ship := w.prepareRegistry()
 	ship.Restart()
 	create := w.manual("skerry site create ship-7") + " --every 10s"
 	join := func(centre, token string) string {
 		return w.manual("skerry site join", "centre.example:5000", centre, "sks1.…", token)
 	}
-	w.follow("skerry rollout create base team/app")
+	w.runManual("skerry rollout create base team/app")
 	w.run(at(ship, join(w.registry.Address, w.run(create))))
 	w.await(pull(ship, "team/app:v1"))
-	w.shows("Ready", w.manual("skerry site list"))
-	w.rejected(http.StatusNotFound, "", pull(ship, "team/web:build-11"))
+	w.awaitOutput("Ready", w.manual("skerry site list"))
+	w.awaitRejection(http.StatusNotFound, "", pull(ship, "team/web:build-11"))
 
 	w.await(push(w.upstream, "fleet/app:replicated"))
 	w.run(at(w.upstream, w.manual("skerry rollout create base", "team/app", "fleet/app")))
@@ -69,12 +69,12 @@ func site(w *tour) {
 func bundle(w *tour) {
 	const others = "quay.io/team/app:'v1.*' docker.io/library/debian:12 own/tool:1"
 	w.await(push(w.upstream, "team/carried:in"))
-	w.follow("skerry bundle have have.json")
+	w.runManual("skerry bundle have have.json")
 	w.run(at(w.upstream, w.manual("skerry bundle create", "/media/disk", "in", others, "team/carried:in")))
-	w.follow("skerry bundle verify", "/media/disk", "in")
-	w.follow("skerry bundle load", "/media/disk", "in")
+	w.runManual("skerry bundle verify", "/media/disk", "in")
+	w.runManual("skerry bundle load", "/media/disk", "in")
 	w.await(pull(w.ann, "team/carried:in"))
-	w.notified("dev.skerry.push team/carried:in")
+	w.awaitEvent("dev.skerry.push team/carried:in")
 
 	w.run("skerry bundle create out team/web:build-11")
 	w.run(at(w.upstream, w.manual("skerry bundle load", "/media/disk", "out")))

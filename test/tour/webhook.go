@@ -16,30 +16,30 @@ import (
 const webhookKey = "a-long-random-text"
 
 func webhook(w *tour) {
-	w.events = &endpoint{}
+	w.events = &webhookReceiver{}
 	certificate := w.certify()
 	addresses := "Private"
 	if net.ParseIP(w.use.IP).IsLoopback() {
 		addresses = "Loopback"
 	}
-	w.follow("skerry secret create generic ci-key --from-literal secret=" + webhookKey)
-	w.follow("skerry configmap create ci-ca", "=ca.crt", "="+certificate.CA)
+	w.runManual("skerry secret create generic ci-key --from-literal secret=" + webhookKey)
+	w.runManual("skerry configmap create ci-ca", "=ca.crt", "="+certificate.CA)
 	w.run(w.block("kind: Webhook", "ci.example.com", w.use.Expose(certificate.Serve(w.t, w.events)),
 		"spec:", "spec:\n  secretName: ci-key\n  trustedCA: {name: ci-ca}\n  addresses: "+addresses))
 	w.await(push(w.dev1, "team/app:announced"))
-	w.notified("dev.skerry.push team/app:announced by dev1")
+	w.awaitEvent("dev.skerry.push team/app:announced by dev1")
 }
 
 // problems causes a problem, and ends it before its event is due.
 func problems(w *tour) {
-	w.follow("skerry webhook create ops", "ops.example.com/hook", w.use.IP+" --secret-name absent")
-	w.shows("WebhookFails - there is no Secret absent", "skerry status")
-	w.shows("NoProblem", "skerry get scanner")
+	w.runManual("skerry webhook create ops", "ops.example.com/hook", w.use.IP+" --secret-name absent")
+	w.awaitOutput("WebhookFails - there is no Secret absent", "skerry status")
+	w.awaitOutput("NoProblem", "skerry get scanner")
 	w.run("skerry delete webhook/ops")
 }
 
-// notified waits for an event with a valid signature, given as a prefix of "TYPE SUBJECT by ACTOR".
-func (w *tour) notified(event string) {
+// awaitEvent waits for an event with a valid signature, given as a prefix of "TYPE SUBJECT by ACTOR".
+func (w *tour) awaitEvent(event string) {
 	w.t.Helper()
 	w.await(func() error {
 		w.events.mu.Lock()
@@ -48,13 +48,14 @@ func (w *tour) notified(event string) {
 	})
 }
 
-// An endpoint receives the events of a webhook. It accepts all, so an event with a wrong signature is not sent again.
-type endpoint struct {
+// A webhookReceiver receives the events of a webhook. It accepts all, so an event with a wrong signature is not sent
+// again.
+type webhookReceiver struct {
 	mu    sync.Mutex // guards lines
 	lines string     // one for each event
 }
 
-func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (wr *webhookReceiver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var event struct {
 		Type, Subject string
 		Data          struct{ Actor string }
@@ -66,7 +67,7 @@ func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	signed := r.Header.Get("X-Hub-Signature-256") == "sha256="+hex.EncodeToString(mac.Sum(nil))
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.lines += fmt.Sprintf("signed=%t %s %s by %s\n", signed, event.Type, event.Subject, event.Data.Actor)
+	wr.mu.Lock()
+	defer wr.mu.Unlock()
+	wr.lines += fmt.Sprintf("signed=%t %s %s by %s\n", signed, event.Type, event.Subject, event.Data.Actor)
 }

@@ -29,8 +29,8 @@ type Archive struct {
 	blobs        []bundle.Blob
 	recalled     []bundle.Named
 	when         time.Time
-	had          map[mark]bool
-	turns        *turns
+	had          map[digestPrefix]bool
+	turns        *streamSlots
 	streams      int
 }
 
@@ -45,11 +45,11 @@ var (
 // contents holds the images and blobs that were found in a tree.
 type contents struct {
 	named   []bundle.Named
-	unnamed []unnamed
+	unnamed []unnamedImage
 	files   map[digest.Digest]*file  // by the digest that a name or a list gives; not verified yet
 	made    map[digest.Digest][]byte // manifests that were created for images without one
 	left    []bundle.Refusal         // the images that cannot be loaded
-	had     map[mark]bool            // the blobs that a registry has recorded as present
+	had     map[digestPrefix]bool    // the blobs that a registry has recorded as present
 
 	recalled []bundle.Named // tags of images that are in an earlier archive
 	when     time.Time      // when the archive was made; zero if unknown
@@ -57,7 +57,7 @@ type contents struct {
 }
 
 func newContents() *contents {
-	return &contents{files: map[digest.Digest]*file{}, made: map[digest.Digest][]byte{}, had: map[mark]bool{}}
+	return &contents{files: map[digest.Digest]*file{}, made: map[digest.Digest][]byte{}, had: map[digestPrefix]bool{}}
 }
 
 // count returns how many images are known, including those that cannot be loaded.
@@ -68,7 +68,7 @@ func (c *contents) recordUnloadable(name string, err error) {
 	c.left = append(c.left, bundle.Refusal{Name: name, Why: fmt.Sprintf("%.1000s", err.Error())})
 }
 
-func (c *contents) note(format string, args ...any) {
+func (c *contents) addNote(format string, args ...any) {
 	c.notes = append(c.notes, fmt.Sprintf(format, args...))
 }
 
@@ -80,20 +80,20 @@ func Open(paths ...string) (*Archive, error) { return OpenAs("", paths...) }
 // files.
 func OpenAs(repository string, paths ...string) (*Archive, error) {
 	c := collector{
-		repository: repository, all: newContents(), turns: &turns{}, seen: map[string]bool{},
+		repository: repository, all: newContents(), slots: &streamSlots{}, seen: map[string]bool{},
 		tags: map[bundle.Named]digest.Digest{},
 	}
 	for _, name := range paths {
-		if err := c.take(name); err != nil {
+		if err := c.addPath(name); err != nil {
 			if len(paths) == 1 {
-				return nil, errors.Join(fmt.Errorf("%s: %w", name, err), c.turns.Close())
+				return nil, errors.Join(fmt.Errorf("%s: %w", name, err), c.slots.Close())
 			}
 			c.all.recordUnloadable(name, err)
 		}
 	}
 	a := &Archive{
 		Named: c.given, files: c.all.files, made: c.all.made, recalled: c.all.recalled, when: c.all.when,
-		had: c.all.had, turns: c.turns, streams: 4, Notes: c.all.notes,
+		had: c.all.had, turns: c.slots, streams: 4, Notes: c.all.notes,
 	}
 	var left []bundle.Refusal
 	a.repositories, left = bundle.Arrange(c.all.named, a.Document)
@@ -131,7 +131,7 @@ func (a *Archive) Recalled() []bundle.Named { return a.recalled }
 func (a *Archive) Flaws() []bundle.Refusal { return a.flaws }
 
 // Lost implements [bundle.Sparse]. oc-mirror copies whole images, and a registry records each blob that it had.
-func (a *Archive) Lost(d digest.Digest) bool { return !a.when.IsZero() || a.had[markOf(d.Encoded())] }
+func (a *Archive) Lost(d digest.Digest) bool { return !a.when.IsZero() || a.had[prefixOf(d.Encoded())] }
 
 // Blobs implements [bundle.Source].
 func (a *Archive) Blobs() []bundle.Blob { return a.blobs }
@@ -145,7 +145,7 @@ func (a *Archive) Document(d digest.Digest) ([]byte, error) {
 	if f == nil {
 		return nil, missingError(d)
 	}
-	text, err := f.document(documentBytesMax)
+	text, err := f.readAll(documentBytesMax)
 	switch {
 	case err != nil || d.Algorithm().FromBytes(text) == d:
 		return text, err

@@ -21,7 +21,7 @@ type collector struct {
 	given      []string                       // the names that such images were given
 	tags       map[bundle.Named]digest.Digest // the last manifest of each pair of repository and tag
 	places     int
-	turns      *turns
+	slots      *streamSlots
 	seen       map[string]bool // the full paths of files and directories that were read already
 	queue      []candidate     // files that may be archives, and that were not opened yet
 	hints      []string        // why files with the names of known formats were passed over
@@ -32,14 +32,14 @@ var errNothing = fmt.Errorf("no images in a known format: this is no bundle, no 
 	"no archive of oc-mirror, no directory of skopeo sync, and no data of a registry; it has neither %s nor %s nor %s",
 	bundle.IndexName, layoutIndex, dockerList)
 
-// take adds the images at a path that the user has named, and in all directories and archives in it.
-func (c *collector) take(name string) error {
+// addPath adds the images at a path that the user has named, and in all directories and archives in it.
+func (c *collector) addPath(name string) error {
 	before := c.all.count()
 	c.hints = nil
-	fresh, err := c.open(spot{name: name, strict: true})
+	fresh, err := c.open(searchLocation{name: name, strict: true})
 	// The queue finishes one level of archives before the next one, so a compressed archive is read once for each level.
 	for ; len(c.queue) > 0; c.queue = c.queue[1:] {
-		c.try(c.queue[0])
+		c.searchCandidate(c.queue[0])
 	}
 	switch {
 	case err != nil || !fresh || c.all.count() > before:
@@ -51,7 +51,7 @@ func (c *collector) take(name string) error {
 }
 
 // open searches a directory or an archive on the disk. fresh is false if it was read before.
-func (c *collector) open(at spot) (fresh bool, err error) {
+func (c *collector) open(at searchLocation) (fresh bool, err error) {
 	info, err := os.Stat(at.name)
 	if err != nil {
 		return false, err
@@ -63,29 +63,29 @@ func (c *collector) open(at spot) (fresh bool, err error) {
 	if err == nil {
 		dir, err = filepath.Abs(dir)
 	}
-	if err != nil || !c.first(dir) {
+	if err != nil || !c.isFirstVisit(dir) {
 		return false, err
 	}
 	t := newTree(&c.places)
 	if err := t.walk(dir); err != nil {
 		return true, err
 	}
-	c.search(t.settled(), at)
+	c.search(t.normalize(), at)
 	return true, nil
 }
 
 // openFile searches an archive on the disk, which may be in several pieces.
-func (c *collector) openFile(at spot) (fresh bool, err error) {
+func (c *collector) openFile(at searchLocation) (fresh bool, err error) {
 	dir, err := filepath.Abs(filepath.Dir(at.name))
 	if err != nil {
 		return false, err
 	}
-	from := &folder{dir}
+	from := &directory{dir}
 	names, err := pieces(filepath.Base(at.name), from.names, func(name string) bool {
 		f, err := from.file(name)
-		return err == nil && f.look() == likeArchive
+		return err == nil && f.detectType() == likeArchive
 	})
-	if err != nil || !c.first(filepath.Join(dir, names[0])) {
+	if err != nil || !c.isFirstVisit(filepath.Join(dir, names[0])) {
 		return false, err
 	}
 	parts := make([]*file, len(names))
@@ -94,11 +94,11 @@ func (c *collector) openFile(at spot) (fresh bool, err error) {
 			return true, err
 		}
 	}
-	return true, c.enter(parts, at)
+	return true, c.searchArchive(parts, at)
 }
 
-// first reports whether a path is named for the first time.
-func (c *collector) first(name string) bool {
+// isFirstVisit reports whether a path is named for the first time.
+func (c *collector) isFirstVisit(name string) bool {
 	if full, err := filepath.Abs(name); err == nil {
 		name = full
 	}
@@ -107,26 +107,27 @@ func (c *collector) first(name string) bool {
 	return !seen
 }
 
-// enter searches the archive that consists of parts.
-func (c *collector) enter(parts []*file, at spot) error {
+// searchArchive searches the archive that consists of parts.
+func (c *collector) searchArchive(parts []*file, at searchLocation) error {
 	t := newTree(&c.places)
-	if err := t.unpack(parts, c.turns); err != nil {
+	if err := t.unpack(parts, c.slots); err != nil {
 		return err
 	}
-	c.search(t.settled(), at)
+	c.search(t.normalize(), at)
 	return nil
 }
 
-// try searches a file that was found in a directory or in an archive. It reports the file if it may hide images.
-func (c *collector) try(one candidate) {
-	at := one.in.at.below(one.name)
+// searchCandidate searches a file that was found in a directory or in an archive. It reports the file if it may hide
+// images.
+func (c *collector) searchCandidate(one candidate) {
+	at := one.in.at.child(one.name)
 	f := one.in.files[one.name]
 	if left := f.from.outer().left; f.used || left != nil && left.archives < 0 { // that limit was reported already
 		return
 	}
 	var err error
 	strict := at.strict && !at.beside
-	switch look := f.look(); {
+	switch look := f.detectType(); {
 	case f.linked:
 		_, err = c.open(at)
 	case look == likeArchive, archiveName(one.name), look == likeData && strict:
@@ -143,12 +144,12 @@ func (c *collector) try(one candidate) {
 }
 
 // tryArchive finds the pieces of a file, and searches them.
-func (c *collector) tryArchive(one candidate, at spot) error {
+func (c *collector) tryArchive(one candidate, at searchLocation) error {
 	all := one.in.files
-	if err := all[one.name].from.outer().archive(); err != nil {
+	if err := all[one.name].from.outer().chargeArchive(); err != nil {
 		return err
 	}
-	names, err := pieces(one.name, one.in.names, func(name string) bool { return all[name].look() == likeArchive })
+	names, err := pieces(one.name, one.in.names, func(name string) bool { return all[name].detectType() == likeArchive })
 	if err != nil {
 		return err
 	}
@@ -157,16 +158,16 @@ func (c *collector) tryArchive(one candidate, at spot) error {
 		parts[i] = all[name]
 		parts[i].used = true
 	}
-	if !c.first(one.in.at.below(names[0]).name) {
+	if !c.isFirstVisit(one.in.at.child(names[0]).name) {
 		return nil
 	}
-	return c.enter(parts, at)
+	return c.searchArchive(parts, at)
 }
 
 // recordFormatError records an error of a format. Other programs use names like index.json too, so the error counts as
 // damage only if the tree has blobs.
-func (c *collector) recordFormatError(t *tree, at spot, err error) {
-	var other otherError
+func (c *collector) recordFormatError(t *tree, at searchLocation, err error) {
+	var other notImageListError
 	switch {
 	case errors.Is(err, plain.ErrLimit), !errors.As(err, &other) && t.hasBlobs():
 		c.all.recordUnloadable(at.name, err)
@@ -176,7 +177,7 @@ func (c *collector) recordFormatError(t *tree, at spot, err error) {
 }
 
 // merge adds contents that were found in one place. Contents beside other images never take the names of those.
-func (c *collector) merge(found *contents, at spot) {
+func (c *collector) merge(found *contents, at searchLocation) {
 	repository := c.repositoryOf(at.name)
 	for d, f := range found.files {
 		f.used = true
@@ -190,7 +191,7 @@ func (c *collector) merge(found *contents, at spot) {
 		if given {
 			n.Repository, _ = cutTag(repository)
 		}
-		if at.beside && n.Tag != "" && c.taken(n) {
+		if at.beside && n.Tag != "" && c.isNameTaken(n) {
 			continue
 		}
 		if given && n.Tag != "" && !strings.HasPrefix(n.Tag, "sha256-") {
@@ -205,5 +206,5 @@ func (c *collector) merge(found *contents, at spot) {
 	if found.when.After(c.all.when) {
 		c.all.when = found.when
 	}
-	c.name(found.unnamed, repository)
+	c.nameImages(found.unnamed, repository)
 }

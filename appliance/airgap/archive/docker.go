@@ -32,9 +32,9 @@ type dockerImage struct {
 	Layers   []string
 }
 
-// docker adds the images of a docker-archive to c, unless c has them already. These images have no manifests, so docker
-// creates them. A manifest depends only on the files in the archive, so each load gives the same digest.
-func (t *tree) docker(c *contents) error {
+// addDockerImages adds the images of a docker-archive to c, unless c has them already. These images have no manifests,
+// so it creates them. A manifest depends only on the files in the archive, so each load gives the same digest.
+func (t *tree) addDockerImages(c *contents) error {
 	text, err := t.read(dockerList)
 	if err != nil {
 		return err
@@ -45,11 +45,11 @@ func (t *tree) docker(c *contents) error {
 	}
 	images = slices.DeleteFunc(images, func(i dockerImage) bool { return i.Config == "" && len(i.RepoTags) == 0 })
 	if len(images) == 0 {
-		return otherError{fmt.Errorf("%s lists no image", dockerList)}
+		return notImageListError{fmt.Errorf("%s lists no image", dockerList)}
 	}
 	for _, i := range slices.DeleteFunc(images, c.has()) {
 		names := i.names()
-		m, err := t.manifest(c, i)
+		m, err := t.buildManifest(c, i)
 		if err != nil {
 			if len(names) == 0 {
 				names = []string{i.Config}
@@ -66,10 +66,10 @@ func (t *tree) docker(c *contents) error {
 		d := digest.FromBytes(text)
 		c.made[d] = text
 		for _, name := range names {
-			c.call(name, bundle.Named{Digest: d, MediaType: m.MediaType})
+			c.addNamed(name, bundle.Named{Digest: d, MediaType: m.MediaType})
 		}
 		if len(names) == 0 {
-			c.unnamed = append(c.unnamed, unnamed{bundle.Named{Digest: d, MediaType: m.MediaType}, m.Config.Digest})
+			c.unnamed = append(c.unnamed, unnamedImage{bundle.Named{Digest: d, MediaType: m.MediaType}, m.Config.Digest})
 		}
 	}
 	return nil
@@ -77,7 +77,7 @@ func (t *tree) docker(c *contents) error {
 
 // has returns a function that reports whether c has an image now, by its configuration or by one of its names.
 func (c *contents) has() func(dockerImage) bool {
-	configs := c.configs()
+	configs := c.configDigests()
 	tags := map[bundle.Named]bool{}
 	for _, n := range c.named {
 		tags[bundle.Named{Repository: n.Repository, Tag: n.Tag}] = true
@@ -102,8 +102,8 @@ func (i dockerImage) names() (names []string) {
 	return names
 }
 
-// call adds a manifest under the name of an image. If the name is invalid, it is recorded as left out.
-func (c *contents) call(name string, m bundle.Named) {
+// addNamed adds a manifest under the name of an image. If the name is invalid, it is recorded as left out.
+func (c *contents) addNamed(name string, m bundle.Named) {
 	n, err := parseName(name)
 	if err != nil {
 		c.recordUnloadable(name, err)
@@ -113,8 +113,8 @@ func (c *contents) call(name string, m bundle.Named) {
 	c.named = append(c.named, n)
 }
 
-// manifest creates the manifest of an image, and adds the image's files to c.
-func (t *tree) manifest(c *contents, i dockerImage) (m ocispec.Manifest, err error) {
+// buildManifest creates the manifest of an image, and adds the image's files to c.
+func (t *tree) buildManifest(c *contents, i dockerImage) (m ocispec.Manifest, err error) {
 	text, err := t.read(layer.Clean(i.Config))
 	if err != nil {
 		return m, fmt.Errorf("read the image's configuration: %w", err)
@@ -129,7 +129,7 @@ func (t *tree) manifest(c *contents, i dockerImage) (m ocispec.Manifest, err err
 	}
 	m = ocispec.Manifest{
 		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
-		Config: c.describe(ocispec.MediaTypeImageConfig, digest.FromBytes(text), t.files[layer.Clean(i.Config)]),
+		Config: c.addFile(ocispec.MediaTypeImageConfig, digest.FromBytes(text), t.files[layer.Clean(i.Config)]),
 		Layers: []ocispec.Descriptor{},
 	}
 	for n, name := range i.Layers {
@@ -144,13 +144,13 @@ func (t *tree) manifest(c *contents, i dockerImage) (m ocispec.Manifest, err err
 		if err != nil {
 			return m, fmt.Errorf("layer %s: %w", name, err)
 		}
-		m.Layers = append(m.Layers, c.describe(kind, d, f))
+		m.Layers = append(m.Layers, c.addFile(kind, d, f))
 	}
 	return m, nil
 }
 
-// describe adds a file to c, and returns its descriptor.
-func (c *contents) describe(mediaType string, d digest.Digest, f *file) ocispec.Descriptor {
+// addFile adds a file to c, and returns its descriptor.
+func (c *contents) addFile(mediaType string, d digest.Digest, f *file) ocispec.Descriptor {
 	c.files[d] = f
 	return ocispec.Descriptor{MediaType: mediaType, Digest: d, Size: f.size}
 }
@@ -161,7 +161,7 @@ func (t *tree) layer(f *file, plain digest.Digest) (string, digest.Digest, error
 	packed, known := t.layers[f]
 	if !known {
 		var err error
-		if packed, err = f.packed(); err != nil {
+		if packed, err = f.readCompressed(); err != nil {
 			return "", "", err
 		}
 		t.layers[f] = packed
@@ -172,27 +172,27 @@ func (t *tree) layer(f *file, plain digest.Digest) (string, digest.Digest, error
 	return packed.mediaType, packed.digest, nil
 }
 
-// A packing describes a compressed layer. It is zero for other files.
-type packing struct {
+// A compressedLayer describes a compressed layer. It is zero for other files.
+type compressedLayer struct {
 	mediaType string
 	digest    digest.Digest
 }
 
-// packed reads a file if it is compressed, and returns its packing.
-func (f *file) packed() (packing, error) {
-	if f.kept != nil {
-		return f.kept.packed, nil
+// readCompressed reads a file if it is compressed, and describes it.
+func (f *file) readCompressed() (compressedLayer, error) {
+	if f.cached != nil {
+		return f.cached.packed, nil
 	}
 	r, err := f.open()
 	if err != nil {
-		return packing{}, err
+		return compressedLayer{}, err
 	}
 	defer r.Close()
-	return packingOf(f.name, bufio.NewReaderSize(r, 1<<20))
+	return compressedLayerOf(f.name, bufio.NewReaderSize(r, 1<<20))
 }
 
-// packingOf returns the packing of a file. It hashes the file, unless its name is just a digest.
-func packingOf(name string, r *bufio.Reader) (p packing, err error) {
+// compressedLayerOf describes a file. It hashes the file, unless its name is just a digest.
+func compressedLayerOf(name string, r *bufio.Reader) (p compressedLayer, err error) {
 	magic, _ := r.Peek(8) // a shorter file is not compressed
 	if p.mediaType = layerType(magic); p.mediaType == "" {
 		return p, nil

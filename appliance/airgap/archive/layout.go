@@ -33,20 +33,20 @@ const (
 	annotationOriginal = "hauler.dev/original-ref"
 )
 
-// listed reads the lists at the top of a tree: the index of an OCI image layout, and the list of a docker-archive.
-// Docker 25 and newer write both, but the index may lack images that were saved by their digest or ID. listed may
-// return contents together with an error.
-func (t *tree) listed(zarf bool) (*contents, error) {
+// readImageLists reads the lists at the top of a tree: the index of an OCI image layout, and the list of a
+// docker-archive. Docker 25 and newer write both, but the index may lack images that were saved by their digest or ID.
+// readImageLists may return contents together with an error.
+func (t *tree) readImageLists(zarf bool) (*contents, error) {
 	c := newContents()
 	var first, second error
 	if t.files[layoutIndex] != nil {
-		first = t.layout(c, zarf)
+		first = t.addLayoutImages(c, zarf)
 	}
 	laid := c.count() > 0
 	if t.files[dockerList] != nil {
-		second = t.docker(c)
+		second = t.addDockerImages(c)
 	}
-	var other otherError
+	var other notImageListError
 	switch {
 	case laid && !errors.Is(second, plain.ErrLimit): // the second list is only for older programs
 		return c, nil
@@ -58,8 +58,8 @@ func (t *tree) listed(zarf bool) (*contents, error) {
 	return c, first
 }
 
-// layout adds the images of an OCI image layout to c.
-func (t *tree) layout(c *contents, zarf bool) error {
+// addLayoutImages adds the images of an OCI image layout to c.
+func (t *tree) addLayoutImages(c *contents, zarf bool) error {
 	var list struct{ Manifests imageList[ocispec.Descriptor] }
 	for _, name := range []string{haulerIndex, layoutIndex} {
 		if t.files[name] == nil || len(list.Manifests) > 0 {
@@ -74,7 +74,7 @@ func (t *tree) layout(c *contents, zarf bool) error {
 		}
 	}
 	if len(list.Manifests) == 0 {
-		return otherError{fmt.Errorf("%s lists no image", layoutIndex)}
+		return notImageListError{fmt.Errorf("%s lists no image", layoutIndex)}
 	}
 	for _, m := range list.Manifests {
 		if base := m.Annotations[ocispec.AnnotationBaseImageName]; zarf && nameIn(m) == "" && base != "" {
@@ -88,12 +88,12 @@ func (t *tree) layout(c *contents, zarf bool) error {
 		named[n.Digest] = true
 	}
 	// containerd also lists each image by its ID.
-	c.unnamed = slices.DeleteFunc(c.unnamed, func(u unnamed) bool { return named[u.Digest] })
+	c.unnamed = slices.DeleteFunc(c.unnamed, func(u unnamedImage) bool { return named[u.Digest] })
 	return nil
 }
 
-// configs returns the digests of the configurations of all images in c.
-func (c *contents) configs() map[digest.Digest]bool {
+// configDigests returns the digests of the configurations of all images in c.
+func (c *contents) configDigests() map[digest.Digest]bool {
 	var next []digest.Digest
 	for _, n := range c.named {
 		next = append(next, n.Digest)
@@ -109,7 +109,7 @@ func (c *contents) configs() map[digest.Digest]bool {
 			continue
 		}
 		seen[next[0]] = true
-		text, _ := f.document(documentBytesMax) // an unreadable manifest is reported later
+		text, _ := f.readAll(documentBytesMax) // an unreadable manifest is reported later
 		m := manifest.Stored(text)
 		if m.Config != nil {
 			all[m.Config.Digest] = true
@@ -148,8 +148,8 @@ func (t *tree) list(c *contents, all []ocispec.Descriptor) {
 			}
 		} else if n.Repository == "" && n.Tag == "" {
 			// cosign save and skopeo copy write images without a name, which clients could not find.
-			if id := t.identify(c.files[m.Digest], m.Digest); id != "" || count == 1 {
-				c.unnamed = append(c.unnamed, unnamed{n, cmp.Or(id, m.Digest)})
+			if id := t.imageID(c.files[m.Digest], m.Digest); id != "" || count == 1 {
+				c.unnamed = append(c.unnamed, unnamedImage{n, cmp.Or(id, m.Digest)})
 				continue
 			}
 		}
@@ -157,12 +157,12 @@ func (t *tree) list(c *contents, all []ocispec.Descriptor) {
 	}
 }
 
-// identify returns the ID of an image, as docker shows it. It returns "" for signatures and other artifacts.
-func (t *tree) identify(f *file, d digest.Digest) digest.Digest {
+// imageID returns the ID of an image, as docker shows it. It returns "" for signatures and other artifacts.
+func (t *tree) imageID(f *file, d digest.Digest) digest.Digest {
 	if f == nil {
 		return ""
 	}
-	text, err := t.document(f, documentBytesMax)
+	text, err := t.readDocument(f, documentBytesMax)
 	m := manifest.Stored(text) // an invalid one is reported later
 	if err != nil || m.Subject != nil || m.ArtifactType != "" {
 		return ""

@@ -38,24 +38,24 @@ func roomFor(size int64) int { return int(min(roomMin+roomFactor*size, keptBytes
 
 // A nesting describes how deep files are in archives. The zero value is a directory on the disk.
 type nesting struct {
-	level int        // how many archives are around the files
-	left  *allowance // shared by all archives in one file on the disk
+	level int     // how many archives are around the files
+	left  *budget // shared by all archives in one file on the disk
 }
 
-// An allowance holds the resources that are left for the archives in one file on the disk.
-type allowance struct {
+// A budget holds the resources that are left for the archives in one file on the disk.
+type budget struct {
 	memory, archives int
 	unpacked         int64
 }
 
-// outer implements holder.
+// outer implements fileSource.
 func (n nesting) outer() nesting { return n }
 
 // inner returns the nesting of the files in an archive, which has size bytes and lies at n.
 func (n nesting) inner(size int64) (nesting, error) {
 	switch n.level {
 	case 0:
-		n.left = &allowance{memory: roomFor(size), archives: archivesMax, unpacked: unpackedMin + unpackedFactor*size}
+		n.left = &budget{memory: roomFor(size), archives: archivesMax, unpacked: unpackedMin + unpackedFactor*size}
 	case nestingMax:
 		return n, plain.Limitf("archives are nested deeper than the limit of %d levels: %s", nestingMax, unpackFirst)
 	}
@@ -66,8 +66,8 @@ func (n nesting) inner(size int64) (nesting, error) {
 // unpackFirst is the remedy for each limit of archives in archives.
 const unpackFirst = "unpack the outer archive, and load the directory"
 
-// archive counts an archive that lies at n. It returns an error if there are too many.
-func (n nesting) archive() error {
+// chargeArchive counts an archive that lies at n. It returns an error if there are too many.
+func (n nesting) chargeArchive() error {
 	if n.level == 0 {
 		return nil
 	}
@@ -77,8 +77,8 @@ func (n nesting) archive() error {
 	return nil
 }
 
-// spend counts unpacked bytes. It returns an error if there are too many.
-func (n nesting) spend(bytes int64) error {
+// chargeBytes counts unpacked bytes. It returns an error if there are too many.
+func (n nesting) chargeBytes(bytes int64) error {
 	if n.left.unpacked -= bytes; n.left.unpacked < 0 {
 		return plain.Limitf("the archives in one file unpack to more than the limit of %d times its size: %s",
 			unpackedFactor, unpackFirst)
@@ -86,8 +86,8 @@ func (n nesting) spend(bytes int64) error {
 	return nil
 }
 
-// An otherError means that a file has the name of a list of images, but lists none.
-type otherError struct{ error }
+// A notImageListError means that a file has the name of a list of images, but lists none.
+type notImageListError struct{ error }
 
 // An imageList is a list whose items are counted before memory is allocated for them.
 type imageList[T any] []T
@@ -112,15 +112,15 @@ func decodeList(name string, text []byte, v any) error {
 	}
 	var shape *json.UnmarshalTypeError
 	if err := json.Unmarshal(text, v); errors.As(err, &shape) && shape.Field == "" {
-		return otherError{fmt.Errorf("%s is not a list of images", name)}
+		return notImageListError{fmt.Errorf("%s is not a list of images", name)}
 	} else if err != nil {
 		return fmt.Errorf("read %s: %w", name, err)
 	}
 	return nil
 }
 
-// document reads a small file of the tree. It returns an error once repeated reads exceed againBytesMax.
-func (t *tree) document(f *file, sizeMax int64) ([]byte, error) {
+// readDocument reads a small file of the tree. It returns an error once repeated reads exceed againBytesMax.
+func (t *tree) readDocument(f *file, sizeMax int64) ([]byte, error) {
 	if f.read && f.size <= sizeMax {
 		if t.again += f.size; t.again > againBytesMax {
 			return nil, plain.Limitf("the archive names the same files over and over, past the limit of %s",
@@ -128,5 +128,5 @@ func (t *tree) document(f *file, sizeMax int64) ([]byte, error) {
 		}
 	}
 	f.read = true
-	return f.document(sizeMax)
+	return f.readAll(sizeMax)
 }

@@ -15,21 +15,21 @@ import (
 	"skerry.dev/skerry/appliance/oci/naming"
 )
 
-// An unnamed image has no name in its archive.
-type unnamed struct {
+// An unnamedImage has no name in its archive.
+type unnamedImage struct {
 	bundle.Named
 	id digest.Digest // the image ID, as in docker images -q
 }
 
-// name names the images of one archive that have no name. A single image becomes REPOSITORY:latest, and several become
-// REPOSITORY:ID. So the names are unique, and are the same whenever the archive is loaded.
-func (c *collector) name(all []unnamed, repository string) {
+// nameImages names the images of one archive that have no name. A single image becomes REPOSITORY:latest, and several
+// become REPOSITORY:ID. So the names are unique, and are the same whenever the archive is loaded.
+func (c *collector) nameImages(all []unnamedImage, repository string) {
 	repository, tag := cutTag(repository)
-	all = slices.CompactFunc(all, func(x, y unnamed) bool { return x.Digest == y.Digest })
+	all = slices.CompactFunc(all, func(x, y unnamedImage) bool { return x.Digest == y.Digest })
 	for _, u := range all {
 		n := u.Named
 		n.Repository, n.Tag = repository, tag
-		if len(all) > 1 || c.taken(n) {
+		if len(all) > 1 || c.isNameTaken(n) {
 			n.Tag = u.id.Encoded()[:12]
 		}
 		c.add(n)
@@ -45,8 +45,8 @@ func cutTag(name string) (repository, tag string) {
 	return name, "latest"
 }
 
-// taken reports whether another image has the name already.
-func (c *collector) taken(n bundle.Named) bool {
+// isNameTaken reports whether another image has the name already.
+func (c *collector) isNameTaken(n bundle.Named) bool {
 	d, is := c.tags[bundle.Named{Repository: n.Repository, Tag: n.Tag}]
 	return is && d != n.Digest
 }

@@ -53,9 +53,9 @@ func timeIn(name, prefix string) time.Time {
 	return at
 }
 
-// mirrored reads an archive of oc-mirror v1. It has manifests in v2/NAME/manifests/, by digest and by tag, and new
+// readMirrorV1 reads an archive of oc-mirror v1. It has manifests in v2/NAME/manifests/, by digest and by tag, and new
 // blobs in blobs/.
-func (t *tree) mirrored() (*contents, error) {
+func (t *tree) readMirrorV1() (*contents, error) {
 	c := newContents()
 	for _, name := range slices.Sorted(maps.Keys(t.files)) {
 		dir, last := path.Split(name)

@@ -28,38 +28,40 @@ func tarName(name string) bool {
 	return archiveName(name) && (strings.HasPrefix(filepath.Ext(name), ".t") || strings.Contains(name, ".tar."))
 }
 
-// A cut describes the names of the pieces of a file: before, then a mark, which is a number or letters, then after.
-type cut struct {
-	before, mark, after string
-	sure                bool // whether the name alone proves that this is a piece; otherwise the content decides
+// A piecePattern describes the names of the pieces of a file: before, then a counter, which is a number or letters,
+// then after.
+type piecePattern struct {
+	before, counter, after string
+	sure                   bool // whether the name alone proves that this is a piece; otherwise the content decides
 }
 
-// cutOf returns the names of the pieces that a file may belong to. It returns false if the file cannot be a piece.
-func cutOf(name string) (c cut, is bool) {
+// piecePatternOf returns the names of the pieces that a file may belong to. It returns false if the file cannot be a
+// piece.
+func piecePatternOf(name string) (c piecePattern, is bool) {
 	if archiveName(name) { // FILE_0.tar.zst, from older versions of hauler
 		m := regexp.MustCompile(`^([^.]+_)(\d+)(\.\w+(?:\.\w+)?)$`).FindStringSubmatch(name)
 		if m == nil {
 			return c, false
 		}
-		return cut{before: m[1], mark: m[2], after: m[3]}, true
+		return piecePattern{before: m[1], counter: m[2], after: m[3]}, true
 	}
 	m := regexp.MustCompile(`^(.*?)([._-]*(?:part|piece|chunk)?[._-]*)(\d+|[a-z]{2,3})$`).FindStringSubmatch(name)
 	if m == nil {
 		return c, false
 	}
-	c = cut{before: m[1] + m[2], mark: m[3]} // FILE.tar.000, FILE.part1, FILE.tar.aa
+	c = piecePattern{before: m[1] + m[2], counter: m[3]} // FILE.tar.000, FILE.part1, FILE.tar.aa
 	if c.before == "" {
-		c = cut{before: name[:1], mark: name[1:]} // xaa
+		c = piecePattern{before: name[:1], counter: name[1:]} // xaa
 	}
 	c.sure = (archiveName(m[1]) || len(m[2]) > 3) && (m[3][0] <= '9' || len(m[3]) == 2 && m[3][0] == 'a')
 	return c, true
 }
 
-// number returns the number of a piece from its mark: aa is 0, ab is 1. It returns -1 if the mark belongs to another
-// file.
-func (c cut) number(mark string) int {
-	digits := c.mark[0] <= '9'
-	if len(mark) != len(c.mark) && (!digits || padded(mark) || padded(c.mark)) {
+// number returns the number of a piece from its counter: aa is 0, ab is 1. It returns -1 if the counter belongs to
+// another file.
+func (p piecePattern) number(mark string) int {
+	digits := p.counter[0] <= '9'
+	if len(mark) != len(p.counter) && (!digits || padded(mark) || padded(p.counter)) {
 		return -1
 	}
 	if digits {
@@ -83,26 +85,26 @@ func (c cut) number(mark string) int {
 func padded(mark string) bool { return len(mark) > 1 && mark[0] == '0' }
 
 // name returns the name of the piece with a number.
-func (c cut) name(n int) string {
-	if c.mark[0] <= '9' {
+func (p piecePattern) name(n int) string {
+	if p.counter[0] <= '9' {
 		width := 0
-		if padded(c.mark) {
-			width = len(c.mark)
+		if padded(p.counter) {
+			width = len(p.counter)
 		}
-		return fmt.Sprintf("%s%0*d%s", c.before, width, n, c.after)
+		return fmt.Sprintf("%s%0*d%s", p.before, width, n, p.after)
 	}
-	letters := make([]byte, len(c.mark))
+	letters := make([]byte, len(p.counter))
 	for i := range slices.Backward(letters) {
 		letters[i] = 'a' + byte(n%26)
 		n /= 26
 	}
-	return c.before + string(letters) + c.after
+	return p.before + string(letters) + p.after
 }
 
 // pieces returns the names of all pieces, in their order, if a file is one of them. Otherwise it returns the name of
 // the file. list must return the names in its directory, and begins must report whether a file begins like an archive.
 func pieces(name string, list func() []string, begins func(name string) bool) ([]string, error) {
-	c, is := cutOf(name)
+	c, is := piecePatternOf(name)
 	if !is {
 		return []string{name}, nil
 	}
@@ -111,7 +113,7 @@ func pieces(name string, list func() []string, begins func(name string) bool) ([
 		return []string{name}, nil
 	}
 	first := 0
-	if c.mark[0] <= '9' && there[0] == 1 {
+	if c.counter[0] <= '9' && there[0] == 1 {
 		first = 1
 	}
 	if !c.sure && (len(there) < 2 || there[0] != first || begins(c.name(there[1]))) {
@@ -128,26 +130,26 @@ func pieces(name string, list func() []string, begins func(name string) bool) ([
 }
 
 // find returns the numbers of the pieces among some names, in their order.
-func (c *cut) find(names []string) (there []int) {
+func (p *piecePattern) find(names []string) (there []int) {
 	var marks []string
 	for _, name := range names {
-		mark, begins := strings.CutPrefix(name, c.before)
-		mark, ends := strings.CutSuffix(mark, c.after)
+		mark, begins := strings.CutPrefix(name, p.before)
+		mark, ends := strings.CutSuffix(mark, p.after)
 		if !begins || !ends || mark == "" {
 			continue
 		}
 		marks = append(marks, mark)
-		if padded(mark) && len(mark) == len(c.mark) {
-			c.mark = mark
+		if padded(mark) && len(mark) == len(p.counter) {
+			p.counter = mark
 		}
 	}
 	for _, mark := range marks {
-		if n := c.number(mark); n >= 0 && c.name(n) == c.before+mark+c.after {
+		if n := p.number(mark); n >= 0 && p.name(n) == p.before+mark+p.after {
 			there = append(there, n)
 		}
 	}
 	slices.Sort(there)
-	if c.mark[0] > '9' { // other files may end in letters too, but their marks are far beyond the sequence
+	if p.counter[0] > '9' { // other files may end in letters too, but their counters are far beyond the sequence
 		there = slices.DeleteFunc(there, func(n int) bool { return n > len(there)+26 })
 	}
 	return there
@@ -156,13 +158,13 @@ func (c *cut) find(names []string) (there []int) {
 // explain adds the remedy to an error from reading an archive. parts are the pieces of the archive.
 func explain(err error, parts []*file) error {
 	last := filepath.Base(parts[len(parts)-1].name)
-	c, cut := cutOf(last)
+	c, cut := piecePatternOf(last)
 	cut = cut && (c.sure || len(parts) > 1)
 	var no unknownError
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF) && cut:
 		return fmt.Errorf("the archive is truncated: %s is missing, or a piece is incomplete; copy the pieces again (%w)",
-			c.name(c.number(c.mark)+1), err)
+			c.name(c.number(c.counter)+1), err)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("the archive is truncated because a copy or download was interrupted: copy it again (%w)", err)
 	case errors.As(err, &no), errors.Is(err, plain.ErrLimit), err == nil:

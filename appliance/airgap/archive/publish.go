@@ -32,7 +32,7 @@ var (
 type publisher struct {
 	*contents
 	config  mirrorConfig
-	filters map[filterID]filterCopy
+	filters map[filterID]filterFiles
 }
 
 // A filterID identifies a filtered catalog by the full catalog and by its own tag.
@@ -41,33 +41,33 @@ type filterID struct {
 	tag  string
 }
 
-// A filterCopy has the files of a filtered catalog in oc-mirror's working directory, by package. Unlike the layers,
+// A filterFiles has the files of a filtered catalog in oc-mirror's working directory, by package. Unlike the layers,
 // they are also in an incremental archive.
-type filterCopy map[string][]*file
+type filterFiles map[string][]*file
 
 // publish changes the links to those that oc-mirror would push, and adds records for the cluster to c.
-func (t *tree) publish(c *contents, top string, links []link) {
+func (t *tree) publish(c *contents, top string, links []manifestLink) {
 	config, err := t.mirrorConfig(top, c.when)
 	if err != nil {
-		c.note("the ImageSetConfiguration is unreadable (%.200v), so its additionalImages %s", err, noMirrors)
+		c.addNote("the ImageSetConfiguration is unreadable (%.200v), so its additionalImages %s", err, noMirrors)
 	}
 	p := publisher{c, config, t.filters(top)}
-	tags := map[string][]*link{}
+	tags := map[string][]*manifestLink{}
 	for i, l := range links {
 		if l.Tag != "" {
 			tags[l.Repository] = append(tags[l.Repository], &links[i])
 		}
 	}
 	for _, repository := range slices.Sorted(maps.Keys(tags)) {
-		p.catalogs(tags[repository])
+		p.retagCatalogs(tags[repository])
 	}
 	p.otherImages(tags)
 }
 
 const noMirrors = "get no mirrors: apply an Upstream with offline: true for each of their registries"
 
-func (t *tree) filters(top string) map[filterID]filterCopy {
-	all := map[filterID]filterCopy{}
+func (t *tree) filters(top string) map[filterID]filterFiles {
+	all := map[filterID]filterFiles{}
 	for name, f := range t.files {
 		if !strings.HasPrefix(name, top+mirrorWork) {
 			continue
@@ -78,7 +78,7 @@ func (t *tree) filters(top string) map[filterID]filterCopy {
 		}
 		id := filterID{digest.NewDigestFromEncoded(digest.SHA256, match[1]), match[2]}
 		if all[id] == nil {
-			all[id] = filterCopy{}
+			all[id] = filterFiles{}
 		}
 		if name := match[3]; name != "" {
 			all[id][name] = append(all[id][name], f)
@@ -87,9 +87,9 @@ func (t *tree) filters(top string) map[filterID]filterCopy {
 	return all
 }
 
-// catalogs moves the vendor's tags of one repository to the filtered catalogs, which lose their own tags.
-func (p publisher) catalogs(tags []*link) {
-	var full, filtered []*link
+// retagCatalogs moves the vendor's tags of one repository to the filtered catalogs, which lose their own tags.
+func (p publisher) retagCatalogs(tags []*manifestLink) {
+	var full, filtered []*manifestLink
 	for _, l := range tags {
 		switch {
 		case filterTag().MatchString(l.Tag) && p.config.operator(l.Named) == nil:
@@ -119,7 +119,7 @@ func (p publisher) catalogs(tags []*link) {
 	}
 }
 
-func (p publisher) isCatalog(l *link) bool {
+func (p publisher) isCatalog(l *manifestLink) bool {
 	for id := range p.filters {
 		if id.full == l.Digest {
 			return true
@@ -131,35 +131,35 @@ func (p publisher) isCatalog(l *link) bool {
 
 // filterOf returns the filtered catalog for the tag l, or nil. The archive also has the tags of all earlier filters.
 // The right one has the configured packages, and is the newest of these.
-func (p publisher) filterOf(l *link, full, filtered []*link) *link {
+func (p publisher) filterOf(l *manifestLink, full, filtered []*manifestLink) *manifestLink {
 	entry := p.config.operator(l.Named)
 	if entry != nil && entry.Full && len(entry.Packages) == 0 {
 		return nil
 	}
-	files := func(f *link) filterCopy { return p.filters[filterID{l.Digest, f.Tag}] }
-	candidates := those(filtered, func(f *link) bool { return files(f) != nil })
+	files := func(f *manifestLink) filterFiles { return p.filters[filterID{l.Digest, f.Tag}] }
+	candidates := those(filtered, func(f *manifestLink) bool { return files(f) != nil })
 	if len(candidates) == 0 {
-		candidates = those(filtered, func(f *link) bool { return len(full) == 1 || p.extends(f, l) })
+		candidates = those(filtered, func(f *manifestLink) bool { return len(full) == 1 || p.extends(f, l) })
 	}
-	if fitting := those(candidates, func(f *link) bool { return files(f).fits(entry) }); len(fitting) > 0 {
+	if fitting := those(candidates, func(f *manifestLink) bool { return files(f).matches(entry) }); len(fitting) > 0 {
 		candidates = fitting
 	}
 	if len(candidates) > 0 {
-		return slices.MaxFunc(candidates, func(a, b *link) int { return cmp.Compare(a.set, b.set) })
+		return slices.MaxFunc(candidates, func(a, b *manifestLink) int { return cmp.Compare(a.set, b.set) })
 	}
 	if entry != nil || len(filtered) > 0 && p.files[l.Digest] != nil {
-		p.note("%s:%s: no filtered catalog found, so it may offer operators without their images: create the archive "+
+		p.addNote("%s:%s: no filtered catalog found, so it may offer operators without their images: create the archive "+
 			"with oc-mirror 4.18 or newer, or use skerry bundle create", l.Repository, l.Tag)
 	}
 	return nil
 }
 
-func those(all []*link, keep func(*link) bool) []*link {
-	return slices.DeleteFunc(slices.Clone(all), func(l *link) bool { return !keep(l) })
+func those(all []*manifestLink, keep func(*manifestLink) bool) []*manifestLink {
+	return slices.DeleteFunc(slices.Clone(all), func(l *manifestLink) bool { return !keep(l) })
 }
 
 // extends reports whether an image starts with the layers of base.
-func (p publisher) extends(image, base *link) bool {
+func (p publisher) extends(image, base *manifestLink) bool {
 	upper, _ := p.opener().Image(image.Digest) // an unreadable image has no layers
 	lower, _ := p.opener().Image(base.Digest)
 	n := len(lower.Layers)
@@ -167,14 +167,14 @@ func (p publisher) extends(image, base *link) bool {
 	return n > 0 && len(upper.Layers) > n && slices.EqualFunc(upper.Layers[:n], lower.Layers, same)
 }
 
-// fits reports whether the filter has exactly the packages of an entry, which may be nil.
-func (f filterCopy) fits(entry *mirrorOperator) bool {
+// matches reports whether the filter has exactly the packages of an entry, which may be nil.
+func (f filterFiles) matches(entry *mirrorOperator) bool {
 	absent := func(p struct{ Name string }) bool { return f[p.Name] == nil }
 	return entry != nil && len(f) > 0 && len(f) == len(entry.Packages) && !slices.ContainsFunc(entry.Packages, absent)
 }
 
 // walk is an [olm.Walk].
-func (f filterCopy) walk(each func(string, io.Reader) error) error {
+func (f filterFiles) walk(each func(string, io.Reader) error) error {
 	files := slices.Concat(slices.Collect(maps.Values(f))...)
 	slices.SortFunc(files, func(a, b *file) int { return a.place - b.place })
 	for _, one := range files {
@@ -190,13 +190,13 @@ func (f filterCopy) walk(each func(string, io.Reader) error) error {
 }
 
 // recordCatalog records a catalog with the registries of its operators.
-func (p publisher) recordCatalog(l *link, filtered bool, files filterCopy) {
+func (p publisher) recordCatalog(l *manifestLink, filtered bool, files filterFiles) {
 	if p.files[l.Digest] == nil {
 		return // an earlier archive has brought the record
 	}
 	packages, err := p.list(l.Digest, files)
 	if err != nil {
-		p.note("%s:%s is unreadable (%.200v), so its operators %s", l.Repository, l.Tag, err, noMirrors)
+		p.addNote("%s:%s is unreadable (%.200v), so its operators %s", l.Repository, l.Tag, err, noMirrors)
 	}
 	record := olm.Record{Catalog: true, Filtered: filtered}
 	for _, images := range packages {
@@ -208,7 +208,7 @@ func (p publisher) recordCatalog(l *link, filtered bool, files filterCopy) {
 	p.record(l, record)
 }
 
-func (p publisher) list(catalog digest.Digest, files filterCopy) (olm.Listing, error) {
+func (p publisher) list(catalog digest.Digest, files filterFiles) (olm.Listing, error) {
 	if len(files) > 0 {
 		return olm.List(files.walk)
 	}
@@ -220,13 +220,13 @@ func (p publisher) list(catalog digest.Digest, files filterCopy) (olm.Listing, e
 }
 
 // otherImages records the registries of the additional images. tags has the tags of each repository.
-func (p publisher) otherImages(tags map[string][]*link) {
+func (p publisher) otherImages(tags map[string][]*manifestLink) {
 	for _, image := range p.config.AdditionalImages {
 		host, repository, tag := cachedName(image.Name)
 		repository = cmp.Or(image.TargetRepo, repository)
 		tag = cmp.Or(image.TargetTag, tag)
 		if image.TargetRepo != "" || image.TargetTag != "" {
-			p.note("%.300s is renamed, so pull it from this registry as %.300s:%.200s", image.Name, repository, tag)
+			p.addNote("%.300s is renamed, so pull it from this registry as %.300s:%.200s", image.Name, repository, tag)
 		}
 		for _, l := range tags[repository] {
 			if l.Tag == tag && host != "" && image.TargetRepo == "" {
@@ -235,11 +235,11 @@ func (p publisher) otherImages(tags map[string][]*link) {
 		}
 	}
 	if len(p.config.Helm.Repositories)+len(p.config.Helm.Local) > 0 {
-		p.note("the images of Helm charts %s", noMirrors)
+		p.addNote("the images of Helm charts %s", noMirrors)
 	}
 }
 
-func (p publisher) record(l *link, r olm.Record) {
+func (p publisher) record(l *manifestLink, r olm.Record) {
 	if subject, err := p.subject(l.Digest); err == nil { // the load reports an absent or unreadable image
 		p.attach(l.Repository, r.Manifest(subject), ocispec.DescriptorEmptyJSON.Data)
 	}
@@ -251,8 +251,8 @@ func (c *contents) opener() bundle.Opener {
 		switch f := c.files[d]; {
 		case f == nil:
 			return nil, fs.ErrNotExist
-		case f.kept != nil && f.kept.text != nil:
-			return memory(f.kept.text).open(f)
+		case f.cached != nil && f.cached.text != nil:
+			return memorySource(f.cached.text).open(f)
 		default:
 			return f.open()
 		}

@@ -27,7 +27,7 @@ func (t *tree) quayDatabase() *file {
 	for _, name := range names {
 		f := t.files[name]
 		is := strings.Contains(path.Base(name), "quay")
-		if _, onDisk := f.from.(*folder); onDisk {
+		if _, onDisk := f.from.(*directory); onDisk {
 			head, _ := f.head() // an unreadable file is reported later
 			is = strings.HasPrefix(string(head), sqlite.Magic)
 		}
@@ -39,21 +39,21 @@ func (t *tree) quayDatabase() *file {
 	return nil
 }
 
-// quay reads the data of a mirror registry. The manifests are in the database, and the blobs are in files named
+// readQuay reads the data of a mirror registry. The manifests are in the database, and the blobs are in files named
 // …/sha256/ab/abc….
-func (t *tree) quay() (*contents, error) {
+func (t *tree) readQuay() (*contents, error) {
 	db := t.quayDatabase()
 	if db == nil {
 		return nil, nil
 	}
 	blobs := t.quayBlobs()
-	from, onDisk := db.from.(*folder)
+	from, onDisk := db.from.(*directory)
 	if !onDisk {
 		return nil, fmt.Errorf("%s is a database, which cannot be read in an archive: %s", db.name, unpackFirst)
 	}
 	c, err := readQuay(from.path(db), blobs)
 	if err != nil && len(blobs) == 0 {
-		return nil, otherError{err}
+		return nil, notImageListError{err}
 	}
 	return c, err
 }
@@ -74,7 +74,7 @@ func (t *tree) quayBlobs() map[digest.Digest]*file {
 
 // readQuay reads the images in the database at the path db.
 func readQuay(db string, blobs map[digest.Digest]*file) (*contents, error) {
-	d, err := openDatabase(db)
+	d, err := openQuayDB(db)
 	if err != nil {
 		return nil, err
 	}
@@ -163,7 +163,7 @@ func (c *contents) addReferrers(all []quayManifest) {
 const quayDeleted = 3
 
 // repositories returns the names of the repositories in Quay's database, by row ID.
-func (d *database) repositories() (map[any]string, error) {
+func (d *quayDB) repositories() (map[any]string, error) {
 	spaces := map[any]string{}
 	names := map[any]string{}
 	err := d.each("user", []string{"id", "username"}, func(row []any) error {

@@ -12,14 +12,14 @@ import (
 // quayRowMax is the size of the largest row that is read, in bytes.
 const quayRowMax = 2 * documentBytesMax
 
-// A database is the SQLite file of Quay. No other process may write to the file while it is open.
-type database struct {
+// A quayDB is the SQLite file of Quay. No other process may write to the file while it is open.
+type quayDB struct {
 	file *os.File
 	db   *sqlite.DB
 }
 
-// openDatabase opens a database. It returns an error if there are changes that are not in the file yet.
-func openDatabase(path string) (*database, error) {
+// openQuayDB opens a database. It returns an error if there are changes that are not in the file yet.
+func openQuayDB(path string) (*quayDB, error) {
 	for _, beside := range []string{"-wal", "-journal"} {
 		if info, err := os.Stat(path + beside); err == nil && info.Size() > 0 {
 			return nil, fmt.Errorf("%s%s has changes that are not in the database yet: stop the registry, "+
@@ -30,7 +30,7 @@ func openDatabase(path string) (*database, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &database{file: f}
+	d := &quayDB{file: f}
 	info, err := f.Stat()
 	if err == nil {
 		d.db, err = sqlite.Open(f, info.Size(), quayRowMax)
@@ -43,7 +43,7 @@ func openDatabase(path string) (*database, error) {
 
 // each calls f for all rows of a table, with the values of some columns. A value is an int64, a string or nil, so it
 // can be the key of a map.
-func (d *database) each(name string, columns []string, f func(row []any) error) error {
+func (d *quayDB) each(name string, columns []string, f func(row []any) error) error {
 	table, err := d.db.Table(name)
 	if err != nil {
 		return d.withRemedy(err)
@@ -72,7 +72,7 @@ func (d *database) each(name string, columns []string, f func(row []any) error) 
 }
 
 // withRemedy adds advice to the errors of package sqlite. It returns other errors unchanged.
-func (d *database) withRemedy(err error) error {
+func (d *quayDB) withRemedy(err error) error {
 	switch {
 	case errors.Is(err, sqlite.ErrCorrupt):
 		return fmt.Errorf("read %s: %w; copy it again", d.file.Name(), err)

@@ -34,8 +34,8 @@ func (t *tree) registryData() []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-// registry reads the data of the first registry in a tree. The search of the directories finds the others.
-func (t *tree) registry() (*contents, error) {
+// readRegistry reads the data of the first registry in a tree. The search of the directories finds the others.
+func (t *tree) readRegistry() (*contents, error) {
 	all := t.registryData()
 	if len(all) == 0 {
 		return nil, nil
@@ -78,7 +78,7 @@ func (t *tree) registryAt(at, top string) *contents {
 		}
 	}
 	if len(untagged) > 0 && len(tagged) == 0 && c.when.IsZero() {
-		c.note("this registry data has no tags: if it is from OpenShift's integrated registry, " +
+		c.addNote("this registry data has no tags: if it is from OpenShift's integrated registry, " +
 			"use skerry bundle load --streams DIR")
 	}
 	for _, n := range untagged {
@@ -89,14 +89,14 @@ func (t *tree) registryAt(at, top string) *contents {
 	return c
 }
 
-// A link is a name of a manifest in the data of a registry.
-type link struct {
+// A manifestLink is a name of a manifest in the data of a registry.
+type manifestLink struct {
 	bundle.Named
 	set int64 // when it was written, in seconds since 1970
 }
 
 // registryLinks returns the names in the data of a registry, and adds its blobs to c.
-func (t *tree) registryLinks(c *contents, at string) (links []link) {
+func (t *tree) registryLinks(c *contents, at string) (links []manifestLink) {
 	for _, name := range slices.Sorted(maps.Keys(t.files)) {
 		rest, is := strings.CutPrefix(name, at)
 		if !is {
@@ -110,17 +110,17 @@ func (t *tree) registryLinks(c *contents, at string) (links []link) {
 		if !is {
 			continue
 		}
-		if err := t.follow(name, &n); err != nil {
+		if err := t.readLink(name, &n); err != nil {
 			c.recordUnloadable(strings.TrimSuffix(n.Repository+":"+n.Tag, ":"), err)
 			continue
 		}
-		links = append(links, link{n, t.files[name].mtime})
+		links = append(links, manifestLink{n, t.files[name].mtime})
 	}
 	return links
 }
 
-// follow reads the digest of the manifest that a link refers to.
-func (t *tree) follow(name string, n *bundle.Named) error {
+// readLink reads the digest of the manifest that a link refers to.
+func (t *tree) readLink(name string, n *bundle.Named) error {
 	text, err := t.read(name)
 	if err != nil {
 		return err

@@ -13,8 +13,8 @@ import (
 // firstPart is the first file with the blobs of a bundle.
 const firstPart = "part-0001.tar"
 
-// A spot describes a directory or an archive that is searched.
-type spot struct {
+// A searchLocation describes a directory or an archive that is searched.
+type searchLocation struct {
 	name  string // the path, which may lead through archives
 	depth int    // how many directories and archives are above it
 	// strict is true directly in the directory or archive that the user has named. There, each file of an unknown type is
@@ -24,8 +24,8 @@ type spot struct {
 	zarf   bool // whether it is part of a package of Zarf
 }
 
-// below returns the spot of a file or a directory in s.
-func (s spot) below(name string) spot {
+// child returns the location of a file or a directory in s.
+func (s searchLocation) child(name string) searchLocation {
 	s.name = filepath.Join(s.name, name)
 	s.depth = s.depth + 1
 	return s
@@ -33,25 +33,25 @@ func (s spot) below(name string) spot {
 
 // mayHold reports whether a file at s may be an archive of images. Beside images, only its name can tell an archive
 // from a layer, or from an upload that was never finished.
-func (s spot) mayHold(name string, f *file) bool {
+func (s searchLocation) mayHold(name string, f *file) bool {
 	if !s.beside {
 		return f.size > 0 || f.linked || archiveName(name)
 	}
-	if f.linked || useOf(name) == useful || name == dockerLayer {
+	if f.linked || roleOf(name) == useful || name == dockerLayer {
 		return false
 	}
 	return archiveName(name) || archiveName(strings.TrimSuffix(name, path.Ext(name))) // the second is for pieces
 }
 
-// A listing has the files that are directly in a directory, by name.
-type listing struct {
-	at     spot
+// A dirListing has the files that are directly in a directory, by name.
+type dirListing struct {
+	at     searchLocation
 	files  map[string]*file
 	sorted []string // the result of names; nil until it is needed
 }
 
 // names returns the names of the files.
-func (l *listing) names() []string {
+func (l *dirListing) names() []string {
 	if l.sorted == nil {
 		l.sorted = slices.Sorted(maps.Keys(l.files))
 	}
@@ -60,13 +60,13 @@ func (l *listing) names() []string {
 
 // A candidate is a file that may be an archive.
 type candidate struct {
-	in   *listing
+	in   *dirListing
 	name string
 }
 
 // search adds the images in a tree, whether that is a directory or an archive. It queues the archives in the tree, in
 // the order in which they are read fastest.
-func (c *collector) search(t *tree, at spot) {
+func (c *collector) search(t *tree, at searchLocation) {
 	from := len(c.queue)
 	c.descend(t, at)
 	slices.SortFunc(c.queue[from:], func(x, y candidate) int {
@@ -75,21 +75,21 @@ func (c *collector) search(t *tree, at spot) {
 }
 
 // descend adds the images at the top of a tree, and then those in each of its directories.
-func (c *collector) descend(t *tree, at spot) {
-	if err := t.refusal(); err != nil {
+func (c *collector) descend(t *tree, at searchLocation) {
+	if err := t.checkSearchable(); err != nil {
 		if at.strict || !errors.Is(err, errExported) {
 			c.all.recordUnloadable(at.name, err)
 		}
 		return
 	}
 	at.zarf = at.zarf || t.files[zarfPackage] != nil
-	if err := t.unpackMirror(c.turns); err != nil {
+	if err := t.unpackMirror(c.slots); err != nil {
 		c.all.recordUnloadable(at.name, err)
 		return
 	}
-	at.beside = c.formats(t, at) || at.beside
+	at.beside = c.addKnownFormats(t, at) || at.beside
 	here, dirs := t.split()
-	in := &listing{at: at, files: here}
+	in := &dirListing{at: at, files: here}
 	for name, f := range here {
 		if !f.used && at.mayHold(name, f) {
 			c.queue = append(c.queue, candidate{in, name})
@@ -97,16 +97,17 @@ func (c *collector) descend(t *tree, at spot) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(dirs)) {
 		if at.depth < foldersMax {
-			c.descend(t.with(dirs[name]), at.below(name))
+			c.descend(t.withFiles(dirs[name]), at.child(name))
 		}
 	}
 }
 
-// formats adds the images of each known format in a tree, and reports whether there are any. No format hides another.
-// Each one removes the files from the tree that must not be searched again.
-func (c *collector) formats(t *tree, at spot) (some bool) {
+// addKnownFormats adds the images of each known format in a tree, and reports whether there are any. No format hides
+// another. Each one removes the files from the tree that must not be searched again.
+func (c *collector) addKnownFormats(t *tree, at searchLocation) (some bool) {
 	for _, read := range []func() (*contents, error){
-		t.synced, func() (*contents, error) { return t.listed(at.zarf) }, t.registry, t.quay, t.mirrored,
+		t.readSyncDirs, func() (*contents, error) { return t.readImageLists(at.zarf) }, t.readRegistry,
+		t.readQuay, t.readMirrorV1,
 	} {
 		found, err := read()
 		if err != nil {
@@ -124,8 +125,8 @@ func (c *collector) formats(t *tree, at spot) (some bool) {
 var errExported = errors.New("this is the file system of a container, as docker export writes it, and not an image: " +
 	"use docker save instead")
 
-// refusal returns an error if a tree must not be searched.
-func (t *tree) refusal() error {
+// checkSearchable returns an error if a tree must not be searched.
+func (t *tree) checkSearchable() error {
 	if t.files["etc/passwd"] != nil || t.files["etc/os-release"] != nil {
 		if len(t.registryData()) == 0 && !t.hasBlobs() {
 			return errExported
@@ -135,14 +136,14 @@ func (t *tree) refusal() error {
 	if part == nil {
 		return nil
 	}
-	if _, onDisk := part.from.(*folder); onDisk {
+	if _, onDisk := part.from.(*directory); onDisk {
 		return errors.New("this is a bundle: load it separately")
 	}
 	return errors.New("this is a bundle in an archive: unpack the archive, and load the directory of the bundle")
 }
 
 // unpackMirror adds the files in the tree's mirror_*.tar to it, because oc-mirror splits one archive into these.
-func (t *tree) unpackMirror(turns *turns) error {
+func (t *tree) unpackMirror(turns *streamSlots) error {
 	var parts []*file
 	for name, f := range t.files {
 		if is, _ := path.Match("mirror_*.tar", name); is && !f.used { // the pattern is valid
@@ -151,7 +152,7 @@ func (t *tree) unpackMirror(turns *turns) error {
 	}
 	slices.SortFunc(parts, func(x, y *file) int { return x.place - y.place })
 	for _, f := range parts {
-		err := f.from.outer().archive()
+		err := f.from.outer().chargeArchive()
 		if err == nil {
 			err = t.unpack([]*file{f}, turns)
 		}
@@ -181,8 +182,10 @@ func (t *tree) split() (here map[string]*file, dirs map[string]map[string]*file)
 	return here, dirs
 }
 
-// with returns a tree that has other files, and shares the limits of t.
-func (t *tree) with(files map[string]*file) *tree { return &tree{files: files, ledger: t.ledger} }
+// withFiles returns a tree that has other files, and shares the limits of t.
+func (t *tree) withFiles(files map[string]*file) *tree {
+	return &tree{files: files, treeState: t.treeState}
+}
 
 // drop removes the files whose names begin with one of the prefixes.
 func (t *tree) drop(prefixes ...string) {

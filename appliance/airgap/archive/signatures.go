@@ -61,7 +61,7 @@ func (c *contents) addSignature(release bundle.Named, f *file) error {
 		return plain.Limitf("%s is empty, or over the limit of %s: copy it again", f.name,
 			plain.Bytes(payload.SignatureBytesMax))
 	}
-	signature, err := f.document(payload.SignatureBytesMax)
+	signature, err := f.readAll(payload.SignatureBytesMax)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (c *contents) subject(d digest.Digest) (ocispec.Descriptor, error) {
 	if c.files[d] == nil {
 		return ocispec.Descriptor{}, missingError(d)
 	}
-	text, err := c.files[d].document(documentBytesMax)
+	text, err := c.files[d].readAll(documentBytesMax)
 	mediaType := cmp.Or(manifest.Stored(text).MediaType, ocispec.MediaTypeImageManifest)
 	return ocispec.Descriptor{MediaType: mediaType, Digest: d, Size: int64(len(text))}, err
 }
@@ -88,18 +88,20 @@ func (c *contents) subject(d digest.Digest) (ocispec.Descriptor, error) {
 func (c *contents) attach(repository string, artifact []byte, blobs ...[]byte) {
 	for _, blob := range blobs {
 		d := digest.FromBytes(blob)
-		c.files[d] = &file{name: d.String(), size: int64(len(blob)), from: memory(blob)}
+		c.files[d] = &file{name: d.String(), size: int64(len(blob)), from: memorySource(blob)}
 	}
 	d := digest.FromBytes(artifact)
 	c.made[d] = artifact
 	c.named = append(c.named, bundle.Named{Repository: repository, Digest: d})
 }
 
-// memory is the [holder] of one file that is not on a disk.
-type memory []byte
+// memorySource is the [fileSource] of one file that is not on a disk.
+type memorySource []byte
 
-func (m memory) open(*file) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(m)), nil }
+func (m memorySource) open(*file) (io.ReadCloser, error) {
+	return io.NopCloser(bytes.NewReader(m)), nil
+}
 
-func (memory) sections(*file) []bundle.Section { return nil }
+func (memorySource) sections(*file) []bundle.Section { return nil }
 
-func (memory) outer() nesting { return nesting{} }
+func (memorySource) outer() nesting { return nesting{} }

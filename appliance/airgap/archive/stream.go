@@ -10,27 +10,27 @@ import (
 	"skerry.dev/skerry/appliance/oci/layer"
 )
 
-// turns has a turn for each level of archives in archives.
-type turns [nestingMax]turn
+// streamSlots has a slot for each level of archives in archives.
+type streamSlots [nestingMax]streamSlot
 
 // Close implements [io.Closer].
-func (all *turns) Close() (err error) {
+func (all *streamSlots) Close() (err error) {
 	for i := range all {
 		err = errors.Join(err, all[i].Close())
 	}
 	return err
 }
 
-// A turn keeps at most one of several streams open, so that the others use no memory.
-type turn struct{ stream *stream }
+// A streamSlot keeps at most one of several streams open, so that the others use no memory.
+type streamSlot struct{ stream *stream }
 
 // Close implements [io.Closer].
-func (t *turn) Close() error {
-	if t.stream == nil {
+func (ss *streamSlot) Close() error {
+	if ss.stream == nil {
 		return nil
 	}
-	s := t.stream
-	t.stream = nil
+	s := ss.stream
+	ss.stream = nil
 	return s.close()
 }
 
@@ -38,42 +38,42 @@ func (t *turn) Close() error {
 // go back, it starts again from the beginning. It is not safe for concurrent use.
 type stream struct {
 	nesting
-	parts []*file
-	turn  *turn
-	file  io.Closer
-	from  io.Closer     // the decompressor, which reads file
-	plain *bufio.Reader // a buffer around from
-	tar   *tar.Reader   // reads plain; nil while another stream is open
-	count int64         // how many regular files were passed or opened
-	owner *member       // the reader for the file at which tar stands; may be nil
-	paid  int64         // how many bytes were counted against the limit; bytes that are read again are free
+	parts   []*file
+	slot    *streamSlot
+	file    io.Closer
+	from    io.Closer     // the decompressor, which reads file
+	plain   *bufio.Reader // a buffer around from
+	tar     *tar.Reader   // reads plain; nil while another stream is open
+	count   int64         // how many regular files were passed or opened
+	owner   *memberReader // the reader for the file at which tar stands; may be nil
+	charged int64         // how many bytes were counted against the limit; bytes that are read again are free
 }
 
 // rewind opens the archive at its beginning, and closes the stream that was open before.
 func (s *stream) rewind() error {
-	if err := s.turn.Close(); err != nil {
+	if err := s.slot.Close(); err != nil {
 		return err
 	}
-	r := &joined{parts: s.parts}
+	r := &concatReader{parts: s.parts}
 	plain, err := layer.Decompress(r)
 	if err != nil {
 		return errors.Join(err, r.Close())
 	}
-	s.turn.stream = s
+	s.slot.stream = s
 	s.file = r
 	s.from = plain
-	s.plain = bufio.NewReaderSize(&metered{of: s, from: plain}, 1<<16)
+	s.plain = bufio.NewReaderSize(&meteredReader{stream: s, from: plain}, 1<<16)
 	s.tar, s.count = tar.NewReader(s.plain), 0
 	return nil
 }
 
-// open implements holder.
+// open implements fileSource.
 func (s *stream) open(f *file) (io.ReadCloser, error) {
-	m := &member{of: s, number: f.offset}
+	m := &memberReader{stream: s, number: f.offset}
 	return io.NopCloser(m), m.seek()
 }
 
-// sections implements holder. A stream has none.
+// sections implements fileSource. A stream has none.
 func (s *stream) sections(*file) []bundle.Section { return nil }
 
 // close closes the archive. It can be opened again.
@@ -87,29 +87,29 @@ func (s *stream) close() error {
 	return err
 }
 
-// A member reads one file of a stream. An archive in the stream stays open while other files are read, so a member
-// finds its position again.
-type member struct {
-	of     *stream
+// A memberReader reads one file of a stream. An archive in the stream stays open while other files are read, so the
+// reader finds its position again.
+type memberReader struct {
+	stream *stream
 	number int64 // among the regular files
 	at     int64 // how many bytes were read
 }
 
 // Read implements [io.Reader].
-func (m *member) Read(p []byte) (int, error) {
-	if m.of.owner != m {
+func (m *memberReader) Read(p []byte) (int, error) {
+	if m.stream.owner != m {
 		if err := m.seek(); err != nil {
 			return 0, err
 		}
 	}
-	n, err := m.of.tar.Read(p)
+	n, err := m.stream.tar.Read(p)
 	m.at += int64(n)
 	return n, err
 }
 
 // seek moves the stream to the position of m.
-func (m *member) seek() error {
-	s := m.of
+func (m *memberReader) seek() error {
+	s := m.stream
 	s.owner = nil
 	if s.tar == nil || m.number < s.count {
 		if err := s.rewind(); err != nil {
@@ -132,57 +132,57 @@ func (m *member) seek() error {
 	return nil
 }
 
-// A joined reads the pieces of an archive as one file.
-type joined struct {
-	parts []*file       // the pieces that were not opened yet
-	now   io.ReadCloser // may be nil
+// A concatReader reads the pieces of an archive as one file.
+type concatReader struct {
+	parts   []*file       // the pieces that were not opened yet
+	current io.ReadCloser // may be nil
 }
 
 // Read implements [io.Reader].
-func (j *joined) Read(p []byte) (n int, err error) {
+func (c *concatReader) Read(p []byte) (n int, err error) {
 	for n == 0 && len(p) > 0 && err == nil {
-		if j.now == nil {
-			if len(j.parts) == 0 {
+		if c.current == nil {
+			if len(c.parts) == 0 {
 				return 0, io.EOF
 			}
-			r, err := j.parts[0].open()
+			r, err := c.parts[0].open()
 			if err != nil {
 				return 0, err
 			}
-			j.now, j.parts = r, j.parts[1:]
+			c.current, c.parts = r, c.parts[1:]
 		}
-		if n, err = j.now.Read(p); errors.Is(err, io.EOF) {
-			err = j.Close()
+		if n, err = c.current.Read(p); errors.Is(err, io.EOF) {
+			err = c.Close()
 		}
 	}
 	return n, err
 }
 
 // Close implements [io.Closer].
-func (j *joined) Close() error {
-	if j.now == nil {
+func (c *concatReader) Close() error {
+	if c.current == nil {
 		return nil
 	}
-	r := j.now
-	j.now = nil
+	r := c.current
+	c.current = nil
 	return r.Close()
 }
 
-// A metered counts the unpacked bytes of an archive in an archive against the limit of the outermost one.
-type metered struct {
-	of   *stream
-	from io.Reader
-	at   int64
+// A meteredReader counts the unpacked bytes of an archive in an archive against the limit of the outermost one.
+type meteredReader struct {
+	stream *stream
+	from   io.Reader
+	at     int64
 }
 
 // Read implements [io.Reader].
-func (m *metered) Read(p []byte) (int, error) {
+func (m *meteredReader) Read(p []byte) (int, error) {
 	n, err := m.from.Read(p)
-	s := m.of
-	if m.at += int64(n); s.level > 1 && m.at > s.paid {
-		more := m.at - s.paid
-		s.paid = m.at
-		if over := s.spend(more); over != nil {
+	s := m.stream
+	if m.at += int64(n); s.level > 1 && m.at > s.charged {
+		more := m.at - s.charged
+		s.charged = m.at
+		if over := s.chargeBytes(more); over != nil {
 			return 0, over
 		}
 	}

@@ -20,8 +20,9 @@ const (
 	syncedMagic    = "Directory Transport Version: "
 )
 
-// synced reads such directories. Their names are the names of the images. A single directory at the top has no name.
-func (t *tree) synced() (*contents, error) {
+// readSyncDirs reads such directories. Their names are the names of the images. A single directory at the top has no
+// name.
+func (t *tree) readSyncDirs() (*contents, error) {
 	c := newContents()
 	for _, name := range slices.Sorted(maps.Keys(t.files)) {
 		dir, base := path.Split(name)
@@ -45,7 +46,7 @@ func (t *tree) synced() (*contents, error) {
 		}
 		c.files[n.Digest] = list
 		if dir == "" {
-			c.unnamed = append(c.unnamed, unnamed{n, n.Digest})
+			c.unnamed = append(c.unnamed, unnamedImage{n, n.Digest})
 		} else {
 			c.named = append(c.named, n)
 		}

@@ -20,7 +20,7 @@ const (
 )
 
 // unpack adds the files of a tar archive, which may be in several pieces.
-func (t *tree) unpack(parts []*file, turns *turns) error {
+func (t *tree) unpack(parts []*file, turns *streamSlots) error {
 	outer, size := parts[0].from.outer(), int64(0)
 	for _, f := range parts {
 		size += f.size
@@ -47,7 +47,7 @@ func (t *tree) unpack(parts []*file, turns *turns) error {
 	}
 	defer func() { t.room = keptBytesMax }() // for the other files of the tree
 	if streamed {
-		return explain(t.skim(&stream{nesting: in, parts: parts, turn: &turns[outer.level]}), parts)
+		return explain(t.indexCompressed(&stream{nesting: in, parts: parts, slot: &turns[outer.level]}), parts)
 	}
 	if err := readable(head); err != nil {
 		return err
@@ -57,20 +57,20 @@ func (t *tree) unpack(parts []*file, turns *turns) error {
 
 // index adds the files of an uncompressed archive.
 func (t *tree) index(v *volume) error {
-	r := v.all()
+	r := v.openAll()
 	defer r.Close()
-	s := newSkipper(r)
+	s := newBufferedSeeker(r)
 	return t.each(tar.NewReader(s), func(head *tar.Header, content io.Reader) (err error) {
 		// The reader has read the header of this file and nothing more, so s.at is where the content begins.
 		one := &file{name: layer.Clean(head.Name), size: head.Size, mtime: head.ModTime.Unix(), offset: s.at, from: v}
 		one.used = sparse(head)
-		if path.Base(one.name) == "link" && useOf(one.name) == useful && one.size < linkBytesMax {
-			one.kept = &kept{} // a registry has many links, so read them now
+		if path.Base(one.name) == "link" && roleOf(one.name) == useful && one.size < linkBytesMax {
+			one.cached = &cachedContent{} // a registry has many links, so read them now
 			text := make([]byte, one.size)
 			if _, err = io.ReadFull(content, text); err != nil {
 				return err
 			}
-			one.kept.text = text
+			one.cached.text = text
 		}
 		return t.add(one)
 	})
@@ -101,8 +101,8 @@ func (t *tree) each(r *tar.Reader, regular func(*tar.Header, io.Reader) error) e
 	}
 }
 
-// skim reads a compressed archive to its end. It keeps the files that are needed to determine its contents.
-func (t *tree) skim(s *stream) error {
+// indexCompressed reads a compressed archive to its end. It keeps the files that are needed to determine its contents.
+func (t *tree) indexCompressed(s *stream) error {
 	if err := s.rewind(); err != nil {
 		return err
 	}
@@ -117,31 +117,32 @@ func (t *tree) skim(s *stream) error {
 	return t.each(s.tar, func(head *tar.Header, content io.Reader) error {
 		one := &file{
 			name: layer.Clean(head.Name), size: head.Size, mtime: head.ModTime.Unix(), offset: s.count, from: s,
-			kept: &kept{}, used: sparse(head),
+			cached: &cachedContent{}, used: sparse(head),
 		}
 		s.count++
 		if err := t.add(one); err != nil || t.files[one.name] != one {
 			return err
 		}
 		buffer.Reset(content)
-		return t.keep(one, buffer, head)
+		return t.cacheIfNeeded(one, buffer, head)
 	})
 }
 
-// keep keeps a file if it may be needed to determine the contents of the archive. Manifests and lists are JSON.
-func (t *tree) keep(f *file, r *bufio.Reader, head *tar.Header) (err error) {
+// cacheIfNeeded keeps a file if it may be needed to determine the contents of the archive. Manifests and lists are
+// JSON.
+func (t *tree) cacheIfNeeded(f *file, r *bufio.Reader, head *tar.Header) (err error) {
 	magic, _ := r.Peek(headBytes) // the file may be shorter
-	f.looks = lookOf(magic)
+	f.detected = fileTypeOf(magic)
 	switch {
 	case layerType(magic) != "" && !sparse(head):
-		f.kept.packed, err = packingOf(f.name, r)
+		f.cached.packed, err = compressedLayerOf(f.name, r)
 	case f.size > documentMax(f.name):
 	case f.size < linkBytesMax || mirrorDocument(f.name) || len(magic) > 0 && strings.IndexByte("{[", magic[0]) >= 0:
 		if err := t.chargeMemory(int(f.size), f.name); err != nil {
 			return err
 		}
-		f.kept.text = make([]byte, f.size)
-		_, err = io.ReadFull(r, f.kept.text)
+		f.cached.text = make([]byte, f.size)
+		_, err = io.ReadFull(r, f.cached.text)
 	}
 	return err
 }

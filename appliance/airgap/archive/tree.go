@@ -25,12 +25,12 @@ const (
 	keptBytesMax = 1 << 30
 	// fileBytes is about how much memory a file takes in addition to its name.
 	fileBytes = 160
-	// markBytes is about how much memory a mark takes in a map.
-	markBytes = 24
+	// prefixBytes is about how much memory a digestPrefix takes in a map.
+	prefixBytes = 24
 )
 
-// A holder has files: a directory or an archive.
-type holder interface {
+// A fileSource has files: a directory or an archive.
+type fileSource interface {
 	open(f *file) (io.ReadCloser, error)
 	// sections returns where the bytes of a file are on the disk. It returns nil for a compressed archive.
 	sections(f *file) []bundle.Section
@@ -40,65 +40,66 @@ type holder interface {
 
 // A file is in a directory or in an archive.
 type file struct {
-	name   string
-	size   int64
-	mtime  int64 // in seconds since 1970
-	place  int   // its position in the order in which files are read fastest
-	offset int64 // in the archive; in a compressed archive, the number of the file
-	from   holder
-	read   bool  // whether the tree has read it as a document
-	used   bool  // whether it belongs to an image, or was opened as an archive
-	linked bool  // whether it is a link on the disk that leads to a directory, or nowhere
-	looks  look  // the result of [file.look]; 0 until it is known
-	kept   *kept // only for files in a compressed archive, and for links of a registry
+	name     string
+	size     int64
+	mtime    int64 // in seconds since 1970
+	place    int   // its position in the order in which files are read fastest
+	offset   int64 // in the archive; in a compressed archive, the number of the file
+	from     fileSource
+	read     bool           // whether the tree has read it as a document
+	used     bool           // whether it belongs to an image, or was opened as an archive
+	linked   bool           // whether it is a link on the disk that leads to a directory, or nowhere
+	detected fileType       // the result of [file.detectType]; 0 until it is known
+	cached   *cachedContent // only for files in a compressed archive, and for links of a registry
 }
 
-// kept holds the data that is remembered about a file, because reading the file again would be slow.
-type kept struct {
+// cachedContent holds the data that is remembered about a file, because reading the file again would be slow.
+type cachedContent struct {
 	text   []byte // the content, if the file is small
-	packed packing
+	packed compressedLayer
 }
 
 // A tree has files by their names. Names have slashes, but none at the beginning.
 type tree struct {
 	files map[string]*file
-	*ledger
+	*treeState
 }
 
-// A ledger holds the state that the directories of one tree share.
-type ledger struct {
-	links  map[string]string // from a name to the name that it links to; empty after resolve
-	places *int              // how many files were read so far, including those of other trees
-	others int               // how many files have unknown names
-	taken  int               // how much memory names and kept files take, in bytes
-	room   int               // the limit for taken
-	again  int64             // how many bytes of documents were read more than once
-	layers map[*file]packing // the layers that were read
-	had    map[mark]bool     // the blobs that a registry has linked into a repository
+// A treeState holds the state that the directories of one tree share.
+type treeState struct {
+	links  map[string]string         // from a name to the name that it links to; empty after resolve
+	places *int                      // how many files were read so far, including those of other trees
+	others int                       // how many files have unknown names
+	taken  int                       // how much memory names and kept files take, in bytes
+	room   int                       // the limit for taken
+	again  int64                     // how many bytes of documents were read more than once
+	layers map[*file]compressedLayer // the layers that were read
+	had    map[digestPrefix]bool     // the blobs that a registry has linked into a repository
 }
 
-// A mark is the beginning of a digest. It takes less memory than the digest.
-type mark uint64
+// A digestPrefix is the beginning of a digest. It takes less memory than the digest.
+type digestPrefix uint64
 
-// markOf returns the mark of a digest without its algorithm.
-func markOf(encoded string) mark {
+// prefixOf returns the prefix of a digest without its algorithm.
+func prefixOf(encoded string) digestPrefix {
 	n, _ := strconv.ParseUint(encoded[:min(len(encoded), 16)], 16, 64) // 0 for an invalid digest
-	return mark(n)
+	return digestPrefix(n)
 }
 
 func newTree(places *int) *tree {
-	return &tree{files: map[string]*file{}, ledger: &ledger{
-		links: map[string]string{}, layers: map[*file]packing{}, had: map[mark]bool{}, places: places, room: keptBytesMax,
+	return &tree{files: map[string]*file{}, treeState: &treeState{
+		links: map[string]string{}, layers: map[*file]compressedLayer{}, had: map[digestPrefix]bool{},
+		places: places, room: keptBytesMax,
 	}}
 }
 
 // add adds a file, unless its name shows that it is useless.
 func (t *tree) add(f *file) error {
 	if strings.Contains(f.name, registryLayers) && path.Base(f.name) == "link" {
-		t.had[markOf(path.Base(path.Dir(f.name)))] = true
-		return t.chargeMemory(markBytes, f.name)
+		t.had[prefixOf(path.Base(path.Dir(f.name)))] = true
+		return t.chargeMemory(prefixBytes, f.name)
 	}
-	use := useOf(f.name)
+	use := roleOf(f.name)
 	if use == unknown {
 		t.others++
 	}
@@ -129,18 +130,18 @@ func (t *tree) chargeMemory(bytes int, name string) error {
 	return nil
 }
 
-// A use classifies a file by its name, as needed for images or not.
-type use int
+// A fileRole classifies a file by its name, as needed for images or not.
+type fileRole int
 
 const (
-	unknown use = iota
+	unknown fileRole = iota
 	useful
 	useless
 )
 
-// useOf distinguishes files that an image may need from others. For example, a registry has several links for each
+// roleOf distinguishes files that an image may need from others. For example, a registry has several links for each
 // layer.
-func useOf(name string) use {
+func roleOf(name string) fileRole {
 	if SystemFile(name) {
 		return useless
 	}
@@ -173,10 +174,10 @@ func hashed(base string) bool {
 	return len(base) >= 64 && strings.Trim(base[:64], "0123456789abcdef") == ""
 }
 
-// settled resolves the links of a tree, enters its only directory, and returns the tree.
-func (t *tree) settled() *tree {
+// normalize resolves the links of a tree, enters its only directory, and returns the tree.
+func (t *tree) normalize() *tree {
 	t.resolve()
-	t.enter()
+	t.stripTopDir()
 	return t
 }
 
@@ -194,12 +195,12 @@ func (t *tree) resolve() {
 	clear(t.links)
 }
 
-// enter strips a directory from all names if it contains all files and has a list of images. This happens if the user
-// has archived the directory instead of its contents.
-func (t *tree) enter() {
+// stripTopDir strips a directory from all names if it contains all files and has a list of images. This happens if the
+// user has archived the directory instead of its contents.
+func (t *tree) stripTopDir() {
 	for name := range t.files {
 		dir, base := path.Split(name)
-		if dir == "" || base != layoutIndex && base != dockerList || t.files[dir+syncedVersion] != nil || !t.within(dir) {
+		if dir == "" || base != layoutIndex && base != dockerList || t.files[dir+syncedVersion] != nil || !t.allWithin(dir) {
 			continue // the directories of skopeo sync have the names of the images
 		}
 		inside := make(map[string]*file, len(t.files))
@@ -211,8 +212,8 @@ func (t *tree) enter() {
 	}
 }
 
-// within reports whether all files are in a directory.
-func (t *tree) within(dir string) bool {
+// allWithin reports whether all files are in a directory.
+func (t *tree) allWithin(dir string) bool {
 	for name := range t.files {
 		if !strings.HasPrefix(name, dir) {
 			return false
@@ -227,7 +228,7 @@ func (t *tree) read(name string) ([]byte, error) {
 	if !is {
 		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
-	return t.document(f, documentMax(name))
+	return t.readDocument(f, documentMax(name))
 }
 
 // documentMax returns the largest size at which a file is read as a whole.
@@ -239,12 +240,12 @@ func documentMax(name string) int64 {
 	return documentBytesMax
 }
 
-// document returns the content of a file that has at most sizeMax bytes.
-func (f *file) document(sizeMax int64) ([]byte, error) {
-	if f.kept != nil && f.kept.text != nil {
-		return f.kept.text, nil
+// readAll returns the content of a file that has at most sizeMax bytes.
+func (f *file) readAll(sizeMax int64) ([]byte, error) {
+	if f.cached != nil && f.cached.text != nil {
+		return f.cached.text, nil
 	}
-	if f.kept != nil || f.size > sizeMax {
+	if f.cached != nil || f.size > sizeMax {
 		return nil, fmt.Errorf("%s is not a manifest: %w", f.name, fs.ErrNotExist)
 	}
 	r, err := f.open()

@@ -31,17 +31,17 @@ func (e unknownError) Error() string {
 // harmless reports whether files of this type usually lie beside archives, and hide no images.
 func (e unknownError) harmless() bool { return e.text || e.help == "" }
 
-// A look classifies a file by its first bytes.
-type look int8
+// A fileType classifies a file by its first bytes.
+type fileType int8
 
 const (
-	likeArchive look = iota + 1 // a tar archive, or compressed
+	likeArchive fileType = iota + 1 // a tar archive, or compressed
 	likeText
 	likeData
 )
 
-// lookOf classifies the first bytes of a file.
-func lookOf(head []byte) look {
+// fileTypeOf classifies the first bytes of a file.
+func fileTypeOf(head []byte) fileType {
 	var no unknownError
 	switch {
 	case layer.Compression(head) != "", !errors.As(readable(head), &no):
@@ -52,15 +52,15 @@ func lookOf(head []byte) look {
 	return likeData
 }
 
-// look classifies the file. An unreadable file counts as an archive, so that the error is reported.
-func (f *file) look() look {
-	if f.looks == 0 {
-		f.looks = likeArchive
+// detectType classifies the file. An unreadable file counts as an archive, so that the error is reported.
+func (f *file) detectType() fileType {
+	if f.detected == 0 {
+		f.detected = likeArchive
 		if head, err := f.head(); err == nil {
-			f.looks = lookOf(head)
+			f.detected = fileTypeOf(head)
 		}
 	}
-	return f.looks
+	return f.detected
 }
 
 // head returns the first bytes of the file.

@@ -31,15 +31,15 @@ func newVolume(parts []*file, in nesting) *volume {
 	return v
 }
 
-// all opens the whole volume.
-func (v *volume) all() *span { return &span{of: v, end: v.size} }
+// openAll opens the whole volume.
+func (v *volume) openAll() *rangeReader { return &rangeReader{volume: v, end: v.size} }
 
-// open implements holder.
+// open implements fileSource.
 func (v *volume) open(f *file) (io.ReadCloser, error) {
-	return &span{of: v, start: f.offset, at: f.offset, end: f.offset + f.size}, nil
+	return &rangeReader{volume: v, start: f.offset, at: f.offset, end: f.offset + f.size}, nil
 }
 
-// sections implements holder.
+// sections implements fileSource.
 func (v *volume) sections(f *file) (all []bundle.Section) {
 	at, end := f.offset, f.offset+f.size
 	for _, p := range v.pieces {
@@ -52,39 +52,39 @@ func (v *volume) sections(f *file) (all []bundle.Section) {
 	return all
 }
 
-// A span reads a part of a volume. It opens the files of the volume when it needs them.
-type span struct {
-	of             *volume
+// A rangeReader reads a part of a volume. It opens the files of the volume when it needs them.
+type rangeReader struct {
+	volume         *volume
 	start, at, end int64
 	file           *os.File // the file that has the byte at position at; nil until it is needed
 	left           int64    // how many bytes of file follow
 }
 
 // Read implements [io.Reader].
-func (s *span) Read(p []byte) (int, error) {
-	if s.at >= s.end || len(p) == 0 {
+func (r *rangeReader) Read(p []byte) (int, error) {
+	if r.at >= r.end || len(p) == 0 {
 		return 0, io.EOF
 	}
-	if s.file == nil {
-		if err := s.next(); err != nil {
+	if r.file == nil {
+		if err := r.next(); err != nil {
 			return 0, err
 		}
 	}
-	n, err := s.file.Read(p[:min(int64(len(p)), s.end-s.at, s.left)])
-	s.at, s.left = s.at+int64(n), s.left-int64(n)
+	n, err := r.file.Read(p[:min(int64(len(p)), r.end-r.at, r.left)])
+	r.at, r.left = r.at+int64(n), r.left-int64(n)
 	if errors.Is(err, io.EOF) {
-		err = fmt.Errorf("%s is truncated: %w", s.file.Name(), io.ErrUnexpectedEOF)
+		err = fmt.Errorf("%s is truncated: %w", r.file.Name(), io.ErrUnexpectedEOF)
 	}
-	if s.left == 0 {
-		err = errors.Join(err, s.Close())
+	if r.left == 0 {
+		err = errors.Join(err, r.Close())
 	}
 	return n, err
 }
 
 // next opens the file that has the byte at position at.
-func (s *span) next() error {
-	in := s.at
-	for _, p := range s.of.pieces {
+func (r *rangeReader) next() error {
+	in := r.at
+	for _, p := range r.volume.pieces {
 		if in >= p.Size {
 			in -= p.Size
 			continue
@@ -96,67 +96,67 @@ func (s *span) next() error {
 		if _, err := f.Seek(p.Offset+in, io.SeekStart); err != nil {
 			return errors.Join(err, f.Close())
 		}
-		s.file, s.left = f, p.Size-in
+		r.file, r.left = f, p.Size-in
 		return nil
 	}
 	return io.ErrUnexpectedEOF
 }
 
 // Seek implements [io.Seeker].
-func (s *span) Seek(offset int64, whence int) (int64, error) {
+func (r *rangeReader) Seek(offset int64, whence int) (int64, error) {
 	switch whence {
 	case io.SeekCurrent:
-		offset += s.at - s.start
+		offset += r.at - r.start
 	case io.SeekEnd:
-		offset += s.end - s.start
+		offset += r.end - r.start
 	}
 	if offset < 0 {
 		return 0, fs.ErrInvalid
 	}
-	to := s.start + offset
-	moved := to - s.at
-	s.at = to
-	if s.file == nil || moved == 0 {
+	to := r.start + offset
+	moved := to - r.at
+	r.at = to
+	if r.file == nil || moved == 0 {
 		return offset, nil
 	}
-	if moved > 0 && moved < s.left {
-		s.left -= moved
-		_, err := s.file.Seek(moved, io.SeekCurrent)
+	if moved > 0 && moved < r.left {
+		r.left -= moved
+		_, err := r.file.Seek(moved, io.SeekCurrent)
 		return offset, err
 	}
-	return offset, s.Close()
+	return offset, r.Close()
 }
 
 // Close implements [io.Closer].
-func (s *span) Close() error {
-	if s.file == nil {
+func (r *rangeReader) Close() error {
+	if r.file == nil {
 		return nil
 	}
-	f := s.file
-	s.file = nil
+	f := r.file
+	r.file = nil
 	return f.Close()
 }
 
-// A skipper reads a span in large pieces, and skips small files without a seek for each.
-type skipper struct {
-	from *span
+// A bufferedSeeker reads a range in large pieces, and skips small files without a seek for each.
+type bufferedSeeker struct {
+	from *rangeReader
 	b    *bufio.Reader // a buffer around from
 	at   int64
 }
 
-func newSkipper(from *span) *skipper {
-	return &skipper{from: from, b: bufio.NewReaderSize(from, 1<<16), at: from.at}
+func newBufferedSeeker(from *rangeReader) *bufferedSeeker {
+	return &bufferedSeeker{from: from, b: bufio.NewReaderSize(from, 1<<16), at: from.at}
 }
 
 // Read implements [io.Reader].
-func (s *skipper) Read(p []byte) (int, error) {
+func (s *bufferedSeeker) Read(p []byte) (int, error) {
 	n, err := s.b.Read(p)
 	s.at += int64(n)
 	return n, err
 }
 
 // Seek implements [io.Seeker] for a tar reader, which only moves forward from the current position.
-func (s *skipper) Seek(offset int64, whence int) (int64, error) {
+func (s *bufferedSeeker) Seek(offset int64, whence int) (int64, error) {
 	if whence != io.SeekCurrent || offset < 0 {
 		return 0, fs.ErrInvalid
 	}

@@ -32,8 +32,8 @@ type Signature struct {
 // signatureBytesMax limits how many bytes of signatures are read for one image.
 const signatureBytesMax = 512 << 10
 
-// arriving is a manifest that has been read from the source and parsed.
-type arriving struct {
+// parsedManifest is a manifest that has been read from the source and parsed.
+type parsedManifest struct {
 	Manifest
 	references
 	payload  []byte
@@ -47,8 +47,8 @@ func attached(m Manifest, payload []byte) bool {
 	return !slices.ContainsFunc(m.Tags, func(tag string) bool { return !trust.Attached(tag, payload) })
 }
 
-// about returns the digest of the manifest to which m is attached, or "".
-func (m arriving) about() digest.Digest {
+// attachedTo returns the digest of the manifest to which m is attached, or "".
+func (m parsedManifest) attachedTo() digest.Digest {
 	if m.subject != "" {
 		return m.subject
 	}
@@ -71,7 +71,9 @@ func (r Repository) origin() string {
 
 // admit returns the manifests of a repository that the image policy allows. An image is checked under each of its
 // names. The children of an index are allowed with the index. An attached manifest is refused with its image.
-func (o *loading) admit(ctx context.Context, r Repository, into string, all []arriving) ([]arriving, error) {
+func (j *loadJob) admit(
+	ctx context.Context, r Repository, into string, all []parsedManifest,
+) ([]parsedManifest, error) {
 	in := map[digest.Digest]bool{}
 	refused := map[digest.Digest]bool{}
 	for i := range slices.Backward(all) { // backwards, so that an index is decided before its children
@@ -79,7 +81,7 @@ func (o *loading) admit(ctx context.Context, r Repository, into string, all []ar
 		if m.attached {
 			continue
 		}
-		named, err := o.askFor(ctx, r, into, m, all)
+		named, err := j.askFor(ctx, r, into, m, all)
 		if err != nil {
 			return nil, err
 		}
@@ -92,8 +94,8 @@ func (o *loading) admit(ctx context.Context, r Repository, into string, all []ar
 			in[child.Digest] = true
 		}
 	}
-	return slices.DeleteFunc(all, func(m arriving) bool {
-		if m.attached && refused[m.about()] {
+	return slices.DeleteFunc(all, func(m parsedManifest) bool {
+		if m.attached && refused[m.attachedTo()] {
 			refused[m.Digest] = true // manifests that are attached to m come later, and are refused too
 		}
 		return refused[m.Digest]
@@ -102,7 +104,9 @@ func (o *loading) admit(ctx context.Context, r Repository, into string, all []ar
 
 // askFor calls Admit for each name of an image, and removes the refused tags from m. It reports whether at least one
 // name is allowed.
-func (o *loading) askFor(ctx context.Context, r Repository, into string, m *arriving, all []arriving) (bool, error) {
+func (j *loadJob) askFor(
+	ctx context.Context, r Repository, into string, m *parsedManifest, all []parsedManifest,
+) (bool, error) {
 	tags := m.Tags
 	if len(tags) == 0 && !m.Child {
 		tags = []string{""}
@@ -111,9 +115,9 @@ func (o *loading) askFor(ctx context.Context, r Repository, into string, m *arri
 	named := false
 	for _, tag := range tags {
 		a := Arrival{
-			Repository: r.origin(), Tag: tag, Digest: m.Digest, Into: into, Signatures: o.signatures(m.Digest, all),
+			Repository: r.origin(), Tag: tag, Digest: m.Digest, Into: into, Signatures: j.signatures(m.Digest, all),
 		}
-		why, err := o.Admit(ctx, a)
+		why, err := j.Admit(ctx, a)
 		if err != nil {
 			return false, err
 		}
@@ -122,7 +126,7 @@ func (o *loading) askFor(ctx context.Context, r Repository, into string, m *arri
 			if tag != "" {
 				name = into + ":" + tag
 			}
-			o.report.Refused = append(o.report.Refused, Refusal{Name: name, Why: why})
+			j.report.Refused = append(j.report.Refused, Refusal{Name: name, Why: why})
 			continue
 		}
 		named = true
@@ -135,14 +139,14 @@ func (o *loading) askFor(ctx context.Context, r Repository, into string, m *arri
 
 // signatures returns the signatures that the source has for a manifest, up to signatureBytesMax. The smallest come
 // first, because attestations have the same type and would use up the limit.
-func (o *loading) signatures(of digest.Digest, all []arriving) (found []Signature) {
-	var candidates []arriving
+func (j *loadJob) signatures(of digest.Digest, all []parsedManifest) (found []Signature) {
+	var candidates []parsedManifest
 	for _, m := range all {
-		if m.attached && m.about() == of && (slices.Contains(m.Tags, trust.Tag(of)) || trust.Beside(m.artifact)) {
+		if m.attached && m.attachedTo() == of && (slices.Contains(m.Tags, trust.Tag(of)) || trust.Beside(m.artifact)) {
 			candidates = append(candidates, m)
 		}
 	}
-	slices.SortStableFunc(candidates, func(a, b arriving) int { return cmp.Compare(a.blobBytes(), b.blobBytes()) })
+	slices.SortStableFunc(candidates, func(a, b parsedManifest) int { return cmp.Compare(a.blobBytes(), b.blobBytes()) })
 	left := int64(signatureBytesMax)
 	for _, m := range candidates {
 		if left -= int64(len(m.payload)); left < 0 {
@@ -154,7 +158,7 @@ func (o *loading) signatures(of digest.Digest, all []arriving) (found []Signatur
 				continue
 			}
 			left -= b.Size
-			if text, err := o.from.Document(b.Digest); err == nil { // a blob that cannot be read proves nothing
+			if text, err := j.from.Document(b.Digest); err == nil { // a blob that cannot be read proves nothing
 				s.Blobs[b.Digest] = text
 			}
 		}
@@ -163,7 +167,7 @@ func (o *loading) signatures(of digest.Digest, all []arriving) (found []Signatur
 	return found
 }
 
-func (m arriving) blobBytes() (sum int64) {
+func (m parsedManifest) blobBytes() (sum int64) {
 	for _, b := range m.blobs {
 		sum += b.Size
 	}

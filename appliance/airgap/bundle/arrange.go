@@ -30,14 +30,14 @@ func ParseName(text string) (Named, error) {
 // return [fs.ErrNotExist] for a missing manifest. A manifest that cannot be read is left out, and named in left with
 // the reason. An index may lack some of its children.
 func Arrange(all []Named, read func(digest.Digest) ([]byte, error)) (repositories []Repository, left []Refusal) {
-	known := map[string]*arranger{}
-	var order []*arranger
-	from := &outlines{read: read, known: map[digest.Digest]outline{}}
+	known := map[string]*repoBuilder{}
+	var order []*repoBuilder
+	from := &summaryCache{read: read, known: map[digest.Digest]manifestSummary{}}
 	for _, n := range all {
 		a := known[n.Repository]
 		if a == nil {
-			a = &arranger{
-				outlines: from, Repository: Repository{Name: n.Repository, From: n.From},
+			a = &repoBuilder{
+				summaryCache: from, Repository: Repository{Name: n.Repository, From: n.From},
 				at: map[digest.Digest]int{}, listed: map[digest.Digest]bool{}, tagged: map[Named]bool{},
 			}
 			known[n.Repository], order = a, append(order, a)
@@ -87,36 +87,36 @@ func without(parts []string) string {
 	return "it comes without " + strings.Join(parts, "; ")
 }
 
-// An outline is what [Arrange] keeps of a manifest.
-type outline struct {
+// A manifestSummary is what [Arrange] keeps of a manifest.
+type manifestSummary struct {
 	references // without blobs
 	err        error
 }
 
-// outlines reads each manifest once, for all repositories.
-type outlines struct {
+// summaryCache reads each manifest once, for all repositories.
+type summaryCache struct {
 	read  func(digest.Digest) ([]byte, error)
-	known map[digest.Digest]outline
+	known map[digest.Digest]manifestSummary
 	again int // how often an index has listed a manifest that was already known
 }
 
-func (o *outlines) of(d digest.Digest) outline {
-	one, known := o.known[d]
+func (c *summaryCache) get(d digest.Digest) manifestSummary {
+	one, known := c.known[d]
 	if !known {
 		var payload []byte
-		if payload, one.err = o.read(d); one.err == nil {
+		if payload, one.err = c.read(d); one.err == nil {
 			one.references, one.err = parseManifest(payload)
 		}
 		one.blobs = nil
-		o.known[d] = one
+		c.known[d] = one
 	}
 	return one
 }
 
-// An arranger collects the manifests of one repository.
-type arranger struct {
+// A repoBuilder collects the manifests of one repository.
+type repoBuilder struct {
 	Repository
-	*outlines
+	*summaryCache
 	at     map[digest.Digest]int  // the position in Manifests
 	listed map[digest.Digest]bool // the manifests that an index lists
 	tagged map[Named]bool         // the pairs of digest and tag that were added
@@ -124,23 +124,23 @@ type arranger struct {
 	damaged []string // the unreadable children of the current manifest
 }
 
-func (a *arranger) add(m Manifest, depth int) error {
-	if _, known := a.at[m.Digest]; !known {
+func (b *repoBuilder) add(m Manifest, depth int) error {
+	if _, known := b.at[m.Digest]; !known {
 		if depth > depthMax {
 			return fmt.Errorf("indexes are nested deeper than %d", depthMax)
 		}
-		one := a.of(m.Digest)
+		one := b.get(m.Digest)
 		if one.err != nil {
 			return one.err
 		}
-		a.addChildren(one.manifests, depth+1)
-		a.at[m.Digest] = len(a.Manifests)
-		a.Manifests = append(a.Manifests, Manifest{Digest: m.Digest, MediaType: one.typeOf(m.MediaType)})
+		b.addChildren(one.manifests, depth+1)
+		b.at[m.Digest] = len(b.Manifests)
+		b.Manifests = append(b.Manifests, Manifest{Digest: m.Digest, MediaType: one.typeOf(m.MediaType)})
 	}
-	have := &a.Manifests[a.at[m.Digest]]
+	have := &b.Manifests[b.at[m.Digest]]
 	for _, tag := range m.Tags {
-		if name := (Named{Digest: m.Digest, Tag: tag}); !a.tagged[name] {
-			a.tagged[name] = true
+		if name := (Named{Digest: m.Digest, Tag: tag}); !b.tagged[name] {
+			b.tagged[name] = true
 			have.Tags = append(have.Tags, tag)
 		}
 	}
@@ -148,18 +148,18 @@ func (a *arranger) add(m Manifest, depth int) error {
 }
 
 // addChildren adds the manifests that an index lists, and records the ones that cannot be read.
-func (a *arranger) addChildren(all []ocispec.Descriptor, depth int) {
+func (b *repoBuilder) addChildren(all []ocispec.Descriptor, depth int) {
 	for _, child := range all {
-		if _, known := a.known[child.Digest]; known {
-			a.again++
+		if _, known := b.known[child.Digest]; known {
+			b.again++
 		}
-		if a.again > againMax {
+		if b.again > againMax {
 			return
 		}
-		a.listed[child.Digest] = true
-		err := a.add(Manifest{Digest: child.Digest, MediaType: child.MediaType}, depth)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) && len(a.damaged) <= partsNamed {
-			a.damaged = append(a.damaged, fmt.Sprintf("%.200s: %v", part(child), err))
+		b.listed[child.Digest] = true
+		err := b.add(Manifest{Digest: child.Digest, MediaType: child.MediaType}, depth)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && len(b.damaged) <= partsNamed {
+			b.damaged = append(b.damaged, fmt.Sprintf("%.200s: %v", part(child), err))
 		}
 	}
 }
@@ -175,16 +175,16 @@ func part(d ocispec.Descriptor) string {
 // signedFirst sorts each manifest after its children and after the manifests that are attached to it, because a
 // registry may allow tags only for signed images. An attached manifest also waits for the blobs of its image, because
 // the registry does not keep it for long without the image.
-func signedFirst(all []arriving) []arriving {
+func signedFirst(all []parsedManifest) []parsedManifest {
 	at := map[digest.Digest]int{}
 	beside := map[digest.Digest][]int{}
 	for i, m := range all {
 		at[m.Digest] = i
 		if m.attached {
-			beside[m.about()] = append(beside[m.about()], i)
+			beside[m.attachedTo()] = append(beside[m.attachedTo()], i)
 		}
 	}
-	ordered := make([]arriving, 0, len(all))
+	ordered := make([]parsedManifest, 0, len(all))
 	seen := make([]bool, len(all))
 	var add func(i int)
 	add = func(i int) {

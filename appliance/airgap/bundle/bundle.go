@@ -146,15 +146,15 @@ func (b *Bundle) Streams() int { return streams }
 // Close implements [Source].
 func (b *Bundle) Close() error { return nil }
 
-func (b *Bundle) section(blob Blob) *section {
-	return &section{
+func (b *Bundle) section(blob Blob) *sectionReader {
+	return &sectionReader{
 		dir: b.dir, partSize: b.Index.PartSize, start: blob.Offset, at: blob.Offset, end: blob.Offset + blob.Size,
 	}
 }
 
 // readArchive fills p with the bytes of the archive that start at the offset at.
 func readArchive(dir string, partSize int64, p []byte, at int64) error {
-	s := section{dir: dir, partSize: partSize, at: at, end: at + int64(len(p))}
+	s := sectionReader{dir: dir, partSize: partSize, at: at, end: at + int64(len(p))}
 	_, err := io.ReadFull(&s, p)
 	return errors.Join(err, s.Close())
 }
@@ -171,8 +171,8 @@ func (b *Bundle) damage(blob Blob) error {
 		blob.Digest, names, plain.Command(b.dir))
 }
 
-// A section reads a range of the archive, which may span several parts.
-type section struct {
+// A sectionReader reads a range of the archive, which may span several parts.
+type sectionReader struct {
 	dir      string
 	partSize int64
 	start    int64
@@ -181,7 +181,7 @@ type section struct {
 }
 
 // Read implements [io.Reader].
-func (s *section) Read(p []byte) (int, error) {
+func (s *sectionReader) Read(p []byte) (int, error) {
 	if s.at >= s.end {
 		return 0, io.EOF
 	}
@@ -208,7 +208,7 @@ func (s *section) Read(p []byte) (int, error) {
 }
 
 // Seek implements [io.Seeker].
-func (s *section) Seek(offset int64, whence int) (int64, error) {
+func (s *sectionReader) Seek(offset int64, whence int) (int64, error) {
 	switch whence {
 	case io.SeekCurrent:
 		offset += s.at - s.start
@@ -223,7 +223,7 @@ func (s *section) Seek(offset int64, whence int) (int64, error) {
 }
 
 // Close implements [io.Closer].
-func (s *section) Close() error {
+func (s *sectionReader) Close() error {
 	if s.file == nil {
 		return nil
 	}

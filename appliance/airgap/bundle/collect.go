@@ -65,14 +65,14 @@ func (r Registries) source(at remote.Repository) *source.Registry {
 	}}
 }
 
-// A collection reads the manifests for one bundle. It is safe for concurrent use.
-type collection struct {
+// A bundleCollector reads the manifests for one bundle. It is safe for concurrent use.
+type bundleCollector struct {
 	Registries
 	sources sync.Map // from the name of a repository to its *source.Registry, so that its images share one list of tags
 }
 
-// A found holds the collected content of one repository.
-type found struct {
+// A repoContent holds the collected content of one repository.
+type repoContent struct {
 	Repository
 	payloads map[digest.Digest][]byte // the bytes of the manifests
 	mirrored map[digest.Digest]Place  // the manifests that were read from a mirror
@@ -90,9 +90,11 @@ var errNoTagFits = errors.New("tags of the repository fits")
 
 // collectEach reads the manifests of each wanted image, with their children and the manifests that are attached to
 // them. The result for an image that it cannot read has only the reason.
-func collectEach(ctx context.Context, from Registries, wanted []reference, platforms []Platform) ([]*found, error) {
-	results := make([]*found, len(wanted))
-	all := &collection{Registries: from}
+func collectEach(
+	ctx context.Context, from Registries, wanted []reference, platforms []Platform,
+) ([]*repoContent, error) {
+	results := make([]*repoContent, len(wanted))
+	all := &bundleCollector{Registries: from}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(collectWorkers)
 	for i, r := range wanted {
@@ -105,7 +107,7 @@ func collectEach(ctx context.Context, from Registries, wanted []reference, platf
 }
 
 // combine merges the results of collectEach. It fails if no image could be read.
-func combine(results []*found) ([]*found, error) {
+func combine(results []*repoContent) ([]*repoContent, error) {
 	var failed error
 	for _, f := range results {
 		if len(f.Manifests) > 0 {
@@ -119,10 +121,12 @@ func combine(results []*found) ([]*found, error) {
 // collectOrLeave reads the manifests for one reference. If that fails, the result has only the reason. It returns an
 // error if ctx has ended, or if an argument of the command names an image that this registry does not have. The user
 // can correct such a name at once.
-func (r *collection) collectOrLeave(ctx context.Context, one reference, platforms []Platform) (*found, error) {
-	f, err := r.collect(ctx, one, platforms)
+func (b *bundleCollector) collectOrLeave(
+	ctx context.Context, one reference, platforms []Platform,
+) (*repoContent, error) {
+	f, err := b.collect(ctx, one, platforms)
 	if remote.Missing(err) && one.or != nil {
-		f, err = r.collect(ctx, *one.or, platforms)
+		f, err = b.collect(ctx, *one.or, platforms)
 	}
 	if err == nil {
 		return f, nil
@@ -133,7 +137,7 @@ func (r *collection) collectOrLeave(ctx context.Context, one reference, platform
 	switch {
 	case here && remote.Missing(err):
 		err = errors.New("there is no such image in this registry, or you may not pull it")
-	case one.from == "" && errors.As(err, &e) && e.Status == 0 && e.Err != nil && strings.HasPrefix(e.From, r.Here+"/"):
+	case one.from == "" && errors.As(err, &e) && e.Status == 0 && e.Err != nil && strings.HasPrefix(e.From, b.Here+"/"):
 		err = e.Err // the outer error names Here, which is not a real host
 	}
 	failed := fmt.Errorf("image %s: %w", one.text, err)
@@ -146,25 +150,27 @@ func (r *collection) collectOrLeave(ctx context.Context, one reference, platform
 }
 
 // collect reads the manifests for one reference.
-func (r *collection) collect(ctx context.Context, one reference, platforms []Platform) (*found, error) {
+func (b *bundleCollector) collect(ctx context.Context, one reference, platforms []Platform) (*repoContent, error) {
 	if len(platforms) == 0 {
 		platforms = one.platforms
 	}
 	if one.allPlatforms {
 		platforms = nil
 	}
-	f := &found{
+	f := &repoContent{
 		Repository: Repository{Name: one.name, From: one.from},
 		payloads:   map[digest.Digest][]byte{}, mirrored: map[digest.Digest]Place{},
 	}
-	at, err := r.locateListed(ctx, one)
+	at, err := b.locateListed(ctx, one)
 	if err != nil {
 		return f, err
 	}
-	shared, _ := r.sources.LoadOrStore(at.Name, r.source(at))
+	shared, _ := b.sources.LoadOrStore(at.Name, b.source(at))
 	registry, _ := shared.(*source.Registry)
-	c := collector{found: f, from: r.Registries, at: at, platforms: platforms, source: withMade{registry, one.made}}
-	if err := c.reference(ctx, one); err != nil {
+	c := repoCollector{
+		repoContent: f, from: b.Registries, at: at, platforms: platforms, source: overlaySource{registry, one.made},
+	}
+	if err := c.collectReference(ctx, one); err != nil {
 		return f, err
 	}
 	if one.from != "" && at.Name != one.from {
@@ -177,23 +183,23 @@ func (r *collection) collect(ctx context.Context, one reference, platforms []Pla
 }
 
 // locateListed is like locate, but also accepts a made image, which no registry has.
-func (r *collection) locateListed(ctx context.Context, one reference) (remote.Repository, error) {
+func (b *bundleCollector) locateListed(ctx context.Context, one reference) (remote.Repository, error) {
 	switch {
 	case one.made.content[one.digest] == nil:
-		return r.locate(ctx, one)
+		return b.locate(ctx, one)
 	case one.base == "":
-		return r.repository(one.from, one.name), nil
+		return b.repository(one.from, one.name), nil
 	}
 	base, err := parseReference(one.base)
 	if err != nil {
 		return remote.Repository{}, err
 	}
-	return r.locate(ctx, base)
+	return b.locate(ctx, base)
 }
 
 // merge combines the results that belong to the same repository.
-func merge(all []*found) (merged []*found) {
-	known := map[string]*found{}
+func merge(all []*repoContent) (merged []*repoContent) {
+	known := map[string]*repoContent{}
 	for _, f := range all {
 		to, is := known[f.Name]
 		if !is {
@@ -213,14 +219,14 @@ func merge(all []*found) (merged []*found) {
 }
 
 // add adds a manifest. If the manifest is already known, add merges its tags.
-func (f *found) add(m Manifest, payload []byte) {
-	i := slices.IndexFunc(f.Manifests, func(have Manifest) bool { return have.Digest == m.Digest })
+func (c *repoContent) add(m Manifest, payload []byte) {
+	i := slices.IndexFunc(c.Manifests, func(have Manifest) bool { return have.Digest == m.Digest })
 	if i < 0 {
-		f.Manifests = append(f.Manifests, m)
-		f.payloads[m.Digest] = payload
+		c.Manifests = append(c.Manifests, m)
+		c.payloads[m.Digest] = payload
 		return
 	}
-	have := &f.Manifests[i]
+	have := &c.Manifests[i]
 	have.Child = have.Child && m.Child
 	for _, tag := range m.Tags {
 		if !slices.Contains(have.Tags, tag) {
@@ -229,29 +235,29 @@ func (f *found) add(m Manifest, payload []byte) {
 	}
 }
 
-// A collector reads manifests of one repository.
-type collector struct {
-	*found
+// A repoCollector reads manifests of one repository.
+type repoCollector struct {
+	*repoContent
 	from      Registries
 	at        remote.Repository
 	platforms []Platform
-	source    withMade
+	source    overlaySource
 }
 
-func (c *collector) reference(ctx context.Context, r reference) error {
+func (c *repoCollector) collectReference(ctx context.Context, r reference) error {
 	if r.digest != "" {
 		var tags []string
 		if r.tag != "" {
 			tags = []string{r.tag}
 		}
-		return c.image(ctx, Manifest{Digest: r.digest, Tags: tags, Remark: r.remark})
+		return c.collectImage(ctx, Manifest{Digest: r.digest, Tags: tags, Remark: r.remark})
 	}
 	tags, err := c.tags(ctx, r.tag)
 	if err != nil {
 		return err
 	}
 	for _, tag := range r.unblocked(tags) {
-		gone, err := c.tagged(ctx, tag)
+		gone, err := c.collectTag(ctx, tag)
 		if err == nil {
 			continue
 		}
@@ -267,7 +273,7 @@ func (c *collector) reference(ctx context.Context, r reference) error {
 }
 
 // tags returns the tags that a tag or a pattern stands for.
-func (c *collector) tags(ctx context.Context, pattern string) ([]string, error) {
+func (c *repoCollector) tags(ctx context.Context, pattern string) ([]string, error) {
 	if !isPattern(pattern) {
 		return []string{pattern}, nil
 	}
@@ -297,8 +303,9 @@ func (c *collector) tags(ctx context.Context, pattern string) ([]string, error) 
 	return nil, fmt.Errorf("none of the %d %w", len(all), errNoTagFits)
 }
 
-// tagged collects the image of a tag. gone means that the tag is absent; some registries list those of deleted images.
-func (c *collector) tagged(ctx context.Context, tag string) (gone bool, err error) {
+// collectTag collects the image of a tag. gone means that the tag is absent; some registries list those of deleted
+// images.
+func (c *repoCollector) collectTag(ctx context.Context, tag string) (gone bool, err error) {
 	d, err := withRetries(ctx, c.from, c.at, func() (digest.Digest, error) {
 		return c.from.Client.Current(ctx, c.at, tag)
 	})
@@ -307,14 +314,14 @@ func (c *collector) tagged(ctx context.Context, tag string) (gone bool, err erro
 	} else if err != nil {
 		return remote.Absent(err), err
 	}
-	return false, c.image(ctx, Manifest{Digest: d, Tags: []string{tag}})
+	return false, c.collectImage(ctx, Manifest{Digest: d, Tags: []string{tag}})
 }
 
 // errOtherPlatforms ends the walk of an image that runs on none of the requested platforms.
 var errOtherPlatforms = errors.New("the image is for other platforms")
 
-// image collects an image with everything that belongs to it. After an error, it has added no manifest.
-func (c *collector) image(ctx context.Context, root Manifest) error {
+// collectImage collects an image with everything that belongs to it. After an error, it has added no manifest.
+func (c *repoCollector) collectImage(ctx context.Context, root Manifest) error {
 	if payload, known := c.payloads[root.Digest]; known {
 		if err := fileset.CheckTags(root.Digest, payload, root.Tags...); err != nil {
 			return err
@@ -346,7 +353,7 @@ func (c *collector) image(ctx context.Context, root Manifest) error {
 }
 
 // check validates a manifest of the walk, and compares the platforms of the root with the requested ones.
-func (c *collector) check(ctx context.Context, root Manifest, n graph.Node) error {
+func (c *repoCollector) check(ctx context.Context, root Manifest, n graph.Node) error {
 	if n.Digest == root.Digest {
 		if err := fileset.CheckTags(n.Digest, n.Payload, root.Tags...); err != nil {
 			return err
@@ -361,7 +368,7 @@ func (c *collector) check(ctx context.Context, root Manifest, n graph.Node) erro
 	case n.Digest != root.Digest || len(c.platforms) == 0 || made && len(refs.manifests) == 0:
 		return nil
 	}
-	why, err := c.lacks(ctx, root, n.Payload)
+	why, err := c.platformMismatch(ctx, root, n.Payload)
 	if err != nil || why == "" {
 		return err
 	}
@@ -370,7 +377,7 @@ func (c *collector) check(ctx context.Context, root Manifest, n graph.Node) erro
 }
 
 // dropAbsentBlobs removes the optional blobs that the registry lacks from the nodes.
-func (c *collector) dropAbsentBlobs(ctx context.Context, g *graph.Graph) error {
+func (c *repoCollector) dropAbsentBlobs(ctx context.Context, g *graph.Graph) error {
 	for i, n := range g.Nodes {
 		g.Nodes[i].Optional = nil
 		for _, b := range n.Optional {
@@ -388,20 +395,20 @@ func (c *collector) dropAbsentBlobs(ctx context.Context, g *graph.Graph) error {
 }
 
 // addGraph adds the manifests, the blobs and the gaps of an image.
-func (f *found) addGraph(root Manifest, g graph.Graph) {
+func (c *repoContent) addGraph(root Manifest, g graph.Graph) {
 	for _, n := range g.Nodes {
 		m := Manifest{Digest: n.Digest, Tags: n.Tags, Child: n.Entry && len(n.Tags) == 0}
 		m.MediaType = referencesOf(manifest.Stored(n.Payload)).typeOf(n.MediaType)
 		if n.Digest == root.Digest {
 			m.Tags = slices.Concat(root.Tags, n.Tags)
 			m.Remark = root.Remark
-			f.root = ocispec.Descriptor{MediaType: m.MediaType, Digest: n.Digest, Size: int64(len(n.Payload))}
+			c.root = ocispec.Descriptor{MediaType: m.MediaType, Digest: n.Digest, Size: int64(len(n.Payload))}
 		}
 		for _, b := range n.Optional {
 			m.Optional = append(m.Optional, b.Digest)
 		}
-		f.blobs = append(append(f.blobs, n.Blobs...), n.Optional...)
-		f.add(m, n.Payload)
+		c.blobs = append(append(c.blobs, n.Blobs...), n.Optional...)
+		c.add(m, n.Payload)
 	}
 	for _, gap := range g.Gaps { // the errors of the client may name [Registries.Here], which is not a real host
 		if errors.Is(gap.Err, remote.ErrStale) {
@@ -410,15 +417,15 @@ func (f *found) addGraph(root Manifest, g graph.Graph) {
 			gap.Err = errors.New("the registry does not have it")
 		}
 		if gap.Entry && !gap.Attached && !graph.IsAttestation(ocispec.Descriptor{Platform: gap.Platform}) {
-			f.partial = true
+			c.partial = true
 		}
-		f.lacking = append(f.lacking, gap.Describe(root.name(f.Name)))
+		c.lacking = append(c.lacking, gap.Describe(root.name(c.Name)))
 	}
-	f.notes = append(f.notes, g.Notes(root.name(f.Name))...)
+	c.notes = append(c.notes, g.Notes(root.name(c.Name))...)
 }
 
-// lacks returns a message if the image runs on none of the requested platforms, and "" otherwise.
-func (c *collector) lacks(ctx context.Context, m Manifest, payload []byte) (string, error) {
+// platformMismatch returns a message if the image runs on none of the requested platforms, and "" otherwise.
+func (c *repoCollector) platformMismatch(ctx context.Context, m Manifest, payload []byte) (string, error) {
 	images, err := withRetries(ctx, c.from, c.at, func() ([]ocispec.Descriptor, error) {
 		return c.from.Client.Listed(ctx, c.at, payload)
 	})

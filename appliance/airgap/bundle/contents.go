@@ -26,7 +26,7 @@ func (x *Index) Contents(dir string) (c Contents) {
 			if stored.IsChart() && m.Remark == "" {
 				c.BareCharts = append(c.BareCharts, names...)
 			}
-			subject := arriving{Manifest: m, references: referencesOf(stored)}.about()
+			subject := parsedManifest{Manifest: m, references: referencesOf(stored)}.attachedTo()
 			switch {
 			case subject != "" && !slices.ContainsFunc(m.Tags, func(tag string) bool { return !isAttached(tag) }):
 				c.Attachments++

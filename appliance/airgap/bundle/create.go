@@ -185,7 +185,7 @@ func (c Creator) begin(ctx context.Context, dir string, q Request) (*state, erro
 	s := &state{Request: q, Index: Index{
 		Version: version, Created: time.Now().UTC().Truncate(time.Second), PartSize: q.PartSize, Base: q.Base,
 	}}
-	repositories, err := s.survey(ctx, c.From, named)
+	repositories, err := s.collectRepositories(ctx, c.From, named)
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +196,7 @@ func (c Creator) begin(ctx context.Context, dir string, q Request) (*state, erro
 		s.Lacking = append(s.Lacking, r.lacking...)
 		s.Index.Foreign = append(s.Index.Foreign, r.notes...)
 	}
-	repositories = slices.DeleteFunc(repositories, func(r *found) bool { return len(r.Manifests) == 0 })
+	repositories = slices.DeleteFunc(repositories, func(r *repoContent) bool { return len(r.Manifests) == 0 })
 	if len(repositories) == 0 && len(s.Lacking) > 0 {
 		return nil, &LackingError{s.Lacking}
 	}
@@ -220,7 +220,9 @@ func (c Creator) begin(ctx context.Context, dir string, q Request) (*state, erro
 
 // fill sets the repositories and blobs of the index, with the manifests first, and returns the bytes of the manifests.
 // It leaves out the blobs in without, which must be sorted.
-func (x *Index) fill(repositories []*found, without []digest.Digest) (payloads map[digest.Digest][]byte, err error) {
+func (x *Index) fill(
+	repositories []*repoContent, without []digest.Digest,
+) (payloads map[digest.Digest][]byte, err error) {
 	payloads = map[digest.Digest][]byte{}
 	sizes := map[digest.Digest]int64{}
 	add := func(d digest.Digest, size int64) error {

@@ -15,75 +15,75 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A flawError means that a blob or a manifest cannot be loaded because the source is damaged.
-type flawError struct{ error }
+// A damagedSourceError means that a blob or a manifest cannot be loaded because the source is damaged.
+type damagedSourceError struct{ error }
 
-// flaw returns the message of a [flawError]. It returns "" for other errors, and if the load was cancelled.
+// flaw returns the message of a [damagedSourceError]. It returns "" for other errors, and if the load was cancelled.
 func flaw(ctx context.Context, err error) string {
-	var f flawError
+	var f damagedSourceError
 	if ctx.Err() != nil || !errors.As(err, &f) {
 		return ""
 	}
 	return f.Error()
 }
 
-// blame returns a [flawError] if the source caused err, because the blob was unreadable or had wrong bytes. Otherwise
-// it returns err.
-func (o *loading) blame(b Blob, count *tally, err error) error {
+// classifyError returns a [damagedSourceError] if the source caused err, because the blob was unreadable or had wrong
+// bytes. Otherwise it returns err.
+func (j *loadJob) classifyError(b Blob, count *blobProgress, err error) error {
 	if err == nil {
 		return nil
 	}
 	if count.err != nil {
-		return flawError{fmt.Errorf("blob %s cannot be read: %w", b.Digest, count.err)}
+		return damagedSourceError{fmt.Errorf("blob %s cannot be read: %w", b.Digest, count.err)}
 	}
 	if !wrongBytes(err) {
 		return err
 	}
-	if source, is := o.from.(*Bundle); is {
-		return flawError{source.damage(b)}
+	if source, is := j.from.(*Bundle); is {
+		return damagedSourceError{source.damage(b)}
 	}
 	where := ""
-	if files, is := o.from.(Filer); is {
+	if files, is := j.from.(Filer); is {
 		if all := files.Sections(b); len(all) > 0 {
 			where = ", in " + all[0].Path
 		}
 	}
 	if b.Size == 0 {
-		return flawError{fmt.Errorf("blob %s is empty%s", b.Digest, where)}
+		return damagedSourceError{fmt.Errorf("blob %s is empty%s", b.Digest, where)}
 	}
-	return flawError{fmt.Errorf("blob %s does not match its digest%s", b.Digest, where)}
+	return damagedSourceError{fmt.Errorf("blob %s does not match its digest%s", b.Digest, where)}
 }
 
 // read reads the manifests of a repository. It leaves out the manifests that cannot be loaded, and reports them as
 // damaged.
-func (o *loading) read(s *shelf, r Repository) []arriving {
+func (j *loadJob) read(s *repoLoad, r Repository) []parsedManifest {
 	if err := checkName(s.name, ""); err != nil {
 		for _, m := range r.Manifests {
-			o.damage(s.name, m, err.Error())
+			j.reportDamaged(s.name, m, err.Error())
 		}
 		return nil
 	}
-	all := make([]arriving, 0, len(r.Manifests))
+	all := make([]parsedManifest, 0, len(r.Manifests))
 	for _, m := range r.Manifests {
-		payload, err := o.from.Document(m.Digest)
+		payload, err := j.from.Document(m.Digest)
 		var refs references
 		if err == nil {
 			refs, err = parseManifest(payload)
 		}
 		if err != nil {
 			s.bad[m.Digest] = err.Error()
-			o.damage(s.name, m, err.Error())
+			j.reportDamaged(s.name, m, err.Error())
 			continue
 		}
-		refs.require(func(d digest.Digest) bool { return m.carries(d) || o.offered[d] && !r.has(d) })
-		one := arriving{Manifest: m, references: refs, attached: attached(m, payload)}
+		refs.require(func(d digest.Digest) bool { return m.carries(d) || j.offered[d] && !r.has(d) })
+		one := parsedManifest{Manifest: m, references: refs, attached: attached(m, payload)}
 		if one.attached {
 			one.payload = payload // needed to check signatures
 		}
 		one.Tags = slices.DeleteFunc(slices.Clone(m.Tags), func(tag string) bool {
 			err := checkName(s.name, tag)
 			if err != nil {
-				o.damage(s.name, Manifest{Tags: []string{tag}}, err.Error()+"; the image is there by its digest")
+				j.reportDamaged(s.name, Manifest{Tags: []string{tag}}, err.Error()+"; the image is there by its digest")
 			}
 			return err != nil
 		})
@@ -104,88 +104,90 @@ func checkName(repository, tag string) error {
 	return nil
 }
 
-// damage reports an image as damaged. It reports nothing for a child without tags, because the entry of its index names
-// the child. The caller must hold mu while other goroutines run.
-func (o *loading) damage(repository string, m Manifest, why string) {
+// reportDamaged reports an image as damaged. It reports nothing for a child without tags, because the entry of its
+// index names the child. The caller must hold mu while other goroutines run.
+func (j *loadJob) reportDamaged(repository string, m Manifest, why string) {
 	for _, name := range m.names(repository) {
-		if i, is := o.flawed[name]; is {
-			o.report.Damaged[i].Why = why
+		if i, is := j.flawed[name]; is {
+			j.report.Damaged[i].Why = why
 			continue
 		}
-		o.report.Damaged = append(o.report.Damaged, Refusal{Name: name, Why: why})
+		j.report.Damaged = append(j.report.Damaged, Refusal{Name: name, Why: why})
 	}
 }
 
-// needing returns the repositories in which an undamaged manifest waits for the blob d.
-func (o *loading) needing(d digest.Digest) (shelves []*shelf) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, s := range o.wanted[d] {
-		if slices.ContainsFunc(s.waiting[d], func(w *waiting) bool { return w.why == "" }) {
-			shelves = append(shelves, s)
+// reposNeeding returns the repositories in which an undamaged manifest waits for the blob d.
+func (j *loadJob) reposNeeding(d digest.Digest) (repos []*repoLoad) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, s := range j.wanted[d] {
+		if slices.ContainsFunc(s.waiting[d], func(w *pendingManifest) bool { return w.why == "" }) {
+			repos = append(repos, s)
 		}
 	}
-	return shelves
+	return repos
 }
 
 // markDependentsDamaged marks the manifests that wait for the blob d as damaged, because the blob cannot be loaded.
-func (o *loading) markDependentsDamaged(ctx context.Context, d digest.Digest, why string) error {
-	for _, s := range o.wanted[d] {
-		o.mu.Lock()
+func (j *loadJob) markDependentsDamaged(ctx context.Context, d digest.Digest, why string) error {
+	for _, s := range j.wanted[d] {
+		j.mu.Lock()
 		for _, w := range s.waiting[d] {
-			w.why, w.lacks = cmp.Or(w.why, why), 0
+			w.why, w.missingBlobs = cmp.Or(w.why, why), 0
 		}
 		delete(s.waiting, d)
-		o.mu.Unlock()
-		if err := o.pushReadyManifests(ctx, s, "", kept); err != nil {
+		j.mu.Unlock()
+		if err := j.pushReadyManifests(ctx, s, "", kept); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// place pushes a manifest, or reports it if it is damaged. The caller must hold mu.
-func (o *loading) place(ctx context.Context, s *shelf, w *waiting) error {
+// pushOrReport pushes a manifest, or reports it if it is damaged. The caller must hold mu.
+func (j *loadJob) pushOrReport(ctx context.Context, s *repoLoad, w *pendingManifest) error {
 	lacks := ""
 	if w.why == "" && len(w.lists) > 0 {
 		var err error
-		if lacks, err = o.checkChildren(ctx, s, w); err != nil {
+		if lacks, err = j.checkChildren(ctx, s, w); err != nil {
 			return err
 		}
 	}
 	if w.why == "" {
-		err := o.repeatIfRaced(func() error { return o.put(ctx, s.name, w) })
+		err := j.repeatIfRaced(func() error { return j.put(ctx, s.name, w) })
 		if err == nil {
-			err = o.noteReferrer(s, w)
+			err = j.noteReferrer(s, w)
 		}
 		var refused *RefusedError
-		var source flawError
+		var source damagedSourceError
 		switch {
 		case errors.As(err, &source):
 			w.why = source.Error()
-		case o.To.rejects(err):
-			o.reject(s, w, err)
+		case j.To.rejects(err):
+			j.reject(s, w, err)
 		case errors.As(err, &refused) && refused.Status == http.StatusBadRequest:
 			w.why = refused.Error()
 		case err != nil:
 			return err
 		case lacks != "":
-			o.damage(s.name, w.Manifest, lacks)
+			j.reportDamaged(s.name, w.Manifest, lacks)
 		}
 	}
 	if w.why == "" {
 		return nil
 	}
 	s.bad[w.Digest] = w.why
-	if !slices.ContainsFunc(s.queue, func(image *waiting) bool { return image.Digest == w.about && image.why != "" }) {
-		o.damage(s.name, w.Manifest, w.why) // for an attachment of a damaged image, only the image is reported
+	if !slices.ContainsFunc(s.queue, func(image *pendingManifest) bool {
+		return image.Digest == w.attachedTo && image.why != ""
+	}) {
+		j.reportDamaged(s.name, w.Manifest, w.why) // for an attachment of a damaged image, only the image is reported
 	}
 	return nil
 }
 
 // checkChildren checks the children of an index. It returns a message that names the damaged children, or "". If no
 // image is left, it marks the index itself as damaged. The caller must hold mu.
-func (o *loading) checkChildren(ctx context.Context, s *shelf, w *waiting) (lacks string, err error) {
+func (j *loadJob) checkChildren(ctx context.Context, s *repoLoad, w *pendingManifest) (lacks string, err error) {
 	var bad []string
 	some := false
 	for _, d := range w.lists {
@@ -196,9 +198,9 @@ func (o *loading) checkChildren(ctx context.Context, s *shelf, w *waiting) (lack
 			bad = append(bad, part(d)+": "+why)
 			continue
 		}
-		there := s.here[d.Digest]
+		there := s.present[d.Digest]
 		if !there && !some {
-			if there, err = o.To.mayHave(ctx, s.name, d.Digest); err != nil {
+			if there, err = j.To.mayHave(ctx, s.name, d.Digest); err != nil {
 				return "", err
 			}
 		}
@@ -224,63 +226,63 @@ func (e *BaseError) Error() string {
 		"load the bundle first that this one builds on, or make one without --base", len(e.Missing), e.Missing[0])
 }
 
-// base looks in the registry for the blobs that the source leaves out, and links them where they are needed. If a blob
-// is missing there too, its images count as damaged. If the source is a bundle with a base, base returns a [*BaseError]
-// instead.
-func (o *loading) base(ctx context.Context) error {
-	missing, err := o.missing(ctx, o.linkAll)
+// linkBaseBlobs looks in the registry for the blobs that the source leaves out, and links them where they are needed.
+// If a blob is missing there too, its images count as damaged. If the source is a bundle with a base, it returns a
+// [*BaseError] instead.
+func (j *loadJob) linkBaseBlobs(ctx context.Context) error {
+	missing, err := j.missingBlobs(ctx, j.linkAll)
 	if err != nil {
 		return err
 	}
 	for _, d := range missing {
-		if err := o.markDependentsDamaged(ctx, d, o.whyMissing(d)); err != nil {
+		if err := j.markDependentsDamaged(ctx, d, j.whyMissing(d)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// missing returns the blobs that neither the source nor the registry has. It calls there to look for a blob in the
+// missingBlobs returns the blobs that neither the source nor the registry has. It calls there to look for a blob in the
 // registry. It also adds the sizes of the needed blobs of the source to total, and reports partial indexes.
-func (o *loading) missing(
-	ctx context.Context, there func(context.Context, []*shelf, digest.Digest) (bool, error),
+func (j *loadJob) missingBlobs(
+	ctx context.Context, there func(context.Context, []*repoLoad, digest.Digest) (bool, error),
 ) (missing []digest.Digest, err error) {
-	for _, b := range o.from.Blobs() {
-		if o.wanted[b.Digest] != nil {
-			o.total.Add(b.Size)
+	for _, b := range j.from.Blobs() {
+		if j.wanted[b.Digest] != nil {
+			j.total.Add(b.Size)
 		}
 	}
-	for d, shelves := range o.wanted {
-		if o.offered[d] {
+	for d, repos := range j.wanted {
+		if j.offered[d] {
 			continue
 		}
-		if is, err := there(ctx, shelves, d); err != nil {
+		if is, err := there(ctx, repos, d); err != nil {
 			return nil, err
 		} else if !is {
 			missing = append(missing, d)
 		}
 	}
 	slices.Sort(missing)
-	if from, is := o.from.(interface{ Based() bool }); is && from.Based() && len(missing) > 0 {
-		return nil, o.baseError(ctx, missing)
+	if from, is := j.from.(interface{ Based() bool }); is && from.Based() && len(missing) > 0 {
+		return nil, j.baseError(ctx, missing)
 	}
-	o.findPartial(missing)
+	j.findPartial(missing)
 	return missing, nil
 }
 
 // baseError returns a [*BaseError], unless the registry declines to tell whether it has the first missing blob.
-func (o *loading) baseError(ctx context.Context, missing []digest.Digest) error {
-	_, err := o.To.blob(ctx, o.wanted[missing[0]][0].name, missing[0])
-	if o.To.unreadable(err) && !remote.Nonexistent(err) {
+func (j *loadJob) baseError(ctx context.Context, missing []digest.Digest) error {
+	_, err := j.To.blob(ctx, j.wanted[missing[0]][0].name, missing[0])
+	if j.To.unreadable(err) && !remote.Nonexistent(err) {
 		return fmt.Errorf("cannot find the %d blobs that the bundle leaves out: %w; use an account that can pull, "+
 			"or make a bundle without --base", len(missing), err)
 	}
 	return &BaseError{missing}
 }
 
-func (o *loading) whyMissing(d digest.Digest) string {
+func (j *loadJob) whyMissing(d digest.Digest) string {
 	why := fmt.Sprintf("blob %s is missing", d)
-	if !o.from.Made().IsZero() {
+	if !j.from.Made().IsZero() {
 		why += ": load the archives first that were made before this one"
 	}
 	return why
@@ -288,29 +290,29 @@ func (o *loading) whyMissing(d digest.Digest) string {
 
 // linkAll links a blob that the source lacks into the repositories that need it. It returns false if the registry lacks
 // the blob too.
-func (o *loading) linkAll(ctx context.Context, shelves []*shelf, d digest.Digest) (bool, error) {
-	for _, s := range shelves {
-		is, err := o.To.blobIfShown(ctx, s.name, d)
+func (j *loadJob) linkAll(ctx context.Context, repos []*repoLoad, d digest.Digest) (bool, error) {
+	for _, s := range repos {
+		is, err := j.To.blobIfShown(ctx, s.name, d)
 		there := is != absent
 		if err == nil && !there {
-			there, err = o.mountFromAny(ctx, s, d)
+			there, err = j.mountFromAny(ctx, s, d)
 		}
 		if !there || err != nil {
 			return false, err
 		}
-		s.arrived(d, is)
+		s.markPresent(d, is)
 	}
 	return true, nil
 }
 
 // mountFromAny links a blob from any repository of the registry. It returns false if none has the blob.
-func (o *loading) mountFromAny(ctx context.Context, s *shelf, d digest.Digest) (bool, error) {
-	if o.To.foreign == nil {
-		return o.To.mount(ctx, s.name, d, "")
+func (j *loadJob) mountFromAny(ctx context.Context, s *repoLoad, d digest.Digest) (bool, error) {
+	if j.To.foreign == nil {
+		return j.To.mount(ctx, s.name, d, "")
 	}
-	from, err := o.holder(ctx, d) // a foreign registry mounts a blob only from a repository that the client names
+	from, err := j.repoWithBlob(ctx, d) // a foreign registry mounts a blob only from a repository that the client names
 	if err != nil {
 		return false, err
 	}
-	return o.To.mount(ctx, s.name, d, from)
+	return j.To.mount(ctx, s.name, d, from)
 }

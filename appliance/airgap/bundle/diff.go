@@ -39,7 +39,7 @@ type Comparison struct {
 // Diff compares a source with the registry, and changes nothing. If [Loader.Load] would return a [*BaseError], so does
 // Diff.
 func (l Loader) Diff(ctx context.Context, from Source) (c Comparison, err error) {
-	o := newLoading(l, from)
+	o := newLoadJob(l, from)
 	if err := o.plan(ctx); err != nil {
 		return c, err
 	}
@@ -48,16 +48,16 @@ func (l Loader) Diff(ctx context.Context, from Source) (c Comparison, err error)
 	}
 	c.Refused = o.report.Refused
 	c.Damaged = o.report.Damaged
-	c.Partial = o.partial()
+	c.Partial = o.partialIndexes()
 	c.Notes = o.report.Notes
 	if err := o.compareAll(ctx, &c); err != nil {
 		return c, err
 	}
-	c.Dropped = o.dropped(ctx, c.Names)
+	c.Dropped = o.compareCatalogs(ctx, c.Names)
 	for _, b := range from.Blobs() {
 		there := o.wanted[b.Digest] == nil
 		for _, s := range o.wanted[b.Digest] {
-			var is presence
+			var is blobPresence
 			if is, err = o.To.blobIfKnown(ctx, s.name, b.Digest); is != absent || err != nil {
 				there = true
 				break
@@ -74,15 +74,15 @@ func (l Loader) Diff(ctx context.Context, from Source) (c Comparison, err error)
 	return c, nil
 }
 
-// compareBase is [loading.base] without any change in the registry.
-func (o *loading) compareBase(ctx context.Context) error {
-	missing, err := o.missing(ctx, o.anywhere)
+// compareBase is [loadJob.linkBaseBlobs] without any change in the registry.
+func (j *loadJob) compareBase(ctx context.Context) error {
+	missing, err := j.missingBlobs(ctx, j.existsAnywhere)
 	for _, d := range missing {
-		for _, s := range o.wanted[d] {
+		for _, s := range j.wanted[d] {
 			for _, w := range s.waiting[d] {
 				if w.why == "" {
-					w.why = o.whyMissing(d)
-					o.damage(s.name, w.Manifest, w.why)
+					w.why = j.whyMissing(d)
+					j.reportDamaged(s.name, w.Manifest, w.why)
 				}
 			}
 		}
@@ -90,48 +90,48 @@ func (o *loading) compareBase(ctx context.Context) error {
 	return err
 }
 
-// anywhere reports whether any repository of the registry has a blob. It asks those that need the blob first.
-func (o *loading) anywhere(ctx context.Context, shelves []*shelf, d digest.Digest) (bool, error) {
-	for _, s := range shelves {
-		if is, err := o.To.blobIfShown(ctx, s.name, d); is != absent || err != nil {
+// existsAnywhere reports whether any repository of the registry has a blob. It asks those that need the blob first.
+func (j *loadJob) existsAnywhere(ctx context.Context, repos []*repoLoad, d digest.Digest) (bool, error) {
+	for _, s := range repos {
+		if is, err := j.To.blobIfShown(ctx, s.name, d); is != absent || err != nil {
 			return true, err
 		}
 	}
-	holder, err := o.holder(ctx, d)
+	holder, err := j.repoWithBlob(ctx, d)
 	return holder != "", err
 }
 
 // compareAll compares each image name of the source with the registry, and adds the results to c.
-func (o *loading) compareAll(ctx context.Context, c *Comparison) error {
-	for _, s := range o.shelves {
+func (j *loadJob) compareAll(ctx context.Context, c *Comparison) error {
+	for _, s := range j.repos {
 		for _, m := range s.queue {
-			if err := o.compare(ctx, c, s.name, m.Manifest); err != nil {
+			if err := j.compare(ctx, c, s.name, m.Manifest); err != nil {
 				return err
 			}
 		}
 	}
-	for _, n := range o.recalled() {
-		if err := o.compare(ctx, c, o.Into(n.Repository), Manifest{Digest: n.Digest, Tags: []string{n.Tag}}); err != nil {
+	for _, n := range j.recalled() {
+		if err := j.compare(ctx, c, j.Into(n.Repository), Manifest{Digest: n.Digest, Tags: []string{n.Tag}}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (o *loading) compare(ctx context.Context, c *Comparison, repository string, m Manifest) (err error) {
+func (j *loadJob) compare(ctx context.Context, c *Comparison, repository string, m Manifest) (err error) {
 	for i, name := range m.names(repository) {
 		var was digest.Digest
 		if len(m.Tags) > 0 {
-			was, err = o.To.resolveTag(ctx, repository, m.Tags[i])
-		} else if there, asked := o.To.has(ctx, repository, m.Digest); there {
+			was, err = j.To.resolveTag(ctx, repository, m.Tags[i])
+		} else if there, asked := j.To.has(ctx, repository, m.Digest); there {
 			was = m.Digest
-		} else if err = asked; o.To.unreadable(err) {
-			was, err = o.To.resolveTag(ctx, repository, m.Digest.String()) // which gets the reason
+		} else if err = asked; j.To.unreadable(err) {
+			was, err = j.To.resolveTag(ctx, repository, m.Digest.String()) // which gets the reason
 		}
 		switch {
 		case remote.Nonexistent(err):
 			c.noteNew(repository)
-		case o.To.unreadable(err):
+		case j.To.unreadable(err):
 			c.Unknown = append(c.Unknown, Refusal{Name: name, Why: err.Error()})
 			continue
 		case err != nil:

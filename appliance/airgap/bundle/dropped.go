@@ -24,15 +24,15 @@ type Dropped struct {
 	Unknown  string   `json:"unknown,omitempty"` // why the catalogs could not be compared
 }
 
-// dropped compares the catalogs whose tags would move.
-func (o *loading) dropped(ctx context.Context, changes []Difference) (all []Dropped) {
+// compareCatalogs compares the catalogs whose tags would move.
+func (j *loadJob) compareCatalogs(ctx context.Context, changes []Difference) (all []Dropped) {
 	for _, change := range changes {
 		if change.Was == "" {
 			continue
 		}
 		repository, _, _ := strings.Cut(change.Name, ":")
 		packages, err := droppedPackages(change, func(kind string, d digest.Digest) (io.ReadCloser, error) {
-			return o.openAnywhere(ctx, repository, kind, d)
+			return j.openAnywhere(ctx, repository, kind, d)
 		})
 		if err != nil {
 			all = append(all, Dropped{Catalog: change.Name, Unknown: err.Error()})
@@ -67,13 +67,13 @@ func droppedPackages(change Difference, open Opener) ([]string, error) {
 }
 
 // openAnywhere reads from the registry, or else from the source. An incremental source has only a part of an image.
-func (o *loading) openAnywhere(ctx context.Context, repository, kind string, d digest.Digest) (io.ReadCloser, error) {
-	if f := o.To.foreign; f != nil && kind == "blobs" { // do would read the layer into memory
+func (j *loadJob) openAnywhere(ctx context.Context, repository, kind string, d digest.Digest) (io.ReadCloser, error) {
+	if f := j.To.foreign; f != nil && kind == "blobs" { // do would read the layer into memory
 		if body, _, err := f.Client.Blob(ctx, f.at(repository), d, 0, -1); !remote.Missing(err) {
 			return body, err
 		}
 	}
-	answer, err := o.To.do(ctx, http.MethodGet, repository, kind+"/"+d.String(), nil, 0, nil)
+	answer, err := j.To.do(ctx, http.MethodGet, repository, kind+"/"+d.String(), nil, 0, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -81,9 +81,9 @@ func (o *loading) openAnywhere(ctx context.Context, repository, kind string, d d
 		return answer.Body, nil
 	}
 	defer answer.Body.Close()
-	for _, b := range o.from.Blobs() {
+	for _, b := range j.from.Blobs() {
 		if b.Digest == d {
-			return o.from.Open(b)
+			return j.from.Open(b)
 		}
 	}
 	if answer.StatusCode == http.StatusNotFound {

@@ -47,7 +47,7 @@ func (w *writer) fetch(ctx context.Context, e *entry, sum hash.Hash) error {
 	}
 	err = w.from.stream(ctx, from, e.digest, e.size, w.at-e.content(), into)
 	if remote.Missing(err) || remote.OfOneObject(err) && w.state.Index.several() {
-		return &lostError{e.digest, err}
+		return &lostBlobError{e.digest, err}
 	}
 	return err
 }
@@ -78,10 +78,10 @@ func (w *writer) place(r Repository, manifest digest.Digest) remote.Repository {
 	return w.from.at(cmp.Or(w.state.Mirrored[manifest], Place{Name: r.From}), r.Name)
 }
 
-// errOurs marks an error that a retry cannot fix, such as a failed write to the local disk.
-type errOurs struct{ error }
+// permanentError marks an error that a retry cannot fix, such as a failed write to the local disk.
+type permanentError struct{ error }
 
-func (e errOurs) Unwrap() error { return e.error }
+func (e permanentError) Unwrap() error { return e.error }
 
 // stream passes the bytes of the blob d to into, starting at the offset at. It resumes after temporary errors. into
 // must not retain the slice.
@@ -100,7 +100,7 @@ func (r Registries) stream(
 			p = r.newRetryPolicy(from)
 		}
 		ended := n > 0 && errors.Is(err, io.ErrUnexpectedEOF) // perhaps without a length, so that nothing has broken
-		if errors.As(err, new(errOurs)) || !ended && !p.waitToRetry(ctx, err) {
+		if errors.As(err, new(permanentError)) || !ended && !p.waitToRetry(ctx, err) {
 			return fmt.Errorf("fetch %s: %w", d, cmp.Or(ctx.Err(), err))
 		}
 	}
@@ -121,7 +121,8 @@ func (r Registries) streamSome(
 	}
 	defer body.Close()
 	if said >= 0 && said != size {
-		return 0, errOurs{&lostError{d, fmt.Errorf("%s has %d bytes of it, and its manifest says %d", from.Name, said, size)}}
+		return 0, permanentError{&lostBlobError{d, fmt.Errorf("%s has %d bytes of it, and its manifest says %d",
+			from.Name, said, size)}}
 	}
 	for at+n < size {
 		got, err := body.Read(buf[:min(size-at-n, int64(len(buf)))])
@@ -129,7 +130,7 @@ func (r Registries) streamSome(
 			stalled.Reset(stalledAfter)
 			n += int64(got)
 			if err := into(buf[:got]); err != nil {
-				return n, errOurs{err}
+				return n, permanentError{err}
 			}
 		}
 		if err != nil && at+n < size {

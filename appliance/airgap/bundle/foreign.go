@@ -17,9 +17,9 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// A foreign is a registry of any vendor. It gets only requests that the OCI Distribution Specification 1.0 requires,
-// and optional ones that have a fallback (ADR 113).
-type foreign struct {
+// A foreignRegistry is a registry of any vendor. It gets only requests that the OCI Distribution Specification 1.0
+// requires, and optional ones that have a fallback (ADR 113).
+type foreignRegistry struct {
 	Registries
 	host, prefix string
 	pusher       *remote.Pusher
@@ -28,15 +28,15 @@ type foreign struct {
 // Target returns the registry at host, which need not be a Skerry. It lists only the repositories below prefix, which
 // may be "". If readOnly is true, the credentials need no permission to push.
 func (r Registries) Target(host, prefix string, readOnly bool) Target {
-	return Target{Base: "https://" + host, foreign: &foreign{r, host, prefix, r.Client.Pusher(readOnly)}}
+	return Target{Base: "https://" + host, foreign: &foreignRegistry{r, host, prefix, r.Client.Pusher(readOnly)}}
 }
 
-func (f *foreign) at(repository string) remote.Repository {
+func (f *foreignRegistry) at(repository string) remote.Repository {
 	return f.repository(f.host+"/"+repository, "")
 }
 
-// once sends a request about a repository. The body of the response is in memory.
-func (f *foreign) once(repository string, r *http.Request) (*http.Response, error) {
+// sendOnce sends a request about a repository. The body of the response is in memory.
+func (f *foreignRegistry) sendOnce(repository string, r *http.Request) (*http.Response, error) {
 	answer, err := f.pusher.Do(f.at(repository), r)
 	switch statusOf(err) {
 	case http.StatusUnauthorized, http.StatusForbidden:
@@ -51,14 +51,14 @@ func (f *foreign) once(repository string, r *http.Request) (*http.Response, erro
 	return answer, err
 }
 
-// send is like once, but repeats the request after temporary failures. A body must be in memory. If optional is true,
-// send gives up after a few seconds.
-func (f *foreign) send(repository string, r *http.Request, optional bool) (*http.Response, error) {
+// send is like sendOnce, but repeats the request after temporary failures. A body must be in memory. If optional is
+// true, send gives up after a few seconds.
+func (f *foreignRegistry) send(repository string, r *http.Request, optional bool) (*http.Response, error) {
 	attempt := func() (*http.Response, error) {
 		if r.GetBody != nil {
 			r.Body, _ = r.GetBody() // cannot fail for bytes
 		}
-		return f.once(repository, r)
+		return f.sendOnce(repository, r)
 	}
 	if !optional {
 		return withRetries(r.Context(), f.Registries, f.at(repository), attempt)
@@ -75,14 +75,14 @@ func (f *foreign) send(repository string, r *http.Request, optional bool) (*http
 }
 
 // repositories lists the repositories below the prefix.
-func (f *foreign) repositories(ctx context.Context) ([]string, error) {
+func (f *foreignRegistry) repositories(ctx context.Context) ([]string, error) {
 	at := f.at(path.Join(f.prefix, remote.CatalogName))
 	all, err := withRetries(ctx, f.Registries, at, func() ([]string, error) { return f.Client.Catalog(ctx, at) })
 	outside := func(name string) bool { return f.prefix != "" && !strings.HasPrefix(name, f.prefix+"/") }
 	return slices.DeleteFunc(all, outside), err
 }
 
-func (f *foreign) tags(ctx context.Context, repository string) ([]string, error) {
+func (f *foreignRegistry) tags(ctx context.Context, repository string) ([]string, error) {
 	tags, err := f.Tags(ctx, f.host+"/"+repository)
 	if remote.Missing(err) {
 		return nil, nil
@@ -107,13 +107,13 @@ func unsupported(err error) bool {
 }
 
 // startUpload returns the location of a new upload, or nil if the registry has mounted the blob that query names.
-func (f *foreign) startUpload(ctx context.Context, repository string, query url.Values) (*url.URL, error) {
+func (f *foreignRegistry) startUpload(ctx context.Context, repository string, query url.Values) (*url.URL, error) {
 	at := url.URL{Scheme: "https", Host: f.host, Path: "/v2/" + repository + "/blobs/uploads/", RawQuery: query.Encode()}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, at.String(), nil)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := f.once(repository, r)
+	answer, err := f.sendOnce(repository, r)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +129,9 @@ func (f *foreign) startUpload(ctx context.Context, repository string, query url.
 }
 
 // finishUpload sends an entire blob to the location of an upload, and closes body.
-func (f *foreign) finishUpload(ctx context.Context, repository string, at *url.URL, b Blob, body io.ReadCloser) error {
+func (f *foreignRegistry) finishUpload(
+	ctx context.Context, repository string, at *url.URL, b Blob, body io.ReadCloser,
+) error {
 	defer body.Close()
 	separator := "?"
 	if at.RawQuery != "" { // it may be signed, so it must not be encoded again
@@ -142,7 +144,7 @@ func (f *foreign) finishUpload(ctx context.Context, repository string, at *url.U
 	}
 	r.ContentLength = b.Size
 	r.Header.Set("Content-Type", "application/octet-stream")
-	answer, err := f.once(repository, r)
+	answer, err := f.sendOnce(repository, r)
 	if err != nil {
 		return err
 	}
@@ -154,7 +156,9 @@ func (f *foreign) finishUpload(ctx context.Context, repository string, at *url.U
 }
 
 // push sends a blob. After a temporary failure, it starts again at the first byte.
-func (f *foreign) push(ctx context.Context, repository string, b Blob, open func(int64) (io.ReadCloser, error)) error {
+func (f *foreignRegistry) push(
+	ctx context.Context, repository string, b Blob, open func(int64) (io.ReadCloser, error),
+) error {
 	_, err := withRetries(ctx, f.Registries, f.at(repository), func() (none struct{}, err error) {
 		at, err := f.startUpload(ctx, repository, nil)
 		if err != nil {
@@ -170,7 +174,7 @@ func (f *foreign) push(ctx context.Context, repository string, b Blob, open func
 }
 
 // link mounts a blob of the repository from. If the registry does not mount the blob, link copies it.
-func (f *foreign) link(ctx context.Context, repository string, d digest.Digest, from string) error {
+func (f *foreignRegistry) link(ctx context.Context, repository string, d digest.Digest, from string) error {
 	query := url.Values{"mount": {d.String()}, "from": {from}}
 	_, err := withRetries(ctx, f.Registries, f.at(repository), func() (none struct{}, err error) {
 		at, err := f.startUpload(ctx, repository, query)

@@ -14,7 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// This file has the steps of a load that only a [foreign] registry needs.
+// This file has the steps of a load that only a [foreignRegistry] registry needs.
 
 // keepTag returns the tag that protects a manifest from garbage collection. The tag sha256-HEX is not free for that,
 // because it lists the referrers.
@@ -22,12 +22,12 @@ func keepTag(d digest.Digest) string {
 	return fmt.Sprintf("digest-%s-%.64s", d.Algorithm(), d.Encoded())
 }
 
-// withoutFallbackTags frees the fallback tags for [loading.listReferrers]. It drops the source's own lists of
+// withoutFallbackTags frees the fallback tags for [loadJob.listReferrers]. It drops the source's own lists of
 // referrers, which would replace those of the registry, and the tags that oc-mirror makes from digests.
-func withoutFallbackTags(all []arriving) []arriving {
+func withoutFallbackTags(all []parsedManifest) []parsedManifest {
 	subjects := map[digest.Digest]digest.Digest{}
-	all = slices.DeleteFunc(all, func(m arriving) bool {
-		subject := m.about()
+	all = slices.DeleteFunc(all, func(m parsedManifest) bool {
+		subject := m.attachedTo()
 		if subject == "" || !slices.Equal(m.Tags, []string{string(graph.FallbackTag(subject))}) ||
 			len(m.blobs) > 0 || slices.ContainsFunc(m.manifests, hasPlatform) {
 			return false
@@ -56,11 +56,11 @@ func (t Target) rejects(err error) bool {
 }
 
 // reject reports a manifest that the registry has rejected. The caller must hold mu.
-func (o *loading) reject(s *shelf, w *waiting, err error) {
+func (j *loadJob) reject(s *repoLoad, w *pendingManifest, err error) {
 	why := err.Error()
 	var lacking []string
 	for _, child := range w.lists {
-		if !s.here[child.Digest] || s.bad[child.Digest] != "" {
+		if !s.present[child.Digest] || s.bad[child.Digest] != "" {
 			lacking = append(lacking, part(child))
 		}
 	}
@@ -68,26 +68,26 @@ func (o *loading) reject(s *shelf, w *waiting, err error) {
 		why = fmt.Sprintf("the registry requires all platforms of an index, and %s: create the bundle again with all "+
 			"platforms, without --platform (%v)", without(lacking), err)
 	}
-	o.report.Rejected = append(o.report.Rejected, Refusal{Name: w.name(s.name), Why: why})
+	j.report.Rejected = append(j.report.Rejected, Refusal{Name: w.name(s.name), Why: why})
 }
 
-// holder returns a repository of the registry that has a blob, or "". No other goroutine may run.
-func (o *loading) holder(ctx context.Context, d digest.Digest) (string, error) {
-	if o.inventory != nil {
-		return o.inventory.holder(ctx, d)
+// repoWithBlob returns a repository of the registry that has a blob, or "". No other goroutine may run.
+func (j *loadJob) repoWithBlob(ctx context.Context, d digest.Digest) (string, error) {
+	if j.inventory != nil {
+		return j.inventory.repoWithBlob(ctx, d)
 	}
-	repositories, err := o.To.Repositories(ctx)
-	if o.To.foreign != nil && (unsupported(err) || remote.Partial(err)) { // many show a catalog only to administrators
-		for _, s := range o.shelves {
+	repositories, err := j.To.Repositories(ctx)
+	if j.To.foreign != nil && (unsupported(err) || remote.Partial(err)) { // many show a catalog only to administrators
+		for _, s := range j.repos {
 			repositories = append(repositories, s.name)
 		}
 	} else if err != nil {
 		return "", err
 	}
-	found, err := o.To.search(ctx, repositories)
+	found, err := j.To.search(ctx, repositories)
 	if err != nil {
 		return "", err
 	}
-	o.inventory = found
-	return found.holder(ctx, d)
+	j.inventory = found
+	return found.repoWithBlob(ctx, d)
 }

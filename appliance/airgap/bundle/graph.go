@@ -13,7 +13,7 @@ import (
 
 // Graph returns one repository of a source for [graph.Walk]. It reads all manifests of the repository once.
 func Graph(from Source, r Repository) graph.Source {
-	c := contents{
+	c := graphSource{
 		from: from, types: map[digest.Digest]string{}, tags: map[string]digest.Digest{},
 		referrers: map[digest.Digest][]ocispec.Descriptor{},
 	}
@@ -34,8 +34,8 @@ func Graph(from Source, r Repository) graph.Source {
 
 var errNotInBundle = graph.Absent(errors.New("it is not in the bundle"))
 
-// contents implements [graph.Source].
-type contents struct {
+// graphSource implements [graph.Source].
+type graphSource struct {
 	from       Source
 	types      map[digest.Digest]string
 	tags       map[string]digest.Digest
@@ -43,22 +43,22 @@ type contents struct {
 	unreadable error // of a manifest, which may be a referrer of any other
 }
 
-func (c contents) Manifest(_ context.Context, d digest.Digest) (string, []byte, error) {
-	mediaType, known := c.types[d]
+func (s graphSource) Manifest(_ context.Context, d digest.Digest) (string, []byte, error) {
+	mediaType, known := s.types[d]
 	if !known {
 		return "", nil, errNotInBundle
 	}
-	payload, err := c.from.Document(d)
+	payload, err := s.from.Document(d)
 	return mediaType, payload, err
 }
 
-func (c contents) Resolve(_ context.Context, tag string) (digest.Digest, error) {
-	if c.tags[tag] == "" {
+func (s graphSource) Resolve(_ context.Context, tag string) (digest.Digest, error) {
+	if s.tags[tag] == "" {
 		return "", errNotInBundle
 	}
-	return c.tags[tag], nil
+	return s.tags[tag], nil
 }
 
-func (c contents) Referrers(_ context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
-	return c.referrers[d], c.unreadable
+func (s graphSource) Referrers(_ context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
+	return s.referrers[d], s.unreadable
 }

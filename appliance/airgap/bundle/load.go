@@ -75,38 +75,38 @@ type Refusal struct {
 // After any failure, another call of Load does the remaining work. Load returns a [*BaseError] before it has pushed
 // anything.
 func (l Loader) Load(ctx context.Context, from Source) (LoadReport, error) {
-	o := newLoading(l, from)
+	o := newLoadJob(l, from)
 	if err := o.plan(ctx); err != nil {
 		return LoadReport{}, err
 	}
-	if err := o.base(ctx); err != nil {
+	if err := o.linkBaseBlobs(ctx); err != nil {
 		return LoadReport{}, err
 	}
 	err := o.run(ctx)
 	if err == nil {
-		err = o.recall(ctx)
+		err = o.setRecalledTags(ctx)
 	}
-	o.report.Partial = o.partial()
+	o.report.Partial = o.partialIndexes()
 	return o.report, registryFull(err, o.total.Load()-o.done.Load())
 }
 
-// A loading holds the state of one call of Load or Diff.
-type loading struct {
+// A loadJob holds the state of one call of Load or Diff.
+type loadJob struct {
 	Loader
 	from        Source
-	shelves     []*shelf
-	wanted      map[digest.Digest][]*shelf // the repositories that need each blob
-	offered     map[digest.Digest]bool     // the blobs of the source
-	flawed      map[string]int             // the position in report.Damaged of each name from [Flawed]
-	inventory   *search                    // see [loading.holder]; nil until it is needed
-	unmarked    []string                   // the repositories of the source that need a marker; see [markerTag]
-	done, total atomic.Int64               // bytes
+	repos       []*repoLoad
+	wanted      map[digest.Digest][]*repoLoad // the repositories that need each blob
+	offered     map[digest.Digest]bool        // the blobs of the source
+	flawed      map[string]int                // the position in report.Damaged of each name from [Flawed]
+	inventory   *blobSearch                   // see [loadJob.repoWithBlob]; nil until it is needed
+	unmarked    []string                      // the repositories of the source that need a marker; see [markerTag]
+	done, total atomic.Int64                  // bytes
 
 	mu     sync.Mutex // held while manifests are pushed
 	report LoadReport // guarded by mu
 }
 
-func newLoading(l Loader, from Source) *loading {
+func newLoadJob(l Loader, from Source) *loadJob {
 	if l.Progress == nil {
 		l.Progress = func(int64, int64) {}
 	}
@@ -114,135 +114,137 @@ func newLoading(l Loader, from Source) *loading {
 	for _, b := range from.Blobs() {
 		offered[b.Digest] = true
 	}
-	return &loading{
-		Loader: l, from: from, offered: offered, wanted: map[digest.Digest][]*shelf{}, flawed: map[string]int{},
+	return &loadJob{
+		Loader: l, from: from, offered: offered, wanted: map[digest.Digest][]*repoLoad{}, flawed: map[string]int{},
 	}
 }
 
-// A shelf holds the state of one repository during a load.
-type shelf struct {
+// A repoLoad holds the state of one repository during a load.
+type repoLoad struct {
 	name    string
-	queue   []*waiting                   // in the order of pushing; guarded by loading.mu
-	waiting map[digest.Digest][]*waiting // the manifests that wait for each blob; guarded by loading.mu
-	here    map[digest.Digest]bool       // the manifests that the source has for this repository
-	bad     map[digest.Digest]string     // why each damaged manifest is not loaded; guarded by loading.mu
-	// referrers has the loaded referrers of each subject that a foreign registry must still list; guarded by loading.mu.
+	queue   []*pendingManifest                   // in the order of pushing; guarded by loadJob.mu
+	waiting map[digest.Digest][]*pendingManifest // the manifests that wait for each blob; guarded by loadJob.mu
+	present map[digest.Digest]bool               // the manifests that the source has for this repository
+	bad     map[digest.Digest]string             // why each damaged manifest is not loaded; guarded by loadJob.mu
+	// referrers has the loaded referrers of each subject that a foreign registry must still list; guarded by loadJob.mu.
 	referrers map[digest.Digest][]ocispec.Descriptor
 }
 
-// A waiting is a manifest that has not been pushed yet. lacks counts the blobs for which it still waits.
-type waiting struct {
+// A pendingManifest is a manifest that has not been pushed yet. missingBlobs counts the blobs for which it still waits.
+type pendingManifest struct {
 	Manifest
-	lacks int
+	missingBlobs int
 	// push forces a push even if the registry has the manifest. It is set if a blob was missing or only cached, because
 	// the manifest may then be only cached too. Only a push protects both from eviction when the disk fills.
-	push  bool
-	about digest.Digest        // the manifest to which it is attached; "" for images
-	lists []ocispec.Descriptor // the children of an index
-	why   string               // the reason why it cannot be loaded, or ""
-	blobs []ocispec.Descriptor // the configuration, and then the layers
+	push       bool
+	attachedTo digest.Digest        // the manifest to which it is attached; "" for images
+	lists      []ocispec.Descriptor // the children of an index
+	why        string               // the reason why it cannot be loaded, or ""
+	blobs      []ocispec.Descriptor // the configuration, and then the layers
 	// unfetched has the children of an index whose layers the source has never fetched.
 	unfetched map[digest.Digest]bool
 	subject   digest.Digest // the manifest among whose referrers it is listed, or ""
 }
 
 // plan reads all manifests, calls Admit for each image, and queues the allowed manifests.
-func (o *loading) plan(ctx context.Context) error {
-	if err := o.checkPlaces(ctx); err != nil {
+func (j *loadJob) plan(ctx context.Context) error {
+	if err := j.checkPlaces(ctx); err != nil {
 		return err
 	}
-	if from, is := o.from.(Flawed); is {
+	if from, is := j.from.(Flawed); is {
 		for i, r := range from.Flaws() {
-			o.report.Damaged = append(o.report.Damaged, r)
-			o.flawed[r.Name] = i
+			j.report.Damaged = append(j.report.Damaged, r)
+			j.flawed[r.Name] = i
 		}
 	}
-	for _, r := range o.from.Repositories() {
-		s := &shelf{
-			name: o.Into(r.Name), waiting: map[digest.Digest][]*waiting{}, referrers: map[digest.Digest][]ocispec.Descriptor{},
-			here: map[digest.Digest]bool{}, bad: map[digest.Digest]string{},
+	for _, r := range j.from.Repositories() {
+		s := &repoLoad{
+			name: j.Into(r.Name), waiting: map[digest.Digest][]*pendingManifest{},
+			referrers: map[digest.Digest][]ocispec.Descriptor{},
+			present:   map[digest.Digest]bool{}, bad: map[digest.Digest]string{},
 		}
-		o.shelves = append(o.shelves, s)
-		all := o.read(s, r)
-		if o.To.foreign != nil {
+		j.repos = append(j.repos, s)
+		all := j.read(s, r)
+		if j.To.foreign != nil {
 			all = withoutFallbackTags(withoutMarkers(all))
 		}
-		if o.Admit != nil {
+		if j.Admit != nil {
 			var err error
-			if all, err = o.admit(ctx, r, s.name, all); err != nil {
+			if all, err = j.admit(ctx, r, s.name, all); err != nil {
 				return err
 			}
 		}
 		for _, m := range signedFirst(all) {
-			o.queueManifest(s, m)
+			j.queueManifest(s, m)
 		}
 	}
 	return nil
 }
 
 // queueManifest queues a manifest, and records the blobs for which it waits.
-func (o *loading) queueManifest(s *shelf, m arriving) {
-	w := &waiting{Manifest: m.Manifest, lists: m.manifests, blobs: m.blobs, subject: m.subject}
+func (j *loadJob) queueManifest(s *repoLoad, m parsedManifest) {
+	w := &pendingManifest{Manifest: m.Manifest, lists: m.manifests, blobs: m.blobs, subject: m.subject}
 	w.push = len(m.Optional) > 0 // an earlier push without these blobs does not keep them
 	if m.attached {
-		w.about = m.about()
+		w.attachedTo = m.attachedTo()
 	}
-	s.here[m.Digest] = true
+	s.present[m.Digest] = true
 	s.queue = append(s.queue, w)
 	for _, b := range m.blobs {
 		if slices.Contains(s.waiting[b.Digest], w) {
 			continue // a manifest may name a layer twice
 		}
 		if s.waiting[b.Digest] == nil {
-			o.wanted[b.Digest] = append(o.wanted[b.Digest], s)
+			j.wanted[b.Digest] = append(j.wanted[b.Digest], s)
 		}
 		s.waiting[b.Digest] = append(s.waiting[b.Digest], w)
-		w.lacks++
+		w.missingBlobs++
 	}
 }
 
 // run loads the blobs in the order of the source, and pushes each manifest as soon as it is ready.
-func (o *loading) run(ctx context.Context) error {
-	o.Progress(0, o.total.Load())
-	if err := o.pushMarkers(ctx); err != nil {
+func (j *loadJob) run(ctx context.Context) error {
+	j.Progress(0, j.total.Load())
+	if err := j.pushMarkers(ctx); err != nil {
 		return err
 	}
 	g, each := errgroup.WithContext(ctx)
-	g.SetLimit(o.from.Streams())
-	for _, b := range o.from.Blobs() {
-		if o.wanted[b.Digest] != nil && each.Err() == nil {
-			g.Go(func() error { return o.blob(each, b) })
+	g.SetLimit(j.from.Streams())
+	for _, b := range j.from.Blobs() {
+		if j.wanted[b.Digest] != nil && each.Err() == nil {
+			g.Go(func() error { return j.loadBlob(each, b) })
 		}
 	}
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	for _, s := range o.shelves { // push the manifests that did not wait for any blob
-		if err := o.pushReadyManifests(ctx, s, "", kept); err != nil {
+	for _, s := range j.repos { // push the manifests that did not wait for any blob
+		if err := j.pushReadyManifests(ctx, s, "", kept); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// blob loads a blob into all repositories that need it. It sends the blob to the first, and links it into the others.
-func (o *loading) blob(ctx context.Context, b Blob) error {
-	shelves := o.needing(b.Digest)
-	if len(shelves) == 0 {
-		o.Progress(o.done.Add(b.Size), o.total.Load())
+// loadBlob loads a blob into all repositories that need it. It sends the blob to the first, and links it into the
+// others.
+func (j *loadJob) loadBlob(ctx context.Context, b Blob) error {
+	repos := j.reposNeeding(b.Digest)
+	if len(repos) == 0 {
+		j.Progress(j.done.Add(b.Size), j.total.Load())
 	}
-	for i, s := range shelves {
-		is, err := o.To.blobIfKnown(ctx, s.name, b.Digest)
+	for i, s := range repos {
+		is, err := j.To.blobIfKnown(ctx, s.name, b.Digest)
 		if err == nil && i == 0 {
-			err = o.send(ctx, s, b, is != absent)
+			err = j.send(ctx, s, b, is != absent)
 			if why := flaw(ctx, err); why != "" {
-				return o.markDependentsDamaged(ctx, b.Digest, why)
+				return j.markDependentsDamaged(ctx, b.Digest, why)
 			}
 		} else if err == nil && is == absent {
-			err = o.link(ctx, s, shelves[0], b)
+			err = j.link(ctx, s, repos[0], b)
 		}
 		if err == nil {
-			err = o.pushReadyManifests(ctx, s, b.Digest, is)
+			err = j.pushReadyManifests(ctx, s, b.Digest, is)
 		}
 		if err != nil {
 			return err
@@ -252,10 +254,10 @@ func (o *loading) blob(ctx context.Context, b Blob) error {
 }
 
 // link links a blob that from has into s. If a foreign registry does not let it read the blob, link sends it again.
-func (o *loading) link(ctx context.Context, s, from *shelf, b Blob) error {
-	linked, err := o.To.mount(ctx, s.name, b.Digest, from.name)
-	if err != nil && o.To.unlessOptional(err) == nil {
-		return o.To.push(ctx, s.name, b, func(int64) (io.ReadCloser, error) { return o.from.Open(b) }) // always from 0
+func (j *loadJob) link(ctx context.Context, s, from *repoLoad, b Blob) error {
+	linked, err := j.To.mount(ctx, s.name, b.Digest, from.name)
+	if err != nil && j.To.unlessOptional(err) == nil {
+		return j.To.push(ctx, s.name, b, func(int64) (io.ReadCloser, error) { return j.from.Open(b) }) // always from 0
 	}
 	if err == nil && !linked {
 		err = fmt.Errorf("%s lost blob %s while it was loaded", from.name, b.Digest)
@@ -264,43 +266,43 @@ func (o *loading) link(ctx context.Context, s, from *shelf, b Blob) error {
 }
 
 // send pushes a blob unless there is true, and counts the blob in the report.
-func (o *loading) send(ctx context.Context, s *shelf, b Blob, there bool) error {
-	count := &tally{o: o}
+func (j *loadJob) send(ctx context.Context, s *repoLoad, b Blob, there bool) error {
+	count := &blobProgress{job: j}
 	taken := false
 	if !there {
 		var err error
-		if there, taken, err = o.trySkipUpload(ctx, s, b, count); err != nil {
+		if there, taken, err = j.trySkipUpload(ctx, s, b, count); err != nil {
 			return err
 		}
 	}
 	if !there && !taken {
-		open := func(at int64) (io.ReadCloser, error) { return o.open(b, at, count) }
-		if err := o.To.push(ctx, s.name, b, open); err != nil {
-			if o.To.foreign != nil && wrongBytes(err) && o.matchesDigest(ctx, b) {
+		open := func(at int64) (io.ReadCloser, error) { return j.open(b, at, count) }
+		if err := j.To.push(ctx, s.name, b, open); err != nil {
+			if j.To.foreign != nil && wrongBytes(err) && j.matchesDigest(ctx, b) {
 				return err // other registries also return 400 for names and quotas
 			}
-			return o.blame(b, count, err)
+			return j.classifyError(b, count, err)
 		}
 	}
 	sent := taken || count.n > 0 || !there && b.Size == 0
-	o.Progress(o.done.Add(b.Size-count.n), o.total.Load()) // bytes that were not sent count as done too
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	j.Progress(j.done.Add(b.Size-count.n), j.total.Load()) // bytes that were not sent count as done too
+	j.mu.Lock()
+	defer j.mu.Unlock()
 	if !sent {
-		o.report.Present++
+		j.report.Present++
 		return nil
 	}
-	o.report.Blobs++
-	o.report.Bytes += b.Size - count.had
+	j.report.Blobs++
+	j.report.Bytes += b.Size - count.had
 	return nil
 }
 
 // open opens a blob at the offset at. The reader adds the bytes that are read to count.
-func (o *loading) open(b Blob, at int64, count *tally) (io.ReadCloser, error) {
+func (j *loadJob) open(b Blob, at int64, count *blobProgress) (io.ReadCloser, error) {
 	if count.err != nil { // a repeated request does not repair the source
 		return nil, count.err
 	}
-	body, err := o.from.Open(b)
+	body, err := j.from.Open(b)
 	if err == nil {
 		if err = skip(body, at); err != nil {
 			err = errors.Join(err, body.Close())
@@ -310,35 +312,37 @@ func (o *loading) open(b Blob, at int64, count *tally) (io.ReadCloser, error) {
 		count.err = err
 		return nil, err
 	}
-	count.begin(at)
-	return counted{body, count}, nil
+	count.restart(at)
+	return progressReader{body, count}, nil
 }
 
 // trySkipUpload tries to avoid sending a blob. It returns there if the blob could be mounted from another repository,
 // and taken if a local registry has read the blob from the disk itself.
-func (o *loading) trySkipUpload(ctx context.Context, s *shelf, b Blob, count *tally) (there, taken bool, err error) {
-	if from := o.earlier[b.Digest]; from != "" {
-		if there, err = o.To.mount(ctx, s.name, b.Digest, from); there || err != nil {
+func (j *loadJob) trySkipUpload(
+	ctx context.Context, s *repoLoad, b Blob, count *blobProgress,
+) (there, taken bool, err error) {
+	if from := j.earlier[b.Digest]; from != "" {
+		if there, err = j.To.mount(ctx, s.name, b.Digest, from); there || err != nil {
 			return there, false, err
 		}
 	}
-	files, is := o.from.(Filer)
-	if !is || !o.To.Local {
+	files, is := j.from.(Filer)
+	if !is || !j.To.Local {
 		return false, false, nil
 	}
-	if there, err = o.To.mount(ctx, s.name, b.Digest, ""); there || err != nil {
+	if there, err = j.To.mount(ctx, s.name, b.Digest, ""); there || err != nil {
 		return there, false, err
 	}
-	taken, err = o.To.take(ctx, s.name, b, files.Sections(b), count)
-	if wrongBytes(err) && o.matchesDigest(ctx, b) { // the registry sees other files, or a power cut damaged its upload
+	taken, err = j.To.take(ctx, s.name, b, files.Sections(b), count)
+	if wrongBytes(err) && j.matchesDigest(ctx, b) { // the registry sees other files, or a power cut damaged its upload
 		return false, false, nil
 	}
-	return false, taken, o.blame(b, count, err)
+	return false, taken, j.classifyError(b, count, err)
 }
 
 // matchesDigest reads a blob from the source, and reports whether it matches its digest.
-func (o *loading) matchesDigest(ctx context.Context, b Blob) bool {
-	body, err := o.from.Open(b)
+func (j *loadJob) matchesDigest(ctx context.Context, b Blob) bool {
+	body, err := j.from.Open(b)
 	if err != nil {
 		return false
 	}
@@ -350,48 +354,48 @@ func (o *loading) matchesDigest(ctx context.Context, b Blob) bool {
 	return errors.Is(err, io.EOF) && sum.Verified()
 }
 
-// A tally counts the bytes of one blob that the registry has received. Only one goroutine may use it.
-type tally struct {
-	o      *loading
+// A blobProgress counts the bytes of one blob that the registry has received. Only one goroutine may use it.
+type blobProgress struct {
+	job    *loadJob
 	had, n int64 // had is the bytes from an earlier attempt; n includes the bytes sent since
 	err    error // the error from reading the source, or nil
 }
 
-// begin restarts the count at had, the number of bytes that the registry already has.
-func (t *tally) begin(had int64) {
-	t.came(had - t.n)
-	t.had = had
+// restart restarts the count at had, the number of bytes that the registry already has.
+func (p *blobProgress) restart(had int64) {
+	p.add(had - p.n)
+	p.had = had
 }
 
-func (t *tally) came(n int64) {
-	t.n += n
-	t.o.Progress(t.o.done.Add(n), t.o.total.Load())
+func (p *blobProgress) add(n int64) {
+	p.n += n
+	p.job.Progress(p.job.done.Add(n), p.job.total.Load())
 }
 
-// counted reports progress while it is read.
-type counted struct {
+// progressReader reports progress while it is read.
+type progressReader struct {
 	io.ReadCloser
-	*tally
+	*blobProgress
 }
 
 // Read implements [io.Reader].
-func (c counted) Read(p []byte) (int, error) {
-	n, err := c.ReadCloser.Read(p)
-	c.came(int64(n))
+func (r progressReader) Read(p []byte) (int, error) {
+	n, err := r.ReadCloser.Read(p)
+	r.add(int64(n))
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, fs.ErrClosed) { // a refused request closes its body
-		c.err = err
+		r.err = err
 	}
 	return n, err
 }
 
 // pushReadyManifests records that a repository has the blob d, which may be "". Then it pushes the manifests at the
 // front of the queue that wait for no more blobs.
-func (o *loading) pushReadyManifests(ctx context.Context, s *shelf, d digest.Digest, was presence) error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	s.arrived(d, was)
-	for len(s.queue) > 0 && s.queue[0].lacks <= 0 {
-		if err := o.place(ctx, s, s.queue[0]); err != nil {
+func (j *loadJob) pushReadyManifests(ctx context.Context, s *repoLoad, d digest.Digest, was blobPresence) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	s.markPresent(d, was)
+	for len(s.queue) > 0 && s.queue[0].missingBlobs <= 0 {
+		if err := j.pushOrReport(ctx, s, s.queue[0]); err != nil {
 			return err
 		}
 		s.queue = s.queue[1:]
@@ -399,15 +403,15 @@ func (o *loading) pushReadyManifests(ctx context.Context, s *shelf, d digest.Dig
 	if len(s.queue) > 0 {
 		return nil
 	}
-	return o.listReferrers(ctx, s)
+	return j.listReferrers(ctx, s)
 }
 
-// arrived records that the repository has the blob d. was is the presence of the blob before the load. The caller must
-// hold mu while other goroutines run.
-func (s *shelf) arrived(d digest.Digest, was presence) {
-	for _, w := range s.waiting[d] {
-		w.lacks--
+// markPresent records that the repository has the blob d. was is the presence of the blob before the load. The caller
+// must hold mu while other goroutines run.
+func (l *repoLoad) markPresent(d digest.Digest, was blobPresence) {
+	for _, w := range l.waiting[d] {
+		w.missingBlobs--
 		w.push = w.push || was != kept
 	}
-	delete(s.waiting, d)
+	delete(l.waiting, d)
 }

@@ -18,8 +18,8 @@ const (
 	racesMax = 10
 )
 
-// A tagging has the tags that one request sets.
-type tagging struct {
+// A tagUpdate has the tags that one request sets.
+type tagUpdate struct {
 	tags        []string
 	conditional bool          // whether the tags must still have the manifest was
 	was         digest.Digest // empty for new tags
@@ -27,9 +27,9 @@ type tagging struct {
 
 // tagsToSet returns the tags of m that do not point to m yet. It leaves out the tags that a newer bundle has set, and
 // reports them as kept. The caller must hold mu.
-func (o *loading) tagsToSet(ctx context.Context, repository string, m Manifest) (all []tagging, err error) {
+func (j *loadJob) tagsToSet(ctx context.Context, repository string, m Manifest) (all []tagUpdate, err error) {
 	for _, tag := range m.Tags {
-		named, err := o.To.tagIfKnown(ctx, repository, tag)
+		named, err := j.To.tagIfKnown(ctx, repository, tag)
 		if err != nil {
 			return nil, err
 		}
@@ -38,14 +38,14 @@ func (o *loading) tagsToSet(ctx context.Context, repository string, m Manifest) 
 		}
 		later := false
 		if named != "" {
-			if later, err = o.To.loadedLater(ctx, repository, tag, o.from.Made()); err != nil {
+			if later, err = j.To.loadedLater(ctx, repository, tag, j.from.Made()); err != nil {
 				return nil, err
 			}
 		}
 		if !later {
-			all = o.addTag(all, tag, named)
-		} else if name := repository + ":" + tag; !slices.Contains(o.report.Kept, name) {
-			o.report.Kept = append(o.report.Kept, name)
+			all = j.addTag(all, tag, named)
+		} else if name := repository + ":" + tag; !slices.Contains(j.report.Kept, name) {
+			j.report.Kept = append(j.report.Kept, name)
 		}
 	}
 	return all, nil
@@ -54,9 +54,9 @@ func (o *loading) tagsToSet(ctx context.Context, repository string, m Manifest) 
 // addTag adds a tag that has the manifest was to a request with the same condition. The condition protects the tags
 // that a newer bundle sets at the same time. Attached tags have none, because during an upgrade only an unconditional
 // push is exempt from the rules for immutable tags.
-func (o *loading) addTag(all []tagging, tag string, was digest.Digest) []tagging {
-	one := tagging{tags: []string{tag}}
-	if o.To.Changer != nil && !o.from.Made().IsZero() && !isAttached(tag) {
+func (j *loadJob) addTag(all []tagUpdate, tag string, was digest.Digest) []tagUpdate {
+	one := tagUpdate{tags: []string{tag}}
+	if j.To.Changer != nil && !j.from.Made().IsZero() && !isAttached(tag) {
 		one.conditional, one.was = true, was
 	}
 	for i, t := range all {
@@ -69,9 +69,9 @@ func (o *loading) addTag(all []tagging, tag string, was digest.Digest) []tagging
 }
 
 // repeatIfRaced calls set, which reads and sets tags, until no other client has changed them in between.
-func (o *loading) repeatIfRaced(set func() error) (err error) {
+func (j *loadJob) repeatIfRaced(set func() error) (err error) {
 	for range racesMax {
-		if err = set(); o.To.foreign != nil || !TagChanged(err) {
+		if err = set(); j.To.foreign != nil || !TagChanged(err) {
 			break
 		}
 	}
@@ -80,81 +80,81 @@ func (o *loading) repeatIfRaced(set func() error) (err error) {
 
 // put pushes a manifest with the tags that must be set. It does nothing if the registry already has the manifest and
 // its tags, unless w.push is set. The caller must hold mu.
-func (o *loading) put(ctx context.Context, repository string, w *waiting) error {
+func (j *loadJob) put(ctx context.Context, repository string, w *pendingManifest) error {
 	m := w.Manifest
-	if o.To.foreign != nil && len(m.Tags) == 0 { // even a child, because a collector may not follow indexes
+	if j.To.foreign != nil && len(m.Tags) == 0 { // even a child, because a collector may not follow indexes
 		m.Tags = []string{keepTag(m.Digest)}
 	}
-	tags, err := o.tagsToSet(ctx, repository, m)
+	tags, err := j.tagsToSet(ctx, repository, m)
 	if err != nil {
 		return err
 	}
-	if len(tags) == 0 && o.To.foreign != nil {
+	if len(tags) == 0 && j.To.foreign != nil {
 		return nil
 	}
 	if len(tags) == 0 && !w.push {
-		if there, err := o.To.has(ctx, repository, m.Digest); there || err != nil {
+		if there, err := j.To.has(ctx, repository, m.Digest); there || err != nil {
 			return err
 		}
 	}
-	payload, err := o.from.Document(m.Digest)
+	payload, err := j.from.Document(m.Digest)
 	if err != nil {
-		return flawError{err}
+		return damagedSourceError{err}
 	}
 	if len(tags) == 0 {
-		tags = []tagging{{}}
+		tags = []tagUpdate{{}}
 	}
-	if o.To.foreign != nil { // Skerry checks this itself
-		tags = o.unlessPart(repository, m, payload, tags)
+	if j.To.foreign != nil { // Skerry checks this itself
+		tags = j.unlessPart(repository, m, payload, tags)
 	}
 	for _, t := range tags {
-		if err := o.name(ctx, repository, m, payload, t); err != nil {
+		if err := j.pushWithTags(ctx, repository, m, payload, t); err != nil {
 			return err
 		}
 	}
-	o.report.Manifests++
+	j.report.Manifests++
 	return nil
 }
 
 // unlessPart returns tags, unless they would let a part of a directory pass for the directory. Then it reports them as
 // untagged, and returns the tag that only keeps the manifest. The caller must hold mu.
-func (o *loading) unlessPart(repository string, m Manifest, payload []byte, tags []tagging) []tagging {
+func (j *loadJob) unlessPart(repository string, m Manifest, payload []byte, tags []tagUpdate) []tagUpdate {
 	why := fileset.CheckTags(m.Digest, payload, m.Tags...)
 	if why == nil {
 		return tags
 	}
 	for _, tag := range m.Tags {
 		if fileset.HasName(m.Digest, tag) {
-			o.report.Untagged = append(o.report.Untagged, Refusal{Name: repository + ":" + tag, Why: why.Error()})
+			j.report.Untagged = append(j.report.Untagged, Refusal{Name: repository + ":" + tag, Why: why.Error()})
 		}
 	}
-	return []tagging{{tags: []string{keepTag(m.Digest)}}}
+	return []tagUpdate{{tags: []string{keepTag(m.Digest)}}}
 }
 
-// name pushes a manifest with tags. If the registry forbids a tag, name pushes the manifest without this tag and
+// pushWithTags pushes a manifest with tags. If the registry forbids a tag, it pushes the manifest without this tag and
 // reports it as untagged. The caller must hold mu.
-func (o *loading) name(ctx context.Context, repository string, m Manifest, payload []byte, t tagging) error {
+func (j *loadJob) pushWithTags(ctx context.Context, repository string, m Manifest, payload []byte, t tagUpdate) error {
 	tags := t.tags
-	err := o.To.put(ctx, repository, m, payload, t, o.from.Made())
+	err := j.To.put(ctx, repository, m, payload, t, j.from.Made())
 	var refused *RefusedError
 	switch {
 	case err == nil:
-		o.report.Tags += len(tags)
+		j.report.Tags += len(tags)
 		return nil
-	case len(tags) == 0 || !errors.As(err, &refused) || refused.Status != http.StatusForbidden && !o.To.rejects(err):
+	case len(tags) == 0 || !errors.As(err, &refused) || refused.Status != http.StatusForbidden && !j.To.rejects(err):
 		return err
 	case len(tags) > 1: // the registry may allow some of the tags
 		for i := range tags {
 			t.tags = tags[i : i+1]
-			if err := o.name(ctx, repository, m, payload, t); err != nil {
+			if err := j.pushWithTags(ctx, repository, m, payload, t); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	if o.To.put(ctx, repository, m, payload, tagging{}, o.from.Made()) != nil {
+	if j.To.put(ctx, repository, m, payload, tagUpdate{}, j.from.Made()) != nil {
 		return err // the registry refuses the manifest, not only the tag
 	}
-	o.report.Untagged = append(o.report.Untagged, Refusal{Name: repository + ":" + tags[0], Why: refused.Words})
+	j.report.Untagged = append(j.report.Untagged, Refusal{Name: repository + ":" + tags[0], Why: refused.Words})
 	return nil
 }

@@ -11,19 +11,19 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// A lostError is returned for a blob that its registry no longer has, or delivers with wrong bytes. Old registries
+// A lostBlobError is returned for a blob that its registry no longer has, or delivers with wrong bytes. Old registries
 // often have images with such blobs, because their garbage collection removed layers that were in use. If a bundle has
 // several images, a blob is also lost if the registry keeps failing for this blob alone.
-type lostError struct {
+type lostBlobError struct {
 	blob digest.Digest
 	err  error
 }
 
 // Error implements error.
-func (e *lostError) Error() string { return e.err.Error() }
+func (e *lostBlobError) Error() string { return e.err.Error() }
 
 // Unwrap returns the cause.
-func (e *lostError) Unwrap() error { return e.err }
+func (e *lostBlobError) Unwrap() error { return e.err }
 
 // several reports whether the index has more than one image. A bundle of one image stays unfinished after a failure, so
 // that the bytes which have come are kept.
@@ -43,7 +43,7 @@ func (x *Index) several() bool {
 func (w *writer) writeRemainder(ctx context.Context) error {
 	for {
 		err := w.write(ctx, len(w.entries))
-		var lost *lostError
+		var lost *lostBlobError
 		if !errors.As(err, &lost) || ctx.Err() != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ func (w *writer) writeRemainder(ctx context.Context) error {
 
 // leaveOut removes a lost blob from the index, and truncates the archive to the offset where the blob began. If the
 // blob is a manifest, leaveOut returns lost.
-func (w *writer) leaveOut(lost *lostError) (err error) {
+func (w *writer) leaveOut(lost *lostBlobError) (err error) {
 	at := slices.IndexFunc(w.entries, func(e entry) bool { return e.digest == lost.blob })
 	if at < 0 || w.state.Index.hasManifest(lost.blob) {
 		return lost
@@ -108,7 +108,7 @@ func (s *state) withoutLost(dir string) error {
 			return why[m.Digest] != ""
 		})
 	}
-	s.withhold(damaged)
+	s.dropIncompleteOperators(damaged)
 	s.Index.Repositories = slices.DeleteFunc(s.Index.Repositories, func(r Repository) bool {
 		return len(r.Manifests) == 0
 	})

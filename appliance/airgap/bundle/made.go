@@ -35,33 +35,33 @@ type Made struct {
 	Remark    string // for the list of images that the command prints; may be empty
 }
 
-// made holds all [Made] images of a bundle. The zero value has none.
-type made struct {
+// madeImages holds all [Made] images of a bundle. The zero value has none.
+type madeImages struct {
 	content  map[digest.Digest][]byte
 	attached map[digest.Digest][]digest.Digest // the artifacts of each subject
 }
 
-// withMade is the [graph.Source] for a repository together with the made content, which no registry knows.
-type withMade struct {
+// overlaySource is the [graph.Source] for a repository together with the made content, which no registry knows.
+type overlaySource struct {
 	*source.Registry
-	made
+	madeImages
 }
 
-func (s withMade) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
+func (s overlaySource) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
 	if payload := s.content[d]; payload != nil {
 		return "", payload, nil
 	}
 	return s.Registry.Manifest(ctx, d)
 }
 
-func (s withMade) Resolve(ctx context.Context, tag string) (digest.Digest, error) {
+func (s overlaySource) Resolve(ctx context.Context, tag string) (digest.Digest, error) {
 	if s.content[meta.Tag(tag).AttachedTo()] != nil {
 		return "", graph.ErrAbsent
 	}
 	return s.Registry.Resolve(ctx, tag)
 }
 
-func (s withMade) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
+func (s overlaySource) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
 	if s.content[d] != nil {
 		return nil, nil
 	}
@@ -73,8 +73,8 @@ func (s withMade) Referrers(ctx context.Context, d digest.Digest) ([]ocispec.Des
 }
 
 // references returns the references to all images of the list.
-func (w Wanted) references() (all []reference, m made, err error) {
-	m = made{map[digest.Digest][]byte{}, map[digest.Digest][]digest.Digest{}}
+func (w Wanted) references() (all []reference, m madeImages, err error) {
+	m = madeImages{map[digest.Digest][]byte{}, map[digest.Digest][]digest.Digest{}}
 	for _, image := range w.Images {
 		r, err := w.reference(image)
 		if err != nil {
@@ -108,7 +108,7 @@ func (w Wanted) references() (all []reference, m made, err error) {
 }
 
 // add stores the content of an image. It returns the digest of the image, and that of its subject or "".
-func (m made) add(one Made) (top, subject digest.Digest, err error) {
+func (m madeImages) add(one Made) (top, subject digest.Digest, err error) {
 	for _, b := range one.Blobs {
 		m.content[digest.FromBytes(b)] = b
 	}

@@ -25,16 +25,16 @@ const (
 )
 
 // checkMarker returns an error if an earlier load has used the place of a repository for another one.
-func (o *loading) checkMarker(ctx context.Context, repository string) error {
-	into := o.Into(repository)
-	if o.To.foreign == nil || !strings.Contains(path.Base(into), "-") { // only a hyphen is ambiguous
+func (j *loadJob) checkMarker(ctx context.Context, repository string) error {
+	into := j.Into(repository)
+	if j.To.foreign == nil || !strings.Contains(path.Base(into), "-") { // only a hyphen is ambiguous
 		return nil
 	}
-	name := path.Join(o.Prefix, repository)
-	text, err := o.To.Tagged(ctx, into, markerTag)
+	name := path.Join(j.Prefix, repository)
+	text, err := j.To.Tagged(ctx, into, markerTag)
 	marked := text != nil
-	if o.To.unreadable(err) {
-		marked, err = o.checkUnreadableMarker(ctx, into, name, err)
+	if j.To.unreadable(err) {
+		marked, err = j.checkUnreadableMarker(ctx, into, name, err)
 	}
 	if err != nil {
 		return err
@@ -42,28 +42,28 @@ func (o *loading) checkMarker(ctx context.Context, repository string) error {
 	if earlier := manifest.Stored(text).Annotations[markerAnnotation]; earlier != "" && earlier != name {
 		return collision(name, fmt.Sprintf("%.300q", earlier), into)
 	}
-	if !marked && o.MaxDepth > 0 {
-		o.unmarked = append(o.unmarked, repository)
+	if !marked && j.MaxDepth > 0 {
+		j.unmarked = append(j.unmarked, repository)
 	}
 	return nil
 }
 
 // checkUnreadableMarker is checkMarker for a marker that cannot be read because of why. A marker depends only on its
 // name, so the registry has the digest that belongs to name unless the marker is for another name.
-func (o *loading) checkUnreadableMarker(ctx context.Context, into, name string, why error) (marked bool, err error) {
-	marked, known := o.To.tagExists(ctx, into, markerTag, why)
+func (j *loadJob) checkUnreadableMarker(ctx context.Context, into, name string, why error) (marked bool, err error) {
+	marked, known := j.To.tagExists(ctx, into, markerTag, why)
 	if marked {
 		_, _, payload := markerOf(name)
-		there, err := o.To.has(ctx, into, digest.FromBytes(payload))
-		switch known = there || o.To.blocked(err); {
+		there, err := j.To.has(ctx, into, digest.FromBytes(payload))
+		switch known = there || j.To.blocked(err); {
 		case err == nil && !there:
 			return true, collision(name, "another repository", into)
-		case err != nil && !o.To.unreadable(err):
+		case err != nil && !j.To.unreadable(err):
 			return true, err
 		}
 	}
 	if !known {
-		o.report.Notes = append(o.report.Notes,
+		j.report.Notes = append(j.report.Notes,
 			fmt.Sprintf("%s was not checked for a collision with an earlier load: %v", into, why))
 	}
 	return marked, nil
@@ -76,19 +76,19 @@ func collision(name, earlier, into string) error {
 
 // pushMarkers pushes the missing markers. They go before the images, so that an interrupted load is also protected.
 // No other goroutine may run.
-func (o *loading) pushMarkers(ctx context.Context) error {
-	for _, repository := range o.unmarked {
-		into := o.Into(repository)
-		layer, config, payload := markerOf(path.Join(o.Prefix, repository))
+func (j *loadJob) pushMarkers(ctx context.Context) error {
+	for _, repository := range j.unmarked {
+		into := j.Into(repository)
+		layer, config, payload := markerOf(path.Join(j.Prefix, repository))
 		for _, blob := range [][]byte{layer, config} {
-			if err := o.To.pushBytes(ctx, into, blob); err != nil {
+			if err := j.To.pushBytes(ctx, into, blob); err != nil {
 				return err
 			}
 		}
 		m := Manifest{Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageManifest}
-		err := o.To.putEach(ctx, into, m, payload, []string{markerTag})
-		if o.To.rejects(err) {
-			o.report.Rejected = append(o.report.Rejected, Refusal{
+		err := j.To.putEach(ctx, into, m, payload, []string{markerTag})
+		if j.To.rejects(err) {
+			j.report.Rejected = append(j.report.Rejected, Refusal{
 				Name: into + ":" + markerTag, Why: "later loads cannot detect colliding names: " + err.Error(),
 			})
 		} else if err != nil {
@@ -120,6 +120,6 @@ func (t Target) pushBytes(ctx context.Context, repository string, blob []byte) e
 }
 
 // withoutMarkers drops the markers that a source has copied from another registry, where the names differ.
-func withoutMarkers(all []arriving) []arriving {
-	return slices.DeleteFunc(all, func(m arriving) bool { return slices.Equal(m.Tags, []string{markerTag}) })
+func withoutMarkers(all []parsedManifest) []parsedManifest {
+	return slices.DeleteFunc(all, func(m parsedManifest) bool { return slices.Equal(m.Tags, []string{markerTag}) })
 }

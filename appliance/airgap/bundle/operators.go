@@ -52,7 +52,7 @@ type plannedOperator struct {
 }
 
 // plan returns the digests of the operator's images, or the name of an image that is absent or lacks a platform.
-func (o Operator) plan(listed map[string]*found) (p plannedOperator, absent string) {
+func (o Operator) plan(listed map[string]*repoContent) (p plannedOperator, absent string) {
 	p.Name = o.Name
 	for _, image := range o.Images {
 		f := listed[image]
@@ -72,7 +72,7 @@ func (o Operator) plan(listed map[string]*found) (p plannedOperator, absent stri
 
 // withhold removes the incomplete operators from their catalogs, and their bundle images from the list. It returns the
 // other operators.
-func (w *Wanted) withhold(ctx context.Context, listed map[string]*found) (complete []plannedOperator, err error) {
+func (w *Wanted) withhold(ctx context.Context, listed map[string]*repoContent) (complete []plannedOperator, err error) {
 	withheld := map[string]bool{}
 	for _, c := range w.Catalogs {
 		incomplete := map[string]bool{}
@@ -100,9 +100,9 @@ func (w *Wanted) withhold(ctx context.Context, listed map[string]*found) (comple
 	return complete, nil
 }
 
-// withhold removes the bundle images of the operators whose images have lost a layer. damaged has the names of these
-// images. The catalog is already written, so it still lists the operators.
-func (s *state) withhold(damaged map[digest.Digest]string) {
+// dropIncompleteOperators removes the bundle images of the operators whose images have lost a layer. damaged has the
+// names of these images. The catalog is already written, so it still lists the operators.
+func (s *state) dropIncompleteOperators(damaged map[digest.Digest]string) {
 	withheld := map[digest.Digest]bool{}
 	for _, o := range s.Operators {
 		if i := slices.IndexFunc(o.Images, func(d digest.Digest) bool { return damaged[d] != "" }); i >= 0 {
@@ -118,12 +118,12 @@ func (s *state) withhold(damaged map[digest.Digest]string) {
 }
 
 // addRecord attaches a record to the image, and adds its bytes to content.
-func (f *found) addRecord(r olm.Record, content map[digest.Digest][]byte) {
-	payload := r.Manifest(f.root)
+func (c *repoContent) addRecord(r olm.Record, content map[digest.Digest][]byte) {
+	payload := r.Manifest(c.root)
 	empty := ocispec.DescriptorEmptyJSON
 	m := Manifest{Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageManifest}
 	content[m.Digest] = payload
 	content[empty.Digest] = empty.Data
-	f.add(m, payload)
-	f.blobs = append(f.blobs, empty)
+	c.add(m, payload)
+	c.blobs = append(c.blobs, empty)
 }

@@ -36,20 +36,20 @@ func (p Partial) String() string {
 
 // findPartial reports the indexes of a [Sparse] source that lack platforms. missing has the blobs that neither the
 // source nor the registry has.
-func (o *loading) findPartial(missing []digest.Digest) {
-	from, is := o.from.(Sparse)
+func (j *loadJob) findPartial(missing []digest.Digest) {
+	from, is := j.from.(Sparse)
 	if !is {
 		return
 	}
-	g := gaps{from: from, missing: map[digest.Digest]bool{}, offered: map[digest.Digest]bool{}}
+	g := gapClassifier{from: from, missing: map[digest.Digest]bool{}, offered: map[digest.Digest]bool{}}
 	for _, d := range missing {
 		g.missing[d] = true
 	}
-	for _, b := range o.from.Blobs() {
+	for _, b := range j.from.Blobs() {
 		g.offered[b.Digest] = true
 	}
-	for _, s := range o.shelves {
-		all := map[digest.Digest]*waiting{}
+	for _, s := range j.repos {
+		all := map[digest.Digest]*pendingManifest{}
 		for _, w := range s.queue {
 			all[w.Digest] = w
 		}
@@ -58,35 +58,35 @@ func (o *loading) findPartial(missing []digest.Digest) {
 			for _, name := range w.names(s.name) {
 				p.Name = name
 				if len(p.Has) > 0 && len(p.Without) > 0 {
-					o.report.Partial = append(o.report.Partial, p)
+					j.report.Partial = append(j.report.Partial, p)
 				}
 			}
 		}
 	}
 }
 
-// partial returns the partial indexes that are not reported as damaged.
-func (o *loading) partial() []Partial {
+// partialIndexes returns the partial indexes that are not reported as damaged.
+func (j *loadJob) partialIndexes() []Partial {
 	damaged := map[string]bool{}
-	for _, r := range o.report.Damaged {
+	for _, r := range j.report.Damaged {
 		damaged[r.Name] = true
 	}
-	return slices.DeleteFunc(o.report.Partial, func(p Partial) bool { return damaged[p.Name] })
+	return slices.DeleteFunc(j.report.Partial, func(p Partial) bool { return damaged[p.Name] })
 }
 
-// gaps tells images that a source has never fetched from images that it has lost.
-type gaps struct {
+// gapClassifier tells images that a source has never fetched from images that it has lost.
+type gapClassifier struct {
 	from             Sparse
 	missing, offered map[digest.Digest]bool // blobs; the source itself has the offered ones
 }
 
 // platforms sorts the children of an index by whether the source has them, and sets index.unfetched. all has the
 // manifests of the repository.
-func (g gaps) platforms(index *waiting, all map[digest.Digest]*waiting) (p Partial) {
+func (g gapClassifier) platforms(index *pendingManifest, all map[digest.Digest]*pendingManifest) (p Partial) {
 	if len(index.lists) == 0 {
 		return p
 	}
-	whole := func(w *waiting) bool {
+	whole := func(w *pendingManifest) bool {
 		return w != nil && !slices.ContainsFunc(w.blobs, func(b ocispec.Descriptor) bool { return g.missing[b.Digest] })
 	}
 	shared := map[digest.Digest]bool{}
@@ -113,7 +113,7 @@ func (g gaps) platforms(index *waiting, all map[digest.Digest]*waiting) (p Parti
 
 // unfetched reports whether the source has no layer of an image, except the shared layers of other platforms. The first
 // blob does not count, because containerd fetches the configurations of all platforms.
-func (g gaps) unfetched(w *waiting, shared map[digest.Digest]bool) bool {
+func (g gapClassifier) unfetched(w *pendingManifest, shared map[digest.Digest]bool) bool {
 	some := false
 	for i, b := range w.blobs {
 		missing := g.missing[b.Digest]

@@ -24,17 +24,17 @@ func (l Loader) Into(repository string) string {
 }
 
 // checkPlaces returns an error if two repositories would get the same name, and so overwrite each other's tags.
-func (o *loading) checkPlaces(ctx context.Context) error {
+func (j *loadJob) checkPlaces(ctx context.Context) error {
 	var names []string
-	for _, r := range o.from.Repositories() {
+	for _, r := range j.from.Repositories() {
 		names = append(names, r.Name)
 	}
-	for _, n := range o.recalled() {
+	for _, n := range j.recalled() {
 		names = append(names, n.Repository)
 	}
 	taken := map[string]string{}
 	for _, name := range names {
-		into := o.Into(name)
+		into := j.Into(name)
 		if other, is := taken[into]; is && other != name {
 			return fmt.Errorf("%s and %s would both become %s, so nothing was loaded: raise --max-depth, or load them "+
 				"from separate bundles with different prefixes", other, name, into)
@@ -42,7 +42,7 @@ func (o *loading) checkPlaces(ctx context.Context) error {
 		taken[into] = name
 	}
 	for _, name := range slices.Sorted(maps.Values(taken)) {
-		if err := o.checkMarker(ctx, name); err != nil {
+		if err := j.checkMarker(ctx, name); err != nil {
 			return err
 		}
 	}

@@ -20,24 +20,24 @@ type Recaller interface {
 	Recalled() []Named
 }
 
-func (o *loading) recalled() []Named {
-	if from, is := o.from.(Recaller); is {
+func (j *loadJob) recalled() []Named {
+	if from, is := j.from.(Recaller); is {
 		return from.Recalled()
 	}
 	return nil
 }
 
-// recall sets the recalled tags of the source on the images that the registry already has.
-func (o *loading) recall(ctx context.Context) error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, n := range o.recalled() {
-		into := o.Into(n.Repository)
-		if o.To.foreign != nil && n.Tag == string(graph.FallbackTag(n.Digest)) { // see withoutFallbackTags
+// setRecalledTags sets the recalled tags of the source on the images that the registry already has.
+func (j *loadJob) setRecalledTags(ctx context.Context) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, n := range j.recalled() {
+		into := j.Into(n.Repository)
+		if j.To.foreign != nil && n.Tag == string(graph.FallbackTag(n.Digest)) { // see withoutFallbackTags
 			n.Tag = keepTag(n.Digest)
 		}
-		if err := o.repeatIfRaced(func() error { return o.tag(ctx, n, into) }); o.To.rejects(err) {
-			o.report.Rejected = append(o.report.Rejected, Refusal{Name: into + ":" + n.Tag, Why: err.Error()})
+		if err := j.repeatIfRaced(func() error { return j.tag(ctx, n, into) }); j.To.rejects(err) {
+			j.report.Rejected = append(j.report.Rejected, Refusal{Name: into + ":" + n.Tag, Why: err.Error()})
 		} else if err != nil {
 			return err
 		}
@@ -47,40 +47,40 @@ func (o *loading) recall(ctx context.Context) error {
 
 // tag adds a tag to an image in the registry, if Admit allows it. If the registry lacks the image, tag reports it as
 // lacking. The caller must hold mu.
-func (o *loading) tag(ctx context.Context, n Named, into string) error {
-	tags, err := o.tagsToSet(ctx, into, Manifest{Digest: n.Digest, Tags: []string{n.Tag}})
+func (j *loadJob) tag(ctx context.Context, n Named, into string) error {
+	tags, err := j.tagsToSet(ctx, into, Manifest{Digest: n.Digest, Tags: []string{n.Tag}})
 	if err != nil || len(tags) == 0 {
 		return err
 	}
-	payload, mediaType, err := o.To.read(ctx, into, "manifests/"+n.Digest.String())
+	payload, mediaType, err := j.To.read(ctx, into, "manifests/"+n.Digest.String())
 	if err != nil {
 		return err
 	}
 	if payload == nil {
-		o.report.Lacking = append(o.report.Lacking, into+":"+n.Tag)
+		j.report.Lacking = append(j.report.Lacking, into+":"+n.Tag)
 		return nil
 	}
-	if in, err := o.readmit(ctx, n, into); err != nil || !in {
+	if in, err := j.admitsNewTag(ctx, n, into); err != nil || !in {
 		return err
 	}
-	return o.name(ctx, into, Manifest{Digest: n.Digest, MediaType: mediaType}, payload, tags[0])
+	return j.pushWithTags(ctx, into, Manifest{Digest: n.Digest, MediaType: mediaType}, payload, tags[0])
 }
 
-// readmit reports whether Admit allows a new tag for an image that the registry already has. It takes the signatures
-// from the registry. The caller must hold mu.
-func (o *loading) readmit(ctx context.Context, n Named, into string) (bool, error) {
-	if o.Admit == nil {
+// admitsNewTag reports whether Admit allows a new tag for an image that the registry already has. It takes the
+// signatures from the registry. The caller must hold mu.
+func (j *loadJob) admitsNewTag(ctx context.Context, n Named, into string) (bool, error) {
+	if j.Admit == nil {
 		return true, nil
 	}
 	from := Repository{Name: n.Repository, From: n.From}
 	a := Arrival{Repository: from.origin(), Tag: n.Tag, Digest: n.Digest, Into: into}
 	var err error
-	if a.Signatures, err = o.To.signatures(ctx, into, n.Digest); err != nil {
+	if a.Signatures, err = j.To.signatures(ctx, into, n.Digest); err != nil {
 		return false, err
 	}
-	why, err := o.Admit(ctx, a)
+	why, err := j.Admit(ctx, a)
 	if err == nil && why != "" {
-		o.report.Refused = append(o.report.Refused, Refusal{Name: into + ":" + n.Tag, Why: why})
+		j.report.Refused = append(j.report.Refused, Refusal{Name: into + ":" + n.Tag, Why: why})
 	}
 	return why == "", err
 }

@@ -28,7 +28,7 @@ type reference struct {
 	or           *reference // the fallback if the image is not found; may be nil
 
 	blocked  func(image string) bool // see [Wanted]; may be nil
-	made     made
+	made     madeImages
 	remark   string          // see [Made]
 	base     string          // see [Made]
 	policies []*trust.Policy // see [Wanted]

@@ -16,13 +16,13 @@ import (
 )
 
 // noteReferrer remembers a loaded manifest for listReferrers, if it has a subject. The caller must hold mu.
-func (o *loading) noteReferrer(s *shelf, w *waiting) error {
-	if o.To.foreign == nil || w.subject == "" {
+func (j *loadJob) noteReferrer(s *repoLoad, w *pendingManifest) error {
+	if j.To.foreign == nil || w.subject == "" {
 		return nil
 	}
-	payload, err := o.from.Document(w.Digest)
+	payload, err := j.from.Document(w.Digest)
 	if err != nil {
-		return flawError{err}
+		return damagedSourceError{err}
 	}
 	m := manifest.Stored(payload)
 	s.referrers[w.subject] = append(s.referrers[w.subject], ocispec.Descriptor{
@@ -33,11 +33,11 @@ func (o *loading) noteReferrer(s *shelf, w *waiting) error {
 }
 
 // listReferrers makes the loaded referrers of a repository visible to clients. The caller must hold mu.
-func (o *loading) listReferrers(ctx context.Context, s *shelf) error {
+func (j *loadJob) listReferrers(ctx context.Context, s *repoLoad) error {
 	for _, subject := range slices.Sorted(maps.Keys(s.referrers)) {
-		err := o.To.addReferrers(ctx, s.name, subject, s.referrers[subject])
-		if o.To.rejects(err) || errors.Is(err, errTagTaken) {
-			o.report.Rejected = append(o.report.Rejected, Refusal{
+		err := j.To.addReferrers(ctx, s.name, subject, s.referrers[subject])
+		if j.To.rejects(err) || errors.Is(err, errTagTaken) {
+			j.report.Rejected = append(j.report.Rejected, Refusal{
 				Name: s.name + ":" + string(graph.FallbackTag(subject)),
 				Why:  "clients cannot find the signatures and other referrers that this tag must list: " + err.Error(),
 			})

@@ -35,8 +35,8 @@ func (w *writer) checkFreeSpace() error {
 // mebibytes converts bytes to MiB, rounding up.
 func mebibytes(n int64) int64 { return (n + 1<<20 - 1) >> 20 }
 
-// full adds the size of the unwritten rest to err if err means that the disk is full.
-func (w *writer) full(err error) error {
+// explainDiskFull adds the size of the unwritten rest to err if err means that the disk is full.
+func (w *writer) explainDiskFull(err error) error {
 	if !errors.Is(err, unix.ENOSPC) && !errors.Is(err, unix.EDQUOT) {
 		return err
 	}

@@ -11,9 +11,9 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// A search finds the blobs that the tagged images of a registry keep. It visits each manifest and each blob once, even
-// if several repositories have it.
-type search struct {
+// A blobSearch finds the blobs that the tagged images of a registry keep. It visits each manifest and each blob once,
+// even if several repositories have it.
+type blobSearch struct {
 	Target
 	manifests map[digest.Digest]bool
 	blobs     map[digest.Digest]string // a repository that keeps each blob
@@ -22,8 +22,8 @@ type search struct {
 }
 
 // search reads all tagged images of the repositories.
-func (t Target) search(ctx context.Context, repositories []string) (*search, error) {
-	s := &search{Target: t, manifests: map[digest.Digest]bool{}, blobs: map[digest.Digest]string{}}
+func (t Target) search(ctx context.Context, repositories []string) (*blobSearch, error) {
+	s := &blobSearch{Target: t, manifests: map[digest.Digest]bool{}, blobs: map[digest.Digest]string{}}
 	for _, r := range repositories {
 		tags, err := t.Tags(ctx, r)
 		if err := s.skip(r, r, err); err != nil {
@@ -32,7 +32,7 @@ func (t Target) search(ctx context.Context, repositories []string) (*search, err
 		for _, tag := range tags {
 			d, err := t.resolveTag(ctx, r, tag)
 			if err == nil && d != "" { // d is "" if the tag has been deleted meanwhile
-				err = s.manifest(ctx, r, d, 0)
+				err = s.visitManifest(ctx, r, d, 0)
 			}
 			if err := s.skip(r, r+":"+tag, err); err != nil {
 				return nil, err
@@ -43,7 +43,7 @@ func (t Target) search(ctx context.Context, repositories []string) (*search, err
 }
 
 // skip records why a name of a repository was not read, if the search can go on. Otherwise it returns err.
-func (s *search) skip(repository, name string, err error) error {
+func (s *blobSearch) skip(repository, name string, err error) error {
 	if !s.unreadable(err) && !errors.Is(err, remote.ErrTruncated) {
 		return err
 	}
@@ -54,8 +54,8 @@ func (s *search) skip(repository, name string, err error) error {
 	return nil
 }
 
-// holder returns a repository that has a blob, or "". Harbor shows the blobs of an image that it blocks.
-func (s *search) holder(ctx context.Context, d digest.Digest) (string, error) {
+// repoWithBlob returns a repository that has a blob, or "". Harbor shows the blobs of an image that it blocks.
+func (s *blobSearch) repoWithBlob(ctx context.Context, d digest.Digest) (string, error) {
 	if s.blobs[d] != "" {
 		return s.blobs[d], nil
 	}
@@ -67,7 +67,7 @@ func (s *search) holder(ctx context.Context, d digest.Digest) (string, error) {
 	return "", nil
 }
 
-func (s *search) manifest(ctx context.Context, repository string, d digest.Digest, depth int) error {
+func (s *blobSearch) visitManifest(ctx context.Context, repository string, d digest.Digest, depth int) error {
 	if s.manifests[d] || depth > depthMax {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (s *search) manifest(ctx context.Context, repository string, d digest.Diges
 		}
 	}
 	for _, m := range refs.manifests {
-		err := s.manifest(ctx, repository, m.Digest, depth+1)
+		err := s.visitManifest(ctx, repository, m.Digest, depth+1)
 		if err := s.skip(repository, repository+"@"+m.Digest.String(), err); err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 )
 
 // checkSignatures adds a message to c.lacking for each collected image of r that one of its policies rejects.
-func (c *collector) checkSignatures(ctx context.Context, r reference) {
+func (c *repoCollector) checkSignatures(ctx context.Context, r reference) {
 	name := cmp.Or(r.from, naming.Origin(r.name))
 	if len(r.policies) == 0 || name == "" {
 		return
@@ -31,8 +31,8 @@ func (c *collector) checkSignatures(ctx context.Context, r reference) {
 }
 
 // digestOf returns the collected manifest that has a tag, or "".
-func (f *found) digestOf(tag string) digest.Digest {
-	for _, m := range f.Manifests {
+func (c *repoContent) digestOf(tag string) digest.Digest {
+	for _, m := range c.Manifests {
 		if slices.Contains(m.Tags, tag) {
 			return m.Digest
 		}
@@ -41,16 +41,16 @@ func (f *found) digestOf(tag string) digest.Digest {
 }
 
 // runnable returns the collected images of d whose signatures machines check. They do not check an index.
-func (f *found) runnable(d digest.Digest) (all []digest.Digest) {
-	if f.payloads[d] == nil {
+func (c *repoContent) runnable(d digest.Digest) (all []digest.Digest) {
+	if c.payloads[d] == nil {
 		return nil
 	}
-	children := manifest.Stored(f.payloads[d]).Manifests
+	children := manifest.Stored(c.payloads[d]).Manifests
 	if children == nil {
 		return []digest.Digest{d}
 	}
 	for _, child := range children {
-		if child.Platform != nil && child.Platform.OS == "linux" && f.payloads[child.Digest] != nil {
+		if child.Platform != nil && child.Platform.OS == "linux" && c.payloads[child.Digest] != nil {
 			all = append(all, child.Digest)
 		}
 	}
@@ -59,7 +59,7 @@ func (f *found) runnable(d digest.Digest) (all []digest.Digest) {
 
 // verifySignatures returns an error unless all policies accept an image. Machines read only the signatures under the
 // tag that ends with .sig.
-func (c *collector) verifySignatures(ctx context.Context, image trust.Image, policies []*trust.Policy) (err error) {
+func (c *repoCollector) verifySignatures(ctx context.Context, image trust.Image, policies []*trust.Policy) (err error) {
 	var signatures []trust.Signature
 	if payload := c.payloads[c.digestOf(trust.Tag(image.Digest))]; payload != nil {
 		signatures, err = trust.Read(payload, func(b ocispec.Descriptor) (content []byte, err error) {

@@ -79,10 +79,10 @@ func (l Loader) LoadStreams(ctx context.Context, from Volume, streams []Stream) 
 
 // loadStream loads one stream, and adds the result to r. It returns only the errors that also affect other streams.
 func (l Loader) loadStream(ctx context.Context, s *streamSource, r *StreamsReport) error {
-	o := newLoading(l, s)
+	o := newLoadJob(l, s)
 	err := o.plan(ctx)
 	if err == nil {
-		err = o.base(ctx)
+		err = o.linkBaseBlobs(ctx)
 	}
 	if err == nil {
 		err = o.run(ctx)
@@ -105,17 +105,17 @@ func (l Loader) loadStream(ctx context.Context, s *streamSource, r *StreamsRepor
 	return nil
 }
 
-// countImages adds the outcome of each listed image after the load o.
-func (r *StreamsReport) countImages(s *streamSource, o *loading) {
+// countImages adds the outcome of each listed image after the load j.
+func (r *StreamsReport) countImages(s *streamSource, j *loadJob) {
 	damaged := map[string]string{}
-	for _, one := range o.report.Damaged {
+	for _, one := range j.report.Damaged {
 		damaged[one.Name] = one.Why
 	}
 	counted := map[string]bool{}
-	for _, one := range o.report.Refused {
+	for _, one := range j.report.Refused {
 		counted[one.Name] = true
 	}
-	shelf := o.shelves[0]
+	repo := j.repos[0]
 	for i, d := range slices.Concat(s.Pushed, s.Imported) {
 		name, pushed := s.Repository+"@"+d.String(), i < len(s.Pushed)
 		switch {
@@ -125,7 +125,7 @@ func (r *StreamsReport) countImages(s *streamSource, o *loading) {
 				"or convert it from its old registry with skopeo copy --format v2s2, which changes its digest"})
 		case pushed && damaged[name] != "":
 			r.Failed = append(r.Failed, Refusal{Name: name, Why: damaged[name]})
-		case pushed, shelf.here[d] && shelf.bad[d] == "":
+		case pushed, repo.present[d] && repo.bad[d] == "":
 			r.Images++
 		default:
 			r.Upstream++

@@ -14,7 +14,9 @@ const pieceBytes = 128 << 20
 
 // take asks the registry to read a blob from files on its own disk. It returns false if the registry cannot read the
 // files. If the files do not match the digest, it returns an error for which [wrongBytes] is true.
-func (t Target) take(ctx context.Context, repository string, b Blob, from []Section, count *tally) (bool, error) {
+func (t Target) take(
+	ctx context.Context, repository string, b Blob, from []Section, count *blobProgress,
+) (bool, error) {
 	if len(from) == 0 {
 		return false, nil
 	}
@@ -41,15 +43,15 @@ func (t Target) take(ctx context.Context, repository string, b Blob, from []Sect
 	if u == nil {
 		return taken(err)
 	}
-	count.begin(u.has)
-	if err = u.take(ctx, from, count); err == nil {
-		err = u.end(ctx, b)
+	count.restart(u.has)
+	if err = u.addFromFiles(ctx, from, count); err == nil {
+		err = u.commit(ctx, b)
 	}
 	return taken(err)
 }
 
-// take asks the registry to read the missing rest of the blob from files, in pieces of pieceBytes.
-func (u *upload) take(ctx context.Context, from []Section, count *tally) error {
+// addFromFiles asks the registry to read the missing rest of the blob from files, in pieces of pieceBytes.
+func (u *upload) addFromFiles(ctx context.Context, from []Section, count *blobProgress) error {
 	for _, from = cut(from, u.has); len(from) > 0; {
 		var piece []Section
 		piece, from = cut(from, pieceBytes)
@@ -61,7 +63,7 @@ func (u *upload) take(ctx context.Context, from []Section, count *tally) error {
 		if err := u.add(ctx, head, nil, size); err != nil {
 			return err
 		}
-		count.came(size)
+		count.add(size)
 	}
 	return nil
 }

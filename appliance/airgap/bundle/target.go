@@ -33,8 +33,8 @@ type Target struct {
 	// tag that a newer bundle has set.
 	Changer func(ctx context.Context, repository, tag string) (string, error)
 
-	foreign *foreign // replaces HTTP for a registry of any vendor; see [Registries.Target]
-	why     string   // if not empty, the [auth.HeaderWhy] of all requests, because quotas also apply to uploads
+	foreign *foreignRegistry // replaces HTTP for a registry of any vendor; see [Registries.Target]
+	why     string           // if not empty, the [auth.HeaderWhy] of all requests, because quotas also apply to uploads
 	// optional means that the requests only save work, so a foreign registry gets little time to recover.
 	optional bool
 }
@@ -52,17 +52,17 @@ func (t Target) loadedLater(ctx context.Context, repository, tag string, made ti
 	return ok && at.After(made), nil
 }
 
-// A presence describes whether a repository has a blob, and whether it will keep the blob.
-type presence int
+// A blobPresence describes whether a repository has a blob, and whether it will keep the blob.
+type blobPresence int
 
 const (
-	absent presence = iota
-	cached          // cached from an upstream; may be evicted when the disk fills
+	absent blobPresence = iota
+	cached              // cached from an upstream; may be evicted when the disk fills
 	kept
 )
 
 // blob returns the presence of a blob in a repository.
-func (t Target) blob(ctx context.Context, repository string, d digest.Digest) (presence, error) {
+func (t Target) blob(ctx context.Context, repository string, d digest.Digest) (blobPresence, error) {
 	there, head, err := t.look(ctx, repository, "blobs", d)
 	switch {
 	case !there || err != nil:
@@ -172,7 +172,7 @@ func (t Target) push(
 			err = u.add(ctx, nil, body, b.Size-at)
 		}
 		if err = errors.Join(err, closeSent(body)); err == nil {
-			err = u.end(ctx, b)
+			err = u.commit(ctx, b)
 		}
 		if at == 0 || again || !wrongBytes(err) {
 			return err
@@ -212,7 +212,7 @@ func closeSent(body io.Closer) error {
 
 // put pushes a manifest and points the tags to it. made is the creation time of the source, or zero if it is unknown.
 func (t Target) put(
-	ctx context.Context, repository string, m Manifest, payload []byte, set tagging, made time.Time,
+	ctx context.Context, repository string, m Manifest, payload []byte, set tagUpdate, made time.Time,
 ) error {
 	tags := set.tags
 	if t.foreign != nil {

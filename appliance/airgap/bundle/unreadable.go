@@ -11,7 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// This file has the rules for reads that a [foreign] registry declines, although it accepts pushes (ADR 136).
+// This file has the rules for reads that a [foreignRegistry] registry declines, although it accepts pushes (ADR 136).
 
 // unreadable reports whether a foreign registry has accepted the login, but declines to show one object.
 func (t Target) unreadable(err error) bool {
@@ -43,7 +43,7 @@ func (t Target) unlessOptional(err error) error {
 }
 
 // blobIfKnown is [Target.blob] for a blob that the caller can send. A blob that the registry does not show is absent.
-func (t Target) blobIfKnown(ctx context.Context, repository string, d digest.Digest) (presence, error) {
+func (t Target) blobIfKnown(ctx context.Context, repository string, d digest.Digest) (blobPresence, error) {
 	t.optional = true
 	is, err := t.blob(ctx, repository, d)
 	return is, t.unlessOptional(err)
@@ -51,11 +51,11 @@ func (t Target) blobIfKnown(ctx context.Context, repository string, d digest.Dig
 
 // blobIfShown is like blobIfKnown, for a blob that the caller cannot send. It waits for a busy registry, and tries GET
 // if the registry declines HEAD.
-func (t Target) blobIfShown(ctx context.Context, repository string, d digest.Digest) (presence, error) {
+func (t Target) blobIfShown(ctx context.Context, repository string, d digest.Digest) (blobPresence, error) {
 	is, err := t.blob(ctx, repository, d)
 	if t.unreadable(err) && !remote.Nonexistent(err) {
 		at := t.foreign.at(repository)
-		is, err = withRetries(ctx, t.foreign.Registries, at, func() (presence, error) {
+		is, err = withRetries(ctx, t.foreign.Registries, at, func() (blobPresence, error) {
 			_, err := t.foreign.Client.Has(ctx, at, d, -1)
 			return kept, err
 		})

@@ -74,8 +74,8 @@ func (u *upload) add(ctx context.Context, head http.Header, body io.Reader, size
 	return nil
 }
 
-// end completes the upload. If the received bytes do not match the digest, the registry drops them.
-func (u *upload) end(ctx context.Context, b Blob) error {
+// commit completes the upload. If the received bytes do not match the digest, the registry drops them.
+func (u *upload) commit(ctx context.Context, b Blob) error {
 	r, err := u.request(ctx, http.MethodPut, url.Values{"digest": {b.Digest.String()}}, nil)
 	if err != nil {
 		return err

@@ -56,27 +56,27 @@ func newWriter(dir string, s *state, c Creator) (*writer, error) {
 
 func (w *writer) total() int64 { return w.entries[len(w.entries)-1].end() }
 
-// damaged is the error for an entry that has wrong bytes in the archive.
-type damaged struct {
+// damagedEntryError is the error for an entry that has wrong bytes in the archive.
+type damagedEntryError struct {
 	entry *entry
 	err   error
 }
 
-func (d *damaged) Error() string { return d.err.Error() }
+func (d *damagedEntryError) Error() string { return d.err.Error() }
 
-func (d *damaged) Unwrap() error { return d.err }
+func (d *damagedEntryError) Unwrap() error { return d.err }
 
 // write writes the first n entries. If an entry is damaged on disk, write fetches it again, once.
 func (w *writer) write(ctx context.Context, n int) error {
 	var before *entry
 	for {
-		err := w.pass(ctx, n)
-		var d *damaged
+		err := w.writeEntries(ctx, n)
+		var d *damagedEntryError
 		if !errors.As(err, &d) {
 			return err
 		}
 		if d.entry == before { // the registry itself delivers wrong bytes
-			return &lostError{d.entry.digest, err}
+			return &lostBlobError{d.entry.digest, err}
 		}
 		before = d.entry
 		if err := w.truncate(d.entry.at); err != nil {
@@ -85,8 +85,8 @@ func (w *writer) write(ctx context.Context, n int) error {
 	}
 }
 
-// pass writes the first n entries, starting after the last complete part.
-func (w *writer) pass(ctx context.Context, n int) (err error) {
+// writeEntries writes the first n entries, starting after the last complete part.
+func (w *writer) writeEntries(ctx context.Context, n int) (err error) {
 	if err := w.open(0); err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (w *writer) pass(ctx context.Context, n int) (err error) {
 	}
 	w.at = w.entries[first].at // start at the beginning of the entry, because its digest covers all its content
 	for i := first; i < n; i++ {
-		if err := w.entry(ctx, &w.entries[i]); err != nil {
+		if err := w.writeEntry(ctx, &w.entries[i]); err != nil {
 			return err
 		}
 	}
@@ -135,9 +135,9 @@ func (w *writer) open(flags int) error {
 // partEnd returns the offset in the archive at which the current part ends.
 func (w *writer) partEnd() int64 { return min(w.start+w.state.Index.PartSize, w.total()) }
 
-// entry writes an entry, and verifies its content against its digest.
-func (w *writer) entry(ctx context.Context, e *entry) error {
-	if err := w.fixed(e, e.head); err != nil {
+// writeEntry writes an entry, and verifies its content against its digest.
+func (w *writer) writeEntry(ctx context.Context, e *entry) error {
+	if err := w.writeFixed(e, e.head); err != nil {
 		return err
 	}
 	sum := e.digest.Algorithm().Hash()
@@ -157,13 +157,13 @@ func (w *writer) entry(ctx context.Context, e *entry) error {
 		}
 	}
 	if got := digest.NewDigest(e.digest.Algorithm(), sum); got != e.digest {
-		return &damaged{e, fmt.Errorf("%s does not match the digest in its name; its digest is %s", e.name, got)}
+		return &damagedEntryError{e, fmt.Errorf("%s does not match the digest in its name; its digest is %s", e.name, got)}
 	}
-	return w.fixed(e, make([]byte, e.padding()))
+	return w.writeFixed(e, make([]byte, e.padding()))
 }
 
-// fixed writes a header or padding. If the bytes are already on disk, it compares them instead.
-func (w *writer) fixed(e *entry, text []byte) error {
+// writeFixed writes a header or padding. If the bytes are already on disk, it compares them instead.
+func (w *writer) writeFixed(e *entry, text []byte) error {
 	for len(text) > 0 {
 		if w.at >= w.known {
 			return w.add(text)
@@ -174,7 +174,7 @@ func (w *writer) fixed(e *entry, text []byte) error {
 			return err
 		}
 		if !bytes.Equal(p[:n], text[:n]) {
-			return &damaged{e, fmt.Errorf("the archive is corrupt at %s", e.name)}
+			return &damagedEntryError{e, fmt.Errorf("the archive is corrupt at %s", e.name)}
 		}
 		text = text[n:]
 	}
@@ -200,7 +200,7 @@ func (w *writer) add(p []byte) error {
 	for len(p) > 0 {
 		n := min(int64(len(p)), w.partEnd()-w.at)
 		if _, err := w.file.WriteAt(p[:n], w.at-w.start); err != nil {
-			return w.full(fmt.Errorf("write bundle: %w", err))
+			return w.explainDiskFull(fmt.Errorf("write bundle: %w", err))
 		}
 		w.known = w.at + n
 		if err := w.advance(p[:n]); err != nil {

@@ -73,7 +73,7 @@ func (f *Finder) Guard(s keep.Search) keep.Guard {
 
 // search returns the components of all repositories, or nil if there are none.
 func (f *Finder) search(ctx context.Context, s keep.Search) (meta.InUse, error) {
-	found := set{}
+	found := componentSet{}
 	for last, more := "", true; more; {
 		var repos []meta.RepoName
 		var err error
@@ -94,7 +94,7 @@ func (f *Finder) search(ctx context.Context, s keep.Search) (meta.InUse, error) 
 }
 
 // searchIn adds the components of the releases and catalogs in one repository to found.
-func (f *Finder) searchIn(ctx context.Context, repo meta.RepoName, s keep.Search, found set) error {
+func (f *Finder) searchIn(ctx context.Context, repo meta.RepoName, s keep.Search, found componentSet) error {
 	candidates, err := f.candidates(repo, s.Everywhere)
 	if err != nil {
 		return err

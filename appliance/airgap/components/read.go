@@ -59,11 +59,11 @@ func (f *Finder) list(ctx context.Context, repo meta.RepoName, d digest.Digest) 
 	return images, nil
 }
 
-// blobs opens the blobs of one image.
-type blobs = func(ocispec.Descriptor) (io.ReadCloser, error)
+// blobOpener opens the blobs of one image.
+type blobOpener = func(ocispec.Descriptor) (io.ReadCloser, error)
 
 // read returns the components that the layers of an image list.
-func read(m manifest.Manifest, open blobs) ([]string, error) {
+func read(m manifest.Manifest, open blobOpener) ([]string, error) {
 	labels, err := readLabels(m, open)
 	switch {
 	case err != nil:
@@ -82,7 +82,7 @@ func read(m manifest.Manifest, open blobs) ([]string, error) {
 }
 
 // readLabels returns the labels of an image. An index or an artifact has none.
-func readLabels(m manifest.Manifest, open blobs) (map[string]string, error) {
+func readLabels(m manifest.Manifest, open blobOpener) (map[string]string, error) {
 	if m.Config == nil || m.ArtifactType != "" || len(m.Layers) == 0 || m.Config.Size > manifest.ConfigBytesMax {
 		return nil, nil
 	}
@@ -104,7 +104,7 @@ func readLabels(m manifest.Manifest, open blobs) (map[string]string, error) {
 }
 
 // readRelease returns the components of a release, and its disk images for virtual machines.
-func readRelease(m manifest.Manifest, open blobs) ([]string, error) {
+func readRelease(m manifest.Manifest, open blobOpener) ([]string, error) {
 	var images []string
 	var disks map[string]string
 	err := layer.Files(m.Layers, open, path.Dir(payload.References), func(name string, r io.Reader) (err error) {

@@ -8,12 +8,12 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A set has digests, and names of the form PATH:TAG. Each tool stores components under other names. So a digest counts
-// in every repository, and a path counts below every prefix.
-type set map[string]bool
+// A componentSet has digests, and names of the form PATH:TAG. Each tool stores components under other names. So a
+// digest counts in every repository, and a path counts below every prefix.
+type componentSet map[string]bool
 
 // add adds images of the form HOST/PATH@DIGEST or HOST/PATH:TAG.
-func (s set) add(images []string) {
+func (s componentSet) add(images []string) {
 	for _, image := range images {
 		_, key, pinned := strings.Cut(image, "@")
 		if !pinned {
@@ -24,10 +24,10 @@ func (s set) add(images []string) {
 }
 
 // Manifest implements [meta.InUse].
-func (s set) Manifest(_ meta.RepoName, d digest.Digest) bool { return s[d.String()] }
+func (s componentSet) Manifest(_ meta.RepoName, d digest.Digest) bool { return s[d.String()] }
 
 // Tag implements [meta.InUse].
-func (s set) Tag(repo meta.RepoName, t meta.Tag) bool {
+func (s componentSet) Tag(repo meta.RepoName, t meta.Tag) bool {
 	for name := string(repo) + ":" + string(t); name != ""; _, name, _ = strings.Cut(name, "/") {
 		if s[name] {
 			return true

@@ -12,36 +12,36 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// blocked has the images that a file leaves out. The zero value blocks nothing.
-type blocked struct {
-	entries     []string         // the entries of a plain list, as written
-	names       map[name]int     // the index in entries of each cleaned name
-	expressions []*regexp.Regexp // the patterns of an ImageSetConfiguration
-	budget      naming.Budget    // limits the cost of the expressions
+// blocklist has the images that a file leaves out. The zero value blocks nothing.
+type blocklist struct {
+	entries     []string          // the entries of a plain list, as written
+	names       map[cleanName]int // the index in entries of each cleaned name
+	expressions []*regexp.Regexp  // the patterns of an ImageSetConfiguration
+	budget      naming.Budget     // limits the cost of the expressions
 }
 
-// A name is the cleaned name of an image, or of a repository if it has neither a tag nor a digest.
-type name struct {
+// A cleanName is the cleaned name of an image, or of a repository if it has neither a tag nor a digest.
+type cleanName struct {
 	repository, tag string
 	digest          digest.Digest
 }
 
-func parseName(text string) (n name, err error) {
+func parseName(text string) (n cleanName, err error) {
 	n.repository, n.tag, n.digest, err = remote.Cut(text)
 	n.repository = naming.Name(n.repository)
 	return n, err
 }
 
 // blockers returns the entries that block an image: its repository, its tag and its digest.
-func (n name) blockers() []name {
+func (n cleanName) blockers() []cleanName {
 	if n.tag == "" && n.digest == "" {
 		n.tag = "latest"
 	}
-	return []name{{n.repository, "", ""}, {n.repository, n.tag, ""}, {n.repository, "", n.digest}}
+	return []cleanName{{n.repository, "", ""}, {n.repository, n.tag, ""}, {n.repository, "", n.digest}}
 }
 
 // addName blocks an image or a repository. It returns an error if no image can have that name.
-func (b *blocked) addName(text string) error {
+func (b *blocklist) addName(text string) error {
 	n, err := parseName(text)
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (b *blocked) addName(text string) error {
 		return fmt.Errorf("%.300q can match no image: expected one repository or image, such as quay.io/team/app:v1", text)
 	}
 	if b.names == nil {
-		b.names = map[name]int{}
+		b.names = map[cleanName]int{}
 	}
 	if n.digest != "" {
 		n.tag = ""
@@ -65,7 +65,7 @@ func (b *blocked) addName(text string) error {
 }
 
 // addExpression blocks the images whose names contain a match of a regular expression.
-func (b *blocked) addExpression(text string) error {
+func (b *blocklist) addExpression(text string) error {
 	expression, err := b.budget.Images(strings.TrimPrefix(text, "docker://"))
 	if err == nil {
 		b.expressions = append(b.expressions, expression)
@@ -74,12 +74,12 @@ func (b *blocked) addExpression(text string) error {
 }
 
 // covers reports whether an image is blocked, under its given name or under its cleaned name.
-func (b *blocked) covers(image string) bool {
+func (b *blocklist) covers(image string) bool {
 	if len(b.names)+len(b.expressions) == 0 {
 		return false
 	}
 	n, err := parseName(image)
-	has := func(n name) bool { _, is := b.names[n]; return is }
+	has := func(n cleanName) bool { _, is := b.names[n]; return is }
 	clean := naming.Name(image)
 	found := func(e *regexp.Regexp) bool { return e.MatchString(image) || clean != image && e.MatchString(clean) }
 	return err == nil && slices.ContainsFunc(n.blockers(), has) || slices.ContainsFunc(b.expressions, found)
@@ -87,11 +87,11 @@ func (b *blocked) covers(image string) bool {
 
 // unused returns the entries that block none of the images. An entry with a tag counts as used if its repository is
 // listed with a tag pattern, because the pattern may match that tag.
-func (b *blocked) unused(images []string) (entries []string) {
+func (b *blocklist) unused(images []string) (entries []string) {
 	if len(b.names) == 0 {
 		return nil
 	}
-	used := map[name]bool{}
+	used := map[cleanName]bool{}
 	patterns := map[string]bool{}
 	for _, image := range images {
 		n, _ := parseName(image) // the bundle reports an invalid name

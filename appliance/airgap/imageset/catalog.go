@@ -32,23 +32,25 @@ type operatorBundle struct {
 	properties []olm.Property
 }
 
-// A reading has the names in a catalog. The documents are too large for memory, so a filter reads them again.
-type reading struct {
-	walk     olm.Walk
-	packages catalog
-	headings []heading // of all documents, in their order
-	unread   string    // one of the files that were skipped, or ""
+// A catalogIndex has the names in a catalog. The documents are too large for memory, so a filter reads them again.
+type catalogIndex struct {
+	walk        olm.Walk
+	packages    catalog
+	documentIDs []documentID // of all documents, in their order
+	unread      string       // one of the files that were skipped, or ""
 }
 
-// A heading identifies a document.
-type heading struct{ owner, schema, name string }
+// A documentID identifies a document.
+type documentID struct{ owner, schema, name string }
 
 // readCatalog reads the catalog from the directory /configs of an image.
-func readCatalog(ctx context.Context, files Files, image string, platforms []bundle.Platform) (r reading, err error) {
+func readCatalog(
+	ctx context.Context, files Files, image string, platforms []bundle.Platform,
+) (r catalogIndex, err error) {
 	r.packages = catalog{}
 	r.walk = func(each func(string, io.Reader) error) error { return files(ctx, image, platforms, olm.Dir, each) }
 	r.unread, err = olm.Read(r.walk, func(d olm.Document) {
-		r.headings = append(r.headings, heading{d.Owner(), d.Schema, d.Name})
+		r.documentIDs = append(r.documentIDs, documentID{d.Owner(), d.Schema, d.Name})
 		if d.Defines() {
 			r.packages.add(d)
 		}
@@ -81,9 +83,9 @@ func (c catalog) add(d olm.Document) {
 	}
 }
 
-// pulled returns the images that a cluster pulls for the bundle, without the blocked ones. It returns an error if one
-// of them has an invalid name.
-func (b operatorBundle) pulled(blocked func(string) bool) (images []string, err error) {
+// pulledImages returns the images that a cluster pulls for the bundle, without the blocked ones. It returns an error if
+// one of them has an invalid name.
+func (b operatorBundle) pulledImages(blocked func(string) bool) (images []string, err error) {
 	for _, text := range b.images {
 		if blocked(text) {
 			continue

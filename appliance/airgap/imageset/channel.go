@@ -13,7 +13,7 @@ import (
 
 // bundles returns the names of the operator bundles that oc-mirror v2 selects from one channel. The list is empty if
 // the channel has no version in the range.
-func (c channelWanted) bundles(p *operatorPackage, full bool, note func(string)) (names []string, err error) {
+func (c channelSpec) bundles(p *operatorPackage, full bool, note func(string)) (names []string, err error) {
 	ranged := c.MinVersion != "" || c.MaxVersion != ""
 	switch {
 	case full && ranged:
@@ -42,7 +42,7 @@ func (c channelWanted) bundles(p *operatorPackage, full bool, note func(string))
 	names = cut(chain, wanted)
 
 	within.IncludePrerelease = true // now wanted follows the numbers alone, as a reader of the range does
-	if missed := p.others(c.Name, names, wanted); len(missed) > 0 {
+	if missed := p.remainingEntries(c.Name, names, wanted); len(missed) > 0 {
 		note(fmt.Sprintf("channel %s: %s: as in oc-mirror, a range takes only versions on the path of updates, and "+
 			"versions with a suffix only if a bound has one, such as 1.2.0-0", c.Name, strings.Join(missed, ", ")))
 	}
@@ -50,16 +50,16 @@ func (c channelWanted) bundles(p *operatorPackage, full bool, note func(string))
 }
 
 // exact reports whether the range names one version.
-func (c channelWanted) exact() bool { return c.MinVersion != "" && c.MinVersion == c.MaxVersion }
+func (c channelSpec) exact() bool { return c.MinVersion != "" && c.MinVersion == c.MaxVersion }
 
 // bounds describes the range for a message.
-func (c channelWanted) bounds() string {
+func (c channelSpec) bounds() string {
 	return fmt.Sprintf("from %s to %s", cmp.Or(c.MinVersion, "the first"), cmp.Or(c.MaxVersion, "the last"))
 }
 
 // constraints returns the range. The library is the one that oc-mirror uses, so both agree on short versions such as
 // 1.2 and on suffixes.
-func (c channelWanted) constraints() (*semver.Constraints, error) {
+func (c channelSpec) constraints() (*semver.Constraints, error) {
 	var terms []string
 	for _, bound := range [][2]string{{">=", c.MinVersion}, {"<=", c.MaxVersion}} {
 		if bound[1] == "" {
@@ -164,8 +164,8 @@ func cut(chain []entry, wanted func(name string) bool) (names []string) {
 	return names
 }
 
-// others returns the wanted entries of a channel that are not among the taken names.
-func (p *operatorPackage) others(channel string, taken []string, wanted func(string) bool) (names []string) {
+// remainingEntries returns the wanted entries of a channel that are not among the taken names.
+func (p *operatorPackage) remainingEntries(channel string, taken []string, wanted func(string) bool) (names []string) {
 	sorted := slices.Sorted(slices.Values(taken))
 	for _, e := range p.channels[channel] {
 		if _, found := slices.BinarySearch(sorted, e.Name); !found && wanted(e.Name) {

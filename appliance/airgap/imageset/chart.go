@@ -19,15 +19,15 @@ import (
 // helm is the section mirror.helm of an ImageSetConfiguration.
 type helm struct {
 	Repositories []chartRepository `json:"repositories"`
-	Local        []chartWanted     `json:"local"`
+	Local        []chartSpec       `json:"local"`
 }
 
-type chartWanted struct {
-	Name       string   `json:"name"`
-	Version    string   `json:"version"`
-	Path       string   `json:"path"`
-	ImagePaths []string `json:"imagePaths"`
-	Platforms  []target `json:"platforms"`
+type chartSpec struct {
+	Name       string         `json:"name"`
+	Version    string         `json:"version"`
+	Path       string         `json:"path"`
+	ImagePaths []string       `json:"imagePaths"`
+	Platforms  []platformSpec `json:"platforms"`
 
 	// The options of helm template, which oc-mirror lacks.
 	ValuesFiles []string       `json:"valuesFiles"`
@@ -52,7 +52,7 @@ func (h helm) resolve(ctx context.Context, s *Set, u Updates) error {
 }
 
 // resolve adds a local chart and its images to s.
-func (c chartWanted) resolve(ctx context.Context, s *Set) error {
+func (c chartSpec) resolve(ctx context.Context, s *Set) error {
 	p, err := c.addLocalImages(ctx, s)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func (c chartWanted) resolve(ctx context.Context, s *Set) error {
 	return s.addChart(p, provenance)
 }
 
-func (c chartWanted) addLocalImages(ctx context.Context, s *Set) (chart.Package, error) {
+func (c chartSpec) addLocalImages(ctx context.Context, s *Set) (chart.Package, error) {
 	if c.Path == "" || strings.Contains(c.Path, "://") {
 		return chart.Package{}, errors.New("path is missing, or is a URL: name the directory or the archive of the " +
 			"chart, or use mirror.helm.repositories")
@@ -76,8 +76,8 @@ func (c chartWanted) addLocalImages(ctx context.Context, s *Set) (chart.Package,
 }
 
 // addImages adds the images that helm template shows for the chart in q, with the options of c.
-func (c chartWanted) addImages(ctx context.Context, s *Set, q chart.Request) (none chart.Package, _ error) {
-	var m manifests
+func (c chartSpec) addImages(ctx context.Context, s *Set, q chart.Request) (none chart.Package, _ error) {
+	var m imageCollector
 	if err := m.lookAt(c.ImagePaths); err != nil {
 		return none, err
 	}

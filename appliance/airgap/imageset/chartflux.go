@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// flux has the objects of Flux. They refer to each other in any order, so they are joined after the last document.
-type flux struct {
+// fluxObjects has the objects of Flux. They refer to each other in any order, so they are joined after the last
+// document.
+type fluxObjects struct {
 	sources  map[string][]fluxSource // by KIND/NAME
 	releases []fluxRelease
 }
@@ -28,22 +29,22 @@ type fluxRelease struct {
 	namespace string // of the source
 }
 
-func (m *manifests) fluxObject(o map[string]any) {
+func (ic *imageCollector) fluxObject(o map[string]any) {
 	kind, spec, namespace := field(o, "kind"), o["spec"], field(o["metadata"], "namespace")
 	source := fluxSource{namespace: namespace, url: field(spec, "url")}
 	switch kind {
 	case "HelmRelease":
-		r := m.fluxChart(dig(spec, "chart", "spec"), "sourceRef", namespace)
+		r := ic.fluxChart(dig(spec, "chart", "spec"), "sourceRef", namespace)
 		if dig(spec, "chartRef") != nil {
-			r = m.fluxChart(spec, "chartRef", namespace)
+			r = ic.fluxChart(spec, "chartRef", namespace)
 		}
 		r.Name = cmp.Or(r.Name, field(o["metadata"], "name"))
 		r.addValues(spec, "values")
 		r.skipValues(spec, "valuesFrom", "postRenderers")
-		m.flux.releases = append(m.flux.releases, r)
+		ic.flux.releases = append(ic.flux.releases, r)
 	case "HelmChart":
-		source.chart = m.fluxChart(spec, "sourceRef", namespace)
-		m.flux.releases = append(m.flux.releases, source.chart)
+		source.chart = ic.fluxChart(spec, "sourceRef", namespace)
+		ic.flux.releases = append(ic.flux.releases, source.chart)
 	case "OCIRepository":
 		ref := dig(spec, "ref")
 		source.version = cmp.Or(field(ref, "semver"), field(ref, "tag"), "latest")
@@ -51,32 +52,32 @@ func (m *manifests) fluxObject(o map[string]any) {
 			source.version = field(ref, "tag") + "@" + pin
 		}
 	case "GitRepository":
-		m.noteGit()
+		ic.noteGit()
 	}
-	if m.flux.sources == nil {
-		m.flux.sources = map[string][]fluxSource{}
+	if ic.flux.sources == nil {
+		ic.flux.sources = map[string][]fluxSource{}
 	}
 	key := kind + "/" + field(o["metadata"], "name")
-	m.flux.sources[key] = append(m.flux.sources[key], source)
+	ic.flux.sources[key] = append(ic.flux.sources[key], source)
 }
 
 // fluxChart reads a mapping that names its source under the key ref.
-func (m *manifests) fluxChart(spec any, ref, namespace string) fluxRelease {
+func (ic *imageCollector) fluxChart(spec any, ref, namespace string) fluxRelease {
 	to := dig(spec, ref)
 	r := fluxRelease{
 		version: dig(spec, "version"), source: field(to, "kind") + "/" + field(to, "name"),
 		namespace: cmp.Or(field(to, "namespace"), namespace),
 	}
-	r.by, r.Name = m.object, field(spec, "chart")
+	r.by, r.Name = ic.object, field(spec, "chart")
 	r.skipValues(spec, "valuesFile", "valuesFiles")
 	return r
 }
 
 // allCharts returns the charts of all documents.
-func (m *manifests) allCharts() []namedChart {
-	all := m.charts
-	for _, r := range m.flux.releases {
-		c := m.flux.locate(r)
+func (ic *imageCollector) allCharts() []namedChart {
+	all := ic.charts
+	for _, r := range ic.flux.releases {
+		c := ic.flux.locate(r)
 		c.by, c.Values, c.unread = r.by, r.Values, r.unread
 		c.optional = true
 		all = append(all, c)
@@ -85,7 +86,7 @@ func (m *manifests) allCharts() []namedChart {
 }
 
 // locate returns the repository, the name and the version of a release's chart.
-func (f flux) locate(r fluxRelease) namedChart {
+func (f fluxObjects) locate(r fluxRelease) namedChart {
 	source, found := f.source(r)
 	if found && strings.HasPrefix(r.source, "HelmChart/") {
 		r = source.chart
@@ -103,7 +104,7 @@ func (f flux) locate(r fluxRelease) namedChart {
 }
 
 // source returns the source of a release. An object without a namespace may get any namespace when it is applied.
-func (f flux) source(r fluxRelease) (source fluxSource, found bool) {
+func (f fluxObjects) source(r fluxRelease) (source fluxSource, found bool) {
 	for _, s := range f.sources[r.source] {
 		if s.namespace == r.namespace {
 			return s, true

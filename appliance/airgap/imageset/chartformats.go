@@ -12,47 +12,47 @@ import (
 // This file finds the charts in the formats of deployment tools. chartflux.go has Flux.
 
 // findCharts adds the charts that an object names. It must run before walk, which removes fields.
-func (m *manifests) findCharts(o map[string]any) {
-	group, _, _ := strings.Cut(m.apiVersion, "/")
+func (ic *imageCollector) findCharts(o map[string]any) {
+	group, _, _ := strings.Cut(ic.apiVersion, "/")
 	kind, spec := field(o, "kind"), o["spec"]
-	before := len(m.charts)
+	before := len(ic.charts)
 	switch {
 	case strings.HasSuffix(group, ".toolkit.fluxcd.io"):
-		m.fluxObject(o)
+		ic.fluxObject(o)
 		return
 	case strings.HasSuffix(group, ".hauler.cattle.io"):
-		m.haulerCharts(spec)
+		ic.haulerCharts(spec)
 	case group == "argoproj.io" && kind == "Application":
-		m.argoCharts(spec)
+		ic.argoCharts(spec)
 	case group == "argoproj.io" && kind == "ApplicationSet":
-		m.argoCharts(dig(spec, "template", "spec"))
-		m.otherCharts(dig(spec, "generators"), "a generator names it")
+		ic.argoCharts(dig(spec, "template", "spec"))
+		ic.otherCharts(dig(spec, "generators"), "a generator names it")
 		return
 	case group == "helm.cattle.io" && kind == "HelmChart":
-		m.addChart(k3sChart(spec))
+		ic.addChart(k3sChart(spec))
 	case group == "helm.cattle.io" && kind == "HelmChartConfig":
-		m.note("images that only these values select; give the values to the chart in mirror.helm")
+		ic.note("images that only these values select; give the values to the chart in mirror.helm")
 		return
 	case group == "fleet.cattle.io" && kind == "GitRepo":
-		m.noteGit()
+		ic.noteGit()
 	case group == "fleet.cattle.io":
-		m.fleetChart(spec)
+		ic.fleetChart(spec)
 	case group == "builtin" && kind == "HelmChartInflationGenerator":
 		c := chartAt(field(o, "repo"), field(o, "name"), o["version"])
 		c.addValues(o, "valuesInline")
 		c.skipValues(o, "valuesFile", "additionalValuesFiles")
-		m.addChart(c)
+		ic.addChart(c)
 	case isZarf(o):
-		m.zarfCharts(o)
+		ic.zarfCharts(o)
 	case kind == "":
-		m.fleetChart(o)
-		m.helmfileCharts(o)
+		ic.fleetChart(o)
+		ic.helmfileCharts(o)
 		if o["releases"] != nil { // they may all be uninstalled
 			return
 		}
 	}
-	if len(m.charts) == before && m.apiVersion != "v1" { // the data of a ConfigMap may have any keys
-		m.otherCharts(o, "Skerry cannot read this way to name a chart")
+	if len(ic.charts) == before && ic.apiVersion != "v1" { // the data of a ConfigMap may have any keys
+		ic.otherCharts(o, "Skerry cannot read this way to name a chart")
 	}
 }
 
@@ -73,26 +73,26 @@ func hasFleetChart(spec any) bool {
 
 func isZarf(doc any) bool { return strings.HasPrefix(field(doc, "kind"), "Zarf") }
 
-func (m *manifests) addChart(c namedChart) {
-	c.by = m.object
-	m.charts = append(m.charts, c)
+func (ic *imageCollector) addChart(c namedChart) {
+	c.by = ic.object
+	ic.charts = append(ic.charts, c)
 }
 
 // noteGit records that the object deploys the content of a Git repository.
-func (m *manifests) noteGit() {
-	m.note("the images and charts in its Git repository, unless their files are given here")
+func (ic *imageCollector) noteGit() {
+	ic.note("the images and charts in its Git repository, unless their files are given here")
 }
 
-func (m *manifests) haulerCharts(spec any) {
+func (ic *imageCollector) haulerCharts(spec any) {
 	for _, entry := range items(spec, "charts") {
 		c := chartAt(field(entry, "repoURL"), field(entry, "name"), dig(entry, "version"))
 		c.skipValues(entry, "valuesFile", "valuesFiles")
-		m.addChart(c)
+		ic.addChart(c)
 	}
 }
 
 // argoCharts reads the spec of an Application of Argo CD.
-func (m *manifests) argoCharts(spec any) {
+func (ic *imageCollector) argoCharts(spec any) {
 	sources := items(spec, "sources")
 	if len(sources) == 0 { // otherwise Argo CD ignores source
 		sources = []any{dig(spec, "source"), dig(spec, "sourceHydrator", "drySource")}
@@ -101,11 +101,11 @@ func (m *manifests) argoCharts(spec any) {
 		url, name, dir := field(source, "repoURL"), field(source, "chart"), field(source, "path")
 		switch {
 		case name != "" || strings.HasPrefix(url, "oci://"):
-			m.addChart(argoChart(source))
+			ic.addChart(argoChart(source))
 		case dir != "" && (dig(source, "helm") != nil || chartPath().MatchString(dir)):
-			m.addChart(leftChart(dir, "it is in Git"))
+			ic.addChart(leftChart(dir, "it is in Git"))
 		case dir != "" || url != "" && field(source, "ref") == "": // a source with only ref has files of values
-			m.noteGit()
+			ic.noteGit()
 		}
 	}
 }
@@ -155,7 +155,7 @@ func k3sChart(spec any) namedChart {
 }
 
 // fleetChart reads a fleet.yaml, or the spec of a HelmOp or a Bundle.
-func (m *manifests) fleetChart(spec any) {
+func (ic *imageCollector) fleetChart(spec any) {
 	if !hasFleetChart(spec) {
 		return
 	}
@@ -176,29 +176,29 @@ func (m *manifests) fleetChart(spec any) {
 			c.addValues(from, "values")
 			c.skipValues(from, "valuesFiles", "valuesFrom", "templateValues")
 		}
-		m.addChart(c)
+		ic.addChart(c)
 	}
 }
 
 // helmfileCharts reads a document of a helmfile. Its repositories also count for the later documents.
-func (m *manifests) helmfileCharts(o any) {
+func (ic *imageCollector) helmfileCharts(o any) {
 	for _, r := range items(o, "repositories") {
 		url := field(r, "url")
 		if dig(r, "oci") == true && !strings.Contains(url, "://") {
 			url = "oci://" + url
 		}
-		m.aliases[field(r, "name")] = url
+		ic.aliases[field(r, "name")] = url
 	}
 	if items(o, "helmfiles") != nil {
-		m.addChart(leftChart("under helmfiles", "another helmfile names it"))
+		ic.addChart(leftChart("under helmfiles", "another helmfile names it"))
 	}
 	for _, release := range items(o, "releases") {
 		if dig(release, "installed") == false {
 			continue
 		}
 		url, name := "", cmp.Or(field(release, "chart"), field(release, "name"))
-		if alias, rest, is := strings.Cut(name, "/"); is && m.aliases[alias] != "" {
-			url, name = m.aliases[alias], rest
+		if alias, rest, is := strings.Cut(name, "/"); is && ic.aliases[alias] != "" {
+			url, name = ic.aliases[alias], rest
 		}
 		c := chartAt(url, name, dig(release, "version"))
 		for _, values := range items(release, "values") {
@@ -208,14 +208,14 @@ func (m *manifests) helmfileCharts(o any) {
 		}
 		c.addSettings(release, "set")
 		c.skipValues(release, "secrets", "valuesTemplate", "setTemplate")
-		m.addChart(c)
+		ic.addChart(c)
 	}
 }
 
-func (m *manifests) zarfCharts(o any) {
+func (ic *imageCollector) zarfCharts(o any) {
 	for _, component := range items(o, "components") {
 		if dig(component, "import") != nil || dig(component, "manifests") != nil {
-			m.note("the imports and manifests of its component " + field(component, "name"))
+			ic.note("the imports and manifests of its component " + field(component, "name"))
 		}
 		for _, entry := range items(component, "charts") {
 			url, name := field(entry, "url"), cmp.Or(field(entry, "repoName"), field(entry, "name"))
@@ -227,7 +227,7 @@ func (m *manifests) zarfCharts(o any) {
 			}
 			c := chartAt(url, name, dig(entry, "version"))
 			c.skipValues(entry, "valuesFiles")
-			m.addChart(c)
+			ic.addChart(c)
 		}
 	}
 }
@@ -240,9 +240,9 @@ var (
 )
 
 // otherCharts adds the charts in a value of an unknown format, as left out.
-func (m *manifests) otherCharts(value any, obstacle string) {
+func (ic *imageCollector) otherCharts(value any, obstacle string) {
 	for _, name := range distinct(chartNames("", value)) {
-		m.addChart(leftChart(name, obstacle))
+		ic.addChart(leftChart(name, obstacle))
 	}
 }
 

@@ -90,7 +90,7 @@ func (x *chartIndex) resolve(link *url.URL) *url.URL {
 func (x *chartIndex) addAll(ctx context.Context, s *Set) error {
 	s.note("older versions of the charts in %s; to get them, list them under charts", redactURL(x.at))
 	for _, name := range slices.Sorted(maps.Keys(x.Entries)) {
-		if err := x.add(ctx, s, chartWanted{Name: name}); err != nil {
+		if err := x.add(ctx, s, chartSpec{Name: name}); err != nil {
 			s.Lacking = append(s.Lacking, fmt.Sprintf("chart %.300s: %v", name, err))
 		}
 	}
@@ -98,7 +98,7 @@ func (x *chartIndex) addAll(ctx context.Context, s *Set) error {
 }
 
 // add downloads a chart, and adds it with its images.
-func (x *chartIndex) add(ctx context.Context, s *Set, c chartWanted) error {
+func (x *chartIndex) add(ctx context.Context, s *Set, c chartSpec) error {
 	entry, err := x.find(c)
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func (x *chartIndex) add(ctx context.Context, s *Set, c chartWanted) error {
 	return s.addChart(p, provenance)
 }
 
-func (x *chartIndex) find(c chartWanted) (chartEntry, error) {
+func (x *chartIndex) find(c chartSpec) (chartEntry, error) {
 	entries := map[string]chartEntry{}
 	for _, e := range slices.Backward(x.Entries[c.Name]) { // the first of two equal versions counts
 		if len(e.URLs) > 0 && e.Version != "" {

@@ -42,7 +42,7 @@ func (f *File) needCharts(ctx context.Context, s *Set, n *Needs) error {
 		if err != nil {
 			return fmt.Errorf("mirror.helm: chart %s: %w", c.Name, err)
 		}
-		f.chartEntries[image] = f.chartEntries[image].with(helm{Local: []chartWanted{c}})
+		f.chartEntries[image] = f.chartEntries[image].with(helm{Local: []chartSpec{c}})
 	}
 	for _, r := range f.openshift.Mirror.Helm.Repositories {
 		if err := f.needRepository(ctx, s, n, r); err != nil {
@@ -57,7 +57,7 @@ func (h helm) with(more helm) helm {
 }
 
 // needLocal adds a chart in a file and its images, and returns the chart's name in the registry.
-func (c chartWanted) needLocal(ctx context.Context, s *Set) (image string, err error) {
+func (c chartSpec) needLocal(ctx context.Context, s *Set) (image string, err error) {
 	p, err := c.addLocalImages(ctx, s)
 	if err != nil {
 		return "", err
@@ -88,7 +88,7 @@ func (f *File) needRepository(ctx context.Context, s *Set, n *Needs, r chartRepo
 			return fmt.Errorf("chart %s: %w", c.Name, err)
 		}
 		entry := r.withoutCredentials()
-		entry.Charts = []chartWanted{c}
+		entry.Charts = []chartSpec{c}
 		name = "/" + strings.TrimPrefix(name, "/")
 		f.chartEntries[name] = f.chartEntries[name].with(helm{Repositories: []chartRepository{entry}})
 	}
@@ -97,7 +97,7 @@ func (f *File) needRepository(ctx context.Context, s *Set, n *Needs, r chartRepo
 
 // needStored adds a chart of the repository at, and its images. It returns the chart's name in the registry, even
 // with [ErrNotHere].
-func (c chartWanted) needStored(ctx context.Context, s *Set, store ChartStore, at *url.URL) (name string, err error) {
+func (c chartSpec) needStored(ctx context.Context, s *Set, store ChartStore, at *url.URL) (name string, err error) {
 	repository := chartPlace(c.Name)
 	if at.Scheme == "oci" {
 		if repository, err = bundle.RepositoryOf(c.inRegistry(at)); err != nil {
@@ -123,7 +123,7 @@ func (c chartWanted) needStored(ctx context.Context, s *Set, store ChartStore, a
 
 // readStored returns the archive of the wanted version in a repository, and its reference as :TAG or @DIGEST. It
 // returns a reference even with [ErrNotHere].
-func (c chartWanted) readStored(
+func (c chartSpec) readStored(
 	ctx context.Context, store ChartStore, repository string,
 ) (reference string, archive []byte, err error) {
 	if _, pin := c.pin(); pin != "" {
@@ -176,7 +176,7 @@ func (f *File) NeedListedCharts(ctx context.Context, n *Needs, found map[string]
 			repository, d, _ := strings.Cut(place, "@")
 			archive, err := storedChart(ctx, f.Charts, repository, d)
 			if err == nil {
-				_, err = chartWanted{Name: image}.addImages(ctx, s, chart.Request{Archive: archive})
+				_, err = chartSpec{Name: image}.addImages(ctx, s, chart.Request{Archive: archive})
 			}
 			if err != nil {
 				n.Problems = append(n.Problems, fmt.Sprintf("the images of the chart %s: %v", image, err))

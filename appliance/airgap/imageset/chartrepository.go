@@ -20,9 +20,9 @@ import (
 
 // A chartRepository is a classic repository with an index.yaml, or a path in a registry.
 type chartRepository struct {
-	Name   string        `json:"name"`
-	URL    string        `json:"url"`    // may have credentials, so it must not appear in any message or file
-	Charts []chartWanted `json:"charts"` // none means all
+	Name   string      `json:"name"`
+	URL    string      `json:"url"`    // may have credentials, so it must not appear in any message or file
+	Charts []chartSpec `json:"charts"` // none means all
 }
 
 // address parses the URL. Its errors do not repeat the URL.
@@ -68,7 +68,7 @@ func (r chartRepository) resolve(ctx context.Context, s *Set, u Updates) error {
 	if err != nil {
 		return err
 	}
-	add := func(c chartWanted) error { return c.fromRegistry(ctx, s, u, at) }
+	add := func(c chartSpec) error { return c.fromRegistry(ctx, s, u, at) }
 	if at.Scheme != "oci" {
 		index, err := s.chartIndex(ctx, u, at)
 		if err != nil {
@@ -77,7 +77,7 @@ func (r chartRepository) resolve(ctx context.Context, s *Set, u Updates) error {
 		if len(r.Charts) == 0 {
 			return index.addAll(ctx, s)
 		}
-		add = func(c chartWanted) error { return index.add(ctx, s, c) }
+		add = func(c chartSpec) error { return index.add(ctx, s, c) }
 	}
 	for _, c := range r.Charts {
 		if err := add(c); err != nil {
@@ -88,12 +88,12 @@ func (r chartRepository) resolve(ctx context.Context, s *Set, u Updates) error {
 }
 
 // inRegistry returns the HOST/PATH of a chart below an oci:// URL.
-func (c chartWanted) inRegistry(at *url.URL) string {
+func (c chartSpec) inRegistry(at *url.URL) string {
 	return at.Host + strings.TrimSuffix(at.Path, "/") + "/" + c.Name
 }
 
 // fromRegistry adds a chart that is already an artifact. It keeps its name, its digest and its signatures.
-func (c chartWanted) fromRegistry(ctx context.Context, s *Set, u Updates, at *url.URL) error {
+func (c chartSpec) fromRegistry(ctx context.Context, s *Set, u Updates, at *url.URL) error {
 	version, pin := c.pin()
 	tag := chartTag(version)
 	if _, err := semver.StrictNewVersion(strings.TrimPrefix(version, "v")); err != nil && pin == "" {
@@ -120,7 +120,7 @@ func (c chartWanted) fromRegistry(ctx context.Context, s *Set, u Updates, at *ur
 }
 
 // pin splits a version such as 1.2.3@sha256:HEX. Both results may be empty.
-func (c chartWanted) pin() (version, d string) {
+func (c chartSpec) pin() (version, d string) {
 	version, d, _ = strings.Cut(c.Version, "@")
 	return version, d
 }
@@ -154,7 +154,7 @@ func pullChart(ctx context.Context, u Updates, image string) (p pulledChart, err
 var errNoVersion = errors.New("no version matches")
 
 // choose returns the wanted one of some versions or tags, as Helm does: the exact one, or else the newest in the range.
-func (c chartWanted) choose(versions []string) (string, error) {
+func (c chartSpec) choose(versions []string) (string, error) {
 	if i := slices.IndexFunc(versions, func(v string) bool { return chartTag(v) == chartTag(c.Version) }); i >= 0 {
 		return versions[i], nil
 	}

@@ -33,9 +33,9 @@ type File struct {
 	lines     bool // the file is plain text with one image on each line
 	notes     []string
 	charts    []namedChart
-	blocked   blocked
+	blocked   blocklist
 	openshift *configuration // nil for a list
-	chart     *chartWanted   // nil unless the file is a chart
+	chart     *chartSpec     // nil unless the file is a chart
 
 	chartEntries map[string]helm // the entries for each chart that Needs has named
 }
@@ -88,7 +88,7 @@ func parse(text []byte) (*File, error) {
 	case errors.Is(strange, plain.ErrLimit):
 		return nil, strange
 	case isManifests(text):
-		var m manifests
+		var m imageCollector
 		err := m.read(text)
 		return m.file(), err
 	}

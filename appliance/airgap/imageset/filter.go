@@ -28,10 +28,10 @@ type Extender interface {
 	Extend(ctx context.Context, image string, e bundle.Extension) (bundle.Made, error)
 }
 
-// filtered returns the extension that makes a catalog image serve only the offers. Its bytes depend only on the kept
-// documents, not on their order, their files or the time.
-func (r reading) filtered(offers map[string]offer) (bundle.Extension, error) {
-	documents, err := r.shelve(offers)
+// filtered returns the extension that makes a catalog image serve only the filtered packages. Its bytes depend only on
+// the kept documents, not on their order, their files or the time.
+func (c catalogIndex) filtered(offers map[string]filteredPackage) (bundle.Extension, error) {
+	documents, err := c.collectDocuments(offers)
 	if err != nil {
 		return bundle.Extension{}, err
 	}
@@ -60,18 +60,18 @@ func (r reading) filtered(offers map[string]offer) (bundle.Extension, error) {
 	return e, errors.Join(hide.err, show.err)
 }
 
-// write returns the documents of a package that belong to the offer, one on each line.
-func (o offer) write(all []shelved) ([][]byte, error) {
+// write returns the documents of a package that belong to the filtered package, one on each line.
+func (f filteredPackage) write(all []packedDocument) ([][]byte, error) {
 	var lines [][]byte
 	order := []string{olm.SchemaBundle, olm.SchemaChannel, olm.SchemaPackage} // from last to first; other schemas follow
-	slices.SortStableFunc(all, func(a, b shelved) int {
+	slices.SortStableFunc(all, func(a, b packedDocument) int {
 		return cmp.Or(slices.Index(order, b.schema)-slices.Index(order, a.schema), cmp.Compare(a.schema, b.schema),
 			cmp.Compare(a.name, b.name))
 	})
 	for _, d := range all {
 		text, err := d.text()
 		if err == nil && d.schema != olm.SchemaBundle {
-			text, err = o.edit(d, text)
+			text, err = f.edit(d, text)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s %s: %w", d.schema, d.name, err)
@@ -89,17 +89,17 @@ type catalogEntry struct {
 	Reference struct{ Schema, Name string }
 }
 
-// edit removes from a document what the offer lacks. It returns nil if nothing remains.
-func (o offer) edit(d shelved, text []byte) (_ []byte, err error) {
+// edit removes from a document what the filtered package lacks. It returns nil if nothing remains.
+func (f filteredPackage) edit(d packedDocument, text []byte) (_ []byte, err error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {
 		return nil, err
 	}
 	switch d.schema {
 	case olm.SchemaPackage:
-		fields["defaultChannel"], err = json.Marshal(o.defaultChannel)
+		fields["defaultChannel"], err = json.Marshal(f.defaultChannel)
 	case olm.SchemaChannel:
-		left := maps.Clone(o.channels[d.name]) // an entry may be repeated
+		left := maps.Clone(f.channels[d.name]) // an entry may be repeated
 		fields["entries"], err = keepEntries(fields["entries"], func(e catalogEntry) bool {
 			defer delete(left, e.Name)
 			return left[e.Name]
@@ -107,8 +107,8 @@ func (o offer) edit(d shelved, text []byte) (_ []byte, err error) {
 	case olm.SchemaDeprecations:
 		fields["entries"], err = keepEntries(fields["entries"], func(e catalogEntry) bool {
 			r := e.Reference
-			return r.Schema == olm.SchemaPackage || r.Schema == olm.SchemaChannel && o.channels[r.Name] != nil ||
-				r.Schema == olm.SchemaBundle && o.bundles[r.Name]
+			return r.Schema == olm.SchemaPackage || r.Schema == olm.SchemaChannel && f.channels[r.Name] != nil ||
+				r.Schema == olm.SchemaBundle && f.bundles[r.Name]
 		})
 	}
 	if entries, has := fields["entries"]; err != nil || has && entries == nil {
@@ -143,18 +143,18 @@ func keepEntries(list json.RawMessage, keep func(catalogEntry) bool) (json.RawMe
 
 // A layerWriter builds a layer. Its files belong to root, and every user may read them.
 type layerWriter struct {
-	content pieces
+	content chunkBuffer
 	packed  *gzip.Writer
 	diff    digest.Digester
 	archive *tar.Writer
 	err     error
 }
 
-// pieces collects bytes. Unlike a buffer, it never doubles its memory.
-type pieces [][]byte
+// chunkBuffer collects bytes. Unlike a buffer, it never doubles its memory.
+type chunkBuffer [][]byte
 
 // Write implements [io.Writer].
-func (all *pieces) Write(p []byte) (int, error) {
+func (all *chunkBuffer) Write(p []byte) (int, error) {
 	*all = append(*all, bytes.Clone(p))
 	return len(p), nil
 }

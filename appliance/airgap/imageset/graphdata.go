@@ -48,29 +48,29 @@ func siblingURL(graph *url.URL, route string) *url.URL {
 }
 
 // addGraphData adds the graph data to the set. If they cannot be read, the set lacks them.
-func (u *supplier) addGraphData(ctx context.Context) {
-	if err := u.loadData(ctx); err != nil {
-		u.set.Lacking = append(u.set.Lacking, err.Error()+"; name other graph data with --graph, or remove graph: true")
+func (ft *fetcher) addGraphData(ctx context.Context) {
+	if err := ft.loadData(ctx); err != nil {
+		ft.set.Lacking = append(ft.set.Lacking, err.Error()+"; name other graph data with --graph, or remove graph: true")
 		return
 	}
-	a := payload.GraphData(u.archive)
+	a := payload.GraphData(ft.archive)
 	made := bundle.Made{
 		Image:     payload.GraphDataRepository + ":" + payload.GraphDataTag,
 		Manifests: [][]byte{a.Manifest}, Blobs: a.Blobs,
 	}
-	if !u.data.Time.IsZero() {
-		made.Remark = "of " + u.data.Time.Format(time.DateOnly)
+	if !ft.data.Time.IsZero() {
+		made.Remark = "of " + ft.data.Time.Format(time.DateOnly)
 	}
-	u.set.Made = append(u.set.Made, made)
-	u.summary.GraphData = payload.GraphDataRepository + "@" + digest.FromBytes(a.Manifest).String()
+	ft.set.Made = append(ft.set.Made, made)
+	ft.summary.GraphData = payload.GraphDataRepository + "@" + digest.FromBytes(a.Manifest).String()
 }
 
 // loadData reads the graph data, unless it has done so before.
-func (u *supplier) loadData(ctx context.Context) (err error) {
-	if u.data != nil {
+func (ft *fetcher) loadData(ctx context.Context) (err error) {
+	if ft.data != nil {
 		return nil
 	}
-	from := u.URL
+	from := ft.URL
 	switch info, absent := os.Stat(from); {
 	case isURL(from) || from == "":
 		var at *url.URL
@@ -79,40 +79,40 @@ func (u *supplier) loadData(ctx context.Context) (err error) {
 		}
 		at = siblingURL(at, "graph-data")
 		from = redactURL(at).String()
-		u.archive, _, err = u.get(ctx, request{at: at, limit: payload.GraphDataBytesMax})
+		ft.archive, _, err = ft.get(ctx, request{at: at, limit: payload.GraphDataBytesMax})
 	case absent == nil && info.IsDir():
-		u.data, err = release.ReadDataDir(os.DirFS(from))
+		ft.data, err = release.ReadDataDir(os.DirFS(from))
 	case absent == nil || fileName().MatchString(from):
-		u.archive, err = plain.ReadBytes(from, payload.GraphDataBytesMax)
+		ft.archive, err = plain.ReadBytes(from, payload.GraphDataBytesMax)
 	default:
-		if u.archive, err = u.dataOfImage(ctx, strings.TrimPrefix(from, "docker://")); err != nil {
+		if ft.archive, err = ft.dataOfImage(ctx, strings.TrimPrefix(from, "docker://")); err != nil {
 			err = fmt.Errorf("it is neither a file nor an https:// URL, and cannot be read as an image: %w", err)
 		}
 	}
-	if err == nil && u.data == nil {
-		u.data, err = release.ReadData(bytes.NewReader(u.archive))
+	if err == nil && ft.data == nil {
+		ft.data, err = release.ReadData(bytes.NewReader(ft.archive))
 	}
 	if err != nil {
 		return fmt.Errorf("the graph data of %s: %w", from, err)
 	}
-	if !isURL(u.URL) || layer.Compression(u.archive) != "gzip" { // other programs expect the layout of the vendor
-		u.archive = u.data.Archive()
+	if !isURL(ft.URL) || layer.Compression(ft.archive) != "gzip" { // other programs expect the layout of the vendor
+		ft.archive = ft.data.Archive()
 	}
 	return nil
 }
 
 // dataOfImage returns a tar archive with the files of an image that may be graph data.
-func (u *supplier) dataOfImage(ctx context.Context, image string) ([]byte, error) {
-	_, text, err := u.From.Manifest(ctx, image)
+func (ft *fetcher) dataOfImage(ctx context.Context, image string) ([]byte, error) {
+	_, text, err := ft.From.Manifest(ctx, image)
 	if err != nil {
 		return nil, err
 	}
 	if layer, err := payload.Content(text, payload.GraphDataType); err == nil {
-		return u.From.Blob(ctx, image, layer) // with the times of its files
+		return ft.From.Blob(ctx, image, layer) // with the times of its files
 	}
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
-	err = u.files(ctx, image, nil, "", func(name string, r io.Reader) error {
+	err = ft.files(ctx, image, nil, "", func(name string, r io.Reader) error {
 		if !dataFile().MatchString(name) {
 			return nil
 		}
@@ -134,20 +134,20 @@ func (u *supplier) dataOfImage(ctx context.Context, image string) ([]byte, error
 
 // computedGraph computes the graph of a channel from the graph data and from the vendor's release images. It reads only
 // the releases that the wanted channels can select. The other versions are nodes without an image and without updates.
-func (u *supplier) computedGraph(
+func (ft *fetcher) computedGraph(
 	ctx context.Context, q release.Query, wanted []release.Channel,
 ) (*release.Graph, error) {
-	if err := u.loadData(ctx); err != nil {
+	if err := ft.loadData(ctx); err != nil {
 		return nil, err
 	}
-	low, high := u.bounds(wanted, q.Architecture)
+	low, high := ft.bounds(wanted, q.Architecture)
 	var nodes []release.Node
 	some := false
-	for _, v := range slices.Backward(u.data.Versions(q.Channel, q.Architecture)) {
+	for _, v := range slices.Backward(ft.data.Versions(q.Channel, q.Architecture)) {
 		n := &release.Node{Version: v}
 		if (!some || !before(v, low)) && (high == "" || !before(high, v)) {
 			var err error
-			if n, err = u.node(ctx, v, q.Architecture); err != nil {
+			if n, err = ft.node(ctx, v, q.Architecture); err != nil {
 				return nil, err
 			}
 			some = some || n != nil
@@ -156,13 +156,13 @@ func (u *supplier) computedGraph(
 			nodes = append(nodes, *n)
 		}
 	}
-	return u.data.Answer(q, nodes).Graph(), nil
+	return ft.data.Answer(q, nodes).Graph(), nil
 }
 
 // bounds returns the lowest and the highest version that the channels can select. Each is "" if there is no bound.
-func (u *supplier) bounds(wanted []release.Channel, architecture string) (low, high string) {
+func (ft *fetcher) bounds(wanted []release.Channel, architecture string) (low, high string) {
 	for i, c := range wanted {
-		if all := u.data.Versions(c.Name, architecture); c.MinVersion+c.MaxVersion == "" && !c.Full && len(all) > 0 {
+		if all := ft.data.Versions(c.Name, architecture); c.MinVersion+c.MaxVersion == "" && !c.Full && len(all) > 0 {
 			c.MinVersion = all[len(all)-1]
 		}
 		if i == 0 || before(c.MinVersion, low) {
@@ -180,19 +180,19 @@ func before(a, b string) bool { return semver.Compare("v"+a, "v"+b) < 0 }
 
 // node reads the facts of a release from its image. It returns nil if the vendor has no such image, because a channel
 // also lists versions that were built only for other architectures.
-func (u *supplier) node(ctx context.Context, version, architecture string) (*release.Node, error) {
+func (ft *fetcher) node(ctx context.Context, version, architecture string) (*release.Node, error) {
 	image := fmt.Sprintf("%s:%s-%s", releaseRepository, version, releaseArchitecture(architecture))
-	if n, known := u.nodes[image]; known {
+	if n, known := ft.nodes[image]; known {
 		return n, nil
 	}
-	d, _, err := u.From.Manifest(ctx, image)
+	d, _, err := ft.From.Manifest(ctx, image)
 	if remote.Missing(err) {
-		u.nodes[image] = nil
+		ft.nodes[image] = nil
 		return nil, nil
 	}
 	n := &release.Node{Version: version, Payload: releaseRepository + "@" + d.Digest.String()}
 	if err == nil {
-		err = u.files(ctx, n.Payload, nil, releaseFolder, func(name string, r io.Reader) error {
+		err = ft.files(ctx, n.Payload, nil, releaseFolder, func(name string, r io.Reader) error {
 			if name != payload.MetadataFile {
 				return nil
 			}
@@ -205,6 +205,6 @@ func (u *supplier) node(ctx context.Context, version, architecture string) (*rel
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", image, err)
 	}
-	u.nodes[image] = n
+	ft.nodes[image] = n
 	return n, nil
 }

@@ -24,13 +24,13 @@ import (
 // manifestEntriesMax limits the fields and list items of all documents. The CRDs of one operator have 200,000.
 const manifestEntriesMax = 10 * plain.EntriesMax
 
-// manifests collects the images that objects of Kubernetes name. The zero value is ready.
-type manifests struct {
+// imageCollector collects the images that objects of Kubernetes name. The zero value is ready.
+type imageCollector struct {
 	images []string // with their registries
 	notes  []string
 
 	charts  []namedChart // without those of Flux; see allCharts
-	flux    flux
+	flux    fluxObjects
 	aliases map[string]string // the repositories of the helmfile that is being read
 
 	paths  []imagePath
@@ -50,20 +50,20 @@ type imagePath struct {
 }
 
 // lookAt makes read follow further paths.
-func (m *manifests) lookAt(paths []string) error {
+func (ic *imageCollector) lookAt(paths []string) error {
 	for _, text := range paths {
 		p := jsonpath.New("").AllowMissingKeys(true)
 		if err := p.Parse(text); err != nil || !strings.Contains(text, "{") {
 			return fmt.Errorf("imagePaths: %.300q: expected a JSONPath, such as {.spec.runner.name}", text)
 		}
-		m.paths = append(m.paths, imagePath{text: text, path: p})
+		ic.paths = append(ic.paths, imagePath{text: text, path: p})
 	}
 	return nil
 }
 
 // unusedPaths returns a note for each path that has led to no image.
-func (m *manifests) unusedPaths() (notes []string) {
-	for _, p := range m.paths {
+func (ic *imageCollector) unusedPaths() (notes []string) {
+	for _, p := range ic.paths {
 		if !p.found {
 			notes = append(notes, fmt.Sprintf("nothing for %s under imagePaths, which leads to no image with a tag or a "+
 				"digest", p.text))
@@ -81,7 +81,7 @@ func isManifests(text []byte) (is bool) {
 	if !manifestWord().Match(text) { // a long list of images needs no parser
 		return false
 	}
-	_ = new(manifests).documents(text, func(doc any) error { // the reader of the file reports errors
+	_ = new(imageCollector).documents(text, func(doc any) error { // the reader of the file reports errors
 		if list, _ := doc.([]any); len(list) > 0 {
 			doc = list[0]
 		}
@@ -99,19 +99,19 @@ func isManifests(text []byte) (is bool) {
 }
 
 // read adds the images in a stream of YAML documents or JSON values.
-func (m *manifests) read(text []byte) error {
-	m.aliases = map[string]string{}
-	return m.documents(text, m.add)
+func (ic *imageCollector) read(text []byte) error {
+	ic.aliases = map[string]string{}
+	return ic.documents(text, ic.add)
 }
 
 // file returns the File with all that was read.
-func (m *manifests) file() *File {
-	return &File{images: m.images, notes: m.notes, charts: m.allCharts()}
+func (ic *imageCollector) file() *File {
+	return &File{images: ic.images, notes: ic.notes, charts: ic.allCharts()}
 }
 
 // documents calls each with the documents in text that have content.
-func (m *manifests) documents(text []byte, each func(doc any) error) error {
-	m.tally.Max.Entries = manifestEntriesMax
+func (ic *imageCollector) documents(text []byte, each func(doc any) error) error {
+	ic.tally.Max.Entries = manifestEntriesMax
 	split, line := olm.SplitYAML, 1
 	if jsonStart().Match(text) && !bytes.Contains(text, []byte("\n---")) {
 		split = olm.SplitJSON
@@ -125,7 +125,7 @@ func (m *manifests) documents(text []byte, each func(doc any) error) error {
 		var doc any
 		err := plain.CheckYAML(text)
 		if err == nil {
-			err = m.tally.YAML(text)
+			err = ic.tally.YAML(text)
 		}
 		if err == nil {
 			err = yaml.Unmarshal(text, &doc)
@@ -143,7 +143,7 @@ func (m *manifests) documents(text []byte, each func(doc any) error) error {
 var jsonStart = lazy.Regexp(`^\s*\{\s*"`)
 
 // add adds the images of an object, or of a list of objects.
-func (m *manifests) add(doc any) error {
+func (ic *imageCollector) add(doc any) error {
 	o, _ := doc.(map[string]any)
 	kind := field(o, "kind")
 	if strings.HasSuffix(kind, "List") && o["items"] != nil {
@@ -151,30 +151,30 @@ func (m *manifests) add(doc any) error {
 	}
 	if items, is := doc.([]any); is {
 		for _, item := range items {
-			if err := m.add(item); err != nil {
+			if err := ic.add(item); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	m.object = fmt.Sprintf("%.100s %.300s", cmp.Or(kind, m.name, "a document"), field(o["metadata"], "name"))
-	m.object = strings.TrimSpace(m.object)
-	m.apiVersion, m.configMap = field(o, "apiVersion"), kind == "ConfigMap"
+	ic.object = fmt.Sprintf("%.100s %.300s", cmp.Or(kind, ic.name, "a document"), field(o["metadata"], "name"))
+	ic.object = strings.TrimSpace(ic.object)
+	ic.apiVersion, ic.configMap = field(o, "apiVersion"), kind == "ConfigMap"
 	switch {
 	case kind == "Secret", kind == "CustomResourceDefinition":
 		return nil
 	case kind == "ImageSetConfiguration", kind == "" && o["images"] != nil:
 		return errors.New("a list of images is among the manifests: give it in a file of its own")
-	case strings.HasPrefix(m.apiVersion, "kustomize.config.k8s.io/"), o["helmCharts"] != nil:
+	case strings.HasPrefix(ic.apiVersion, "kustomize.config.k8s.io/"), o["helmCharts"] != nil:
 		return kustomizeError(o["helmCharts"] != nil)
 	}
-	m.findCharts(o)
-	m.followPaths(o)
+	ic.findCharts(o)
+	ic.followPaths(o)
 	delete(o, "status")
-	if err := cmp.Or(m.listedImages(o), m.walk("", o)); err != nil {
-		return fmt.Errorf("%s: %w", m.object, err)
+	if err := cmp.Or(ic.listedImages(o), ic.walk("", o)); err != nil {
+		return fmt.Errorf("%s: %w", ic.object, err)
 	}
-	if len(m.images)+len(m.charts)+len(m.flux.releases) > ImagesMax {
+	if len(ic.images)+len(ic.charts)+len(ic.flux.releases) > ImagesMax {
 		return errTooMany
 	}
 	return nil
@@ -189,13 +189,13 @@ func kustomizeError(hasCharts bool) error {
 }
 
 // listedImages adds and removes the lists of hauler and Zarf. Unlike other fields, they can have nothing but images.
-func (m *manifests) listedImages(o map[string]any) (err error) {
+func (ic *imageCollector) listedImages(o map[string]any) (err error) {
 	holders := items(o, "components")
 	switch {
-	case strings.Contains(m.apiVersion, ".hauler.cattle.io/"):
+	case strings.Contains(ic.apiVersion, ".hauler.cattle.io/"):
 		holders = []any{o["spec"]}
 		if kind := field(o, "kind"); kind != "Images" && !strings.HasSuffix(kind, "Charts") {
-			m.note("its content; a bundle takes only the images and charts of hauler")
+			ic.note("its content; a bundle takes only the images and charts of hauler")
 		}
 	case !isZarf(o):
 		return nil
@@ -207,7 +207,7 @@ func (m *manifests) listedImages(o map[string]any) (err error) {
 			if image = cmp.Or(image, field(entry, "name")); registry != "" && !hasRegistry(image) {
 				image = registry + "/" + image
 			}
-			err = cmp.Or(err, m.image(image))
+			err = cmp.Or(err, ic.addImageField(image))
 		}
 		if mapping, is := holder.(map[string]any); is {
 			delete(mapping, "images")
@@ -216,49 +216,49 @@ func (m *manifests) listedImages(o map[string]any) (err error) {
 	return err
 }
 
-func (m *manifests) followPaths(o map[string]any) {
-	for i, p := range m.paths {
+func (ic *imageCollector) followPaths(o map[string]any) {
+	for i, p := range ic.paths {
 		var out strings.Builder
 		if p.path.Execute(&out, o) != nil {
 			continue // the path is for objects of another form
 		}
 		for text := range strings.FieldsSeq(out.String()) {
 			if hasVersion(text) {
-				m.images = append(m.images, qualifiedName(text))
-				m.paths[i].found = true
+				ic.images = append(ic.images, qualifiedName(text))
+				ic.paths[i].found = true
 			}
 		}
 	}
 }
 
 // walk adds the images in the value of a key. The items of a list have the key of the list.
-func (m *manifests) walk(key string, value any) (err error) {
+func (ic *imageCollector) walk(key string, value any) (err error) {
 	switch v := value.(type) {
 	case string:
-		if m.configMap && (strings.Contains(key, ".") || !imageKey().MatchString(key)) { // the key may name a file
-			m.settings(v)
+		if ic.configMap && (strings.Contains(key, ".") || !imageKey().MatchString(key)) { // the key may name a file
+			ic.addFromConfigFile(v)
 		}
-		m.mention(key, v)
+		ic.addMentions(key, v)
 	case []any:
 		for i, item := range v {
 			if key == "args" || key == "command" {
-				m.argument(item, v[i+1:])
+				ic.addFromArgument(item, v[i+1:])
 			}
-			err = cmp.Or(err, m.walk(key, item))
+			err = cmp.Or(err, ic.walk(key, item))
 		}
 	case map[string]any:
-		err = m.mapping(key, v)
+		err = ic.addFromMapping(key, v)
 		for _, inner := range slices.Sorted(maps.Keys(v)) {
 			if inner != "metadata" {
-				err = cmp.Or(err, m.walk(inner, v[inner]))
+				err = cmp.Or(err, ic.walk(inner, v[inner]))
 			}
 		}
 	}
 	return err
 }
 
-// mapping adds the image of a container, a volume, a variable, or a reference of OpenShift.
-func (m *manifests) mapping(key string, v map[string]any) error {
+// addFromMapping adds the image of a container, a volume, a variable, or a reference of OpenShift.
+func (ic *imageCollector) addFromMapping(key string, v map[string]any) error {
 	inner := "name"
 	switch {
 	case key == "containers", key == "initContainers", key == "ephemeralContainers":
@@ -266,52 +266,53 @@ func (m *manifests) mapping(key string, v map[string]any) error {
 	case key == "image" && v["reference"] != nil:
 		inner = "reference"
 	case field(v, "kind") != "DockerImage":
-		m.mention(field(v, "name"), field(v, "value"))
-		m.parts(key, v)
-		m.members(key, v)
+		ic.addMentions(field(v, "name"), field(v, "value"))
+		ic.addFromParts(key, v)
+		ic.addMapValues(key, v)
 		return nil
 	}
 	image := field(v, inner)
 	delete(v, inner)
-	return m.image(image)
+	return ic.addImageField(image)
 }
 
-// image adds the value of a field that can only be an image.
-func (m *manifests) image(image string) error {
+// addImageField adds the value of a field that can only be an image.
+func (ic *imageCollector) addImageField(image string) error {
 	image = strings.TrimSpace(image)
 	if image == "" || image == "auto" { // a trigger, an operator or Istio fills it in
 		return nil
 	}
 	if _, err := reference.Parse(image); err != nil {
 		if strings.ContainsAny(image, "*?!|") || unfilled().MatchString(image) {
-			m.note(fmt.Sprintf("%.300q is a pattern or has a variable; add the images that it stands for", image))
+			ic.note(fmt.Sprintf("%.300q is a pattern or has a variable; add the images that it stands for", image))
 			return nil
 		}
 		return fmt.Errorf("%.300q is not the name of an image", image)
 	}
-	m.images = append(m.images, qualifiedName(image))
+	ic.images = append(ic.images, qualifiedName(image))
 	return nil
 }
 
 // unfilled matches the variables that Kubernetes, a template or Zarf replaces.
 var unfilled = lazy.Regexp(`\$\(|\{\{|###`)
 
-// argument adds the image in an argument such as --sidecar-image=IMAGE, or in the argument after --sidecar-image.
-func (m *manifests) argument(item any, rest []any) {
+// addFromArgument adds the image in an argument such as --sidecar-image=IMAGE, or in the argument after
+// --sidecar-image.
+func (ic *imageCollector) addFromArgument(item any, rest []any) {
 	text, _ := item.(string)
 	flag, value, joined := strings.Cut(text, "=")
 	if !joined && len(rest) > 0 {
 		value, _ = rest[0].(string)
 	}
 	if strings.HasPrefix(flag, "-") {
-		m.mention(flag, value)
+		ic.addMentions(flag, value)
 	}
 }
 
 // note records that the current object leaves something open, unless the last note has said that.
-func (m *manifests) note(text string) {
-	if text = m.object + ": " + text; len(m.notes) == 0 || m.notes[len(m.notes)-1] != text {
-		m.notes = append(m.notes, text)
+func (ic *imageCollector) note(text string) {
+	if text = ic.object + ": " + text; len(ic.notes) == 0 || ic.notes[len(ic.notes)-1] != text {
+		ic.notes = append(ic.notes, text)
 	}
 }
 

@@ -30,11 +30,11 @@ var (
 	imageSetting = lazy.Regexp(`(?i)([\w.-]*image[\w.-]*)"?\s*[:=]\s*["']?([^\s,"'}\]]+)`)
 )
 
-// mention adds the words of a value outside of the known fields, if both the key and their form say that they are
+// addMentions adds the words of a value outside of the known fields, if both the key and their form say that they are
 // images. A word that may be an incomplete name gets a note.
-func (m *manifests) mention(key, value string) {
+func (ic *imageCollector) addMentions(key, value string) {
 	if !imageKey().MatchString(key) {
-		m.lookalike(value)
+		ic.addPossibleImage(value)
 		return
 	}
 	for _, word := range listWord().FindAllString(value, -1) {
@@ -43,31 +43,31 @@ func (m *manifests) mention(key, value string) {
 		nested := strings.Contains(word, "/")
 		switch {
 		case hasVersion(word) && (nested || key == "image"):
-			m.images = append(m.images, qualifiedName(word))
+			ic.images = append(ic.images, qualifiedName(word))
 		case hasVersion(word) && onlyImagesKey().MatchString(key):
-			m.note(word + " has no registry; if it is an image, add it with its registry")
+			ic.note(word + " has no registry; if it is an image, add it with its registry")
 		case invalid == nil && (hasRegistry(word) || nested && onlyImagesKey().MatchString(key)):
-			m.note(word + " has no tag or digest; if it is an image, add it with its tag")
+			ic.note(word + " has no tag or digest; if it is an image, add it with its tag")
 		case hasRegistry(word) && strings.ContainsAny(word, "$%*"):
-			m.note(fmt.Sprintf("%.300q is a pattern or has a variable; add the images that it stands for", word))
+			ic.note(fmt.Sprintf("%.300q is a pattern or has a variable; add the images that it stands for", word))
 		}
 	}
 }
 
-// lookalike handles a full image name whose key does not speak of images, such as STRIMZI_DEFAULT_MAVEN_BUILDER.
+// addPossibleImage handles a full image name whose key does not speak of images, such as STRIMZI_DEFAULT_MAVEN_BUILDER.
 // It adds the image if a recent one has the same namespace. Otherwise it leaves a note.
-func (m *manifests) lookalike(value string) {
+func (ic *imageCollector) addPossibleImage(value string) {
 	const recent = 200 // keeps the search linear
-	if m.apiVersion == "" || !hasRegistry(value) || !hasVersion(value) || taint().MatchString(value) {
+	if ic.apiVersion == "" || !hasRegistry(value) || !hasVersion(value) || taint().MatchString(value) {
 		return
 	}
-	neighbours := m.images[max(0, len(m.images)-recent):]
+	neighbours := ic.images[max(0, len(ic.images)-recent):]
 	switch {
 	case slices.Contains(neighbours, value):
 	case slices.ContainsFunc(neighbours, func(image string) bool { return path.Dir(image) == path.Dir(value) }):
-		m.images = append(m.images, value)
+		ic.images = append(ic.images, value)
 	default:
-		m.note(value + " has the form of an image; if it is one, add it")
+		ic.note(value + " has the form of an image; if it is one, add it")
 	}
 }
 
@@ -77,24 +77,24 @@ func hasRegistry(text string) bool {
 	return nested && naming.IsHost(host) && !strings.Contains(text, "://")
 }
 
-// members adds the values of a mapping such as images: {proxy: IMAGE}, whose own keys do not speak of images.
-func (m *manifests) members(key string, v map[string]any) {
+// addMapValues adds the values of a mapping such as images: {proxy: IMAGE}, whose own keys do not speak of images.
+func (ic *imageCollector) addMapValues(key string, v map[string]any) {
 	if !onlyImagesKey().MatchString(key) {
 		return
 	}
 	for _, inner := range slices.Sorted(maps.Keys(v)) {
 		if !imageKey().MatchString(inner) {
-			m.mention("images", field(v, inner))
+			ic.addMentions("images", field(v, inner))
 		}
 	}
 }
 
-// settings adds the images in a configuration file that an object contains.
-func (m *manifests) settings(text string) {
+// addFromConfigFile adds the images in a configuration file that an object contains.
+func (ic *imageCollector) addFromConfigFile(text string) {
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
 		for _, found := range imageSetting().FindAllStringSubmatch(line, -1) {
-			m.mention(found[1], found[2])
+			ic.addMentions(found[1], found[2])
 		}
 	}
 }
@@ -130,9 +130,9 @@ func nameInParts(key string, v map[string]any) string {
 	return strings.Join(parts, "/")
 }
 
-// parts adds an image whose name is spread over the fields of a mapping, or notes why it is left out. It never assumes
-// Docker Hub, where the name may belong to a stranger.
-func (m *manifests) parts(key string, v map[string]any) {
+// addFromParts adds an image whose name is spread over the fields of a mapping, or notes why it is left out. It never
+// assumes Docker Hub, where the name may belong to a stranger.
+func (ic *imageCollector) addFromParts(key string, v map[string]any) {
 	image := nameInParts(key, v)
 	if image == "" {
 		return
@@ -147,18 +147,18 @@ func (m *manifests) parts(key string, v map[string]any) {
 	}
 	switch {
 	case v["enabled"] == false:
-		m.note(fmt.Sprintf("%.300s, because %.100s is not enabled", image, key))
+		ic.note(fmt.Sprintf("%.300s, because %.100s is not enabled", image, key))
 	case !hasRegistry(image) || !hasVersion(image):
-		m.note(fmt.Sprintf("the name of %.300s is in parts; add the image with its registry and its tag", image))
-	case m.appendsSystem(key) && !strings.Contains(image, "@"):
-		m.note(fmt.Sprintf("%s-OS; add it for the operating system of your nodes, such as %[1]s-ubuntu24.04", image))
+		ic.note(fmt.Sprintf("the name of %.300s is in parts; add the image with its registry and its tag", image))
+	case ic.appendsSystem(key) && !strings.Contains(image, "@"):
+		ic.note(fmt.Sprintf("%s-OS; add it for the operating system of your nodes, such as %[1]s-ubuntu24.04", image))
 	default:
-		m.images = append(m.images, image)
+		ic.images = append(ic.images, image)
 	}
 }
 
 // appendsSystem reports whether key is a kernel driver of NVIDIA's GPU operator, which completes the tag on each node.
-func (m *manifests) appendsSystem(key string) bool {
-	return strings.HasPrefix(m.apiVersion, "nvidia.com/") &&
+func (ic *imageCollector) appendsSystem(key string) bool {
+	return strings.HasPrefix(ic.apiVersion, "nvidia.com/") &&
 		slices.Contains([]string{"spec", "driver", "gds", "gdrcopy", "vgpuManager"}, key)
 }

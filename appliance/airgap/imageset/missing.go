@@ -65,10 +65,10 @@ func (f *File) entriesFor(catalog string) []operator {
 	})
 }
 
-func targets(platforms []string) (all []target) {
+func targets(platforms []string) (all []platformSpec) {
 	for _, p := range platforms {
 		parts := append(strings.Split(p, "/"), "", "")
-		all = append(all, target{parts[0], parts[1], parts[2]})
+		all = append(all, platformSpec{parts[0], parts[1], parts[2]})
 	}
 	return all
 }

@@ -21,7 +21,7 @@ import (
 // A namedChart is a chart that a file names outside of mirror.helm. It is taken like an entry of mirror.helm, unless
 // it has an obstacle (ADR 139).
 type namedChart struct {
-	chartWanted
+	chartSpec
 	by       string   // for messages: the object or the file that names the chart
 	url      string   // of the repository; may have credentials
 	obstacle string   // why the chart cannot be taken
@@ -45,7 +45,7 @@ func chartAt(url, name string, version any) namedChart {
 	if strings.HasPrefix(name, "oci://") {
 		url, name = name, ""
 	}
-	c := namedChart{url: url, chartWanted: chartWanted{Name: name}}
+	c := namedChart{url: url, chartSpec: chartSpec{Name: name}}
 	if version != nil {
 		c.Version = fmt.Sprint(version)
 	}
@@ -78,7 +78,7 @@ func (c *namedChart) splitAddress() {
 
 // leftChart returns a chart that cannot be taken.
 func leftChart(name, obstacle string) namedChart {
-	return namedChart{chartWanted: chartWanted{Name: name}, obstacle: obstacle}
+	return namedChart{chartSpec: chartSpec{Name: name}, obstacle: obstacle}
 }
 
 // addValues adds the values in a field of a mapping, as a mapping or as YAML. They override the earlier values.
@@ -140,7 +140,7 @@ func (c namedChart) String() string {
 
 // entry returns the chart as an entry of mirror.helm.repositories.
 func (c namedChart) entry() chartRepository {
-	return chartRepository{Name: c.Name, URL: c.url, Charts: []chartWanted{c.chartWanted}}
+	return chartRepository{Name: c.Name, URL: c.url, Charts: []chartSpec{c.chartSpec}}
 }
 
 // takeCharts calls take for each chart without an obstacle, and returns a message for each failure. The failures of

@@ -180,7 +180,7 @@ func (o operator) needs(ctx context.Context, s *Set, files Files, n *Needs, by m
 	}
 	for _, p := range slices.Sorted(maps.Keys(selected)) {
 		for _, b := range selected[p].bundles() {
-			images, err := r.packages[p].bundles[b].pulled(s.Blocked)
+			images, err := r.packages[p].bundles[b].pulledImages(s.Blocked)
 			if err != nil {
 				missing(fmt.Sprintf("package %s: %s: %v", p, b, err))
 			}

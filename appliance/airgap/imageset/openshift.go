@@ -31,21 +31,21 @@ type configuration struct {
 }
 
 type image struct {
-	Name       string   `json:"name"`
-	TargetRepo string   `json:"targetRepo"`
-	TargetTag  string   `json:"targetTag"`
-	Platforms  []target `json:"platforms"`
+	Name       string         `json:"name"`
+	TargetRepo string         `json:"targetRepo"`
+	TargetTag  string         `json:"targetTag"`
+	Platforms  []platformSpec `json:"platforms"`
 }
 
-// target is a platform to take from a multi-platform image.
-type target struct {
+// platformSpec is a platform to take from a multi-platform image.
+type platformSpec struct {
 	OS           string `json:"os"`
 	Architecture string `json:"architecture"`
 	Variant      string `json:"variant"`
 }
 
 // add adds images for the given platforms, or for all platforms if the list is empty.
-func (s *Set) add(of []target, images ...string) error {
+func (s *Set) add(of []platformSpec, images ...string) error {
 	platforms, err := platformsOf(of)
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (s *Set) add(of []target, images ...string) error {
 	return nil
 }
 
-func platformsOf(targets []target) (platforms []bundle.Platform, err error) {
+func platformsOf(targets []platformSpec) (platforms []bundle.Platform, err error) {
 	platforms = make([]bundle.Platform, len(targets))
 	for i, t := range targets {
 		name := strings.TrimSuffix(cmp.Or(t.OS, "linux")+"/"+t.Architecture+"/"+t.Variant, "/")

@@ -11,32 +11,32 @@ import (
 
 // operator is an entry of mirror.operators. It selects packages from a catalog.
 type operator struct {
-	Catalog                     string           `json:"catalog"`
-	Full                        bool             `json:"full"`
-	Packages                    []operatorWanted `json:"packages"`
-	TargetName                  string           `json:"targetName"`
-	TargetCatalog               string           `json:"targetCatalog"`
-	TargetTag                   string           `json:"targetTag"`
-	TargetCatalogSourceTemplate string           `json:"targetCatalogSourceTemplate"`
-	SkipDependencies            bool             `json:"skipDependencies"`
-	OriginalRef                 string           `json:"originalRef"`
-	Platforms                   []target         `json:"platforms"`
+	Catalog                     string         `json:"catalog"`
+	Full                        bool           `json:"full"`
+	Packages                    []packageSpec  `json:"packages"`
+	TargetName                  string         `json:"targetName"`
+	TargetCatalog               string         `json:"targetCatalog"`
+	TargetTag                   string         `json:"targetTag"`
+	TargetCatalogSourceTemplate string         `json:"targetCatalogSourceTemplate"`
+	SkipDependencies            bool           `json:"skipDependencies"`
+	OriginalRef                 string         `json:"originalRef"`
+	Platforms                   []platformSpec `json:"platforms"`
 }
 
-type operatorWanted struct {
-	Name           string          `json:"name"`
-	DefaultChannel string          `json:"defaultChannel"`
-	Channels       []channelWanted `json:"channels"`
-	Bundles        []bundleWanted  `json:"bundles"`
-	MinVersion     string          `json:"minVersion"`
-	MaxVersion     string          `json:"maxVersion"`
+type packageSpec struct {
+	Name           string        `json:"name"`
+	DefaultChannel string        `json:"defaultChannel"`
+	Channels       []channelSpec `json:"channels"`
+	Bundles        []bundleSpec  `json:"bundles"`
+	MinVersion     string        `json:"minVersion"`
+	MaxVersion     string        `json:"maxVersion"`
 }
 
-type bundleWanted struct {
+type bundleSpec struct {
 	Name string `json:"name"`
 }
 
-type channelWanted struct {
+type channelSpec struct {
 	Name       string `json:"name"`
 	MinVersion string `json:"minVersion"`
 	MaxVersion string `json:"maxVersion"`
@@ -68,7 +68,7 @@ func (o operator) add(s *Set, all catalog, union map[string]selection) error {
 			if !known {
 				s.note("%s: package %s: a channel lists %s, but the catalog has no such bundle", o.Catalog, name, bundle)
 			}
-			pulled, _ := b.pulled(s.Blocked) // the caller reports invalid names
+			pulled, _ := b.pulledImages(s.Blocked) // the caller reports invalid names
 			images = append(images, pulled...)
 			some = some || known
 		}
@@ -90,7 +90,7 @@ func (o operator) selections(all catalog, s *Set) (map[string]selection, error) 
 					anyChannel: slices.Collect(maps.Keys(all[name].bundles)),
 				}}
 			} else {
-				wanted = append(wanted, operatorWanted{Name: name})
+				wanted = append(wanted, packageSpec{Name: name})
 			}
 		}
 	}
@@ -113,12 +113,12 @@ func (o operator) selections(all catalog, s *Set) (map[string]selection, error) 
 }
 
 // bundles returns the names of the operator bundles that are selected from one package, by channel.
-func (w operatorWanted) bundles(p *operatorPackage, full bool, note func(string)) (map[string][]string, error) {
-	if len(w.Bundles) > 0 {
-		names, err := w.named(p)
+func (s packageSpec) bundles(p *operatorPackage, full bool, note func(string)) (map[string][]string, error) {
+	if len(s.Bundles) > 0 {
+		names, err := s.named(p)
 		return map[string][]string{anyChannel: names}, err
 	}
-	channels, err := w.channels(p)
+	channels, err := s.channels(p)
 	if err != nil {
 		return nil, err
 	}
@@ -128,12 +128,12 @@ func (w operatorWanted) bundles(p *operatorPackage, full bool, note func(string)
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("channel %s: %w", c.Name, err)
-		case len(kept) == 0 && c.Name == cmp.Or(w.DefaultChannel, p.defaultChannel):
+		case len(kept) == 0 && c.Name == cmp.Or(s.DefaultChannel, p.defaultChannel):
 			return nil, c.emptyDefault(p)
 		case len(kept) == 0:
 			note(fmt.Sprintf("channel %s has no version %s", c.Name, c.bounds()))
 		}
-		if len(w.Channels) > 0 && c.exact() && !p.lists(c.Name, kept[0]) {
+		if len(s.Channels) > 0 && c.exact() && !p.lists(c.Name, kept[0]) {
 			note(fmt.Sprintf("channel %s does not list %s: the bundle has this version, but a subscription to the "+
 				"channel cannot install it", c.Name, kept[0]))
 		}
@@ -143,7 +143,7 @@ func (w operatorWanted) bundles(p *operatorPackage, full bool, note func(string)
 }
 
 // emptyDefault returns the error for a default channel that has no version in the range.
-func (c channelWanted) emptyDefault(p *operatorPackage) error {
+func (c channelSpec) emptyDefault(p *operatorPackage) error {
 	versions, more := p.versions(c.Name), ""
 	if strings.Contains(versions, "-") {
 		more += "; a range takes versions with a suffix only if a bound has one, such as 1.2.0-0"
@@ -156,11 +156,11 @@ func (c channelWanted) emptyDefault(p *operatorPackage) error {
 }
 
 // named returns the bundles that are selected by name. It returns an error if the package lacks one.
-func (w operatorWanted) named(p *operatorPackage) (names []string, err error) {
-	if w.MinVersion != "" || w.MaxVersion != "" || len(w.Channels) > 0 {
+func (s packageSpec) named(p *operatorPackage) (names []string, err error) {
+	if s.MinVersion != "" || s.MaxVersion != "" || len(s.Channels) > 0 {
 		return nil, errors.New("bundles are named, and channels or versions too: leave out the one or the other")
 	}
-	for _, b := range w.Bundles {
+	for _, b := range s.Bundles {
 		if _, known := p.bundles[b.Name]; !known {
 			return nil, fmt.Errorf("it has no bundle %s: there are %s", b.Name, keys(p.bundles))
 		}
@@ -170,11 +170,11 @@ func (w operatorWanted) named(p *operatorPackage) (names []string, err error) {
 }
 
 // channels returns the named channels, or all channels if none is named. Each has the range that holds for it.
-func (w operatorWanted) channels(p *operatorPackage) ([]channelWanted, error) {
-	all := slices.Clone(w.Channels)
+func (s packageSpec) channels(p *operatorPackage) ([]channelSpec, error) {
+	all := slices.Clone(s.Channels)
 	if len(all) == 0 {
 		for _, name := range slices.Sorted(maps.Keys(p.channels)) {
-			all = append(all, channelWanted{Name: name})
+			all = append(all, channelSpec{Name: name})
 		}
 	}
 	for i, c := range all {
@@ -182,26 +182,26 @@ func (w operatorWanted) channels(p *operatorPackage) ([]channelWanted, error) {
 			return nil, fmt.Errorf("it has no channel %s (oc-mirror ignores such a name): there are %s", c.Name,
 				keys(p.channels))
 		}
-		if w.MinVersion == "" && w.MaxVersion == "" {
+		if s.MinVersion == "" && s.MaxVersion == "" {
 			continue
 		}
 		if c.MinVersion != "" || c.MaxVersion != "" {
 			return nil, fmt.Errorf("the package and its channel %s both have a range: give minVersion and maxVersion "+
 				"either to the package or to its channels", c.Name)
 		}
-		all[i].MinVersion = w.MinVersion
-		all[i].MaxVersion = w.MaxVersion
+		all[i].MinVersion = s.MinVersion
+		all[i].MaxVersion = s.MaxVersion
 	}
 	return all, nil
 }
 
 // checkDefault returns an error if the default channel is not among the selected channels.
-func (w operatorWanted) checkDefault(p *operatorPackage) error {
-	name := cmp.Or(w.DefaultChannel, p.defaultChannel)
+func (s packageSpec) checkDefault(p *operatorPackage) error {
+	name := cmp.Or(s.DefaultChannel, p.defaultChannel)
 	selected := slices.Sorted(maps.Keys(p.channels))
-	if len(w.Channels) > 0 {
+	if len(s.Channels) > 0 {
 		selected = nil
-		for _, c := range w.Channels {
+		for _, c := range s.Channels {
 			selected = append(selected, c.Name)
 		}
 	}

@@ -14,18 +14,18 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// A catalogWanted has the entries of mirror.operators that name one catalog. They share one filtered catalog, because a
-// tag names one image.
-type catalogWanted []operator
+// A catalogRequest has the entries of mirror.operators that name one catalog. They share one filtered catalog, because
+// a tag names one image.
+type catalogRequest []operator
 
 // byCatalog groups the entries of mirror.operators, in the order of the file.
-func byCatalog(operators []operator) (all []catalogWanted) {
+func byCatalog(operators []operator) (all []catalogRequest) {
 	for _, o := range operators {
-		if i := slices.IndexFunc(all, func(c catalogWanted) bool { return sameImage(c[0].Catalog, o.Catalog) }); i >= 0 {
+		if i := slices.IndexFunc(all, func(c catalogRequest) bool { return sameImage(c[0].Catalog, o.Catalog) }); i >= 0 {
 			o.Catalog = all[i][0].Catalog
 			all[i] = append(all[i], o)
 		} else {
-			all = append(all, catalogWanted{o})
+			all = append(all, catalogRequest{o})
 		}
 	}
 	return all
@@ -41,7 +41,7 @@ func sameImage(a, b string) bool {
 // resolveOperators adds the catalogs, the selected operator bundles, and their related images. If from is not nil, the
 // catalogs are filtered.
 func resolveOperators(ctx context.Context, s *Set, entries []operator, files Files, from Extender) error {
-	var all []*choice
+	var all []*catalogSelection
 	for _, wanted := range byCatalog(entries) {
 		c, err := wanted.read(ctx, s, files, from)
 		if err == nil {
@@ -56,9 +56,9 @@ func resolveOperators(ctx context.Context, s *Set, entries []operator, files Fil
 	return nil
 }
 
-// A choice is a catalog with its selected operators.
-type choice struct {
-	reading
+// A catalogSelection is a catalog with its selected operators.
+type catalogSelection struct {
+	catalogIndex
 	image    string   // as the file names it
 	source   string   // the image that was read
 	from     Extender // nil if the catalog remains unchanged
@@ -66,8 +66,8 @@ type choice struct {
 	told     []string // the notes before any image was found missing
 }
 
-func (w catalogWanted) read(ctx context.Context, s *Set, files Files, from Extender) (*choice, error) {
-	c := &choice{image: w[0].Catalog, source: w[0].Catalog, selected: map[string]selection{}}
+func (r catalogRequest) read(ctx context.Context, s *Set, files Files, from Extender) (*catalogSelection, error) {
+	c := &catalogSelection{image: r[0].Catalog, source: r[0].Catalog, selected: map[string]selection{}}
 	if strings.HasPrefix(c.image, "oci:") {
 		return nil, errors.New("a catalog in a directory is not read: name one in a registry")
 	}
@@ -75,7 +75,7 @@ func (w catalogWanted) read(ctx context.Context, s *Set, files Files, from Exten
 	if err != nil {
 		return nil, err
 	}
-	if from != nil && !s.Blocked(c.image) && !slices.ContainsFunc(w, operator.isWhole) {
+	if from != nil && !s.Blocked(c.image) && !slices.ContainsFunc(r, operator.isWhole) {
 		// The digest makes sure that documents and layers come from one image, even if the tag moves meanwhile.
 		top, _, err := from.Manifest(ctx, c.image)
 		if err != nil {
@@ -84,11 +84,11 @@ func (w catalogWanted) read(ctx context.Context, s *Set, files Files, from Exten
 		c.source = repository + "@" + top.Digest.String()
 		c.from = from
 	}
-	platforms, err := platformsOf(w[0].Platforms)
+	platforms, err := platformsOf(r[0].Platforms)
 	if err != nil {
 		return nil, err
 	}
-	if c.reading, err = readCatalog(ctx, files, c.source, platforms); err != nil {
+	if c.catalogIndex, err = readCatalog(ctx, files, c.source, platforms); err != nil {
 		return nil, err
 	}
 	if c.unread != "" {
@@ -99,7 +99,7 @@ func (w catalogWanted) read(ctx context.Context, s *Set, files Files, from Exten
 }
 
 // add adds the catalog and the operators that the entries select. It leaves out operators with an invalid image name.
-func (c *choice) add(ctx context.Context, s *Set, entries catalogWanted) error {
+func (c *catalogSelection) add(ctx context.Context, s *Set, entries catalogRequest) error {
 	for _, o := range entries {
 		if err := o.add(s, c.packages, c.selected); err != nil {
 			return err
@@ -110,7 +110,7 @@ func (c *choice) add(ctx context.Context, s *Set, entries catalogWanted) error {
 	for _, name := range slices.Sorted(maps.Keys(c.selected)) {
 		for _, version := range c.selected[name].bundles() {
 			b := c.packages[name].bundles[version]
-			images, err := b.pulled(s.Blocked)
+			images, err := b.pulledImages(s.Blocked)
 			o := bundle.Operator{Name: c.describe(name, version), Images: images}
 			if err != nil {
 				invalid[o.Name] = true
@@ -134,11 +134,11 @@ func (c *choice) add(ctx context.Context, s *Set, entries catalogWanted) error {
 }
 
 // describe returns the name of a [bundle.Operator].
-func (c *choice) describe(name, version string) string {
+func (c *catalogSelection) describe(name, version string) string {
 	return fmt.Sprintf("%s: package %s: %s", c.image, name, version)
 }
 
-func (c *choice) deselect(operators map[string]bool) {
+func (c *catalogSelection) deselect(operators map[string]bool) {
 	for name, s := range c.selected {
 		for channel, versions := range s.channels {
 			s.channels[channel] = slices.DeleteFunc(versions, func(v string) bool { return operators[c.describe(name, v)] })
@@ -147,7 +147,7 @@ func (c *choice) deselect(operators map[string]bool) {
 }
 
 // without is [bundle.Catalog.Without]. It reports the effects on other versions as lacking.
-func (c *choice) without(ctx context.Context, w *bundle.Wanted, incomplete map[string]bool) error {
+func (c *catalogSelection) without(ctx context.Context, w *bundle.Wanted, incomplete map[string]bool) error {
 	c.deselect(incomplete)
 	s := &Set{Wanted: *w}
 	if err := c.filter(ctx, s); err != nil {
@@ -162,12 +162,12 @@ func (c *choice) without(ctx context.Context, w *bundle.Wanted, incomplete map[s
 	return nil
 }
 
-// offers returns the packages of the filtered catalog, and whether they are the whole catalog.
-func (c *choice) offers(s *Set) (_ map[string]offer, whole bool) {
-	offers, whole := map[string]offer{}, true
+// filteredPackages returns the packages of the filtered catalog, and whether they are the whole catalog.
+func (c *catalogSelection) filteredPackages(s *Set) (_ map[string]filteredPackage, whole bool) {
+	offers, whole := map[string]filteredPackage{}, true
 	for _, name := range slices.Sorted(maps.Keys(c.selected)) {
 		note := func(text string) { s.note("%s: package %s: %s", c.image, name, text) }
-		if o := c.packages[name].offer(c.selected[name], note); len(o.channels) > 0 {
+		if o := c.packages[name].filter(c.selected[name], note); len(o.channels) > 0 {
 			offers[name], whole = o, whole && o.isAll(c.packages[name])
 		} else {
 			note("the filtered catalog lacks the package, because no channel lists a selected version with all its images")
@@ -178,8 +178,8 @@ func (c *choice) offers(s *Set) (_ map[string]offer, whole bool) {
 
 // filter replaces the catalog in s with one that offers only the selection. A digest cannot name the filtered catalog.
 // A catalog with a digest therefore stays in s, and the filtered catalog gets a tag.
-func (c *choice) filter(ctx context.Context, s *Set) error {
-	offers, whole := c.offers(s)
+func (c *catalogSelection) filter(ctx context.Context, s *Set) error {
+	offers, whole := c.filteredPackages(s)
 	if whole {
 		return nil
 	}

@@ -32,7 +32,7 @@ type platform struct {
 	Graph             bool             `json:"graph"`
 	Channels          []releaseChannel `json:"channels"`
 	Architectures     []string         `json:"architectures"`
-	Platforms         []target         `json:"platforms"`
+	Platforms         []platformSpec   `json:"platforms"`
 	Release           string           `json:"release"`
 	TargetRepo        string           `json:"targetRepo"`
 	KubeVirtContainer bool             `json:"kubeVirtContainer"`
@@ -57,7 +57,7 @@ func (p platform) resolve(ctx context.Context, s *Set, files Files, from Updates
 	if err != nil {
 		return err
 	}
-	u := &supplier{Updates: from, set: s, files: files, asked: p.Graph, nodes: map[string]*release.Node{}}
+	u := &fetcher{Updates: from, set: s, files: files, asked: p.Graph, nodes: map[string]*release.Node{}}
 	releases, err := p.releases(ctx, architectures, u)
 	if err != nil {
 		return fmt.Errorf("mirror.platform.channels: %w", err)
@@ -88,21 +88,21 @@ func (p platform) resolve(ctx context.Context, s *Set, files Files, from Updates
 }
 
 // addRelease adds a release with its components and signatures.
-func (u *supplier) addRelease(ctx context.Context, read Files, image string, only []bundle.Platform) error {
+func (ft *fetcher) addRelease(ctx context.Context, read Files, image string, only []bundle.Platform) error {
 	components, err := releaseImages(ctx, read, image)
-	if err != nil && u.skerry != nil {
-		return fmt.Errorf("%w; if the update service has the release, log in with podman login %s", err, u.skerry.Host)
+	if err != nil && ft.skerry != nil {
+		return fmt.Errorf("%w; if the update service has the release, log in with podman login %s", err, ft.skerry.Host)
 	}
 	if err != nil {
 		return err
 	}
 	images := append([]string{image}, components...)
 	for _, one := range images {
-		u.set.Add(one, only)
+		ft.set.Add(one, only)
 	}
-	u.addSignatures(ctx, read, image)
-	u.mirrorComponents(image, components)
-	return u.set.requireSignatures(ctx, read, image, images)
+	ft.addSignatures(ctx, read, image)
+	ft.mirrorComponents(image, components)
+	return ft.set.requireSignatures(ctx, read, image, images)
 }
 
 // architectures returns the architectures of the releases, as update services name them. only has the platforms to
@@ -142,7 +142,7 @@ func releaseArchitecture(architecture string) string {
 }
 
 // releases returns the names of the requested release images.
-func (p platform) releases(ctx context.Context, architectures []string, u *supplier) (all []string, err error) {
+func (p platform) releases(ctx context.Context, architectures []string, u *fetcher) (all []string, err error) {
 	s := u.set
 	if p.Release != "" {
 		if len(p.Channels) > 0 {
@@ -168,25 +168,25 @@ func (p platform) releases(ctx context.Context, architectures []string, u *suppl
 	across := err == nil && len(channels) > 1
 	ask := across || err == nil && len(channels) == 1 && u.Chosen && byGraph
 	if exact && !ask {
-		return u.tagged(channels, architectures), nil
+		return u.exactReleases(channels, architectures), nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return u.selected(ctx, channels, architectures, exact)
+	return u.selectedReleases(ctx, channels, architectures, exact)
 }
 
-// selected returns the release images that the graphs have for the channels. If the default service fails, exact
-// versions are fetched by their tags, and the set lacks the path between them.
-func (u *supplier) selected(
+// selectedReleases returns the release images that the graphs have for the channels. If the default service fails,
+// exact versions are fetched by their tags, and the set lacks the path between them.
+func (ft *fetcher) selectedReleases(
 	ctx context.Context, channels []release.Channel, architectures []string, exact bool,
 ) (all []string, err error) {
 	for _, a := range architectures {
-		images, err := u.releases(ctx, channels, a)
+		images, err := ft.releases(ctx, channels, a)
 		switch {
-		case err != nil && exact && !u.Chosen:
-			u.set.Lacking = append(u.set.Lacking, fmt.Sprintf("the update path across the channels for %s: %v", a, err))
-			images = u.tagged(channels, []string{a})
+		case err != nil && exact && !ft.Chosen:
+			ft.set.Lacking = append(ft.set.Lacking, fmt.Sprintf("the update path across the channels for %s: %v", a, err))
+			images = ft.exactReleases(channels, []string{a})
 		case err != nil:
 			return nil, fmt.Errorf("for %s: %w", a, err)
 		}
@@ -195,11 +195,11 @@ func (u *supplier) selected(
 	return all, nil
 }
 
-// tagged returns the release images for channels with exact versions.
-func (u *supplier) tagged(channels []release.Channel, architectures []string) (all []string) {
+// exactReleases returns the release images for channels with exact versions.
+func (ft *fetcher) exactReleases(channels []release.Channel, architectures []string) (all []string) {
 	for _, c := range channels {
 		for _, a := range architectures {
-			u.show(release.Selection{Name: c.Name, Releases: []release.Release{{Version: c.MinVersion}}}, a)
+			ft.show(release.Selection{Name: c.Name, Releases: []release.Release{{Version: c.MinVersion}}}, a)
 			all = append(all, fmt.Sprintf("%s:%s-%s", releaseRepository, c.MinVersion, releaseArchitecture(a)))
 		}
 	}
@@ -207,18 +207,18 @@ func (u *supplier) tagged(channels []release.Channel, architectures []string) (a
 }
 
 // releases returns the release images that the graphs of one architecture have for the channels.
-func (u *supplier) releases(
+func (ft *fetcher) releases(
 	ctx context.Context, channels []release.Channel, architecture string,
 ) (all []string, err error) {
-	s := u.set
+	s := ft.set
 	selections, err := release.Select(channels, func(channel string) (*release.Graph, error) {
-		return u.graph(ctx, channel, architecture, channels)
+		return ft.graph(ctx, channel, architecture, channels)
 	})
 	if err != nil {
 		return nil, err
 	}
 	for _, one := range selections {
-		u.show(one, architecture)
+		ft.show(one, architecture)
 		if one.Hole != "" {
 			s.Lacking = append(s.Lacking, fmt.Sprintf("the update path of %s for %s: %s: choose other versions",
 				one.Name, architecture, one.Hole))

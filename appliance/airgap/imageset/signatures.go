@@ -32,48 +32,49 @@ const (
 	keyField = "verifier-public-key-"
 )
 
-// store returns the URL of the store that has the signatures of a release, or "" if none is known.
-func (u *supplier) store(image string) string {
+// signatureStore returns the URL of the store that has the signatures of a release, or "" if none is known.
+func (ft *fetcher) signatureStore(image string) string {
 	switch {
-	case u.Signatures == "" && u.skerry != nil:
-		at := siblingURL(u.skerry, "signatures")
+	case ft.Signatures == "" && ft.skerry != nil:
+		at := siblingURL(ft.skerry, "signatures")
 		at.RawQuery = ""
 		return at.String()
-	case u.Signatures == "" && strings.HasPrefix(image, vendorPrefix):
-		return u.VendorSignatures
+	case ft.Signatures == "" && strings.HasPrefix(image, vendorPrefix):
+		return ft.VendorSignatures
 	}
-	return u.Signatures
+	return ft.Signatures
 }
 
 // addSignatures adds the valid GPG signatures of a release to the set. If there is none, the set lacks it. A store that
 // the user has not named is asked only for a release with a key, because no cluster verifies other releases.
-func (u *supplier) addSignatures(ctx context.Context, files Files, image string) {
+func (ft *fetcher) addSignatures(ctx context.Context, files Files, image string) {
 	what := "the GPG signature of " + image
-	store := u.store(image)
-	keys, err := u.keysOf(ctx, files, image)
+	store := ft.signatureStore(image)
+	keys, err := ft.keysOf(ctx, files, image)
 	switch {
-	case len(keys) == 0 && err == nil && u.Signatures == "":
+	case len(keys) == 0 && err == nil && ft.Signatures == "":
 		return
 	case store == "":
-		u.set.note("%s, unless its registry has it: a cluster needs it for an update, so give --signatures URL", what)
+		ft.set.note("%s, unless its registry has it: a cluster needs it for an update, so give --signatures URL", what)
 		return
 	case err == nil:
-		err = u.fetchSignatures(ctx, store, image, keys)
+		err = ft.fetchSignatures(ctx, store, image, keys)
 	}
 	for _, key := range keys {
-		u.seen = withOnce(u.seen, key)
+		ft.seen = withOnce(ft.seen, key)
 	}
 	switch {
 	case err == nil:
 		if _, tag, d, _ := remote.Cut(image); tag == "" && d != "" {
-			u.set.note("a tag for %s: clusters get the signatures of tagged releases, so write NAME:VERSION-ARCH@DIGEST", image)
+			ft.set.note("a tag for %s: clusters get the signatures of tagged releases, so write NAME:VERSION-ARCH@DIGEST", image)
 		}
 	case errors.Is(err, release.ErrOldSignature):
-		u.set.note("the check of %s: %v; the signature is in the bundle", what, err)
-	case errors.Is(err, u.storeErr) && u.Signatures == "" && !u.asked: // such a file needs no host but the registry
-		u.set.note("%s: %v; a cluster needs it for an update", what, err)
+		ft.set.note("the check of %s: %v; the signature is in the bundle", what, err)
+	case errors.Is(err, ft.storeErr) && ft.Signatures == "" && !ft.asked: // such a file needs no host but the registry
+		ft.set.note("%s: %v; a cluster needs it for an update", what, err)
 	default:
-		u.set.Lacking = append(u.set.Lacking, fmt.Sprintf("%s: %v; without it no cluster updates to this release", what, err))
+		ft.set.Lacking = append(ft.set.Lacking, fmt.Sprintf("%s: %v; without it no cluster updates to this release",
+			what, err))
 	}
 }
 
@@ -86,19 +87,19 @@ func withOnce(list []string, item string) []string {
 
 // fetchSignatures adds the signatures of a store that one of the keys has made, and those that cannot be checked here.
 // It returns an error unless a signature is valid.
-func (u *supplier) fetchSignatures(ctx context.Context, store, image string, keys []string) error {
-	subject, _, err := u.From.Manifest(ctx, image)
+func (ft *fetcher) fetchSignatures(ctx context.Context, store, image string, keys []string) error {
+	subject, _, err := ft.From.Manifest(ctx, image)
 	if err != nil {
 		return err
 	}
-	all, failed := u.download(ctx, store, subject.Digest)
+	all, failed := ft.download(ctx, store, subject.Digest)
 	valid := false
 	for _, signature := range all {
-		err := u.verify(signature, subject.Digest, keys)
+		err := ft.verify(signature, subject.Digest, keys)
 		old := errors.Is(err, release.ErrOldSignature)
 		if err == nil || old || len(keys) == 0 {
 			a := payload.Signature(subject, signature)
-			u.set.Made = append(u.set.Made, bundle.Made{Manifests: [][]byte{a.Manifest}, Blobs: a.Blobs})
+			ft.set.Made = append(ft.set.Made, bundle.Made{Manifests: [][]byte{a.Manifest}, Blobs: a.Blobs})
 		}
 		valid = valid || err == nil
 		if failed == nil || old {
@@ -108,22 +109,22 @@ func (u *supplier) fetchSignatures(ctx context.Context, store, image string, key
 	if !valid {
 		return failed
 	}
-	if u.storeErr != nil { // a cluster may trust only the key of a later signature
-		u.set.Lacking = append(u.set.Lacking, fmt.Sprintf("any further GPG signatures of %s: %v", image, u.storeErr))
+	if ft.storeErr != nil { // a cluster may trust only the key of a later signature
+		ft.set.Lacking = append(ft.set.Lacking, fmt.Sprintf("any further GPG signatures of %s: %v", image, ft.storeErr))
 	}
 	return nil
 }
 
 // download returns the signatures that a store has for a release. It returns an error if there is none, or if the store
 // fails. A store that has failed is not asked again, because each release would wait for it.
-func (u *supplier) download(ctx context.Context, store string, d digest.Digest) (all [][]byte, err error) {
+func (ft *fetcher) download(ctx context.Context, store string, d digest.Digest) (all [][]byte, err error) {
 	at, err := parseService(store)
 	if err != nil {
 		return nil, fmt.Errorf("the store of signatures: %w: correct --signatures", err)
 	}
-	for n := 1; n <= payload.SignaturesMax && u.storeErr == nil; n++ {
+	for n := 1; n <= payload.SignaturesMax && ft.storeErr == nil; n++ {
 		file := at.JoinPath(d.Algorithm().String()+"="+d.Encoded(), fmt.Sprint("signature-", n))
-		signature, _, err := u.get(ctx, request{at: file, limit: payload.SignatureBytesMax})
+		signature, _, err := ft.get(ctx, request{at: file, limit: payload.SignatureBytesMax})
 		answer := new(statusError)
 		if errors.As(err, &answer) && (answer.status == http.StatusNotFound ||
 			len(all) > 0 && remote.Rejected(&remote.Error{Status: answer.status})) { // buckets respond with 403
@@ -133,19 +134,19 @@ func (u *supplier) download(ctx context.Context, store string, d digest.Digest) 
 			return all, fmt.Errorf("%s: %w: check --signatures", redactURL(file), err)
 		}
 		if err != nil {
-			u.storeErr = fmt.Errorf("%s: %w; try again, or name another store with --signatures URL", redactURL(at), err)
+			ft.storeErr = fmt.Errorf("%s: %w; try again, or name another store with --signatures URL", redactURL(at), err)
 			break
 		}
 		all = append(all, signature)
 	}
-	if len(all) == 0 && u.storeErr == nil {
+	if len(all) == 0 && ft.storeErr == nil {
 		return nil, fmt.Errorf("%s has none: check --signatures", redactURL(at))
 	}
-	return all, u.storeErr
+	return all, ft.storeErr
 }
 
 // verify returns an error unless one of the keys has made the signature. It remembers that key.
-func (u *supplier) verify(signature []byte, d digest.Digest, keys []string) error {
+func (ft *fetcher) verify(signature []byte, d digest.Digest, keys []string) error {
 	if len(keys) == 0 {
 		return errors.New("the release has no key to check it with: give --release-key FILE")
 	}
@@ -156,7 +157,7 @@ func (u *supplier) verify(signature []byte, d digest.Digest, keys []string) erro
 	fingerprint, err := ring.Verify(signature, d, time.Now())
 	for _, key := range keys {
 		if err == nil && slices.Contains(fingerprints(key), fingerprint) {
-			u.good = withOnce(u.good, key)
+			ft.good = withOnce(ft.good, key)
 		}
 	}
 	return err
@@ -169,9 +170,9 @@ func fingerprints(armored string) []string {
 }
 
 // keysOf returns the keys with which the signatures of a release are checked, in ASCII armor.
-func (u *supplier) keysOf(ctx context.Context, files Files, image string) (keys []string, err error) {
-	if u.Key != "" {
-		return []string{u.Key}, nil
+func (ft *fetcher) keysOf(ctx context.Context, files Files, image string) (keys []string, err error) {
+	if ft.Key != "" {
+		return []string{ft.Key}, nil
 	}
 	err = files(ctx, image, nil, releaseFolder, func(_ string, r io.Reader) error {
 		text, err := io.ReadAll(io.LimitReader(r, objectBytesMax))
@@ -207,17 +208,17 @@ func keysIn(text []byte) (keys []string) {
 
 // addUpdateGraph adds the keys to the summary. If the set has keys and graph data, it also adds the file with the
 // object that turns on the update service. A key that has signed no release counts only if no key has.
-func (u *supplier) addUpdateGraph(releases []string) error {
-	summary := &u.summary
-	spec := resource.UpdateGraphSpec{GraphData: u.summary.GraphData}
-	if len(u.good) == 0 {
-		u.good = u.seen
+func (ft *fetcher) addUpdateGraph(releases []string) error {
+	summary := &ft.summary
+	spec := resource.UpdateGraphSpec{GraphData: ft.summary.GraphData}
+	if len(ft.good) == 0 {
+		ft.good = ft.seen
 	}
 	head := "# Turns on the update service for OpenShift. First compare each fingerprint with that of the vendor.\n"
-	for _, key := range u.good {
+	for _, key := range ft.good {
 		for _, f := range fingerprints(key) {
 			spec.Keys = withOnce(spec.Keys, key)
-			if k := (Key{Fingerprint: f, FromRelease: u.Key == ""}); !slices.Contains(summary.Keys, k) {
+			if k := (Key{Fingerprint: f, FromRelease: ft.Key == ""}); !slices.Contains(summary.Keys, k) {
 				summary.Keys = append(summary.Keys, k)
 				head = head + "#   " + f + "\n"
 			}
@@ -237,6 +238,6 @@ func (u *supplier) addUpdateGraph(releases []string) error {
 		"metadata": map[string]string{"name": resource.SingleName}, "spec": spec,
 	})
 	summary.UpdateGraph = bundle.UpdateGraphName
-	u.set.Files = map[string][]byte{bundle.UpdateGraphName: append([]byte(head), text...)}
+	ft.set.Files = map[string][]byte{bundle.UpdateGraphName: append([]byte(head), text...)}
 	return cmp.Or(wrong, err)
 }

@@ -45,7 +45,7 @@ func (r Releases) Count() int {
 }
 
 // show adds a selection to the summary, and shows it to the user.
-func (u *supplier) show(one release.Selection, architecture string) {
+func (ft *fetcher) show(one release.Selection, architecture string) {
 	s := Selection{Channel: one.Name, Architecture: architecture, Path: one.Path}
 	for _, r := range one.Releases {
 		s.Versions = append(s.Versions, r.Version)
@@ -53,8 +53,8 @@ func (u *supplier) show(one release.Selection, architecture string) {
 	for _, r := range one.Risks {
 		s.Risks = append(s.Risks, Risk{From: r.From, To: r.To, Name: r.Name, URL: r.URL})
 	}
-	u.summary.Selected = append(u.summary.Selected, s)
-	if u.Selected != nil {
-		u.Selected(s)
+	ft.summary.Selected = append(ft.summary.Selected, s)
+	if ft.Selected != nil {
+		ft.Selected(s)
 	}
 }

@@ -47,8 +47,8 @@ type Updates struct {
 	Selected func(Selection)
 }
 
-// A supplier fetches all that one file needs from the sources in Updates.
-type supplier struct {
+// A fetcher fetches all that one file needs from the sources in Updates.
+type fetcher struct {
 	Updates
 	set     *Set
 	files   Files
@@ -65,16 +65,16 @@ type supplier struct {
 }
 
 // graph returns the graph of a channel. wanted has all channels of the file.
-func (u *supplier) graph(
+func (ft *fetcher) graph(
 	ctx context.Context, channel, architecture string, wanted []release.Channel,
 ) (*release.Graph, error) {
 	const remedy = "name an update service with --graph URL, " +
 		"or use one channel and give minVersion and maxVersion the same value"
-	u.asked = true
-	if u.URL != "" && !isURL(u.URL) {
-		return u.computedGraph(ctx, release.Query{Channel: channel, Architecture: architecture}, wanted)
+	ft.asked = true
+	if ft.URL != "" && !isURL(ft.URL) {
+		return ft.computedGraph(ctx, release.Query{Channel: channel, Architecture: architecture}, wanted)
 	}
-	at, err := parseService(u.URL)
+	at, err := parseService(ft.URL)
 	if err != nil {
 		return nil, fmt.Errorf("update service: %w: %s", err, remedy)
 	}
@@ -83,14 +83,14 @@ func (u *supplier) graph(
 	query.Set("arch", architecture)
 	query.Set("id", uuid.NewString())
 	at.RawQuery = query.Encode()
-	text, header, err := u.get(ctx, request{at: at, accept: "application/json", limit: graphBytesMax})
+	text, header, err := ft.get(ctx, request{at: at, accept: "application/json", limit: graphBytesMax})
 	if err != nil {
 		return nil, fmt.Errorf("update service %s: %w; try again, %s", redactURL(at), err, remedy)
 	}
 	if header.Get(headerSkerry) != "" {
-		u.skerry = at
-		u.From.Mirrors.Add(bundle.Mirror{Location: at.Host})
-		u.From.Mirrors.Add(bundle.Mirror{Location: u.From.Here, DigestsOnly: true}) // on its nodes, no login is needed
+		ft.skerry = at
+		ft.From.Mirrors.Add(bundle.Mirror{Location: at.Host})
+		ft.From.Mirrors.Add(bundle.Mirror{Location: ft.From.Here, DigestsOnly: true}) // on its nodes, no login is needed
 	}
 	g, err := release.ParseGraph(text)
 	if err != nil {
@@ -101,17 +101,17 @@ func (u *supplier) graph(
 
 // mirrorComponents adds mirrors for the components of a release that the update service names by its own host. Another
 // tool has pushed such a release, and has put the components beside it.
-func (u *supplier) mirrorComponents(image string, components []string) {
+func (ft *fetcher) mirrorComponents(image string, components []string) {
 	repository, _, _, _ := remote.Cut(image) // a wrong name fails when it is read
 	host, home, _ := strings.Cut(repository, "/")
-	if u.skerry == nil || !naming.SameHost(host, u.skerry.Host) {
+	if ft.skerry == nil || !naming.SameHost(host, ft.skerry.Host) {
 		return
 	}
 	for _, component := range components {
 		source, _, _ := strings.Cut(component, "@")
-		for _, registry := range []string{host, u.From.Here} {
+		for _, registry := range []string{host, ft.From.Here} {
 			for _, place := range payload.Places(source, home) {
-				u.From.Mirrors.Add(bundle.Mirror{Source: source, Location: registry + "/" + place, DigestsOnly: true})
+				ft.From.Mirrors.Add(bundle.Mirror{Source: source, Location: registry + "/" + place, DigestsOnly: true})
 			}
 		}
 	}

@@ -30,17 +30,17 @@ const rowBytes = 12
 
 // NewTable returns the table of a verified manifest.
 func NewTable(m manifest.Skimmed) Table {
-	type named struct {
+	type namedRow struct {
 		name string
 		row
 	}
-	var all []named
+	var all []namedRow
 	for offset, l := range m.Layers() {
 		if name := RawName(l); name != "" {
-			all = append(all, named{name, row{uint32(offset), uint32(len(l)), checksum(l)}})
+			all = append(all, namedRow{name, row{uint32(offset), uint32(len(l)), checksum(l)}})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b named) int { return strings.Compare(a.name, b.name) })
+	slices.SortStableFunc(all, func(a, b namedRow) int { return strings.Compare(a.name, b.name) })
 	t := Table{rows: make([]row, len(all))}
 	for i, n := range all {
 		t.rows[i] = n.row

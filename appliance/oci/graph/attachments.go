@@ -23,14 +23,14 @@ type Attachment struct {
 // Attachments returns what is directly attached to d: first the manifests under its attachment tags, then its
 // referrers. With an error, it returns what it has found so far; see [Incomplete].
 func Attachments(ctx context.Context, s Source, d digest.Digest) ([]Attachment, error) {
-	l := lookup{source: s, subject: d}
+	l := attachmentLookup{source: s, subject: d}
 	err := l.run(ctx, meta.AttachedTags(d))
 	return l.found, cmp.Or(err, l.incomplete)
 }
 
 // Referrers is [Attachments] without the tags of cosign. It includes the entries of the fallback index.
 func Referrers(ctx context.Context, s Source, d digest.Digest) ([]Attachment, error) {
-	l := lookup{source: s, subject: d}
+	l := attachmentLookup{source: s, subject: d}
 	err := l.run(ctx, []meta.Tag{FallbackTag(d)})
 	return slices.DeleteFunc(l.found, func(a Attachment) bool { return a.Tag != "" }), cmp.Or(err, l.incomplete)
 }
@@ -41,7 +41,7 @@ func FallbackTag(d digest.Digest) meta.Tag { return meta.AttachedTags(d)[0] }
 // IsAttachmentTag reports whether a tag only travels with its image, so that a pattern must not select it. It asks the
 // source only about a bare tag, which may also name an image.
 func IsAttachmentTag(ctx context.Context, s Source, tag string) (bool, error) {
-	l := lookup{source: s, subject: meta.Tag(tag).AttachedTo()}
+	l := attachmentLookup{source: s, subject: meta.Tag(tag).AttachedTo()}
 	if l.subject == "" || meta.Tag(tag) != FallbackTag(l.subject) {
 		return l.subject != "", nil
 	}
@@ -49,8 +49,8 @@ func IsAttachmentTag(ctx context.Context, s Source, tag string) (bool, error) {
 	return l.fallback != nil, err
 }
 
-// A lookup finds the attachments of one manifest.
-type lookup struct {
+// An attachmentLookup finds the attachments of one manifest.
+type attachmentLookup struct {
 	source  Source
 	subject digest.Digest
 
@@ -60,7 +60,7 @@ type lookup struct {
 	incomplete error                // why found may lack something
 }
 
-func (l *lookup) run(ctx context.Context, tags []meta.Tag) error {
+func (l *attachmentLookup) run(ctx context.Context, tags []meta.Tag) error {
 	for _, tag := range tags {
 		if err := l.resolve(ctx, tag); err != nil {
 			return err
@@ -82,7 +82,7 @@ func (l *lookup) run(ctx context.Context, tags []meta.Tag) error {
 }
 
 // resolve adds what an attachment tag names.
-func (l *lookup) resolve(ctx context.Context, tag meta.Tag) error {
+func (l *attachmentLookup) resolve(ctx context.Context, tag meta.Tag) error {
 	if len(tag) > tagLenMax {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (l *lookup) resolve(ctx context.Context, tag meta.Tag) error {
 }
 
 // readFallback reads the manifest under the bare tag. An index of platforms is an image that lost its digest in a copy.
-func (l *lookup) readFallback(ctx context.Context, tag meta.Tag, d digest.Digest) (isIndex bool, err error) {
+func (l *attachmentLookup) readFallback(ctx context.Context, tag meta.Tag, d digest.Digest) (isIndex bool, err error) {
 	n, err := readNode(ctx, l.source, d)
 	if errors.Is(err, ErrAbsent) {
 		return false, nil // whoever reads the attachment finds the gap

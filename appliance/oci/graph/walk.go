@@ -154,10 +154,10 @@ func (w *walker) lookUp(ctx context.Context, level []*vertex) error {
 	}
 	present := slices.DeleteFunc(slices.Clone(level), func(v *vertex) bool { return v.err != nil })
 	for batch := range slices.Chunk(present, lookupsMax) {
-		lookups := make([]lookup, len(batch))
+		lookups := make([]attachmentLookup, len(batch))
 		var g errgroup.Group
 		for i, v := range batch {
-			lookups[i] = lookup{source: w.source, subject: v.Digest}
+			lookups[i] = attachmentLookup{source: w.source, subject: v.Digest}
 			g.Go(func() error { return lookups[i].run(ctx, meta.AttachedTags(v.Digest)) })
 		}
 		if err := g.Wait(); err != nil {
@@ -171,7 +171,7 @@ func (w *walker) lookUp(ctx context.Context, level []*vertex) error {
 }
 
 // attach follows what a lookup has found for v.
-func (w *walker) attach(v *vertex, l lookup) {
+func (w *walker) attach(v *vertex, l attachmentLookup) {
 	for _, a := range l.found {
 		w.follow(v, link{to: a.Digest, attached: true, tag: a.Tag})
 	}

@@ -30,7 +30,7 @@ var ErrLastLayer = fmt.Errorf("skip the lower layers: %w", fs.SkipAll)
 // Files opens a layer once, and opens none below a layer that replaces dir. Only following a link costs more reads. A
 // layer is compared with its digest after each has seen its files, so the caller must drop them if Files fails.
 func Files(layers []ocispec.Descriptor, open Opener, dir string, each func(string, io.Reader) error) error {
-	w := walk{dir: Clean(dir), each: each, targets: targets{layers: layers, open: open}}
+	w := fileWalker{dir: Clean(dir), each: each, targets: linkTargets{layers: layers, open: open}}
 	defer w.targets.close()
 	for _, layer := range slices.Backward(layers) {
 		w.current = walkedLayer{seen: NewTree(treeBytesMax)}
@@ -49,11 +49,11 @@ func Files(layers []ocispec.Descriptor, open Opener, dir string, each func(strin
 	return w.targets.verify()
 }
 
-// A walk is the state of [Files].
-type walk struct {
+// A fileWalker is the state of [Files].
+type fileWalker struct {
 	dir     string
 	each    func(string, io.Reader) error
-	targets targets
+	targets linkTargets
 
 	upper     Mask        // of the layers above the current one
 	masked    MaskBuilder // includes the current layer
@@ -73,7 +73,7 @@ type walkedLayer struct {
 // below reports whether name is inside the directory dir.
 func below(dir, name string) bool { return dir == "" || strings.HasPrefix(name, dir+"/") }
 
-func (w *walk) visit(e Entry) error {
+func (w *fileWalker) visit(e Entry) error {
 	inside := below(w.dir, e.Name)
 	deletes := e.Kind == Whiteout || e.Kind == Opaque
 	if !inside && !deletes && e.Name != w.dir && !below(e.Name, w.dir) {
@@ -99,7 +99,7 @@ func (w *walk) visit(e Entry) error {
 }
 
 // mask records what an entry hides in lower layers.
-func (w *walk) mask(e Entry) error {
+func (w *fileWalker) mask(e Entry) error {
 	w.current.nameBytes += len(e.Name)
 	w.maskBytes += w.masked.Add(e.Kind, e.Name)
 	if w.current.nameBytes > namesBytesMax || w.maskBytes > maskBytesMax {
@@ -118,7 +118,7 @@ func (l *walkedLayer) addUnique(e Entry) error {
 	return l.seen.Add(0, e)
 }
 
-func (w *walk) deliver(name string, content io.Reader) error {
+func (w *fileWalker) deliver(name string, content io.Reader) error {
 	err := w.each(name, content)
 	if errors.Is(err, ErrLastLayer) {
 		w.current.last = true
@@ -128,7 +128,7 @@ func (w *walk) deliver(name string, content io.Reader) error {
 }
 
 // deliverLinks delivers the files that the links of the current layer lead to.
-func (w *walk) deliverLinks() (err error) {
+func (w *fileWalker) deliverLinks() (err error) {
 	names := w.current.links
 	if w.current.dirIsLink {
 		if names, err = w.targets.list(w.dir); err != nil {

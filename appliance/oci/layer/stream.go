@@ -18,7 +18,7 @@ type Opener func(ocispec.Descriptor) (io.ReadCloser, error)
 type stream struct {
 	*reader
 	blob, archive io.Closer
-	packed        verified
+	packed        verifyingReader
 }
 
 // stream opens a layer. The caller must close the result.
@@ -30,7 +30,7 @@ func (open Opener) stream(layer ocispec.Descriptor) (*stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	packed := verified{blob, layer.Digest.Verifier()}
+	packed := verifyingReader{blob, layer.Digest.Verifier()}
 	archive, err := Decompress(packed)
 	if err != nil {
 		return nil, errors.Join(err, blob.Close())
@@ -80,14 +80,14 @@ func (s *stream) each(visit func(Entry) error) error {
 	}
 }
 
-// A verified fails at the end of its content if the digest does not match.
-type verified struct {
+// A verifyingReader fails at the end of its content if the digest does not match.
+type verifyingReader struct {
 	content io.Reader
 	sum     digest.Verifier
 }
 
 // Read implements [io.Reader].
-func (v verified) Read(p []byte) (int, error) {
+func (v verifyingReader) Read(p []byte) (int, error) {
 	n, err := v.content.Read(p)
 	_, _ = v.sum.Write(p[:n]) // never fails
 	if errors.Is(err, io.EOF) && !v.sum.Verified() {

@@ -17,9 +17,9 @@ import (
 // rereadsMax limits how often layers are opened for the content of links. Each link to the same file needs one read.
 const rereadsMax = 64
 
-// targets reads the files that links lead to. A target can be anywhere in the image, so the first use reads the names
-// in all layers.
-type targets struct {
+// linkTargets reads the files that links lead to. A target can be anywhere in the image, so the first use reads the
+// names in all layers.
+type linkTargets struct {
 	layers []ocispec.Descriptor
 	open   Opener
 
@@ -31,7 +31,7 @@ type targets struct {
 }
 
 // index builds the tree, if that was not done before.
-func (t *targets) index() error {
+func (t *linkTargets) index() error {
 	if t.tree != nil {
 		return t.failed
 	}
@@ -46,7 +46,7 @@ func (t *targets) index() error {
 }
 
 // list returns the paths of the regular files and symbolic links below dir. A broken link in dir gives no paths.
-func (t *targets) list(dir string) (names []string, err error) {
+func (t *linkTargets) list(dir string) (names []string, err error) {
 	if err := t.index(); err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (p Place) compare(q Place) int {
 }
 
 // sort orders paths by the place of their content, so that one read of a layer serves many of them.
-func (t *targets) sort(names []string) {
+func (t *linkTargets) sort(names []string) {
 	places := map[string]Place{}
 	for _, name := range names {
 		if _, n, err := t.tree.Resolve(name); err == nil {
@@ -83,7 +83,7 @@ func (t *targets) sort(names []string) {
 }
 
 // content returns the content of the file that a path leads to. It opens no layer until the result is read.
-func (t *targets) content(name string) io.Reader {
+func (t *linkTargets) content(name string) io.Reader {
 	return lazyReader(sync.OnceValues(func() (content io.Reader, err error) {
 		if err := t.index(); err != nil {
 			return nil, err
@@ -98,7 +98,7 @@ func (t *targets) content(name string) io.Reader {
 }
 
 // seek returns the content of an entry. It continues in the open layer if it can.
-func (t *targets) seek(to Place) (io.Reader, error) {
+func (t *linkTargets) seek(to Place) (io.Reader, error) {
 	if t.stream == nil || to.Layer != t.at.Layer || to.Index <= t.at.Index {
 		if err := t.reopen(to.Layer); err != nil {
 			return nil, err
@@ -116,7 +116,7 @@ func (t *targets) seek(to Place) (io.Reader, error) {
 	}
 }
 
-func (t *targets) reopen(layer int) (err error) {
+func (t *linkTargets) reopen(layer int) (err error) {
 	if err := t.verify(); err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (t *targets) reopen(layer int) (err error) {
 }
 
 // verify returns an error unless all content so far came from layers that match their digests.
-func (t *targets) verify() error {
+func (t *linkTargets) verify() error {
 	if t.failed != nil || t.stream == nil {
 		return t.failed
 	}
@@ -140,7 +140,7 @@ func (t *targets) verify() error {
 	return nil
 }
 
-func (t *targets) close() {
+func (t *linkTargets) close() {
 	if t.stream != nil {
 		t.stream.close()
 		t.stream = nil

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// A level is a kind of object in a manifest.
-type level int
+// An objectKind is a kind of object in a manifest.
+type objectKind int
 
 const (
-	top level = iota
+	top objectKind = iota
 	descriptor
 	platform
 	annotations
@@ -17,8 +17,8 @@ const (
 )
 
 // keys returns the keys that the specifications give to the objects of a level.
-func (l level) keys() []string {
-	switch l {
+func (k objectKind) keys() []string {
+	switch k {
 	case top:
 		return []string{
 			"schemaVersion", "mediaType", "config", "layers", "manifests", "annotations", "artifactType", "subject",
@@ -34,7 +34,7 @@ func (l level) keys() []string {
 }
 
 // below returns the level of the value of a known key.
-func below(key string) level {
+func below(key string) objectKind {
 	switch key {
 	case "config", "layers", "manifests", "subject", "blobs":
 		return descriptor
@@ -48,7 +48,7 @@ func below(key string) level {
 
 // checkKeys returns [ErrUnclear] if two parsers could find different values in an object of level l. Some take the
 // first of two equal keys, others the last. Those in Go also take "Config", and "ſize" with a long s.
-func checkKeys(object []byte, l level) error {
+func checkKeys(object []byte, l objectKind) error {
 	known := l.keys()
 	var seen uint              // a bit for each known key
 	var others map[string]bool // nil in most objects
@@ -75,7 +75,7 @@ func checkKeys(object []byte, l level) error {
 }
 
 // checkValue checks an object of level l, or a list of such objects.
-func checkValue(value []byte, l level) error {
+func checkValue(value []byte, l objectKind) error {
 	if l == unread {
 		return nil
 	}

@@ -41,7 +41,7 @@ func Parse(mediaType string, data []byte) (Manifest, error) {
 }
 
 // mediaType returns the media type of the manifest. It must not contradict the Content-Type that was sent.
-func (p *payload) mediaType(sent string) (string, error) {
+func (p *parsedManifest) mediaType(sent string) (string, error) {
 	sent, _, _ = strings.Cut(sent, ";") // ignore parameters
 	switch sent = strings.TrimSpace(sent); sent {
 	case "application/x-www-form-urlencoded", "application/json", "application/octet-stream":
@@ -75,7 +75,7 @@ func notInType(c rune) bool {
 
 // checkShape returns an error if another client could take the manifest for one of another type (CVE-2021-41190). All
 // clients must see the same references.
-func (p *payload) checkShape() error {
+func (p *parsedManifest) checkShape() error {
 	f, index := p.fields, isIndex(p.MediaType)
 	var foreign string
 	switch {

@@ -57,23 +57,23 @@ func Decode(text []byte, v any) error {
 	return json.Unmarshal(text, v)
 }
 
-// A payload is a manifest with its flaws. The caller decides which of them count.
-type payload struct {
+// A parsedManifest is a manifest with its flaws. The caller decides which of them count.
+type parsedManifest struct {
 	Manifest
 	version int
-	fields  fields
+	fields  rawFields
 	crowded bool  // past the limits of JSON, so only the references are decoded
 	wrong   error // about the first field or descriptor that is invalid
 	unclear error
 }
 
-// fields are the values of the known keys, not yet decoded. A value is nil if its key is absent.
-type fields struct {
+// rawFields are the values of the known keys, not yet decoded. A value is nil if its key is absent.
+type rawFields struct {
 	version, mediaType, artifactType, config, layers, blobs, manifests, subject, annotations, fsLayers []byte
 }
 
 // read parses a manifest. It fails only if data is no JSON object.
-func read(data []byte) (payload, error) {
+func read(data []byte) (parsedManifest, error) {
 	p, err := readParts(data)
 	if err != nil || p.unclear != nil {
 		return p, err
@@ -86,12 +86,12 @@ func read(data []byte) (payload, error) {
 }
 
 // readParts is read without the checks for text that other parsers could understand differently.
-func readParts(data []byte) (p payload, err error) {
+func readParts(data []byte) (p parsedManifest, err error) {
 	if !json.Valid(data) {
 		return p, invalid("not a JSON object: %v", json.Unmarshal(data, &struct{}{}))
 	}
 	if data = bytes.TrimSpace(data); string(data) == "null" {
-		return payload{unclear: unclear("not a JSON object")}, nil
+		return parsedManifest{unclear: unclear("not a JSON object")}, nil
 	}
 	if data[0] != '{' {
 		return p, invalid("not a JSON object")
@@ -104,10 +104,10 @@ func readParts(data []byte) (p payload, err error) {
 	p.decode("schemaVersion", f.version, &p.version)
 	p.decode("mediaType", f.mediaType, &p.MediaType)
 	p.decode("artifactType", f.artifactType, &p.ArtifactType)
-	p.Config = p.one("config", f.config)
+	p.Config = p.singleDescriptor("config", f.config)
 	p.Layers, p.Blobs = p.list("layers", f.layers), p.list("blobs", f.blobs)
 	p.Manifests = p.list("manifests", f.manifests)
-	p.Subject = p.one("subject", f.subject)
+	p.Subject = p.singleDescriptor("subject", f.subject)
 	if !p.crowded {
 		p.decode("annotations", f.annotations, &p.Annotations)
 	}
@@ -115,7 +115,7 @@ func readParts(data []byte) (p payload, err error) {
 }
 
 // fieldsOf finds the fields by their exact keys. Of two equal keys, the last one counts.
-func fieldsOf(object []byte) (f fields) {
+func fieldsOf(object []byte) (f rawFields) {
 	for key, value := range members(object) {
 		switch string(key) {
 		case "schemaVersion":
@@ -144,7 +144,7 @@ func fieldsOf(object []byte) (f fields) {
 }
 
 // decode decodes the value of a field, if there is one.
-func (p *payload) decode(field string, value []byte, into any) {
+func (p *parsedManifest) decode(field string, value []byte, into any) {
 	if value == nil {
 		return
 	}
@@ -153,8 +153,8 @@ func (p *payload) decode(field string, value []byte, into any) {
 	}
 }
 
-// one returns the descriptor in a field, or nil if there is no valid one.
-func (p *payload) one(field string, value []byte) *ocispec.Descriptor {
+// singleDescriptor returns the descriptor in a field, or nil if there is no valid one.
+func (p *parsedManifest) singleDescriptor(field string, value []byte) *ocispec.Descriptor {
 	if value == nil || string(value) == "null" {
 		return nil
 	}
@@ -167,7 +167,7 @@ func (p *payload) one(field string, value []byte) *ocispec.Descriptor {
 }
 
 // list returns the valid descriptors in a field. It returns nil if the field is no list.
-func (p *payload) list(field string, value []byte) []ocispec.Descriptor {
+func (p *parsedManifest) list(field string, value []byte) []ocispec.Descriptor {
 	if value == nil {
 		return nil
 	}
@@ -195,7 +195,7 @@ func (p *payload) list(field string, value []byte) []ocispec.Descriptor {
 }
 
 // descriptor decodes one descriptor into d.
-func (p *payload) descriptor(field string, value []byte, d *ocispec.Descriptor) {
+func (p *parsedManifest) descriptor(field string, value []byte, d *ocispec.Descriptor) {
 	if decodeBare(value, d) {
 		return
 	}
@@ -235,7 +235,7 @@ func decodeBare(object []byte, d *ocispec.Descriptor) bool {
 }
 
 // valid reports whether a descriptor is valid, and records why the first one is not.
-func (p *payload) valid(field string, d ocispec.Descriptor) bool {
+func (p *parsedManifest) valid(field string, d ocispec.Descriptor) bool {
 	named := validDigest(d.Digest)
 	switch {
 	case p.wrong != nil:

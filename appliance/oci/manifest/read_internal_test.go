@@ -22,7 +22,7 @@ func FuzzDescriptorIsDecodedAsByEncodingJSON(f *testing.F) {
 		if !json.Valid(text) {
 			return
 		}
-		var p payload
+		var p parsedManifest
 		var got, want ocispec.Descriptor
 		p.descriptor("config", bytes.TrimSpace(text), &got)
 		err := json.Unmarshal(text, &want)

@@ -12,7 +12,7 @@ import (
 // Skimmed is a stored manifest whose layers are located, but not decoded. It refers to the payload.
 type Skimmed struct {
 	data   []byte
-	fields fields
+	fields rawFields
 }
 
 // Skim finds the fields of a manifest that was accepted before. It is many times faster than [Stored].

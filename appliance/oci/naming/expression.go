@@ -131,8 +131,8 @@ func canMatch(tree *syntax.Regexp, first, rest string, length int) bool {
 	if err != nil {
 		return false
 	}
-	s := search{program: program, seen: map[state]bool{}}
-	now := []state{{pc: uint32(program.Start)}}
+	s := matchSearch{program: program, seen: map[matchState]bool{}}
+	now := []matchState{{pc: uint32(program.Start)}}
 	characters := first
 	for range length + 1 {
 		now = s.step(now, characters)
@@ -144,21 +144,21 @@ func canMatch(tree *syntax.Regexp, first, rest string, length int) bool {
 	return false
 }
 
-// A search runs a program on all texts at once, the shortest texts first.
-type search struct {
+// A matchSearch runs a program on all texts at once, the shortest texts first.
+type matchSearch struct {
 	program *syntax.Prog
-	seen    map[state]bool
+	seen    map[matchState]bool
 	found   bool
 }
 
-// A state is an instruction, and whether the text has begun or must end there.
-type state struct {
+// A matchState is an instruction, and whether the text has begun or must end there.
+type matchState struct {
 	pc           uint32
 	begun, ended bool
 }
 
 // step returns the states that follow from todo with one more of the characters.
-func (s *search) step(todo []state, characters string) (next []state) {
+func (s *matchSearch) step(todo []matchState, characters string) (next []matchState) {
 	for len(todo) > 0 {
 		at := todo[len(todo)-1]
 		todo = todo[:len(todo)-1]
@@ -167,13 +167,13 @@ func (s *search) step(todo []state, characters string) (next []state) {
 		}
 		s.seen[at] = true
 		i := &s.program.Inst[at.pc]
-		then := state{i.Out, at.begun, at.ended}
+		then := matchState{i.Out, at.begun, at.ended}
 		switch i.Op {
 		case syntax.InstFail:
 		case syntax.InstMatch:
 			s.found = s.found || at.begun
 		case syntax.InstAlt, syntax.InstAltMatch:
-			todo = append(todo, then, state{i.Arg, at.begun, at.ended})
+			todo = append(todo, then, matchState{i.Arg, at.begun, at.ended})
 		case syntax.InstCapture, syntax.InstNop:
 			todo = append(todo, then)
 		case syntax.InstEmptyWidth:
@@ -183,7 +183,7 @@ func (s *search) step(todo []state, characters string) (next []state) {
 			}
 		default:
 			if !at.ended && strings.ContainsFunc(characters, i.MatchRune) {
-				next = append(next, state{pc: i.Out, begun: true})
+				next = append(next, matchState{pc: i.Out, begun: true})
 			}
 		}
 	}

@@ -40,7 +40,7 @@ func SplitYAML(r *bufio.Reader, each func(text []byte) error) error {
 // SplitJSON is [SplitYAML] for a stream of JSON objects and arrays. It leaves syntax errors to the caller's parser.
 func SplitJSON(r *bufio.Reader, each func(text []byte) error) error {
 	var text []byte
-	var at nesting
+	var at jsonScanner
 	for {
 		if _, err := r.Peek(1); errors.Is(err, io.EOF) {
 			break
@@ -66,26 +66,26 @@ func SplitJSON(r *bufio.Reader, each func(text []byte) error) error {
 	return nil
 }
 
-// A nesting is a position in a stream of JSON.
-type nesting struct {
+// A jsonScanner is a position in a stream of JSON.
+type jsonScanner struct {
 	depth           int // the number of open objects and arrays
 	quoted, escaped bool
 }
 
 // advance moves to the end of the piece, or of the document if that comes first. It returns the distance.
-func (n *nesting) advance(piece []byte) (_ int, complete bool) {
+func (s *jsonScanner) advance(piece []byte) (_ int, complete bool) {
 	for i, c := range piece {
 		switch {
-		case n.escaped:
-			n.escaped = false
+		case s.escaped:
+			s.escaped = false
 		case c == '"':
-			n.quoted = !n.quoted
-		case n.quoted:
-			n.escaped = c == '\\'
+			s.quoted = !s.quoted
+		case s.quoted:
+			s.escaped = c == '\\'
 		case c == '{', c == '[':
-			n.depth++
+			s.depth++
 		case c == '}', c == ']':
-			if n.depth--; n.depth <= 0 {
+			if s.depth--; s.depth <= 0 {
 				return i + 1, true
 			}
 		}

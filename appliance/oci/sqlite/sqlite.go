@@ -96,8 +96,8 @@ func (db *DB) Table(name string) (*Table, error) {
 
 // Rows calls each for all rows, until each returns an error.
 func (t *Table) Rows(each func(Row) error) error {
-	w := walk{DB: t.db, each: each, pagesLeft: t.db.size / t.db.pageBytes, bytesLeft: t.db.size}
-	return w.tree(t.root, 0)
+	w := tableWalker{DB: t.db, each: each, pagesLeft: t.db.size / t.db.pageBytes, bytesLeft: t.db.size}
+	return w.visitTree(t.root, 0)
 }
 
 // Columns returns the first word of each definition in the table's statement. The names of the columns come first, in

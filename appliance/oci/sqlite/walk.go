@@ -11,8 +11,9 @@ const (
 	depthMax     = 20 // as in SQLite
 )
 
-// A walk reads the B-tree of one table. A valid table uses no byte twice, so the size of the file limits the work.
-type walk struct {
+// A tableWalker reads the B-tree of one table. A valid table uses no byte twice, so the size of the file limits the
+// work.
+type tableWalker struct {
 	*DB
 	each      func(Row) error
 	pagesLeft int64 // ends loops of pages
@@ -20,7 +21,7 @@ type walk struct {
 }
 
 // page returns a page. The first has the number 1.
-func (w *walk) page(number uint32) ([]byte, error) {
+func (w *tableWalker) page(number uint32) ([]byte, error) {
 	w.pagesLeft--
 	if w.pagesLeft < 0 {
 		return nil, ErrCorrupt
@@ -28,8 +29,8 @@ func (w *walk) page(number uint32) ([]byte, error) {
 	return w.read((int64(number)-1)*w.pageBytes, w.usableBytes)
 }
 
-// tree visits the rows in a page, and in the pages below it.
-func (w *walk) tree(number uint32, depth int) error {
+// visitTree visits the rows in a page, and in the pages below it.
+func (w *tableWalker) visitTree(number uint32, depth int) error {
 	if depth > depthMax {
 		return ErrCorrupt
 	}
@@ -39,9 +40,9 @@ func (w *walk) tree(number uint32, depth int) error {
 	}
 	for _, cell := range cells {
 		if leaf {
-			err = w.row(cell)
+			err = w.visitRow(cell)
 		} else {
-			err = w.tree(binary.BigEndian.Uint32(cell), depth+1)
+			err = w.visitTree(binary.BigEndian.Uint32(cell), depth+1)
 		}
 		if err != nil {
 			return err
@@ -51,7 +52,7 @@ func (w *walk) tree(number uint32, depth int) error {
 }
 
 // cells returns the cells of a page. Unless it is a leaf, each begins with the number of a child.
-func (w *walk) cells(number uint32) (cells [][]byte, leaf bool, err error) {
+func (w *tableWalker) cells(number uint32) (cells [][]byte, leaf bool, err error) {
 	page, err := w.page(number)
 	if err != nil {
 		return nil, false, err
@@ -81,8 +82,8 @@ func (w *walk) cells(number uint32) (cells [][]byte, leaf bool, err error) {
 	return cells, leaf, nil
 }
 
-// row visits the row in a cell of a leaf.
-func (w *walk) row(cell []byte) error {
+// visitRow visits the row in a cell of a leaf.
+func (w *tableWalker) visitRow(cell []byte) error {
 	size, cell, hasSize := varint(cell)
 	id, cell, hasID := varint(cell)
 	if !hasSize || !hasID || size < 0 || size > min(w.rowBytesMax, w.bytesLeft) {
@@ -101,7 +102,7 @@ func (w *walk) row(cell []byte) error {
 }
 
 // record returns the size bytes that start in a cell. They may continue in a chain of overflow pages.
-func (w *walk) record(cell []byte, size int64) ([]byte, error) {
+func (w *tableWalker) record(cell []byte, size int64) ([]byte, error) {
 	most, least := w.usableBytes-35, (w.usableBytes-12)*32/255-23
 	if size <= min(most, int64(len(cell))) {
 		return cell[:size], nil

@@ -13,7 +13,7 @@ import (
 )
 
 // checkReleases checks the releases that an ImageSetConfiguration selects. The update service may be off.
-func (k *check) checkReleases(ctx context.Context, q api.NeededReleases) error {
+func (k *readinessCheck) checkReleases(ctx context.Context, q api.NeededReleases) error {
 	for _, c := range q.Channels {
 		if err := release.Check([]release.Channel{release.Channel(c)}); err != nil {
 			return fmt.Errorf("%w: mirror.platform.channels: %w", api.ErrInvalid, err)
@@ -39,7 +39,7 @@ func (k *check) checkReleases(ctx context.Context, q api.NeededReleases) error {
 func isRange(c api.NeededChannel) bool { return c.MinVersion == "" || c.MinVersion != c.MaxVersion }
 
 // needGraphData lists the graph data if they are missing. Without an UpdateGraph, those of the last bundle count.
-func (k *check) needGraphData() {
+func (k *readinessCheck) needGraphData() {
 	at := slices.IndexFunc(k.view.Lacks, func(l updates.Lack) bool { return l.Kind == updates.LackGraphData })
 	if at >= 0 {
 		k.missGraphData(k.view.Lacks[at].Image, k.view.Lacks[at].Why)
@@ -49,13 +49,15 @@ func (k *check) needGraphData() {
 }
 
 // checkNamed checks the release of mirror.platform.release.
-func (k *check) checkNamed(ctx context.Context, q api.NeededReleases) error {
+func (k *readinessCheck) checkNamed(ctx context.Context, q api.NeededReleases) error {
 	i, err := parseImage(q.Release, q.Platforms)
 	if err != nil {
 		return fmt.Errorf("%w: mirror.platform.release: %w", api.ErrInvalid, err)
 	}
-	w := want{defaultArchitecture, api.NeededReleases{Release: q.Release, Platforms: q.Platforms, KubeVirt: q.KubeVirt}}
-	f, err := k.find(ctx, i, append(k.places(i), "openshift/release-images")) // the place of oc-mirror
+	w := releaseRequest{
+		defaultArchitecture, api.NeededReleases{Release: q.Release, Platforms: q.Platforms, KubeVirt: q.KubeVirt},
+	}
+	f, err := k.find(ctx, i, append(k.candidateRepos(i), "openshift/release-images")) // the place of oc-mirror
 	if err != nil {
 		return err
 	}
@@ -66,7 +68,7 @@ func (k *check) checkNamed(ctx context.Context, q api.NeededReleases) error {
 		}
 	}
 	if r == nil {
-		k.absent(q.Release, cmp.Or(f.why, "the image is not an OpenShift release"), w)
+		k.addMissingRelease(q.Release, cmp.Or(f.why, "the image is not an OpenShift release"), w)
 		return nil
 	}
 	w.architecture = r.Architecture
@@ -74,8 +76,8 @@ func (k *check) checkNamed(ctx context.Context, q api.NeededReleases) error {
 }
 
 // checkChannels checks the releases of each channel, and the path across the channels.
-func (k *check) checkChannels(ctx context.Context, q api.NeededReleases, architecture string) error {
-	w := want{architecture, api.NeededReleases{
+func (k *readinessCheck) checkChannels(ctx context.Context, q api.NeededReleases, architecture string) error {
+	w := releaseRequest{architecture, api.NeededReleases{
 		Architectures: []string{architecture}, Platforms: q.Platforms, KubeVirt: q.KubeVirt,
 	}}
 	var low, high string
@@ -105,7 +107,7 @@ func (k *check) checkChannels(ctx context.Context, q api.NeededReleases, archite
 		return err
 	}
 	if !way.Found && repeats(q.Channels) {
-		k.note(fmt.Sprintf("with the releases here, no updates lead from %s to %s", low, k.label(high, w)))
+		k.addNote(fmt.Sprintf("with the releases here, no updates lead from %s to %s", low, k.label(high, w)))
 		return nil
 	}
 	return k.checkWay(ctx, low, high, way, w)
@@ -122,7 +124,7 @@ func repeats(channels []api.NeededChannel) bool {
 
 // versionsOf returns the versions in the range of a channel, oldest first. If the graph data cannot tell them, it
 // returns the ends that the channel names.
-func (k *check) versionsOf(c api.NeededChannel, architecture string) (versions []string) {
+func (k *readinessCheck) versionsOf(c api.NeededChannel, architecture string) (versions []string) {
 	if data := k.view.Data; data != nil && isRange(c) {
 		var nodes []release.Node
 		for _, v := range data.Versions(c.Name, architecture) {
@@ -153,7 +155,9 @@ func withEnds(c api.NeededChannel, versions []string) []string {
 }
 
 // checkChannel checks the versions of a channel, or the path between its two versions.
-func (k *check) checkChannel(ctx context.Context, c api.NeededChannel, versions []string, w want) error {
+func (k *readinessCheck) checkChannel(
+	ctx context.Context, c api.NeededChannel, versions []string, w releaseRequest,
+) error {
 	path := c.ShortestPath && len(versions) == 2
 	for n, v := range versions {
 		if path && n == 1 {

@@ -57,10 +57,10 @@ type cluster struct {
 func (c *cluster) knowsMirrors() bool { return c.Version != nil && c.Unread[usage.PartMirrors] == nil }
 
 // checkCluster checks the images of the cluster's pods, workloads, catalogs and release.
-func (k *check) checkCluster(ctx context.Context) error {
+func (k *readinessCheck) checkCluster(ctx context.Context) error {
 	uses, setup, err := k.Cluster(ctx)
 	if err != nil {
-		k.problem("the Kubernetes cluster is not checked: %v; see skerry status", err)
+		k.addProblem("the Kubernetes cluster is not checked: %v; see skerry status", err)
 		return ctx.Err()
 	}
 	c := &cluster{Setup: setup, mirrored: map[string][]meta.RepoName{}, skipped: map[string][]string{}}
@@ -74,7 +74,7 @@ func (k *check) checkCluster(ctx context.Context) error {
 		return err
 	}
 	uses = merged(slices.Concat(setup.Catalogs, uses, own))
-	pulls, err := parallel(ctx, len(uses), func(ctx context.Context, n int) (pull, error) {
+	pulls, err := parallel(ctx, len(uses), func(ctx context.Context, n int) (pullResult, error) {
 		return k.pull(ctx, uses[n].Image)
 	})
 	if err != nil {
@@ -85,7 +85,7 @@ func (k *check) checkCluster(ctx context.Context) error {
 		k.record(uses[n], p)
 	}
 	for _, why := range slices.Sorted(maps.Keys(c.skipped)) {
-		k.note(fmt.Sprintf("images %s are not checked: %s", why, listFirstNames(c.skipped[why])))
+		k.addNote(fmt.Sprintf("images %s are not checked: %s", why, listFirstNames(c.skipped[why])))
 	}
 	return nil
 }
@@ -103,17 +103,17 @@ func merged(uses []usage.Use) (all []usage.Use) {
 	return all
 }
 
-// A pull is what happens if a machine of the cluster pulls an image.
-type pull struct {
+// A pullResult is what happens if a machine of the cluster pulls an image.
+type pullResult struct {
 	image
-	finding
+	lookupResult
 	skipped  string // the kind of image that is not checked; "" if the image is checked
 	host     string // the name by which the machine reaches this registry; "" if it does not, or if that is unknown
 	signed   bool   // a policy of the cluster wants a signature
 	unsigned string // why that signature cannot be pulled
 }
 
-func (k *check) pull(ctx context.Context, name string) (p pull, err error) {
+func (k *readinessCheck) pull(ctx context.Context, name string) (p pullResult, err error) {
 	var invalid error
 	p.image, invalid = parseImage(name, k.cluster.Platforms)
 	host, _ := naming.Split(p.image.host)
@@ -129,20 +129,20 @@ func (k *check) pull(ctx context.Context, name string) (p pull, err error) {
 		return p, nil
 	}
 	p.some = len(p.platforms) == 0
-	if p.host, p.finding, err = k.follow(ctx, p.image); err != nil || p.why != "" {
+	if p.host, p.lookupResult, err = k.simulatePull(ctx, p.image); err != nil || p.why != "" {
 		return p, err
 	}
 	if p.signed = inScopes(p.image, k.cluster.SignedScopes); p.signed {
-		f, err := k.findIn(ctx, image{tag: trust.Tag(p.finding.digest)}, p.repo)
+		f, err := k.findIn(ctx, image{tag: trust.Tag(p.lookupResult.digest)}, p.repo)
 		p.unsigned = f.why
 		return p, err
 	}
 	return p, nil
 }
 
-// follow looks for an image as a machine does. host is the name of this registry that the machine asks. If no mirror
-// leads to the image, host is "", and the finding is that of all usual places.
-func (k *check) follow(ctx context.Context, i image) (host string, f finding, err error) {
+// simulatePull looks for an image as a machine does. host is the name of this registry that the machine asks. If no
+// mirror leads to the image, host is "", and the result is that of all usual places.
+func (k *readinessCheck) simulatePull(ctx context.Context, i image) (host string, f lookupResult, err error) {
 	f.why = whole.Absent
 	for _, to := range k.cluster.mirrors.Of(i.repository(), i.digest == "") {
 		at, path, _ := strings.Cut(to, "/")
@@ -158,7 +158,7 @@ func (k *check) follow(ctx context.Context, i image) (host string, f finding, er
 			f = found
 		}
 	}
-	usual, err := k.find(ctx, i, k.places(i))
+	usual, err := k.find(ctx, i, k.candidateRepos(i))
 	if usual.why == "" || host == "" {
 		return "", usual, err
 	}
@@ -185,20 +185,20 @@ func inScopes(i image, scopes []string) bool {
 }
 
 // record adds the result for one image of the cluster to the answer.
-func (k *check) record(u usage.Use, p pull) {
+func (k *readinessCheck) record(u usage.Use, p pullResult) {
 	if p.skipped != "" {
 		k.cluster.skipped[p.skipped] = append(k.cluster.skipped[p.skipped], fmt.Sprintf("%.300s of %s", u.Image, u.By[0]))
 		return
 	}
-	k.route(p.image, p.host, p.finding)
+	k.recordRoute(p.image, p.host, p.lookupResult)
 	m := api.Missing{Name: u.Image, NeededBy: u.By, Image: k.source(p.image, nil)}
 	k.answer.Count(partCluster, p.why == "")
 	if p.why != "" {
 		m.Kind, m.Reason = api.MissingImage, p.why
 		if v := k.cluster.Version; v != nil && u.Image == v.Image && release.CheckVersion(v.Version) == nil {
-			m.Image, m.Releases = nil, k.wantOwn().fetch // with its components
+			m.Image, m.Releases = nil, k.ownReleaseRequest().fetch // with its components
 		}
-		k.miss(m)
+		k.addMissing(m)
 	}
 	if p.signed {
 		k.answer.Count(partSignatures, p.unsigned == "")
@@ -206,12 +206,12 @@ func (k *check) record(u usage.Use, p pull) {
 	if p.unsigned != "" {
 		m.Kind = api.MissingSignature
 		m.Reason = p.unsigned
-		k.miss(m)
+		k.addMissing(m)
 	}
 }
 
-// route remembers by which way the machines pull an image, for the check of the settings.
-func (k *check) route(i image, host string, f finding) {
+// recordRoute remembers by which way the machines pull an image, for the check of the settings.
+func (k *readinessCheck) recordRoute(i image, host string, f lookupResult) {
 	c := k.cluster
 	if host == "" {
 		c.unmirrored = appendUnique(c.unmirrored, i.repository())

@@ -80,8 +80,8 @@ func (i image) repository() string {
 
 func (i image) isPattern() bool { return i.digest == "" && strings.ContainsAny(i.tag, "*?[") }
 
-// places returns the repositories that may have the image, in the order of a pull.
-func (k *check) places(i image) []meta.RepoName {
+// candidateRepos returns the repositories that may have the image, in the order of a pull.
+func (k *readinessCheck) candidateRepos(i image) []meta.RepoName {
 	all := k.Places(i.host, meta.RepoName(i.path))
 	if i.host == "" && !i.local {
 		_, official, _ := strings.Cut(i.repository(), "/")
@@ -92,8 +92,8 @@ func (k *check) places(i image) []meta.RepoName {
 	return all
 }
 
-// A finding is the result of the search for an image.
-type finding struct {
+// A lookupResult is the result of the search for an image.
+type lookupResult struct {
 	why    string // the reason why the image cannot be pulled; "" if it can
 	repo   meta.RepoName
 	digest digest.Digest
@@ -101,8 +101,8 @@ type finding struct {
 }
 
 // find looks for an image in the places that the viewer may see. For a tag, the first place with that tag decides.
-func (k *check) find(ctx context.Context, i image, places []meta.RepoName) (finding, error) {
-	found := finding{why: whole.Absent}
+func (k *readinessCheck) find(ctx context.Context, i image, places []meta.RepoName) (lookupResult, error) {
+	found := lookupResult{why: whole.Absent}
 	for _, repo := range places {
 		if k.viewer.MayPull != nil {
 			may, err := k.viewer.MayPull(ctx, repo)
@@ -124,11 +124,11 @@ func (k *check) find(ctx context.Context, i image, places []meta.RepoName) (find
 	return found, nil
 }
 
-func (k *check) findIn(ctx context.Context, i image, repo meta.RepoName) (f finding, err error) {
+func (k *readinessCheck) findIn(ctx context.Context, i image, repo meta.RepoName) (f lookupResult, err error) {
 	if i.isPattern() {
 		return k.findAll(ctx, i, repo)
 	}
-	f = finding{why: whole.Absent, repo: repo, digest: i.digest}
+	f = lookupResult{why: whole.Absent, repo: repo, digest: i.digest}
 	if f.digest == "" {
 		m, _, err := k.Whole.Meta.StatTag(repo, meta.Tag(i.tag))
 		if meta.Absent(err) {
@@ -158,8 +158,8 @@ func (k *check) findIn(ctx context.Context, i image, repo meta.RepoName) (f find
 }
 
 // findAll checks each tag that matches a pattern. At least one tag must match.
-func (k *check) findAll(ctx context.Context, pattern image, repo meta.RepoName) (finding, error) {
-	found := finding{why: whole.Absent}
+func (k *readinessCheck) findAll(ctx context.Context, pattern image, repo meta.RepoName) (lookupResult, error) {
+	found := lookupResult{why: whole.Absent}
 	var charts []string
 	for last, more := "", true; more && ctx.Err() == nil; {
 		tags, again, err := k.Whole.Meta.Tags(repo, last, tagsPage)
@@ -203,15 +203,15 @@ func parallel[T any](ctx context.Context, n int, f func(ctx context.Context, n i
 }
 
 // checkList checks the images of a list.
-func (k *check) checkList(ctx context.Context, list []api.NeededImage) (err error) {
+func (k *readinessCheck) checkList(ctx context.Context, list []api.NeededImage) (err error) {
 	images := make([]image, len(list))
 	for n, needed := range list {
 		if images[n], err = parseImage(needed.Name, needed.Platforms); err != nil {
 			return fmt.Errorf("%w: %w", api.ErrInvalid, err)
 		}
 	}
-	found, err := parallel(ctx, len(list), func(ctx context.Context, n int) (finding, error) {
-		return k.find(ctx, images[n], k.places(images[n]))
+	found, err := parallel(ctx, len(list), func(ctx context.Context, n int) (lookupResult, error) {
+		return k.find(ctx, images[n], k.candidateRepos(images[n]))
 	})
 	if err != nil {
 		return err
@@ -219,7 +219,7 @@ func (k *check) checkList(ctx context.Context, list []api.NeededImage) (err erro
 	for n, f := range found {
 		needed := list[n]
 		if images[n].isPattern() {
-			k.note("a pattern for tags is compared only with the tags that are here; the other side may have more")
+			k.addNote("a pattern for tags is compared only with the tags that are here; the other side may have more")
 		}
 		k.answer.Count(partImages, f.why == "")
 		if f.why == "" {
@@ -232,19 +232,19 @@ func (k *check) checkList(ctx context.Context, list []api.NeededImage) (err erro
 		if needed.NeededBy != "" {
 			m.NeededBy = []string{needed.NeededBy}
 		}
-		k.miss(m)
+		k.addMissing(m)
 	}
 	return nil
 }
 
-func (k *check) locate(name string, repo meta.RepoName, d digest.Digest) {
+func (k *readinessCheck) locate(name string, repo meta.RepoName, d digest.Digest) {
 	if k.answer.Places != nil {
 		k.answer.Places[name] = string(repo) + "@" + d.String()
 	}
 }
 
 // source returns the name under which the other side can fetch an image, or nil if it belongs to this registry.
-func (k *check) source(i image, platforms []string) *api.NeededImage {
+func (k *readinessCheck) source(i image, platforms []string) *api.NeededImage {
 	name := i.repository()
 	if i.local || i.host != "" && k.Ours(i.host) {
 		name = naming.Origin(i.path)

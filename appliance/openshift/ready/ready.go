@@ -42,8 +42,8 @@ type Checker struct {
 
 var _ api.ReadyOperator = (*Checker)(nil)
 
-// A check is the work for one request. Only find, pull and the methods that they call may run concurrently.
-type check struct {
+// A readinessCheck is the work for one request. Only find, pull and the methods that they call may run concurrently.
+type readinessCheck struct {
 	*Checker
 	viewer api.Viewer
 	answer api.Readiness
@@ -66,14 +66,17 @@ func (c *Checker) Ready(ctx context.Context, v api.Viewer, q api.ReadyRequest) (
 		return api.Readiness{}, fmt.Errorf("%w: this node has no Kubernetes cluster: name a version of OpenShift, or "+
 			"a list of images with --file", api.ErrInvalid)
 	}
-	k := &check{Checker: c, viewer: v, listed: map[[2]string]int{}, checked: map[string]bool{}, answer: api.Readiness{
-		Paths: [][]string{}, Parts: []api.ReadyPart{}, Missing: []api.Missing{}, Problems: []string{}, Notes: []string{},
-	}}
+	k := &readinessCheck{
+		Checker: c, viewer: v, listed: map[[2]string]int{}, checked: map[string]bool{},
+		answer: api.Readiness{
+			Paths: [][]string{}, Parts: []api.ReadyPart{}, Missing: []api.Missing{}, Problems: []string{}, Notes: []string{},
+		},
+	}
 	if q.Locate {
 		k.answer.Places = map[string]string{}
 	}
 	if c.Confirm(ctx) != nil {
-		k.note("this node cannot reach a quorum, so its response may be out of date")
+		k.addNote("this node cannot reach a quorum, so its response may be out of date")
 	}
 	err := k.run(ctx, q, cluster, releases)
 	k.answer.Ready = len(k.answer.Missing)+len(k.answer.Problems) == 0
@@ -95,7 +98,7 @@ func (*Checker) allow(v api.Viewer, q api.ReadyRequest, forAdmins bool) error {
 	return checkVersions(q.Versions)
 }
 
-func (k *check) run(ctx context.Context, q api.ReadyRequest, cluster, releases bool) (err error) {
+func (k *readinessCheck) run(ctx context.Context, q api.ReadyRequest, cluster, releases bool) (err error) {
 	if cluster || releases {
 		if k.view, err = k.Updates.View(ctx); err != nil {
 			return err
@@ -124,13 +127,13 @@ func (k *check) run(ctx context.Context, q api.ReadyRequest, cluster, releases b
 }
 
 // signaturesLast moves the count of signatures behind the counts of their images.
-func (k *check) signaturesLast() {
+func (k *readinessCheck) signaturesLast() {
 	rank := func(p api.ReadyPart) int { return slices.Index([]string{partSignatures}, p.Name) }
 	slices.SortStableFunc(k.answer.Parts, func(a, b api.ReadyPart) int { return rank(a) - rank(b) })
 }
 
-// miss lists a missing item once, with all that need it.
-func (k *check) miss(m api.Missing) {
+// addMissing lists a missing item once, with all that need it.
+func (k *readinessCheck) addMissing(m api.Missing) {
 	key := [2]string{m.Kind, m.Name}
 	at, known := k.listed[key]
 	if !known {
@@ -143,11 +146,11 @@ func (k *check) miss(m api.Missing) {
 	}
 }
 
-func (k *check) problem(format string, args ...any) {
+func (k *readinessCheck) addProblem(format string, args ...any) {
 	k.answer.Problems = appendUnique(k.answer.Problems, fmt.Sprintf(format, args...))
 }
 
-func (k *check) note(text string) { k.answer.Notes = appendUnique(k.answer.Notes, text) }
+func (k *readinessCheck) addNote(text string) { k.answer.Notes = appendUnique(k.answer.Notes, text) }
 
 // appendUnique appends an item unless the list has it.
 func appendUnique[T comparable](list []T, item T) []T {

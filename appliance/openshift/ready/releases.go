@@ -15,14 +15,14 @@ import (
 // defaultArchitecture is the architecture of releases if none is named or known.
 const defaultArchitecture = "amd64"
 
-// A want is the reason why releases are checked.
-type want struct {
+// A releaseRequest is the reason why releases are checked.
+type releaseRequest struct {
 	architecture string
 	fetch        api.NeededReleases // what brings these releases
 }
 
 // label returns the version of a release for a message. It names the architecture where that is not obvious.
-func (k *check) label(version string, w want) string {
+func (k *readinessCheck) label(version string, w releaseRequest) string {
 	if w.architecture == defaultArchitecture || k.cluster != nil && w.architecture == k.cluster.architecture {
 		return version
 	}
@@ -30,29 +30,29 @@ func (k *check) label(version string, w want) string {
 }
 
 // checkVersion checks the release of a version, and reports whether its image is here.
-func (k *check) checkVersion(ctx context.Context, version string, w want) (bool, error) {
+func (k *readinessCheck) checkVersion(ctx context.Context, version string, w releaseRequest) (bool, error) {
 	r, err := k.view.Find(ctx, version, w.architecture)
 	if err != nil {
 		return false, err
 	}
 	if r == nil {
-		k.absent(k.label(version, w), api.ReasonAbsent, w)
+		k.addMissingRelease(k.label(version, w), api.ReasonAbsent, w)
 		return false, nil
 	}
 	return true, k.checkRelease(ctx, r, w)
 }
 
-// absent lists a release that is not here. It counts as one item, because it cannot tell its components.
-func (k *check) absent(name, why string, w want) {
+// addMissingRelease lists a release that is not here. It counts as one item, because it cannot tell its components.
+func (k *readinessCheck) addMissingRelease(name, why string, w releaseRequest) {
 	if !k.checked[name] {
 		k.checked[name] = true
 		k.answer.Count("Release "+name, false)
-		k.miss(api.Missing{Kind: api.MissingRelease, Name: name, Reason: why, Releases: w.fetch})
+		k.addMissing(api.Missing{Kind: api.MissingRelease, Name: name, Reason: why, Releases: w.fetch})
 	}
 }
 
 // checkRelease checks the components and the signatures of a release, as the update service does.
-func (k *check) checkRelease(ctx context.Context, r *updates.Release, w want) error {
+func (k *readinessCheck) checkRelease(ctx context.Context, r *updates.Release, w releaseRequest) error {
 	if k.checked[r.Image] {
 		return nil
 	}
@@ -78,10 +78,10 @@ func (k *check) checkRelease(ctx context.Context, r *updates.Release, w want) er
 		} else {
 			m.Releases = w.fetch
 		}
-		k.miss(m)
+		k.addMissing(m)
 	}
 	if !k.view.Applied {
-		k.note("GPG signatures are not verified, because no UpdateGraph names the keys")
+		k.addNote("GPG signatures are not verified, because no UpdateGraph names the keys")
 	}
 	if k.cluster == nil || k.cluster.Version == nil || w.architecture != k.cluster.architecture {
 		return nil
@@ -90,17 +90,19 @@ func (k *check) checkRelease(ctx context.Context, r *updates.Release, w want) er
 }
 
 // checkInCluster checks that the cluster can verify a release, and that its machines can pull all images that are here.
-func (k *check) checkInCluster(ctx context.Context, r *updates.Release, report updates.Report, w want) error {
+func (k *readinessCheck) checkInCluster(
+	ctx context.Context, r *updates.Release, report updates.Report, w releaseRequest,
+) error {
 	c := k.cluster
 	needed := r.Signed && r.Version != c.Version.Version && !c.Version.SignatureStores
 	if needed && c.Unread[usage.PartSignatures] == nil && !slices.Contains(c.Signed, r.Digest.String()) {
-		k.problem("the cluster does not have the signature of %s: %s", r.Version, applyNodeConfig)
+		k.addProblem("the cluster does not have the signature of %s: %s", r.Version, applyNodeConfig)
 	}
 	names := slices.DeleteFunc(append([]string{r.Image}, r.Components...), func(name string) bool {
 		lacks := func(l updates.Lack) bool { return l.Kind == updates.LackImage && l.Image == name }
 		return slices.ContainsFunc(report.Lacks, lacks)
 	})
-	pulls, err := parallel(ctx, len(names), func(ctx context.Context, n int) (pull, error) {
+	pulls, err := parallel(ctx, len(names), func(ctx context.Context, n int) (pullResult, error) {
 		return k.pull(ctx, names[n])
 	})
 	if err != nil {
@@ -113,18 +115,18 @@ func (k *check) checkInCluster(ctx context.Context, r *updates.Release, report u
 		case p.why == whole.Absent: // it is here, but not where the mirrors lead
 			p.host = ""
 		case p.why != "":
-			k.miss(api.Missing{
+			k.addMissing(api.Missing{
 				Kind: api.MissingImage, Name: names[n], Reason: p.why, NeededBy: []string{"release " + r.Version},
 				Releases: w.fetch,
 			})
 		}
-		k.route(p.image, p.host, p.finding)
+		k.recordRoute(p.image, p.host, p.lookupResult)
 	}
 	return nil
 }
 
 // ownRelease returns the images of the release that the cluster runs, and sets the architecture of the cluster.
-func (k *check) ownRelease(ctx context.Context) (uses []usage.Use, err error) {
+func (k *readinessCheck) ownRelease(ctx context.Context) (uses []usage.Use, err error) {
 	c := k.cluster
 	if c.Version == nil {
 		return nil, nil
@@ -141,10 +143,10 @@ func (k *check) ownRelease(ctx context.Context) (uses []usage.Use, err error) {
 	by := []string{"release " + c.Version.Version}
 	uses = []usage.Use{{Image: c.Version.Image, By: by}}
 	p, err := k.pull(ctx, c.Version.Image)
-	if err != nil || p.finding.digest == "" || p.why == whole.Absent {
+	if err != nil || p.lookupResult.digest == "" || p.why == whole.Absent {
 		return uses, err
 	}
-	r, err := k.view.Open(ctx, p.repo, p.finding.digest)
+	r, err := k.view.Open(ctx, p.repo, p.lookupResult.digest)
 	if r == nil {
 		return uses, err
 	}
@@ -155,16 +157,16 @@ func (k *check) ownRelease(ctx context.Context) (uses []usage.Use, err error) {
 	return uses, nil
 }
 
-// wantOwn returns the want for the release that the cluster runs.
-func (k *check) wantOwn() want {
+// ownReleaseRequest returns the request for the release that the cluster runs.
+func (k *readinessCheck) ownReleaseRequest() releaseRequest {
 	v := k.cluster.Version
 	architecture := k.cluster.architecture
-	return wantVersions(k.channelOf(v.Channel, v.Version, architecture), v.Version, v.Version, architecture)
+	return pathRequest(k.channelOf(v.Channel, v.Version, architecture), v.Version, v.Version, architecture)
 }
 
-// wantVersions returns the want for the shortest path between two versions of a channel.
-func wantVersions(channel, from, to, architecture string) want {
-	return want{architecture, api.NeededReleases{
+// pathRequest returns the request for the shortest path between two versions of a channel.
+func pathRequest(channel, from, to, architecture string) releaseRequest {
+	return releaseRequest{architecture, api.NeededReleases{
 		Channels:      []api.NeededChannel{{Name: channel, MinVersion: from, MaxVersion: to, ShortestPath: true}},
 		Architectures: []string{architecture},
 	}}

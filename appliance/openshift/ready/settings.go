@@ -23,27 +23,27 @@ import (
 const applyNodeConfig = "run skerry node-config openshift, and follow its output"
 
 // checkSettings checks that the cluster finds this registry, trusts it and may pull from it.
-func (k *check) checkSettings(ctx context.Context) {
+func (k *readinessCheck) checkSettings(ctx context.Context) {
 	c := k.cluster
 	for _, part := range slices.Sorted(maps.Keys(c.Unread)) {
-		k.problem("cannot read %s from the cluster: %v; for a missing permission, apply access.yaml of "+
+		k.addProblem("cannot read %s from the cluster: %v; for a missing permission, apply access.yaml of "+
 			"packaging/kubernetes and trust.yaml of packaging/openshift again", part, c.Unread[part])
 	}
 	if c.Version == nil {
 		if len(c.unmirrored) > 0 {
-			k.note("the mirrors of the machines are not checked, because only OpenShift has objects for them")
+			k.addNote("the mirrors of the machines are not checked, because only OpenShift has objects for them")
 		}
 		return
 	}
 	k.checkUpstream()
 	if c.knowsMirrors() && len(c.unmirrored) > 0 {
-		k.problem("no mirror of the cluster leads to this registry for %s: %s. If a mirror has another name of this "+
+		k.addProblem("no mirror of the cluster leads to this registry for %s: %s. If a mirror has another name of this "+
 			"registry, add that name to the setting names", listFirstNames(c.unmirrored), applyNodeConfig)
 	}
 	for _, host := range c.hosts {
 		trusted := c.ProxyCA + "\n" + c.MachineCA + "\n" + c.RegistryCAs[strings.Replace(host, ":", "..", 1)]
 		if name, _ := naming.Split(host); !strings.HasSuffix(name, ".svc") && !k.trusts(trusted, host) {
-			k.problem("the machines do not trust the CA of %s: %s", host, applyNodeConfig)
+			k.addProblem("the machines do not trust the CA of %s: %s", host, applyNodeConfig)
 		}
 		if repos := c.mirrored[host]; len(repos) > 0 && c.Unread[usage.PartLogins] == nil {
 			k.checkLogin(ctx, host, repos)
@@ -65,7 +65,7 @@ func listFirstNames[S ~string](names []S) string {
 }
 
 // checkUpstream checks that the cluster asks this registry for updates, and that it gets an answer.
-func (k *check) checkUpstream() {
+func (k *readinessCheck) checkUpstream() {
 	v, shown := k.cluster.Version, k.answer.Cluster
 	shown.Version = v.Version
 	shown.Channel = v.Channel
@@ -77,14 +77,14 @@ func (k *check) checkUpstream() {
 	}
 	switch {
 	case !shown.AsksHere:
-		k.problem("the cluster does not ask this registry for updates (spec.upstream of ClusterVersion): %s",
+		k.addProblem("the cluster does not ask this registry for updates (spec.upstream of ClusterVersion): %s",
 			applyNodeConfig)
 	case at.Scheme == "https" && !k.trusts(k.cluster.ProxyCA, at.Host):
-		k.problem("the Cluster Version Operator does not trust the CA of %s (spec.trustedCA of proxy/cluster): %s",
+		k.addProblem("the Cluster Version Operator does not trust the CA of %s (spec.trustedCA of proxy/cluster): %s",
 			at.Host, applyNodeConfig)
 	}
 	if v.Channel == "" {
-		k.problem("the cluster has no channel, so it asks for no updates: run oc adm upgrade channel %s",
+		k.addProblem("the cluster has no channel, so it asks for no updates: run oc adm upgrade channel %s",
 			k.channelOf("", v.Version, k.cluster.architecture))
 	}
 	k.checkService()
@@ -92,7 +92,7 @@ func (k *check) checkUpstream() {
 
 // trusts reports whether certificates in PEM have the CA that a client of host needs. It returns true if that CA or
 // the cluster's certificates are unknown.
-func (k *check) trusts(certificates, host string) bool {
+func (k *readinessCheck) trusts(certificates, host string) bool {
 	ca, _ := pem.Decode(k.CA(host))
 	if ca == nil || k.cluster.Unread[usage.PartCAs] != nil {
 		return true
@@ -106,7 +106,7 @@ func (k *check) trusts(certificates, host string) bool {
 }
 
 // checkLogin checks that the machines may pull from repositories with the pull secret of the cluster.
-func (k *check) checkLogin(ctx context.Context, host string, repos []meta.RepoName) {
+func (k *readinessCheck) checkLogin(ctx context.Context, host string, repos []meta.RepoName) {
 	const secret = "secret/pull-secret in openshift-config"
 	keys, _ := remote.ReadKeyring(map[string][]byte{".dockerconfigjson": k.cluster.PullSecret}) // then it has no login
 	principals := map[remote.Login]*auth.Principal{}
@@ -116,7 +116,7 @@ func (k *check) checkLogin(ctx context.Context, host string, repos []meta.RepoNa
 		if principals[login] == nil {
 			who, err := k.logIn(ctx, host, login)
 			if err != nil {
-				k.problem("the credentials for %s in %s fail: %v; replace them", host, secret, err)
+				k.addProblem("the credentials for %s in %s fail: %v; replace them", host, secret, err)
 				return
 			}
 			principals[login] = who
@@ -128,17 +128,17 @@ func (k *check) checkLogin(ctx context.Context, host string, repos []meta.RepoNa
 	switch {
 	case len(denied) == 0:
 	case len(principals) == 1 && principals[remote.Login{}] != nil:
-		k.problem("%s has no credentials for %s: create a token with skerry token create, and add it", secret, host)
+		k.addProblem("%s has no credentials for %s: create a token with skerry token create, and add it", secret, host)
 	default:
-		k.problem("the credentials for %s in %s may not pull %s: grant the role with skerry role grant", host, secret,
+		k.addProblem("the credentials for %s in %s may not pull %s: grant the role with skerry role grant", host, secret,
 			listFirstNames(denied))
 	}
 }
 
 // logIn returns the principal of a login. The zero Login is anonymous.
-func (k *check) logIn(ctx context.Context, host string, login remote.Login) (*auth.Principal, error) {
+func (k *readinessCheck) logIn(ctx context.Context, host string, login remote.Login) (*auth.Principal, error) {
 	//nolint:contextcheck // it ends with ctx
-	r, err := http.NewRequestWithContext(withoutValues{ctx}, http.MethodGet, "https://"+host+"/v2/", nil)
+	r, err := http.NewRequestWithContext(valuelessContext{ctx}, http.MethodGet, "https://"+host+"/v2/", nil)
 	if err != nil {
 		return nil, err
 	}
@@ -151,8 +151,8 @@ func (k *check) logIn(ctx context.Context, host string, login remote.Login) (*au
 	return who, err
 }
 
-// withoutValues hides the values of a context, because they describe the login of the administrator who asks.
-type withoutValues struct{ context.Context } //nolint:containedctx // it is a context itself
+// valuelessContext hides the values of a context, because they describe the login of the administrator who asks.
+type valuelessContext struct{ context.Context } //nolint:containedctx // it is a context itself
 
 // Value implements [context.Context].
-func (withoutValues) Value(any) any { return nil }
+func (valuelessContext) Value(any) any { return nil }

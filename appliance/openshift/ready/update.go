@@ -26,7 +26,7 @@ func compare(a, b string) int { return semver.Compare("v"+a, "v"+b) }
 
 // channelOf returns a channel for a version. It prefers the channel like, and then the same kind of channel for the
 // minor version. like may be empty.
-func (k *check) channelOf(like, version, architecture string) string {
+func (k *readinessCheck) channelOf(like, version, architecture string) string {
 	kind, _, _ := strings.Cut(like, "-")
 	minor := release.MinorOf(version)
 	names := []string{like, kind + "-" + minor, "stable-" + minor}
@@ -48,22 +48,24 @@ func (k *check) channelOf(like, version, architecture string) string {
 }
 
 // checkService lists the reasons why the update service is off.
-func (k *check) checkService() {
+func (k *readinessCheck) checkService() {
 	for _, l := range k.view.Lacks {
 		if l.Kind == updates.LackGraphData {
 			k.missGraphData(l.Image, l.Why)
 		} else {
-			k.problem("the update service is off, because of %s: %s", l.Image, l.Why)
+			k.addProblem("the update service is off, because of %s: %s", l.Image, l.Why)
 		}
 	}
 }
 
-func (k *check) missGraphData(name, why string) {
-	k.miss(api.Missing{Kind: api.MissingGraphData, Name: name, Reason: why, Releases: api.NeededReleases{Graph: true}})
+func (k *readinessCheck) missGraphData(name, why string) {
+	k.addMissing(api.Missing{
+		Kind: api.MissingGraphData, Name: name, Reason: why, Releases: api.NeededReleases{Graph: true},
+	})
 }
 
 // checkUpdate checks all that an update to a version needs.
-func (k *check) checkUpdate(ctx context.Context, version string) error {
+func (k *readinessCheck) checkUpdate(ctx context.Context, version string) error {
 	k.checkService()
 	if k.cluster == nil || k.cluster.Version == nil || k.cluster.Version.Version == "" {
 		return k.checkAlone(ctx, version)
@@ -71,12 +73,13 @@ func (k *check) checkUpdate(ctx context.Context, version string) error {
 	now := k.cluster.Version
 	architecture := k.cluster.architecture
 	if compare(version, now.Version) < 0 {
-		k.problem("the cluster runs %s already, and no update leads back to %s: name a later version", now.Version, version)
+		k.addProblem("the cluster runs %s already, and no update leads back to %s: name a later version",
+			now.Version, version)
 		return nil
 	}
 	channel := k.channelOf(now.Channel, version, architecture)
 	known := k.checkKnown(version, architecture)
-	w := wantVersions(channel, now.Version, version, architecture)
+	w := pathRequest(channel, now.Version, version, architecture)
 	if known && !k.view.Data.Has(channel, architecture, now.Version) { // a bundle then adds the path across channels
 		first := k.channelOf(now.Channel, now.Version, architecture)
 		w.fetch.Channels = []api.NeededChannel{
@@ -85,7 +88,7 @@ func (k *check) checkUpdate(ctx context.Context, version string) error {
 		}
 	}
 	if known && channel != now.Channel && now.Channel != "" {
-		k.problem("the cluster's channel %s does not have %s: run oc adm upgrade channel %s when the cluster runs a "+
+		k.addProblem("the cluster's channel %s does not have %s: run oc adm upgrade channel %s when the cluster runs a "+
 			"version of that channel", now.Channel, version, channel)
 	}
 	if version == now.Version {
@@ -100,7 +103,7 @@ func (k *check) checkUpdate(ctx context.Context, version string) error {
 }
 
 // checkKnown reports whether the graph data have a version. If they are here without it, newer ones are missing.
-func (k *check) checkKnown(version, architecture string) bool {
+func (k *readinessCheck) checkKnown(version, architecture string) bool {
 	if k.view.Data == nil {
 		return false
 	}
@@ -112,7 +115,7 @@ func (k *check) checkKnown(version, architecture string) bool {
 }
 
 // checkAlone checks a version for each architecture that is here, because no cluster tells the architecture.
-func (k *check) checkAlone(ctx context.Context, version string) error {
+func (k *readinessCheck) checkAlone(ctx context.Context, version string) error {
 	var here []string
 	for _, architecture := range []string{defaultArchitecture, "arm64", "ppc64le", "s390x", release.Multi} {
 		r, err := k.view.Find(ctx, version, architecture)
@@ -126,10 +129,10 @@ func (k *check) checkAlone(ctx context.Context, version string) error {
 	if len(here) == 0 {
 		here = []string{defaultArchitecture}
 	}
-	k.note("no OpenShift cluster reports its version, so the releases on the way are not checked")
+	k.addNote("no OpenShift cluster reports its version, so the releases on the way are not checked")
 	for _, architecture := range here {
 		k.checkKnown(version, architecture)
-		w := wantVersions(k.channelOf("", version, architecture), version, version, architecture)
+		w := pathRequest(k.channelOf("", version, architecture), version, version, architecture)
 		if _, err := k.checkVersion(ctx, version, w); err != nil {
 			return err
 		}
@@ -138,7 +141,7 @@ func (k *check) checkAlone(ctx context.Context, version string) error {
 }
 
 // updatePath returns a path of updates through the releases here, in the channels from which w fetches releases.
-func (k *check) updatePath(ctx context.Context, from, to string, w want) (updates.Way, error) {
+func (k *readinessCheck) updatePath(ctx context.Context, from, to string, w releaseRequest) (updates.Way, error) {
 	var names []string
 	for _, c := range w.fetch.Channels {
 		names = append(names, c.Name)
@@ -148,11 +151,11 @@ func (k *check) updatePath(ctx context.Context, from, to string, w want) (update
 }
 
 // checkWay checks the releases on a path. If no path was found, it checks the last release.
-func (k *check) checkWay(ctx context.Context, from, to string, way updates.Way, w want) error {
+func (k *readinessCheck) checkWay(ctx context.Context, from, to string, way updates.Way, w releaseRequest) error {
 	if !way.Found {
 		here, err := k.checkVersion(ctx, to, w)
 		if here {
-			k.absent("between "+from+" and "+k.label(to, w), "with the releases here, no updates lead from the one "+
+			k.addMissingRelease("between "+from+" and "+k.label(to, w), "with the releases here, no updates lead from the one "+
 				"to the other", w)
 		}
 		return err
@@ -168,7 +171,7 @@ func (k *check) checkWay(ctx context.Context, from, to string, way updates.Way, 
 		k.answer.Paths = append(k.answer.Paths, path)
 	}
 	for _, r := range way.Risks {
-		k.note(fmt.Sprintf("the update from %s to %s has the known risk %s %s", r.From, r.To, r.Name, r.URL))
+		k.addNote(fmt.Sprintf("the update from %s to %s has the known risk %s %s", r.From, r.To, r.Name, r.URL))
 	}
 	return nil
 }

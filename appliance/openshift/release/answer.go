@@ -54,7 +54,7 @@ func CheckVersion(text string) error { return checkVersion(text) }
 // If d is nil, each release is in the channel, and no update is blocked. Clusters must never get such a graph.
 func (d *Data) Answer(q Query, releases []Node) Answer {
 	a := Answer{Version: 1, Nodes: d.nodes(q, releases), Edges: [][2]int{}, Conditional: []Conditional{}}
-	e := edges{
+	e := edgeBuilder{
 		Answer: &a, architecture: "+" + q.Architecture, index: map[string]int{}, groups: map[string]int{},
 		matches: map[*regexp.Regexp][]bool{},
 	}
@@ -130,8 +130,8 @@ func (d *Data) metadata(q Query, n Node) map[string]string {
 	return all
 }
 
-// edges adds the updates to an Answer.
-type edges struct {
+// edgeBuilder adds the updates to an Answer.
+type edgeBuilder struct {
 	*Answer
 	architecture string                    // begins with +
 	index        map[string]int            // of the Nodes that are in the channel, by version
@@ -140,7 +140,7 @@ type edges struct {
 }
 
 // indexes returns the nodes that have one of the versions, sorted.
-func (e *edges) indexes(lists ...[]string) (all []int) {
+func (e *edgeBuilder) indexes(lists ...[]string) (all []int) {
 	for _, versions := range lists {
 		for _, v := range versions {
 			if i, is := e.index[strings.TrimSuffix(v, e.architecture)]; is {
@@ -154,8 +154,8 @@ func (e *edges) indexes(lists ...[]string) (all []int) {
 
 // add adds one update, unless a block forbids it. An update with risks is in exactly one Conditional, because a cluster
 // drops a target that is named twice.
-func (e *edges) add(from, to int, blocks []*block) {
-	var risky []*block
+func (e *edgeBuilder) add(from, to int, blocks []*blockedEdge) {
+	var risky []*blockedEdge
 	var key []byte
 	for _, b := range blocks {
 		if !e.match(b.from)[from] {
@@ -185,7 +185,7 @@ func (e *edges) add(from, to int, blocks []*block) {
 }
 
 // match reports for each node whether an expression matches it.
-func (e *edges) match(from *regexp.Regexp) []bool {
+func (e *edgeBuilder) match(from *regexp.Regexp) []bool {
 	all, is := e.matches[from]
 	if !is {
 		for _, n := range e.Nodes {

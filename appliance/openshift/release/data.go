@@ -42,11 +42,11 @@ type Data struct {
 	files    map[string][]byte
 	channels map[string]map[string]bool // the versions by channel; a version may end with +ARCHITECTURE
 	added    map[string][]string        // further previous versions, by version
-	blocks   map[string][]*block        // by the version that they lead to, which may end with +ARCHITECTURE
+	blocks   map[string][]*blockedEdge  // by the version that they lead to, which may end with +ARCHITECTURE
 }
 
-// A block forbids the updates from some versions, or names their risk.
-type block struct {
+// A blockedEdge forbids the updates from some versions, or names their risk.
+type blockedEdge struct {
 	from *regexp.Regexp // is searched in VERSION+ARCHITECTURE
 	risk *FullRisk      // nil if the updates are forbidden
 	file string
@@ -76,7 +76,8 @@ func parseData(files map[string][]byte, newest time.Time) (*Data, error) {
 		}
 	}
 	p := dataParser{expressions: map[string]*regexp.Regexp{}, Data: &Data{
-		files: files, channels: map[string]map[string]bool{}, added: map[string][]string{}, blocks: map[string][]*block{},
+		files: files, channels: map[string]map[string]bool{}, added: map[string][]string{},
+		blocks: map[string][]*blockedEdge{},
 	}}
 	if newest.Unix() > 0 {
 		p.Time = newest.UTC().Truncate(time.Second)
@@ -85,11 +86,11 @@ func parseData(files map[string][]byte, newest time.Time) (*Data, error) {
 		var err error
 		switch {
 		case name == rawFile:
-			err = p.raw(files[name])
+			err = p.parseRawMetadata(files[name])
 		case path.Dir(name) == channelsDir:
-			err = p.channel(name, files[name])
+			err = p.parseChannel(name, files[name])
 		case path.Dir(name) == blockedDir:
-			err = p.block(name, files[name])
+			err = p.parseBlockedEdge(name, files[name])
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%.200s of the graph data: %w", name, err)
@@ -106,7 +107,7 @@ func (p *dataParser) decode(text []byte, into any) error {
 	return yaml.Unmarshal(text, into)
 }
 
-func (p *dataParser) channel(file string, text []byte) error {
+func (p *dataParser) parseChannel(file string, text []byte) error {
 	var doc struct {
 		Name     string   `json:"name"`
 		Versions []string `json:"versions"`
@@ -129,7 +130,7 @@ func (p *dataParser) channel(file string, text []byte) error {
 	return nil
 }
 
-func (p *dataParser) block(file string, text []byte) error {
+func (p *dataParser) parseBlockedEdge(file string, text []byte) error {
 	var doc struct {
 		FullRisk
 		To   string `json:"to"`
@@ -144,15 +145,15 @@ func (p *dataParser) block(file string, text []byte) error {
 	if doc.From == "" {
 		return errors.New("from is missing: expected a regular expression, such as .*")
 	}
-	b := &block{file: file}
+	b := &blockedEdge{file: file}
 	if len(doc.MatchingRules) > 0 {
 		b.risk = &doc.FullRisk
 	}
-	return p.forbid(doc.To, doc.From, b)
+	return p.addBlockedEdge(doc.To, doc.From, b)
 }
 
-// forbid adds a block for the updates to a version from the versions that match an expression.
-func (p *dataParser) forbid(to, from string, b *block) (err error) {
+// addBlockedEdge adds a block for the updates to a version from the versions that match an expression.
+func (p *dataParser) addBlockedEdge(to, from string, b *blockedEdge) (err error) {
 	if b.from = p.expressions[from]; b.from == nil {
 		if _, err = p.budget.Tags(from); err == nil { // only to limit the size
 			b.from, err = regexp.Compile(from)
@@ -166,8 +167,8 @@ func (p *dataParser) forbid(to, from string, b *block) (err error) {
 	return nil
 }
 
-// raw reads the updates that raw/metadata.json adds or removes.
-func (p *dataParser) raw(text []byte) error {
+// parseRawMetadata reads the updates that raw/metadata.json adds or removes.
+func (p *dataParser) parseRawMetadata(text []byte) error {
 	var doc map[string]map[string]string
 	if err := p.decode(text, &doc); err != nil {
 		return err
@@ -183,13 +184,13 @@ func (p *dataParser) raw(text []byte) error {
 			p.added[next] = append(p.added[next], version)
 		}
 		for _, previous := range list("previous.remove") {
-			wrong = append(wrong, p.forbid(version, only(previous), &block{}))
+			wrong = append(wrong, p.addBlockedEdge(version, only(previous), &blockedEdge{}))
 		}
 		for _, next := range list("next.remove") {
-			wrong = append(wrong, p.forbid(next, only(version), &block{}))
+			wrong = append(wrong, p.addBlockedEdge(next, only(version), &blockedEdge{}))
 		}
 		if from := doc[version][keyPrefix+"previous.remove_regex"]; from != "" {
-			wrong = append(wrong, p.forbid(version, from, &block{}))
+			wrong = append(wrong, p.addBlockedEdge(version, from, &blockedEdge{}))
 		}
 		if err := cmp.Or(wrong...); err != nil {
 			return err

@@ -143,19 +143,19 @@ func (g *Graph) Path(from, to string) (way []Release, risks []Risk, found bool) 
 	return way, risks, true
 }
 
-// A step is the update by which a search first reached a version.
-type step struct {
+// A pathStep is the update by which a search first reached a version.
+type pathStep struct {
 	from  string
 	risks []Risk
 }
 
 // search returns the step to each version that a cluster can reach from start. The search is breadth-first.
-func (g *Graph) search(start string, conditional bool) map[string]step {
-	steps := map[string]step{start: {}}
+func (g *Graph) search(start string, conditional bool) map[string]pathStep {
+	steps := map[string]pathStep{start: {}}
 	for queue := []string{start}; len(queue) > 0; queue = queue[1:] {
 		for _, u := range g.updates[queue[0]] {
 			if _, seen := steps[u.to]; !seen && (conditional || !u.conditional) {
-				steps[u.to] = step{queue[0], u.risks}
+				steps[u.to] = pathStep{queue[0], u.risks}
 				queue = append(queue, u.to)
 			}
 		}

@@ -51,12 +51,12 @@ type clusterImagePolicy struct {
 	}
 }
 
-type object = map[string]any
+type jsonObject = map[string]any
 
 // ParsePolicy translates the policies in some files into a policy.json, as the Machine Config Operator does. It leaves
 // out the policies that a cluster with the default feature set does not get.
 func ParsePolicy(files [][]byte) Policy {
-	scopes := map[string][]object{}
+	scopes := map[string][]jsonObject{}
 	for _, file := range files {
 		for _, text := range documentBegins().Split(string(file), -1) {
 			if !strings.Contains(text, "ClusterImagePolicy") {
@@ -74,8 +74,8 @@ func ParsePolicy(files [][]byte) Policy {
 	if len(scopes) == 0 {
 		return Policy{}
 	}
-	text, _ := json.Marshal(object{ // these types always encode
-		"default": []object{{"type": "insecureAcceptAnything"}}, "transports": object{"docker": scopes},
+	text, _ := json.Marshal(jsonObject{ // these types always encode
+		"default": []jsonObject{{"type": "insecureAcceptAnything"}}, "transports": jsonObject{"docker": scopes},
 	})
 	p, err := trust.Parse(text, func(string) ([]byte, error) { return nil, errors.ErrUnsupported })
 	return Policy{p, digest.FromBytes(text), err}
@@ -94,8 +94,8 @@ func readPolicy(text []byte) (c clusterImagePolicy, err error) {
 }
 
 // requirement returns the policy in the form of a policy.json.
-func (c clusterImagePolicy) requirement() object {
-	r := object{"type": "sigstoreSigned"}
+func (c clusterImagePolicy) requirement() jsonObject {
+	r := jsonObject{"type": "sigstoreSigned"}
 	root := c.Spec.Policy.RootOfTrust
 	identity := c.Spec.Policy.SignedIdentity
 	if k := root.PublicKey; k != nil {
@@ -104,23 +104,23 @@ func (c clusterImagePolicy) requirement() object {
 	}
 	if f := root.FulcioCAWithRekor; f != nil {
 		r["rekorPublicKeyData"] = f.RekorKeyData
-		r["fulcio"] = object{
+		r["fulcio"] = jsonObject{
 			"caData": f.FulcioCAData, "oidcIssuer": f.FulcioSubject.OIDCIssuer, "subjectEmail": f.FulcioSubject.SignedEmail,
 		}
 	}
 	if p := root.PKI; p != nil {
-		r["pki"] = object{
+		r["pki"] = jsonObject{
 			"caRootsData": p.CARootsData, "caIntermediatesData": p.CAIntermediatesData,
 			"subjectEmail": p.PKICertificateSubject.Email, "subjectHostname": p.PKICertificateSubject.Hostname,
 		}
 	}
 	switch remap := identity.RemapIdentity; identity.MatchPolicy {
 	case "MatchRepository":
-		r["signedIdentity"] = object{"type": "matchRepository"}
+		r["signedIdentity"] = jsonObject{"type": "matchRepository"}
 	case "ExactRepository":
-		r["signedIdentity"] = object{"type": "exactRepository", "dockerRepository": identity.ExactRepository.Repository}
+		r["signedIdentity"] = jsonObject{"type": "exactRepository", "dockerRepository": identity.ExactRepository.Repository}
 	case "RemapIdentity":
-		r["signedIdentity"] = object{"type": "remapIdentity", "prefix": remap.Prefix, "signedPrefix": remap.SignedPrefix}
+		r["signedIdentity"] = jsonObject{"type": "remapIdentity", "prefix": remap.Prefix, "signedPrefix": remap.SignedPrefix}
 	}
 	return r
 }

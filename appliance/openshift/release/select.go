@@ -76,7 +76,7 @@ func Select(channels []Channel, graphs Graphs) (all []Selection, err error) {
 	if len(channels) < 2 {
 		return all, nil
 	}
-	across, err := s.across(channels)
+	across, err := s.pathAcross(channels)
 	return append(all, across), err
 }
 
@@ -143,8 +143,8 @@ func (s selector) graph(channel string) (g *Graph, err error) {
 	return s.known[channel], nil
 }
 
-// across returns the path from the lowest to the highest version of the channels, which must have both versions.
-func (s selector) across(channels []Channel) (Selection, error) {
+// pathAcross returns the path from the lowest to the highest version of the channels, which must have both versions.
+func (s selector) pathAcross(channels []Channel) (Selection, error) {
 	first := slices.MinFunc(channels, func(a, b Channel) int { return compare(a.MinVersion, b.MinVersion) })
 	last := slices.MaxFunc(channels, func(a, b Channel) int { return compare(a.MaxVersion, b.MaxVersion) })
 	from, to := first.MinVersion, last.MaxVersion

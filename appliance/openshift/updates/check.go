@@ -47,11 +47,11 @@ func (v *View) Check(ctx context.Context, r *Release) (report Report, err error)
 		gpg.Why = cmp.Or(r.unsigned, whole.Absent)
 	}
 	report.add(&report.Signatures, gpg)
-	if r.facts == nil {
+	if r.info == nil {
 		report.add(&report.Images, Lack{LackImage, r.Image, r.problem})
 		return report, nil
 	}
-	own := need{naming.Origin(string(r.Repository)), r.Digest, r.Image, []meta.RepoName{r.Repository}}
+	own := requiredImage{naming.Origin(string(r.Repository)), r.Digest, r.Image, []meta.RepoName{r.Repository}}
 	if err := v.checkImage(ctx, r, own, &report); err != nil {
 		return Report{}, err
 	}
@@ -65,7 +65,7 @@ func (v *View) Check(ctx context.Context, r *Release) (report Report, err error)
 		if places[name] == nil {
 			places[name] = v.places(name, r.Repository)
 		}
-		if err := v.checkImage(ctx, r, need{name, digest.Digest(d), component, places[name]}, &report); err != nil {
+		if err := v.checkImage(ctx, r, requiredImage{name, digest.Digest(d), component, places[name]}, &report); err != nil {
 			return Report{}, err
 		}
 	}
@@ -84,8 +84,8 @@ func (v *View) places(source string, home meta.RepoName) (all []meta.RepoName) {
 	return all
 }
 
-// A need is an image that a release needs.
-type need struct {
+// A requiredImage is an image that a release needs.
+type requiredImage struct {
 	name   string // the repository that machines ask for; "" if it is that of this registry
 	digest digest.Digest
 	shown  string
@@ -94,8 +94,8 @@ type need struct {
 
 // checkImage adds an image and its signature to a report. Both must be in one repository, because a machine reads the
 // signature where it has found the image.
-func (v *View) checkImage(ctx context.Context, r *Release, n need, report *Report) error {
-	needsSignature := r.facts.policy.Covers(n.name, n.digest)
+func (v *View) checkImage(ctx context.Context, r *Release, n requiredImage, report *Report) error {
+	needsSignature := r.info.policy.Covers(n.name, n.digest)
 	image, signature := whole.Absent, whole.Absent
 	for _, repo := range n.places {
 		why, err := v.Image(ctx, repo, n.digest, r.architectures)

@@ -44,17 +44,17 @@ var (
 	signaturePath    = lazy.Regexp(`^signatures/sha256=([0-9a-f]{64})/signature-([1-9])$`)
 )
 
-// A failure is an error in the form of the vendor's service.
-type failure struct {
+// A serviceError is an error in the form of the vendor's service.
+type serviceError struct {
 	status int
 	Kind   string `json:"kind"`
 	Value  string `json:"value"`
 }
 
 // Error implements error.
-func (f *failure) Error() string { return f.Value }
+func (e *serviceError) Error() string { return e.Value }
 
-func notFound(why string) error { return &failure{http.StatusNotFound, "not_found", why} }
+func notFound(why string) error { return &serviceError{http.StatusNotFound, "not_found", why} }
 
 // A snapshot is the View that answers requests for some seconds.
 type snapshot struct {
@@ -62,11 +62,11 @@ type snapshot struct {
 	index   uint64 // of the metadata when it began
 	began   time.Time
 	cost    time.Duration
-	answers map[question][]byte
+	answers map[graphKey][]byte
 }
 
-// A question has all that a graph depends on.
-type question struct {
+// A graphKey has all that a graph depends on.
+type graphKey struct {
 	release.Query
 	host string // of this registry, as the client names it
 }
@@ -82,7 +82,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
 		return
 	}
-	f := &failure{http.StatusServiceUnavailable, "unavailable", "the releases cannot be read: run skerry status"}
+	f := &serviceError{http.StatusServiceUnavailable, "unavailable", "the releases cannot be read: run skerry status"}
 	if !errors.As(err, &f) && r.Context().Err() == nil {
 		s.cfg.Log.WarnContext(r.Context(), "cannot compute the update graph", "err", err)
 	}
@@ -95,7 +95,9 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Service) route(h http.Header, r *http.Request) (mediaType string, body []byte, err error) {
 	if wait := s.cfg.Admit(r); wait > 0 {
 		h.Set("Retry-After", strconv.Itoa(wait))
-		return "", nil, &failure{http.StatusTooManyRequests, "too_many_requests", "too many requests without credentials"}
+		return "", nil, &serviceError{
+			http.StatusTooManyRequests, "too_many_requests", "too many requests without credentials",
+		}
 	}
 	ctx := r.Context()
 	path := strings.TrimPrefix(r.URL.Path, Prefix)
@@ -103,7 +105,7 @@ func (s *Service) route(h http.Header, r *http.Request) (mediaType string, body 
 		switch words := signaturePath().FindStringSubmatch(path); {
 		case r.Method != http.MethodGet && r.Method != http.MethodHead:
 			h.Set("Allow", "GET, HEAD")
-			err = &failure{http.StatusMethodNotAllowed, "invalid_method", "the update service knows only GET and HEAD"}
+			err = &serviceError{http.StatusMethodNotAllowed, "invalid_method", "the update service knows only GET and HEAD"}
 		case path == "graph", path == "v1/graph":
 			mediaType, body, err = now.graph(ctx, r)
 		case path == "graph-data":
@@ -139,13 +141,13 @@ func (s *Service) withSnapshot(ctx context.Context, f func(*snapshot) error) err
 		return ctx.Err()
 	}
 	began := time.Now()
-	if s.shown == nil || s.shown.version != object.Version || !s.shown.serves(arrived, index) {
+	if s.shown == nil || s.shown.version != object.Version || !s.shown.isFreshFor(arrived, index) {
 		index, _ = s.cfg.Meta.Position()
 		v, err := s.View(ctx)
 		if err != nil {
 			return err
 		}
-		s.shown = &snapshot{View: v, index: index, began: began, answers: map[question][]byte{}}
+		s.shown = &snapshot{View: v, index: index, began: began, answers: map[graphKey][]byte{}}
 	}
 	defer func() { s.shown.cost += time.Since(began) }()
 	if len(s.shown.Lacks) > 0 {
@@ -155,8 +157,8 @@ func (s *Service) withSnapshot(ctx context.Context, f func(*snapshot) error) err
 	return f(s.shown)
 }
 
-// serves reports whether the snapshot is recent enough for a request that saw an index of the metadata.
-func (s *snapshot) serves(arrived time.Time, index uint64) bool {
+// isFreshFor reports whether the snapshot is recent enough for a request that saw an index of the metadata.
+func (s *snapshot) isFreshFor(arrived time.Time, index uint64) bool {
 	limit := min(costShare*s.cost, ageMax)
 	if index <= s.index {
 		limit = max(limit, quietAge)
@@ -166,7 +168,7 @@ func (s *snapshot) serves(arrived time.Time, index uint64) bool {
 
 func (s *snapshot) graph(ctx context.Context, r *http.Request) (mediaType string, body []byte, err error) {
 	if mediaType = accepted(r); mediaType == "" {
-		return "", nil, &failure{http.StatusNotAcceptable, "invalid_content_type", "invalid Content-Type requested"}
+		return "", nil, &serviceError{http.StatusNotAcceptable, "invalid_content_type", "invalid Content-Type requested"}
 	}
 	q, err := parseQuestion(r)
 	if body = s.answers[q]; body != nil || err != nil {
@@ -187,7 +189,7 @@ func (s *snapshot) graph(ctx context.Context, r *http.Request) (mediaType string
 }
 
 // nodes returns the signed releases that an answer may name.
-func (v *View) nodes(ctx context.Context, q question) (all []release.Node, err error) {
+func (v *View) nodes(ctx context.Context, q graphKey) (all []release.Node, err error) {
 	signed, err := v.list(ctx)
 	for _, r := range signed {
 		if r.Architecture != q.Architecture || r.Version != q.Version && !v.Data.Has(q.Channel, q.Architecture, r.Version) {
@@ -222,9 +224,9 @@ func accepted(r *http.Request) string {
 }
 
 // parseQuestion reads the parameters of a request. It ignores a version that is none.
-func parseQuestion(r *http.Request) (question, error) {
+func parseQuestion(r *http.Request) (graphKey, error) {
 	values := r.URL.Query()
-	q := question{release.Query{Channel: values.Get("channel"), Architecture: "amd64"}, r.Host}
+	q := graphKey{release.Query{Channel: values.Get("channel"), Architecture: "amd64"}, r.Host}
 	if values.Has("arch") {
 		q.Architecture = values.Get("arch")
 	}
@@ -233,12 +235,12 @@ func parseQuestion(r *http.Request) (question, error) {
 		q.Version = v
 	}
 	invalid := func(name, value, example string) error {
-		return &failure{http.StatusBadRequest, "invalid_params", fmt.Sprintf(
+		return &serviceError{http.StatusBadRequest, "invalid_params", fmt.Sprintf(
 			"invalid client parameters: %s %.100q: expected a name such as %s", name, value, example)}
 	}
 	switch {
 	case !values.Has("channel"):
-		return q, &failure{http.StatusBadRequest, "missing_params", "mandatory client parameters missing: channel"}
+		return q, &serviceError{http.StatusBadRequest, "missing_params", "mandatory client parameters missing: channel"}
 	case len(q.Channel) > nameMax || !channelName().MatchString(q.Channel):
 		return q, invalid("channel", q.Channel, "stable-4.20")
 	case len(q.Architecture) > nameMax || !architectureName().MatchString(q.Architecture):

@@ -52,7 +52,7 @@ func (v *View) search(q release.Query, to string, channels []string, releases []
 	var nodes []release.Node
 	first := map[string]*Release{}
 	for _, r := range releases {
-		if r.Architecture == q.Architecture && r.facts != nil && first[r.Version] == nil {
+		if r.Architecture == q.Architecture && r.info != nil && first[r.Version] == nil {
 			first[r.Version], nodes = r, append(nodes, r.node(r.Image, true))
 		}
 	}
@@ -70,7 +70,7 @@ func (v *View) search(q release.Query, to string, channels []string, releases []
 
 func (r *Release) node(image string, ready bool) release.Node {
 	return release.Node{
-		Version: r.Version, Payload: image, Metadata: r.facts.Metadata, Previous: r.facts.Previous, Ready: ready,
+		Version: r.Version, Payload: image, Metadata: r.info.Metadata, Previous: r.info.Previous, Ready: ready,
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 
 // sigstore returns why the policy of a release refuses an image in a repository, or "". Of an index, machines check the
 // image for their architecture, and not the index.
-func (v *View) sigstore(ctx context.Context, r *Release, n need, repo meta.RepoName) (string, error) {
-	p := r.facts.policy
+func (v *View) sigstore(ctx context.Context, r *Release, n requiredImage, repo meta.RepoName) (string, error) {
+	p := r.info.policy
 	if p.Err != nil {
 		return fmt.Sprintf("the ClusterImagePolicy of the release cannot be read: %.300s; update Skerry", p.Err), nil
 	}

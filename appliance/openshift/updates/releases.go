@@ -43,15 +43,15 @@ type Release struct {
 	Signed     bool
 	Components []string // sorted, each once; the caller must not change them
 
-	facts         *facts   // nil if the layer cannot be read
-	problem       string   // why facts is nil
-	architectures []string // for which the image is here
-	signatures    [][]byte // the valid ones
-	unsigned      string   // why there are no signatures
+	info          *releaseInfo // nil if the layer cannot be read
+	problem       string       // why info is nil
+	architectures []string     // for which the image is here
+	signatures    [][]byte     // the valid ones
+	unsigned      string       // why there are no signatures
 }
 
-// facts are read once for each digest. They are immutable.
-type facts struct {
+// A releaseInfo is read once for each digest. It is immutable.
+type releaseInfo struct {
 	payload.Release
 	architecture string
 	policy       release.Policy
@@ -82,7 +82,7 @@ func (v *View) eachSigned(ctx context.Context, f func(*Release) bool) error {
 			if err == nil && r.Signed {
 				err = v.describe(ctx, r)
 			}
-			if err != nil || r.facts != nil && !f(r) {
+			if err != nil || r.info != nil && !f(r) {
 				return err
 			}
 		}
@@ -90,14 +90,16 @@ func (v *View) eachSigned(ctx context.Context, f func(*Release) bool) error {
 	return nil
 }
 
-// A tagged is a manifest with its first tag.
-type tagged struct {
+// A taggedManifest is a manifest with its first tag.
+type taggedManifest struct {
 	tag    string
 	digest digest.Digest
 }
 
 // tagged returns the manifests of a repository that have a wanted tag, each once.
-func (v *View) tagged(ctx context.Context, repo meta.RepoName, wanted func(tag string) bool) (all []tagged, err error) {
+func (v *View) tagged(
+	ctx context.Context, repo meta.RepoName, wanted func(tag string) bool,
+) (all []taggedManifest, err error) {
 	seen := map[digest.Digest]bool{}
 	for last, more := "", true; more && ctx.Err() == nil; {
 		var tags []meta.Tag
@@ -114,15 +116,15 @@ func (v *View) tagged(ctx context.Context, repo meta.RepoName, wanted func(tag s
 			}
 			if err == nil && !seen[info.Digest] {
 				seen[info.Digest] = true
-				all = append(all, tagged{last, info.Digest})
+				all = append(all, taggedManifest{last, info.Digest})
 			}
 		}
 	}
 	return all, ctx.Err()
 }
 
-// verify returns an image with its GPG signatures, but without facts. If there is no UpdateGraph, no key is known, so
-// it accepts each signature that is here.
+// verify returns an image with its GPG signatures, but without its info. If there is no UpdateGraph, no key is known,
+// so it accepts each signature that is here.
 func (v *View) verify(ctx context.Context, repo meta.RepoName, d digest.Digest) (*Release, error) {
 	r := &Release{Repository: repo, Digest: d, Image: cmp.Or(naming.Origin(string(repo)), string(repo)) + "@" + d.String()}
 	var last digest.Digest
@@ -170,23 +172,23 @@ func (v *View) addSignature(ctx context.Context, r *Release, artifact digest.Dig
 	return ctx.Err()
 }
 
-// describe gives r its facts, or the reason why it has none.
+// describe gives r its info, or the reason why it has none.
 func (v *View) describe(ctx context.Context, r *Release) error {
 	images, index, err := v.images(r.Repository, r.Digest)
 	if err != nil || len(images) == 0 {
 		r.problem = "it has no image for Linux here"
 		return err
 	}
-	f, known := v.s.facts.Get(r.Digest)
+	f, known := v.s.infos.Get(r.Digest)
 	if !known {
-		if f, r.problem, err = v.readFacts(ctx, r.Repository, images[0], index); f == nil {
+		if f, r.problem, err = v.readReleaseInfo(ctx, r.Repository, images[0], index); f == nil {
 			return err
 		}
 		if r.Signed { // a pusher must not fill the memory
-			v.s.facts.Add(r.Digest, f)
+			v.s.infos.Add(r.Digest, f)
 		}
 	}
-	r.facts = f
+	r.info = f
 	r.Version = f.Version
 	r.Architecture = f.architecture
 	r.Components = f.Components
@@ -196,8 +198,10 @@ func (v *View) describe(ctx context.Context, r *Release) error {
 	return nil
 }
 
-// readFacts reads a release image. If the image is none, it returns nil and the reason.
-func (v *View) readFacts(ctx context.Context, repo meta.RepoName, i image, index bool) (*facts, string, error) {
+// readReleaseInfo reads a release image. If the image is none, it returns nil and the reason.
+func (v *View) readReleaseInfo(
+	ctx context.Context, repo meta.RepoName, i image, index bool,
+) (*releaseInfo, string, error) {
 	layer, why, err := v.read(ctx, repo, i.Layers[len(i.Layers)-1].Digest, layerBytesMax)
 	if why != "" || err != nil {
 		return nil, why, err
@@ -211,7 +215,7 @@ func (v *View) readFacts(ctx context.Context, repo meta.RepoName, i image, index
 	if wrong = cmp.Or(wrong, manifest.Decode(text, &config), release.CheckVersion(r.Version)); wrong != nil {
 		return nil, wrong.Error(), nil //nolint:nilerr // the image is at fault, not the storage
 	}
-	f := &facts{Release: r, architecture: config.Architecture, policy: release.ParsePolicy(r.Policies)}
+	f := &releaseInfo{Release: r, architecture: config.Architecture, policy: release.ParsePolicy(r.Policies)}
 	if index {
 		f.architecture = release.Multi
 	} else if r.Metadata["release.openshift.io/architecture"] == release.Multi {
@@ -228,7 +232,7 @@ func (v *View) Open(ctx context.Context, repo meta.RepoName, d digest.Digest) (*
 	if err == nil {
 		err = v.describe(ctx, r)
 	}
-	if err != nil || r.facts == nil {
+	if err != nil || r.info == nil {
 		return nil, err
 	}
 	return r, nil
@@ -267,7 +271,7 @@ func (v *View) others(ctx context.Context, version string) (all []*Release, err 
 	return all, nil
 }
 
-func (v *View) other(ctx context.Context, repo meta.RepoName, t tagged) (*Release, error) {
+func (v *View) other(ctx context.Context, repo meta.RepoName, t taggedManifest) (*Release, error) {
 	same := func(r *Release) bool { return r.Repository == repo && r.Digest == t.digest }
 	if at := slices.IndexFunc(v.unsigned, same); at >= 0 {
 		return v.unsigned[at], nil

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// factsMax is how many signed releases are remembered. The facts of a release have about 30 KB.
-	factsMax = 1024
+	// releaseInfosMax is how many signed releases are remembered. A releaseInfo has about 30 KB.
+	releaseInfosMax = 1024
 	// acceptedMax is how many checked sigstore signatures are remembered: those of 256 releases.
 	acceptedMax = 1 << 16
 )
@@ -37,7 +37,7 @@ type Config struct {
 // A Service is the update service of one node. It is safe for concurrent use.
 type Service struct {
 	cfg      Config
-	facts    lru.Cache[digest.Digest, *facts]
+	infos    lru.Cache[digest.Digest, *releaseInfo]
 	accepted lru.Cache[[32]byte, struct{}]
 
 	dataMu sync.Mutex // guards data; held while they are parsed
@@ -50,7 +50,7 @@ type Service struct {
 // New returns a Service. It reads the object UpdateGraph for each request.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, turn: make(chan struct{}, 1)}
-	s.facts = lru.New[digest.Digest, *facts](factsMax)
+	s.infos = lru.New[digest.Digest, *releaseInfo](releaseInfosMax)
 	s.accepted = lru.New[[32]byte, struct{}](acceptedMax)
 	return s
 }

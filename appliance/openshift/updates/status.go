@@ -59,21 +59,21 @@ func (v *View) dataTime() time.Time {
 
 // Collectors returns the metrics of the service.
 func (s *Service) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{age{s, prometheus.NewDesc("skerry_updates_graph_age_seconds",
+	return []prometheus.Collector{ageCollector{s, prometheus.NewDesc("skerry_updates_graph_age_seconds",
 		"Age of the graph data of the update service. Clusters do not learn of risks that were found since.", nil, nil)}}
 }
 
-// age has the metric, which is absent without graph data.
-type age struct {
+// ageCollector has the metric, which is absent without graph data.
+type ageCollector struct {
 	s    *Service
 	desc *prometheus.Desc
 }
 
 // Describe implements prometheus.Collector.
-func (a age) Describe(to chan<- *prometheus.Desc) { to <- a.desc }
+func (a ageCollector) Describe(to chan<- *prometheus.Desc) { to <- a.desc }
 
 // Collect implements prometheus.Collector.
-func (a age) Collect(to chan<- prometheus.Metric) {
+func (a ageCollector) Collect(to chan<- prometheus.Metric) {
 	if object, _ := a.s.object(); object.Version == 0 {
 		return
 	}

@@ -85,7 +85,7 @@ func (j jar) open(entry *zip.File) error {
 		return err
 	}
 	defer r.Close()
-	return j.hold(metered{r, &j.left}, int64(entry.UncompressedSize64), j.depth, j.list)
+	return j.spool(meteredReader{r, &j.left}, int64(entry.UncompressedSize64), j.depth, j.list)
 }
 
 func (j jar) readPOM(entry *zip.File) error {
@@ -128,6 +128,6 @@ func (w *walker) unzip(entry *zip.File) (string, error) {
 		return "", err
 	}
 	defer r.Close()
-	text, err := plain.ReadAll(metered{r, &w.left}, path.Base(entry.Name), inMemoryMax)
+	text, err := plain.ReadAll(meteredReader{r, &w.left}, path.Base(entry.Name), inMemoryMax)
 	return string(text), err
 }

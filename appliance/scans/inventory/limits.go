@@ -47,13 +47,13 @@ func (b *budget) check() error {
 	return nil
 }
 
-// A metered reader takes its bytes from a budget.
-type metered struct {
+// A meteredReader takes its bytes from a budget.
+type meteredReader struct {
 	from io.Reader
 	left *budget
 }
 
-func (m metered) Read(p []byte) (int, error) {
+func (m meteredReader) Read(p []byte) (int, error) {
 	if err := m.left.check(); err != nil {
 		return 0, err
 	}
@@ -88,8 +88,8 @@ func (f *File) weigh() int {
 
 func clip(text string) string { return strings.Clone(text[:min(len(text), fieldMax)]) }
 
-// hold gives use random access to the next size bytes of r. Files that are held at once must differ in depth.
-func (w *walker) hold(r io.Reader, size int64, depth int, use func(*io.SectionReader) error) error {
+// spool gives use random access to the next size bytes of r. Files that are held at once must differ in depth.
+func (w *walker) spool(r io.Reader, size int64, depth int, use func(*io.SectionReader) error) error {
 	switch {
 	case size < 0 || size > fileMax:
 		return plain.Limitf("a file has more than %d GiB", fileMax>>30)
@@ -117,21 +117,21 @@ func (w *walker) hold(r io.Reader, size int64, depth int, use func(*io.SectionRe
 	if _, err := io.CopyN(f, r, size); err != nil {
 		return err
 	}
-	held := &heldFile{file: f}
+	held := &spoolFile{file: f}
 	err = use(io.NewSectionReader(held, 0, size))
 	return cmp.Or(held.failed, err)
 }
 
-// A heldFile remembers a fault of the disk, which a parser may take for an unknown format.
-type heldFile struct {
+// A spoolFile remembers a fault of the disk, which a parser may take for an unknown format.
+type spoolFile struct {
 	file   *os.File
 	failed error
 }
 
-func (h *heldFile) ReadAt(p []byte, offset int64) (int, error) {
-	n, err := h.file.ReadAt(p, offset)
+func (f *spoolFile) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := f.file.ReadAt(p, offset)
 	if Local(err) {
-		h.failed = err
+		f.failed = err
 	}
 	return n, err
 }

@@ -31,7 +31,7 @@ func (w *walker) readManifest(archive *zip.Reader, origins []string) manifest {
 		return nil
 	}
 	defer r.Close()
-	text, _ := io.ReadAll(io.LimitReader(metered{r, &w.left}, manifestMax)) // hold and walk report faults and limits
+	text, _ := io.ReadAll(io.LimitReader(meteredReader{r, &w.left}, manifestMax)) // hold and walk report faults and limits
 	return parseManifest(string(text), origins)
 }
 

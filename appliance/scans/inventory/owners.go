@@ -8,8 +8,8 @@ import (
 	"skerry.dev/skerry/appliance/oci/layer"
 )
 
-// owners knows which files belong to packages of the operating system. It keeps only hashes of their many paths.
-type owners struct {
+// fileOwners knows which files belong to packages of the operating system. It keeps only hashes of their many paths.
+type fileOwners struct {
 	seed   maphash.Seed
 	byFile map[uint64]*owner
 	debs   map[string][]uint64 // by package; another file has the vendors
@@ -18,19 +18,19 @@ type owners struct {
 // An owner is a package of the operating system.
 type owner struct{ name, vendor string }
 
-func newOwners() owners {
-	return owners{maphash.MakeSeed(), map[uint64]*owner{}, map[string][]uint64{}}
+func newFileOwners() fileOwners {
+	return fileOwners{maphash.MakeSeed(), map[uint64]*owner{}, map[string][]uint64{}}
 }
 
 // key is the same for /bin/sh and /usr/bin/sh, because packages name the one and layers have the other.
-func (o owners) key(name string) uint64 {
+func (o fileOwners) key(name string) uint64 {
 	return maphash.String(o.seed, strings.TrimPrefix(strings.TrimPrefix(name, "/"), "usr/"))
 }
 
-func (o owners) add(name string, by *owner) { o.byFile[o.key(name)] = by }
+func (o fileOwners) add(name string, by *owner) { o.byFile[o.key(name)] = by }
 
 // readSums reads the list of the files of a Debian package, NAME[:ARCH].md5sums.
-func (o owners) readSums(name, text string) (*File, error) {
+func (o fileOwners) readSums(name, text string) (*File, error) {
 	deb, _, _ := strings.Cut(strings.TrimSuffix(path.Base(name), ".md5sums"), ":")
 	for line := range strings.SplitSeq(text, "\n") {
 		if _, file, found := strings.Cut(line, "  "); found && debianInstalls(file) {
@@ -51,7 +51,7 @@ func debianInstalls(file string) bool {
 	return false
 }
 
-func (o owners) addDebs(packages []Package) {
+func (o fileOwners) addDebs(packages []Package) {
 	for _, p := range packages {
 		by := &owner{p.Name, p.Vendor}
 		for _, key := range o.debs[p.Name] {

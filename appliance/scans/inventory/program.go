@@ -22,9 +22,9 @@ func isProgram(content *bufio.Reader) bool {
 	})
 }
 
-// programReader returns the reader for a program, or nil. It also reads one that is not executable, because a container
+// programParser returns the reader for a program, or nil. It also reads one that is not executable, because a container
 // can change the mode. A file without package data is listed only if it can run.
-func programReader(ctx context.Context, name string, mode int64, content *bufio.Reader) reader {
+func programParser(ctx context.Context, name string, mode int64, content *bufio.Reader) fileParser {
 	library := endsIn(name, ".so", ".node", ".dll", ".o", ".ko") || strings.Contains(path.Base(name), ".so.")
 	if library && !executable(name, mode) || !isProgram(content) {
 		return nil

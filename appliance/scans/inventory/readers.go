@@ -10,11 +10,11 @@ import (
 	"skerry.dev/skerry/appliance/scans/scan"
 )
 
-// A reader reads one kind of file. It returns nil if the file says nothing. With an error, it may return a part.
-type reader func(name string, content *io.SectionReader) (*File, error)
+// A fileParser reads one kind of file. It returns nil if the file says nothing. With an error, it may return a part.
+type fileParser func(name string, content *io.SectionReader) (*File, error)
 
-// file calls the reader, and turns a fault of the file into a gap.
-func (read reader) file(name string, content *io.SectionReader) (*File, error) {
+// file calls the parser, and turns a fault of the file into a gap.
+func (read fileParser) file(name string, content *io.SectionReader) (*File, error) {
 	f, err := read(name, io.NewSectionReader(content, 0, content.Size()))
 	if err == nil || Local(err) {
 		return f, err
@@ -27,7 +27,7 @@ func (read reader) file(name string, content *io.SectionReader) (*File, error) {
 }
 
 // ofText returns a reader for a file of text.
-func ofText(read func(name, text string) (*File, error)) reader {
+func ofText(read func(name, text string) (*File, error)) fileParser {
 	return func(name string, content *io.SectionReader) (*File, error) {
 		text, err := plain.ReadAll(content, "the file", textMax)
 		if err != nil {
@@ -37,10 +37,10 @@ func ofText(read func(name, text string) (*File, error)) reader {
 	}
 }
 
-// readerFor returns the reader for a path, or nil.
-func (w *walker) readerFor(name string) reader {
+// parserFor returns the reader for a path, or nil.
+func (w *walker) parserFor(name string) fileParser {
 	dir, base := path.Split(name)
-	if read := w.systemReader(dir, base); read != nil {
+	if read := w.systemParser(dir, base); read != nil {
 		return read
 	}
 	switch {
@@ -75,7 +75,7 @@ func (w *walker) readerFor(name string) reader {
 	return nil
 }
 
-func (w *walker) systemReader(dir, base string) reader {
+func (w *walker) systemParser(dir, base string) fileParser {
 	switch dir {
 	case "var/lib/dpkg/", "var/lib/dpkg/info/", "var/lib/dpkg/status.d/":
 		if endsIn(base, ".md5sums") {
@@ -89,7 +89,7 @@ func (w *walker) systemReader(dir, base string) reader {
 			return ofText(w.readApk)
 		}
 	case "var/lib/rpm/", "usr/lib/sysimage/rpm/", "usr/share/rpm/":
-		return map[string]reader{
+		return map[string]fileParser{
 			"Packages": w.readRPM, "Packages.db": w.readRPM, "rpmdb.sqlite": w.readRPM, "rpmdb.sqlite-wal": readRPMLog,
 		}[base]
 	case "var/lib/rpmmanifest/":
@@ -150,7 +150,7 @@ func readStrayComposer(name, text string) (*File, error) {
 }
 
 // unassessed returns a reader that only lists a file.
-func unassessed(why string) reader {
+func unassessed(why string) fileParser {
 	return func(name string, _ *io.SectionReader) (*File, error) {
 		return single(Program, name, Package{Name: path.Base(name), Unassessed: why}), nil
 	}

@@ -23,7 +23,7 @@ type walker struct {
 
 	files  map[string]*File // only those that say something; the mask hides what the others replace
 	build  Build
-	owners owners
+	owners fileOwners
 
 	mask               layer.MaskBuilder
 	maskBytes, settled int // its size now, and after its last compaction
@@ -41,7 +41,7 @@ func Read(ctx context.Context, blob io.Reader, job scan.ReadJob, known scan.Link
 
 func newWalker(job scan.ReadJob, known scan.Links) *walker {
 	return &walker{
-		dir: job.Inventories, files: map[string]*File{}, owners: newOwners(),
+		dir: job.Inventories, files: map[string]*File{}, owners: newFileOwners(),
 		known: known, wanted: scan.Links{}, linked: map[string]*File{}, targets: map[string]string{},
 		left: budget{
 			bytes: max(unpackedMin, ratioMax*job.Layer.Size), room: cmp.Or(job.Room, math.MaxInt64),
@@ -77,9 +77,9 @@ func (w *walker) walk(ctx context.Context, blob io.Reader) error {
 		return err
 	}
 	defer unpacked.Close()
-	stream := metered{unpacked, &w.left}
+	stream := meteredReader{unpacked, &w.left}
 	content := bufio.NewReader(nil)
-	var rest io.Writer = padding{}
+	var rest io.Writer = zeroChecker{}
 	for e, err := range layer.Entries(stream, layer.Options{LinkBytesMax: WeightMax, ManyLinks: true}) {
 		if err != nil {
 			return err
@@ -95,10 +95,10 @@ func (w *walker) walk(ctx context.Context, blob io.Reader) error {
 	return err
 }
 
-// padding accepts only zeros. The image of a file system, such as EROFS, begins as an empty archive does.
-type padding struct{}
+// zeroChecker accepts only zeros. The image of a file system, such as EROFS, begins as an empty archive does.
+type zeroChecker struct{}
 
-func (padding) Write(p []byte) (int, error) {
+func (zeroChecker) Write(p []byte) (int, error) {
 	if slices.ContainsFunc(p, func(b byte) bool { return b != 0 }) {
 		return 0, errors.New("it is not a tar archive")
 	}
@@ -114,7 +114,7 @@ func (w *walker) visit(ctx context.Context, e layer.Entry, content *bufio.Reader
 	case layer.HardLink:
 		w.link(e.Name, e.Target)
 	case layer.File:
-		return w.regular(ctx, e.Name, e.Header, content)
+		return w.readRegular(ctx, e.Name, e.Header, content)
 	case layer.Symlink, layer.Special: // these can also have hard links
 		w.put(e.Name, linkedJar(e.Name, e.Target))
 		for _, link := range w.known[e.Name] {
@@ -156,11 +156,11 @@ func (w *walker) put(name string, f *File) {
 	}
 }
 
-// regular reads a file under its own name, and under those of its hard links.
-func (w *walker) regular(ctx context.Context, name string, h *tar.Header, content *bufio.Reader) error {
-	read := w.readerFor(name)
+// readRegular reads a file under its own name, and under those of its hard links.
+func (w *walker) readRegular(ctx context.Context, name string, h *tar.Header, content *bufio.Reader) error {
+	read := w.parserFor(name)
 	if read == nil {
-		read = programReader(ctx, name, h.Mode, content)
+		read = programParser(ctx, name, h.Mode, content)
 	}
 	if read == nil {
 		w.put(name, nil)
@@ -168,9 +168,9 @@ func (w *walker) regular(ctx context.Context, name string, h *tar.Header, conten
 	if read == nil && len(w.known[name]) == 0 {
 		return nil
 	}
-	return w.hold(content, h.Size, 0, func(r *io.SectionReader) (err error) {
+	return w.spool(content, h.Size, 0, func(r *io.SectionReader) (err error) {
 		for _, link := range w.known[name] {
-			if w.linked[link], err = w.readerFor(link).file(link, r); err != nil {
+			if w.linked[link], err = w.parserFor(link).file(link, r); err != nil {
 				return err
 			}
 		}
@@ -186,7 +186,7 @@ func (w *walker) regular(ctx context.Context, name string, h *tar.Header, conten
 func (w *walker) link(name, target string) {
 	target = cmp.Or(w.targets[target], target)
 	f := w.files[target]
-	if w.readerFor(name) != nil {
+	if w.parserFor(name) != nil {
 		f = w.linkedFile(name, target)
 	}
 	w.put(name, f)

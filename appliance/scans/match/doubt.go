@@ -14,19 +14,19 @@ import (
 )
 
 // doubt returns why it means nothing that a package has no findings, or "".
-func (it item) doubt() string {
+func (k packageKey) doubt() string {
 	switch {
-	case it.Unassessed != "":
-		return it.Unassessed
-	case it.system.unknown:
+	case k.Unassessed != "":
+		return k.Unassessed
+	case k.system.unknown:
 		return unknownRelease
-	case !madeBy(it.system.Family, it.Vendor):
+	case !madeBy(k.system.Family, k.Vendor):
 		return thirdParty
-	case it.Version == "":
+	case k.Version == "":
 		return "no version"
-	case !it.validVersion():
+	case !k.validVersion():
 		return "unreadable version"
-	case it.system.Family == "alma" && it.Module == "" && strings.Contains(it.Version, ".module_el"):
+	case k.system.Family == "alma" && k.Module == "" && strings.Contains(k.Version, ".module_el"):
 		return "modular package without its module" // Trivy skips it
 	}
 	return ""
@@ -38,23 +38,23 @@ const (
 )
 
 // validVersion asks the parser that Trivy uses.
-func (it item) validVersion() bool {
+func (k packageKey) validVersion() bool {
 	var err error
-	switch it.kind {
+	switch k.kind {
 	case inventory.Dpkg:
-		_, err = deb.NewVersion(it.SourceVersion)
+		_, err = deb.NewVersion(k.SourceVersion)
 	case inventory.Apk:
-		_, err = apk.NewVersion(it.Version)
+		_, err = apk.NewVersion(k.Version)
 	case inventory.Node:
-		_, err = npm.NewVersion(it.Version)
+		_, err = npm.NewVersion(k.Version)
 	case inventory.Python:
-		_, err = pep440.Parse(it.Version)
+		_, err = pep440.Parse(k.Version)
 	case inventory.Ruby:
-		_, err = gem.NewVersion(it.Version)
+		_, err = gem.NewVersion(k.Version)
 	case inventory.Go, inventory.Rust, inventory.Cargo:
-		_, err = version.Parse(it.Version)
+		_, err = version.Parse(k.Version)
 	default: // RPM and Maven compare any text, even ${project.version}
-		return strings.ContainsAny(it.Version, "0123456789")
+		return strings.ContainsAny(k.Version, "0123456789")
 	}
 	return err == nil
 }

@@ -32,8 +32,8 @@ func (m *Matcher) findingsOf(found []types.DetectedVulnerability) []scan.Finding
 	return slices.CompactFunc(findings, func(a, b scan.Finding) bool { return a.Vulnerability == b.Vulnerability })
 }
 
-// rated is all that decides the severity and the status of a finding.
-type rated struct {
+// ratingKey is all that decides the severity and the status of a finding.
+type ratingKey struct {
 	id, severity string
 	source       dbtypes.SourceID
 	status       dbtypes.Status
@@ -44,7 +44,7 @@ type rated struct {
 //
 //nolint:staticcheck // Severity is deprecated in the database, but Trivy returns its choice there
 func (m *Matcher) rate(v *types.DetectedVulnerability) scan.Finding {
-	key := rated{id: v.VulnerabilityID, severity: v.Severity, status: v.Status, fixed: v.FixedVersion != ""}
+	key := ratingKey{id: v.VulnerabilityID, severity: v.Severity, status: v.Status, fixed: v.FixedVersion != ""}
 	if v.DataSource != nil {
 		key.source = cmp.Or(v.DataSource.BaseID, v.DataSource.ID)
 	}

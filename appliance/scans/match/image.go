@@ -23,8 +23,8 @@ const (
 	gapsMax     = 50
 )
 
-// An image is the work on one result.
-type image struct {
+// An imageMatcher is the work on one result.
+type imageMatcher struct {
 	*Matcher
 	layers   []*inventory.Inventory
 	result   scan.Result
@@ -34,16 +34,16 @@ type image struct {
 	deadline time.Duration // in CPU time
 }
 
-func newImage(m *Matcher) *image {
-	return &image{Matcher: m, gaps: map[scan.Gap]bool{}, deadline: process.OwnCPU() + cpuMax}
+func newImageMatcher(m *Matcher) *imageMatcher {
+	return &imageMatcher{Matcher: m, gaps: map[scan.Gap]bool{}, deadline: process.OwnCPU() + cpuMax}
 }
 
-func (i *image) gap(reason scan.Reason, format string, args ...any) {
-	i.gapAt("", &scan.Gap{Reason: reason, Message: fmt.Sprintf(format, args...)})
+func (i *imageMatcher) addGap(reason scan.Reason, format string, args ...any) {
+	i.addGapAt("", &scan.Gap{Reason: reason, Message: fmt.Sprintf(format, args...)})
 }
 
-// gapAt records a gap with the first place that has it. The limit drops no reason, because a gate can accept some.
-func (i *image) gapAt(place string, gap *scan.Gap) {
+// addGapAt records a gap with the first place that has it. The limit drops no reason, because a gate can accept some.
+func (i *imageMatcher) addGapAt(place string, gap *scan.Gap) {
 	if gap == nil || i.gaps[*gap] {
 		return
 	}
@@ -55,35 +55,35 @@ func (i *image) gapAt(place string, gap *scan.Gap) {
 }
 
 // load loads the inventories. It returns fs.ErrNotExist if a layer is still to be read.
-func (i *image) load(layers []scan.Layer) error {
+func (i *imageMatcher) load(layers []scan.Layer) error {
 	weight := 0
 	for _, layer := range layers {
 		name := fmt.Sprintf("layer %.19s", layer.Digest)
 		switch v, err := i.inventory(layer); {
 		case layer.Encrypted():
-			i.gap(scan.LayerEncrypted, "%s is encrypted", name)
+			i.addGap(scan.LayerEncrypted, "%s is encrypted", name)
 		case layer.Absent && (layer.Earlier == "" || err != nil):
-			i.gap(scan.LayerAbsent, "%s is not stored in this repository", name)
+			i.addGap(scan.LayerAbsent, "%s is not stored in this repository", name)
 		case err != nil:
 			return err
 		case weight+v.Weight > weightMax || len(i.layers) == layersMax:
-			i.gap(scan.OverLimit, "the image has too many layers or packages")
+			i.addGap(scan.OverLimit, "the image has too many layers or packages")
 			return nil
 		case layer.Document() && v.Gap != nil && v.Gap.Reason == scan.LayerDamaged && len(v.Mask) == 0: // it is no archive
 		default:
 			if layer.Absent {
-				i.gap(scan.LayerAbsent, "%s is no longer stored, and an earlier version of Skerry has read it", name)
+				i.addGap(scan.LayerAbsent, "%s is no longer stored, and an earlier version of Skerry has read it", name)
 			}
-			i.gapAt(name+" cannot be read: ", v.Gap)
+			i.addGapAt(name+" cannot be read: ", v.Gap)
 			i.layers, weight = append(i.layers, v), weight+v.Weight
 		}
 	}
 	return nil
 }
 
-func (i *image) assess(ctx context.Context) scan.Result {
+func (i *imageMatcher) assess(ctx context.Context) scan.Result {
 	if i.job.Database == "" {
-		i.gap(scan.NoDatabase, "there is no vulnerability database")
+		i.addGap(scan.NoDatabase, "there is no vulnerability database")
 	}
 	files := inventory.Merge(i.layers)
 	release := inventory.ReleaseOf(files)
@@ -94,14 +94,14 @@ func (i *image) assess(ctx context.Context) scan.Result {
 			continue
 		}
 		if f.Gap != nil {
-			i.gapAt("/"+f.Path+": ", f.Gap)
+			i.addGapAt("/"+f.Path+": ", f.Gap)
 		}
 		if !f.Kind.System() {
 			i.assessLibraries(ctx, f)
 		}
 	}
 	if !i.assessed && len(i.gaps) == 0 {
-		i.gap(scan.NoPackages, "the image has no packages that can be checked")
+		i.addGap(scan.NoPackages, "the image has no packages that can be checked")
 	}
 	i.result.Coverage = scan.Covered
 	if len(i.gaps) > 0 {
@@ -112,36 +112,36 @@ func (i *image) assess(ctx context.Context) scan.Result {
 	return i.result
 }
 
-// An item is a package with all that decides its record.
-type item struct {
+// A packageKey is a package with all that decides its record.
+type packageKey struct {
 	inventory.Package
 	kind   inventory.Kind
 	file   string
-	owner  string // if set, the item is only listed
-	system system
+	owner  string // if set, the package is only listed
+	system osContext
 }
 
-// numbered is what remains of an item after its record is written.
-type numbered struct {
+// writtenPackage is what remains of a package after its record is written.
+type writtenPackage struct {
 	number, findings uint32
 	assessed         bool
 }
 
 // add adds a package to the result. It matches it, unless an earlier image had it.
-func (i *image) add(ctx context.Context, it item) {
+func (i *imageMatcher) add(ctx context.Context, it packageKey) {
 	key := [2]uint64{maphash.Comparable(i.seed, it), maphash.String(i.seed, it.Name)}
 	n, known := i.packages[key]
 	if i.findings > findingsMax || !known && process.OwnCPU() > i.deadline {
-		i.gap(scan.OverLimit, "the image has too many packages or findings")
+		i.addGap(scan.OverLimit, "the image has too many packages or findings")
 		return
 	}
 	if !known {
 		p, err := i.describe(ctx, it)
 		if err != nil {
-			i.gapAt(it.Name+" cannot be matched: ", &scan.Gap{Reason: scan.ReaderCrashed, Message: clip(err.Error())})
+			i.addGapAt(it.Name+" cannot be matched: ", &scan.Gap{Reason: scan.ReaderCrashed, Message: clip(err.Error())})
 			return
 		}
-		n = numbered{uint32(len(i.packages)), uint32(len(p.Findings)), p.Unassessed == "" && p.Owner == ""}
+		n = writtenPackage{uint32(len(i.packages)), uint32(len(p.Findings)), p.Unassessed == "" && p.Owner == ""}
 		i.packages[key] = n
 		i.write(scan.Record{Package: &p})
 	}
@@ -150,8 +150,8 @@ func (i *image) add(ctx context.Context, it item) {
 	i.assessed = i.assessed || n.assessed
 }
 
-// describe returns the record of an item.
-func (m *Matcher) describe(ctx context.Context, it item) (p scan.Package, err error) {
+// describe returns the record of a package.
+func (m *Matcher) describe(ctx context.Context, it packageKey) (p scan.Package, err error) {
 	defer func() { // versions come from layers, and their parsers were not written for that
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("%v", cause)

@@ -31,8 +31,8 @@ func open(dir string) error {
 	return unusable(err)
 }
 
-// An index collects the lines of [scan.IDsFile].
-type index struct {
+// An idIndex collects the lines of [scan.IDsFile].
+type idIndex struct {
 	lines                       []string
 	seen                        map[uint64]bool // hashes of the lines, most of which repeat in each release
 	seed                        maphash.Seed
@@ -46,7 +46,7 @@ func Index(dir string, progress func()) (int, error) {
 		return 0, err
 	}
 	defer db.Close()
-	x := index{seen: map[uint64]bool{}, seed: maphash.MakeSeed()}
+	x := idIndex{seen: map[uint64]bool{}, seed: maphash.MakeSeed()}
 	err := sweepRecords(db.Config{}.Connection(), progress, x.checkFor)
 	if err == nil && (x.vulnerabilities == 0 || x.advisories == 0) {
 		err = errors.New("it is empty")
@@ -60,17 +60,17 @@ func Index(dir string, progress func()) (int, error) {
 }
 
 // checkFor returns the function that adds the records of a top-level bucket.
-func (x *index) checkFor(bucket string) recordCheck {
+func (x *idIndex) checkFor(bucket string) recordCheck {
 	switch bucket {
 	case "vulnerability":
-		return x.vulnerability
+		return x.addVulnerability
 	case "data-source", "Red Hat CPE", "vulnerability-id", "vulnerability-detail", "advisory-detail":
 		return func(string, []byte) bool { return true }
 	}
-	return x.advisory
+	return x.addAdvisory
 }
 
-func (x *index) add(id string, names ...string) {
+func (x *idIndex) add(id string, names ...string) {
 	for _, name := range names {
 		key := maphash.Comparable(x.seed, [2]string{name, id})
 		if !x.seen[key] && id != "" && name != "" && !strings.ContainsAny(name+id, " \n") {
@@ -80,7 +80,7 @@ func (x *index) add(id string, names ...string) {
 	}
 }
 
-func (x *index) vulnerability(id string, value []byte) bool {
+func (x *idIndex) addVulnerability(id string, value []byte) bool {
 	x.vulnerabilities++
 	x.add(id, id)
 	if !ofSUSE(id) {
@@ -104,7 +104,7 @@ func linkedCVEs(links []string) []string {
 	return slices.Compact(ids)
 }
 
-func (x *index) advisory(id string, value []byte) bool {
+func (x *idIndex) addAdvisory(id string, value []byte) bool {
 	x.advisories++
 	x.add(id, id)
 	x.add(id, stringsAt(value, `"VendorIDs"`)...)

@@ -48,31 +48,31 @@ func (m *Matcher) addSpellings(language, name string) {
 }
 
 // assessLibraries adds the packages of languages that one file has.
-func (i *image) assessLibraries(ctx context.Context, f *inventory.File) {
+func (i *imageMatcher) assessLibraries(ctx context.Context, f *inventory.File) {
 	for _, p := range f.Packages {
 		kind := cmp.Or(p.Kind, f.Kind)
 		switch {
 		case kind.System():
-			i.gapAt("/"+f.Path+": ", &scan.Gap{
+			i.addGapAt("/"+f.Path+": ", &scan.Gap{
 				Reason: scan.NoReader, Message: "Skerry cannot match packages of an operating system that only an SBOM lists",
 			})
 			p.Unassessed = "listed only in an SBOM"
 		case p.Unassessed == "" && i.job.Database != "":
 			if driver, _ := library.NewDriver(fanal.LangType(kind)); !i.languages[driver.Type()] {
-				i.gap(scan.NoAdvisories, "the database has no advisories for %s packages", driver.Type())
+				i.addGap(scan.NoAdvisories, "the database has no advisories for %s packages", driver.Type())
 				p.Unassessed = "no advisories for this language"
 			}
 		}
-		i.add(ctx, item{Package: p, kind: kind, file: f.Path})
+		i.add(ctx, packageKey{Package: p, kind: kind, file: f.Path})
 	}
 }
 
 // listOwned adds the packages in a file of the distribution, so that a search finds them. They are not matched, because
 // a distribution fixes a library without a change of its version.
-func (i *image) listOwned(ctx context.Context, f *inventory.File) {
+func (i *imageMatcher) listOwned(ctx context.Context, f *inventory.File) {
 	for _, p := range f.Packages {
 		owner := cmp.Or(f.Owner, "the operating system")
-		i.add(ctx, item{Package: p, kind: cmp.Or(p.Kind, f.Kind), file: f.Path, owner: owner})
+		i.add(ctx, packageKey{Package: p, kind: cmp.Or(p.Kind, f.Kind), file: f.Path, owner: owner})
 	}
 }
 
@@ -83,7 +83,7 @@ type libraryResult struct {
 	doubt    string // why it means nothing if there are no findings
 }
 
-func (m *Matcher) matchLibrary(ctx context.Context, it item) (r libraryResult, err error) {
+func (m *Matcher) matchLibrary(ctx context.Context, it packageKey) (r libraryResult, err error) {
 	it.file, it.Inner = "", ""
 	if r, cached := m.libraries.Get(it); cached {
 		return r, nil
@@ -99,7 +99,7 @@ func (m *Matcher) matchLibrary(ctx context.Context, it item) (r libraryResult, e
 	return r, err
 }
 
-func (m *Matcher) matchNamed(ctx context.Context, it item) (libraryResult, error) {
+func (m *Matcher) matchNamed(ctx context.Context, it packageKey) (libraryResult, error) {
 	names := []string{it.Name}
 	if it.kind == inventory.Python { // Trivy does not treat a dot as a hyphen
 		names = slices.Compact(append(names, m.spellings[spelling("pip", it.Name)]...))
@@ -108,11 +108,11 @@ func (m *Matcher) matchNamed(ctx context.Context, it item) (libraryResult, error
 	return libraryResult{findings: m.findingsOf(found)}, err
 }
 
-// detectAs lets Trivy match the version of the item under each of the names.
-func (it item) detectAs(ctx context.Context, names []string) ([]types.DetectedVulnerability, error) {
+// detectAs lets Trivy match the version of the package under each of the names.
+func (k packageKey) detectAs(ctx context.Context, names []string) ([]types.DetectedVulnerability, error) {
 	var packages []fanal.Package
 	for _, name := range names {
-		packages = append(packages, fanal.Package{Name: name, Version: it.Version})
+		packages = append(packages, fanal.Package{Name: name, Version: k.Version})
 	}
-	return library.Detect(ctx, fanal.LangType(it.kind), packages)
+	return library.Detect(ctx, fanal.LangType(k.kind), packages)
 }

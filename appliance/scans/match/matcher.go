@@ -34,11 +34,11 @@ type Matcher struct {
 	weight      int                                     // of inventories
 
 	seed            maphash.Seed
-	packages        map[[2]uint64]numbered // by hashes, because there may be millions
-	libraries       lru.Cache[item, libraryResult]
+	packages        map[[2]uint64]writtenPackage // by hashes, because there may be millions
+	libraries       lru.Cache[packageKey, libraryResult]
 	vulnerabilities map[string]uint32
-	ratings         map[rated]scan.Finding
-	verdicts        map[probe]scan.Reason
+	ratings         map[ratingKey]scan.Finding
+	verdicts        map[coverageKey]scan.Reason
 	languages       map[string]bool     // those with advisories
 	spellings       map[string][]string // the names in the database, by their spelling
 }
@@ -47,8 +47,8 @@ type Matcher struct {
 func Open(job scan.MatchJob, out func(scan.Record) error) (*Matcher, error) {
 	m := &Matcher{
 		job: job, out: out, seed: maphash.MakeSeed(),
-		packages: map[[2]uint64]numbered{}, libraries: lru.New[item, libraryResult](20_000),
-		vulnerabilities: map[string]uint32{}, ratings: map[rated]scan.Finding{}, verdicts: map[probe]scan.Reason{},
+		packages: map[[2]uint64]writtenPackage{}, libraries: lru.New[packageKey, libraryResult](20_000),
+		vulnerabilities: map[string]uint32{}, ratings: map[ratingKey]scan.Finding{}, verdicts: map[coverageKey]scan.Reason{},
 		languages: map[string]bool{}, spellings: map[string][]string{},
 	}
 	m.inventories = lru.NewWithEvict(4096, func(_ string, v *inventory.Inventory) { m.weight -= v.Weight })
@@ -75,7 +75,7 @@ func (m *Matcher) Match(ctx context.Context, manifest scan.Image) error {
 	}
 	result := scan.Result{Coverage: scan.NotApplicable}
 	if manifest.Applicable() {
-		i := newImage(m)
+		i := newImageMatcher(m)
 		switch err := i.load(manifest.Layers); {
 		case errors.Is(err, fs.ErrNotExist):
 			result.Coverage = scan.Pending

@@ -9,18 +9,18 @@ import (
 	"skerry.dev/skerry/appliance/scans/scan"
 )
 
-// A fit says how well a group in the database fits a jar without pom.properties (ADR 141).
-type fit int
+// A groupMatch says how well a group in the database fits a jar without pom.properties (ADR 141).
+type groupMatch int
 
 const (
-	contradicted fit = iota // the group is for another kind of jar, such as plug-ins of Jenkins
-	unlikely                // the jar declares another group, or has the classes of another project
+	contradicted groupMatch = iota // the group is for another kind of jar, such as plug-ins of Jenkins
+	unlikely                       // the jar declares another group, or has the classes of another project
 	possible
 	supported // the jar has the name of the group's project
 )
 
 // matchProbable matches a jar under the names in the database that fit it best.
-func (m *Matcher) matchProbable(ctx context.Context, it item) (r libraryResult, err error) {
+func (m *Matcher) matchProbable(ctx context.Context, it packageKey) (r libraryResult, err error) {
 	names, best := m.bestNames(it)
 	if best < possible && it.Clues.Unsure {
 		r.doubt = inventory.UnidentifiedJar
@@ -43,10 +43,10 @@ func (m *Matcher) matchProbable(ctx context.Context, it item) (r libraryResult, 
 
 // bestNames returns the names in the database with the best fit, as group:artifact. An alias counts only if no earlier
 // name of the jar is possible.
-func (m *Matcher) bestNames(it item) (names []string, best fit) {
+func (m *Matcher) bestNames(it packageKey) (names []string, best groupMatch) {
 	for _, name := range append([]string{it.Name}, strings.Fields(it.Clues.Aliases)...) {
 		for _, full := range m.spellings[spelling("maven", name)] {
-			f := fitOf(full, it.Clues)
+			f := groupMatchOf(full, it.Clues)
 			if scan.Fold(full) == scan.Fold(name) { // the name has the group
 				f = supported
 			}
@@ -64,9 +64,9 @@ func (m *Matcher) bestNames(it item) (names []string, best fit) {
 	return names, best
 }
 
-// fitOf compares group:artifact with the clues of a jar. Many groups differ from their Java packages, such as
+// groupMatchOf compares group:artifact with the clues of a jar. Many groups differ from their Java packages, such as
 // org.xerial from org.sqlite, so a group needs no proof.
-func fitOf(name string, clues inventory.Clues) fit {
+func groupMatchOf(name string, clues inventory.Clues) groupMatch {
 	group, artifact, _ := strings.Cut(strings.ToLower(name), ":")
 	declared := strings.ToLower(clues.Group)
 	ours, theirs := words(clues.Origins+" "+declared), words(group)

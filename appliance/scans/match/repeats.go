@@ -15,7 +15,7 @@ func withoutRepeats(files []*inventory.File) []*inventory.File {
 	if !slices.ContainsFunc(files, func(f *inventory.File) bool { return f.Kind == inventory.SBOM }) {
 		return files
 	}
-	seen := map[identity]bool{}
+	seen := map[packageIdentity]bool{}
 	var kept, sboms []*inventory.File
 	for _, f := range files {
 		if f.Kind == inventory.SBOM {
@@ -26,7 +26,7 @@ func withoutRepeats(files []*inventory.File) []*inventory.File {
 		for _, p := range f.Packages {
 			seen[identityOf(f.Kind, p)] = true
 			if f.Kind.System() { // an SBOM can also list source packages
-				seen[identity{kind: f.Kind, name: p.Source}] = true
+				seen[packageIdentity{kind: f.Kind, name: p.Source}] = true
 			}
 		}
 	}
@@ -43,20 +43,20 @@ func withoutRepeats(files []*inventory.File) []*inventory.File {
 	return kept
 }
 
-// An identity is the same for a package in an SBOM, and for the installed one.
-type identity struct {
+// A packageIdentity is the same for a package in an SBOM, and for the installed one.
+type packageIdentity struct {
 	kind          inventory.Kind
 	name, version string
 }
 
-func identityOf(kind inventory.Kind, p inventory.Package) identity {
+func identityOf(kind inventory.Kind, p inventory.Package) packageIdentity {
 	switch {
 	case kind.System(): // the package list has the version that counts
-		return identity{kind: kind, name: p.Name}
+		return packageIdentity{kind: kind, name: p.Name}
 	case kind == inventory.Jar: // a probable jar has no group
 		p.Name = p.Name[strings.IndexByte(p.Name, ':')+1:]
 	case kind == inventory.Rust:
 		kind = inventory.Cargo
 	}
-	return identity{kind, scan.Fold(p.Name), strings.TrimPrefix(strings.TrimPrefix(p.Version, "go"), "v")}
+	return packageIdentity{kind, scan.Fold(p.Name), strings.TrimPrefix(strings.TrimPrefix(p.Version, "go"), "v")}
 }

@@ -15,8 +15,8 @@ import (
 	"skerry.dev/skerry/appliance/scans/scan"
 )
 
-// A system is what decides the findings of a package of the operating system, besides the package.
-type system struct {
+// An osContext is what decides the findings of a package of the operating system, besides the package.
+type osContext struct {
 	inventory.Release
 	build   inventory.Build
 	unknown bool // the database has no advisories for it
@@ -25,38 +25,42 @@ type system struct {
 }
 
 // assessSystem adds the packages of the operating system. It reports whether the database covers the release.
-func (i *image) assessSystem(ctx context.Context, release inventory.Release, files []*inventory.File) (covered bool) {
+func (i *imageMatcher) assessSystem(
+	ctx context.Context, release inventory.Release, files []*inventory.File,
+) (covered bool) {
 	i.result.OS, i.result.FixedOnly = release.String(), fixedOnly(release.Family)
 	manager := managerOf(release.Family)
 	packages := i.ownPackages(ctx, manager, files)
 	switch {
 	case manager == "" && release.Family != "":
-		i.releaseGap(scan.UnknownRelease, system{Release: release})
+		i.releaseGap(scan.UnknownRelease, osContext{Release: release})
 	case manager != "" && len(packages) == 0:
-		i.gap(scan.NoPackages, "the image has %s, but no list of its packages", release)
+		i.addGap(scan.NoPackages, "the image has %s, but no list of its packages", release)
 	}
 	buildOf := func(inventory.Package) inventory.Build { return inventory.Build{} }
 	if release.Family == "redhat" || release.Family == "centos" {
 		buildOf = inventory.Builds(i.layers)
 	}
-	s, arch := systemOf(release, packages), commonArch(packages)
+	s, arch := osContextOf(release, packages), commonArch(packages)
 	covered = len(packages) > 0
 	for n, p := range packages {
 		if build := buildOf(p); n == 0 || build != s.build {
-			verdict := i.verdict(ctx, probe{system{Release: s.Release, build: build}, arch})
+			verdict := i.verdict(ctx, coverageKey{osContext{Release: s.Release, build: build}, arch})
 			if verdict != "" {
 				covered = false
-				i.releaseGap(verdict, system{Release: release, build: build})
+				i.releaseGap(verdict, osContext{Release: release, build: build})
 			}
 			s.build, s.unknown = build, verdict == scan.UnknownRelease
 		}
-		i.add(ctx, item{Package: p, kind: manager, system: s})
+		i.add(ctx, packageKey{Package: p, kind: manager, system: s})
 	}
 	return covered
 }
 
 // ownPackages returns the packages in the lists of a package manager. It adds those in other lists as unassessed.
-func (i *image) ownPackages(ctx context.Context, manager inventory.Kind, files []*inventory.File) []inventory.Package {
+func (i *imageMatcher) ownPackages(
+	ctx context.Context, manager inventory.Kind, files []*inventory.File,
+) []inventory.Package {
 	var own []inventory.Package
 	why := thirdParty
 	if manager == "" {
@@ -66,36 +70,36 @@ func (i *image) ownPackages(ctx context.Context, manager inventory.Kind, files [
 		switch {
 		case !f.Kind.System() || len(f.Packages) == 0:
 		case len(own)+len(f.Packages) > systemMax:
-			i.gap(scan.OverLimit, "the operating system has more than %d packages", systemMax)
+			i.addGap(scan.OverLimit, "the operating system has more than %d packages", systemMax)
 		case f.Kind == manager:
 			own = append(own, f.Packages...)
 		default:
 			if i.result.OS == "" {
-				i.gap(scan.UnknownRelease, "the image has packages of an operating system, but no /etc/os-release")
+				i.addGap(scan.UnknownRelease, "the image has packages of an operating system, but no /etc/os-release")
 			}
 			for _, p := range f.Packages {
 				p.Unassessed = why
-				i.add(ctx, item{Package: p, kind: f.Kind})
+				i.add(ctx, packageKey{Package: p, kind: f.Kind})
 			}
 		}
 	}
 	return own
 }
 
-func (i *image) releaseGap(reason scan.Reason, s system) {
+func (i *imageMatcher) releaseGap(reason scan.Reason, s osContext) {
 	switch {
 	case reason == scan.NoDatabase: // the image has this gap already
 	case reason == scan.EndOfLife:
-		i.gap(reason, "%s has reached its end of life, and gets no new advisories", s.Release)
+		i.addGap(reason, "%s has reached its end of life, and gets no new advisories", s.Release)
 	case s.build.ContentSets != "":
-		i.gap(reason, "the database has no advisories for %s with the content sets %.200s", s.Release, s.build.ContentSets)
+		i.addGap(reason, "the database has no advisories for %s with the content sets %.200s", s.Release, s.build.ContentSets)
 	default:
-		i.gap(reason, "the database has no advisories for %s", s.Release)
+		i.addGap(reason, "the database has no advisories for %s", s.Release)
 	}
 }
 
-func systemOf(release inventory.Release, packages []inventory.Package) system {
-	s := system{Release: release}
+func osContextOf(release inventory.Release, packages []inventory.Package) osContext {
+	s := osContext{Release: release}
 	if s.Family == "debian" { // so that point releases share their packages
 		s.Version, _, _ = strings.Cut(s.Version, ".")
 	}
@@ -122,15 +126,15 @@ func commonArch(packages []inventory.Package) string {
 	return common
 }
 
-// A probe asks whether the database covers a release.
-type probe struct {
-	system
+// A coverageKey asks whether the database covers a release.
+type coverageKey struct {
+	osContext
 	arch string
 }
 
 // verdict returns why a release is not covered, or "". Trivy does not tell whether it knows a release. But if it finds
 // nothing in version 0 of openssl, curl and bash, it does not.
-func (m *Matcher) verdict(ctx context.Context, p probe) scan.Reason {
+func (m *Matcher) verdict(ctx context.Context, p coverageKey) scan.Reason {
 	if m.job.Database == "" {
 		return scan.NoDatabase
 	}
@@ -152,7 +156,7 @@ func (m *Matcher) verdict(ctx context.Context, p probe) scan.Reason {
 	return reason
 }
 
-func (m *Matcher) matchSystem(ctx context.Context, it item) ([]scan.Finding, error) {
+func (m *Matcher) matchSystem(ctx context.Context, it packageKey) ([]scan.Finding, error) {
 	found, _, err := it.system.detect(ctx, it.Package)
 	if err != nil && !it.system.unknown { // unknown content sets give an error, and have their gap
 		return nil, err
@@ -160,49 +164,49 @@ func (m *Matcher) matchSystem(ctx context.Context, it item) ([]scan.Finding, err
 	return m.findingsOf(found), nil
 }
 
-func (s system) os() fanal.OS {
-	os := fanal.OS{Family: fanal.OSType(s.Family), Name: s.Version}
-	if s.RapidFort {
+func (c osContext) os() fanal.OS {
+	os := fanal.OS{Family: fanal.OSType(c.Family), Name: c.Version}
+	if c.RapidFort {
 		os.Supplier = fanal.SupplierRapidFort
 	}
 	return os
 }
 
 // detect lets Trivy match one package. It also reports whether the release has reached its end of life.
-func (s system) detect(ctx context.Context, p inventory.Package) ([]types.DetectedVulnerability, bool, error) {
-	if strings.TrimSpace(s.Version) == "" {
+func (c osContext) detect(ctx context.Context, p inventory.Package) ([]types.DetectedVulnerability, bool, error) {
+	if strings.TrimSpace(c.Version) == "" {
 		return nil, false, ospkg.ErrUnsupportedOS
 	}
-	target := types.ScanTarget{OS: s.os(), Packages: []fanal.Package{s.convert(p)}}
-	if s.Repository != "" {
-		target.Repository = &fanal.Repository{Family: target.OS.Family, Release: s.Repository}
+	target := types.ScanTarget{OS: c.os(), Packages: []fanal.Package{c.convert(p)}}
+	if c.Repository != "" {
+		target.Repository = &fanal.Repository{Family: target.OS.Family, Release: c.Repository}
 	}
-	detector, err := ospkg.NewDetector(target, ospkg.WithSupplier(s.supplier))
+	detector, err := ospkg.NewDetector(target, ospkg.WithSupplier(c.supplier))
 	if err != nil {
 		return nil, false, err
 	}
 	return detector.Detect(ctx)
 }
 
-func (s system) supplier(os fanal.OS, _ []fanal.Package) driver.Driver {
+func (c osContext) supplier(os fanal.OS, _ []fanal.Package) driver.Driver {
 	switch {
-	case s.rootIO:
+	case c.rootIO:
 		return rootio.NewScanner(os.Family)
-	case s.seal:
+	case c.seal:
 		return seal.NewScanner(os.Family)
 	}
 	return nil
 }
 
 // convert leaves the epoch in the version, because the drivers only join them again.
-func (s system) convert(p inventory.Package) fanal.Package {
+func (c osContext) convert(p inventory.Package) fanal.Package {
 	converted := fanal.Package{Name: p.Name, SrcName: p.Source, Arch: p.Arch, Modularitylabel: p.Module}
 	converted.Version, converted.Release, _ = strings.Cut(p.Version, "-")
 	converted.SrcVersion, converted.SrcRelease, _ = strings.Cut(p.SourceVersion, "-")
 	if !ofAnyDistribution(p.Vendor) {
 		converted.Repository.Class = fanal.RepositoryClassThirdParty
 	}
-	if b := s.build; b != (inventory.Build{}) {
+	if b := c.build; b != (inventory.Build{}) {
 		converted.BuildInfo = &fanal.BuildInfo{ContentSets: strings.Fields(b.ContentSets), Nvr: b.NVR, Arch: b.Arch}
 	}
 	return converted

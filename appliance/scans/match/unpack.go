@@ -47,7 +47,7 @@ func Unpack(blob io.Reader, job scan.UnpackJob, progress func()) (scan.Database,
 		case layer.Clean(h.Name) == "metadata.json":
 			database.Built, err = readMetadata(archive)
 		case layer.Clean(h.Name) == scan.DatabaseFile && database.Size == 0:
-			database.Size, err = h.Size, writeDatabase(reporter{archive, progress}, h.Size, job)
+			database.Size, err = h.Size, writeDatabase(progressReader{archive, progress}, h.Size, job)
 		}
 		if err != nil {
 			return database, unusable(err)
@@ -57,13 +57,13 @@ func Unpack(blob io.Reader, job scan.UnpackJob, progress func()) (scan.Database,
 	return database, unusable(err)
 }
 
-// A reporter calls progress after each read that has returned bytes.
-type reporter struct {
+// A progressReader calls progress after each read that has returned bytes.
+type progressReader struct {
 	from     io.Reader
 	progress func()
 }
 
-func (r reporter) Read(p []byte) (int, error) {
+func (r progressReader) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
 	if n > 0 {
 		r.progress()

@@ -41,7 +41,7 @@ func (s *Segment) Describe(e *Entry) (api.ScannedPlatform, error) {
 // Each calls f for the findings and the unassessed packages of an image, until f returns false.
 func (s *Segment) Each(e *Entry, f func(Hit) bool) error {
 	r := reader{Segment: s}
-	list := r.fill(make(words, e.Members[1]*wordSize), members, e.Members[0])
+	list := r.fill(make(rowData, e.Members[1]*wordSize), members, e.Members[0])
 	for i := range int(e.Members[1]) {
 		row := r.row(packages, list.at(i))
 		p := r.pkg(row)
@@ -57,7 +57,7 @@ func (s *Segment) Each(e *Entry, f func(Hit) bool) error {
 	return r.err
 }
 
-func (r *reader) pkg(row words) (h Hit) {
+func (r *reader) pkg(row rowData) (h Hit) {
 	text := r.strings(row.at(packageText), row.at(packageText+1), 9)
 	h.ScanPackage = api.ScanPackage{
 		Package: text[0], Source: text[textSource], Version: text[2], Type: text[3], Path: text[4],
@@ -67,7 +67,7 @@ func (r *reader) pkg(row words) (h Hit) {
 }
 
 // finding adds a row of findings to its package.
-func (r *reader) finding(h Hit, row words) Hit {
+func (r *reader) finding(h Hit, row rowData) Hit {
 	text := r.strings(row.at(findingText), row.at(findingText+1), 2)
 	place := r.row(vulnerabilities, row.at(findingVulnerability))
 	about := r.strings(place.at(0), place.at(1), 3)

@@ -19,7 +19,7 @@ type Search struct {
 	candidates bitSet              // packages
 	findings   map[uint32][]uint32 // of each candidate; nil in a search for packages
 	hits       map[uint32][]*Hit   // of the candidates that were read
-	window     words               // a part of the table members
+	window     rowData             // a part of the table members
 	start      int                 // of window, in bytes
 }
 
@@ -81,7 +81,7 @@ func (s *Segment) eachName(f func(p uint32, name string)) error {
 	const bufferBytes = 64 << 10
 	rows := bufio.NewReaderSize(io.NewSectionReader(s.files[packages], 0, s.sizes[packages]), bufferBytes)
 	in := bufio.NewReaderSize(io.NewSectionReader(s.files[texts], 0, s.sizes[texts]), bufferBytes)
-	row, position := make(words, packages.width()), 0
+	row, position := make(rowData, packages.width()), 0
 	var raw []byte
 	for p := range uint32(s.sizes[packages] / int64(len(row))) {
 		if _, err := io.ReadFull(rows, row); err != nil {
@@ -136,7 +136,7 @@ func (q *Search) In(e *Entry, f func(*Hit)) error {
 }
 
 // membersOf returns the packages of an image. It reads ahead if the images come in the order of the file.
-func (q *Search) membersOf(e *Entry) words {
+func (q *Search) membersOf(e *Entry) rowData {
 	const ahead = 32 << 10
 	start, size := int(e.Members[0])*wordSize, int(e.Members[1])*wordSize
 	end := q.start + len(q.window)

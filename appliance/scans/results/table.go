@@ -53,10 +53,10 @@ const (
 // These are positions in the text of a package, which starts with its name.
 const textSource, textAssumed = 1, 7
 
-// words are one or more rows.
-type words []byte
+// rowData is one or more rows.
+type rowData []byte
 
-func (w words) at(i int) uint32 { return binary.LittleEndian.Uint32(w[i*wordSize:]) }
+func (d rowData) at(i int) uint32 { return binary.LittleEndian.Uint32(d[i*wordSize:]) }
 
 // hash ignores the spelling. Different names can have the same hash.
 func hash(name string) uint32 { return crc32.ChecksumIEEE([]byte(scan.Fold(name))) }
@@ -67,7 +67,7 @@ type reader struct {
 	err error
 }
 
-func (r *reader) fill(w words, t table, first uint32) words {
+func (r *reader) fill(w rowData, t table, first uint32) rowData {
 	if r.err == nil {
 		if _, err := r.files[t].ReadAt(w, int64(first)*int64(t.width())); err != nil {
 			r.err = fmt.Errorf("%w: read %s: %w", ErrCorrupt, t.name(), err)
@@ -76,14 +76,14 @@ func (r *reader) fill(w words, t table, first uint32) words {
 	return w
 }
 
-func (r *reader) row(t table, n uint32) words { return r.fill(make(words, t.width()), t, n) }
+func (r *reader) row(t table, n uint32) rowData { return r.fill(make(rowData, t.width()), t, n) }
 
 // strings returns a text, which must have at least so many strings.
 func (r *reader) strings(offset, length uint32, least int) []string {
 	if int64(offset)+int64(length) > r.sizes[texts] {
 		length = 0
 	}
-	raw := r.fill(make(words, length), texts, offset)
+	raw := r.fill(make(rowData, length), texts, offset)
 	text := string(raw)
 	all := make([]string, 0, least)
 	for at := 0; at < len(raw); {
@@ -110,7 +110,7 @@ func (r *reader) find(t table, columns int, hashes map[uint32]bool) (rows []uint
 	}
 	width := t.width()
 	total := int(r.sizes[t]) / width
-	buffer := make(words, min(total, rowsAtOnce)*width)
+	buffer := make(rowData, min(total, rowsAtOnce)*width)
 	for first := 0; first < total; first += rowsAtOnce {
 		n := min(total-first, rowsAtOnce)
 		r.fill(buffer[:n*width], t, uint32(first))

@@ -15,15 +15,15 @@ const (
 	itemOffPage = 3
 )
 
-// A berkeley is a database of RHEL 8 and older. It has the byte order of the machine that wrote it.
-type berkeley struct {
-	*file
+// A berkeleyDB is a database of RHEL 8 and older. It has the byte order of the machine that wrote it.
+type berkeleyDB struct {
+	*databaseFile
 	binary.ByteOrder
 	pageSize int64
 }
 
-func berkeleyHeaders(f *file, head []byte, each func([]byte) error) error {
-	b := berkeley{file: f, ByteOrder: binary.LittleEndian}
+func berkeleyHeaders(f *databaseFile, head []byte, each func([]byte) error) error {
+	b := berkeleyDB{databaseFile: f, ByteOrder: binary.LittleEndian}
 	if b.Uint32(head[12:]) != hashMagic {
 		b.ByteOrder = binary.BigEndian
 	}
@@ -44,7 +44,7 @@ func berkeleyHeaders(f *file, head []byte, each func([]byte) error) error {
 }
 
 // values reads a page with pairs of offsets, of a key and a value. The items grow down from the end of the page.
-func (b berkeley) values(page []byte, each func([]byte) error) error {
+func (b berkeleyDB) values(page []byte, each func([]byte) error) error {
 	end := pageHeadSize + 2*int(b.Uint16(page[20:]))
 	if end > len(page) {
 		return errDamaged
@@ -69,7 +69,7 @@ func (b berkeley) values(page []byte, each func([]byte) error) error {
 }
 
 // content returns the bytes of an item, which may be in a chain of other pages.
-func (b berkeley) content(item []byte) ([]byte, error) {
+func (b berkeleyDB) content(item []byte) ([]byte, error) {
 	if item[0] == itemInline {
 		return item[1:], nil
 	}

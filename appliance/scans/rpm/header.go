@@ -22,11 +22,11 @@ const (
 
 // A header has the values of one package by their tags.
 type header struct {
-	values  map[uint32]value
+	values  map[uint32]headerValue
 	damaged bool // a value that was asked for ends outside
 }
 
-type value struct {
+type headerValue struct {
 	data  []byte // to the end of the header
 	count uint32
 }
@@ -44,9 +44,9 @@ func parseHeader(b []byte) (Package, error) {
 	if end > int64(len(b)) {
 		return Package{}, errDamaged
 	}
-	h := header{values: map[uint32]value{}}
+	h := header{values: map[uint32]headerValue{}}
 	for entry := b[8:start]; len(entry) > 0; entry = entry[entrySize:] {
-		h.values[number(entry)] = value{b[min(start+int64(number(entry[8:])), end):end], number(entry[12:])}
+		h.values[number(entry)] = headerValue{b[min(start+int64(number(entry[8:])), end):end], number(entry[12:])}
 	}
 	p := Package{
 		Name: h.text(tagName), Version: h.text(tagVersion), Release: h.text(tagRelease), Arch: h.text(tagArch),

@@ -8,7 +8,7 @@ import (
 
 // ndbHeaders reads the format of SUSE, which RPM defines in lib/backend/ndb/rpmpkg.c. The first pages have slots, each
 // with a magic, the number of a package, and the block at which its blob begins.
-func ndbHeaders(f *file, head []byte, each func([]byte) error) error {
+func ndbHeaders(f *databaseFile, head []byte, each func([]byte) error) error {
 	const pageSize, blockSize, headSize = 4096, 16, 32
 	number := func(b []byte) int64 { return int64(binary.LittleEndian.Uint32(b)) }
 	version, pages := number(head[4:]), number(head[12:])

@@ -27,7 +27,7 @@ type Package struct {
 
 // List calls each for every package of a database. After an error, the list is incomplete.
 func List(database *io.SectionReader, each func(Package)) error {
-	f := &file{content: database, left: 2 * database.Size()}
+	f := &databaseFile{content: database, left: 2 * database.Size()}
 	head, err := f.read(0, 100)
 	if err != nil {
 		return err
@@ -48,13 +48,13 @@ func List(database *io.SectionReader, each func(Package)) error {
 	})
 }
 
-// A file is a database. No format needs a byte more than twice, so a budget of bytes ends all loops.
-type file struct {
+// A databaseFile is a database. No format needs a byte more than twice, so a budget of bytes ends all loops.
+type databaseFile struct {
 	content *io.SectionReader
 	left    int64
 }
 
-func (f *file) read(offset, size int64) ([]byte, error) {
+func (f *databaseFile) read(offset, size int64) ([]byte, error) {
 	if f.left -= size; f.left < 0 || offset < 0 || size > headerMax || offset+size > f.content.Size() {
 		return nil, errDamaged
 	}

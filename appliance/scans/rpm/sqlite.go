@@ -7,7 +7,7 @@ import (
 )
 
 // sqliteHeaders reads a database of RHEL 9 and newer.
-func sqliteHeaders(f *file, _ []byte, each func([]byte) error) (err error) {
+func sqliteHeaders(f *databaseFile, _ []byte, each func([]byte) error) (err error) {
 	defer func() {
 		if errors.Is(err, sqlite.ErrCorrupt) || errors.Is(err, sqlite.ErrNoTable) {
 			err = errDamaged

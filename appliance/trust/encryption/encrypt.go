@@ -75,7 +75,7 @@ func (r Recipients) Names() []string { return slices.Compact(slices.Sorted(slice
 // Encrypt returns the encrypted form of size bytes of content, and its size. The result can be written once, and reads
 // content only then.
 func (r Recipients) Encrypt(size int64, content io.WriterTo) (_ int64, _ io.WriterTo, err error) {
-	f := &file{content: content}
+	f := &encryptedFile{content: content}
 	f.out.Writer = &f.header
 	feature.Run(func() { f.in, err = age.Encrypt(&f.out, r.keys...) })
 	if err != nil {
@@ -86,8 +86,8 @@ func (r Recipients) Encrypt(size int64, content io.WriterTo) (_ int64, _ io.Writ
 	return f.size, f, nil
 }
 
-// A file is an encrypted file of which only the header exists so far.
-type file struct {
+// An encryptedFile is an encrypted file of which only the header exists so far.
+type encryptedFile struct {
 	content io.WriterTo
 	size    int64
 	header  bytes.Buffer
@@ -96,7 +96,7 @@ type file struct {
 }
 
 // WriteTo implements [io.WriterTo].
-func (f *file) WriteTo(w io.Writer) (int64, error) {
+func (f *encryptedFile) WriteTo(w io.Writer) (int64, error) {
 	if _, err := f.header.WriteTo(w); err != nil {
 		return 0, err
 	}

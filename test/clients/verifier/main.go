@@ -43,23 +43,23 @@ func run(args []string) error {
 	if err != nil || v == nil {
 		return fmt.Errorf("%s has no keys: %w", args[1], err)
 	}
-	v.AddStore(configmap.NewStore(cluster{objects: objects}, nil))
+	v.AddStore(configmap.NewStore(configMapLister{objects: objects}, nil))
 	return v.Verify(context.Background(), args[0])
 }
 
-// A cluster can only list its ConfigMaps.
-type cluster struct {
+// A configMapLister can only list its ConfigMaps.
+type configMapLister struct {
 	typed.ConfigMapInterface
 	objects   []manifest.Manifest
 	namespace string
 }
 
-func (c cluster) ConfigMaps(namespace string) typed.ConfigMapInterface {
+func (c configMapLister) ConfigMaps(namespace string) typed.ConfigMapInterface {
 	c.namespace = namespace
 	return c
 }
 
-func (c cluster) List(_ context.Context, o metav1.ListOptions) (*corev1.ConfigMapList, error) {
+func (c configMapLister) List(_ context.Context, o metav1.ListOptions) (*corev1.ConfigMapList, error) {
 	selector, err := labels.Parse(o.LabelSelector)
 	if err != nil {
 		return nil, err

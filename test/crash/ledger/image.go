@@ -26,15 +26,15 @@ type Image struct {
 	manifest []byte
 	tag      string // what it is pushed as
 	acked    bool   // its manifest was acknowledged
-	deleted  state
+	deleted  deleteState
 	verified bool // since the last change
 }
 
-// state says what is known of a delete.
-type state int
+// deleteState says what is known of a delete.
+type deleteState int
 
 const (
-	kept state = iota
+	kept deleteState = iota
 	perhaps
 	gone
 )

@@ -93,8 +93,8 @@ func (e *entry) begin(d digest.Digest) {
 
 func (e *entry) acknowledge(d digest.Digest) { e.acked, e.pending = d, nil }
 
-// may reports whether the tag can point at d, and settles it there.
-func (e *entry) may(d digest.Digest) bool {
+// allows reports whether the tag can point at d, and settles it there.
+func (e *entry) allows(d digest.Digest) bool {
 	ok := d == e.acked
 	for _, p := range e.pending {
 		ok = ok || d == p

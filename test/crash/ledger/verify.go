@@ -32,7 +32,7 @@ func (l *Ledger) Verify(ctx context.Context, c *Client, all bool) error {
 			return fmt.Errorf("tag %s: status %d: %s", tag, status, body)
 		}
 		was := *e
-		if !e.may(at) {
+		if !e.allows(at) {
 			return fmt.Errorf("tag %s:%s points at %q; acknowledged was %q, under way were %q",
 				l.Repo, tag, at, was.acked, was.pending)
 		}

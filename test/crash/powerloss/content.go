@@ -24,13 +24,13 @@ type content struct {
 	pages    []page // as programs see it
 	size     int64
 	reserved int64 // blocks are set aside up to here
-	synced   stored
+	synced   syncedContent
 	dirty    map[int][]page // states of each page since the last sync, newest last
 	sizes    []int64        // likewise of the size
 }
 
-// stored is what is surely on the disk.
-type stored struct {
+// syncedContent is what is surely on the disk.
+type syncedContent struct {
 	pages []page
 	size  int64
 }
@@ -168,5 +168,5 @@ func newContent(pages []page, size int64) *content {
 		copy(last, pages[full-1][:keep])
 		pages[full-1] = last
 	}
-	return &content{pages: pages, size: size, reserved: size, synced: stored{slices.Clone(pages), size}}
+	return &content{pages: pages, size: size, reserved: size, synced: syncedContent{slices.Clone(pages), size}}
 }

@@ -14,7 +14,7 @@ import (
 func (d *Disk) Cut(f Fate, o Options) *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	c := &cutter{from: d, to: NewDisk(o), fate: f, last: all, made: map[*node]*node{}}
+	c := &crashCopier{from: d, to: NewDisk(o), fate: f, last: all, made: map[*node]*node{}}
 	if f.Journal || d.options.Journal {
 		c.fate.Journal = true
 		c.last = c.end()
@@ -23,8 +23,8 @@ func (d *Disk) Cut(f Fate, o Options) *Disk {
 	return c.to
 }
 
-// A cutter makes the disk that is left.
-type cutter struct {
+// A crashCopier makes the disk that is left.
+type crashCopier struct {
 	from, to *Disk
 	fate     Fate
 	last     uint64          // of a journal, the last change that survives
@@ -32,7 +32,7 @@ type cutter struct {
 }
 
 // end chooses where the journal ends.
-func (c *cutter) end() uint64 {
+func (c *crashCopier) end() uint64 {
 	switch c.fate.Keep {
 	case 0:
 		return 0
@@ -40,7 +40,7 @@ func (c *cutter) end() uint64 {
 		return all
 	}
 	first := c.from.seq + 1
-	eachFolder(c.from.root, map[*node]bool{}, func(f *folder) {
+	eachDirectory(c.from.root, map[*node]bool{}, func(f *directory) {
 		if len(f.unsynced) > 0 {
 			first = min(first, f.unsynced[0].seq)
 		}
@@ -48,42 +48,42 @@ func (c *cutter) end() uint64 {
 	return first - 1 + c.fate.Rand.Uint64N(c.from.seq+2-first)
 }
 
-// eachFolder visits each directory that may be found below n.
-func eachFolder(n *node, seen map[*node]bool, visit func(*folder)) {
-	if n == nil || n.folder == nil || seen[n] {
+// eachDirectory visits each directory that may be found below n.
+func eachDirectory(n *node, seen map[*node]bool, visit func(*directory)) {
+	if n == nil || n.directory == nil || seen[n] {
 		return
 	}
 	seen[n] = true
-	visit(n.folder)
-	for _, child := range n.folder.synced {
-		eachFolder(child, seen, visit)
+	visit(n.directory)
+	for _, child := range n.directory.synced {
+		eachDirectory(child, seen, visit)
 	}
-	for _, ch := range n.folder.unsynced {
+	for _, ch := range n.directory.unsynced {
 		for _, child := range ch.set {
-			eachFolder(child, seen, visit)
+			eachDirectory(child, seen, visit)
 		}
 	}
 }
 
 // fill puts into the directory to what survives of from.
-func (c *cutter) fill(to, from *node) {
-	names := from.folder.survivors(c.fate, c.last)
+func (c *crashCopier) fill(to, from *node) {
+	names := from.directory.survivors(c.fate, c.last)
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		child := c.copy(names[name])
 		child.parent, child.name = to, name
-		to.folder.names[name] = child
+		to.directory.names[name] = child
 	}
-	to.folder.sync()
+	to.directory.sync()
 }
 
-func (c *cutter) copy(n *node) *node {
+func (c *crashCopier) copy(n *node) *node {
 	if have := c.made[n]; have != nil {
 		have.links++
 		return have
 	}
 	m := c.to.newNode(n.mode, n.owner)
 	m.changed = n.changed
-	if n.folder != nil { // under two names, which a rename may leave, it is two
+	if n.directory != nil { // under two names, which a rename may leave, it is two
 		c.fill(m, n)
 		return m
 	}
@@ -107,7 +107,7 @@ func export(n *node, path string) error {
 		if err := os.Mkdir(path, os.FileMode(n.mode&0o777)); err != nil {
 			return err
 		}
-		for name, child := range n.folder.names {
+		for name, child := range n.directory.names {
 			if err := export(child, filepath.Join(path, name)); err != nil {
 				return err
 			}

@@ -52,8 +52,8 @@ type node struct {
 	changed time.Time
 	lookups uint64 // references of the kernel's
 
-	content *content // of a file, else nil
-	folder  *folder  // of a directory, else nil
+	content   *content   // of a file, else nil
+	directory *directory // of a directory, else nil
 
 	parent *node // where it was last seen, for its path
 	name   string
@@ -153,7 +153,7 @@ func (d *Disk) newNode(mode uint32, owner fuse.Owner) *node {
 	case syscall.S_IFREG:
 		n.content = &content{}
 	case syscall.S_IFDIR:
-		n.folder = newFolder()
+		n.directory = newDirectory()
 	}
 	return n
 }
@@ -176,7 +176,7 @@ func (n *node) below(name string) string {
 
 // bind makes changes of one directory.
 func (d *Disk) bind(dir *node, set map[string]*node) {
-	dir.folder.change(d.seq, set)
+	dir.directory.change(d.seq, set)
 	dir.changed = time.Now()
 	for name, n := range set {
 		if n != nil {
@@ -188,14 +188,14 @@ func (d *Disk) bind(dir *node, set map[string]*node) {
 // sync makes n durable, unless it is to be a lie.
 func (d *Disk) sync(n *node) {
 	d.history.add("sync", n.path(), 0, 0)
-	if d.options.Lie != nil && d.options.Lie(n.path(), n.folder != nil) {
+	if d.options.Lie != nil && d.options.Lie(n.path(), n.directory != nil) {
 		return
 	}
 	if n.content != nil {
 		n.content.sync()
 	}
-	if n.folder != nil {
-		n.folder.sync()
+	if n.directory != nil {
+		n.directory.sync()
 	}
 	if d.options.Journal {
 		d.root.commit()
@@ -205,12 +205,12 @@ func (d *Disk) sync(n *node) {
 // commit syncs all directories that are, or were, below n.
 func (n *node) commit() {
 	below := map[*node]bool{}
-	for _, names := range []map[string]*node{n.folder.synced, n.folder.names} {
+	for _, names := range []map[string]*node{n.directory.synced, n.directory.names} {
 		for _, c := range names {
-			below[c] = c.folder != nil
+			below[c] = c.directory != nil
 		}
 	}
-	n.folder.sync()
+	n.directory.sync()
 	for c, dir := range below {
 		if dir {
 			c.commit()

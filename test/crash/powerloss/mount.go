@@ -20,7 +20,7 @@ type Mount struct {
 // The kernel hands each write on before it answers it, since it was not asked to
 // gather them; what it keeps of them serves reads and maps only.
 func (d *Disk) Mount(dir string) (*Mount, error) {
-	server, err := fuse.NewServer(&kernel{fuse.NewDefaultRawFileSystem(), d}, dir, &fuse.MountOptions{
+	server, err := fuse.NewServer(&fuseHandler{fuse.NewDefaultRawFileSystem(), d}, dir, &fuse.MountOptions{
 		Name: "powerloss", FsName: "powerloss", DirectMount: true,
 		MaxWrite: 1 << 20, DisableXAttrs: true, DisableReadDirPlus: true, ExplicitDataCacheControl: true,
 	})

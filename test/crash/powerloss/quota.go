@@ -39,8 +39,8 @@ func (n *node) usage() Quota {
 		end := max(c.reserved, int64(len(c.pages))*pageSize)
 		used.Bytes = (end+pageSize-1)/pageSize*pageSize - c.holes(0, end)
 	}
-	if n.folder != nil {
-		for _, child := range n.folder.names {
+	if n.directory != nil {
+		for _, child := range n.directory.names {
 			below := child.usage()
 			used.Bytes = used.Bytes + below.Bytes
 			used.Files = used.Files + below.Files

@@ -45,8 +45,8 @@ type Result struct {
 	Annotations map[string]string // of Chart.yaml
 }
 
-// An answer is the output of the process.
-type answer struct {
+// A processOutput is the output of the process.
+type processOutput struct {
 	Result Result
 	Error  string
 }
@@ -71,7 +71,7 @@ func (q Request) within(ctx context.Context, duration time.Duration, memoryBytes
 		return Result{}, err
 	}
 	var out bytes.Buffer
-	var log tail
+	var log logTail
 	cmd := exec.CommandContext(ctx, program, Command)
 	cmd.Env = []string{"GOMEMLIMIT=" + strconv.Itoa(memoryBytes/2), "GOTRACEBACK=none", fips.WorkerVariable()}
 	cmd.Stdin = bytes.NewReader(in)
@@ -91,7 +91,7 @@ func (q Request) within(ctx context.Context, duration time.Duration, memoryBytes
 	} else if err != nil {
 		return Result{}, fmt.Errorf("rendering has crashed (%w): %s", err, log.cause())
 	}
-	var a answer
+	var a processOutput
 	if err := json.Unmarshal(out.Bytes(), &a); err != nil {
 		return Result{}, fmt.Errorf("read the rendered chart: %w", err)
 	}
@@ -120,10 +120,10 @@ func outgrows(ctx context.Context, pid, bytesMax int) bool {
 	}
 }
 
-// A tail keeps the end of the log of the process.
-type tail []byte
+// A logTail keeps the end of the log of the process.
+type logTail []byte
 
-func (t *tail) Write(p []byte) (int, error) {
+func (t *logTail) Write(p []byte) (int, error) {
 	const bytesMax = 64 << 10
 	*t = append(*t, p...)
 	*t = (*t)[max(0, len(*t)-bytesMax):]
@@ -131,7 +131,7 @@ func (t *tail) Write(p []byte) (int, error) {
 }
 
 // cause returns the line with which Go has ended the process, or else the last line.
-func (t *tail) cause() (line string) {
+func (t *logTail) cause() (line string) {
 	for line = range strings.Lines(string(*t)) {
 		if strings.HasPrefix(line, "fatal error: ") || strings.HasPrefix(line, "panic: ") {
 			break
@@ -146,13 +146,13 @@ func Main(in io.Reader, out io.Writer) int {
 	seconds := uint64(timeMax.Seconds()) * 8
 	_ = syscall.Setrlimit(syscall.RLIMIT_CPU, &syscall.Rlimit{Cur: seconds, Max: seconds})
 	var q Request
-	var a answer
+	var a processOutput
 	err := json.NewDecoder(in).Decode(&q)
 	if err == nil {
 		a.Result, err = q.render(context.Background())
 	}
 	if err != nil {
-		a = answer{Error: fmt.Sprintf("%.2000s", err)}
+		a = processOutput{Error: fmt.Sprintf("%.2000s", err)}
 	}
 	if json.NewEncoder(out).Encode(a) != nil {
 		return 1

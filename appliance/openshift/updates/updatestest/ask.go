@@ -18,7 +18,7 @@ type Offer struct {
 	Payloads    map[string]string   // the image of each node, by version
 }
 
-type answer struct {
+type graphResponse struct {
 	Nodes []struct {
 		Version, Payload string
 		Metadata         map[string]string
@@ -57,16 +57,16 @@ func Ask(ctx context.Context, client *http.Client, upstream, channel, architectu
 	if response.StatusCode != http.StatusOK {
 		return Offer{}, fmt.Errorf("the service answered %s: %s", response.Status, text)
 	}
-	var a answer
+	var a graphResponse
 	if err := json.Unmarshal(text, &a); err != nil {
 		return Offer{}, err
 	}
 	return a.offer(version)
 }
 
-func (a answer) offer(version string) (Offer, error) {
+func (g graphResponse) offer(version string) (Offer, error) {
 	o := Offer{Conditional: map[string][]string{}, Payloads: map[string]string{}}
-	for _, n := range a.Nodes {
+	for _, n := range g.Nodes {
 		channels, named := n.Metadata["io.openshift.upgrades.graph.release.channels"]
 		if _, twice := o.Payloads[n.Version]; twice || named && slices.Contains(strings.Split(channels, ","), "") {
 			return o, fmt.Errorf("the node %s is there twice, or has an empty channel", n.Version)
@@ -76,19 +76,19 @@ func (a answer) offer(version string) (Offer, error) {
 	if _, is := o.Payloads[version]; !is {
 		return o, fmt.Errorf("the version %s is not a node", version)
 	}
-	for _, e := range a.Edges {
-		if len(e) != 2 || min(e[0], e[1]) < 0 || max(e[0], e[1]) >= len(a.Nodes) || a.Nodes[e[1]].Payload == "" {
+	for _, e := range g.Edges {
+		if len(e) != 2 || min(e[0], e[1]) < 0 || max(e[0], e[1]) >= len(g.Nodes) || g.Nodes[e[1]].Payload == "" {
 			return o, fmt.Errorf("the edge %v does not lead from a node to a node with an image", e)
 		}
-		if a.Nodes[e[0]].Version == version {
-			o.Updates = append(o.Updates, a.Nodes[e[1]].Version)
+		if g.Nodes[e[0]].Version == version {
+			o.Updates = append(o.Updates, g.Nodes[e[1]].Version)
 		}
 	}
-	return o, a.addConditional(o, version)
+	return o, g.addConditional(o, version)
 }
 
-func (a answer) addConditional(o Offer, version string) error {
-	for _, c := range a.ConditionalEdges {
+func (g graphResponse) addConditional(o Offer, version string) error {
+	for _, c := range g.ConditionalEdges {
 		var risks []string
 		for _, r := range c.Risks {
 			risks = append(risks, r.Name)

@@ -48,7 +48,9 @@ type writeStrategy interface {
 }
 
 // open prepares the store of a kind.
-func open(b backend, s writeStrategy, plural, singular string, object, list func() runtime.Object) (*registry.Store, error) {
+func open(
+	b backend, s writeStrategy, plural, singular string, object, list func() runtime.Object,
+) (*registry.Store, error) {
 	store := &registry.Store{
 		NewFunc: object, NewListFunc: list,
 		DefaultQualifiedResource: imagev1.Resource(plural), SingularQualifiedResource: imagev1.Resource(singular),

@@ -25,9 +25,9 @@ func HasFiles(path string) bool {
 // Open returns the File for a chart, or for a directory of manifests.
 func Open(path string) (*File, error) {
 	if isChart(path) || isPacked(path) {
-		return &File{chart: &chartWanted{Name: filepath.Base(path), Path: path}}, nil
+		return &File{chart: &chartSpec{Name: filepath.Base(path), Path: path}}, nil
 	}
-	d := folder{left: folderBytesMax}
+	d := dirCollector{left: folderBytesMax}
 	// The separator makes the walk enter a symbolic link to a directory.
 	if err := filepath.WalkDir(path+string(filepath.Separator), d.visit); err != nil {
 		return nil, err
@@ -42,13 +42,13 @@ func isChart(dir string) bool {
 	return err == nil
 }
 
-// A folder collects the images of the manifests in a directory and below it.
-type folder struct {
-	manifests
+// A dirCollector collects the images of the manifests in a directory and below it.
+type dirCollector struct {
+	imageCollector
 	left int // bytes
 }
 
-func (d *folder) visit(name string, e fs.DirEntry, err error) error {
+func (d *dirCollector) visit(name string, e fs.DirEntry, err error) error {
 	hidden := err == nil && strings.HasPrefix(e.Name(), ".") && !strings.HasSuffix(name, string(filepath.Separator))
 	switch {
 	case err != nil:
@@ -56,15 +56,15 @@ func (d *folder) visit(name string, e fs.DirEntry, err error) error {
 	case hidden && e.IsDir():
 		return fs.SkipDir
 	case e.IsDir() && isChart(name):
-		d.leave(filepath.Dir(name), e.Name(), "its values are not known")
+		d.skipChart(filepath.Dir(name), e.Name(), "its values are not known")
 		return fs.SkipDir
 	case hidden, e.IsDir():
 		return nil
 	case isPacked(name):
-		d.leave(filepath.Dir(name), e.Name(), "its values are not known")
+		d.skipChart(filepath.Dir(name), e.Name(), "its values are not known")
 		return nil
 	case strings.Contains(name, "helmfile") && strings.HasSuffix(name, ".gotmpl"):
-		d.leave(filepath.Dir(name), "in "+e.Name(), "the file is a template")
+		d.skipChart(filepath.Dir(name), "in "+e.Name(), "the file is a template")
 		return nil
 	case !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)):
 		return nil
@@ -75,8 +75,8 @@ func (d *folder) visit(name string, e fs.DirEntry, err error) error {
 	return nil
 }
 
-// leave records a chart in a directory as left out.
-func (d *folder) leave(dir, chart, obstacle string) {
+// skipChart records a chart in a directory as left out.
+func (d *dirCollector) skipChart(dir, chart, obstacle string) {
 	d.object = dir
 	d.addChart(leftChart(chart, obstacle))
 }
@@ -84,7 +84,7 @@ func (d *folder) leave(dir, chart, obstacle string) {
 // chartLine matches a line of YAML that names a chart.
 var chartLine = lazy.Regexp(`(?mi)^[ \t-]*(helm)?chart(s|name)?:\s`)
 
-func (d *folder) readFile(name string) error {
+func (d *dirCollector) readFile(name string) error {
 	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() { // a pipe would never end
 		return err
 	}
@@ -103,7 +103,7 @@ func (d *folder) readFile(name string) error {
 		d.name = name
 		return d.read(text)
 	case chartLine().Match(text):
-		d.leave(filepath.Dir(name), "in "+filepath.Base(name), "Skerry cannot read that file")
+		d.skipChart(filepath.Dir(name), "in "+filepath.Base(name), "Skerry cannot read that file")
 	default:
 		d.notes = append(d.notes, name+", which has no object of Kubernetes")
 	}

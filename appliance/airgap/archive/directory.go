@@ -9,12 +9,12 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 )
 
-// A folder is a directory with files.
-type folder struct{ dir string }
+// A directory is a directory with files.
+type directory struct{ dir string }
 
 // walk adds the files of a directory, whose path must be absolute.
 func (t *tree) walk(dir string) error {
-	from := &folder{dir}
+	from := &directory{dir}
 	return filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
 		if err != nil || name == dir {
 			return err
@@ -41,7 +41,7 @@ func (t *tree) walk(dir string) error {
 }
 
 // names returns the names in the directory. It returns nil if the directory cannot be listed.
-func (d *folder) names() (names []string) {
+func (d *directory) names() (names []string) {
 	entries, _ := os.ReadDir(d.dir)
 	for _, e := range entries {
 		names = append(names, e.Name())
@@ -50,7 +50,7 @@ func (d *folder) names() (names []string) {
 }
 
 // file returns a file that is directly in the directory.
-func (d *folder) file(name string) (*file, error) {
+func (d *directory) file(name string) (*file, error) {
 	info, err := os.Stat(filepath.Join(d.dir, name))
 	if err != nil {
 		return nil, err
@@ -59,15 +59,15 @@ func (d *folder) file(name string) (*file, error) {
 }
 
 // path returns the path of a file.
-func (d *folder) path(f *file) string { return filepath.Join(d.dir, filepath.FromSlash(f.name)) }
+func (d *directory) path(f *file) string { return filepath.Join(d.dir, filepath.FromSlash(f.name)) }
 
-// open implements holder.
-func (d *folder) open(f *file) (io.ReadCloser, error) { return os.Open(d.path(f)) }
+// open implements fileSource.
+func (d *directory) open(f *file) (io.ReadCloser, error) { return os.Open(d.path(f)) }
 
-// sections implements holder.
-func (d *folder) sections(f *file) []bundle.Section {
+// sections implements fileSource.
+func (d *directory) sections(f *file) []bundle.Section {
 	return []bundle.Section{{Path: d.path(f), Size: f.size}}
 }
 
-// outer implements holder. Each archive on the disk has its own limits.
-func (d *folder) outer() nesting { return nesting{} }
+// outer implements fileSource. Each archive on the disk has its own limits.
+func (d *directory) outer() nesting { return nesting{} }

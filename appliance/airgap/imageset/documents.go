@@ -15,25 +15,26 @@ import (
 // shelfBytesMax limits the memory for the compressed documents of a filtered catalog.
 const shelfBytesMax = 512 << 20
 
-// A shelf keeps the documents of a filtered catalog by package, so that they can be sorted. "" has the documents of no
-// package.
-type shelf map[string][]shelved
+// packageDocuments keeps the documents of a filtered catalog by package, so that they can be sorted. "" has the
+// documents of no package.
+type packageDocuments map[string][]packedDocument
 
-// A shelved is a document on a shelf.
-type shelved struct {
-	heading
+// A packedDocument is a compressed document of a catalog.
+type packedDocument struct {
+	documentID
 	size   int    // before compression
 	packed []byte // compressed JSON
 }
 
-// shelve reads the catalog again, and keeps the documents of the offers. It parses no other document.
-func (r reading) shelve(offers map[string]offer) (shelf, error) {
-	kept := shelf{}
+// collectDocuments reads the catalog again, and keeps the documents of the filtered packages. It parses no other
+// document.
+func (c catalogIndex) collectDocuments(offers map[string]filteredPackage) (packageDocuments, error) {
+	kept := packageDocuments{}
 	size := 0
-	rest := r.headings
+	rest := c.documentIDs
 	var packed bytes.Buffer
 	packer, _ := flate.NewWriter(nil, flate.BestSpeed) // fails only for an invalid level
-	_, err := olm.Split(r.walk, func(t olm.Text) error {
+	_, err := olm.Split(c.walk, func(t olm.Text) error {
 		if len(rest) == 0 {
 			return fs.SkipAll
 		}
@@ -56,26 +57,26 @@ func (r reading) shelve(offers map[string]offer) (shelf, error) {
 			return plain.Limitf("the compressed packages are over the limit of %s: name fewer packages, or take the whole "+
 				"catalog with full: true", plain.Bytes(shelfBytesMax))
 		}
-		kept[h.owner] = append(kept[h.owner], shelved{h, len(text), bytes.Clone(packed.Bytes())})
+		kept[h.owner] = append(kept[h.owner], packedDocument{h, len(text), bytes.Clone(packed.Bytes())})
 		return nil
 	})
 	return kept, err
 }
 
-func (h heading) belongsTo(offers map[string]offer) bool {
-	o, offered := offers[h.owner]
-	switch h.schema {
+func (d documentID) belongsTo(offers map[string]filteredPackage) bool {
+	o, offered := offers[d.owner]
+	switch d.schema {
 	case "":
 		return false
 	case olm.SchemaBundle:
-		return o.bundles[h.name]
+		return o.bundles[d.name]
 	case olm.SchemaChannel:
-		return o.channels[h.name] != nil
+		return o.channels[d.name] != nil
 	}
-	return offered || h.owner == ""
+	return offered || d.owner == ""
 }
 
-func (d shelved) text() ([]byte, error) {
+func (d packedDocument) text() ([]byte, error) {
 	text := make([]byte, d.size)
 	_, err := io.ReadFull(flate.NewReader(bytes.NewReader(d.packed)), text)
 	return text, err

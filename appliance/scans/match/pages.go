@@ -35,26 +35,26 @@ var errPage = errors.New("it is not a valid page")
 // A recordCheck takes a record, and reports whether it is valid. It must not keep the value.
 type recordCheck func(key string, value []byte) bool
 
-// A claim says what a page is needed for. Further values stand for the top-level buckets.
-type claim uint16
+// A pageRole says what a page is needed for. Further values stand for the top-level buckets.
+type pageRole uint16
 
 const (
-	unclaimed claim = iota
+	noRole pageRole = iota
 	visited
 	topLevel // the page has the names of the top-level buckets
 	firstBucket
 )
 
-// A sweep visits the pages of a database in the order of the file, with large reads (ADR 140). bbolt reads single pages
-// in the order of the keys, which takes hours on a slow disk if the file does not fit into memory.
-type sweep struct {
+// A pageScanner visits the pages of a database in the order of the file, with large reads (ADR 140). bbolt reads single
+// pages in the order of the keys, which takes hours on a slow disk if the file does not fit into memory.
+type pageScanner struct {
 	file     io.ReaderAt
 	pageSize int
 	progress func()
 	checkFor func(bucket string) recordCheck
 
-	checks  []recordCheck // by claim, from firstBucket on
-	claims  []claim       // by page
+	checks  []recordCheck // by role, from firstBucket on
+	roles   []pageRole    // by page
 	pending int           // pages that are claimed and not visited
 	window  []byte        // the last read
 	first   int           // the page at the start of window
@@ -72,24 +72,24 @@ func sweepRecords(database *bbolt.DB, progress func(), checkFor func(bucket stri
 	if err != nil {
 		return err
 	}
-	s := sweep{file: f, pageSize: database.Info().PageSize, progress: progress, checkFor: checkFor}
+	s := pageScanner{file: f, pageSize: database.Info().PageSize, progress: progress, checkFor: checkFor}
 	return database.View(func(tx *bbolt.Tx) error {
 		if s.pageSize < 1024 || tx.Size() <= 0 || tx.Size() > info.Size() {
 			return errors.New("its file is truncated")
 		}
-		s.claims = make([]claim, tx.Size()/int64(s.pageSize))
+		s.roles = make([]pageRole, tx.Size()/int64(s.pageSize))
 		return s.run(uint64(tx.Cursor().Bucket().Root()))
 	})
 }
 
 // run goes from the end of the file to its start, because bbolt writes a page after its children. A child that has
 // reused a later page waits for the next pass.
-func (s *sweep) run(root uint64) error {
-	if err := s.claim(root, topLevel); err != nil {
+func (s *pageScanner) run(root uint64) error {
+	if err := s.require(root, topLevel); err != nil {
 		return err
 	}
 	for range passesMax {
-		for number := len(s.claims) - 1; number >= 0 && s.pending > 0; number-- {
+		for number := len(s.roles) - 1; number >= 0 && s.pending > 0; number-- {
 			if err := s.visit(number); err != nil {
 				return fmt.Errorf("page %d: %w", number, err)
 			}
@@ -101,18 +101,18 @@ func (s *sweep) run(root uint64) error {
 	return nil
 }
 
-// claim notes that a page is needed. A second claim is an error, so that no loop of pages is followed.
-func (s *sweep) claim(number uint64, c claim) error {
-	if number >= uint64(len(s.claims)) || s.claims[number] != unclaimed {
+// require notes that a page is needed. A second call for it is an error, so that no loop of pages is followed.
+func (s *pageScanner) require(number uint64, c pageRole) error {
+	if number >= uint64(len(s.roles)) || s.roles[number] != noRole {
 		return fmt.Errorf("the reference to page %d is not valid", number)
 	}
-	s.claims[number] = c
+	s.roles[number] = c
 	s.pending++
 	return nil
 }
 
-func (s *sweep) visit(number int) error {
-	c := s.claims[number]
+func (s *pageScanner) visit(number int) error {
+	c := s.roles[number]
 	if c < topLevel {
 		return nil
 	}
@@ -121,31 +121,31 @@ func (s *sweep) visit(number int) error {
 		return err
 	}
 	further := uint64(binary.NativeEndian.Uint32(page[12:]))
-	if binary.NativeEndian.Uint64(page) != uint64(number) || further >= uint64(len(s.claims)-number) {
+	if binary.NativeEndian.Uint64(page) != uint64(number) || further >= uint64(len(s.roles)-number) {
 		return errPage
 	}
 	for n := range further {
-		if s.claims[number+1+int(n)] != unclaimed {
+		if s.roles[number+1+int(n)] != noRole {
 			return errPage
 		}
-		s.claims[number+1+int(n)] = visited
+		s.roles[number+1+int(n)] = visited
 	}
 	if page, err = s.read(number, 1+int(further)); err != nil {
 		return err
 	}
-	s.claims[number] = visited
+	s.roles[number] = visited
 	s.pending--
-	return s.elements(page, c)
+	return s.visitElements(page, c)
 }
 
 // read returns count pages. A read from the disk includes the pages before them, back to the last one in reach that is
 // pending, and a few after them, because only a page itself tells its length.
-func (s *sweep) read(number, count int) ([]byte, error) {
+func (s *pageScanner) read(number, count int) ([]byte, error) {
 	const after = 16
 	if number < s.first || (number+count-s.first)*s.pageSize > len(s.window) {
 		reach := max(0, number-windowBytes/s.pageSize)
-		s.first = reach + slices.IndexFunc(s.claims[reach:], func(c claim) bool { return c >= topLevel })
-		size := (min(number+count+after, len(s.claims)) - s.first) * s.pageSize
+		s.first = reach + slices.IndexFunc(s.roles[reach:], func(c pageRole) bool { return c >= topLevel })
+		size := (min(number+count+after, len(s.roles)) - s.first) * s.pageSize
 		s.window = slices.Grow(s.window[:0], size)[:size]
 		if _, err := s.file.ReadAt(s.window, int64(s.first)*int64(s.pageSize)); err != nil {
 			return nil, err
@@ -155,8 +155,8 @@ func (s *sweep) read(number, count int) ([]byte, error) {
 	return s.window[(number-s.first)*s.pageSize:][:count*s.pageSize], nil
 }
 
-// elements claims the children of a branch, or checks the records of a leaf.
-func (s *sweep) elements(page []byte, c claim) error {
+// visitElements requires the children of a branch, or checks the records of a leaf.
+func (s *pageScanner) visitElements(page []byte, c pageRole) error {
 	if len(page) < headerBytes {
 		return errPage
 	}
@@ -179,14 +179,14 @@ func (s *sweep) elements(page []byte, c claim) error {
 // word returns the nth 32-bit field of an element.
 func word(element []byte, n int) uint64 { return uint64(binary.NativeEndian.Uint32(element[4*n:])) }
 
-func (s *sweep) branchElement(element []byte, c claim) error {
+func (s *pageScanner) branchElement(element []byte, c pageRole) error {
 	if word(element, 0)+word(element, 1) > uint64(len(element)) {
 		return errPage
 	}
-	return s.claim(binary.NativeEndian.Uint64(element[8:]), c)
+	return s.require(binary.NativeEndian.Uint64(element[8:]), c)
 }
 
-func (s *sweep) leafElement(element []byte, c claim) error {
+func (s *pageScanner) leafElement(element []byte, c pageRole) error {
 	start := word(element, 1)
 	middle := start + word(element, 2)
 	end := middle + word(element, 3)
@@ -202,16 +202,16 @@ func (s *sweep) leafElement(element []byte, c claim) error {
 	return nil
 }
 
-func (s *sweep) bucket(name, value []byte, c claim) error {
+func (s *pageScanner) bucket(name, value []byte, c pageRole) error {
 	if len(value) < bucketBytes || len(s.checks) > math.MaxUint16-int(firstBucket) {
 		return errPage
 	}
 	if c == topLevel {
-		c = firstBucket + claim(len(s.checks))
+		c = firstBucket + pageRole(len(s.checks))
 		s.checks = append(s.checks, s.checkFor(string(name)))
 	}
 	if root := binary.NativeEndian.Uint64(value); root != 0 {
-		return s.claim(root, c)
+		return s.require(root, c)
 	}
-	return s.elements(value[bucketBytes:], c)
+	return s.visitElements(value[bucketBytes:], c)
 }

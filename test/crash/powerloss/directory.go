@@ -7,15 +7,15 @@ import (
 	"math"
 )
 
-// folder is what a directory holds.
-type folder struct {
+// directory is what a directory holds.
+type directory struct {
 	names    map[string]*node // as programs see it
 	synced   map[string]*node // what is surely on the disk
 	unsynced []*change        // what led from synced to names
 }
 
-func newFolder() *folder {
-	return &folder{names: map[string]*node{}, synced: map[string]*node{}}
+func newDirectory() *directory {
+	return &directory{names: map[string]*node{}, synced: map[string]*node{}}
 }
 
 // A change of a directory survives a power cut as a whole or not at all.
@@ -25,9 +25,9 @@ type change struct {
 }
 
 // change gives each name its new meaning; nil takes it away.
-func (f *folder) change(seq uint64, set map[string]*node) {
-	apply(f.names, set)
-	f.unsynced = append(f.unsynced, &change{seq, set})
+func (d *directory) change(seq uint64, set map[string]*node) {
+	apply(d.names, set)
+	d.unsynced = append(d.unsynced, &change{seq, set})
 }
 
 func apply(names, set map[string]*node) {
@@ -41,17 +41,17 @@ func apply(names, set map[string]*node) {
 }
 
 // sync makes everything durable.
-func (f *folder) sync() {
-	f.synced, f.unsynced = maps.Clone(f.names), nil
+func (d *directory) sync() {
+	d.synced, d.unsynced = maps.Clone(d.names), nil
 }
 
 // survivors are the names that the next start finds. Nothing of a later number
 // than last survives; before, a change survives if fate wants it and no change
 // of the same names was lost.
-func (f *folder) survivors(fate Fate, last uint64) map[string]*node {
-	names := maps.Clone(f.synced)
+func (d *directory) survivors(fate Fate, last uint64) map[string]*node {
+	names := maps.Clone(d.synced)
 	lost := map[string]bool{}
-	for _, c := range f.unsynced {
+	for _, c := range d.unsynced {
 		survives := c.seq <= last
 		if !fate.Journal {
 			survives = fate.survives()

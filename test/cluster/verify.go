@@ -15,26 +15,26 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// verdict checks the final state, after all faults have ended and all workers have stopped.
-func (x *chaos) verdict(w *worker) {
+// checkFinalState checks the final state, after all faults have ended and all workers have stopped.
+func (x *chaosRun) checkFinalState(w *worker) {
 	x.t.Helper()
-	x.eventually("all nodes follow", func() error { return x.follow(w) })
-	x.registers(w)
+	x.eventually("all nodes follow", func() error { return x.checkNoWarnings(w) })
+	x.readAllTags(w)
 	x.check(x.t)
 	for _, n := range *x.targets.Load() {
 		x.audit(w, n)
 	}
 	for _, n := range x.nodes {
-		x.eventually(n.name+" finds nothing wrong", func() error { return x.sound(n) })
+		x.eventually(n.name+" finds nothing wrong", func() error { return x.checkNode(n) })
 	}
 	x.eventually("all metadata are the same", x.same)
 	for _, n := range x.nodes {
-		x.end(n)
+		x.killNode(n)
 	}
-	images := len(x.books.kept)
-	gone := len(x.books.gone)
+	images := len(x.writes.kept)
+	gone := len(x.writes.gone)
 	x.t.Logf("%d images are kept, %d were deleted", images, gone)
-	for _, wrong := range x.books.wrong {
+	for _, wrong := range x.writes.violations {
 		x.t.Error(wrong)
 	}
 	if images < 10 {
@@ -42,9 +42,9 @@ func (x *chaos) verdict(w *worker) {
 	}
 }
 
-// sound runs skerry check on a node. It tolerates a lost blob if no client relies on it. Such a blob was unacknowledged
-// or unreferenced when the disk of its node was lost.
-func (x *chaos) sound(n *node) error {
+// checkNode runs skerry check on a node. It tolerates a lost blob if no client relies on it. Such a blob was
+// unacknowledged or unreferenced when the disk of its node was lost.
+func (x *chaosRun) checkNode(n *node) error {
 	out, err := n.attempt("check", "-o", "json")
 	var problems []struct{ Invariant, Where, What string }
 	if broken := json.Unmarshal([]byte(out), &problems); broken != nil {
@@ -52,25 +52,25 @@ func (x *chaos) sound(n *node) error {
 	}
 	for _, p := range problems {
 		lost, is := strings.CutSuffix(p.What, " is held by no node")
-		if !is || x.books.counts(digest.Digest(lost), x.long) {
+		if !is || x.writes.needsBlob(digest.Digest(lost), x.long) {
 			return fmt.Errorf("%v", p)
 		}
 	}
 	return nil
 }
 
-// follow returns an error unless each node answers without a warning.
-func (x *chaos) follow(w *worker) error {
+// checkNoWarnings returns an error unless each node answers without a warning.
+func (x *chaosRun) checkNoWarnings(w *worker) error {
 	for _, n := range *x.targets.Load() {
-		if !w.lookAt(n, "team/app0", "t0.0") {
+		if !w.readTagAt(n, "team/app0", "t0.0") {
 			return fmt.Errorf("%s does not", n.name)
 		}
 	}
 	return nil
 }
 
-// registers reads every tag from every node.
-func (x *chaos) registers(w *worker) {
+// readAllTags reads every tag from every node.
+func (x *chaosRun) readAllTags(w *worker) {
 	keys := map[[2]string]bool{}
 	for e := range x.epoch.Load() + 1 {
 		for i := range 6 {
@@ -79,7 +79,7 @@ func (x *chaos) registers(w *worker) {
 	}
 	for key := range keys {
 		for _, n := range *x.targets.Load() {
-			if !w.lookAt(n, key[0], key[1]) {
+			if !w.readTagAt(n, key[0], key[1]) {
 				x.t.Errorf("%s does not tell what %s:%s is", n.name, key[0], key[1])
 			}
 		}
@@ -87,7 +87,7 @@ func (x *chaos) registers(w *worker) {
 }
 
 // audit reads all acknowledged content from one node, and checks that deleted manifests are gone.
-func (x *chaos) audit(w *worker, n target) {
+func (x *chaosRun) audit(w *worker, n target) {
 	seen := map[digest.Digest]bool{}
 	read := func(repo string, b blob) {
 		if seen[b.digest] {
@@ -96,24 +96,24 @@ func (x *chaos) audit(w *worker, n target) {
 		seen[b.digest] = true
 		r := w.askOf(n, http.MethodGet, blobPath(repo, b.digest), nil, nil)
 		if r.status != http.StatusOK || !bytes.Equal(r.body, b.bytes()) {
-			x.books.complain("in the end, blob %s of %s, %d bytes: %s", b.digest, repo, b.size, short(r))
+			x.writes.addViolation("in the end, blob %s of %s, %d bytes: %s", b.digest, repo, b.size, short(r))
 		}
 	}
-	for _, a := range x.books.kept {
+	for _, a := range x.writes.kept {
 		r := w.askOf(n, http.MethodGet, manifestPath(a), nil, nil)
 		if r.status != http.StatusOK || !bytes.Equal(r.body, a.manifest) {
-			x.books.complain("in the end, manifest %s of %s: %s", a.digest, a.repo, r)
+			x.writes.addViolation("in the end, manifest %s of %s: %s", a.digest, a.repo, r)
 		}
 		for _, b := range a.blobs {
 			read(a.repo, b)
 		}
 	}
-	for _, a := range x.books.gone {
+	for _, a := range x.writes.gone {
 		if r := w.askOf(n, http.MethodGet, manifestPath(a), nil, nil); r.status != http.StatusNotFound {
-			x.books.complain("in the end, the deleted manifest %s of %s: %s", a.digest, a.repo, r)
+			x.writes.addViolation("in the end, the deleted manifest %s of %s: %s", a.digest, a.repo, r)
 		}
 	}
-	for repo, blobs := range x.books.loose {
+	for repo, blobs := range x.writes.loose {
 		for _, b := range blobs {
 			if x.long {
 				read(repo, b)
@@ -157,12 +157,12 @@ func (c *cluster) same() error {
 	return nil
 }
 
-// lacking returns how many blobs of kept artifacts are on fewer than two disks, and describes one of them. It reads the
-// disks, because the numbers that nodes report date from their last full scan.
-func (x *chaos) lacking() (blobs int, one string) {
-	x.books.mu.Lock()
-	kept := slices.Clone(x.books.kept)
-	x.books.mu.Unlock()
+// underReplicated returns how many blobs of kept artifacts are on fewer than two disks, and describes one of them. It
+// reads the disks, because the numbers that nodes report date from their last full scan.
+func (x *chaosRun) underReplicated() (blobs int, one string) {
+	x.writes.mu.Lock()
+	kept := slices.Clone(x.writes.kept)
+	x.writes.mu.Unlock()
 	copies := map[string]int{}
 	for _, n := range x.nodes {
 		_ = filepath.WalkDir(n.Options.Data, func(path string, e fs.DirEntry, err error) error {

@@ -33,21 +33,21 @@ func (s selection) with(other selection) selection {
 	return both
 }
 
-// An offer is a package in a filtered catalog. It keeps the rules without which opm serves no catalog: each channel has
-// one head, each entry has a bundle, each bundle is in a channel, and the default channel exists.
-type offer struct {
+// A filteredPackage is a package in a filtered catalog. It keeps the rules without which opm serves no catalog: each
+// channel has one head, each entry has a bundle, each bundle is in a channel, and the default channel exists.
+type filteredPackage struct {
 	defaultChannel string
 	channels       map[string]map[string]bool // the names of the entries
 	bundles        map[string]bool
 }
 
-// offer returns the part of a package that a filtered catalog offers. It has no channel if no channel lists a selected
+// filter returns the part of a package that a filtered catalog offers. It has no channel if no channel lists a selected
 // bundle. No update is invented: if selected versions do not lead to the newest one, they are left out with a note.
-func (p *operatorPackage) offer(s selection, note func(string)) offer {
-	o := offer{cmp.Or(s.defaultChannel, p.defaultChannel), map[string]map[string]bool{}, map[string]bool{}}
+func (p *operatorPackage) filter(s selection, note func(string)) filteredPackage {
+	o := filteredPackage{cmp.Or(s.defaultChannel, p.defaultChannel), map[string]map[string]bool{}, map[string]bool{}}
 	for _, channel := range slices.Sorted(maps.Keys(p.channels)) {
 		entries := p.entries(channel, slices.Concat(s.channels[channel], s.channels[anyChannel]))
-		kept := p.reached(entries)
+		kept := p.reachableEntries(entries)
 		maps.DeleteFunc(entries, func(name string, _ entry) bool { return kept[name] })
 		if len(entries) > 0 {
 			note(fmt.Sprintf("channel %s does not offer %s, because no update leads from there to the newest selected "+
@@ -59,7 +59,7 @@ func (p *operatorPackage) offer(s selection, note func(string)) offer {
 		}
 	}
 	if len(o.channels) == 0 && len(s.channels[anyChannel]) == 0 && len(s.bundles()) > 0 {
-		return p.offer(selection{map[string][]string{anyChannel: s.bundles()}, s.defaultChannel}, note)
+		return p.filter(selection{map[string][]string{anyChannel: s.bundles()}, s.defaultChannel}, note)
 	}
 	if len(o.channels) > 0 && o.channels[o.defaultChannel] == nil {
 		first := slices.Min(slices.Collect(maps.Keys(o.channels)))
@@ -83,9 +83,9 @@ func (p *operatorPackage) entries(channel string, names []string) map[string]ent
 	return all
 }
 
-// reached returns the newest head of the entries, the entries that it reaches along replaces, and the entries that any
-// of them skips.
-func (p *operatorPackage) reached(entries map[string]entry) map[string]bool {
+// reachableEntries returns the newest head of the entries, the entries that it reaches along replaces, and the entries
+// that any of them skips.
+func (p *operatorPackage) reachableEntries(entries map[string]entry) map[string]bool {
 	kept, heads := map[string]bool{}, headsOf(entries)
 	if len(heads) == 0 {
 		return kept
@@ -112,12 +112,12 @@ func (p *operatorPackage) compare(a, b string) int {
 	return strings.Compare(a, b)
 }
 
-// isAll reports whether an offer has the whole package.
-func (o offer) isAll(p *operatorPackage) bool {
+// isAll reports whether the filter keeps the whole package.
+func (f filteredPackage) isAll(p *operatorPackage) bool {
 	for channel, entries := range p.channels {
-		if len(o.channels[channel]) != len(entries) {
+		if len(f.channels[channel]) != len(entries) {
 			return false
 		}
 	}
-	return o.defaultChannel == p.defaultChannel && len(o.bundles) == len(p.bundles)
+	return f.defaultChannel == p.defaultChannel && len(f.bundles) == len(p.bundles)
 }

@@ -99,8 +99,8 @@ func TestASweepSurvivesCorruptPages(t *testing.T) {
 		at := random.IntN(len(whole)/size)*size + random.IntN(48)
 		before := whole[at]
 		whole[at] = byte(random.IntN(1 << random.IntN(9)))
-		s := sweep{
-			file: bytes.NewReader(whole), pageSize: size, claims: make([]claim, len(whole)/size), progress: func() {},
+		s := pageScanner{
+			file: bytes.NewReader(whole), pageSize: size, roles: make([]pageRole, len(whole)/size), progress: func() {},
 			checkFor: func(string) recordCheck { return func(string, []byte) bool { return true } },
 		}
 		if err := s.run(root); err != nil && len(failures) < 1<<16 {

@@ -13,7 +13,7 @@ import (
 )
 
 // eachTree calls f for the repositories that are scanned.
-func (r *round) eachTree(ctx context.Context, f func(meta.RepoName, tree) error) error {
+func (r *scanRound) eachTree(ctx context.Context, f func(meta.RepoName, manifestTree) error) error {
 	repos, err := r.repositories()
 	if err != nil {
 		return err
@@ -34,8 +34,8 @@ func (r *round) eachTree(ctx context.Context, f func(meta.RepoName, tree) error)
 }
 
 // platforms returns the selected manifests that are not indexes.
-func (r *round) platforms(ctx context.Context, selected func(image) bool) (all []image, err error) {
-	err = r.eachTree(ctx, func(repo meta.RepoName, t tree) error {
+func (r *scanRound) platforms(ctx context.Context, selected func(image) bool) (all []image, err error) {
+	err = r.eachTree(ctx, func(repo meta.RepoName, t manifestTree) error {
 		for _, m := range t.all {
 			if i := (image{repo, m.Digest}); len(m.Children) == 0 && selected(i) {
 				all = append(all, i)
@@ -46,14 +46,14 @@ func (r *round) platforms(ctx context.Context, selected func(image) bool) (all [
 	return all, err
 }
 
-// survey returns the images that need work: first those that clients wait for, then those in use. It also
+// pendingImages returns the images that need work: first those that clients wait for, then those in use. It also
 // renews the list of the layers to fetch.
-func (r *round) survey(ctx context.Context) ([]image, error) {
+func (r *scanRound) pendingImages(ctx context.Context) ([]image, error) {
 	defer func(start time.Time) { r.surveyTime = time.Since(start) }(time.Now())
 	var awaited, used, others []image
 	var absent []absentLayer
 	useOf := r.uses(ctx)
-	err := r.eachTree(ctx, func(repo meta.RepoName, t tree) error {
+	err := r.eachTree(ctx, func(repo meta.RepoName, t manifestTree) error {
 		taken := map[digest.Digest]bool{}
 		for top := range t.roots() {
 			for _, d := range top.platforms {
@@ -85,12 +85,12 @@ func (r *round) survey(ctx context.Context) ([]image, error) {
 }
 
 // A useLookup returns the use of an image.
-type useLookup func(meta.RepoName, root) api.ScanUse
+type useLookup func(meta.RepoName, rootImage) api.ScanUse
 
 // uses returns a lookup that ignores errors, because they only delay work.
-func (r *round) uses(ctx context.Context) useLookup {
-	known := sync.OnceValues(func() (*users, error) { return r.users(ctx, true) })
-	return func(repo meta.RepoName, top root) api.ScanUse {
+func (r *scanRound) uses(ctx context.Context) useLookup {
+	known := sync.OnceValues(func() (*imageUsage, error) { return r.readUsage(ctx, true) })
+	return func(repo meta.RepoName, top rootImage) api.ScanUse {
 		u, _ := known()
 		use, _ := u.of(repo, top)
 		return use
@@ -98,12 +98,12 @@ func (r *round) uses(ctx context.Context) useLookup {
 }
 
 // needsWork reports whether an image has no result, or whether a layer that was absent may have arrived.
-func (r *round) needsWork(i image) bool {
-	entry, _ := r.edition.lookUp(i)
+func (r *scanRound) needsWork(i image) bool {
+	entry, _ := r.resultSet.lookUp(i)
 	if entry == nil || entry.Variant == 0 {
 		return entry == nil
 	}
-	c, err := r.contentOf(i)
+	c, err := r.imageLayersOf(i)
 	return err != nil || c.variant != entry.Variant ||
 		slices.ContainsFunc(c.unread, func(b meta.Blob) bool { return r.failures.due(task{layer: b.Digest}) })
 }

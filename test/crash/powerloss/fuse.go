@@ -16,21 +16,21 @@ import (
 // changes anything.
 const believed = time.Hour
 
-// A kernel answers the kernel's questions about a disk. What it does not
+// A fuseHandler answers the kernel's questions about a disk. What it does not
 // implement the kernel does itself (locks) or does without.
-type kernel struct {
+type fuseHandler struct {
 	fuse.RawFileSystem
 	*Disk
 }
 
 // String implements fuse.RawFileSystem.
-func (k *kernel) String() string { return "powerloss" }
+func (f *fuseHandler) String() string { return "powerloss" }
 
 // SetDebug implements fuse.RawFileSystem.
-func (k *kernel) SetDebug(bool) {}
+func (f *fuseHandler) SetDebug(bool) {}
 
 // StatFs implements fuse.RawFileSystem: a disk of 64 GiB with a quarter in use.
-func (k *kernel) StatFs(_ <-chan struct{}, _ *fuse.InHeader, out *fuse.StatfsOut) fuse.Status {
+func (f *fuseHandler) StatFs(_ <-chan struct{}, _ *fuse.InHeader, out *fuse.StatfsOut) fuse.Status {
 	const blocks = 64 << 30 / pageSize
 	*out = fuse.StatfsOut{
 		Blocks: blocks, Bfree: blocks / 4 * 3, Bavail: blocks / 4 * 3,
@@ -40,37 +40,37 @@ func (k *kernel) StatFs(_ <-chan struct{}, _ *fuse.InHeader, out *fuse.StatfsOut
 }
 
 // Lookup implements fuse.RawFileSystem.
-func (k *kernel) Lookup(_ <-chan struct{}, h *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
-	if !k.look() {
+func (f *fuseHandler) Lookup(_ <-chan struct{}, h *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
+	if !f.look() {
 		return fuse.EIO
 	}
-	defer k.done()
-	n := k.known[h.NodeId].folder.names[name]
+	defer f.done()
+	n := f.known[h.NodeId].directory.names[name]
 	if n == nil {
 		return fuse.ENOENT
 	}
-	k.tell(n, out)
+	f.fillEntry(n, out)
 	return fuse.OK
 }
 
 // Forget implements fuse.RawFileSystem.
-func (k *kernel) Forget(id, lookups uint64) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	n := k.known[id]
-	if n == nil || n == k.root {
+func (f *fuseHandler) Forget(id, lookups uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	n := f.known[id]
+	if n == nil || n == f.root {
 		return
 	}
 	n.lookups -= min(n.lookups, lookups)
 	if n.lookups == 0 {
-		delete(k.known, id)
+		delete(f.known, id)
 	}
 }
 
-// tell describes n to the kernel, which from then on may ask for it.
-func (k *kernel) tell(n *node, out *fuse.EntryOut) {
+// fillEntry describes n to the kernel, which from then on may ask for it.
+func (f *fuseHandler) fillEntry(n *node, out *fuse.EntryOut) {
 	n.lookups++
-	k.known[n.id] = n
+	f.known[n.id] = n
 	out.NodeId, out.Generation = n.id, 1
 	out.SetEntryTimeout(believed)
 	out.SetAttrTimeout(believed)
@@ -87,23 +87,23 @@ func (n *node) attr(a *fuse.Attr) {
 }
 
 // GetAttr implements fuse.RawFileSystem.
-func (k *kernel) GetAttr(_ <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
-	if !k.look() {
+func (f *fuseHandler) GetAttr(_ <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
+	if !f.look() {
 		return fuse.EIO
 	}
-	defer k.done()
+	defer f.done()
 	out.SetTimeout(believed)
-	k.known[in.NodeId].attr(&out.Attr)
+	f.known[in.NodeId].attr(&out.Attr)
 	return fuse.OK
 }
 
 // SetAttr implements fuse.RawFileSystem.
-func (k *kernel) SetAttr(_ <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
-	if !k.look() {
+func (f *fuseHandler) SetAttr(_ <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
+	if !f.look() {
 		return fuse.EIO
 	}
-	defer k.stepped()
-	n := k.known[in.NodeId]
+	defer f.stepped()
+	n := f.known[in.NodeId]
 	if mode, ok := in.GetMode(); ok {
 		n.mode = n.mode&syscall.S_IFMT | mode&0o7777
 	}
@@ -118,8 +118,8 @@ func (k *kernel) SetAttr(_ <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOu
 		n.changed = t
 	}
 	if size, ok := in.GetSize(); ok {
-		k.history.add("truncate", n.path(), int64(size), 0)
-		n.content.resize(int64(size), k.rand)
+		f.history.add("truncate", n.path(), int64(size), 0)
+		n.content.resize(int64(size), f.rand)
 		n.content.reserved = min(n.content.reserved, n.content.size)
 	}
 	out.SetTimeout(believed)
@@ -129,30 +129,30 @@ func (k *kernel) SetAttr(_ <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOu
 
 // OpenDir implements fuse.RawFileSystem. What ReadDir lists is fixed here: names
 // that come and go meanwhile must not make others appear twice, or never.
-func (k *kernel) OpenDir(_ <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
-	if !k.look() {
+func (f *fuseHandler) OpenDir(_ <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
+	if !f.look() {
 		return fuse.EIO
 	}
-	defer k.done()
-	n := k.known[in.NodeId]
+	defer f.done()
+	n := f.known[in.NodeId]
 	list := []fuse.DirEntry{{Name: ".", Mode: n.mode, Ino: n.id}, {Name: "..", Mode: n.mode}}
-	for _, name := range slices.SortedFunc(maps.Keys(n.folder.names), cmp.Compare) {
-		child := n.folder.names[name]
+	for _, name := range slices.SortedFunc(maps.Keys(n.directory.names), cmp.Compare) {
+		child := n.directory.names[name]
 		list = append(list, fuse.DirEntry{Name: name, Mode: child.mode, Ino: child.id})
 	}
-	k.lastID++
-	out.Fh = k.lastID
-	k.lists[out.Fh] = list
+	f.lastID++
+	out.Fh = f.lastID
+	f.lists[out.Fh] = list
 	return fuse.OK
 }
 
 // ReadDir implements fuse.RawFileSystem.
-func (k *kernel) ReadDir(_ <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
-	if !k.look() {
+func (f *fuseHandler) ReadDir(_ <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
+	if !f.look() {
 		return fuse.EIO
 	}
-	defer k.done()
-	list := k.lists[in.Fh]
+	defer f.done()
+	list := f.lists[in.Fh]
 	for _, e := range list[min(in.Offset, uint64(len(list))):] {
 		if !out.AddDirEntry(e) {
 			break
@@ -162,8 +162,8 @@ func (k *kernel) ReadDir(_ <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryL
 }
 
 // ReleaseDir implements fuse.RawFileSystem.
-func (k *kernel) ReleaseDir(in *fuse.ReleaseIn) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	delete(k.lists, in.Fh)
+func (f *fuseHandler) ReleaseDir(in *fuse.ReleaseIn) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.lists, in.Fh)
 }

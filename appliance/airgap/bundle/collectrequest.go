@@ -1,0 +1,97 @@
+package bundle
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+)
+
+// A requestCollector reads the manifests for a request whose list can change. It reads each image once.
+type requestCollector struct {
+	from    Registries
+	request Request
+	known   map[referenceKey]*repoContent
+
+	// The results for the current list.
+	all    []*repoContent
+	listed map[string]*repoContent // by the names in the list
+	made   madeImages
+}
+
+// referenceKey identifies a [reference].
+type referenceKey struct {
+	text   string
+	digest digest.Digest
+	listed bool
+}
+
+func (r reference) key() referenceKey { return referenceKey{r.text, r.digest, r.listed} }
+
+// collectRepositories returns the repositories of the bundle, and sets the parts of the state that come from the list.
+func (s *state) collectRepositories(ctx context.Context, from Registries, named Wanted) (_ []*repoContent, err error) {
+	v := requestCollector{from: from, request: s.Request, known: map[referenceKey]*repoContent{}}
+	if err := v.read(ctx, named); err != nil {
+		return nil, err
+	}
+	if len(v.all) == 0 {
+		return nil, errors.New("no image is named: the file is empty")
+	}
+	if s.Operators, err = named.withhold(ctx, v.listed); err != nil {
+		return nil, err
+	}
+	if err := v.read(ctx, named); err != nil {
+		return nil, err
+	}
+	for image, record := range named.Records {
+		if f := v.listed[image]; f != nil && f.root.Digest != "" {
+			f.addRecord(record, v.made.content)
+		}
+	}
+	s.Lacking = named.Lacking
+	s.made = v.made.content
+	return combine(v.all)
+}
+
+// read collects the images of the list and of the request.
+func (c *requestCollector) read(ctx context.Context, named Wanted) error {
+	wanted, made, err := named.references()
+	if err != nil {
+		return err
+	}
+	bundles := named.bundleImages()
+	for i, r := range wanted {
+		wanted[i].allPlatforms = bundles[r.text]
+	}
+	for _, image := range c.request.Images {
+		r, err := parseReference(image)
+		if err != nil {
+			return err
+		}
+		wanted = append(wanted, r)
+	}
+	fresh := slices.DeleteFunc(slices.Clone(wanted), func(r reference) bool { return c.known[r.key()] != nil })
+	results, err := collectEach(ctx, c.from, fresh, c.request.Platforms)
+	if err != nil {
+		return err
+	}
+	for i, r := range fresh {
+		c.known[r.key()] = results[i]
+	}
+	c.all = nil
+	c.listed = map[string]*repoContent{}
+	c.made = made
+	seen := map[*repoContent]bool{}
+	for _, r := range wanted {
+		f := c.known[r.key()]
+		if !seen[f] {
+			c.all = append(c.all, f)
+		}
+		seen[f] = true
+		if r.listed {
+			c.listed[r.text] = f
+		}
+	}
+	return nil
+}
