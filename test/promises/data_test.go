@@ -83,6 +83,9 @@ func TestDataOfEarlierReleases(t *testing.T) {
 			if !strings.HasPrefix(have.Version, "1.0.0") { // release 1.1.0 also reports this version
 				laterFeaturesWork(r)
 			}
+			if _, rotated := have.Shown["fingerprints"]; rotated {
+				syncAndRotationWork(r)
+			}
 			works(r, have)
 			r.Stop()
 			r.Restart()
@@ -151,7 +154,7 @@ func works(r *registry, have inventory) {
 func (r *registry) shown() map[string]any {
 	r.t.Helper()
 	admin := r.User + ":" + r.Password
-	all := map[string]any{}
+	all := map[string]any{"fingerprints": keyFingerprints(r)}
 	command := func(args ...string) {
 		var v any
 		if err := json.Unmarshal([]byte(r.run("", append(args, "-o", "json")...)), &v); err != nil {
@@ -172,12 +175,12 @@ func (r *registry) shown() map[string]any {
 	}
 	for _, args := range []string{
 		"version", "status", "cluster members", "cluster digest", "gc --dry-run", "prune --dry-run", "ls",
-		"show team/multi:v1",
+		"show team/multi:v1", "key list",
 	} {
 		command(strings.Fields(args)...)
 		all["skerry "+args] = shape(all["skerry "+args])
 	}
-	for _, k := range resource.Kinds() {
+	for _, k := range slices.Concat(resource.Kinds(), resource.Views()) {
 		command("get", k.Short)
 		forget(all["skerry get "+k.Short])
 	}

@@ -64,6 +64,7 @@ func fill(t *testing.T, data string) inventory {
 	have.Upload = pathOf(t, sent)
 
 	fleet(r, admin)
+	syncAndRotate(r)
 
 	have.Shown = r.shown()
 	uploadFiles(r, 1, splitFiles) // too large for the inventory

@@ -89,6 +89,15 @@ func TestCommandsWarnOfTheEndOfTheRollback(t *testing.T) {
 	}
 }
 
+func TestFeaturesOfTheLastReleaseKeepTheRollback(t *testing.T) {
+	r := upgraded(t, "1.3.0")
+	r.warns("key rotate token", "")
+	r.warns("upload shared/notes:v1 README.md", "")
+	if s := r.status().Rollback; s.To != "1.3" || time.Until(*s.Until).Round(time.Hour) != 24*time.Hour {
+		t.Errorf("the rollback is %+v, want one to 1.3 for a day", s)
+	}
+}
+
 func TestAPushWarnsOfTheEndOfTheRollback(t *testing.T) {
 	upgraded(t, "format-1").warns("upload shared/notes:v1 README.md", "conditional tag changes")
 }

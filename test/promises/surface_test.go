@@ -152,7 +152,7 @@ func tables(reference string) (all []string) {
 
 // kinds returns the kinds of configuration objects with the names that commands take.
 func kinds() (all []string) {
-	for _, k := range resource.Kinds() {
+	for _, k := range slices.Concat(resource.Kinds(), resource.Views()) {
 		all = append(all, "kind "+k.Short+" "+k.APIVersion()+" "+k.Name)
 	}
 	return all
