@@ -66,7 +66,7 @@ func TestEachKindHasItsDecisions(t *testing.T) {
 	for column, place := range []struct{ dir, functions string }{
 		{"appliance/objects", "requireFeature"},
 		{"appliance/declare", "rank"},
-		{"appliance/declare", "guard|mayRemove"},
+		{"appliance/declare", "reasonToKeep|mayRemove"},
 		{"appliance/keys", "storedRemains"},
 	} {
 		inCode := kindsNamedIn(t, place.dir, place.functions)

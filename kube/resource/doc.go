@@ -16,7 +16,7 @@
 //  3. Run go test ./kube/resource -run Reference -update, which adds the fields to the manual.
 //  4. Decide which of these functions must know the kind, and add the decisions to test/kinds_test.go. requireFeature
 //     in appliance/objects rejects objects that an older node would ignore. In appliance/declare, rank orders a sync,
-//     and guard and mayRemove limit what it deletes. storedRemains in appliance/keys lists stolen secrets.
+//     and reasonToKeep and mayRemove limit what it deletes. storedRemains in appliance/keys lists stolen secrets.
 //
 // Then the commands apply, get, delete and explain, the completion, the control API and the archives of diagnose know
 // the kind. To put its objects into force, or to give them a status, see the package appliance/objects.
