@@ -1,6 +1,7 @@
 package appliance
 
 import (
+	"context"
 	"time"
 
 	"skerry.dev/skerry/appliance/images/catalog"
@@ -25,7 +26,7 @@ func (a *Appliance) editor() *edit.Editor {
 		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, Keep: a.keep, Open: a.storage.OpenStored,
 		Grace:      func() time.Duration { return a.live.Now().Grace },
 		DraftRules: a.objects.DraftRetentionRules,
-		Retained:   func(err error) { a.gc.Retained(err) },
+		Retained:   func(ctx context.Context, err error) { a.gc.Retained(ctx, err) },
 		Warned:     func(warning string) { a.gc.RetentionWarned(warning) },
 		Rules:      a.objects.RetentionRules, Stream: a.kubernetes.CreateStream, Cache: a.cache,
 	})

@@ -175,7 +175,7 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 		return applied, err
 	}
 	if applied.Result != "unchanged" && !dryRun {
-		if err := o.keepInForce(ctx, k, old.Doc, next); err != nil {
+		if err := errors.Join(o.keepInForce(ctx, k, old.Doc, next), o.startSchedule(ctx, d)); err != nil {
 			return applied, err
 		}
 		if stored, err = o.Meta.PutResource(ctx, stored); err != nil {

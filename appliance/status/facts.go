@@ -32,7 +32,7 @@ func (f Facts) Pruner(doc []byte, since resource.Since) (resource.PrunerFacts, e
 	run := p.GC.Pruned.Get()
 	inUse := p.Kubernetes.InUseStatus()
 	run.Waits = cmp.Or(inUse.Unknown, inUse.Stale)
-	next := pruner.Next(p.Cluster.Clock.Now())
+	next := p.GC.NextRun(objects.PrunerJob, pruner)
 	return resource.PrunerFacts{Last: run, Next: next, Kubernetes: there, Since: since}, nil
 }
 

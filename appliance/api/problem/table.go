@@ -66,6 +66,8 @@ var (
 	CollectionFails = row("CollectionFails", Warning, Disk, "The last garbage collection has failed.", Local)
 	PruningFails    = row("PruningFails", Warning, Disk, "The last run of the pruner has failed.", Local)
 	RetentionFails  = row("RetentionFails", Warning, Disk, "The retention rules cannot be applied.", Local)
+	PruningMissed   = row("PruningMissed", Warning, Disk, "The pruner has missed a scheduled run.", Local)
+	RetentionMissed = row("RetentionMissed", Warning, Disk, "Retention has missed a scheduled run.", Local)
 	ScrubFails      = row("ScrubFails", Warning, Disk, "The scheduled verification of the layers has failed.", Local)
 	ScrubOverdue    = row("ScrubOverdue", Warning, Disk, "The verification of the layers is overdue.", Local)
 

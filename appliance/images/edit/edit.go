@@ -45,7 +45,7 @@ type Config struct {
 	// Rules returns the rules for [Editor.Retain].
 	Rules func() ([]resource.RetentionRule, error)
 	// Retained, if not nil, gets the result of each run that has rules and may change images.
-	Retained func(error)
+	Retained func(context.Context, error)
 	// Warned, if not nil, gets the warning of each run or preview of the stored rules, or "".
 	Warned func(string)
 	// Open opens the configurations of images, for their build dates.

@@ -54,7 +54,7 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 		return report, err
 	}
 	if !q.DryRun && e.Retained != nil {
-		defer func() { e.Retained(err) }()
+		defer func() { e.Retained(r.Context(), err) }()
 	}
 	since, err := e.Meta.PullsCounted()
 	if err != nil {

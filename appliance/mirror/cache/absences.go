@@ -28,8 +28,10 @@ const (
 	// completeKind has the digests of which an import has copied all attachments. One write stands for five.
 	completeKind absenceKind = "AttachmentsComplete"
 
-	// absencesEvery is how often the records of deleted manifests are removed.
+	// absencesEvery is how often the records of deleted manifests are removed. The first pause is absencesFirst,
+	// because some nodes never run that long.
 	absencesEvery = 6 * time.Hour
+	absencesFirst = time.Minute
 	// overdueFor is how long clients do not wait for a lookup after errSlow. Each request for a missing tag calls
 	// [Cache.Refresh] twice, and must wait only once.
 	overdueFor = time.Second
@@ -188,10 +190,12 @@ func (c *Cache) setRecord(ctx context.Context, kind absenceKind, repo meta.RepoN
 
 // absencesLoop lets the leader remove the records of deleted manifests, until ctx ends.
 func (c *Cache) absencesLoop(ctx context.Context) error {
-	for wait.For(ctx, absencesEvery) {
+	for pause := absencesFirst; wait.For(ctx, pause); {
 		if !c.Leadership.Leading() {
+			pause = wait.UntilTick(absencesFirst)
 			continue
 		}
+		pause = absencesEvery
 		if err := c.pruneAbsences(ctx); err != nil && ctx.Err() == nil {
 			c.Log.WarnContext(ctx, "cannot prune records of absent attachments", "err", err)
 		}

@@ -126,7 +126,7 @@ func TestAbsencesAreWrittenOnceAndRemovedWithTheImage(t *testing.T) {
 		w.must(w.meta.DeleteManifest(w.t.Context(), app, d, "admin"))
 		w.restartInOutage()
 		w.wantTags("failure", signatureOf(d))
-		w.pass(6 * time.Hour)
+		w.pass(time.Minute) // some nodes run only briefly
 		w.wantRecords("AbsentTag", 0)
 		w.wantRecords("AttachmentsComplete", 0)
 	})

@@ -2,11 +2,13 @@ package cache_test
 
 import (
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -30,6 +32,15 @@ func TestAFullDiskLosesTheLeastRecentlyPulledBlobs(t *testing.T) {
 		"before a restart": func(w *world) {
 			w.read("a")
 			w.stop()
+			w.start()
+		},
+		"before an early power cut": func(w *world) {
+			w.read("a")
+			w.pass(10 * time.Minute)
+			saved, err := os.ReadFile(w.dir.Join(datadir.Pulls))
+			w.must(err)
+			w.stop()
+			w.must(w.dir.Write(datadir.Pulls, string(saved)))
 			w.start()
 		},
 		"on another node": func(w *world) {

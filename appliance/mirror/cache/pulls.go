@@ -34,8 +34,12 @@ type pullTable [pullPlaces]atomic.Uint32
 // be in use, too.
 const pullPlaces = 1 << 17
 
-// pullsEvery is how often the pull times are saved for the next process.
-const pullsEvery = time.Hour
+// pullsEvery is how often the pull times are saved for the next process. In the first such period they are saved
+// every pullsFirst, because some nodes always lose their power before it ends.
+const (
+	pullsEvery = time.Hour
+	pullsFirst = 10 * time.Minute
+)
 
 // pulledAt returns the two entries of a digest.
 func pulledAt(d digest.Digest) (int, int) {
@@ -135,6 +139,9 @@ func (v *Evictor) pullsLoop(ctx context.Context) error {
 		if err := v.writePulls(); err != nil {
 			v.cfg.Log.WarnContext(ctx, "pull times not saved", "err", err)
 		}
+	}
+	for began := time.Now(); time.Since(began) < pullsEvery && wait.For(ctx, pullsFirst); {
+		save()
 	}
 	for wait.For(ctx, pullsEvery) {
 		save()

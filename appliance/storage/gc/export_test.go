@@ -1,6 +1,10 @@
 package gc
 
-import "context"
+import (
+	"context"
+
+	"skerry.dev/skerry/appliance/api/problem"
+)
 
 // RunPruning runs the scheduled pruner without a raft node.
 func (g *Collector) RunPruning(ctx context.Context, leading func() bool) error {
@@ -11,3 +15,6 @@ func (g *Collector) RunPruning(ctx context.Context, leading func() bool) error {
 func (g *Collector) RunRetention(ctx context.Context, leading func() bool) error {
 	return g.runOnSchedule(ctx, g.retentionJob(), leading)
 }
+
+// MissedRuns returns the leader's warnings about missed runs.
+func (g *Collector) MissedRuns() []problem.Problem { return g.missedRuns() }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
@@ -45,6 +46,7 @@ type Collector struct {
 	Config
 	metrics *metrics
 	results taskResults
+	started time.Time // by the monotonic clock
 
 	collecting sync.Mutex    // held for the whole run of a collection, so that only one runs
 	notices    atomic.Uint64 // calls of SweepSoon
@@ -58,7 +60,7 @@ type Collector struct {
 
 // New returns a Collector. It does nothing by itself; [Collector.Run] starts its schedules.
 func New(cfg Config) *Collector {
-	return &Collector{Config: cfg, metrics: newMetrics(), sweepSoon: make(chan struct{}, 1)}
+	return &Collector{Config: cfg, metrics: newMetrics(), started: time.Now(), sweepSoon: make(chan struct{}, 1)}
 }
 
 // Unevictable returns the images that must stay on a full disk: those in use, and those that users have imported. It

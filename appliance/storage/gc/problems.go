@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
 )
@@ -25,8 +26,19 @@ type taskResults struct {
 	retentionWarning atomic.Pointer[string]    // of the last run or preview; nil before the first
 }
 
-// A taskResult is the error of a task's last run.
-type taskResult struct{ failure atomic.Pointer[string] }
+// of returns the result of a scheduled job.
+func (r *taskResults) of(job objects.Job) *taskResult {
+	if job == objects.PrunerJob {
+		return &r.prune
+	}
+	return &r.retain
+}
+
+// A taskResult is the state of a task's last run.
+type taskResult struct {
+	failure atomic.Pointer[string]
+	late    atomic.Bool // the run was missed, and has not started since
+}
 
 // record records a run. It ignores dry runs, runs that a user has ended, and causes that are problems of their own. err
 // is a pointer so that ended can be deferred.
@@ -58,8 +70,13 @@ func (r *taskResults) scrubbedAt(at time.Time) {
 	}
 }
 
-// Retained records the result of applying the retention rules, for [Collector.Problems].
-func (g *Collector) Retained(err error) { g.results.retain.record(false, &err) }
+// Retained records the result of applying the retention rules, for the schedule and for [Collector.Problems].
+func (g *Collector) Retained(ctx context.Context, err error) {
+	g.results.retain.record(false, &err)
+	if err == nil {
+		g.recordRun(ctx, objects.RetentionJob)
+	}
+}
 
 // RetentionWarned records the warning of a retention run or of its preview. "" clears it.
 func (g *Collector) RetentionWarned(warning string) { g.results.retentionWarning.Store(&warning) }
@@ -71,6 +88,7 @@ func (g *Collector) Problems() (all []problem.Problem) {
 	if leading {
 		all = append(r.collect.problems(problem.CollectionFails, "skerry gc"),
 			r.prune.problems(problem.PruningFails, "skerry prune")...)
+		all = append(all, g.missedRuns()...)
 	}
 	switch rules, err := g.Objects.RetentionRules(); {
 	case err != nil:
@@ -82,6 +100,23 @@ func (g *Collector) Problems() (all []problem.Problem) {
 		}
 	}
 	return append(all, g.scrubProblems()...)
+}
+
+// missedRuns returns the jobs that have missed a run, and do not catch up by themselves.
+func (g *Collector) missedRuns() []problem.Problem {
+	return append(g.missedRun(objects.PrunerJob, problem.PruningMissed, "skerry prune"),
+		g.missedRun(objects.RetentionJob, problem.RetentionMissed, "skerry prune --retention")...)
+}
+
+func (g *Collector) missedRun(job objects.Job, reason problem.Reason, command string) []problem.Problem {
+	if !g.results.of(job).late.Load() || !g.Objects.Active(job) {
+		return nil
+	}
+	if last, err := g.Objects.LastRun(job); err == nil && last.CatchesUp() {
+		return nil
+	}
+	return reason.If("After an upgrade or a restore, missed runs start automatically only once a run has succeeded. " +
+		"Check the output of " + command + " --dry-run, and then run: " + command)
 }
 
 func (g *Collector) scrubProblems() []problem.Problem {

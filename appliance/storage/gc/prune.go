@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/kube/usage"
@@ -140,6 +141,9 @@ func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string)
 	switch {
 	case err == nil:
 		g.Log.InfoContext(ctx, "images pruned", "revisions", len(report.Revisions), "manifests", len(report.Manifests))
+		if q.KeepTagRevisions == nil && q.KeepYoungerThan == nil { // other rules do not replace a scheduled run
+			g.recordRun(ctx, objects.PrunerJob)
+		}
 		err = g.forgetImported(ctx)
 	case len(report.Revisions)+len(report.Manifests) > 0:
 		err = fmt.Errorf("pruning stopped early; it %s: %w", summary, err)
@@ -165,7 +169,7 @@ func (g *Collector) PruningStatus(ctx context.Context) (s api.PruningStatus) {
 	if p.Suspend {
 		return s
 	}
-	next := p.Next(g.Cluster.Clock.Now())
+	next := g.NextRun(objects.PrunerJob, p)
 	s.Next = &next
 	f := &g.Pruned.next
 	f.mu.Lock()

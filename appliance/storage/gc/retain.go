@@ -2,6 +2,7 @@ package gc
 
 import (
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -11,7 +12,7 @@ func (g *Collector) retentionStatus(p resource.Pruner) *api.RetentionStatus {
 	if err != nil {
 		return &api.RetentionStatus{Error: err.Error()}
 	}
-	s := api.RetentionStatus{Next: p.Next(g.Cluster.Clock.Now())}
+	s := api.RetentionStatus{Next: g.NextRun(objects.RetentionJob, p)}
 	for _, r := range rules {
 		if !r.Suspend && !r.KeepsAll() {
 			s.Rules++

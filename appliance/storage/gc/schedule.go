@@ -4,54 +4,141 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/kube/usage"
 )
 
-// A scheduledJob deletes images on the schedule of the ImagePruner.
+// A scheduledJob deletes images on the schedule of the ImagePruner. It belongs to one goroutine.
 type scheduledJob struct {
-	suspendable bool // whether spec.suspend of the ImagePruner applies
+	name objects.Job
 	// run does the job, and logs the result. If it is not known which images are in use, run returns true, and is called
 	// again with retry set.
-	run func(ctx context.Context, retry bool) (postponed bool)
+	run  func(ctx context.Context, retry bool) (postponed bool)
+	late *atomic.Bool // set while a missed run waits
+
+	ready     time.Time // since then, this node has been able to start each run on time
+	ended     time.Time // of the last run in this process, which may have failed, or may not have been recorded
+	postponed bool
 }
 
 // runOnSchedule runs a job when it is due and this node leads, until ctx ends. It reads the ImagePruner every minute,
-// so a new schedule needs no restart. A run that was due while the node was stopped is not made up for. A run that was
-// due during a suspension starts when the suspension ends, as with a CronJob.
-func (g *Collector) runOnSchedule(ctx context.Context, job scheduledJob, leading func() bool) error {
-	since := g.Cluster.Clock.Now() // the clock of the cluster, so that a new leader neither skips nor repeats a run
-	postponed := false
-	for ok := wait.For(ctx, time.Minute); ok; ok = wait.Tick(ctx, time.Minute) {
-		p, err := g.Objects.Pruner()
-		if err != nil {
+// so a new schedule needs no restart. ADR 155 has the rules for missed runs.
+func (g *Collector) runOnSchedule(ctx context.Context, job *scheduledJob, leading func() bool) error {
+	job.ready = g.Cluster.Clock.Now() // the clock of the cluster, so that a new leader neither skips nor repeats a run
+	for pause := min(time.Minute, g.Live.Now().CollectFirst); ; pause = wait.UntilTick(time.Minute) {
+		if !leading() || g.Cluster.Clock.Doubt() != nil {
+			job.ready = g.Cluster.Clock.Now()
+		} else if err := g.runIfDue(ctx, job); err != nil && ctx.Err() == nil {
 			g.Log.WarnContext(ctx, "image pruner not read", "err", err)
-			continue
 		}
-		now := g.Cluster.Clock.Now()
-		if now.Before(since) || g.Cluster.Clock.Doubt() != nil {
-			since = now // a step of the clock makes no run due
+		if !wait.For(ctx, pause) {
+			return nil
 		}
-		if job.suspendable && p.Suspend || now.Before(p.Next(since)) {
-			continue
-		}
-		if leading() && job.run(ctx, postponed) {
-			postponed = true
-			continue
-		}
-		postponed = false
-		since = now
 	}
+}
+
+// runIfDue runs a job if its time has just come, or if it may catch up on a missed run.
+func (g *Collector) runIfDue(ctx context.Context, job *scheduledJob) error {
+	p, err := g.Objects.Pruner()
+	if err != nil || job.name == objects.PrunerJob && p.Suspend {
+		return err
+	}
+	now := g.Cluster.Clock.Now()
+	job.ready, job.ended = earlier(job.ready, now), earlier(job.ended, now)
+	last := g.lastRun(ctx, job, now)
+	since := later(last.At, job.ended)
+	onTime := due(p, later(since, job.ready), now)
+	missed := !onTime && due(p, since, now)
+	starts := onTime || missed && last.CatchesUp() && g.untilCatchUp() == 0
+	if starts {
+		if job.postponed = job.run(ctx, job.postponed); !job.postponed {
+			job.ended = now
+		}
+	}
+	job.late.Store(missed && !starts)
 	return nil
 }
 
+// lastRun returns the last run of a job. It replaces a record that is missing or unreadable, or that is from a clock
+// that was ahead (I13). A job without rules has missed nothing, and gets no record.
+func (g *Collector) lastRun(ctx context.Context, job *scheduledJob, now time.Time) objects.LastRun {
+	unknown := objects.LastRun{At: later(job.ready, job.ended)}
+	if !g.Objects.Active(job.name) {
+		return unknown
+	}
+	last, err := g.Objects.LastRun(job.name)
+	switch {
+	case err != nil || last.At.IsZero():
+		last = unknown
+	case last.At.After(now):
+		last.At = now
+	default:
+		return last
+	}
+	if err := g.Objects.SetLastRun(ctx, job.name, last); err != nil { // the next minute tries again
+		g.Log.DebugContext(ctx, "cannot save the time of the last run", "job", job.name, "err", err)
+	}
+	return last
+}
+
+// recordRun records a successful run, scheduled or not. If that fails, the next process repeats the run.
+func (g *Collector) recordRun(ctx context.Context, job objects.Job) {
+	if !g.Objects.Active(job) {
+		return
+	}
+	if err := g.Objects.RecordRun(ctx, job, g.Cluster.Clock.Now()); err != nil && ctx.Err() == nil {
+		g.Log.WarnContext(ctx, "cannot save the time of the last run", "job", job, "err", err)
+	}
+}
+
+// untilCatchUp returns how long missed runs still wait after the start, so that NTP can correct the clock.
+func (g *Collector) untilCatchUp() time.Duration {
+	return max(0, g.Live.Now().CollectFirst-time.Since(g.started))
+}
+
+// NextRun returns when a job runs next. p has the schedule. Only the leader knows when a missed run will start.
+func (g *Collector) NextRun(job objects.Job, p resource.Pruner) time.Time {
+	now := g.Cluster.Clock.Now()
+	next := p.Next(now)
+	if !g.results.of(job).late.Load() {
+		return next
+	}
+	if last, err := g.Objects.LastRun(job); err != nil || !last.CatchesUp() || !due(p, last.At, now) {
+		return next
+	}
+	return earlier(next, now.Add(g.untilCatchUp()).Truncate(time.Minute).Add(time.Minute))
+}
+
+// due reports whether the schedule has a time after since that has come.
+func due(p resource.Pruner, since, now time.Time) bool {
+	next := p.Next(since.Local())              // a stored time has lost the machine's time zone
+	return !next.IsZero() && !now.Before(next) // February 30 never comes
+}
+
+func earlier(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return a
+	}
+	return b
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
 // pruningJob applies the rules of the ImagePruner.
-func (g *Collector) pruningJob() scheduledJob {
-	return scheduledJob{suspendable: true, run: func(ctx context.Context, retry bool) bool {
+func (g *Collector) pruningJob() *scheduledJob {
+	run := func(ctx context.Context, retry bool) bool {
 		_, err := g.Prune(ctx, api.PruneRequest{}, prunerActor)
 		switch {
 		case errors.Is(err, usage.ErrUnknown):
@@ -63,13 +150,14 @@ func (g *Collector) pruningJob() scheduledJob {
 			g.Log.WarnContext(ctx, "pruning failed", "err", err)
 		}
 		return false
-	}}
+	}
+	return &scheduledJob{name: objects.PrunerJob, run: run, late: &g.results.prune.late}
 }
 
 // retentionJob applies the rules of the RetentionPolicy objects. They are also in force while the ImagePruner is
 // suspended, because they have a field of their own for that.
-func (g *Collector) retentionJob() scheduledJob {
-	return scheduledJob{run: func(ctx context.Context, retry bool) bool {
+func (g *Collector) retentionJob() *scheduledJob {
+	run := func(ctx context.Context, retry bool) bool {
 		r := new(http.Request).WithContext(ctx)
 		r.RemoteAddr = "schedule" // for the audit log
 		report, err := g.Retain(r, api.RetentionRequest{Scheduled: true}, auth.ActorPruner)
@@ -85,5 +173,6 @@ func (g *Collector) retentionJob() scheduledJob {
 			g.Log.InfoContext(ctx, "tags deleted by retention rules", "tags", report.Deleted, "bytes", report.FreedBytes)
 		}
 		return false
-	}}
+	}
+	return &scheduledJob{name: objects.RetentionJob, run: run, late: &g.results.retain.late}
 }

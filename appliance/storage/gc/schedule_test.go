@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	mathrand "math/rand/v2"
 	"net/http"
 	"sync/atomic"
 	"testing"
@@ -13,8 +14,10 @@ import (
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/clock"
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/images/edit"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/registry"
@@ -41,6 +44,8 @@ type node struct {
 	t        *testing.T
 	store    *meta.Store
 	untagged digest.Digest
+	gc       *gc.Collector
+	stop     func()
 
 	follower    atomic.Bool
 	unreachable atomic.Bool  // the Kubernetes cluster
@@ -56,7 +61,13 @@ func startNode(t *testing.T) *node {
 	n.untagged = n.push()
 	n.push("old")
 	n.push("new")
+	n.start()
+	t.Cleanup(func() { n.stop() })
+	return n
+}
 
+// start starts a process. Its rules are those of an earlier version, until a run is recorded.
+func (n *node) start() {
 	began := time.Now()
 	c := clock.New(func() (time.Time, time.Duration) {
 		return time.Now().Add(time.Duration(n.clockStep.Load())), time.Since(began)
@@ -76,18 +87,45 @@ func startNode(t *testing.T) *node {
 		Audit:    func(*http.Request, registry.Event) {},
 		Confirm:  func(context.Context) error { return nil },
 		Grace:    func() time.Duration { return day },
+		Retained: func(ctx context.Context, err error) { n.gc.Retained(ctx, err) },
 		ReadOnly: func() bool { return false },
 	})
 	nodes := new(cluster.Cluster)
 	nodes.Clock = &cluster.Clock{Clock: c}
-	g := gc.New(gc.Config{Log: log, Cluster: nodes, Objects: o, Meta: n.store, Keep: kept, Retain: editor.Retain})
+	live := new(config.Live)
+	live.Set(config.Config{CollectFirst: 10 * time.Minute})
+	n.gc = gc.New(gc.Config{
+		Live: live, Log: log, Cluster: nodes, Objects: o, Meta: n.store, Keep: kept, Retain: editor.Retain,
+	})
+	ctx, cancel := context.WithCancel(n.t.Context())
 	leading := func() bool { return !n.follower.Load() }
 	var loops errgroup.Group
-	loops.Go(func() error { return g.RunPruning(t.Context(), leading) })
-	loops.Go(func() error { return g.RunRetention(t.Context(), leading) })
-	t.Cleanup(func() { n.must(loops.Wait()) })
+	loops.Go(func() error { return n.gc.RunPruning(ctx, leading) })
+	loops.Go(func() error { return n.gc.RunRetention(ctx, leading) })
+	n.stop = func() {
+		cancel()
+		n.must(loops.Wait())
+	}
 	synctest.Wait()
-	return n
+}
+
+func (n *node) switchOff(d time.Duration) {
+	n.stop()
+	wait.For(n.t.Context(), d)
+	n.start()
+}
+
+// recordRuns does what the first rule of each job does.
+func (n *node) recordRuns(at time.Time) {
+	n.must(n.gc.Objects.RecordRun(n.t.Context(), objects.PrunerJob, at))
+	n.must(n.gc.Objects.RecordRun(n.t.Context(), objects.RetentionJob, at))
+}
+
+func (n *node) wantWarnings(want int) {
+	n.t.Helper()
+	if got := n.gc.MissedRuns(); len(got) != want {
+		n.t.Errorf("warnings: %v, want %d", got, want)
+	}
 }
 
 func (*node) OfRollouts() (meta.InUse, error) { return nil, nil }
@@ -202,6 +240,114 @@ func TestScheduledDeletion(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { story(startNode(t)) })
+		})
+	}
+}
+
+func TestMissedRuns(t *testing.T) {
+	var nothing outcome
+	both := outcome{untagged: true, oldTag: true}
+	for name, story := range map[string]func(*node){
+		"start once, after NTP has had its time": func(n *node) {
+			n.recordRuns(time.Now())
+			n.switchOff(3*day + 8*time.Hour)
+			n.after(9*time.Minute, nothing)
+			n.wantWarnings(0)
+			p, err := n.gc.Objects.Pruner()
+			n.must(err)
+			if left := time.Until(n.gc.NextRun(objects.RetentionJob, p)); left <= 0 || left > 2*time.Minute {
+				n.t.Errorf("the status expects the next run in %s", left)
+			}
+			n.after(2*time.Minute, both)
+			n.switchOff(time.Hour)
+			n.after(time.Hour, both)
+			n.wantRuns(2)
+		},
+		"wait for a wrong clock": func(n *node) {
+			n.recordRuns(time.Now())
+			n.switchOff(day + 8*time.Hour)
+			n.clockStep.Store(int64(3 * day))
+			n.after(2*time.Hour, nothing)
+			n.wantRuns(0)
+			n.clockStep.Store(0)
+			n.after(time.Minute, both)
+		},
+		"start on a new leader": func(n *node) {
+			n.recordRuns(time.Now())
+			n.follower.Store(true)
+			n.after(day+time.Hour, nothing)
+			n.follower.Store(false)
+			n.after(time.Minute, both)
+		},
+		"a future record counts as now": func(n *node) {
+			n.recordRuns(time.Now().Add(1000 * day))
+			n.after(time.Hour, nothing)
+			n.switchOff(day)
+			n.after(time.Hour, both)
+		},
+		"wait for a manual run after an upgrade": func(n *node) {
+			n.wantWarnings(0)
+			n.switchOff(day + 8*time.Hour)
+			n.after(time.Hour, nothing)
+			for _, q := range []api.PruneRequest{{DryRun: true}, {KeepYoungerThan: new(9 * day)}, {}} {
+				n.wantWarnings(2)
+				_, err := n.gc.Prune(n.t.Context(), q, "admin")
+				n.must(err)
+			}
+			n.wantWarnings(1)
+			_, err := n.gc.Retain(new(http.Request), api.RetentionRequest{}, "admin")
+			n.must(err)
+			n.wantWarnings(0)
+			n.runs.Store(0)
+			n.switchOff(day)
+			n.after(time.Hour, both)
+			n.wantRuns(2)
+		},
+		"do not undo a restore": func(n *node) {
+			n.recordRuns(time.Now())
+			n.must(n.store.EndEpoch(n.t.Context(), time.Now()))
+			n.switchOff(day + 8*time.Hour)
+			n.after(time.Hour, nothing)
+			n.wantWarnings(0)
+			n.after(15*time.Hour, both)
+		},
+		"a date that does not exist is never due": func(n *node) {
+			n.apply(resource.PrunerKind, `{"schedule": "0 0 30 2 *"}`)
+			n.after(2*time.Hour, nothing)
+			n.wantWarnings(0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { story(startNode(t)) })
+		})
+	}
+}
+
+// In each hour, the node is on or off. It must run in its first hour of a day, once it has been on at a midnight.
+func TestRandomDowntimesAgreeWithAModel(t *testing.T) {
+	for seed := range uint64(3) {
+		synctest.Test(t, func(t *testing.T) {
+			random := mathrand.New(mathrand.NewPCG(seed, 0))
+			n := startNode(t)
+			wait.For(t.Context(), 30*time.Minute)
+			var runs int64
+			owed := false
+			for hour := 1; hour < 10*24; hour++ {
+				midnight := hour%24 == 0
+				owed = owed || midnight
+				if random.IntN(4) > 0 {
+					n.switchOff(time.Hour)
+					continue
+				}
+				wait.For(t.Context(), time.Hour)
+				synctest.Wait()
+				if midnight || owed && runs > 0 {
+					runs, owed = runs+2, false
+				}
+				if got, warned := n.runs.Load(), n.gc.MissedRuns() != nil; got != runs || warned != owed {
+					t.Fatalf("seed %d, hour %d: %d runs, warned = %t; want %d, %t", seed, hour, got, warned, runs, owed)
+				}
+			}
 		})
 	}
 }
