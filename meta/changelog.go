@@ -110,6 +110,8 @@ func granteeOf(cmd commandBody) (any, bool) {
 		return Grantee{SubjectUser, c.Name}, true
 	case *createToken:
 		return Grantee{SubjectToken, c.Name}, true
+	case *replaceToken:
+		return Grantee{SubjectToken, c.Name}, true
 	case *deleteToken:
 		return Grantee{SubjectToken, c.Name}, true
 	case *grant:
