@@ -105,7 +105,7 @@ func readPatch(c *cli.Context) (change patch.Func, err error) {
 		return nil, cmdutil.Usagef("the patch is over the limit of %s", plain.Bytes(patchBytesMax))
 	}
 	if err = plain.CheckTyped(text); err == nil {
-		text, err = yaml.YAMLToJSONStrict(text)
+		text, err = yaml.YAMLToJSONStrict(plain.JSONForYAML(text))
 	}
 	if err == nil {
 		change, err = read(text)

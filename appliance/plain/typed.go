@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -15,6 +14,7 @@ import (
 var (
 	leadingZero = lazy.Regexp(`^[-+]?0[0-7_]+$`)
 	shortRange  = lazy.Regexp(`(?m)>[1-9][ \t]*(#.*)?\r?$`)
+	knownTag    = lazy.Regexp(`^!!(str|int|float|bool|null|binary|timestamp|map|seq|merge)$`)
 	thousands   = lazy.Regexp(`^[1-9]\d{0,2}\.000$`)
 )
 
@@ -84,13 +84,12 @@ func (t *Typo) In(n *yaml.Node) *Typo {
 	return &Typo{n.Line, column, t.Text}
 }
 
-// misleading returns why YAML gives a scalar a meaning that few people expect, or "".
+// misleading returns why YAML gives a node a meaning that few people expect, or "".
 func misleading(n *yaml.Node) string {
 	switch {
-	case n.Kind != yaml.ScalarNode:
-	case n.Style == yaml.TaggedStyle && n.Value == "" && !strings.HasPrefix(n.Tag, "!!"):
-		return special('!')
-	case n.Style != 0, len(n.Value) > amountBytesMax:
+	case n.Style&yaml.TaggedStyle != 0 && !knownTag().MatchString(n.Tag): // the tag may be the start of a password
+		return special('!') + ". Tags such as !vault are not supported, so decrypt or render the file first"
+	case n.Kind != yaml.ScalarNode, n.Style != 0, len(n.Value) > amountBytesMax:
 	case thousands().MatchString(n.Value):
 		return "YAML reads the point as a decimal point, so that 1.000 is 1; remove the point, or put a text in quotes"
 	case leadingZero().MatchString(n.Value):

@@ -48,7 +48,7 @@ func Parse(text []byte, file File) (*Policy, error) {
 	text = plain.Text(text)
 	err := new(plain.Tally).Explained(text)
 	if err == nil {
-		text, err = yaml.YAMLToJSONStrict(text) // JSON is YAML, and this parser detects duplicate keys
+		text, err = yaml.YAMLToJSONStrict(plain.JSONForYAML(text)) // this parser detects duplicate keys
 	}
 	if err == nil {
 		err = decodeStrict(text, &doc)

@@ -14,6 +14,7 @@ import (
 	"k8s.io/kube-openapi/pkg/validation/spec"
 	"sigs.k8s.io/yaml"
 
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/patch"
 )
 
@@ -57,7 +58,7 @@ func (r responder) apply(k Key, body []byte) error {
 	if err := checkBody(body, contentYAML, bodyMax, nil); err != nil {
 		return refused(err, "YAML")
 	}
-	text, err := yaml.YAMLToJSON(body)
+	text, err := yaml.YAMLToJSON(plain.JSONForYAML(body))
 	if err == nil {
 		err = patch.Check(text)
 	}

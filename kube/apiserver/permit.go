@@ -8,6 +8,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/json"
 	"sigs.k8s.io/yaml"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // nameBytesMax is more than any name of an object or a namespace has.
@@ -55,7 +57,7 @@ func nameIn(body []byte, mediaType string) string {
 			body = body[:bytes.LastIndexByte(body[:smallBodyMax], '\n')+1]
 		}
 		if checkBody(body, contentYAML, smallBodyMax, nil) == nil {
-			_ = yaml.Unmarshal(body, &o)
+			_ = yaml.Unmarshal(plain.JSONForYAML(body), &o)
 		}
 	case contentProtobuf:
 		metadata := lastField(lastField(bytes.TrimPrefix(body, []byte(protobufMagic)), fieldRaw), fieldMetadata)

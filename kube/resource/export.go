@@ -17,6 +17,7 @@ func Export(doc []byte, reveal bool) ([]byte, error) {
 		return nil, fmt.Errorf("read stored object: %w", err)
 	}
 	clean(o, k)
+	replaceNullValues(o)
 	if !k.Namespaced {
 		o.SetNamespace("")
 	}

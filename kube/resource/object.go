@@ -40,7 +40,7 @@ func Identify(doc []byte) (Object, error) {
 	var o Object
 	err := plain.CheckYAML(doc)
 	if err == nil {
-		err = yaml.Unmarshal(doc, &o)
+		err = yaml.Unmarshal(plain.JSONForYAML(doc), &o)
 	}
 	if wrong := new(json.UnmarshalTypeError); errors.As(err, &wrong) && wrong.Field == "" {
 		err = nil // doc is a list or a single value
@@ -105,8 +105,8 @@ type Document struct {
 // Decode reads and validates an object in YAML or JSON, and ignores its status. The error lists all problems, each with
 // the path of its field. For an unknown field it suggests the most similar known field.
 func Decode(doc []byte) (Document, error) {
-	doc = plain.Text(doc)
-	parts, err := objects(doc, documentReader{math.MaxInt, (*plain.Tally).Typed})
+	doc = plain.JSONForYAML(plain.Text(doc))
+	parts, err := objects(doc, documentReader{bytesMax: math.MaxInt, check: (*plain.Tally).Typed})
 	if errors.Is(err, plain.ErrLimit) || errors.As(err, new(*plain.Typo)) {
 		return Document{}, err
 	} else if len(parts) > 1 {

@@ -64,6 +64,9 @@ func (d Document) Revise(old []byte, stamp Stamp) ([]byte, []Change, error) {
 	if err != nil || (old != nil && len(changes) == 0) {
 		return old, nil, err
 	}
+	if d.Kind.Name == WebhookKind {
+		hideChangedURL(changes)
+	}
 	d.object.SetUID(before.GetUID())
 	d.object.SetCreationTimestamp(before.GetCreationTimestamp())
 	d.object.SetGeneration(before.GetGeneration())
@@ -202,6 +205,7 @@ func Show(doc []byte, version uint64, reveal bool) ([]byte, error) {
 	if err := Unmarshal(doc, v); err != nil {
 		return nil, fmt.Errorf("read stored object: %w", err)
 	}
+	replaceNullValues(v)
 	if version > 0 {
 		v.SetResourceVersion(strconv.FormatUint(version, 10))
 	}

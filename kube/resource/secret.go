@@ -45,6 +45,7 @@ func SecretData(doc []byte) (map[string][]byte, error) {
 	if err := json.Unmarshal(doc, &o); err != nil {
 		return nil, fmt.Errorf("read stored %s: %w", SecretKind, err)
 	}
+	replaceNullValues(&o)
 	return o.Data, nil
 }
 
@@ -85,6 +86,33 @@ func validateSecret(o *corev1.Secret, p *problems) {
 	for _, key := range []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey} {
 		if !keys[key] {
 			p.add("data", "a Secret of type %s needs the key %s", o.Type, key)
+		}
+	}
+}
+
+// rejectNullValues reports the values of a Secret that are null. The decoder would store them as empty values.
+func rejectNullValues(secret map[string]any, p *problems) {
+	for _, field := range []string{"data", "stringData"} {
+		values, _ := secret[field].(map[string]any)
+		for _, key := range sortedKeys(values) {
+			if shown, _ := withoutValue(key); values[key] == nil && shown == key { // validateSecret reports other keys
+				p.add(field+"."+key, "has no value; YAML reads ~, null, and text that begins with # or & as nothing. "+
+					`Put the value in straight quotes, or write "" for an empty one`)
+			}
+		}
+	}
+}
+
+// replaceNullValues makes the null values of a stored Secret empty, so that users can apply it again. Release 1.3 has
+// stored such values. It ignores other kinds.
+func replaceNullValues(object any) {
+	o, is := object.(*corev1.Secret)
+	if !is {
+		return
+	}
+	for key, value := range o.Data {
+		if value == nil {
+			o.Data[key] = []byte{}
 		}
 	}
 }

@@ -23,7 +23,7 @@ type Part struct {
 
 // JSON returns the object as JSON. It returns an error for a field that the text has twice.
 func (p Part) JSON() ([]byte, error) {
-	js, err := yaml.YAMLToJSONStrict(p.Text)
+	js, err := yaml.YAMLToJSONStrict(plain.JSONForYAML(p.Text))
 	if err != nil {
 		return nil, fmt.Errorf("%s: read object: %w", p.Place, err)
 	}
@@ -34,19 +34,21 @@ func (p Part) JSON() ([]byte, error) {
 // lists. It leaves out documents without content. An error names the line. Objects returns [plain.ErrLimit] if the
 // file is past the limits for YAML, or has too many objects.
 func Objects(file []byte) ([]Part, error) {
-	return objects(file, documentReader{math.MaxInt, (*plain.Tally).Explained})
+	return objects(file, documentReader{bytesMax: math.MaxInt, check: (*plain.Tally).Explained})
 }
 
 // ObjectsToApply is [Objects] for a file of configuration objects. It refuses a document without parsing if the
-// document is too large for an object and cannot be a list. It also refuses the typos of [plain.CheckTyped].
+// document is too large for an object and cannot be a list. It also refuses the typos of [plain.CheckTyped],
+// and text that a lenient parser would drop.
 func ObjectsToApply(file []byte) ([]Part, error) {
-	return objects(file, documentReader{objectBytesMax, (*plain.Tally).Typed})
+	return objects(file, documentReader{bytesMax: objectBytesMax, check: (*plain.Tally).Typed, strict: true})
 }
 
 // A documentReader has the rules for the documents of a file.
 type documentReader struct {
 	bytesMax int // of a single object
 	check    func(*plain.Tally, []byte) error
+	strict   bool // repeated keys and malformed lists are errors
 }
 
 func objects(file []byte, r documentReader) (all []Part, err error) {
@@ -71,11 +73,11 @@ func objects(file []byte, r documentReader) (all []Part, err error) {
 		}
 	}
 	for _, v := range values {
-		js, err := yaml.YAMLToJSON(v.Text)
+		js, err := r.toJSON(v.Text)
 		if err != nil {
 			return nil, fmt.Errorf("%s: read document: %w", v.Place, err)
 		}
-		if all, err = appendItems(all, v, js, 0); err != nil {
+		if all, err = r.appendItems(all, v, js, 0); err != nil {
 			return nil, err
 		}
 	}
@@ -223,7 +225,7 @@ func (d document) valuesOfJSON() (all []Part, err error) {
 		if err != nil {
 			return all, fmt.Errorf("read the JSON that starts in line %d: %w", line, err)
 		}
-		if all = append(all, Part{value, fmt.Sprintf("line %d", line)}); len(all) > objectsMax {
+		if all = append(all, Part{plain.JSONForYAML(value), fmt.Sprintf("line %d", line)}); len(all) > objectsMax {
 			return all, errObjects
 		}
 	}
@@ -238,13 +240,15 @@ type list struct {
 
 // appendItems appends an object to all, or the objects that it lists. js is the object as JSON, and depth counts the
 // lists around it.
-func appendItems(all []Part, o Part, js []byte, depth int) (_ []Part, err error) {
+func (r documentReader) appendItems(all []Part, o Part, js []byte, depth int) (_ []Part, err error) {
 	var l list
 	at := ", items[%d]"
 	if bytes.HasPrefix(js, []byte("[")) {
 		err, at = json.Unmarshal(js, &l.Items), ", [%d]"
 	} else if json.Unmarshal(js, &l) != nil || !strings.HasSuffix(l.Kind, "List") {
 		return appendObject(all, o, js)
+	} else if r.strict {
+		err = checkList(o, js)
 	}
 	if depth == listsMax {
 		return nil, plain.Limitf("%s: lists of objects are nested deeper than the limit of %d levels", o.Place, listsMax)
@@ -252,7 +256,7 @@ func appendItems(all []Part, o Part, js []byte, depth int) (_ []Part, err error)
 	for i := 0; i < len(l.Items) && err == nil; i++ {
 		item := Part{Place: o.Place + fmt.Sprintf(at, i)}
 		if item.Text, err = l.item(i); err == nil {
-			all, err = appendItems(all, item, item.Text, depth+1)
+			all, err = r.appendItems(all, item, item.Text, depth+1)
 		}
 	}
 	return all, err
@@ -296,7 +300,7 @@ func Read(doc []byte, into any) error {
 		return fmt.Errorf("read object: %w", err)
 	}
 	var p problems
-	if err := decode(doc, into, &p); err != nil {
+	if err := decode(plain.JSONForYAML(doc), into, &p); err != nil {
 		return err
 	}
 	return p.err()

@@ -58,6 +58,9 @@ func decodeJSON(js []byte, v any, p *problems) (err error) {
 		return fmt.Errorf("read object: %w", err)
 	}
 	delete(tree, "status")
+	if tree["kind"] == SecretKind {
+		rejectNullValues(tree, p)
+	}
 	unknown(tree, reflect.TypeOf(v), "", p)
 	if js, err = json.Marshal(tree); err != nil {
 		return fmt.Errorf("read object: %w", err)
@@ -82,6 +85,12 @@ func Known(doc []byte) (known []byte, unknownPaths []string, err error) {
 		return nil, nil, err
 	}
 	unknown(tree, reflect.TypeOf(k.empty()), "", &problems{later: &unknownPaths})
+	data, _ := tree["data"].(map[string]any)
+	for key, value := range data {
+		if value == nil { // a Kubernetes cluster may have such a value, which users must not apply
+			data[key] = ""
+		}
+	}
 	known, err = encode(tree)
 	return known, unknownPaths, err
 }

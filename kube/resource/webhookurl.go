@@ -1,0 +1,58 @@
+package resource
+
+import (
+	"encoding/json"
+	"net/url"
+	"strconv"
+	"strings"
+)
+
+// hideURL returns the scheme and the host of a webhook's URL. The rest is often a secret.
+func hideURL(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return Hidden
+	}
+	origin := u.Scheme + "://" + u.Host
+	if strings.TrimSuffix(address, "/") == origin {
+		return address
+	}
+	return origin + "/" + Hidden
+}
+
+// hideChangedURL applies hideURL to the changes of a Webhook.
+func hideChangedURL(changes []Change) {
+	hidden := func(value string) string {
+		var address string
+		if json.Unmarshal([]byte(value), &address) != nil {
+			return hide(value)
+		}
+		return strconv.Quote(hideURL(address))
+	}
+	for i, c := range changes {
+		if c.Path != "spec.url" {
+			continue
+		}
+		if c.From, c.To = hidden(c.From), hidden(c.To); c.From == c.To {
+			c.To = strings.Replace(c.To, Hidden, "(hidden, changed)", 1)
+		}
+		changes[i] = c
+	}
+}
+
+// HideWebhookURL returns a Webhook in JSON with only the scheme and the host of its URL. It returns other documents
+// unchanged.
+func HideWebhookURL(doc []byte) ([]byte, error) {
+	if k, _ := storedKind(doc); k.Name != WebhookKind {
+		return doc, nil
+	}
+	tree, err := treeOf(doc)
+	if err != nil {
+		return nil, err
+	}
+	spec, _ := tree["spec"].(map[string]any)
+	if address, is := spec["url"].(string); is {
+		spec["url"] = hideURL(address)
+	}
+	return encode(tree)
+}
