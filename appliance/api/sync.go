@@ -39,6 +39,9 @@ type SyncRequest struct {
 	Reset      bool     `json:"reset,omitempty"`      // end the overrides that commands have made
 	Delete     bool     `json:"delete,omitempty"`     // delete the objects instead of storing them
 	DryRun     bool     `json:"dryRun,omitempty"`
+	Adopt      bool     `json:"adopt,omitempty"` // take objects from other sets, with their overrides
+	// EmptyDirectories may stand for objects that were not read. If there are any, pruning deletes nothing.
+	EmptyDirectories []string `json:"emptyDirectories,omitempty"`
 }
 
 // A Document is one object of a file.
@@ -64,6 +67,12 @@ func (a Applied) Incomplete() bool { return a.Result == ResultKept || a.Result =
 // Drifted reports whether the object differed from its document before the sync.
 func (a Applied) Drifted() bool {
 	return a.Result != ResultUnchanged && a.Result != ResultAbsent || len(a.Overrides) > 0
+}
+
+// A SyncSummary counts the results of a sync of objects-dir.
+type SyncSummary struct {
+	Changed  int `json:"changed"`
+	Withheld int `json:"withheld"` // objects that were not pruned, because a subdirectory is empty
 }
 
 // An ExportRequest asks for all objects and views.

@@ -343,6 +343,7 @@ type UndeleteRequest struct {
 // ReloadReport lists the settings that have changed with a reload.
 type ReloadReport struct {
 	Changes []SettingChange `json:"changes"`
+	Objects *SyncSummary    `json:"objects,omitempty"` // absent without objects-dir, and while its sync waits
 }
 
 // A SettingChange is a setting with its old and its new value.
@@ -382,6 +383,8 @@ type Applied struct {
 	Namesake string `json:"namesake,omitempty"`
 	// Overrides describe the changes by commands that a sync has left in force, although the document differs.
 	Overrides []string `json:"overrides,omitempty"`
+	// UndeclaredRoles are the roles of a user or a token that no set has. Only a dry run of a sync lists them.
+	UndeclaredRoles []string `json:"undeclaredRoles,omitempty"`
 }
 
 // CheckNamesakes returns [ErrConflict] if one of the objects would be replaced by its namesake. It is for the dry run
