@@ -2,6 +2,7 @@ package auth
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -14,6 +15,14 @@ const (
 	// expiredShown is how long the warning lasts afterwards.
 	expiredShown = 7 * 24 * time.Hour
 )
+
+// errTokenExpired returns the error for a client that has the right secret of an expired token.
+func errTokenExpired(t meta.Token) error {
+	return fmt.Errorf("%w: %w", ErrExpired, &Refusal{
+		Sentence: "the token expired on " + t.Expires.UTC().Format(time.DateOnly) + "; log in with a new token",
+		Reason:   ErrExpired.Error(),
+	})
+}
 
 // ExpiresSoon reports whether a long-lived token expires soon, or has just expired. The warning takes at most the last
 // quarter of its life.

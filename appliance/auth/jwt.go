@@ -67,12 +67,21 @@ type claims struct {
 	GroupSums string `json:"sums,omitempty"`
 	// Sessions has the IDs of the sessions from which the token was derived. The token ends if any of them ends.
 	Sessions []string `json:"sessions,omitempty"`
+	// Credential is the secret of the token with which the client logged in. Only a refresh token has it.
+	Credential string `json:"credential,omitempty"`
 
 	key string // the ID of the key that has verified the token
 }
 
 // issue signs a token for who. The token is valid for life, but does not outlive the credentials of who.
 func (a *Authority) issue(who *Principal, use, audience string, life time.Duration, access []Scope) (string, error) {
+	c := a.claimsFor(who, use, audience, life)
+	c.Access = access
+	return a.signClaims(who, c)
+}
+
+// claimsFor returns the claims of [Authority.issue], without an access list.
+func (a *Authority) claimsFor(who *Principal, use, audience string, life time.Duration) claims {
 	now := a.cfg.Now()
 	life = who.life(now, life)
 	c := claims{
@@ -80,7 +89,7 @@ func (a *Authority) issue(who *Principal, use, audience string, life time.Durati
 			Issuer: issuer, Subject: who.Name, Audience: jwt.Audience{audience}, ID: rand.Text(),
 			IssuedAt: jwt.NewNumericDate(now), NotBefore: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(life)),
 		},
-		Use: use, Kind: who.Kind, Method: who.Method, Bound: who.bound, Access: access,
+		Use: use, Kind: who.Kind, Method: who.Method, Bound: who.bound,
 	}
 	if c.Bound == "" {
 		c.Groups, c.GroupSums = a.packGroups(who) // no account stores these groups
@@ -89,6 +98,10 @@ func (a *Authority) issue(who *Principal, use, audience string, life time.Durati
 	if o := who.origin; o != nil && use != useAccess {
 		c.Sessions = o.sessions[:min(len(o.sessions), originsMax)]
 	}
+	return c
+}
+
+func (a *Authority) signClaims(who *Principal, c claims) (string, error) {
 	ring, err := a.currentKeys()
 	if err != nil {
 		return "", err
@@ -221,12 +234,15 @@ type unverifiedClaims struct {
 }
 
 // unverified returns the claims of a signed token, or the zero value if the token is malformed.
-func unverified(raw string) (c unverifiedClaims) {
+func unverified(raw string) unverifiedClaims { return unverifiedAs[unverifiedClaims](raw) }
+
+func unverifiedAs[T any](raw string) T {
+	var c, zero T
 	_, rest, _ := strings.Cut(raw, ".")
 	payload, _, _ := strings.Cut(rest, ".")
 	b, err := base64.RawURLEncoding.DecodeString(payload)
 	if err != nil || json.Unmarshal(b, &c) != nil {
-		return unverifiedClaims{}
+		return zero
 	}
 	return c
 }

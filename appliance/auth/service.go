@@ -2,7 +2,6 @@ package auth
 
 import (
 	"cmp"
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -121,38 +120,6 @@ func withBasic(r *http.Request, f url.Values) *http.Request {
 	return c
 }
 
-// refreshed verifies a refresh token, and returns the principal to which it was issued.
-func (a *Authority) refreshed(r *http.Request, raw string) (*Principal, error) {
-	p, err := a.currentPolicy()
-	if err != nil {
-		return nil, err
-	}
-	l, err := a.try(r, parsedCredentials{method: MethodOIDC},
-		func(context.Context, parsedCredentials) (*verifiedLogin, error) {
-			if len(raw) > credentialMax {
-				return nil, ErrBadCredentials
-			}
-			c, err := a.open(raw, useRefresh)
-			if err != nil {
-				return nil, err
-			}
-			if o := originOf(c); o != nil {
-				if err := a.checkOrigin(o); err != nil {
-					return nil, err
-				}
-			}
-			l, err := a.accept(p, func(p *policy) *Principal { return a.bearerOf(p, c) })
-			if err != nil {
-				return nil, errors.Join(err, ErrExpired)
-			}
-			return l, nil
-		})
-	if err != nil {
-		return nil, err
-	}
-	return l.principal, nil
-}
-
 func (a *Authority) answer(r *http.Request, q tokenRequest) (tokenResponse, error) {
 	if q.who.scope != nil {
 		return tokenResponse{}, fmt.Errorf("%w: a token does not prolong itself; log in, or use the refresh token", errGrant)
@@ -177,7 +144,7 @@ func (a *Authority) answer(r *http.Request, q tokenRequest) (tokenResponse, erro
 	// A refresh token lives long, so issue one only if a change of the secret revokes it.
 	var err error
 	if q.offline && q.refresh == "" && q.who.bound != "" {
-		t.RefreshToken, err = a.issue(q.who, useRefresh, r.Host, refreshLife, nil)
+		t.RefreshToken, err = a.issueRefresh(q, r.Host)
 	}
 	return t, err
 }

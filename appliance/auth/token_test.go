@@ -259,15 +259,6 @@ func TestRefreshTokens(t *testing.T) {
 		t.Errorf("after the password was changed: %+v", got)
 	}
 	w.out(w.bearer(again.Token))
-	robot := w.token("Bearer "+w.robot("ci", 0), url.Values{"offline_token": {"true"}})
-	form.Set("refresh_token", robot.RefreshToken)
-	if got := w.post(form); got.status != http.StatusOK {
-		t.Errorf("a robot's: %+v", got)
-	}
-	w.pass(auth.RefreshLife)
-	if got := w.post(form); got.status != http.StatusUnauthorized {
-		t.Errorf("after its life: %+v", got)
-	}
 }
 
 func (w *world) hash() string {

@@ -215,7 +215,7 @@ func (a *Authority) robot(p *policy, c parsedCredentials) (*verifiedLogin, error
 	}
 	t := p.tokens[name]
 	if !t.Expires.IsZero() && !a.cfg.Now().Before(t.Expires) {
-		return nil, errors.Join(ErrBadCredentials, ErrExpired)
+		return nil, errTokenExpired(t)
 	}
 	return a.accept(p, func(p *policy) *Principal {
 		if now, ok := p.tokens[name]; !ok || now.Secret != t.Secret {
