@@ -18,6 +18,7 @@ func (a *Appliance) openDeclare() {
 		},
 	})
 	a.access.Deleting = a.syncer.Deleting
+	a.access.InSet = a.syncer.Manages
 	a.directory = declare.NewDirectory(a.syncer, &a.live)
 	a.joinFile = declare.NewJoinFile(a.syncer, &a.live, a.sites, a.sites.AsSite.Joined)
 }

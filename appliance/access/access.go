@@ -41,6 +41,8 @@ type Config struct {
 	SiteTokens func() ([]api.UnusedSiteToken, error)
 	// Deleting is called before a command deletes a user or a token. It may be nil.
 	Deleting func(context.Context, meta.Grantee)
+	// InSet reports whether a user or a token is a member of a set. It must be set before the first request.
+	InSet func(meta.Grantee) (bool, error)
 }
 
 // A Control decides who may use the registry, and records what they do. [Control.Open] must be called before anything
@@ -49,6 +51,8 @@ type Control struct {
 	Config
 	rates   *rateLimiter
 	editing sync.Mutex // held with meta.AccountsLock, so that the requests of one node do not poll for that lock
+
+	replacing sync.Mutex // held while a new token replaces an expired one
 
 	// Open sets these fields.
 	oidc        auth.Issuers

@@ -141,7 +141,7 @@ func (o userOperator) AddToken(ctx context.Context, name string, q api.TokenRequ
 		}
 	}
 	if len(tokens) >= delegateTokensMax {
-		return "", fmt.Errorf("%w: %s already has %d tokens; delete some first", api.ErrConflict, o.who, len(tokens))
+		return o.addAtLimit(ctx, actor, func() (string, error) { return o.all.addToken(ctx, name, q, actor, owner) })
 	}
 	return o.all.addToken(ctx, name, q, actor, owner)
 }
