@@ -300,7 +300,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	a.keys = keys.New(keys.Config{
 		Log: a.log, Meta: a.meta, Cluster: a.cluster, Clock: a.cluster.Clock, Activity: a.cluster.Activity.Next,
 		Centre: a.sites.AsCentre, Node: a.cluster, Members: a.members.Operator(), ResetAdmin: a.access.ResetAdmin,
-		IsSite: a.sites.AsSite.Joined,
+		IsSite: a.sites.AsSite.Joined, CADates: func() (tls.CADates, bool) { return a.tls.CADates() },
 	})
 	if err := a.access.InitAdmin(ctx); err != nil {
 		return err
@@ -327,6 +327,7 @@ func (a *Appliance) Parts() *status.Parts {
 		Meta: a.meta, Objects: a.objects, TLS: a.tls, Kubernetes: a.kubernetes, GC: a.gc, Backups: a.backups,
 		Access: a.access, Server: a.server, Members: a.members, Policy: a.policy, Cache: a.cache, Webhooks: a.webhooks,
 		Updates: a.updates, Deltas: a.sender, Sites: a.sites, Scans: a.scans, Declared: a.declareProblems,
+		KeyProblems: a.keys.Problems,
 	}
 }
 

@@ -75,7 +75,7 @@ func (a *Appliance) openMirror(secret []byte) (err error) {
 	a.cache, err = cache.New(cache.Config{
 		Version: Version(), Secret: secret, DiskLow: a.cfg.DiskLow, Bucket: a.storage.Bucket != nil, Dir: a.dir,
 		Inbound: &a.cluster.Inbound, Log: a.log, Meta: a.meta, Objects: a.objects, Deltas: a.receiver,
-		Nodes: a.cluster, Leadership: a.cluster, Zones: a.cluster, Isolated: a.cfg.Isolated,
+		Nodes: a.cluster, Leadership: a.cluster, Zones: a.cluster, Isolated: a.cfg.Isolated, Clock: a.cluster.Clock,
 		Storage: a.storage, Blobs: a.storage.Copies.Store(), Copies: a.storage.Copies, GC: a.gc,
 		Kubernetes: a.kubernetes.Reader(), Now: a.cluster.Clock.Now, ReadIndex: a.cluster.Node.ReadIndex,
 		Authenticate: a.access.Authority.Authenticate, Admit: a.policy.Admit, Audit: a.access.Audit.RecordImport,

@@ -21,7 +21,7 @@ func (a *Appliance) openTLS() (err error) {
 		Publish:  func(ca []byte) error { return a.dir.Publish(datadir.Trust, "ca.crt", ca) },
 		Local:    a.localNames(),
 		ClientCA: a.cfg.ClientCA, Peers: a.cluster.Peers, Service: a.kube.ServiceName, Log: a.log,
-		Now: clock.Now, Doubt: clock.Doubt, Latest: clock.Latest,
+		Now: clock.Now, Doubt: clock.Doubt, Behind: clock.Behind, Latest: clock.Latest, Validity: a.cfg.TLSValidity,
 	}
 	if a.cfg.TLS == config.TLSFiles {
 		cfg.Files = &tls.Files{Cert: a.cfg.TLSCert, Key: a.cfg.TLSKey}

@@ -18,7 +18,7 @@ import (
 const (
 	day            = 24 * time.Hour
 	year           = 365 * day
-	authorityYears = 10
+	authorityYears = 30
 	authorityLife  = authorityYears * year
 	authorityLast  = year // remaining validity at which the certificate is renewed
 )
@@ -47,11 +47,11 @@ func (a *authority) expiresSoon(now time.Time) bool {
 	return now.After(a.cert.NotAfter.Add(-authorityLast))
 }
 
-// successor returns the authority with a certificate that lasts about ten years from now. Its end is a New Year that
+// successor returns the authority with a certificate that lasts about 30 years from now. Its end is a New Year that
 // follows from the old end. So the nodes of a cluster get the same certificate, also if they renew it months apart.
 func (a *authority) successor(now time.Time) (*authority, error) {
 	from := a.cert.NotAfter
-	if from.Sub(now).Abs() > authorityLife/2 { // a wrong clock has dated the certificate
+	if from.Sub(now).Abs() > farAhead { // a wrong clock has dated the certificate
 		from = now
 	}
 	return selfSigned(a.key, time.Date(from.UTC().Year()+authorityYears, time.January, 1, 0, 0, 0, 0, time.UTC))

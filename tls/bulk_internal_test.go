@@ -55,7 +55,7 @@ func bulkPair(t *testing.T) (from, to *cryptotls.Conn, sender, receiver *tallied
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, leaf, err := newLeaf(ca, []string{"localhost"}, leafTerm(clock{now: time.Now}.read(), ca, nil))
+	_, leaf, err := newLeaf(ca, []string{"localhost"}, leafTerm(clock{now: time.Now}.read(), ValidityMax, ca, nil))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ type clientCAs struct {
 	path    string
 	base    *cryptotls.Config // cloned for each change of the file
 	current atomic.Pointer[cryptotls.Config]
+	certs   atomic.Pointer[[]*x509.Certificate] // those of current
 }
 
 // openClientCAs reads the authorities and makes config request client certificates.
@@ -34,10 +35,12 @@ func openClientCAs(path string, config *cryptotls.Config) (*clientCAs, error) {
 
 // refresh loads the authorities from the file. If any of them is damaged, it returns an error and keeps the old ones.
 func (c *clientCAs) refresh() error {
-	pool, err := ReadClientCAs(c.path)
+	certs, err := ReadClientCAs(c.path)
 	if err != nil {
 		return err
 	}
+	c.certs.Store(&certs)
+	pool := certfile.Pool(certs...)
 	if old := c.current.Load(); old != nil && old.ClientCAs.Equal(pool) {
 		return nil
 	}
@@ -49,7 +52,7 @@ func (c *clientCAs) refresh() error {
 }
 
 // ReadClientCAs reads the file of Config.ClientCA. It returns an error if any certificate in it is damaged.
-func ReadClientCAs(path string) (*x509.CertPool, error) {
+func ReadClientCAs(path string) ([]*x509.Certificate, error) {
 	file, err := certfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read client CA: %w", err)
@@ -58,5 +61,5 @@ func ReadClientCAs(path string) (*x509.CertPool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read client CA: %w", err)
 	}
-	return certfile.Pool(certs...), nil
+	return certs, nil
 }

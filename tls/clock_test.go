@@ -34,7 +34,7 @@ func TestAWrongClockLocksNobodyOutAndLeavesNoTrace(t *testing.T) {
 	today := time.Now()
 	for name, wrong := range map[string]time.Time{
 		"1970": time.Unix(60, 0), "2010": time.Date(2010, 1, 1, 0, 0, 0, 0, time.UTC),
-		"100 days ahead": today.Add(100 * day), "ten years ahead": today.AddDate(10, 0, 1),
+		"100 days ahead": today.Add(100 * day), "30 years ahead": today.AddDate(30, 0, 1),
 	} {
 		for _, how := range []string{"boot", "step", "first start"} {
 			t.Run(name+", "+how, func(t *testing.T) {
@@ -62,7 +62,7 @@ func TestAWrongClockLocksNobodyOutAndLeavesNoTrace(t *testing.T) {
 				now.t, doubt = today, nil
 				p.Look(t.Context())
 				c := accepted(t, p, ca, today)
-				if c.NotAfter.After(today.Add(92*day)) || !c.Equal(leaf(t, cfg)) || len(p.Problems()) > 0 {
+				if c.NotAfter.After(today.Add(tls.ValidityMax)) || !c.Equal(leaf(t, cfg)) || len(p.Problems()) > 0 {
 					t.Errorf("with the right clock: a leaf until %s, %q", c.NotAfter, p.Problems())
 				}
 			})
@@ -73,7 +73,7 @@ func TestAWrongClockLocksNobodyOutAndLeavesNoTrace(t *testing.T) {
 func TestNothingIsWrittenWhileTheClockIsInDoubt(t *testing.T) {
 	cfg, now := config(t, "localhost")
 	ca, before := open(t, cfg).CA(), leaf(t, cfg)
-	now.t, cfg.Doubt = now.t.Add(9*year+day), func() error { return errors.New("the clock was set") }
+	now.t, cfg.Doubt = now.t.Add(29*year+day), func() error { return errors.New("the clock was set") }
 	p := open(t, cfg)
 	accepted(t, p, ca, now.t)
 	if !leaf(t, cfg).Equal(before) || !bytes.Equal(p.CA(), ca) {
@@ -93,7 +93,7 @@ func TestARenewedAuthorityIsHandedOutAndCanBeUndone(t *testing.T) {
 	if err := tls.InstallAuthority(other.Dir, old, readFile(t, cfg.Dir, "ca.key")); err != nil {
 		t.Fatal(err)
 	}
-	now.t, later.t = today.Add(9*year+day), today.Add(9*year+300*day)
+	now.t, later.t = today.Add(29*year+day), today.Add(29*year+300*day)
 	p.Look(t.Context())
 	fingerprint, err := tls.Fingerprint(p.CA())
 	if err != nil || bytes.Equal(p.CA(), old) || !strings.Contains(log.String(), "ca="+fingerprint) {
@@ -111,7 +111,7 @@ func TestARenewedAuthorityIsHandedOutAndCanBeUndone(t *testing.T) {
 func TestAnAuthorityThatHasReallyExpiredIsRenewedAfterAnHour(t *testing.T) {
 	cfg, now := config(t, "localhost")
 	old := open(t, cfg).CA()
-	now.t = now.t.Add(12 * year)
+	now.t = now.t.Add(32 * year)
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, cfg)
 		if !bytes.Equal(p.CA(), old) || !strings.Contains(p.Status().Error, "correct the clock") {

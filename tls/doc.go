@@ -21,7 +21,7 @@
 //	leaf.pem  certificate and key of this server, 0600, in one file so that they
 //	          always match; issued again if it is lost
 //
-// The leaf is valid for 90 days and is replaced after 60. It is also replaced if a name is missing, or if another
+// The leaf spans 825 days, and is replaced after 60. It is also replaced if a name is missing, or if another
 // authority signed it. A replacement needs no restart and interrupts no connection. Each leaf is valid both by the
 // clock of this machine and at the true time (clock.go). A file that cannot be written stays in memory until it can.
 //

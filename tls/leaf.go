@@ -17,41 +17,76 @@ import (
 	"skerry.dev/skerry/appliance/build"
 )
 
+// The limits of Config.Validity. macOS accepts at most ValidityMax, even from private authorities.
 const (
-	leafLife  = 90 * day // from the time of issue
+	ValidityMin = 30 * day
+	ValidityMax = 825 * day
+)
+
+const (
 	leafRenew = 60 * day // age
-	backdate  = day      // clocks of clients may be slow
-	// appleMax is the longest validity that macOS accepts, also from private authorities.
-	appleMax = 825 * day
+	// leafAhead is the usual time from the issue of a leaf to its end. It divides ValidityMax so that clients accept the
+	// leaf of a clock that is a year slow, or a year fast.
+	leafAhead = 455 * day
+	// leafAheadMin is the least such time, unless Config.Validity is shorter.
+	leafAheadMin = 90 * day
+	backdate     = day // clocks of clients may be slow
+	// issuedLayout is the organizational unit of a leaf. The dates of a leaf do not tell its age.
+	issuedLayout = "issued " + time.RFC3339
 )
 
 // A leafValidity is the validity of a leaf that is issued now.
 type leafValidity struct {
-	now, begin, end time.Time
+	clockTime
+	begin, end time.Time
+	span       time.Duration // see Config.Validity
 }
 
 // leafTerm returns the term for a leaf under ca. stored is the leaf on the disk, or nil.
 //
-// A clock that is ahead cannot be told from a machine that was off for long. So a leaf begins before the date of the
-// build, which has surely passed. If the clock is behind, the true time is unknown, and the leaf lasts as long as ca.
-func leafTerm(r clockTime, ca *authority, stored *cryptotls.Certificate) leafValidity {
+// A clock that is ahead cannot be told from a machine that was off for long. So a leaf begins before a time that has
+// passed, even if the leaf then exceeds ValidityMax. If the clock is behind, the true time is unknown, and the leaf
+// lasts as long as ca.
+func leafTerm(r clockTime, span time.Duration, ca *authority, stored *cryptotls.Certificate) leafValidity {
 	epoch := time.Unix(0, 0) // some clients cannot read earlier dates
-	t := leafValidity{
-		now:   later(r.now, epoch),
-		begin: later(earlier(r.now, build.Date()).Add(-backdate), epoch),
-		end:   plausible(r.now).Add(leafLife),
+	r.now = later(r.now, epoch)
+	earliest := later(earlier(r.now, build.Date()).Add(-backdate), epoch)
+	ahead := min(leafAhead, span-backdate)
+	t := leafValidity{clockTime: r, span: span, begin: r.now.Add(ahead - span)}
+	if span == ValidityMax || !r.sure {
+		t.begin = earlier(t.begin, passedTime(stored).Add(-backdate))
+	}
+	t.begin = later(t.begin, earliest)
+	t.end = t.begin.Add(span)
+	if now := plausible(r.now); t.end.Sub(now) < min(ahead, leafAheadMin) {
+		t.begin, t.end = earliest, now.Add(ahead)
 	}
 	if r.behind {
-		t.end = later(t.end, ca.cert.NotAfter)
+		t.begin, t.end = epoch, later(t.end, ca.cert.NotAfter)
 	}
-	switch {
-	case stored == nil:
-	case !r.sure:
+	if !r.sure && stored != nil {
 		t.end = later(t.end, stored.Leaf.NotAfter)
-	case r.now.Before(stored.Leaf.NotAfter) && stored.Leaf.NotAfter.Sub(stored.Leaf.NotBefore) <= appleMax:
-		t.begin = later(t.begin, t.end.Add(-appleMax)) // no time is missing, however old the build is
 	}
 	return t
+}
+
+// passedTime returns the latest time that counts as passed. A leaf beyond ValidityMax may be from a fast clock.
+func passedTime(stored *cryptotls.Certificate) time.Time {
+	if stored == nil || spanOf(stored.Leaf) > ValidityMax {
+		return build.Date()
+	}
+	return issuedAt(stored.Leaf)
+}
+
+func spanOf(c *x509.Certificate) time.Duration { return c.NotAfter.Sub(c.NotBefore) }
+
+// issuedAt returns when a leaf was issued.
+func issuedAt(c *x509.Certificate) time.Time {
+	at, err := time.Parse(issuedLayout, strings.Join(c.Subject.OrganizationalUnit, ""))
+	if err != nil { // up to version 1.3, a leaf ended after 90 days
+		return c.NotAfter.Add(-90 * day)
+	}
+	return at
 }
 
 // renewalReason returns the reason why a leaf must be replaced, or "" if it is good for the term, the authority and the
@@ -60,13 +95,20 @@ func (v leafValidity) renewalReason(leaf *cryptotls.Certificate, ca *authority, 
 	if leaf == nil {
 		return "none for these names"
 	}
-	switch c := leaf.Leaf; {
+	c := leaf.Leaf
+	switch age := v.now.Sub(issuedAt(c)); {
 	case v.now.Before(c.NotBefore):
 		return "not valid yet"
-	case c.NotAfter.Before(v.end.Add(-leafRenew)):
+	case age > leafRenew:
 		return "older than 60 days"
-	case c.NotAfter.After(v.end.Add(backdate)):
+	case c.NotAfter.Sub(v.now) < leafNotice+day:
+		return "expires soon"
+	case age < -backdate:
 		return "issued by a wrong clock"
+	case v.behind && c.NotAfter.Before(ca.cert.NotAfter):
+		return "the clock is behind"
+	case spanOf(c) < v.span, spanOf(c) > v.span && v.span < ValidityMax && v.sure:
+		return "validity changed"
 	case !bytes.Equal(c.AuthorityKeyId, ca.cert.SubjectKeyId) || !bytes.Equal(c.RawIssuer, ca.cert.RawSubject):
 		return "signed by another authority"
 	case slices.ContainsFunc(names, func(name string) bool { return !covers(c, name) }):
@@ -87,7 +129,7 @@ func newLeaf(ca *authority, names []string, valid leafValidity) (*cryptotls.Cert
 	}
 	t := &x509.Certificate{
 		SerialNumber: serial,
-		Subject:      pkix.Name{CommonName: "skerry"},
+		Subject:      pkix.Name{CommonName: "skerry", OrganizationalUnit: []string{valid.now.UTC().Format(issuedLayout)}},
 		NotBefore:    valid.begin,
 		NotAfter:     valid.end,
 		KeyUsage:     x509.KeyUsageDigitalSignature,

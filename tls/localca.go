@@ -23,6 +23,8 @@ type localCA struct {
 	publish func([]byte) error // see Config.Publish
 	log     *slog.Logger
 	clock   clock
+	span    time.Duration          // see Config.Validity
+	atStart *cryptotls.Certificate // the leaf that the start has found, even with other names; may be nil
 
 	issued atomic.Pointer[issuedCerts]
 	looked atomic.Pointer[time.Time] // when newAddress has last returned true
@@ -38,10 +40,11 @@ type issuedCerts struct {
 	ca     *authority
 	leaf   *cryptotls.Certificate
 	bundle []byte // see Public.CA
+	dates  CADates
 }
 
 func openLocalCA(cfg Config, keeper *caStore, c clock) (*localCA, error) {
-	s := &localCA{caStore: keeper, publish: cfg.Publish, log: cfg.Log, clock: c}
+	s := &localCA{caStore: keeper, publish: cfg.Publish, log: cfg.Log, clock: c, span: cfg.Validity}
 	s.names = func() []string { return cfg.Names }
 	if cfg.Local != nil {
 		s.names = func() []string { return slices.Concat(cfg.Local(), cfg.Names) }
@@ -60,8 +63,11 @@ func openLocalCA(cfg Config, keeper *caStore, c clock) (*localCA, error) {
 	// addresses come and go while the machine runs.
 	b, _ := os.ReadFile(s.leafPath())
 	leaf, err := cryptotls.X509KeyPair(b, b)
-	if err == nil && leaf.Leaf.CheckSignatureFrom(ca.cert) == nil && slices.Equal(certNames(leaf.Leaf), names) {
-		s.stored = &leaf
+	if err == nil && leaf.Leaf.CheckSignatureFrom(ca.cert) == nil {
+		s.atStart = &leaf
+		if slices.Equal(certNames(leaf.Leaf), names) {
+			s.stored = &leaf
+		}
 	}
 	return s, s.renew()
 }
@@ -82,7 +88,7 @@ func (s *localCA) renew() error {
 	if err != nil {
 		return err
 	}
-	valid := leafTerm(r, ca, s.stored)
+	valid := leafTerm(r, s.span, ca, cmp.Or(s.stored, s.atStart))
 	leaf, trouble := s.stored, valid.renewalReason(s.stored, ca, names)
 	if old := s.issued.Load(); trouble != "" && !r.sure && old != nil {
 		leaf, trouble = old.leaf, valid.renewalReason(old.leaf, ca, names)
@@ -99,7 +105,7 @@ func (s *localCA) renew() error {
 		}
 		s.log.Info("certificate issued", "reason", trouble, "names", names, "not_after", valid.end.UTC())
 	}
-	s.issued.Store(&issuedCerts{ca, leaf, s.caStore.bundle(ca)})
+	s.issued.Store(&issuedCerts{ca, leaf, s.caStore.bundle(ca), s.caStore.dates(ca)})
 	return nil
 }
 

@@ -61,7 +61,11 @@ func (p *Peers) verifyMember(chain []*x509.Certificate, use x509.ExtKeyUsage) (n
 	case byKey && recorded && vouched(chain, key):
 		return who, nil
 	case !m.keysOnly:
-		return verifyNode(chain, p.shown.Load().ca.cert, use)
+		who, err = verifyNode(chain, p.shown.Load().ca.cert, use)
+		if byKey && recorded && errors.Is(err, ErrOtherCluster) { // this node has missed too many rotations
+			return nodeIdentity{}, ErrNodeKey
+		}
+		return who, err
 	case recorded:
 		return nodeIdentity{}, ErrNodeKey
 	case err != nil:

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -120,6 +121,23 @@ func TestANodeThatMissedTheRotationsStillKnowsTheOthers(t *testing.T) {
 	fine(t, down, a)
 	fine(t, b, a)
 	apart(t, b, oldDisk)
+}
+
+func TestANodeCanMissFifteenLockoutsAndLearnsTheCauseAfterMore(t *testing.T) {
+	a, b, down := threeWithKeys(t)
+	for i := range 15 {
+		must(a.NodeKey(strconv.Itoa(i)))
+	}
+	a.SetNodeKeys(keysOf(a, b, down), true)
+	if err := a.SetAuthority(must(tls.NewAuthority(time.Now())), nil); err != nil {
+		t.Fatal(err)
+	}
+	fine(t, a, down)
+	fine(t, down, a)
+	must(a.NodeKey("one more"))
+	if _, err := down.Dial(t.Context(), tls.ProtocolPeer, a.address, a.cfg.Server); !errors.Is(err, tls.ErrNodeKey) {
+		t.Errorf("got %v, want ErrNodeKey", err)
+	}
 }
 
 func TestBeforeARotationOnlyTheAuthorityCounts(t *testing.T) {

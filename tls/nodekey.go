@@ -23,8 +23,9 @@ import (
 // A node that replaces its key still shows vouchers of its former keys. So members that were down recognize it, and
 // no two nodes have to change at the same moment (ADR 148).
 
-// nodeKeysMax is the number of keys that a node keeps, including the former ones.
-const nodeKeysMax = 4
+// nodeKeysMax is the number of keys that a node keeps, including the former ones. A member that misses as many
+// rotations after a compromise must join again. Version 1.3 reads only the first four vouchers.
+const nodeKeysMax = 16
 
 // labelHeader is the PEM header with the label of a node key.
 const labelHeader = "Label"

@@ -38,6 +38,10 @@ type Config struct {
 	// it is nil and Names is empty, [LocalNames] is used.
 	Local func() []string
 
+	// Validity is the time from the start to the end of a certificate of the own authority. It must be between
+	// [ValidityMin] and [ValidityMax]; 0 means ValidityMax. It does not apply while the clock is in doubt.
+	Validity time.Duration
+
 	// Publish, if not nil, gets the certificate of the own authority in PEM, at the start and at each check. If it
 	// returns an error, the status shows it.
 	Publish func(caPEM []byte) error
@@ -66,6 +70,9 @@ type Config struct {
 
 	// Doubt, if not nil, returns an error while Now may be wrong. The files of the own authority stay as they are then.
 	Doubt func() error
+
+	// Behind, if not nil, reports whether the true time may be any time after Now.
+	Behind func() bool
 
 	// Latest returns the time at which the certificates of clients must be valid. It must not go back with the clock.
 	// If nil, Now is used.
@@ -106,8 +113,9 @@ func OpenPublic(cfg Config) (_ *Public, err error) {
 	if cfg.Latest == nil {
 		cfg.Latest = cfg.Now
 	}
+	cfg.Validity = cmp.Or(cfg.Validity, ValidityMax).Truncate(time.Second) // as in a certificate
 	p := &Public{
-		log: cfg.Log, clock: clock{cfg.Now, cfg.Doubt}, opened: time.Now(), statusLog: newStatusLog(cfg.Log),
+		log: cfg.Log, clock: clock{cfg.Now, cfg.Doubt, cfg.Behind}, opened: time.Now(), statusLog: newStatusLog(cfg.Log),
 		peers: cfg.Peers,
 	}
 	if err := p.openOwn(cfg); err != nil {

@@ -252,12 +252,12 @@ func TestLeafIsReplacedWhenDue(t *testing.T) {
 func TestRenewedAuthorityIsTrustedByThoseWhoHaveTheOldOne(t *testing.T) {
 	cfg, now := config(t, "localhost")
 	old := open(t, cfg).CA()
-	now.t = now.t.Add(9*365*24*time.Hour + 24*time.Hour)
+	now.t = now.t.Add(29*365*24*time.Hour + 24*time.Hour)
 	fresh := open(t, cfg).CA()
 	if string(old) == string(fresh) {
 		t.Fatal("not renewed in its last year")
 	}
-	if !parse(t, fresh).NotAfter.After(now.t.Add(9 * 365 * 24 * time.Hour)) {
+	if !parse(t, fresh).NotAfter.After(now.t.Add(29 * 365 * 24 * time.Hour)) {
 		t.Errorf("renewed only until %v", parse(t, fresh).NotAfter)
 	}
 	pool := x509.NewCertPool()

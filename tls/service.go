@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"time"
 )
 
 // A serviceCert identifies this server to the API server of a Kubernetes cluster, which connects by a name of its own.
@@ -13,6 +14,7 @@ type serviceCert struct {
 	keeper *caStore
 	name   func() string // see Config.Service
 	clock  clock
+	span   time.Duration // see Config.Validity
 
 	mu    sync.Mutex // guards shown
 	shown *cryptotls.Config
@@ -32,7 +34,7 @@ func (s *serviceCert) choose(hello *cryptotls.ClientHelloInfo) (*cryptotls.Confi
 		return nil, err
 	}
 	names := []string{name}
-	valid := leafTerm(r, ca, nil)
+	valid := leafTerm(r, s.span, ca, nil)
 	if s.shown != nil && valid.renewalReason(&s.shown.Certificates[0], ca, names) == "" {
 		return s.shown, nil
 	}
@@ -53,7 +55,7 @@ func (p *Public) openService(cfg Config) {
 	if cfg.Service == nil || cfg.Peers == nil {
 		return
 	}
-	p.service = &serviceCert{keeper: cfg.Peers.keeper, name: cfg.Service, clock: p.clock}
+	p.service = &serviceCert{keeper: cfg.Peers.keeper, name: cfg.Service, clock: p.clock, span: cfg.Validity}
 	others := p.config.GetConfigForClient
 	p.config.GetConfigForClient = func(hello *cryptotls.ClientHelloInfo) (*cryptotls.Config, error) {
 		if c, err := p.service.choose(hello); c != nil || err != nil || others == nil {

@@ -33,7 +33,7 @@ func keyCommand() *cli.Command {
 					"After the loss of a disk or a backup, give --compromised instead; see skerry manual compromise.\n" +
 					"Create a backup afterwards, because a restore brings back the keys of the backup.",
 				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(),
-					&cli.BoolFlag{Name: "finish", Usage: "use the next CA, after all clients trust it"},
+					&cli.BoolFlag{Name: "finish", Usage: "confirm that all clients trust the next or renewed CA, and use it"},
 					&cli.BoolFlag{Name: "compromised", Usage: "replace all keys and the password of admin, and end all sessions"},
 					&cli.StringSliceFlag{Name: "remove", Usage: "with --compromised: remove the lost `NODE`"},
 					&cli.StringSliceFlag{Name: "keep", Usage: "with --compromised: keep `NODE` although it does not respond"},

@@ -90,8 +90,8 @@ func refusalOf(err error) (c unreachableCause, ok bool) {
 		c.corruption = corruptionIn(err)
 	case errors.Is(err, tls.ErrNodeKey):
 		c.text = "the node lacks the node key that this one has recorded"
-		c.remedy = "If that lasts, run skerry key list on a node with a quorum. Remove the node that it awaits, and let " +
-			"that node join again with an empty data directory"
+		c.remedy = "If that lasts, run skerry key list on a node with a quorum. Stop the node that it awaits, because " +
+			"that node may accept revoked credentials. Remove it, and let it join again with an empty data directory"
 	case errors.Is(err, tls.ErrOtherAuthority):
 		c.text = "the node has another CA than this one"
 		c.remedy = "Copy tls/ca.key and tls/ca.crt of the data directory from a node with the CA of the cluster to the " +

@@ -35,6 +35,8 @@ type Config struct {
 	PublicURLs []string
 	// TrustedProxies are the addresses and networks of the proxies that may report the addresses of their clients.
 	TrustedProxies []string
+	// TLSValidity is the validity of the server certificates of the own CA. Default 825 days.
+	TLSValidity time.Duration
 	// TLSCert and TLSKey are the PEM files of [TLSFiles].
 	TLSCert, TLSKey string
 	// ACMEDirectory is the URL of the ACME server of [TLSACME]. The node asks it for a certificate for each host name in

@@ -47,6 +47,9 @@ func (c Config) tlsConflicts(host string) (found []Conflict) {
 	if c.TLS == TLSOff && c.ClientCA != "" {
 		conflict("without TLS no client can show a certificate", "client-ca", "tls")
 	}
+	if v := c.TLSValidity; v != 0 && (v < tls.ValidityMin || v > tls.ValidityMax) {
+		conflict("expected a duration from 30d to 825d", "tls-validity")
+	}
 	return append(found, c.acmeConflicts()...)
 }
 

@@ -92,13 +92,13 @@ func (c caKey) rotate(ctx context.Context, q api.KeyRotation, actor string) erro
 }
 
 // finish puts the next CA into use. The former one stays published, because some nodes switch a moment later.
+// Without a rotation, finish confirms a renewal.
 func (c caKey) finish(ctx context.Context, t cluster.Trust, actor string) (err error) {
 	switch {
 	case t.Next.Cert == nil && t.Former != nil:
 		return nil
 	case t.Next.Cert == nil:
-		return fmt.Errorf("%w: no rotation of the CA waits to be finished; begin one with skerry key rotate ca",
-			api.ErrConflict)
+		return c.confirmRenewal(ctx)
 	}
 	if t.Former, _, err = c.Node.Peers.Authority(); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (c caKey) advance(ctx context.Context, actor string) (busy bool, err error)
 	case t.Lockout.Running():
 		return c.advanceLockout(ctx, actor)
 	case t.Former == nil:
-		return false, nil
+		return false, c.recordRenewal(ctx)
 	}
 	if behind, err := c.someBehind(ctx); behind || err != nil {
 		return true, err

@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/sites/centre"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/tls"
 )
 
 const (
@@ -44,6 +45,8 @@ type Config struct {
 	Members api.ClusterOperator
 	// ResetAdmin gives the first administrator a new password, and returns it. It returns "" if there is no such user.
 	ResetAdmin func(ctx context.Context, actor string) (string, error)
+	// CADates is [tls.Public.CADates].
+	CADates func() (tls.CADates, bool)
 	// IsSite reports whether this registry has credentials for a centre.
 	IsSite func() bool
 }

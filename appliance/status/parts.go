@@ -53,5 +53,6 @@ type Parts struct {
 	Sites      *node.Sites
 	Scans      *scans.Service
 
-	Declared func() []problem.Problem // returns the problems of objects from files; may be nil
+	Declared    func() []problem.Problem // returns the problems of objects from files; may be nil
+	KeyProblems func() []problem.Problem
 }

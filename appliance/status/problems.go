@@ -53,7 +53,7 @@ func (p *Parts) slowProblems() []problem.Problem {
 	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.GC.Problems(),
 		p.checkpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
 		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.Access.IssuerProblems(), p.upgradeSteps(),
-		p.declaredProblems())
+		p.declaredProblems(), p.KeyProblems(), p.clientCAProblems())
 }
 
 func (p *Parts) declaredProblems() []problem.Problem {

@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
@@ -14,6 +15,16 @@ import (
 func (p *Parts) tlsProblems() (all []problem.Problem) {
 	for _, text := range p.TLS.Problems() {
 		all = append(all, problem.CertificateDegraded.New(datadir.Named(text)))
+	}
+	return all
+}
+
+// clientCAProblems returns the CAs of client certificates that expire soon.
+func (p *Parts) clientCAProblems() (all []problem.Problem) {
+	for _, c := range p.TLS.EndingClientCAs() {
+		subject := c.Subject.String()
+		all = append(all, problem.CertificateEnds.New("Replace "+subject+" in the file of client-ca, or remove it.").
+			Titled("A CA of client certificates ends on "+c.NotAfter.Format(time.DateOnly)+"."))
 	}
 	return all
 }

@@ -281,6 +281,7 @@ func TestANodeThatWasDownLearnsANewLeaderAndTheNewKeys(t *testing.T) {
 	down.Kill()
 	c.says(1, "add --remove down", "key", "rotate", "--compromised", "--yes")
 	c.says(3, "node down trusts the stolen keys", "key", "rotate", "--compromised", "--yes", "--keep", "down")
+	c.says(0, "The node down still trusts compromised keys", "status")
 
 	token := strings.TrimSpace(c.Must("cluster", "token", "create", "-q"))
 	var late *registry

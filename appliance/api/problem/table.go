@@ -115,6 +115,7 @@ var (
 	NodeBehind         = row("NodeBehind", Warning, Cluster, "Pulls by tag are rejected.", Degrades)
 	NodeCopied         = row("NodeCopied", Warning, Cluster, "A node was started twice.", Degrades)
 	NodeRemoved        = row("NodeRemoved", Warning, Cluster, "This node was removed from the registry.", Degrades)
+	NodeKeysOutdated   = row("NodeKeysOutdated", Warning, Cluster, "A node still trusts compromised keys.")
 	UpgradeUnfinished  = row("UpgradeUnfinished", Note, Cluster, "Some nodes run an older release.")
 	TwoRegistries      = row("TwoRegistries", Warning, Cluster, "The nodes belong to different registries.", Degrades)
 	AddressUnreachable = row("AddressUnreachable", Warning, Cluster, "Other nodes cannot reach this node.", Degrades)
@@ -158,6 +159,8 @@ var (
 	CertificateDegraded = row("CertificateDegraded", Warning, Certificates, "A certificate has a problem.", Degrades)
 	CertificateEnds     = row("CertificateEnds", Warning, Certificates, "A certificate expires soon.", Local)
 	RouteDegraded       = row("RouteDegraded", Warning, Certificates, "A route does not work.", Degrades)
+
+	CAFileExpires = row("CAFileExpires", Warning, Certificates, "The CA file that clients have expires.")
 
 	TLSProblem = row("TLSProblem", Warning, Certificates,
 		"Clients may get a wrong address or certificate.", Local)

@@ -28,6 +28,10 @@ func tlsSettings(c *config.Config) setting.Table {
 			Meaning: "read the private key of tls-cert from `FILE`",
 		},
 		{
+			Key: "tls-validity", Value: setting.Period(&c.TLSValidity), Default: "825d", Rare: true,
+			Meaning: "let the own CA issue server certificates that are valid for `DURATION`, from 30d to 825d",
+		},
+		{
 			Key: "client-ca", Value: setting.Path(&c.ClientCA),
 			Meaning: "accept client certificates from the CAs in `FILE`; the registry reads a changed file again",
 		},

@@ -57,7 +57,7 @@ func hasStatus(err error, codes ...int) bool {
 // A client sends requests to one webhook. It keeps its connections until the settings for them change. The zero value
 // is ready to use. It is owned by one goroutine.
 type client struct {
-	over  *remote.Transport // nil before the first request
+	over  tls.Transport // nil before the first request
 	ca    string
 	reach string
 	form  int // of the key that the program has accepted last; see keyForms
@@ -185,7 +185,8 @@ func (c *client) prepare(s *Sender, hook resource.Webhook) error {
 	reach := map[string]remote.Reach{
 		resource.PrivateAddresses: remote.ReachPrivate, resource.LoopbackAddresses: remote.ReachOwn,
 	}[hook.Addresses]
-	c.over = s.network.Within(t, reach)
+	dates := tls.CheckDates(t, s.Cluster.Clock)
+	c.over = dates.Wrap(s.network.Within(t, reach))
 	c.ca = string(ca)
 	c.reach = hook.Addresses
 	return nil

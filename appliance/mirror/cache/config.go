@@ -21,6 +21,7 @@ import (
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/tls"
 )
 
 // Config has what [New] needs. All fields are required. Its functions and interfaces must be safe for concurrent use.
@@ -49,6 +50,8 @@ type Config struct {
 
 	// Now returns the time that all nodes share.
 	Now func() time.Time
+	// Clock, if not nil, is the clock for the certificates of other registries.
+	Clock tls.RegistryClock
 	// ReadIndex returns nil when this node has applied everything that was committed before the call.
 	ReadIndex func(context.Context) error
 	// Authenticate identifies the login of an import whose origin is this registry itself.

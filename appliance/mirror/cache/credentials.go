@@ -31,7 +31,7 @@ type credentials struct {
 	cfg        *Config
 	known      lru.Cache[meta.RepoName, streamLogins]
 	network    *remote.Network
-	transports lru.Cache[transportKey, *remote.Transport]
+	transports lru.Cache[transportKey, tls.Transport]
 	centre     *atomic.Pointer[Centre] // points to nil until [Cache.Follow]
 }
 
@@ -54,7 +54,7 @@ func newCredentials(cfg *Config) credentials {
 	return credentials{
 		cfg: cfg, centre: new(atomic.Pointer[Centre]), network: network,
 		known:      lru.New[meta.RepoName, streamLogins](loginsMax),
-		transports: lru.NewWithEvict(transportsMax, func(_ transportKey, t *remote.Transport) { t.CloseIdleConnections() }),
+		transports: lru.NewWithEvict(transportsMax, func(_ transportKey, t tls.Transport) { t.CloseIdleConnections() }),
 	}
 }
 
@@ -140,7 +140,8 @@ func (l credentials) transportWithCA(ca []byte, host string, insecure, sent bool
 	if err != nil {
 		return nil, err
 	}
-	t := l.network.Over(plain, key.by)
+	dates := tls.CheckDates(plain, l.cfg.Clock)
+	t := dates.Wrap(l.network.Over(plain, key.by))
 	l.transports.Add(key, t)
 	return t, nil
 }

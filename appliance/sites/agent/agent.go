@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/tls"
 )
 
 const (
@@ -51,6 +52,8 @@ type Config struct {
 
 	// Pinned returns the images that this registry has pinned for its own sites, or nil. Only a withdrawal removes them.
 	Pinned func() (meta.InUse, error)
+	// Clock, if not nil, is the clock for the certificate of the centre.
+	Clock tls.RegistryClock
 	// Transport, if not nil, replaces the network for the requests of a joined site.
 	Transport http.RoundTripper
 }

@@ -49,7 +49,7 @@ func (a *Agent) connect(l *Login, before *client) (*client, error) {
 		return nil, err
 	}
 	tls.ResumeSessions(t)
-	c := newClient(t, *l)
+	c := newClient(tls.CheckDates(t, a.Clock).Wrap(t), *l)
 	c.trusted = string(trusted)
 	return c, nil
 }
