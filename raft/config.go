@@ -74,13 +74,13 @@ type Config struct {
 
 	// SnapshotThreshold is the number of entries after which the log is truncated again; 0 means 8192. SnapshotInterval
 	// is how often this is checked, with a random delay of up to the same length; 0 means 2 minutes. After SnapshotBytes
-	// bytes of entries the log is truncated at once; 0 means four segments.
+	// bytes of entries the log is truncated at once; 0 means four segments, but at most 32 MiB.
 	SnapshotThreshold uint64
 	SnapshotInterval  time.Duration
 	SnapshotBytes     int64
 
 	// TrailingLogs is how many entries are kept for followers that lag. A follower that lags further needs a whole
-	// snapshot. 0 means 16384, or 128 without a Listener.
+	// snapshot. 0 means 16384, or 128 without a Listener, but only as many as fit into SnapshotBytes.
 	TrailingLogs uint64
 
 	// Retain, if not nil, is called before each truncation of the log, and returns the last entry that may be deleted.
@@ -101,11 +101,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.CommandMax, 16<<20)
 	setDefault(&c.SnapshotThreshold, 8192)
 	setDefault(&c.SnapshotInterval, 2*time.Minute)
-	setDefault(&c.SnapshotBytes, 4*int64(c.SegmentSize))
-	if c.Listener == nil {
-		setDefault(&c.TrailingLogs, 128) // no node needs them, but an empty log would be a special case
-	}
-	setDefault(&c.TrailingLogs, 16384)
+	setDefault(&c.SnapshotBytes, min(4*int64(c.SegmentSize), 32<<20))
 	setDefault(&c.Election, 500*time.Millisecond)
 	setDefault(&c.LeaderWait, 2*time.Second)
 	setDefault(&c.Voters.Max, 5)
@@ -116,6 +112,17 @@ func (c Config) withDefaults() Config {
 	}
 	setDefault(&c.Address, c.NodeID)
 	return c
+}
+
+// trailingMax returns how many entries are kept for followers at most.
+func (c Config) trailingMax() uint64 {
+	switch {
+	case c.TrailingLogs > 0:
+		return c.TrailingLogs
+	case c.Listener == nil:
+		return 128 // no node needs them, but an empty log would be a special case
+	}
+	return 16384
 }
 
 // setDefault sets *v to value if it is zero.

@@ -126,14 +126,6 @@ func (n *Node) recoverLeadership() {
 	}
 }
 
-// cutLog makes raft take a checkpoint and truncate its log. Right after a change of the configuration, raft refuses
-// that. The next attempt follows soon.
-func (n *Node) cutLog() {
-	if err := n.raft.Snapshot().Error(); err != nil {
-		n.cfg.Log.Debug("cannot truncate log", "err", err)
-	}
-}
-
 // noteLeader records the current leader. If it is this node, it accepts commands after it has applied everything that
 // former leaders committed.
 func (n *Node) noteLeader() {

@@ -64,7 +64,7 @@ type Node struct {
 	shutdown  func() hraft.Future // ends raft without waiting; may be repeated
 	closeOnce sync.Once
 	closeErr  error
-	watching  sync.WaitGroup // the goroutines of watch, screen and verifyLoop
+	watching  sync.WaitGroup // the goroutines of watch, screen, verifyLoop and truncateAfterStart
 }
 
 // decidesAlone reports whether this node has been the only voter since it was started.

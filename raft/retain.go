@@ -8,14 +8,16 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// DeleteRange implements hraft.LogStore. It ends a prefix where Config.Retain demands, which raft tolerates.
+// DeleteRange implements hraft.LogStore. It ends a prefix where Config.TrailingLogs and Config.Retain demand, which
+// raft tolerates.
 func (g guardedLog) DeleteRange(first, last uint64) error {
 	end, err := g.LastIndex()
 	if err != nil {
 		return err
 	}
 	if last < end {
-		if retain := g.node.cfg.Retain; retain != nil {
+		last = min(last, g.node.lastUnneeded(first, end))
+		if retain := g.node.cfg.Retain; retain != nil && last >= first {
 			last = min(last, retain())
 		}
 		if last < first {

@@ -265,6 +265,9 @@ func (n *Node) run() error {
 	go n.watch(changes, n.autopilot)
 	n.watching.Go(n.verifyLoop)
 	if n.Halted() == nil {
+		if n.truncationOverdue() {
+			n.watching.Go(n.truncateAfterStart)
+		}
 		n.campaign()
 	}
 	return nil
@@ -320,8 +323,8 @@ func (n *Node) raftConfig() *hraft.Config {
 	c.BatchApplyCh = true
 	c.SnapshotInterval = n.cfg.SnapshotInterval
 	c.SnapshotThreshold = n.cfg.SnapshotThreshold
-	c.TrailingLogs = n.cfg.TrailingLogs
-	c.NoSnapshotRestoreOnStart = true // the state machine is at its checkpoint already
+	c.TrailingLogs = max(n.cfg.TrailingLogs, 1) // lastUnneeded applies the default
+	c.NoSnapshotRestoreOnStart = true           // the state machine is at its checkpoint already
 	c.NoLegacyTelemetry = true
 	c.ShutdownOnRemove = false
 	return c

@@ -156,8 +156,8 @@ type Config struct {
 	// Election is how long a node waits for its leader, and a leader for a majority, before it gives up. Default 500 ms.
 	Election time.Duration
 	// LogSnapshotEntries is the number of entries after which the metadata log is truncated. LogTrailingEntries is the
-	// number of entries that stay for slow nodes. LogSnapshotEvery is the interval of the check. Defaults 8192, 16384 and
-	// 2 minutes.
+	// number of entries that stay for slow nodes. LogSnapshotEvery is the interval of the check. Defaults 8192, 16384 (at
+	// most 32 MiB) and 2 minutes.
 	LogSnapshotEntries, LogTrailingEntries uint64
 	LogSnapshotEvery                       time.Duration
 	// LogSegmentBytes is the size of the files of the metadata log. Default 64 MiB, less on a small disk.

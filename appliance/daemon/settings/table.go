@@ -241,8 +241,8 @@ func raftSettings(c *config.Config) setting.Table {
 			Meaning: "truncate the metadata log after `N` entries",
 		},
 		{
-			Key: "log-trailing-entries", Value: setting.Number(&c.LogTrailingEntries), Default: "16384", Rare: true,
-			Meaning: "keep the last `N` entries when the metadata log is truncated",
+			Key: "log-trailing-entries", Value: setting.Number(&c.LogTrailingEntries), Rare: true,
+			Default: "16384, at most 32 MiB", Meaning: "keep the last `N` entries when the metadata log is truncated",
 		},
 		{
 			Key: "log-snapshot-every", Value: setting.Period(&c.LogSnapshotEvery), Default: "2m", Rare: true,
