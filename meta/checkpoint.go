@@ -49,6 +49,17 @@ func (db *DB) Checkpoint(index uint64, position []byte) (err error) {
 	return nil
 }
 
+// LimitGrowth takes a checkpoint if the pages written since the last one are an eighth of the database. Replaced pages
+// are reused only after a checkpoint, and the file never shrinks. So a caller that applies a long log without [DB.Run]
+// must call LimitGrowth after each batch.
+func (db *DB) LimitGrowth() error {
+	stats, err := db.Stats()
+	if err != nil || db.dirty.Load() < max(growthMin, stats.DatabaseBytes/8) {
+		return err
+	}
+	return db.Checkpoint(0, nil)
+}
+
 // checkpointed records the result of a checkpoint that had something to write.
 func (db *DB) checkpointed(begun time.Time, err error) {
 	db.checkpointErr.Store(&err)

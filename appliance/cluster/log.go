@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"skerry.dev/skerry/appliance/cluster/peer"
@@ -77,7 +78,11 @@ func (c *Cluster) startLog(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	c.Node, err = raft.Start(c.logConfig(), stateMachine{c.db})
+	var joining atomic.Bool
+	applied, _ := c.db.Position()
+	joining.Store(c.Member != nil && applied == 0)
+	defer joining.Store(false)
+	c.Node, err = raft.Start(c.logConfig(), joiningMachine{stateMachine{c.db}, &joining})
 	if err != nil {
 		return c.withRemedy(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"skerry.dev/skerry/appliance/trace"
 	"skerry.dev/skerry/blobstore/stall"
@@ -27,6 +28,21 @@ func (s stateMachine) Snapshot() (*raft.Snapshot, error) {
 	return &raft.Snapshot{
 		Index: snap.Index, Position: snap.Position, Size: snap.Size, WriterTo: snap, Closer: snap,
 	}, nil
+}
+
+// A joiningMachine takes the checkpoints while a new member receives the log, because [meta.DB.Run] starts only later.
+type joiningMachine struct {
+	stateMachine
+	joining *atomic.Bool
+}
+
+// Apply implements [raft.StateMachine].
+func (m joiningMachine) Apply(indexes []uint64, commands [][]byte, position []byte) ([][]byte, error) {
+	results, err := m.DB.Apply(indexes, commands, position)
+	if err == nil && m.joining.Load() {
+		_ = m.LimitGrowth() // the commands are applied; Run repeats the checkpoint and reports its error
+	}
+	return results, err
 }
 
 // proposer sends the commands of the metadata to the log.
