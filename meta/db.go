@@ -105,6 +105,7 @@ type DB struct {
 	sums sumsCache
 
 	streams streamChanges
+	content recentChanges
 
 	besidePruning atomic.Uint64 // see [DB.GenerationBesidePruning]
 }
@@ -188,6 +189,7 @@ func openDB(cfg DBConfig, s engineHooks) (_ *DB, err error) {
 	db.sums.saved = findSums(cfg.Dir, cur.encode())
 	db.sums.seed = checksum(sumsStamp(cur.encode()))
 	db.streams.reset(m.index)
+	db.content.reset(m.index)
 	db.sweep(cur.name)
 	cur.reserveTemp(cfg.Dir, s.extend)
 	db.recent.reset(m.index, &h.seal)
@@ -255,6 +257,7 @@ func (db *DB) Apply(indexes []uint64, commands [][]byte, position []byte) (resul
 		if clock, err = clock.after(tx.Tx, sums); err != nil {
 			return err
 		}
+		db.content.add(sums, next.index)
 		return putLogPosition(tx.Tx, next)
 	})
 	db.followSums(sums, err)

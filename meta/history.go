@@ -129,6 +129,7 @@ func (c *commandTx) addEvent(r repoID, t Tag, generation int64, rec eventRecord)
 	if err := c.changeStreamTag(r, t); err != nil {
 		return err
 	}
+	c.changeContent(r, t)
 	events := bucket(c.tx, bucketHistory)
 	if err := events.Put(keyEvent(r, t, generation), encode(rec)); err != nil {
 		return fmt.Errorf("history of tag %s: %w", t, err)

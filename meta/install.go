@@ -94,6 +94,7 @@ func (db *DB) replace(h *dbHandle, c currentState, m logPosition, nodes []Node, 
 	db.setApplied(m)
 	db.setDurable(m)
 	db.dirty.Store(0)
+	db.content.reset(m.index) // before a reader sees the new state
 	db.current.Store(h)
 	db.loadSalvaged()
 	db.dropSums()

@@ -257,6 +257,7 @@ func (c *commandTx) insertManifest(r repoID, i id, rec manifestRecord, referrer 
 	}
 	c.state.Manifests++
 	c.countPut(r, i, rec)
+	c.changeContent(r, "")
 	if err := c.setChildState(r, rec.packed, childPresent); err != nil {
 		return err
 	}
@@ -280,6 +281,7 @@ func (c *commandTx) removeManifest(r repoID, i id, rec manifestRecord) error {
 	}
 	c.state.Manifests--
 	c.countTake(r, i, rec)
+	c.changeContent(r, "")
 	if hasPrefix(manifests, keyRepo(r)) {
 		return nil
 	}

@@ -66,6 +66,9 @@ func (c *commandTx) moveRepository(cmd *moveRepository) (any, error) {
 			return nil, err
 		}
 	}
+	if c.sums != nil {
+		c.sums.renamed = true
+	}
 	c.changeStream(StreamChange{Repo: from})
 	c.changeStream(StreamChange{Repo: to, New: true})
 	if err := c.countRename(r, to); err != nil {

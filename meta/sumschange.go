@@ -17,6 +17,9 @@ type sumChanges struct {
 	clock   int64          // the time of its last command
 	stepped bool           // it has a [Step]
 	prunes  int            // how many of its commands prune
+
+	content []contentChange // what the transaction changes of tags and manifests
+	renamed bool            // it renames a repository
 }
 
 // count has f change the sums, if somebody keeps them. f must not use memory of the transaction.

@@ -23,22 +23,51 @@ type TagChange struct {
 // can have the time of the last one.
 //
 // The result lacks what [DB.History] lacks: all but the last 100 changes of a tag, and tags whose grace has ended.
-// TagChanges reads at least one event of every tag, so the cost depends on the number of tags.
-func (db *DB) TagChanges(since time.Time) (changes []TagChange, err error) {
+//
+// index is the log index of the state that was read. A caller that has processed all changes passes it as after next
+// time. Then TagChanges may leave out the tags that have not changed meanwhile. If after is 0 or too old, it reads at
+// least one event of every tag.
+func (db *DB) TagChanges(since time.Time, after uint64) (changes []TagChange, index uint64, err error) {
 	err = db.view(func(tx *txn) error {
-		changes, err = tagChanges(tx, since.UnixMilli())
-		return err
+		at, err := getLogPosition(tx.Tx)
+		if err != nil {
+			return err
+		}
+		index = at.index
+		for _, prefix := range db.changedHistories(after, index) {
+			found, err := tagChanges(tx, prefix, since.UnixMilli())
+			if err != nil {
+				return err
+			}
+			changes = append(changes, found...)
+		}
+		return nil
 	})
 	slices.SortFunc(changes, func(a, b TagChange) int {
 		return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Repo, b.Repo), cmp.Compare(a.Tag, b.Tag),
 			cmp.Compare(a.Generation, b.Generation))
 	})
-	return changes, err
+	return changes, index, err
 }
 
-func tagChanges(tx *txn, since int64) (changes []TagChange, err error) {
+// changedHistories returns key prefixes that cover all events which were added between two log indexes.
+func (db *DB) changedHistories(after, upTo uint64) (prefixes [][]byte) {
+	keys, known := db.content.between(after, upTo)
+	if !known {
+		return [][]byte{nil}
+	}
+	for k := range keys {
+		if k.tag != "" {
+			prefixes = append(prefixes, keyHistory(k.repo, k.tag))
+		}
+	}
+	return prefixes
+}
+
+func tagChanges(tx *txn, prefix []byte, since int64) (changes []TagChange, err error) {
 	var done, last []byte // tags: the older events of done do not matter; last has the newest item of changes
-	for k, v := range under(bucket(tx, bucketHistory), nil) {
+	events := bucket(tx, bucketHistory).Cursor()
+	for k, v := events.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix); k, v = events.Next() {
 		if len(k) < 4+1+8 {
 			return nil, fmt.Errorf("event %x: %w", k, ErrCorrupt)
 		}

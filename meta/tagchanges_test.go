@@ -2,6 +2,7 @@ package meta_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -21,7 +22,7 @@ func TestTagChangesAreInOrderAndKnowWhatWasBefore(t *testing.T) {
 	w.must(w.DeleteTag(t.Context(), "b", "v1", "bob"))
 	w.pass(time.Second)
 	w.push(manifest("b", "old", []meta.Tag{"v1"}))
-	all, err := w.TagChanges(since)
+	all, _, err := w.TagChanges(since, 0)
 	w.must(err)
 	var got []string
 	for _, c := range all {
@@ -34,5 +35,42 @@ func TestTagChangesAreInOrderAndKnowWhatWasBefore(t *testing.T) {
 	}
 	if !slices.Equal(got, want) || all[1].Digest != two {
 		t.Errorf("changes %q\nwant %q", got, want)
+	}
+}
+
+func TestOnlyChangedTagsAndRepositoriesAreReadAgain(t *testing.T) {
+	w := newWorld(t)
+	random := rand.New(rand.NewPCG(1, 2))
+	w.push(manifest("old", "old", []meta.Tag{"v1"}))
+	after, _ := w.Position()
+	for round := range 40 {
+		var repos []meta.RepoName
+		tags := map[string]bool{}
+		for n := range random.IntN(4) {
+			repo := []meta.RepoName{"a", "team/b", "x/y/z"}[random.IntN(3)]
+			tag := []meta.Tag{"v1", "v10", ""}[random.IntN(3)]
+			switch _, err := w.ResolveTag(repo, tag); {
+			case tag == "":
+				w.push(manifest(repo, fmt.Sprint(round, n), nil))
+			case err == nil && random.IntN(2) == 0:
+				w.must(w.DeleteTag(t.Context(), repo, tag, "bob"))
+			default:
+				w.push(manifest(repo, fmt.Sprint(round, n), []meta.Tag{tag}))
+			}
+			repos = append(repos, repo)
+			tags[fmt.Sprint(repo, ":", tag)] = true
+		}
+		want, _, err := w.TagChanges(time.Time{}, 0)
+		w.must(err)
+		want = slices.DeleteFunc(want, func(c meta.TagChange) bool { return !tags[fmt.Sprint(c.Repo, ":", c.Tag)] })
+		got, index, err := w.TagChanges(time.Time{}, after)
+		w.must(err)
+		changed, err := w.ChangedRepositories(after)
+		w.must(err)
+		slices.Sort(repos)
+		if !slices.Equal(got, want) || changed.All || !slices.Equal(changed.Names, slices.Compact(repos)) {
+			t.Fatalf("round %d: %v in %+v\nwant %v in %v", round, got, changed, want, repos)
+		}
+		after = index
 	}
 }

@@ -27,11 +27,10 @@ func TestAStepOfTheClockLosesAndRepeatsNoEvent(t *testing.T) {
 				Repo: "app", Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageManifest, Payload: payload,
 				Tags: []meta.Tag{tag},
 			})
-			changes, err2 := q.changes()
+			err2 := q.readChanges(resource.Webhook{Events: []string{resource.PushEvent}})
 			if err != nil || err2 != nil {
 				t.Fatal(err, err2)
 			}
-			q.collect(resource.Webhook{Events: []string{resource.PushEvent}}, changes)
 		}
 		push("before")
 		step := meta.Step{From: now, To: now.Add(by), Since: time.UnixMilli(1), Cause: meta.CauseAccept}

@@ -78,17 +78,11 @@ func (b *pullBuffer) keep(uids map[string]bool) {
 // store writes the noted events into records, from which the leader takes them. While a webhook has too many records,
 // its events stay noted.
 func (b *pullBuffer) store(ctx context.Context, m *meta.Store, uid string) error {
-	stored, err := pullsKind.List(m.DB)
+	stored, err := m.ResourcesIn(string(pullsKind), uid)
 	if err != nil {
 		return err
 	}
-	pages := 0
-	for _, r := range stored {
-		if r.Namespace == uid {
-			pages++
-		}
-	}
-	for ; pages < pullPagesMax; pages++ {
+	for pages := len(stored); pages < pullPagesMax; pages++ {
 		events := slices.Clone(b.first(uid))
 		if len(events) == 0 {
 			return nil
@@ -153,13 +147,13 @@ func (s *Sender) storeNotes(ctx context.Context) {
 
 // addPulls appends the events for pulls that the nodes have stored. Then save deletes their records.
 func (q *queue) addPulls() error {
-	stored, err := pullsKind.List(q.meta.DB)
+	stored, err := q.meta.ResourcesIn(string(pullsKind), q.uid)
 	if err != nil {
 		return err
 	}
 	for _, r := range stored {
 		added := slices.ContainsFunc(q.gone, func(g meta.Resource) bool { return g.Kind == r.Kind && g.Name == r.Name })
-		if r.Namespace != q.uid || added || q.size >= pullsQueueMax {
+		if added || q.size >= pullsQueueMax {
 			continue
 		}
 		events, err := pullsKind.Decode(r)

@@ -2,10 +2,10 @@ package webhook
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -73,19 +73,20 @@ type queue struct {
 	seen  map[string]bool // ids of the changes at that time
 	size  int
 	state deliveryState
+
+	index      uint64    // of the log, up to which all changes were collected; 0 before the first reading
+	stateDirty bool      // state has dead letters that are not stored yet
+	saved      time.Time // of the last save
 }
 
 // loadQueue reads a queue from the metadata. A new queue begins at the time created.
 func loadQueue(m *meta.Store, uid string, created time.Time) (*queue, error) {
-	stored, err := pageKind.List(m.DB)
+	stored, err := m.ResourcesIn(string(pageKind), uid)
 	if err != nil {
 		return nil, err
 	}
 	q := &queue{meta: m, uid: uid, time: created.UnixMilli(), steps: m.Clock().Count, seen: map[string]bool{}}
 	for _, r := range stored {
-		if r.Namespace != uid {
-			continue
-		}
 		p, err := pageKind.Decode(r)
 		if err != nil {
 			return nil, err
@@ -135,17 +136,22 @@ func (q *queue) position() position {
 	return position{q.time, seen[:min(len(seen), seenMax)], q.steps}
 }
 
-// changes returns the changes from the position on. If a step has moved their times, it moves the position with them.
-func (q *queue) changes() ([]meta.TagChange, error) {
+// readChanges collects the changes from the position on. If a step has moved their times, it moves the position with
+// them. It reads nothing while the queue has no room for a page, because many changes may be waiting.
+func (q *queue) readChanges(hook resource.Webhook) error {
 	clock := q.meta.Clock()
+	if q.size > queueMax-pageMax && clock.Count == q.steps {
+		return nil
+	}
 	was := time.UnixMilli(q.time)
 	from := was
 	if clock.Count != q.steps {
 		from = clock.Convert(was, q.steps)
+		q.index = 0
 	}
-	all, err := q.meta.TagChanges(from)
+	all, index, err := q.meta.TagChanges(from, q.index)
 	if err != nil || q.meta.Clock().Count != clock.Count { // the step has woken the worker for another round
-		return nil, err
+		return err
 	}
 	for _, c := range all {
 		if from.Equal(was) || c.Time.After(from) {
@@ -160,7 +166,11 @@ func (q *queue) changes() ([]meta.TagChange, error) {
 		q.pages[len(q.pages)-1].dirty = true
 	}
 	q.time, q.steps = from.UnixMilli(), clock.Count
-	return all, nil
+	q.collect(hook, all)
+	if q.size < queueMax { // otherwise some changes may be left
+		q.index = index
+	}
+	return nil
 }
 
 // collect appends the events of changes that the webhook wants and that are not read yet. changes must be in order.
@@ -204,8 +214,14 @@ func (q *queue) drop() {
 	}
 }
 
-// save stores the queue. The pages are stored in their order, so that a crash in between loses no event.
+// save stores the queue. It stores new dead letters first, and then the pages in their order, so that a crash in
+// between loses no event.
 func (q *queue) save(ctx context.Context) error {
+	if q.stateDirty {
+		if err := q.putState(ctx, q.state); err != nil {
+			return err
+		}
+	}
 	for i, p := range q.pages {
 		if !p.dirty {
 			continue
@@ -225,36 +241,41 @@ func (q *queue) save(ctx context.Context) error {
 		}
 		q.gone = q.gone[1:]
 	}
+	q.saved = time.Now()
 	return nil
+}
+
+// saveIfDue is save for a series of events, because each save rewrites entire records. The caller must call save when
+// the series ends.
+func (q *queue) saveIfDue(ctx context.Context) error {
+	if q.size > 0 && time.Since(q.saved) < saveEvery {
+		return nil
+	}
+	return q.save(ctx)
 }
 
 // setState stores the state if it has changed.
 func (q *queue) setState(ctx context.Context, s deliveryState) error {
-	doc, err := json.Marshal(s)
-	if err != nil {
-		return err
+	if reflect.DeepEqual(s, q.state) {
+		return nil
 	}
-	if before, err := json.Marshal(q.state); err != nil || string(before) == string(doc) {
-		return err
-	}
+	return q.putState(ctx, s)
+}
+
+func (q *queue) putState(ctx context.Context, s deliveryState) error {
 	if err := stateKind.Put(ctx, q.meta, "", q.uid, s); err != nil {
 		return err
 	}
-	q.state = s
+	q.state, q.stateDirty = s, false
 	return nil
 }
 
 // deadLetterOldest makes the oldest event a dead letter. If there are too many, the oldest dead letter is deleted.
-func (q *queue) deadLetterOldest(ctx context.Context, problem string) error {
+func (q *queue) deadLetterOldest(problem string) {
 	e, _ := q.first()
-	s := q.state
-	s.Dead = append(slices.Clone(s.Dead), deadLetter{e, problem})
-	s.Dead = s.Dead[max(0, len(s.Dead)-deadMax):]
-	if err := q.setState(ctx, s); err != nil {
-		return err
-	}
+	q.state.Dead = append(q.state.Dead[max(0, len(q.state.Dead)+1-deadMax):], deadLetter{e, problem})
+	q.stateDirty = true
 	q.drop()
-	return q.save(ctx)
 }
 
 // requeueDeadLetters appends all dead letters to the queue again.

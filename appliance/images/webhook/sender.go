@@ -20,10 +20,9 @@ import (
 const (
 	lookEvery  = 2 * time.Second // how often the webhooks are compared with the objects
 	gatherFor  = 100 * time.Millisecond
-	gatherMore = 20 // the pause between two readings of the changes, in multiples of how long one takes
 	retryFirst = time.Second
 	retryMax   = time.Minute
-	saveEvery  = time.Second // while events are accepted one after the other
+	saveEvery  = time.Second // while events are accepted or given up one after the other
 	saveMax    = 2 * time.Second
 	refusedMax = 5 // attempts for an event that the program refuses
 )
@@ -135,8 +134,7 @@ type worker struct {
 	// Only run uses these fields.
 	queue    *queue
 	client   client
-	attempts int           // failed ones for the first event
-	read     time.Duration // how long the last reading of the changes took
+	attempts int // failed ones for the first event
 }
 
 // set replaces the settings.
@@ -214,7 +212,7 @@ func (w *worker) load(ctx context.Context) (err error) {
 // after pause, or when the settings have changed.
 func (w *worker) waitForChanges(ctx context.Context, changes <-chan struct{}, pause time.Duration) {
 	if pause == 0 {
-		if !wait.For(ctx, max(gatherFor, gatherMore*w.read)) {
+		if !wait.For(ctx, gatherFor) {
 			return
 		}
 		select {
@@ -318,13 +316,9 @@ func (w *worker) save(ctx context.Context, s deliveryState) error {
 
 // readEvents adds all new events to the queue.
 func (w *worker) readEvents(hook resource.Webhook) error {
-	began := time.Now()
-	changes, err := w.queue.changes()
-	if err != nil {
+	if err := w.queue.readChanges(hook); err != nil {
 		return err
 	}
-	w.read = time.Since(began)
-	w.queue.collect(hook, changes)
 	return w.queue.addPulls()
 }
 
@@ -367,9 +361,10 @@ func (w *worker) giveUp(ctx context.Context, hook resource.Webhook, e event) (ti
 	if e.Kind == resource.PullEvent { // would push more important events out of the dead letters
 		w.metrics.dropped.WithLabelValues(hook.Name).Inc()
 		w.queue.drop()
-		return time.Millisecond, w.queue.save(ctx)
+		return time.Millisecond, w.queue.saveIfDue(ctx)
 	}
 	cause := w.queue.state.Problem
 	w.Log.WarnContext(ctx, "event given up", "webhook", hook.Name, "event", e.ID, "err", cause)
-	return time.Millisecond, w.queue.deadLetterOldest(ctx, cause)
+	w.queue.deadLetterOldest(cause)
+	return time.Millisecond, w.queue.saveIfDue(ctx)
 }

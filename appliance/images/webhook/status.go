@@ -16,15 +16,12 @@ const shownMax = 10
 // Status returns the state of the deliveries for the webhook with this UID. It is the same on every node. Events that
 // the leader is just sending do not count as waiting.
 func Status(db *meta.DB, uid string) (resource.WebhookStatus, error) {
-	stored, err := pageKind.List(db)
+	stored, err := db.ResourcesIn(string(pageKind), uid)
 	if err != nil {
 		return resource.WebhookStatus{}, err
 	}
 	var s resource.WebhookStatus
 	for _, r := range stored {
-		if r.Namespace != uid {
-			continue
-		}
 		p, err := pageKind.Decode(r)
 		if err != nil {
 			return s, err
