@@ -2,6 +2,7 @@ package blobstore
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -90,7 +91,11 @@ func (s *Store) quarantineLocked(b blobName, at time.Time) error {
 	return errors.Join(s.disk.syncDir(quarantineDir), s.disk.syncDir(b.shard()))
 }
 
-// shardDirs has the blob directories that are known to be durable. They are created when they are needed.
+// shardsSingly is how many directories a process syncs one by one. Then it creates all 256 of an algorithm with one
+// sync. So a start waits for none, and a nearly empty store stays small.
+const shardsSingly = 8
+
+// shardDirs has the blob directories that are known to be durable.
 type shardDirs struct {
 	mu    sync.Mutex      // held while a directory is created, so that it is not used before it is synced
 	ready map[string]bool // guarded by mu
@@ -112,11 +117,33 @@ func (s *shardDirs) make(d disk, b blobName) error {
 		}
 		s.ready[alg] = true
 	}
-	if err := makeDir(d, shard); err != nil {
+	if err := d.mkdir(shard); err != nil {
 		return err
 	}
-	s.ready[shard] = true
+	made := []string{shard}
+	if len(s.ready) >= shardsSingly {
+		made = append(made, mkdirShards(d, alg)...)
+	}
+	if err := d.syncDir(alg); err != nil {
+		return err
+	}
+	for _, name := range made {
+		s.ready[name] = true
+	}
 	return nil
+}
+
+// mkdirShards creates the directories of an algorithm without a sync, and returns them. It stops at the first error,
+// which the blob that needs that directory will get.
+func mkdirShards(d disk, alg string) (made []string) {
+	for i := range 256 {
+		name := fmt.Sprintf("%s/%02x", alg, i)
+		if d.mkdir(name) != nil {
+			break
+		}
+		made = append(made, name)
+	}
+	return made
 }
 
 // forget makes the next calls of make check their directories again.
