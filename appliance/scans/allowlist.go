@@ -52,6 +52,22 @@ func newAllowlist(spec resource.ScannerSpec, now time.Time, resolve func(string)
 	return l, nil
 }
 
+// clone returns an allowlist whose use does not change l.
+func (l allowlist) clone() allowlist {
+	c := allowlist{byID: map[string][]*allowlistEntry{}}
+	copies := map[*allowlistEntry]*allowlistEntry{}
+	for _, e := range l.all {
+		copies[e] = new(*e)
+		c.all = append(c.all, copies[e])
+	}
+	for id, entries := range l.byID {
+		for _, e := range entries {
+			c.byID[id] = append(c.byID[id], copies[e])
+		}
+	}
+	return c
+}
+
 func (l allowlist) ids() []string { return slices.Collect(maps.Keys(l.byID)) }
 
 // reason returns why a finding is ignored, or "". A CVE stands only for itself. So it accepts an update that fixes

@@ -26,7 +26,7 @@ var (
 
 // matchAll replaces all results, and removes the files that no image needs. It reads no layer.
 func (r *scanRound) matchAll(ctx context.Context, d database) error {
-	all, err := r.platforms(ctx, func(image) bool { return true })
+	all, err := r.platforms(ctx, nil, func(image) bool { return true })
 	if err != nil {
 		return err
 	}
@@ -63,18 +63,23 @@ func (r *scanRound) matchNew(ctx context.Context, ready []image) error {
 		size += last
 	}
 	next.segments = slices.Clone(next.segments[:kept])
+	repos, known := r.resultSet.repositoriesOf(r.resultSet.segments[kept:])
 	isReady := map[image]bool{}
 	for _, i := range ready {
 		isReady[i] = true
+		if known {
+			repos = append(repos, i.repo)
+		}
 	}
-	all, err := r.platforms(ctx, func(i image) bool {
+	repos = distinct(repos)
+	all, err := r.platforms(ctx, repos, func(i image) bool {
 		_, at := r.resultSet.lookUp(i)
 		return isReady[i] || at >= kept
 	})
 	if err != nil {
 		return err
 	}
-	b := &matchBatch{service: r.Service, images: all}
+	b := &matchBatch{service: r.Service, images: all, repos: repos}
 	if err := r.match(ctx, b, &next); err != nil {
 		return err
 	}
@@ -110,7 +115,7 @@ func (r *scanRound) match(ctx context.Context, b *matchBatch, next *resultSet) e
 	if err != nil {
 		return fmt.Errorf("match images: %w", err)
 	}
-	next.segments = append(next.segments, segment)
+	next.addSegment(segment, b.repos)
 	if err := r.store.publish(next); err != nil {
 		segment.Close()
 		return errors.Join(err, os.RemoveAll(segment.Dir))
@@ -124,6 +129,7 @@ func (r *scanRound) match(ctx context.Context, b *matchBatch, next *resultSet) e
 type matchBatch struct {
 	service *Service
 	images  []image
+	repos   []meta.RepoName // in which the images were searched; nil means all
 
 	mu       sync.Mutex // guards the rest, because the worker takes the images in another goroutine
 	sent     []sentImage

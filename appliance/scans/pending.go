@@ -12,12 +12,10 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// eachTree calls f for the repositories that are scanned.
-func (r *scanRound) eachTree(ctx context.Context, f func(meta.RepoName, manifestTree) error) error {
-	repos, err := r.repositories()
-	if err != nil {
-		return err
-	}
+// eachTree calls f for those of the repositories that are scanned.
+func (r *scanRound) eachTree(
+	ctx context.Context, repos []meta.RepoName, f func(meta.RepoName, manifestTree) error,
+) error {
 	for _, repo := range repos {
 		if !r.spec.Scans(repo) || ctx.Err() != nil {
 			continue
@@ -33,9 +31,16 @@ func (r *scanRound) eachTree(ctx context.Context, f func(meta.RepoName, manifest
 	return ctx.Err()
 }
 
-// platforms returns the selected manifests that are not indexes.
-func (r *scanRound) platforms(ctx context.Context, selected func(image) bool) (all []image, err error) {
-	err = r.eachTree(ctx, func(repo meta.RepoName, t manifestTree) error {
+// platforms returns the selected manifests that are not indexes. If repos is nil, it reads all repositories.
+func (r *scanRound) platforms(
+	ctx context.Context, repos []meta.RepoName, selected func(image) bool,
+) (all []image, err error) {
+	if repos == nil {
+		if repos, err = r.repositories(); err != nil {
+			return nil, err
+		}
+	}
+	err = r.eachTree(ctx, repos, func(repo meta.RepoName, t manifestTree) error {
 		for _, m := range t.all {
 			if i := (image{repo, m.Digest}); len(m.Children) == 0 && selected(i) {
 				all = append(all, i)
@@ -50,10 +55,18 @@ func (r *scanRound) platforms(ctx context.Context, selected func(image) bool) (a
 // renews the list of the layers to fetch.
 func (r *scanRound) pendingImages(ctx context.Context) ([]image, error) {
 	defer func(start time.Time) { r.surveyTime = time.Since(start) }(time.Now())
+	next, repos, err := r.beginSurvey()
+	if err != nil {
+		return nil, err
+	}
 	var awaited, used, others []image
 	var absent []absentLayer
 	useOf := r.uses(ctx)
-	err := r.eachTree(ctx, func(repo meta.RepoName, t manifestTree) error {
+	err = r.eachTree(ctx, repos, func(repo meta.RepoName, t manifestTree) error {
+		if r.finished(repo, t) {
+			return nil
+		}
+		next.unfinished = append(next.unfinished, repo)
 		taken := map[digest.Digest]bool{}
 		for top := range t.roots() {
 			for _, d := range top.platforms {
@@ -75,6 +88,7 @@ func (r *scanRound) pendingImages(ctx context.Context) ([]image, error) {
 	})
 	if err == nil {
 		r.absent.set(absent)
+		r.surveyed = next
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

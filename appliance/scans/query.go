@@ -25,7 +25,7 @@ type reportRequest struct {
 	Package      string          `json:"package,omitempty"`
 	Search       string          `json:"search,omitempty"`
 	Details      bool            `json:"details,omitempty"` // a client waits for the findings of Digests
-	Totals       bool            `json:"totals,omitempty"`  // no items are needed
+	Totals       bool            `json:"totals,omitempty"`  // no items are needed; not with Digests or a search
 	Admin        bool            `json:"admin,omitempty"`
 
 	// Fetch, if set, replaces the query. The scanning node sends it to the node that downloads for the repository.

@@ -127,6 +127,8 @@ func (m *model) step() {
 func (m *model) check() api.ScanReport {
 	r := m.report(everything)
 	m.equal(len(r.Items), len(m.images))
+	r.Images.Gaps = nil // the status omits them
+	m.equal(fmt.Sprintf("%#v", m.service.Status(m.Context()).Images), fmt.Sprintf("%#v", r.Images))
 	var affected, found []modelImage
 	for _, i := range r.Items {
 		if i.Coverage == api.Pending || i.Coverage == api.Incomplete && r.Database == nil {

@@ -23,6 +23,7 @@ type reportBuilder struct {
 	resultSet *resultSet
 	usage     *imageUsage
 	allowlist allowlist
+	critical  []rootImage       // see repoTotals
 	parsed    int               // manifests without a result
 	searches  []*results.Search // for each segment; without an ID and a package, for the findings of the allowlist
 }
@@ -52,10 +53,8 @@ func (s *Service) buildReport(
 	}
 	scanned := slices.DeleteFunc(slices.Clone(q.Repositories), func(repo meta.RepoName) bool { return !spec.Scans(repo) })
 	r.Images.ExcludedRepositories = len(q.Repositories) - len(scanned)
-	for _, repo := range scanned {
-		if err := r.addRepository(ctx, repo); err != nil {
-			return reportResponse{}, datadir.NamedError(err)
-		}
+	if err := r.addRepositories(ctx, scanned); err != nil {
+		return reportResponse{}, datadir.NamedError(err)
 	}
 	r.AllowlistNotes = r.allowlist.notes(scanned, q.Admin && len(q.Digests) == 0)
 	return r.reportResponse, nil
@@ -118,6 +117,18 @@ func (r *reportBuilder) resolve(name string) ([]string, error) {
 	return scan.Resolve(r.service.store.pathOf(r.resultSet.Database, scan.IDsFile), name)
 }
 
+func (r *reportBuilder) addRepositories(ctx context.Context, repos []meta.RepoName) error {
+	if r.Totals {
+		return r.addTotals(ctx, repos)
+	}
+	for _, repo := range repos {
+		if err := r.addRepository(ctx, repo); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (r *reportBuilder) addRepository(ctx context.Context, repo meta.RepoName) error {
 	if len(r.Digests) > 0 {
 		return r.addNamed(ctx, repo)
@@ -145,17 +156,16 @@ func (r *reportBuilder) addRepository(ctx context.Context, repo meta.RepoName) e
 // add counts an image, and lists it if the request selects it.
 func (r *reportBuilder) add(i api.ScannedImage, top rootImage) (err error) {
 	r.countCoverage(&i)
-	if r.Totals && i.Fixable.Critical == 0 || r.isSearch() && !r.Details && len(i.Matches) == 0 {
+	if r.Totals && i.Fixable.Critical > 0 {
+		r.critical = append(r.critical, top)
+	}
+	if r.Totals || r.isSearch() && !r.Details && len(i.Matches) == 0 {
 		return nil
 	}
 	if i.Use, err = r.usage.of(i.Repository, top); err != nil {
 		return err
 	}
-	if !r.Totals {
-		r.Items = append(r.Items, new(i))
-	} else if i.Use.MayBeInUse(r.now) {
-		r.CriticalInUse++
-	}
+	r.Items = append(r.Items, new(i))
 	return nil
 }
 

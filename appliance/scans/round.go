@@ -26,8 +26,8 @@ const (
 
 var errPreempted = errors.New("a client waits for another read")
 
-// A scanRound brings the results up to date, or nearer to that. Each round starts from the metadata and the files, so
-// the recovery after a crash needs no code of its own.
+// A scanRound brings the results up to date, or nearer to that. The first round starts from the metadata and the
+// files, so the recovery after a crash needs no code of its own. Later ones skip finished repositories; see survey.
 type scanRound struct {
 	*Service
 	spec      resource.ScannerSpec

@@ -71,6 +71,8 @@ type Service struct {
 	store     store
 	failures  failedTasks
 	absent    fetchQueue
+	totals    totalsCache
+	surveyed  survey         // owned by Run
 	cleaned   cleanupAttempt // the last one; owned by Run
 	wake      chan struct{}  // holds a token if Run must start a round
 	queries   chan struct{}  // holds a token for each running query of all images

@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/scans/results"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/blobstore/durable"
+	"skerry.dev/skerry/meta"
 )
 
 const layersDir, databasesDir, resultsDir, publishedFile = "layers", "databases", "results", "published"
@@ -25,7 +26,8 @@ type resultSet struct {
 	Version  string    `json:"version"`
 	Matched  time.Time `json:"matched"` // the last match of all images
 
-	segments []*results.Segment // the oldest first
+	segments []*results.Segment                   // the oldest first
+	repos    map[*results.Segment][]meta.RepoName // see repositoriesOf
 }
 
 // resultSetFile is the content of publishedFile.

@@ -1,0 +1,92 @@
+package scans
+
+import (
+	"cmp"
+	"context"
+	"reflect"
+	"sync"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
+)
+
+// totalsCache has the part of each unchanged repository in the totals, which each status and each scrape need.
+type totalsCache struct {
+	mu        sync.Mutex // guards the rest; held while repositories are counted
+	cursor    changeCursor
+	allowlist allowlist // before its use
+	repos     map[meta.RepoName]repoTotals
+}
+
+type repoTotals struct {
+	images   api.ScanCoverage
+	critical []rootImage             // with a fixable critical finding; their use can change at any time
+	entries  map[int]*allowlistEntry // those that its findings have changed, by their position in the allowlist
+}
+
+// addTotals counts the images of some repositories.
+func (r *reportBuilder) addTotals(ctx context.Context, repos []meta.RepoName) error {
+	c := &r.service.totals
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	changed, all, err := c.cursor.advance(r.service.Meta, r.resultSet)
+	if err != nil {
+		return err
+	}
+	if all || !reflect.DeepEqual(c.allowlist, r.allowlist) {
+		c.allowlist, c.repos = r.allowlist.clone(), map[meta.RepoName]repoTotals{}
+	}
+	for _, repo := range changed {
+		delete(c.repos, repo)
+	}
+	for _, repo := range repos {
+		t, known := c.repos[repo]
+		if !known {
+			if t, err = r.totalsOf(ctx, repo, c.allowlist); err != nil {
+				return err
+			}
+			c.repos[repo] = t
+		}
+		if err := cmp.Or(r.addRepoTotals(repo, t), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// totalsOf reads a repository. It does not change unused.
+func (r *reportBuilder) totalsOf(ctx context.Context, repo meta.RepoName, unused allowlist) (repoTotals, error) {
+	part := *r
+	part.Images, part.allowlist = api.ScanCoverage{}, unused.clone()
+	err := part.addRepository(ctx, repo)
+	r.parsed = part.parsed
+	t := repoTotals{part.Images, part.critical, map[int]*allowlistEntry{}}
+	for at, e := range part.allowlist.all {
+		if e.used || e.idle != unused.all[at].idle {
+			t.entries[at] = e
+		}
+	}
+	return t, err
+}
+
+func (r *reportBuilder) addRepoTotals(repo meta.RepoName, t repoTotals) error {
+	r.Images.Covered += t.images.Covered
+	r.Images.Incomplete += t.images.Incomplete
+	r.Images.Pending += t.images.Pending
+	r.Images.Unassessed += t.images.Unassessed
+	for at, e := range t.entries {
+		sum := r.allowlist.all[at]
+		sum.used = sum.used || e.used
+		sum.idle = cmp.Or(sum.idle, e.idle)
+	}
+	for _, top := range t.critical {
+		use, err := r.usage.of(repo, top)
+		if err != nil {
+			return err
+		}
+		if use.MayBeInUse(r.now) {
+			r.CriticalInUse++
+		}
+	}
+	return nil
+}
