@@ -18,6 +18,9 @@ type PruningStatus struct {
 	Manifests int `json:"manifests"`
 	// Images are the first of these manifests, as repository@digest.
 	Images []string `json:"images,omitempty"`
+	// Counted is when Revisions, Manifests and Images were determined. It is absent unless a large registry has reused an
+	// earlier forecast.
+	Counted time.Time `json:"counted,omitzero"`
 	// Error is the reason why the pruner cannot run, or why there is no forecast.
 	Error string `json:"error,omitempty"`
 	// Retention is the state of the RetentionPolicy objects. It is absent if no retention rule is in force.

@@ -41,6 +41,9 @@ func pruningRows(w io.Writer, p api.PruningStatus, scans *api.ScansStatus) {
 		if more := p.Manifests - len(p.Images); more > 0 {
 			cmdutil.Row(w, "", fmt.Sprintf("and %d more: skerry prune --dry-run", more))
 		}
+		if !p.Counted.IsZero() {
+			cmdutil.Row(w, "", "counted "+human.Time(p.Counted)+"; to count now: skerry prune --dry-run")
+		}
 	case p.Unset:
 		cmdutil.Row(w, "Pruning", "off: "+nothing)
 		cmdutil.Row(w, "", "apply an ImagePruner to change this")

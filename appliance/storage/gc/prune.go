@@ -26,21 +26,6 @@ type lastPrune struct {
 	next pruneForecast
 }
 
-const (
-	// forecastShare limits the time that is spent on forecasts of the pruner. A forecast is used for this many times as
-	// long as it took.
-	forecastShare = 10
-	// forecastMax is how many manifests the status names.
-	forecastMax = 10
-)
-
-// pruneForecast is the forecast of the pruner's next run.
-type pruneForecast struct {
-	mu    sync.Mutex // held while the forecast is computed, because other callers need the result, too
-	known api.PruningStatus
-	until time.Time // when known becomes stale
-}
-
 // set records a run.
 func (l *lastPrune) set(run resource.PrunerRun) {
 	l.mu.Lock()
@@ -149,58 +134,4 @@ func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string)
 		err = fmt.Errorf("pruning stopped early; it %s: %w", summary, err)
 	}
 	return report, err
-}
-
-// PruningStatus returns the rules of the scheduled pruner, and what its next run will delete.
-func (g *Collector) PruningStatus(ctx context.Context) (s api.PruningStatus) {
-	k, _ := resource.KindOf(resource.PrunerKind)
-	r, err := g.Objects.Get(k, resource.SingleName)
-	var p resource.Pruner
-	if err == nil {
-		p, err = resource.ReadPruner(r.Doc)
-	}
-	if err != nil {
-		return api.PruningStatus{Error: err.Error()}
-	}
-	s = api.PruningStatus{
-		Active: !p.Suspend, Unset: p.Unset, KeepTagRevisions: p.KeepTagRevisions, KeepYoungerThan: p.KeepYoungerThan.String(),
-		Retention: g.retentionStatus(p),
-	}
-	if p.Suspend {
-		return s
-	}
-	next := g.NextRun(objects.PrunerJob, p)
-	s.Next = &next
-	f := &g.Pruned.next
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	began := time.Now()
-	if began.After(f.until) || f.known.Next == nil || !f.known.Next.Equal(next) {
-		f.known = g.addForecast(ctx, s)
-		f.until = began.Add((1 + forecastShare) * time.Since(began))
-	}
-	f.known.Retention = s.Retention
-	return f.known
-}
-
-// addForecast adds to s what the next run would delete if nothing changed until then.
-func (g *Collector) addForecast(ctx context.Context, s api.PruningStatus) api.PruningStatus {
-	rules, err := g.retention(ctx, api.PruneRequest{DryRun: true})
-	var report meta.PruneReport
-	if err == nil {
-		rules.At = *s.Next
-		report, err = g.Meta.Prune(ctx, rules)
-	}
-	if err == nil && len(report.Manifests)+len(report.Revisions) > 0 { // otherwise the status need not read catalogs
-		report, err = g.pruneOnce(ctx, rules, keep.Search{})
-	}
-	if err != nil {
-		s.Error = err.Error()
-	}
-	s.Revisions = len(report.Revisions)
-	s.Manifests = len(report.Manifests)
-	for _, m := range report.Manifests[:min(forecastMax, len(report.Manifests))] {
-		s.Images = append(s.Images, string(m.Repo)+"@"+m.Digest.String())
-	}
-	return s
 }
