@@ -33,7 +33,9 @@ func TestFilesAreWrittenByPackageDurable(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case e.IsDir() && (name == "test" || name == "packaging" || name != ".." && e.Name()[0] == '.'):
+		case e.IsDir() && strings.HasSuffix(name, "test"): // also kits such as ocitest
+			return fs.SkipDir
+		case e.IsDir() && (name == "packaging" || name != ".." && e.Name()[0] == '.'):
 			return fs.SkipDir
 		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
 			return nil
