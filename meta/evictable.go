@@ -32,7 +32,11 @@ type Evictables struct {
 	Pulled func(d digest.Digest) time.Time
 	// InUse reports what is in use. Such blobs are not listed. If nil, nothing is in use.
 	InUse InUse
+	// Skip, if not nil, is called for each blob that would be listed. Skipped blobs do not count for Most.
+	Skip func(Evictable) bool
 }
+
+func (e Evictables) skips(b Evictable) bool { return e.Skip != nil && e.Skip(b) }
 
 // Evictable returns blobs that can be fetched again, sorted by their last use. It leaves out blobs that a client of
 // this node has learned of, because the client may push a manifest that refers to them. It reads every blob, and
@@ -61,7 +65,7 @@ func (s *Store) Evictable(ctx context.Context, e Evictables) (all []Evictable, e
 			if err != nil {
 				return err
 			}
-			if still && !s.touched.has(b.Digest) {
+			if still && !s.touched.has(b.Digest) && !e.skips(b) {
 				all = append(all, b)
 			}
 		}
@@ -253,26 +257,14 @@ func (s *Store) usedBlobs(ctx context.Context, repos map[repoID]RepoName, u InUs
 		return used, nil
 	}
 	for r, name := range repos {
-		sh, err := s.readRepoView(name, true)
-		if err == nil {
-			err = ctx.Err()
-		}
+		sh, err := s.readIntactView(ctx, name)
 		if err != nil {
 			return nil, err
 		}
 		if sh == nil { // the repository was removed meanwhile
 			continue
 		}
-		if len(sh.problems) > 0 {
-			return nil, fmt.Errorf("%s: %s: %w", sh.problems[0].Where, sh.problems[0].What, ErrCorrupt)
-		}
-		named := sh.markInUse(u)
-		for _, t := range sh.tags {
-			if len(t.events) > 0 && u.Tag(name, t.tag) {
-				named = append(named, t.events[0].Digest)
-			}
-		}
-		sh.keep(named)
+		sh.keepInUse(u)
 		if err := s.view(func(tx *txn) error { return addRefs(tx, r, sh, used) }); err != nil {
 			return nil, err
 		}
@@ -280,22 +272,58 @@ func (s *Store) usedBlobs(ctx context.Context, repos map[repoID]RepoName, u InUs
 	return used, nil
 }
 
+// readIntactView reads a repository with its deleted items, and fails if a record is corrupt. It returns nil if there
+// is no such repository.
+func (s *Store) readIntactView(ctx context.Context, name RepoName) (*repoView, error) {
+	sh, err := s.readRepoView(name, true)
+	if sh != nil && len(sh.problems) > 0 {
+		return nil, fmt.Errorf("%s: %s: %w", sh.problems[0].Where, sh.problems[0].What, ErrCorrupt)
+	}
+	return sh, cmp.Or(err, ctx.Err())
+}
+
+// keepInUse marks the images that u reports, with their platforms, referrers and attached tags. u may be nil.
+func (sh *repoView) keepInUse(u InUse) {
+	if u == nil {
+		return
+	}
+	named := append(sh.markInUse(u), sh.unkeptWithTag(func(t Tag) bool { return u.Tag(sh.name, t) })...)
+	for len(named) > 0 { // an attachment can have a signature of its own
+		sh.keep(named)
+		named = sh.unkeptWithTag(sh.attachedToKept)
+	}
+}
+
+// unkeptWithTag returns the manifests that have a matching tag, and are not marked yet.
+func (sh *repoView) unkeptWithTag(matches func(Tag) bool) (named [][]byte) {
+	for _, t := range sh.tags {
+		if len(t.events) > 0 && sh.manifests[string(t.events[0].Digest)].deletable() && matches(t.tag) {
+			named = append(named, t.events[0].Digest)
+		}
+	}
+	return named
+}
+
+// attachedToKept reports whether t is one of the [AttachedTags] of a marked manifest.
+func (sh *repoView) attachedToKept(t Tag) bool {
+	image := t.AttachedTo()
+	if image == "" {
+		return false
+	}
+	packed, err := appendDigest(nil, image)
+	m := sh.manifests[string(packed)]
+	return err == nil && m != nil && m.kept
+}
+
 // addRefs adds the blobs of the kept manifests in sh.
 func addRefs(tx *txn, r repoID, sh *repoView, to map[id]bool) error {
 	for _, m := range sh.order {
-		i, v, found := findManifest(tx, r, m.packed)
-		if !m.kept || !found && m.grave == nil {
-			continue
+		v, err := keptRecord(tx, r, m)
+		if err != nil {
+			return err
 		}
-		if !found {
-			g, buried, err := getTombstone(tx, r, i)
-			if err != nil {
-				return err
-			}
-			if !buried {
-				continue
-			}
-			v = g.Manifest
+		if v == nil {
+			continue
 		}
 		refs, err := skimManifest(v, nil)
 		if err != nil {
@@ -306,4 +334,17 @@ func addRefs(tx *txn, r repoID, sh *repoView, to map[id]bool) error {
 		}
 	}
 	return nil
+}
+
+// keptRecord returns the record of a manifest, or nil if the manifest is not kept or was removed meanwhile.
+func keptRecord(tx *txn, r repoID, m *manifestView) ([]byte, error) {
+	if !m.kept {
+		return nil, nil
+	}
+	i, v, found := findManifest(tx, r, m.packed)
+	if found || m.grave == nil {
+		return v, nil
+	}
+	g, _, err := getTombstone(tx, r, i)
+	return g.Manifest, err
 }

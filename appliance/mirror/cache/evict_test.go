@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -95,9 +96,6 @@ func TestEvictionWaitsWhileNoBlobMayGo(t *testing.T) {
 		"offline":     {func(w *world) { w.objects.set(resource.Upstream{Offline: true}) }, nothing},
 		"failing":     {func(w *world) { w.far.answer(0, slices.Repeat([]int{http.StatusForbidden}, 9)...) }, nothing},
 		"use unknown": {func(w *world) { w.disk.unsure.Store(true) }, "the API server does not respond"},
-		"mirrored": {func(w *world) {
-			w.objects.set(resource.Upstream{Mirror: []resource.Mirror{{Repository: "org/app"}}})
-		}, nothing},
 		"just pulled": {func(w *world) {
 			for _, name := range "abcd" {
 				w.read(string(name))
@@ -124,4 +122,32 @@ func TestEvictionWaitsWhileNoBlobMayGo(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestEvictionSparesOnlyWhatAMirrorNeeds(t *testing.T) {
+	inWorld(t, resource.Upstream{}, func(w *world) {
+		w.pullFour()
+		w.objects.set(resource.Upstream{Mirror: []resource.Mirror{{Repository: "org/app"}}})
+		w.disk.used.Store("a", true) // package keep reports the selection
+		w.fill()
+		w.wantStored("ad")
+	})
+}
+
+func TestTheStatusNamesTheLastCopies(t *testing.T) {
+	inWorld(t, resource.Upstream{}, func(w *world) {
+		w.pullFour()
+		for _, name := range "abcd" {
+			w.far.content.Delete(digestOf(string(name)).String())
+		}
+		w.fill()
+		for range 30 { // the size must not change when the upstream is asked again
+			s := w.cache.Evictor.Status()
+			if s == nil || !strings.HasPrefix(s.Error, human.Size(4*layerSize)) || !strings.Contains(s.Error, "skerry prune") {
+				w.t.Fatalf("status %+v, want the size of four layers, and the command", s)
+			}
+			w.pass(15 * time.Second)
+		}
+		w.wantStored("abcd")
+	})
 }

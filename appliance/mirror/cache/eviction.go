@@ -8,41 +8,41 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
 
 // errNothingToEvict is returned if the disks are too full, and everything on them must stay.
 var errNothingToEvict = errors.New("nothing more can be evicted: the rest was pushed or imported, " +
-	"is mirrored or in use, was pulled in the last minute, or its upstream is offline or is unreachable")
+	"is selected by a mirror or in use, was pulled in the last minute, or its upstream is offline or unreachable")
 
 // An evictionRun frees space on some nodes, once. One goroutine uses it; mu guards what concurrent questions to
 // upstreams share.
 type evictionRun struct {
 	evictor *Evictor
-	used    meta.InUse
 	rooms   map[meta.NodeID]peer.Excess // what still has to be freed, by node
 	done    int64                       // evicted blobs
 	freed   int64                       // evicted bytes; each blob counts once
 
-	mu           sync.Mutex
-	unresponsive map[string]bool // upstream repositories that did not answer
+	mu            sync.Mutex
+	unresponsive  map[string]bool      // upstream repositories that did not answer
+	lastCopies    map[uint64]time.Time // see [Evictor]
+	lastCopyBytes int64                // size of the last copies among the blobs of the latest listing
 }
 
 // run evicts blobs page by page, until there is enough room or nothing more to evict.
 func (e *evictionRun) run(ctx context.Context) error {
 	e.evictor.pulls.forgetAfter(e.evictor.cfg.Now())
 	for len(e.rooms) > 0 {
-		done, mute := e.done, len(e.unresponsive)
-		all, err := e.evictor.cfg.Meta.Evictable(ctx, meta.Evictables{
-			Nodes: slices.Collect(maps.Keys(e.rooms)), Most: evictPage,
-			May: e.evictable, Pulled: e.evictor.pulls.last, InUse: e.used,
-		})
+		done, mute, lacking := e.done, len(e.unresponsive), len(e.lastCopies)
+		all, err := e.candidates(ctx)
 		if err != nil {
 			return err
 		}
@@ -53,11 +53,31 @@ func (e *evictionRun) run(ctx context.Context) error {
 		if err := e.evictPage(ctx, all); err != nil {
 			return err
 		}
-		if e.done == done && len(e.unresponsive) == mute {
+		if e.done == done && len(e.unresponsive) == mute && len(e.lastCopies) == lacking {
 			return e.nothingToEvictError()
 		}
 	}
 	return nil
+}
+
+// candidates returns the next page of blobs. It reads again what must stay, because a run can take minutes.
+func (e *evictionRun) candidates(ctx context.Context) ([]meta.Evictable, error) {
+	used, err := e.evictor.cfg.GC.Unevictable(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot evict cached blobs: %w", err)
+	}
+	e.lastCopyBytes = 0
+	return e.evictor.cfg.Meta.Evictable(ctx, meta.Evictables{
+		Nodes: slices.Collect(maps.Keys(e.rooms)), Most: evictPage,
+		May: e.evictable, Pulled: e.evictor.pulls.last, InUse: used,
+		Skip: func(b meta.Evictable) bool {
+			_, last := e.lastCopies[b.ID]
+			if last {
+				e.lastCopyBytes += b.Size
+			}
+			return last
+		},
+	})
 }
 
 // evictPage evicts candidates in batches, until there is enough room. One scan of the metadata approves all of them.
@@ -80,14 +100,19 @@ func (e *evictionRun) evictPage(ctx context.Context, all []meta.Evictable) error
 	return e.evictor.cfg.GC.Sweep(ctx)
 }
 
-// nothingToEvictError returns errNothingToEvict. If the cluster has several nodes, the error names the nodes that are
-// too full.
+// nothingToEvictError returns errNothingToEvict with the next steps. If the cluster has several nodes, the error names
+// the nodes that are too full.
 func (e *evictionRun) nothingToEvictError() error {
+	err := fmt.Errorf("%w; run skerry disk to see what frees space", errNothingToEvict)
+	if e.lastCopyBytes > 0 {
+		err = fmt.Errorf("%s of cached images are kept because their upstreams no longer have them; "+
+			"skerry prune --dry-run shows which of them the pruner deletes; %w", human.Size(e.lastCopyBytes), err)
+	}
 	if e.evictor.cfg.Nodes.SingleNode() {
-		return errNothingToEvict
+		return err
 	}
 	full := slices.DeleteFunc(e.evictor.cfg.Meta.Nodes(), func(n meta.Node) bool { return e.rooms[n.ID] == peer.Excess{} })
-	return fmt.Errorf("%s: %w", strings.Join(cluster.Names(full), ", "), errNothingToEvict)
+	return fmt.Errorf("%s: %w", strings.Join(cluster.Names(full), ", "), err)
 }
 
 // next returns the next batch of blobs that must be evicted, and the remaining blobs. It assumes that the upstreams
@@ -124,13 +149,10 @@ func makeRoom(rooms map[meta.NodeID]peer.Excess, b meta.Evictable) (needed bool)
 }
 
 // evictable reports whether the blobs that repo has from an upstream may be evicted. The repo must be a cache of that
-// upstream, the upstream must be allowed to be asked, and the repo must not be mirrored ahead of pulls.
+// upstream, and the upstream must respond.
 func (e *evictionRun) evictable(repo meta.RepoName, from meta.Origin) bool {
-	c, is := e.evictor.cache.cached(repo)
-	if !is || !sameRepository(c.At, from) || e.evictor.cache.Links.refuses(from.Name) != nil || e.unresponsive[from.Name] {
-		return false
-	}
-	return !c.mirrored()
+	c, _ := e.evictor.cache.cached(repo)
+	return e.evictor.AppliesTo(repo) && sameRepository(c.At, from) && !e.unresponsive[from.Name]
 }
 
 // availableUpstream returns those of the blobs that all their upstreams still have.
@@ -153,8 +175,7 @@ func (e *evictionRun) availableUpstream(ctx context.Context, all []meta.Evictabl
 	return there
 }
 
-// upstreamHas reports whether the upstream at still has b. If it does not, b counts as pulled now, so that it is
-// considered again only after all others.
+// upstreamHas reports whether the upstream at still has b. If it does not, b is noted as a last copy.
 func (e *evictionRun) upstreamHas(ctx context.Context, at meta.Origin, b meta.Evictable) (has bool) {
 	e.mu.Lock()
 	mute := e.unresponsive[at.Name]
@@ -171,7 +192,10 @@ func (e *evictionRun) upstreamHas(ctx context.Context, at meta.Origin, b meta.Ev
 	case err == nil && has:
 		return true
 	case err == nil, remote.Missing(err):
-		e.evictor.pulls.note(b.Digest, e.evictor.cfg.Now())
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.lastCopies[b.ID] = time.Now()
+		e.lastCopyBytes += b.Size
 	default:
 		e.mu.Lock()
 		defer e.mu.Unlock()

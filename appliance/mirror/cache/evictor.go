@@ -3,7 +3,6 @@ package cache
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"sync"
 	"time"
@@ -42,7 +41,10 @@ type Evictor struct {
 	cache *Cache
 	pulls lastPulls
 
-	evicting sync.Mutex // held during an eviction
+	evicting sync.Mutex // held during an eviction; guards lastCopies
+	// lastCopies has the IDs of the blobs that their upstreams lack, with the time of the response. Evictions skip these
+	// blobs for evictLong.
+	lastCopies map[uint64]time.Time
 
 	mu   sync.Mutex         // guards done
 	done api.EvictionStatus // by this node since it was started
@@ -52,7 +54,7 @@ type Evictor struct {
 
 func newEvictor(from *Cache) *Evictor {
 	return &Evictor{
-		cfg: &from.Config, cache: from,
+		cfg: &from.Config, cache: from, lastCopies: map[uint64]time.Time{},
 		blobs: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skerry_cache_evicted_blobs_total",
 			Help: "Blobs that this node evicted, on all nodes, to free space: their upstreams have them.",
@@ -98,6 +100,12 @@ func (v *Evictor) loop(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// AppliesTo reports whether repo is a cache on the disks whose upstream may be contacted.
+func (v *Evictor) AppliesTo(repo meta.RepoName) bool {
+	c, is := v.cache.cached(repo)
+	return is && !v.cfg.Bucket && v.cache.Links.refuses(c.At.Name) == nil
 }
 
 // Excess returns how much must be evicted from this node's disk. It is 0 while the usage is below DiskSoft, and
@@ -182,13 +190,10 @@ func (v *Evictor) evict(ctx context.Context, rooms map[meta.NodeID]peer.Excess) 
 func (v *Evictor) evictFor(ctx context.Context, rooms map[meta.NodeID]peer.Excess) error {
 	v.evicting.Lock()
 	defer v.evicting.Unlock()
-	used, err := v.cfg.GC.Unevictable(ctx)
-	if err != nil {
-		return fmt.Errorf("cannot evict cached blobs: %w", err)
-	}
 	v.cfg.Nodes.LastPulls(ctx, v.pulls.merge)
-	e := evictionRun{evictor: v, used: used, rooms: rooms, unresponsive: map[string]bool{}}
-	err = e.run(ctx)
+	maps.DeleteFunc(v.lastCopies, func(_ uint64, asked time.Time) bool { return time.Since(asked) > evictLong })
+	e := evictionRun{evictor: v, rooms: rooms, unresponsive: map[string]bool{}, lastCopies: v.lastCopies}
+	err := e.run(ctx)
 	if e.done > 0 {
 		err = errors.Join(err, v.cfg.Storage.WatchDisk()) // so that this node keeps what it fetches from now on
 		v.cfg.GC.SweepElsewhere(ctx)

@@ -64,6 +64,8 @@ type transfer struct {
 	narrow func(graph.Source) graph.Source
 	// selected, if not nil, gets the tags that newest selects, before they are imported.
 	selected func(tags []string) error
+	// downloading, if not nil, is called before the download of an image that does not have its tag yet.
+	downloading func(digest.Digest) error
 	// unfinished is the first temporary failure because of which an image of a list was left out. It may be nil.
 	unfinished error
 

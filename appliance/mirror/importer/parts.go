@@ -39,6 +39,11 @@ func (i *transfer) importParts(ctx context.Context, as meta.Tag, d digest.Digest
 	if err != nil {
 		return err
 	}
+	if i.downloading != nil && !i.tagPointsTo(as, d) {
+		if err := i.downloading(d); err != nil {
+			return err
+		}
+	}
 	if err := i.fetchBlobs(ctx, &g); err != nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/appliance/wait"
@@ -70,11 +72,15 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 		Importer: im, repo: repo, at: meta.Origin{Name: at, Via: repo}, platforms: m.Platforms, use: remote.ForMirror,
 		newest: m.Newest, scheduled: true,
 	}
+	mirrors := keep.Mirrors{Meta: im.Meta, Effective: im.Objects.Effective}
+	i.downloading = func(d digest.Digest) error { return mirrors.BeginDownload(ctx, repo, m, d) }
 	if m.Newest > 0 {
-		mirrors := keep.Mirrors{Meta: im.Meta, Effective: im.Objects.Effective}
 		i.selected = func(tags []string) error { return mirrors.Record(ctx, repo, m, tags) }
 	}
 	err := i.importTags(ctx, m.Tags)
+	if err == nil && i.unfinished == nil {
+		err = mirrors.EndDownloads(ctx, repo, m)
+	}
 	if ctx.Err() != nil || errors.Is(err, meta.ErrUnavailable) { // another node may lead now
 		return mirrorLook
 	}

@@ -121,3 +121,20 @@ func TestTwoMirrorsOfOneRepositoryKeepTheirSchedules(t *testing.T) {
 		w.wantTags("a1", "a2", "b1")
 	})
 }
+
+// Eviction spares the recorded image.
+func TestAMirrorRecordsItsDownload(t *testing.T) {
+	inWorld(t, func(w *world) {
+		image := w.far.image("v1", "a", "")
+		w.store.takes.Store(int64(time.Minute))
+		w.node.set(hourly("v"))
+		w.pass(2 * look)
+		if all, err := w.meta.Resources("MirrorDownload"); len(all) != 1 || string(all[0].Doc) != image.String() {
+			w.t.Errorf("during the download: records %v, %v", all, err)
+		}
+		w.pass(10 * time.Minute)
+		if all, err := w.meta.Resources("MirrorDownload"); len(all) > 0 || err != nil {
+			w.t.Errorf("after the download: records %v, %v", all, err)
+		}
+	})
+}

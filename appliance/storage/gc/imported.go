@@ -68,7 +68,10 @@ func (h Imported) Manifest(repo meta.RepoName, d digest.Digest) bool {
 		return true
 	}
 	m, _, err := h.gc.Meta.StatManifest(repo, d)
-	return err == nil && IsImportActor(m.Actor)
+	if err != nil {
+		return !meta.Absent(err) // an unreadable image may be an import (I15)
+	}
+	return IsImportActor(m.Actor)
 }
 
 // Tag implements [meta.InUse].

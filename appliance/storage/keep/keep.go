@@ -3,14 +3,14 @@
 //	                      Kubernetes cluster      rollouts          graph data          components
 //	pruning               kept; stops if stale    kept              kept                kept
 //	eviction              kept; stops if stale    kept              kept                -
-//	retention             kept; stops if stale    kept              its tags are kept   kept
+//	retention             kept; stops if stale    kept              kept                kept
 //	garbage collection    kept, as last known     kept              -                   -
 //	delete by operator    kept, as last known     kept at a centre  -                   -
 //	delete by client      kept, as last known     -                 -                   -
 //
 // Components are the images that an OpenShift release or an operator catalog in this registry lists. The database of
-// the Scanner is kept like the graph data. Retention also keeps the tags that [Mirrors] selects. The pruner deletes no
-// tags, and eviction skips mirrored repositories.
+// the Scanner is kept like the graph data. Retention and eviction also keep the tags of [Mirrors.Selected]. The pruner
+// deletes no tags.
 //
 // If a source fails, the result is an error, and never a shorter list. A nil [meta.InUse] names no image.
 //
@@ -70,12 +70,10 @@ type Rollouts interface {
 	Keepers(ctx context.Context) ([]deletion.Keeper, error)
 }
 
-// FromPruning returns the Guard for one run of the pruner. Before it deletes, the caller must add the components with
-// [List.WithComponents]. They are separate because they may take long to read.
-func (l *List) FromPruning(young time.Duration) Guard {
-	guard := l.Kubernetes.PruneGuard(young)
+// needed adds the images that no job may remove to those of the Kubernetes cluster.
+func (l *List) needed(cluster Guard) Guard {
 	return func(ctx context.Context) (meta.InUse, error) {
-		used, err := guard(ctx)
+		used, err := cluster(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -83,26 +81,38 @@ func (l *List) FromPruning(young time.Duration) Guard {
 	}
 }
 
-// FromEviction returns the images that must stay on a full disk.
-func (l *List) FromEviction(ctx context.Context) (meta.InUse, error) {
-	used, stale, err := l.Kubernetes.InUse(ctx, 0)
-	if err := errors.Join(err, stale); err != nil {
-		return nil, err
-	}
-	return extend(used, l.Rollouts.OfRollouts, one(l.GraphData), one(l.ScanDatabase))
+// FromPruning returns the Guard for one run of the pruner. Before it deletes, the caller must add the components with
+// [List.WithComponents]. They are separate because they may take long to read.
+func (l *List) FromPruning(young time.Duration) Guard {
+	return l.needed(l.Kubernetes.PruneGuard(young))
 }
 
-// FromRetention returns the Guard for one run of the retention rules. The caller must also keep the tags of GraphData
-// and ScanDatabase, and those that Mirrors selects.
-func (l *List) FromRetention(young time.Duration) Guard {
-	guard := l.WithComponents(l.Kubernetes.RetentionGuard(young), Search{})
-	return func(ctx context.Context) (meta.InUse, error) {
-		used, err := guard(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return extend(used, l.Rollouts.OfRollouts)
+// FromEviction returns the images that must stay on a full disk. It omits components, because one catalog would
+// otherwise keep an entire cache.
+func (l *List) FromEviction(ctx context.Context) (meta.InUse, error) {
+	used, err := l.needed(func(ctx context.Context) (meta.InUse, error) {
+		used, stale, err := l.Kubernetes.InUse(ctx, 0)
+		return used, errors.Join(err, stale)
+	})(ctx)
+	if err != nil {
+		return nil, err
 	}
+	return extend(used, l.Mirrors.images, l.Mirrors.addedByUsers)
+}
+
+// FromRetention returns the Guard for one run of the retention rules. The caller must also keep the tags that Mirrors
+// selects.
+func (l *List) FromRetention(young time.Duration) Guard {
+	return l.WithComponents(l.needed(l.Kubernetes.RetentionGuard(young)), Search{})
+}
+
+// ForReport returns the images that neither retention nor the pruner deletes now.
+func (l *List) ForReport(ctx context.Context) (meta.InUse, error) {
+	used, err := l.FromRetention(0)(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return extend(used, l.Mirrors.images)
 }
 
 // FromCollection returns the images that must stay restorable if they are deleted.

@@ -47,11 +47,13 @@ func (s sources) OfRollouts() (meta.InUse, error) {
 }
 
 func TestWhatEachDeletionKeeps(t *testing.T) {
+	mirrors := mirrorsOf(t)
 	for _, fault := range []string{"none", "cluster", "stale", "rollout", "graph", "scan", "part"} {
 		s := sources{faults: map[string]error{fault: errors.New(fault)}}
 		l := keep.List{Kubernetes: s, Rollouts: s, GraphData: func() (meta.RepoName, digest.Digest, error) {
 			return "graph", "d", s.faults["graph"]
 		}}
+		l.Mirrors = mirrors
 		l.ScanDatabase = func() (meta.RepoName, digest.Digest, error) { return "scan", "d", s.faults["scan"] }
 		l.Components = func(keep.Search) keep.Guard {
 			return func(context.Context) (meta.InUse, error) { return repository("part"), s.faults["part"] }
@@ -63,7 +65,8 @@ func TestWhatEachDeletionKeeps(t *testing.T) {
 		}{
 			"pruning":    {pruning, "used rollout graph scan part", "cluster stale rollout graph scan part"},
 			"eviction":   {l.FromEviction, "used rollout graph scan", "cluster stale rollout graph scan"},
-			"retention":  {l.FromRetention(0), "needed rollout part", "cluster stale rollout part"},
+			"retention":  {l.FromRetention(0), "needed rollout graph scan part", "cluster stale rollout graph scan part"},
+			"report":     {l.ForReport, "needed rollout graph scan part", "cluster stale rollout graph scan part"},
 			"collection": {l.FromCollection, "used rollout", "cluster rollout"},
 			"deletion":   {l.FromDeletion, "needed", "cluster"},
 		} {

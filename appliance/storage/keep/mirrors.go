@@ -73,7 +73,10 @@ func (m Mirrors) Record(ctx context.Context, repo meta.RepoName, mirror resource
 	if err := selectionKind.PutCompressed(ctx, m.Meta, string(repo), recordName(mirror), tags); err != nil {
 		return err
 	}
-	return selectionKind.Sweep(ctx, m.Meta, func(repo, name string) bool {
-		return slices.ContainsFunc(m.of(meta.RepoName(repo)), func(o resource.Mirror) bool { return recordName(o) == name })
-	})
+	return selectionKind.Sweep(ctx, m.Meta, m.exists)
+}
+
+// exists reports whether a record belongs to a present mirror.
+func (m Mirrors) exists(repo, name string) bool {
+	return slices.ContainsFunc(m.of(meta.RepoName(repo)), func(o resource.Mirror) bool { return recordName(o) == name })
 }

@@ -6,4 +6,7 @@ import (
 	"skerry.dev/skerry/meta/record/recordtest"
 )
 
-func TestRecordsAreFrozen(t *testing.T) { recordtest.Frozen(t, selectionKind) }
+func TestRecordsAreFrozen(t *testing.T) {
+	recordtest.Frozen(t, selectionKind)
+	recordtest.Frozen(t, downloadKind)
+}
