@@ -38,6 +38,8 @@ type PruneReport struct {
 	DryRun    bool         `json:"dryRun"`
 	Revisions []PrunedItem `json:"revisions"` // removed revisions of tags
 	Manifests []PrunedItem `json:"manifests"` // deleted manifests; they can be undeleted within the grace
+	// FreedBytes is what garbage collection frees after these deletions. Only a dry run without [Prune].At computes it.
+	FreedBytes int64 `json:"freedBytes,omitempty"`
 	// Problems are records that could not be read. Nothing was pruned in their repositories.
 	Problems []Problem `json:"problems,omitempty"`
 }
@@ -73,7 +75,10 @@ func (s *Store) Prune(ctx context.Context, p Prune) (PruneReport, error) {
 		for _, c := range candidates {
 			c.addTo(&report)
 		}
-		return report, nil
+		if p.At.IsZero() {
+			report.FreedBytes, err = s.freedByPruning(report.Manifests)
+		}
+		return report, err
 	}
 	if err := s.ApproveDeletion(ctx); err != nil {
 		return report, fmt.Errorf("prune: %w", err)
@@ -84,6 +89,14 @@ func (s *Store) Prune(ctx context.Context, p Prune) (PruneReport, error) {
 		}
 	}
 	return report, nil
+}
+
+func (s *Store) freedByPruning(manifests []PrunedItem) (int64, error) {
+	gone := map[RepoName][]digest.Digest{}
+	for _, m := range manifests {
+		gone[m.Repo] = append(gone[m.Repo], m.Digest)
+	}
+	return s.FreedWith(gone, func(RepoName) bool { return true })
 }
 
 // pruneRepositories is how many names are read at once.

@@ -101,6 +101,9 @@ func failure(err error) *Failure {
 	case errors.Is(err, meta.ErrFull):
 		code = http.StatusInsufficientStorage
 		reason = "InsufficientStorage"
+		if !strings.Contains(message, "skerry disk") {
+			message += "; if the disk is full, run skerry disk to see what frees space"
+		}
 	case errors.Is(err, ErrUnsure):
 		code = http.StatusServiceUnavailable
 		reason = "ServiceUnavailable"

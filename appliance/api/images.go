@@ -29,6 +29,8 @@ type ImagesOperator interface {
 	History(ctx context.Context, v Viewer, repo meta.RepoName, tag meta.Tag) ([]meta.TagEvent, error)
 	// DiskUsage returns the use of the disk of this node. The viewer must be an administrator.
 	DiskUsage(ctx context.Context, v Viewer) (DiskUsage, error)
+	// DiskReport is like DiskUsage, but also sets Cleanup. It reads all images.
+	DiskReport(ctx context.Context, v Viewer) (DiskUsage, error)
 }
 
 // A Viewer is a caller that reads the content of the registry.
@@ -269,6 +271,16 @@ type DiskUsage struct {
 	Problem string `json:"problem,omitempty"`
 	// Images covers the whole registry, and does not depend on the number of copies.
 	Images ImageBytes `json:"images"`
+	// Cleanup divides the same bytes by the step that frees them. It is absent before version 1.4, and if CleanupError
+	// says why it is unknown.
+	Cleanup      *Cleanup `json:"cleanup,omitempty"`
+	CleanupError string   `json:"cleanupError,omitempty"`
+}
+
+// Cleanup shows which step frees how many bytes.
+type Cleanup struct {
+	meta.BlobClasses
+	Pruner PrunerRules `json:"pruner"`
 }
 
 // ImageBytes divides the size of the blobs by the reason for keeping them. Each blob counts once.
@@ -309,7 +321,7 @@ func (h *handler) imageRoutes() []route {
 		forViewers(h, "GET "+Prefix+"/history", "List the images that a tag named, newest first", h.history,
 			repository, parameter{"tag", "a tag"}),
 		forViewers(h, "GET "+diskPath, "Show what the disk of the node is used for",
-			func(r *http.Request, v Viewer) (DiskUsage, error) { return h.Operator.DiskUsage(r.Context(), v) }),
+			func(r *http.Request, v Viewer) (DiskUsage, error) { return h.Operator.DiskReport(r.Context(), v) }),
 	}
 }
 
@@ -444,7 +456,7 @@ func (c *Client) Image(ctx context.Context, repo, reference string) (Image, erro
 	return fetch[Image](ctx, c, http.MethodGet, imagePath+"?"+v.Encode(), nil)
 }
 
-// DiskUsage is [ImagesOperator.DiskUsage].
+// DiskUsage is [ImagesOperator.DiskReport].
 func (c *Client) DiskUsage(ctx context.Context) (DiskUsage, error) {
 	return fetch[DiskUsage](ctx, c, http.MethodGet, diskPath, nil)
 }

@@ -14,7 +14,7 @@ import (
 func diskCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "disk",
-		Usage:     "show what fills the disk, and the largest repositories",
+		Usage:     "show what fills the disk, and how to free space",
 		ArgsUsage: " ",
 		Description: "FREES is how much space becomes free if you delete the entire repository. It is less than SIZE if\n" +
 			"other repositories share some of its layers.\n\n" +
@@ -58,6 +58,7 @@ func disk(c *cli.Context) error {
 	}
 	return cmdutil.Show(c, diskReport{u, largest.Items}, func(w io.Writer) {
 		diskUsageRows(w, u)
+		cleanupNotes(w, u)
 		if len(largest.Items) == 0 {
 			return
 		}
@@ -77,12 +78,56 @@ type diskRow struct {
 	always bool // print the row even if bytes is 0
 }
 
-func diskUsageRows(w io.Writer, u api.DiskUsage) {
-	rows := []diskRow{
-		{"Images", u.Images.Live, "delete unused images", true},
-		{"Deleted images", u.Images.Deleted, "skerry gc --now frees it", true},
-		{"Cached images", u.Images.Cached, "can be fetched from upstream again", false},
+// diskImageRows returns the rows of the images, each with the step that frees its space.
+func diskImageRows(u api.DiskUsage) []diskRow {
+	const (
+		cached  = "evicted from a full disk, if the upstream still has them"
+		deleted = "skerry gc --now frees them; they cannot be restored then"
+	)
+	c := u.Cleanup
+	if c == nil {
+		return []diskRow{
+			{"Images", u.Images.Live, "with and without a tag", true},
+			{"Cached images", u.Images.Cached, cached, false},
+			{"Deleted images", u.Images.Deleted, deleted, true},
+		}
 	}
+	pruner := "off"
+	if c.Pruner.Active {
+		pruner = "on"
+	}
+	return []diskRow{
+		{"Needed images", c.Needed, "for pods, rollouts, mirrors, releases, catalogs or scans", false},
+		{"Tagged images", c.Tagged, "skerry rm or a retention policy deletes them", true},
+		{"Added by digest", c.Held, "loaded or imported; skerry prune --held deletes them", false},
+		{"Cached images", c.Cached, cached, false},
+		{"Untagged images", c.Untagged, "skerry prune deletes old ones; the pruner is " + pruner, true},
+		{"Deleted images", c.Deleted, deleted, true},
+	}
+}
+
+// cleanupNotes prints the steps and the risk of pruning, if there are untagged images.
+func cleanupNotes(w io.Writer, u api.DiskUsage) {
+	if u.CleanupError != "" {
+		cmdutil.Row(w)
+		cmdutil.Row(w, "The size of untagged and needed images is unknown: "+u.CleanupError)
+	}
+	c := u.Cleanup
+	if c == nil || c.Untagged+c.Held == 0 {
+		return
+	}
+	cmdutil.Row(w)
+	cmdutil.Row(w, api.UntaggedRisk)
+	cmdutil.Row(w, c.Pruner.Keeps())
+	cmdutil.Row(w, "To see what it deletes now, run: skerry prune --dry-run")
+	cmdutil.Row(w, "To keep less, add --keep-tag-revisions and --keep-younger-than.")
+	if !c.Pruner.Active {
+		cmdutil.Row(w, "To prune regularly, run: skerry prune --enable")
+	}
+}
+
+func diskUsageRows(w io.Writer, u api.DiskUsage) {
+	rows := diskImageRows(u)
 	if !u.ImagesHere {
 		cmdutil.Row(w, "THE REGISTRY", "SIZE")
 		printRows(w, rows)

@@ -9,7 +9,6 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain/human"
-	"skerry.dev/skerry/meta"
 )
 
 func gcCommand() *cli.Command {
@@ -80,7 +79,7 @@ func pruneCommand() *cli.Command {
 		Usage:     "delete old tag revisions and untagged images",
 		ArgsUsage: " ",
 		Description: "Uses the limits of the ImagePruner object, unless flags set others. Pruning runs regularly\n" +
-			"only after you apply that object; skerry status shows the next run. Deleted images can be\n" +
+			"after skerry prune --enable; skerry status shows the next run. Deleted images can be\n" +
 			"undeleted within the grace period; the garbage collection frees the space afterwards. The\n" +
 			"command keeps images that run in a Kubernetes cluster, and images that a bundle or an import\n" +
 			"added by digest. If the registry does not know which images the cluster runs, it deletes\n" +
@@ -88,6 +87,8 @@ func pruneCommand() *cli.Command {
 			"With --retention, the command deletes tags by the rules of the RetentionPolicy objects instead,\n" +
 			"and shows the reason for each tag. To see the result first, add --dry-run.",
 		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(), dryRunFlag(),
+			&cli.BoolFlag{Name: "enable", Usage: "show a preview, ask, and turn on regular pruning with these limits"},
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "with --enable: do not ask"},
 			&cli.IntFlag{Name: "keep-tag-revisions", Usage: "keep `N` revisions of each tag"},
 			&cli.StringFlag{
 				Name: "keep-younger-than", Usage: "keep revisions and images that are younger than `DURATION`, for example 72h",
@@ -104,6 +105,9 @@ func pruneCommand() *cli.Command {
 }
 
 func prune(c *cli.Context) error {
+	if err := checkEnableFlags(c); err != nil {
+		return err
+	}
 	if c.Bool("retention") {
 		return retain(c)
 	}
@@ -123,24 +127,14 @@ func prune(c *cli.Context) error {
 		}
 		q.KeepYoungerThan = &d
 	}
+	if c.Bool("enable") {
+		return enablePruner(c, client, q)
+	}
 	r, err := client.Prune(c.Context, q)
 	if err != nil {
 		return err
 	}
-	return cmdutil.Show(c, r, func(w io.Writer) {
-		cmdutil.Row(w, "REPOSITORY", "TAG", "DIGEST", "SIZE", "WHY")
-		for _, items := range [][]meta.PrunedItem{r.Revisions, r.Manifests} {
-			for _, i := range items {
-				cmdutil.Row(w, i.Repo, i.Tag, i.Digest, human.Size(i.Size), i.Why)
-			}
-		}
-		verb := "deleted"
-		if r.DryRun {
-			verb = "would delete"
-		}
-		cmdutil.Row(w, verb+" "+cmdutil.Count(len(r.Revisions), "tag revision")+" and "+
-			cmdutil.Count(len(r.Manifests), "manifest"))
-	})
+	return cmdutil.Show(c, r, func(w io.Writer) { prunedRows(w, r) })
 }
 
 func scrubCommand() *cli.Command {

@@ -46,7 +46,7 @@ func pruningRows(w io.Writer, p api.PruningStatus, scans *api.ScansStatus) {
 		}
 	case p.Unset:
 		cmdutil.Row(w, "Pruning", "off: "+nothing)
-		cmdutil.Row(w, "", "apply an ImagePruner to change this")
+		cmdutil.Row(w, "", "to delete old untagged images, run: skerry prune --enable")
 	case p.KeepYoungerThan != "": // an older registry does not report pruning
 		cmdutil.Row(w, "Pruning", "suspended by the ImagePruner: "+nothing)
 	}

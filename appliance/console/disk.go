@@ -25,10 +25,9 @@ type diskLine struct {
 func diskUsageOf(u api.DiskUsage) *diskUsage {
 	lines := []diskLine{{"sk-own", "Layer replicas", u.Blobs}}
 	if u.ImagesHere {
-		lines = []diskLine{
-			{"sk-own", "Images", u.Images.Live},
-			{"sk-cache", "Cached images", u.Images.Cached},
-			{"sk-gone", "Deleted images", u.Images.Deleted},
+		lines = nil
+		for _, k := range imageKinds(u) {
+			lines = append(lines, k.diskLine)
 		}
 	}
 	lines = append(lines,

@@ -18,33 +18,21 @@ import (
 const (
 	diskRoot   = root + "disk/"
 	largestMax = 8 // how many of the largest repositories are listed
-	imageKinds = 3 // live, cached and deleted images; counted for the whole registry
 )
 
 // A diskPage shows the disk usage, and the ways to free space.
 type diskPage struct {
 	*diskUsage
-	About   string
-	Kinds   []diskKind
-	Largest []api.Repository
-	Facts   []statistic
-	Steps   []statistic // the thresholds of disk usage, each with its effect
-	Jobs    []jobState
-	Time    time.Time
+	About    string
+	Problems []string
+	Alone    bool // this disk has all images
+	Kinds    []diskKind
+	Largest  []api.Repository
+	Facts    []statistic
+	Steps    []statistic // the thresholds of disk usage, each with its effect
+	Jobs     []jobState
+	Time     time.Time
 }
-
-// A diskKind is one kind of content.
-type diskKind struct {
-	diskLine
-
-	Room  string // how space of this kind is freed
-	Frees int64  // the most bytes that can be freed; 0 if unknown
-	Link  *breadcrumb
-	Offer *formButton
-}
-
-// Alone reports whether this disk has all images.
-func (p diskPage) Alone() bool { return len(p.Kinds) > imageKinds }
 
 // Collect returns the button that collects garbage.
 func (p diskPage) Collect() formButton {
@@ -65,7 +53,7 @@ func (pr *pageRequest) diskSection(rest string) error {
 	if err != nil {
 		return err
 	}
-	usage, err := pr.Catalog.DiskUsage(ctx, pr.viewer)
+	usage, err := pr.Catalog.DiskReport(ctx, pr.viewer)
 	if err != nil {
 		return err
 	}
@@ -77,9 +65,9 @@ func (pr *pageRequest) diskSection(rest string) error {
 	}
 	now := pr.Live.Now()
 	p := diskPage{
-		diskUsage: diskUsageOf(usage),
-		About:     fmt.Sprintf("%s Uploads are rejected at %d%%.", disksText(usage, members), now.DiskHigh),
-		Kinds:     kindsOf(usage, s.Pruning, now), Largest: largest.Items, Facts: collectionFacts(s, now),
+		diskUsage: diskUsageOf(usage), Alone: usage.ImagesHere, Problems: diskProblems(usage),
+		About: fmt.Sprintf("%s Uploads are rejected at %d%%.", disksText(usage, members), now.DiskHigh),
+		Kinds: kindsOf(usage, s.Pruning), Largest: largest.Items, Facts: collectionFacts(s, now),
 		Steps: []statistic{
 			{Name: fmt.Sprintf("From %d%%", now.DiskSoft), Text: "cached images are evicted"},
 			{Name: fmt.Sprintf("From %d%%", now.DiskHigh), Text: "uploads are rejected"},
@@ -88,6 +76,17 @@ func (pr *pageRequest) diskSection(rest string) error {
 		Jobs: pr.Jobs.now(diskRoot), Time: time.Now(),
 	}
 	return pr.show(http.StatusOK, "disk.html", "Disk", "disk", p)
+}
+
+// diskProblems returns why the disk cannot be used, and why figures are missing.
+func diskProblems(u api.DiskUsage) (all []string) {
+	if u.Problem != "" {
+		all = append(all, "Node "+u.Node+": "+u.Problem)
+	}
+	if u.CleanupError != "" {
+		all = append(all, "The size of untagged and needed images is unknown: "+u.CleanupError)
+	}
+	return all
 }
 
 // disksText returns a sentence about the total usage of the disks of all reachable nodes.
@@ -120,48 +119,17 @@ func disksText(u api.DiskUsage, members []api.Member) string {
 	return text + "."
 }
 
-// kindsOf returns the usage by kind of image. If this disk holds all images, the list also has its other contents.
-func kindsOf(u api.DiskUsage, p api.PruningStatus, now config.Config) []diskKind {
-	images := diskKind{
-		diskLine: diskLine{"sk-own", "Images", u.Images.Live}, Room: "Delete unused images.",
-		Link: &breadcrumb{"Largest first", imagesRoot + "?sort=size"},
-	}
-	if p.Retention != nil && p.Retention.Rules > 0 {
-		images.Room = "The retention rules delete old tags."
-		images.Link = nil
-		images.Offer = &formButton{diskRoot, "retention", "Preview", false}
-	}
-	gone := diskKind{
-		diskLine: diskLine{"sk-gone", "Deleted images", u.Images.Deleted}, Frees: u.Images.Deleted,
-		Room: "They can be restored for " + formatDuration(now.Grace) + ".",
-	}
-	if gone.Bytes > 0 {
-		gone.Offer = &formButton{diskRoot, "free", "Free now", false}
-	}
-	all := []diskKind{images, {
-		diskLine: diskLine{"sk-cache", "Cached images", u.Images.Cached}, Frees: u.Images.Cached,
-		Room: fmt.Sprintf("At %d%%, the least recently pulled images are evicted.", now.DiskSoft),
-	}, gone}
-	if !u.ImagesHere {
-		return all
-	}
-	return append(all,
-		diskKind{
-			diskLine: diskLine{"sk-wait", "Uploads, metadata, log", u.Uploads + u.Quarantine + u.Metadata + u.Log + u.Reserve},
-			Room:     "Of this, " + human.Size(u.Reserve) + " is a reserve for a full disk.",
-		},
-		diskKind{diskLine: diskLine{"sk-other", "Other files", u.Other}, Room: "They do not belong to this registry."},
-	)
-}
-
 func collectionFacts(s api.Status, now config.Config) (all []statistic) {
 	all = append(all, statistic{Name: "Garbage collection", Text: "every " + formatDuration(now.CollectEvery)})
+	all = append(all, statistic{Name: "Deleted images", Text: "can be restored for " + formatDuration(now.Grace)})
 	p := s.Pruning
 	switch {
 	case p.Error != "":
 		all = append(all, statistic{Name: "Image pruner", Text: p.Error})
 	case p.Active && p.Next != nil:
 		all = append(all, statistic{"Image pruner", "deletes " + many(p.Manifests, "image", "images") + " at", *p.Next})
+	case !p.Active:
+		all = append(all, statistic{Name: "Image pruner", Text: "off"})
 	}
 	if r := p.Retention; r != nil && r.Error != "" {
 		all = append(all, statistic{Name: "Retention rules", Text: r.Error})
@@ -196,6 +164,10 @@ func (pr *pageRequest) postDisk(string) error {
 				r, err := c.Collect(ctx, api.CollectRequest{Now: true})
 				return freedReport(r), err
 			})
+	case "pruner":
+		return pr.startJob("What the pruner deletes", at, previewPruner)
+	case "pruner-on":
+		return pr.startJob("Turn on the pruner", at, enablePruner(pr.r.URL.Query().Get("rules")))
 	case "retention":
 		return pr.startJob("What the retention rules delete", at, retain(true))
 	case "retention-now":

@@ -215,7 +215,7 @@ func TestOnlyAdministratorsOperate(t *testing.T) {
 		path string
 		do   []string
 	}{
-		{"/console/disk/", []string{"collect", "free", "free-now", "retention", "retention-now"}},
+		{"/console/disk/", []string{"collect", "free", "free-now", "retention", "retention-now", "pruner", "pruner-on"}},
 		{"/console/nodes/", []string{"drain", "activate", "invite", "revoke", "scrub"}},
 		{"/console/nodes/remove?node=a", []string{""}},
 		{"/console/upstreams/", []string{"plan"}},

@@ -31,6 +31,7 @@ type world struct {
 	store      *meta.Store
 	blobs      map[digest.Digest][]byte
 	status     api.Status
+	disk       catalog.Disk
 	members    []api.Member
 	did        operations // the calls of the control API
 	off        bool
@@ -47,6 +48,9 @@ func newWorld(t *testing.T) *world {
 	t.Helper()
 	w := &world{T: t, store: metatest.Open(t), blobs: map[digest.Digest][]byte{}}
 	w.status = api.Status{Version: "1.2.3", ReadReady: true, WriteReady: true, Disk: api.DiskStatus{Pressure: "normal"}}
+	w.disk = catalog.Disk{Node: "a", Total: 100, Free: 40, Cleanup: func(context.Context) (api.Cleanup, error) {
+		return api.Cleanup{BlobClasses: meta.BlobClasses{Tagged: 10, Untagged: 37}}, nil
+	}}
 	w.restart()
 	return w
 }
@@ -71,7 +75,7 @@ func (w *world) restart() {
 			Meta: w.store, Log: log, Blob: read, Shared: func() bool { return false },
 			InUse:     func(context.Context) (meta.InUse, error) { return nil, nil }, //nolint:nilnil // there is no cluster
 			FewCopies: func() []digest.Digest { return nil },
-			Disk:      func() (catalog.Disk, error) { return catalog.Disk{Node: "a", Total: 100, Free: 40}, nil },
+			Disk:      func() (catalog.Disk, error) { return w.disk, nil },
 		}),
 		View:       func(r *http.Request) (api.Viewer, error) { return view(authority, r) },
 		Activities: func() ([]api.Activity, error) { return w.activities, nil },

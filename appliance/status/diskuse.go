@@ -1,8 +1,10 @@
 package status
 
 import (
+	"context"
 	"path/filepath"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/images/catalog"
 )
@@ -14,7 +16,7 @@ func (p *Parts) DiskUse() (catalog.Disk, error) {
 		Node: p.Settings.Node, Total: usage.Total, Free: usage.Free, Reserve: usage.Reserve, Inodes: usage.Inodes,
 		FreeInodes: usage.Inodes - usage.Files, Metadata: p.Dir.Join(datadir.Meta), Log: p.Dir.Join(datadir.Raft),
 		Spare:   p.Dir.Join(datadir.Spare),
-		Problem: p.Storage.Shortage(), FreeUnknown: !usage.Measured(),
+		Problem: p.Storage.Shortage(), FreeUnknown: !usage.Measured(), Cleanup: p.cleanup,
 	}
 	if broken := p.Storage.DiskError(); broken != nil {
 		d.Problem = broken.Error()
@@ -27,4 +29,14 @@ func (p *Parts) DiskUse() (catalog.Disk, error) {
 		d.Blobs = filepath.Join(dir, "blobs")
 	}
 	return d, err
+}
+
+// cleanup returns which step frees how many bytes.
+func (p *Parts) cleanup(ctx context.Context) (api.Cleanup, error) {
+	pruner, err := p.Objects.Pruner()
+	if err != nil {
+		return api.Cleanup{}, err
+	}
+	classes, err := p.GC.ClassifyBlobs(ctx, p.Cache.Evictor.AppliesTo)
+	return api.Cleanup{BlobClasses: classes, Pruner: api.RulesOf(pruner)}, err
 }

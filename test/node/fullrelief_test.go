@@ -69,7 +69,7 @@ func TestTheAdviceForAFullDiskShowsWhatFillsIt(t *testing.T) {
 	}
 	eventually(t, "the probe names skerry disk", func() bool {
 		_, answer := n.do(http.MethodGet, "/readyz/writes", "", nil)
-		return strings.Contains(answer, `see with "skerry disk" what fills the disk, delete images`)
+		return strings.Contains(answer, `nothing to collect yet: run "skerry disk"`)
 	})
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -25,6 +27,43 @@ type Disk struct {
 	Blobs string
 
 	FreeUnknown bool // the disk could not be measured
+
+	// Cleanup computes which step frees how many bytes.
+	Cleanup func(context.Context) (api.Cleanup, error)
+}
+
+// cleanupTimeout limits the wait for the images in use, so that the other figures still arrive.
+const cleanupTimeout = 20 * time.Second
+
+// DiskReport implements [api.ImagesOperator].
+func (c *Catalog) DiskReport(ctx context.Context, v api.Viewer) (api.DiskUsage, error) {
+	u, err := c.DiskUsage(ctx, v)
+	if err != nil {
+		return u, err
+	}
+	if u.Cleanup, err = c.cleanup(ctx); err != nil {
+		u.CleanupError = strings.TrimPrefix(err.Error(), api.ErrConflict.Error()+": ")
+	}
+	return u, nil
+}
+
+func (c *Catalog) cleanup(ctx context.Context) (*api.Cleanup, error) {
+	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+	defer cancel()
+	done, err := c.scan(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	d, err := c.Disk()
+	if err != nil {
+		return nil, err
+	}
+	cleanup, err := d.Cleanup(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &cleanup, nil
 }
 
 // DiskUsage implements [api.ImagesOperator].

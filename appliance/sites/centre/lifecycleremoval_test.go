@@ -79,6 +79,7 @@ func (l *lifecycle) observe(p *place, c cause, operation func()) {
 			l.checkManifest(p, c, before, ref)
 		}
 	}
+	l.checkSpace(p, c)
 	for name := range before.tags {
 		l.checkTag(p, c, before, name)
 	}

@@ -57,12 +57,12 @@ func (g *Collector) MakeRoom(ctx context.Context) string {
 		l.known = err == nil
 		l.until = now.Add(reliefFor)
 	}
-	const then = `delete images and then run "skerry gc --now", or make the disk larger`
+	const then = `run "skerry disk" to see what frees space, or make the disk larger`
 	switch {
 	case !l.known:
 		return then
 	case l.bytes == 0:
-		return `there is nothing to collect yet: see with "skerry disk" what fills the disk, ` + then
+		return "there is nothing to collect yet: " + then
 	}
 	return fmt.Sprintf(`"skerry gc --now" frees %s at once; if that is not enough, %s`,
 		human.Size(l.bytes), then)

@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"errors"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/meta"
+)
+
+// checkEnableFlags rejects the flags of skerry prune that do not fit --enable.
+func checkEnableFlags(c *cli.Context) error {
+	switch {
+	case c.Bool("enable") && (c.Bool("held") || c.Bool("retention")):
+		return cmdutil.Usagef("--enable cannot be combined with --held or --retention")
+	case c.Bool("yes") && !c.Bool("enable"):
+		return cmdutil.Usagef("--yes is only for --enable; without --enable, the command does not ask")
+	}
+	return nil
+}
+
+// enablePruner runs skerry prune --enable. It shows a preview, asks the user, and then changes the ImagePruner.
+func enablePruner(c *cli.Context, client *api.Client, q api.PruneRequest) error {
+	plan, err := client.PlanPruner(c.Context, q)
+	if err != nil {
+		return err
+	}
+	preview, err := client.PreviewPruner(c.Context, plan)
+	if err != nil {
+		return err
+	}
+	err = cmdutil.Show(c, preview, func(w io.Writer) {
+		prunedRows(w, preview)
+		cmdutil.Row(w)
+		cmdutil.Row(w, plan.Rules.Keeps())
+		cmdutil.Row(w, "The preview includes young images, which a later run deletes.")
+		cmdutil.Row(w, api.UntaggedRisk)
+	})
+	if err != nil || q.DryRun {
+		return err
+	}
+	if err := confirmPruner(c); err != nil {
+		return err
+	}
+	applied, err := client.ApplyObject(c.Context, api.ApplyRequest{Document: plan.Document})
+	if err != nil {
+		return err
+	}
+	for _, warning := range applied.Warnings {
+		cmdutil.Row(c.App.ErrWriter, "note: "+warning)
+	}
+	cmdutil.Row(c.App.ErrWriter, "The pruner is on. skerry status shows its next run, and skerry prune runs it now.")
+	return nil
+}
+
+func confirmPruner(c *cli.Context) error {
+	if c.Bool("yes") {
+		return nil
+	}
+	yes, asked, err := cmdutil.Ask(c, "Turn on the pruner?")
+	switch {
+	case err != nil:
+		return err
+	case !asked:
+		return cmdutil.Usagef("nothing was changed; to turn on the pruner, repeat this with --yes")
+	case !yes:
+		return errors.New("not confirmed: nothing was changed")
+	}
+	return nil
+}
+
+// prunedRows prints the result of the pruner.
+func prunedRows(w io.Writer, r meta.PruneReport) {
+	cmdutil.Row(w, "REPOSITORY", "TAG", "DIGEST", "SIZE", "WHY")
+	for _, items := range [][]meta.PrunedItem{r.Revisions, r.Manifests} {
+		for _, i := range items {
+			cmdutil.Row(w, i.Repo, i.Tag, i.Digest, human.Size(i.Size), i.Why)
+		}
+	}
+	verb := "deleted"
+	if r.DryRun {
+		verb = "would delete"
+	}
+	cmdutil.Row(w, verb+" "+cmdutil.Count(len(r.Revisions), "tag revision")+" and "+
+		cmdutil.Count(len(r.Manifests), "manifest"))
+	if r.FreedBytes > 0 {
+		cmdutil.Row(w, "garbage collection would then free "+human.Size(r.FreedBytes))
+	}
+}
