@@ -41,11 +41,18 @@ type CollectReport struct {
 	Waiting      int64         `json:"waiting"` // unreferenced blobs that stay for now
 	WaitingBytes int64         `json:"waitingBytes"`
 	Mark         time.Duration `json:"markNanoseconds"`
+
+	// Links counts the blobs that a repository has lost, although they stay for other repositories.
+	Links int64 `json:"links,omitempty"`
+	// WaitingLinks counts such links that stay for now: for running pushes, or because of LinksAwaitUpgrade.
+	WaitingLinks int64 `json:"waitingLinks,omitempty"`
+	// LinksAwaitUpgrade is set if links stay because a rollback is still possible.
+	LinksAwaitUpgrade bool `json:"linksAwaitUpgrade,omitempty"`
 }
 
 // Collect ends the grace of deleted manifests, marks the blobs that the remaining manifests refer to, and removes all
-// others. Pushes and deletes continue meanwhile. An unreferenced blob that was touched gets a new lease instead; see
-// [Store.Touch].
+// others. Each repository also loses the blobs that only other repositories need. Pushes and deletes continue
+// meanwhile. An unneeded blob that was touched gets a new lease instead; see [Store.Touch].
 //
 // After an error, nothing more is removed. Only one collection runs at a time: Collect returns [ErrConflict] if
 // another one runs here, or if another node has started one.
@@ -54,7 +61,7 @@ func (s *Store) Collect(ctx context.Context, c Collect) (CollectReport, error) {
 		return CollectReport{}, fmt.Errorf("collect: another collection runs: %w", ErrConflict)
 	}
 	defer s.collecting.Unlock()
-	run := gcRun{store: s, want: c, report: CollectReport{DryRun: c.DryRun, Now: c.Now}}
+	run := gcRun{store: s, want: c, started: s.now().UnixMilli(), report: CollectReport{DryRun: c.DryRun, Now: c.Now}}
 	if c.Unsure != nil {
 		run.report.Unsure = c.Unsure.Error()
 	}
@@ -80,16 +87,18 @@ func (s *Store) Collect(ctx context.Context, c Collect) (CollectReport, error) {
 
 // A gcRun is one run of Collect. Only one goroutine may use it.
 type gcRun struct {
-	store  *Store
-	want   Collect
-	report CollectReport
-	held   heldDeletions
-	begun  gcBeginReply
+	store   *Store
+	want    Collect
+	report  CollectReport
+	held    heldDeletions
+	begun   gcBeginReply
+	started int64 // when Collect was called
 
 	marked   bitmap
 	pushing  map[repoID]bool // the repositories in want.Pushing
 	only     map[id]bool     // with want.Early, the blobs that may be removed
 	garbage  []garbageBlob
+	links    []garbageLink
 	renew    []uint64 // touched blobs
 	orphans  []uint64 // manifest contents that no repository has
 	heldElse []uint64 // manifest contents that one repository dropped, but another one has
@@ -121,6 +130,10 @@ func (gr *gcRun) dryRun(ctx context.Context) error {
 		now = max(now, state.Clock)
 		return gr.decide(ctx, tx, now)
 	})
+	if err == nil {
+		err = gr.postponeLinks()
+	}
+	gr.countRemovedLinks(int64(len(gr.links)))
 	return err
 }
 
@@ -167,6 +180,9 @@ func (gr *gcRun) sweep(ctx context.Context) error {
 	if err := gr.renewLeases(ctx); err != nil {
 		return err
 	}
+	if err := gr.postponeLinks(); err != nil {
+		return err
+	}
 	if err := gr.confirm(ctx, now); err != nil {
 		return err
 	}
@@ -185,23 +201,24 @@ func (gr *gcRun) sweep(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return gr.removeLinks(ctx)
 }
 
 // confirm keeps only the garbage that is found again after the deletion was approved.
 func (gr *gcRun) confirm(ctx context.Context, now int64) error {
-	if len(gr.garbage)+len(gr.orphans) == 0 {
+	if len(gr.garbage)+len(gr.orphans)+len(gr.links) == 0 {
 		return nil
 	}
 	if err := gr.store.ApproveDeletion(ctx); err != nil {
 		return err
 	}
-	again := gcRun{store: gr.store, want: gr.want, begun: gr.begun, only: gr.only}
+	again := gcRun{store: gr.store, want: gr.want, begun: gr.begun, started: gr.started, only: gr.only}
 	if err := gr.store.view(func(tx *txn) error { return again.decide(ctx, tx, now) }); err != nil {
 		return fmt.Errorf("mark again: %w", err)
 	}
 	gr.garbage = confirmed(gr.garbage, again.garbage, func(g garbageBlob) uint64 { return g.id })
 	gr.orphans = confirmed(gr.orphans, again.orphans, func(i uint64) uint64 { return i })
+	gr.links = confirmed(gr.links, again.links, func(l garbageLink) linkKey { return l.linkKey })
 	return nil
 }
 
@@ -344,7 +361,7 @@ func (gr *gcRun) decide(ctx context.Context, tx *txn, now int64) error {
 			gr.orphans = append(gr.orphans, uint64(i))
 		}
 	}
-	return nil
+	return gr.sortLinks(ctx, tx, now)
 }
 
 func (gr *gcRun) markManifests(ctx context.Context, tx *txn) error {

@@ -107,7 +107,7 @@ func (db *DB) Awaited(repo RepoName, digests []digest.Digest) (awaited bool, err
 				left[i] = true
 			}
 		}
-		err = eachReference(tx, r, func(refs []id) bool {
+		err = eachReference(tx, r, nil, func(_ id, refs []id) bool {
 			for _, i := range refs {
 				delete(left, i)
 			}
@@ -122,23 +122,28 @@ func (db *DB) Awaited(repo RepoName, digests []digest.Digest) (awaited bool, err
 	return awaited, err
 }
 
-// eachReference calls f with what each manifest of r refers to, deleted manifests included,
-// until f returns false.
-func eachReference(tx *txn, r repoID, f func(refs []id) bool) error {
+// eachReference calls f with each manifest of r and its references, until f returns false. It includes the deleted
+// manifests, unless skip returns true for them. skip may be nil.
+func eachReference(tx *txn, r repoID, skip func(key []byte, g tombstone) bool, f func(m id, refs []id) bool) error {
 	var refs []id
-	for _, v := range under(bucket(tx, bucketGraves), keyRepo(r)) {
+	for k, v := range under(bucket(tx, bucketGraves), keyRepo(r)) {
+		m, _ := parseID(k)
 		var g tombstone
 		err := decode(v, &g)
-		if err == nil {
-			refs, err = unpackRefs(g.Manifest, refs[:0])
+		if err != nil {
+			return err
 		}
-		if err != nil || !f(refs) {
+		if skip != nil && skip(keyRepoID(r, m), g) {
+			continue
+		}
+		if refs, err = unpackRefs(g.Manifest, refs[:0]); err != nil || !f(m, refs) {
 			return err
 		}
 	}
-	for _, v := range under(bucket(tx, bucketManifests), keyRepo(r)) {
+	for k, v := range under(bucket(tx, bucketManifests), keyRepo(r)) {
+		m, _ := parseID(k)
 		var err error
-		if refs, err = unpackRefs(v, refs[:0]); err != nil || !f(refs) {
+		if refs, err = unpackRefs(v, refs[:0]); err != nil || !f(m, refs) {
 			return err
 		}
 	}

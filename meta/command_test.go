@@ -95,6 +95,7 @@ func everyCommand(t testing.TB) [][]byte {
 	w.must(w.DisableName(ctx, "oidc/dex:ann", "alice"))
 	w.swapSecrets(1)
 	w.must(w.RaiseLevel(ctx))
+	w.collectMounts(1)
 	w.must(w.CreateToken(ctx, meta.Token{Name: "replaced", Secret: "s"}, nil))
 	w.must(w.ReplaceToken(ctx, meta.Token{Name: "replaced", Secret: "t", Expires: w.now()}, "s"))
 	w.step(time.Hour)

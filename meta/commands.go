@@ -83,6 +83,7 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{190, "DisableName", 13, spreads | changesAccess, by((*commandTx).disableName)},
 		{195, "SwapSecrets", 13, spreads | changesAccess, by((*commandTx).swapSecrets)},
 		{200, "Level14", 14, 0, by((*commandTx).level14)},
+		{201, "CondemnLinks", 14, 0, by((*commandTx).condemnLinks)},
 		{202, "ReplaceToken", 14, spreads | changesAccess, by((*commandTx).replaceToken)},
 	})
 })

@@ -11,6 +11,7 @@ import (
 //	(mark)    the collecting node reads m and g at or after that index, and proposes
 //	Condemn   with everything unreferenced. It skips ids in gp, ids that were assigned
 //	          after GCBegin, and blobs with a lease.
+//	          CondemnLinks does the same for unneeded links of the blobs that stay.
 //	GCEnd     empties gp.
 //
 // A reference is either older than GCBegin, and then the mark has seen it. Or it is newer, and then its id is in gp.

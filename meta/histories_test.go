@@ -18,6 +18,7 @@ func TestRandomHistoriesAgreeWithTheModel(t *testing.T) {
 	for seed := range rounds.Of[uint64](6, 24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newModel(newWorld(t), seed)
+			m.must(m.Founded(t.Context())) // so that collections remove links
 			m.many = seed%2 == 1
 			m.unheld = m.lost
 			for range 150 {

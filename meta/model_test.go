@@ -529,6 +529,8 @@ func (m *model) follow(kind string) {
 			}
 		}
 		m.forget()
+	case "links":
+		m.followLinks()
 	case "renew":
 		m.renewed()
 	}

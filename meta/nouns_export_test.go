@@ -51,7 +51,7 @@ func Kind(command []byte) string {
 	}
 	return map[string]string{
 		"GCBegin": "begin", "Condemn": "condemn", "GCEnd": "end", "Expire": "expire",
-		"CondemnNow": "condemn", "ExpireNow": "expire",
+		"CondemnNow": "condemn", "ExpireNow": "expire", "CondemnLinks": "links",
 		"RenewLeases": "renew", "PruneTag": "pruneTag", "PruneManifests": "pruneManifests",
 	}[t.name]
 }

@@ -5,9 +5,10 @@ import (
 	"fmt"
 )
 
-// RenewTouched renews the leases of unreferenced blobs that clients have learned of through this store; see
-// [Store.Touch]. Collect does this for its own node, but it does not know what clients learned from other nodes. So
-// every other node must call RenewTouched before a collection begins. If nothing was touched, the call is cheap.
+// RenewTouched renews the leases of blobs that clients have learned of through this store, if the blob or one of its
+// links is unneeded; see [Store.Touch]. Collect does this for its own node, but it does not know what clients learned
+// from other nodes. So every other node must call RenewTouched before a collection begins. If nothing was touched, the
+// call is cheap.
 func (s *Store) RenewTouched(ctx context.Context) error {
 	if !s.collecting.TryLock() {
 		return nil // the running collection renews them

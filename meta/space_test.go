@@ -145,6 +145,7 @@ func TestReservationCoversWhatCommandsTake(t *testing.T) {
 	s.must(s.DisableName(ctx, fmt.Sprintf("%0255d", 0), ""))
 	s.swapSecrets(64 << 10)
 	s.must(s.RaiseLevel(ctx))
+	s.collectMounts(100)
 	s.must(s.CreateToken(ctx, meta.Token{Name: "replaced", Secret: "s"}, nil))
 	s.must(s.ReplaceToken(ctx, meta.Token{Name: "replaced", Secret: fmt.Sprintf("%04000d", 0)}, "s"))
 	s.step(time.Hour)

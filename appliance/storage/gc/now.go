@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/wait"
@@ -23,7 +24,14 @@ func (g *Collector) CollectNow(ctx context.Context, dryRun bool) (r api.CollectR
 	if r, err = g.releaseAll(ctx, dryRun); err != nil {
 		return r, err
 	}
-	return g.collectWithoutGrace(ctx, r, meta.Collect{DryRun: dryRun, Now: true})
+	r, err = g.collectWithoutGrace(ctx, r, meta.Collect{DryRun: dryRun, Now: true})
+	const served = "some repositories still serve layers that only other repositories need; repeat skerry gc --now "
+	if r.LinksAwaitUpgrade {
+		outcome.Warn(ctx, served+"a day after the upgrade of the last node")
+	} else if err == nil && r.WaitingLinks > 0 {
+		outcome.Warn(ctx, served+"a minute after the running pushes have finished")
+	}
+	return r, err
 }
 
 // CollectEarly is [Collector.CollectNow] for the manifests that e selects. It drops no upload.
