@@ -25,6 +25,7 @@ func (a *Appliance) editor() *edit.Editor {
 		Audit: a.access.RecordRegistry, Confirm: a.cluster.Confirm, ReadOnly: a.objects.ReadOnly,
 		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, Keep: a.keep, Open: a.storage.OpenStored,
 		Grace:      func() time.Duration { return a.live.Now().Grace },
+		Upgrade:    a.objects,
 		DraftRules: a.objects.DraftRetentionRules,
 		Retained:   func(ctx context.Context, err error) { a.gc.Retained(ctx, err) },
 		Warned:     func(warning string) { a.gc.RetentionWarned(warning) },

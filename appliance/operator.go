@@ -5,8 +5,10 @@ import (
 	"errors"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/mirror/setup"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -109,6 +111,9 @@ func (o operator) SetTagRules(ctx context.Context, was string, rules []meta.TagR
 	for _, rule := range added {
 		o.a.cache.WarnAboutRule(ctx, rule)
 		o.a.sites.AsSite.WarnAboutRule(ctx, rule)
+		if warning := resource.CheckBareName(o.a.meta.DB, rule.Repositories); warning != nil {
+			outcome.Warn(ctx, warning.Error())
+		}
 	}
 	return nil
 }

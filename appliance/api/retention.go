@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -17,6 +18,8 @@ type RetentionRequest struct {
 	DryRun bool `json:"dryRun"`
 	// Draft is a RetentionPolicy that a dry run uses as if it were applied.
 	Draft string `json:"draft,omitempty"`
+	// ConfirmUpgrade also deletes the tags that are spared since the upgrade to 1.4. Without DryRun, later runs do so too.
+	ConfirmUpgrade bool `json:"confirmUpgrade,omitempty"`
 	// Scheduled is set if the registry has started the run on its schedule. Then suspended policies delete nothing.
 	Scheduled bool `json:"-"`
 }
@@ -30,10 +33,31 @@ type RetentionReport struct {
 	// FreedBytes become free at the first garbage collection after Until. Before that, the tags can be restored.
 	FreedBytes int64     `json:"freedBytes"`
 	Until      time.Time `json:"until,omitzero"`
-	// Warning names the tags that are kept because their age is unknown.
+	// Warning names the tags that are kept because their age is unknown, or until the upgrade is confirmed.
 	Warning string `json:"warning,omitempty"`
 	// Hint explains how to delete old revisions of tags. It is empty if the matching repositories have none.
 	Hint string `json:"hint,omitempty"`
+}
+
+// DescribeImages returns a sentence with the number of images that the tags name, or "" if there are no tags. A count
+// counts tags, so it keeps fewer images if they have several tags.
+func (r RetentionReport) DescribeImages() string {
+	if len(r.Images) == 0 {
+		return ""
+	}
+	all, kept := map[string]bool{}, map[string]bool{}
+	for _, t := range r.Images {
+		image := string(t.Repository) + "@" + t.Digest.String()
+		all[image] = true
+		if !t.Delete {
+			kept[image] = true
+		}
+	}
+	noun := "images"
+	if len(all) == 1 {
+		noun = "image"
+	}
+	return fmt.Sprintf("The matching tags name %d %s, and those that stay name %d.", len(all), noun, len(kept))
 }
 
 // A RetainedTag is the decision of a rule about one tag.

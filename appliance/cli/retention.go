@@ -22,7 +22,8 @@ func retain(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r, err := client.Retain(c.Context, api.RetentionRequest{DryRun: c.Bool("dry-run")})
+	q := api.RetentionRequest{DryRun: c.Bool("dry-run"), ConfirmUpgrade: c.Bool("confirm-upgrade")}
+	r, err := client.Retain(c.Context, q)
 	if err != nil {
 		return err
 	}
@@ -59,6 +60,7 @@ func retentionRows(w io.Writer, r api.RetentionReport) {
 		cmdutil.Row(w, string(t.Repository)+":"+string(t.Tag), result, t.Rule, t.Reason)
 	}
 	cmdutil.Row(w, fmt.Sprintf(count, r.Deleted, len(r.Images)))
+	cmdutil.Row(w, r.DescribeImages())
 	if r.Deleted == 0 {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain"
@@ -113,8 +114,11 @@ func tagProtect(c *cli.Context) error {
 	return noteUnmatched(c, args[0])
 }
 
-// noteUnmatched prints a note if a pattern matches no repository yet. Users easily write team when they mean team/*.
+// noteUnmatched prints a note if a pattern matches no repository yet, unless the registry has warned about that.
 func noteUnmatched(c *cli.Context, pattern string) error {
+	if slices.ContainsFunc(outcome.Warnings(c.Context), func(w string) bool { return strings.Contains(w, pattern+"/*") }) {
+		return nil
+	}
 	client, err := cmdutil.Connect(c)
 	if err != nil {
 		return err
@@ -123,11 +127,7 @@ func noteUnmatched(c *cli.Context, pattern string) error {
 	if err != nil || len(found.Items) > 0 {
 		return nil //nolint:nilerr // the rule is in force, even if the repositories cannot be listed
 	}
-	note := "No repository matches " + pattern + " yet."
-	if !strings.Contains(pattern, "/") {
-		note += " For the repositories of a namespace, name " + plain.Command(pattern+"/*") + "."
-	}
-	_, err = fmt.Fprintln(c.App.ErrWriter, note)
+	_, err = fmt.Fprintln(c.App.ErrWriter, "No repository matches "+pattern+" yet.")
 	return err
 }
 

@@ -27,9 +27,9 @@ func decisionsOf(r api.RetentionReport) (out jobReport) {
 	return out
 }
 
-// withAdvice adds the warning and the hint of retention to a summary.
+// withAdvice adds the number of images, the warning and the hint of retention to a summary.
 func withAdvice(summary string, r api.RetentionReport) string {
-	return strings.Join(strings.Fields(summary+" "+r.Warning+" "+r.Hint), " ")
+	return strings.Join(strings.Fields(summary+" "+r.DescribeImages()+" "+r.Warning+" "+r.Hint), " ")
 }
 
 // previewRetention returns what all policies would delete if draft were applied. A changed rule can pass tags on to

@@ -67,7 +67,11 @@ func (r *syncRun) planNamespace(s *planStep, spec resource.NamespaceSpec) error 
 }
 
 func (r *syncRun) planRule(s *planStep, rule meta.TagRule) error {
-	if differs, err := r.differs(s, ruleSpec(rule)); err != nil || !differs {
+	differs, err := r.differs(s, ruleSpec(rule))
+	if warning := resource.CheckBareName(r.Meta.DB, rule.Repositories); warning != nil && (r.DryRun || !differs) {
+		s.Warnings = append(s.Warnings, warning.Error()) // for a change, SetTagRules warns
+	}
+	if err != nil || !differs {
 		return err
 	}
 	if err := checkRule(rule); err != nil {

@@ -175,7 +175,7 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 		return applied, err
 	}
 	if applied.Result != "unchanged" && !dryRun {
-		if err := errors.Join(o.keepInForce(ctx, k, old.Doc, next), o.startSchedule(ctx, d)); err != nil {
+		if err := errors.Join(o.beforeChange(ctx, k, old.Doc, next), o.startSchedule(ctx, d)); err != nil {
 			return applied, err
 		}
 		if stored, err = o.Meta.PutResource(ctx, stored); err != nil {
@@ -207,6 +207,14 @@ func (o *Objects) warnings(d resource.Document, old, shown []byte, dryRun bool) 
 		return o.scannerWarnings(shown)
 	}
 	return resource.Warnings(shown)
+}
+
+// beforeChange writes the records that depend on the objects from before a change.
+func (o *Objects) beforeChange(ctx context.Context, k resource.Kind, old, next []byte) error {
+	if k.Name == resource.RetentionKind {
+		return o.RecordRetentionUpgrade(ctx)
+	}
+	return o.keepInForce(ctx, k, old, next)
 }
 
 // keepInForce saves the Config that stays in force when the object becomes Unmanaged. It must run before the object is

@@ -74,6 +74,8 @@ type Objects struct {
 	caches      loader                    // guarded by loading
 	quotas      quotas                    // guarded by loading
 	transitions transitionTimes           // of the conditions
+
+	recordingUpgrade sync.Mutex // keeps a slow RecordRetentionUpgrade from undoing the confirmation
 }
 
 // New returns Objects without any configuration. The caller must call [Objects.Init] to load them.
@@ -101,6 +103,7 @@ func (o *Objects) Run(ctx context.Context) error {
 	var following sync.WaitGroup
 	defer following.Wait()
 	following.Go(func() { o.follow(ctx) }) // ends with ctx
+	o.recordEarlierPolicies(ctx)
 	var seen any
 	var loadedIn time.Time
 	pacer := wait.NewPacer(reconcileEvery, o.Activity)
@@ -109,6 +112,7 @@ func (o *Objects) Run(ctx context.Context) error {
 		o.quotas.enforced = false // another node may have led since the last check
 		o.enforceQuotas(ctx)
 		o.loading.Unlock()
+		o.recordEarlierPolicies(ctx)
 		now, period := o.Facts.Key(), time.Now().Truncate(reloadEvery)
 		switch {
 		case now != seen:

@@ -10,6 +10,7 @@ func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, ClusterObjectsKind)
 	recordtest.Frozen(t, ClusterLimitsKind)
 	recordtest.Frozen(t, inForceKind)
+	recordtest.Frozen(t, retentionUpgradeKind)
 	recordtest.Frozen(t, lastRunKind)
 	recordtest.Frozen(t, lookupResultsKind)
 }

@@ -45,33 +45,13 @@ func (o *Objects) DraftRetentionRules(ctx context.Context, draft []byte) ([]reso
 func (o *Objects) rulesOf(policies []meta.Resource) (all []resource.RetentionRule, err error) {
 	for _, r := range policies {
 		rules, err := resource.ReadRetention(r.Doc)
-		if err == nil {
-			err = o.checkNamespaces(rules)
-		}
 		if err != nil {
 			return nil, policyError{err}
 		}
 		all = append(all, rules...)
 	}
-	return all, nil
-}
-
-// checkNamespaces returns an error if a rule names only the beginning of repositories, as roles name a namespace.
-func (o *Objects) checkNamespaces(rules []resource.RetentionRule) error {
-	for _, r := range rules {
-		for _, pattern := range r.Repos {
-			below, _, err := o.Meta.Repositories(pattern+"/", 1)
-			if err != nil {
-				return err
-			}
-			if len(below) > 0 && strings.HasPrefix(string(below[0]), pattern+"/") && !r.Repo(below[0]) &&
-				!o.hasRepository(meta.RepoName(pattern)) {
-				return fmt.Errorf("retentionpolicy/%s: there is no repository %s; for those below it, name '%[2]s/*'; %[3]s",
-					r.Name, pattern, resource.RetentionStopped)
-			}
-		}
-	}
-	return nil
+	keeping, err := o.keepBareNamespaces(all)
+	return append(keeping, all...), err
 }
 
 // A policyError is an [api.ErrConflict] with only the text of its cause, because the status shows that text.

@@ -22,7 +22,7 @@ func (o *Objects) WithStatus(r meta.Resource, v View) ([]byte, error) {
 		return nil, err
 	}
 	if k, known := resource.KindOf(r.Kind); known {
-		if doc, err = resource.WithMistakes(k, doc, o.hasRepository); err != nil {
+		if doc, err = resource.WithMistakes(k, doc, o.checkBareName); err != nil {
 			return nil, err
 		}
 	}

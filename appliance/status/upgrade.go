@@ -22,9 +22,10 @@ const (
 func (p *Parts) upgradeSteps() []problem.Problem {
 	rollouts, err := unorderedRollouts(p.Meta)
 	projects, projectsErr := p.Kubernetes.BlockedProjects()
+	retention, retentionErr := p.Objects.RetentionUpgradeProblems()
 	all := slices.Concat(publicIssuer(p.Settings.OIDC.Issuer), olderNodes(p.Meta.Nodes(), p.Cluster.Server),
-		lockedRepositories(projects), rollouts)
-	if err := errors.Join(err, projectsErr); err != nil {
+		lockedRepositories(projects), rollouts, retention)
+	if err := errors.Join(err, projectsErr, retentionErr); err != nil {
 		all = append(all, problem.StateUnknown.New("cannot check the upgrade steps: "+text(err)))
 	}
 	return all

@@ -4,8 +4,6 @@ import (
 	"reflect"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"skerry.dev/skerry/meta"
 )
 
 // A kindFuncs is the part of a [Kind] that depends on the Go type of its objects. P is a pointer to that type. Only
@@ -20,7 +18,7 @@ type kindFuncs[P metav1.Object] struct {
 	// mistakes reports rules that can match nothing; see [Document.Mistakes].
 	mistakes func(P, *problems)
 	// warn adds warnings to the mistakes of a stored object; see [WithMistakes].
-	warn func(o P, p *problems, exists func(meta.RepoName) bool)
+	warn func(o P, p *problems, check func(pattern string) error)
 	// references returns the Secrets and ConfigMaps that the object names; see [Kind.References].
 	references func(P) []Reference
 	// initial returns the default object; see [Kind.Default]. A [Kind.Single] kind must have one.
@@ -48,7 +46,7 @@ func kindFuncsOf[P metav1.Object](f kindFuncs[P]) *kindFuncs[metav1.Object] {
 		all.mistakes = func(o metav1.Object, p *problems) { f.mistakes(o.(P), p) }
 	}
 	if f.warn != nil {
-		all.warn = func(o metav1.Object, p *problems, exists func(meta.RepoName) bool) { f.warn(o.(P), p, exists) }
+		all.warn = func(o metav1.Object, p *problems, check func(pattern string) error) { f.warn(o.(P), p, check) }
 	}
 	if f.references != nil {
 		all.references = func(o metav1.Object) []Reference { return f.references(o.(P)) }

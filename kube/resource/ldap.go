@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"skerry.dev/skerry/appliance/api/problem"
-	"skerry.dev/skerry/meta"
 )
 
 // LDAPKind is the name of the kind for LDAP directories and Active Directory.
@@ -238,7 +237,7 @@ func checkLoginDomain(name string) error {
 	return nil
 }
 
-func ldapWarnings(o *LDAPObject, p *problems, _ func(meta.RepoName) bool) {
+func ldapWarnings(o *LDAPObject, p *problems, _ func(string) error) {
 	a := o.Spec.Attributes
 	if slices.ContainsFunc(a.ID, isDN) {
 		p.add("spec.attributes.id", "dn has no effect, because it changes when people move")

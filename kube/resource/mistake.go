@@ -3,6 +3,7 @@ package resource
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/oci/naming"
@@ -37,8 +38,8 @@ func checkPlace(place string) error {
 }
 
 // WithMistakes returns a stored document with an annotation that names its rules that can match nothing. It also names
-// the patterns that may be meant as a namespace, if exists reports that there is no repository of that name.
-func WithMistakes(k Kind, doc []byte, exists func(meta.RepoName) bool) ([]byte, error) {
+// the repository patterns for which check fails; see [CheckBareName].
+func WithMistakes(k Kind, doc []byte, check func(pattern string) error) ([]byte, error) {
 	if k.funcs.mistakes == nil {
 		return doc, nil
 	}
@@ -49,7 +50,7 @@ func WithMistakes(k Kind, doc []byte, exists func(meta.RepoName) bool) ([]byte, 
 	var p problems
 	k.funcs.mistakes(o, &p)
 	if k.funcs.warn != nil {
-		k.funcs.warn(o, &p, exists)
+		k.funcs.warn(o, &p, check)
 	}
 	if p.err() == nil {
 		return doc, nil
@@ -63,13 +64,73 @@ func WithMistakes(k Kind, doc []byte, exists func(meta.RepoName) bool) ([]byte, 
 	return encode(o)
 }
 
-// noNamespace returns a check that fails for a pattern such as team, unless that repository exists. Role bindings take
-// such a pattern for a namespace, so it is an easy mistake for team/*.
-func noNamespace(exists func(meta.RepoName) bool) func(pattern string) error {
-	return func(pattern string) error {
-		if name, err := meta.ParseRepoName(pattern); err != nil || strings.Contains(pattern, "/") || exists(name) {
-			return nil //nolint:nilerr // the pattern is no name, for example because it has a *
-		}
-		return fmt.Errorf("no repository matches %s yet; for the repositories of a namespace, name '%[1]s/*'", pattern)
+// RepositoryPatterns returns the patterns of a stored document that [WithMistakes] checks.
+func RepositoryPatterns(k Kind, doc []byte) (all []string, err error) {
+	_, err = WithMistakes(k, doc, func(pattern string) error {
+		all = append(all, pattern)
+		return nil
+	})
+	return all, err
+}
+
+// CheckBareName returns a warning for a pattern that may be meant as a namespace. Role bindings take team for a
+// namespace. Everywhere else it is one repository, so it is an easy mistake for team/*.
+func CheckBareName(db *meta.DB, pattern string) error {
+	suspect, err := isAbsentName(db, pattern)
+	if suspect && strings.Contains(pattern, "/") { // team/app is usually a repository that is still to come
+		suspect, err = HasRepositoryBelow(db, pattern, func(meta.RepoName) bool { return true })
 	}
+	if !suspect {
+		return err
+	}
+	return fmt.Errorf("no repository matches %s yet; for the repositories of a namespace, name '%[1]s/*'", pattern)
+}
+
+// BareNamespaces returns the patterns that name a namespace in which a repository matches none of the patterns.
+func BareNamespaces(db *meta.DB, patterns []string) (bare []string, err error) {
+	unmatched := func(repo meta.RepoName) bool {
+		return !slices.ContainsFunc(patterns, func(p string) bool { return meta.MatchGlob(p, string(repo)) })
+	}
+	for _, pattern := range patterns {
+		is, err := isAbsentName(db, pattern)
+		if is {
+			is, err = HasRepositoryBelow(db, pattern, unmatched)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if is && !slices.Contains(bare, pattern) {
+			bare = append(bare, pattern)
+		}
+	}
+	return bare, nil
+}
+
+// HasRepositoryBelow reports whether a namespace has a repository for which counts returns true.
+func HasRepositoryBelow(db *meta.DB, name string, counts func(meta.RepoName) bool) (has bool, err error) {
+	const pageSize = 100
+	prefix := name + "/"
+	for last, more := prefix, true; more && err == nil; {
+		var page []meta.RepoName
+		page, more, err = db.Repositories(last, pageSize)
+		for _, repo := range page {
+			last = string(repo)
+			if below := strings.HasPrefix(last, prefix); !below || counts(repo) {
+				return below, err
+			}
+		}
+	}
+	return false, err
+}
+
+// isAbsentName reports whether a pattern is the name of a repository that does not exist.
+func isAbsentName(db *meta.DB, pattern string) (bool, error) {
+	name, err := meta.ParseRepoName(pattern)
+	if err != nil {
+		return false, nil //nolint:nilerr // the pattern is no name, for example because it has a *
+	}
+	if _, err = db.RepositoryNumber(name); meta.Absent(err) {
+		return true, nil
+	}
+	return false, err
 }

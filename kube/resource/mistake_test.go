@@ -4,10 +4,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/opencontainers/go-digest"
 	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/kube/resource"
-	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/metatest"
 )
 
 // storedAs returns an object as it is stored, without any check.
@@ -25,7 +26,11 @@ func storedAs(t *testing.T, kind, spec string) (resource.Kind, []byte) {
 // warningsOf returns what a stored object says about its rules in a registry that has only the repository app.
 func warningsOf(t *testing.T, k resource.Kind, doc []byte) string {
 	t.Helper()
-	doc, err := resource.WithMistakes(k, doc, func(name meta.RepoName) bool { return name == "app" })
+	store := metatest.Open(t)
+	if err := store.LinkBlob(t.Context(), "app", digest.FromString("x"), 1, ""); err != nil {
+		t.Fatal(err)
+	}
+	doc, err := resource.WithMistakes(k, doc, func(p string) error { return resource.CheckBareName(store.DB, p) })
 	if err == nil && k.Name == resource.ImageKind {
 		doc, err = resource.ImageWithStatus(doc, resource.ImageFacts{Trust: "another warning"})
 	}

@@ -101,6 +101,8 @@ type RetentionRule struct {
 	Within  time.Duration // 0 means that the rule has no such condition
 	Pulled  time.Duration // 0 means that the rule has no such condition
 	Suspend bool
+	// Mistake is set if the rule only keeps the tags that a mistaken rule may be meant to keep. It has the remedy.
+	Mistake string
 }
 
 // Repo reports whether the rule applies to a repository.
@@ -161,12 +163,12 @@ func retentionMistakes(o *RetentionObject, p *problems) {
 	}
 }
 
-func retentionWarnings(o *RetentionObject, p *problems, exists func(meta.RepoName) bool) {
+func retentionWarnings(o *RetentionObject, p *problems, check func(pattern string) error) {
 	if p.err() != nil {
 		p.add("spec.rules", RetentionStopped)
 	}
 	for i, r := range o.Spec.Rules {
-		checkEach(p, "spec.rules["+itoa(i)+"].repositories", r.Repositories, noNamespace(exists))
+		checkEach(p, "spec.rules["+itoa(i)+"].repositories", r.Repositories, check)
 	}
 }
 

@@ -196,8 +196,8 @@ func scannerMistakes(o *ScannerObject, p *problems) {
 	o.Spec.checkPatterns(p, naming.CheckRepositories)
 }
 
-func scannerWarnings(o *ScannerObject, p *problems, exists func(meta.RepoName) bool) {
-	o.Spec.checkPatterns(p, noNamespace(exists))
+func scannerWarnings(o *ScannerObject, p *problems, check func(pattern string) error) {
+	o.Spec.checkPatterns(p, check)
 }
 
 func validateScanner(o *ScannerObject, p *problems) {

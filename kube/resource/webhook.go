@@ -284,8 +284,8 @@ func completeWebhook(o *WebhookObject) {
 	}
 }
 
-func webhookWarnings(o *WebhookObject, p *problems, exists func(meta.RepoName) bool) {
-	checkEach(p, "spec.repositories", o.Spec.Repositories, noNamespace(exists))
+func webhookWarnings(o *WebhookObject, p *problems, check func(pattern string) error) {
+	checkEach(p, "spec.repositories", o.Spec.Repositories, check)
 }
 
 func validateWebhook(o *WebhookObject, p *problems) {

@@ -114,19 +114,67 @@ func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
 }
 
 // Roles take team for a namespace. In a rule it is one repository, so the rule would not keep the releases.
-func TestARuleThatNamesANamespaceDeletesNothing(t *testing.T) {
+func TestARuleThatNamesANamespaceKeepsItsTags(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("team/app", "v1", []byte("release"))
 	n.push("team/app", "build", []byte("build"))
 	const others = `, tags: ["v*"]}` + "\n" + `  - {repositories: ["*"], keep: {mostRecentlyPushedCount: 1}}`
 	n.apply(retentionHead + "  - {repositories: [team]" + others)
-	_, err := n.client().Retain(t.Context(), api.RetentionRequest{})
-	if err == nil || !strings.Contains(err.Error(), "'team/*'") || !strings.Contains(n.status(), "'team/*'") {
-		t.Errorf("retention and status do not both name the remedy: %v", err)
+	n.push("other/app", "1", []byte("1"))
+	n.push("other/app", "2", []byte("2"))
+	if got := retentionTags(n.retain(false), true); !slices.Equal(got, []string{"other/app:1"}) {
+		t.Errorf("retention has deleted %v", got)
+	}
+	if !strings.Contains(n.status(), "'team/*'") {
+		t.Error("the status does not name the remedy")
 	}
 	n.apply(retentionHead + `  - {repositories: [team, "team/*"]` + others)
 	if got := retentionTags(n.retain(true), false); !slices.Contains(got, "team/app:v1") {
 		t.Errorf("%v stay, want the release", got)
+	}
+}
+
+func TestRetentionThatANamespaceHadStoppedNeedsAConfirmation(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	n.push("team/app", "1", []byte("1"))
+	n.push("other/app", "1", []byte("1"))
+	n.push("other/app", "2", []byte("2"))
+	n.noError(putObject(t, n.a, resource.RetentionKind, `{"metadata": {"name": "cluster"},
+		"spec": {"rules": [{"repositories": ["team", "other/*"], "keep": {"mostRecentlyPushedCount": 1}}]}}`))
+	for _, step := range []struct {
+		request api.RetentionRequest
+		deleted int
+		waits   bool
+	}{
+		{api.RetentionRequest{ConfirmUpgrade: true, DryRun: true}, 1, true},
+		{api.RetentionRequest{}, 0, true},
+		{api.RetentionRequest{ConfirmUpgrade: true}, 1, false},
+	} {
+		r, err := n.client().Retain(t.Context(), step.request)
+		n.noError(err)
+		if waits := strings.Contains(n.status(), "--confirm-upgrade"); r.Deleted != step.deleted || waits != step.waits {
+			t.Errorf("%+v: %d tags deleted; the status asks for a confirmation: %t", step, r.Deleted, waits)
+		}
+	}
+}
+
+func TestTheStatusNamesATagRuleForANamespace(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	n.push("shop/web/app", "v1", []byte("release"))
+	for patterns, warns := range map[string]bool{
+		"shop": true, "shop/web": true, "shop shop/*": false, "shop/web/app": false, "sho": false,
+	} {
+		n.noError(n.client().ChangeTagRules(t.Context(), func([]meta.TagRule) (rules []meta.TagRule, _ error) {
+			for pattern := range strings.FieldsSeq(patterns) {
+				rules = append(rules, meta.TagRule{Repositories: pattern, Tags: "v*"})
+			}
+			return rules, nil
+		}))
+		if got := strings.Contains(n.status(), "RuleNamesNamespace"); got != warns {
+			t.Errorf("%s: the status warns: %t", patterns, got)
+		}
 	}
 }

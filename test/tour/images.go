@@ -37,7 +37,7 @@ func retention(w *tour) {
 		w.await(push(w.upstream, fmt.Sprint("base/moved:build-", n)))
 	}
 	w.run("skerry import --tags '*' " + w.upstreamAddr + "/base/moved team/moved")
-	w.output(0, "imported, and among the highest 10", "skerry prune --retention")
+	w.output(0, "imported, and among the", "skerry prune --retention")
 	w.awaitRejection(http.StatusNotFound, "", pull(w.ann, "team/moved:build-1"))
 	w.await(pull(w.ann, "team/moved:build-10"))
 }

@@ -76,6 +76,9 @@ var (
 	LogRepaired        = row("LogRepaired", Note, Disk, "This node has repaired its metadata log.")
 	QuotaHigh          = row("QuotaHigh", Warning, Disk, "More than 80% of a quota is used.")
 	QuotaUsedUp        = row("QuotaUsedUp", Warning, Disk, "A quota is used up, so pushes that exceed it are rejected.")
+
+	RetentionUnconfirmed = row("RetentionUnconfirmed", Warning, Disk, "Retention needs a confirmation after the upgrade.")
+	RuleNamesNamespace   = row("RuleNamesNamespace", Warning, Disk, "A rule names a namespace, but does not apply to it.")
 )
 
 // These are the reasons about damaged data.

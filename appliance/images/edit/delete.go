@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/opencontainers/go-digest"
 
@@ -15,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/registry/deletion"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -124,10 +124,8 @@ func choice(all []*imageSelector, repo meta.RepoName) deletion.Choice {
 
 // missing says why a name deletes nothing. Only repositories that the caller may see change the answer.
 func (e *Editor) missing(r *http.Request, s *imageSelector) string {
-	below, _, err := e.Meta.Repositories(s.repo+"/", repositories)
-	if err == nil && s.isRepository() && slices.ContainsFunc(below, func(name meta.RepoName) bool {
-		return strings.HasPrefix(string(name), s.repo+"/") && e.sees(r, name)
-	}) {
+	below, err := resource.HasRepositoryBelow(e.Meta.DB, s.repo, func(name meta.RepoName) bool { return e.sees(r, name) })
+	if err == nil && s.isRepository() && below {
 		return "there is no such repository; for all repositories below it, name " + plain.Command(s.repo+"/*")
 	}
 	return "there is no such image"

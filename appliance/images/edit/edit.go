@@ -44,6 +44,8 @@ type Config struct {
 	Grace func() time.Duration
 	// Rules returns the rules for [Editor.Retain].
 	Rules func() ([]resource.RetentionRule, error)
+	// Upgrade, if not nil, has the deletions that wait for a confirmation.
+	Upgrade Upgrade
 	// Retained, if not nil, gets the result of each run that has rules and may change images.
 	Retained func(context.Context, error)
 	// Warned, if not nil, gets the warning of each run or preview of the stored rules, or "".

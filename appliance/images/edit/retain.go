@@ -15,6 +15,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/newest"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/registry/deletion"
@@ -40,6 +41,9 @@ type retentionRun struct {
 	since time.Time // pulls are counted since then; zero if they are not counted yet
 
 	chosen map[meta.RepoName]map[meta.Tag]bool // the tags that were due at the first decision
+
+	upgrade objects.RetentionUpgrade
+	spared  int // the decisions that upgrade has changed
 }
 
 // Retain implements [api.EditOperator]. Tags that no rule matches, protected tags and images of the Kubernetes cluster
@@ -64,10 +68,7 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Keep.FromRetention(usedWithin), since: since,
 		chosen: map[meta.RepoName]map[meta.Tag]bool{}, dates: newest.NewDates(e.Meta.DB, e.Open),
 	}
-	changing, err := run.dryRun(r.Context(), &report)
-	if err == nil && q.Draft == "" && e.Warned != nil {
-		e.Warned(report.Warning)
-	}
+	changing, err := run.firstDecision(r.Context(), &report)
 	if err != nil || q.DryRun || len(changing) == 0 {
 		return report, err
 	}
@@ -275,7 +276,7 @@ func (n *retentionRun) apply(
 	for i, c := range tags {
 		switch {
 		case rule.KeepsAll():
-			c.Reason = "the rule keeps all tags that it matches"
+			c.Reason = cmp.Or(rule.Mistake, "the rule keeps all tags that it matches")
 		case c.push.Restored:
 			c.Reason = "the tag was restored"
 		case kept[c.Tag] != "":
@@ -297,6 +298,9 @@ func (n *retentionRun) apply(
 				n.since.UTC().Format(time.DateOnly), human.Duration(rule.Pulled))
 		case rule.Suspend && n.q.Scheduled:
 			c.Reason = "the policy is suspended"
+		case n.upgrade.Spares(rule, c.push):
+			c.Reason = unconfirmed
+			n.spared++
 		case n.chosen[c.Repository] != nil && !n.chosen[c.Repository][c.Tag]:
 			c.Reason = "the tag was not due when this run began"
 		default:

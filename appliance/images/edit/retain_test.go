@@ -122,6 +122,7 @@ func TestThePreviewExplainsEachImportedTag(t *testing.T) {
 	r.put("mine", "ann", january(2))
 	r.put(string(signature), "import", january(20))
 	r.put("build-10", "import", january(3))
+	r.put("1.0", "import", january(1))
 	r.put("abcdef0", "import", january(9))
 	r.put("abcdef1", "import", january(8))
 	r.put("reproducible", "import", time.Unix(0, 0))
@@ -131,10 +132,10 @@ func TestThePreviewExplainsEachImportedTag(t *testing.T) {
 	r.put("build-8", "import", january(1))
 	r.put("build-9", "import", january(2))
 	r.wantReasons(map[meta.Tag]string{
-		"mine": "the last 1 pushes", "build-10": "the highest 1 of all build-*", "abcdef0": "the latest 1 by build date",
+		"mine": "the last 1 pushes", "1.0": "the newest 1 versions", "abcdef0": "the latest 1 by build date",
 		"reproducible": "age is unknown", "future": "age is unknown", "build-1": "cannot be read", "build-2": "corrupt",
 		"build-9": "the last 1 that were imported or pushed", signature: "imported signature",
-		"abcdef1": "not among", "build-8": "not among",
+		"abcdef1": "not among", "build-8": "not among", "build-10": "not among",
 	})
 	if !strings.Contains(warning, "kept: 2, such as app:future") {
 		t.Errorf("the warning is %q", warning)
@@ -163,4 +164,11 @@ func TestEachRouteOfArrivalKeepsTheHighestBuild(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestEqualDatesWithoutNumbersAreNamed(t *testing.T) {
+	r := newRetained(t, metatest.Open(t), 1)
+	r.put("abcdef0", "import", january(1))
+	r.put("abcdef1", "import", january(1))
+	r.wantReasons(map[meta.Tag]string{"abcdef0": "age is unknown", "abcdef1": "the last 1"})
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // amongNewest returns the tags of one repository that a count keeps, each with the reason. These are the last written
-// tags, the last pushed tags, and the newest of the arrived tags (ADR 132). It sorts tags, the last written first.
+// tags, the last pushed tags, and the newest of the arrived tags (ADR 162). It sorts tags, the last written first.
 func (n *retentionRun) amongNewest(ctx context.Context, tags []candidate, count int) (map[meta.Tag]string, error) {
 	arrival := func(c candidate) bool { return auth.Arrived(c.push.Actor) && !c.push.Restored }
 	if count == 0 || !slices.ContainsFunc(tags, arrival) {

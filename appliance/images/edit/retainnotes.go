@@ -35,7 +35,7 @@ func (c *skippedCounts) add(p *deletion.Plan, decisions []api.RetainedTag) {
 // explain adds the warning and the hint to a report.
 func (c *skippedCounts) explain(report *api.RetentionReport) {
 	if c.unordered > 0 {
-		report.Warning = fmt.Sprintf("Imported tags without a number or a build date are kept: %d, such as %s. "+
+		report.Warning = fmt.Sprintf("Imported tags without a number or a distinct build date are kept: %d, such as %s. "+
 			"Delete them with skerry rm, or match them with an earlier rule that has no count.", c.unordered, c.example)
 	}
 	if c.untagged > 0 {

@@ -1,7 +1,9 @@
 package newest
 
 import (
+	"cmp"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +18,10 @@ import (
 func TestSeriesAscend(t *testing.T) {
 	for want, tags := range map[string]string{
 		"build-*":   "build-2 build-009 build-10 build-999999",
-		"numbers":   "9 10",
+		"*":         "9 10",
+		"b-*-amd*":  "b-9-amd64 b-10-amd64",
+		"*-*-*":     "2025-9-30 2025-10-01",
+		"r*_x":      "r1.4_x r1.4.1_x",
 		"app.*":     "app.9 app.10",
 		"release-*": "release-1.9 release-1.10 release-1.10.1 release-10.0",
 		versions:    "v1 1.0.1 1.9 v1.10.0-alpha 1.10.0-rc9 1.10.0-rc10 1.10.0 1.10.0_9 1.10.0_10 v9 10.0",
@@ -33,36 +38,87 @@ func TestSeriesAscend(t *testing.T) {
 	}
 }
 
-// Each list has the last written tag first. "+" marks a pushed tag, "@" gives a build day, and "?" is an unordered tag.
+// Each list has the last written tag first. "+" marks a pushed tag, and "@" gives a build day. "?" marks the tag that
+// may be newer than the first.
 func TestOrder(t *testing.T) {
 	for written, want := range map[string]string{
-		"+b-1 +b-3 +b-2":           "b-1 b-3 b-2",
-		"b-9 b-8 b-11 b-10":        "b-11 b-10 b-9 b-8",
-		"b-1 +b-13 b-12":           "b-13 b-12 b-1",
-		"+b-1 b-9 b-12":            "b-1 b-12 b-9",
-		"b-1 +fix b-12":            "fix b-12 b-1",
-		"b-1@9 b-2@1":              "b-2 b-1",
-		"z@1 +y@3 x@2":             "y x z",
-		"+z@1 y@2":                 "z y",
-		"old@1 b-9@2 b-10@3":       "b-10 b-9 old",
-		"b-9-amd64@1 b-10-amd64@2": "b-10-amd64 b-9-amd64",
-		"z y@1 x@1":                "z? y? x?",
+		"+b-1 +b-3 +b-2":            "b-1 b-3 b-2",
+		"b-9 b-8 b-11 b-10":         "b-11 b-10 b-9 b-8",
+		"b-1 +b-13 b-12":            "b-13 b-12 b-1",
+		"+b-1 b-9 b-12":             "b-1 b-12 b-9",
+		"b-1 +fix b-12":             "fix b-12 b-1",
+		"b-2@2 b-1@1 +fix":          "fix b-2 b-1",
+		"b-2 b-1 +fix":              "b-2 b-1 fix?",
+		"b-2@1 +b-1":                "b-1 b-2?",
+		"b-1@9 b-2@1":               "b-2 b-1?",
+		"1.4.9@9 1.5.0@1":           "1.5.0 1.4.9",
+		"1.4.9@9 pr-1@5 1.5.0@1":    "pr-1 1.5.0 1.4.9?",
+		"z@1 +y@3 x@2":              "y x z",
+		"+z@1 y@2":                  "z y",
+		"old@1 b-9@2 b-10@3":        "b-10 b-9 old",
+		"b-9-amd64 b-10-amd64":      "b-10-amd64 b-9-amd64",
+		"z y@1":                     "z y?",
+		"y@1 x@1":                   "y x?",
+		"pr-8@2 pr-7@1 1.5@9 1.4@8": "1.5 1.4 pr-8 pr-7",
 	} {
 		store := metatest.Open(t)
 		var tags []Tag
-		for word := range strings.FieldsSeq(written) {
-			tags = append(tags, putArtifact(t, store, word))
+		for at, word := range strings.Fields(written) {
+			tag := putArtifact(t, store, word)
+			tag.Written = tag.Written.AddDate(0, 0, -at)
+			tags = append(tags, tag)
 		}
-		ordered, unordered, err := NewDates(store.DB, nil).Order(t.Context(), "app", tags)
+		order, err := NewDates(store.DB, nil).Order(t.Context(), "app", tags)
+		chosen := map[meta.Tag]bool{}
+		for at, tag := range order.Tags {
+			chosen[tag.Name] = at == 0
+		}
+		_, other := order.Doubt(chosen)
 		var words []string
-		for _, tag := range ordered {
-			if unordered[tag.Name] {
+		for _, tag := range order.Tags {
+			if tag.Name == other {
 				tag.Name += "?"
 			}
 			words = append(words, string(tag.Name))
 		}
 		if got := strings.Join(words, " "); got != want || err != nil {
 			t.Errorf("%s: got %s, %v; want %s", written, got, err, want)
+		}
+	}
+}
+
+func clearlyNewer(e, than entry) bool {
+	var number, date int
+	if e.series != "" && e.series == than.series {
+		number = cmp.Compare(e.key, than.key)
+	}
+	if than.dated() {
+		date = e.built.Compare(than.built)
+	}
+	return number+date > 0 && (than.series != versions || e.series == versions)
+}
+
+func TestTheCountOfNewerTagsEqualsAComparisonOfAllPairs(t *testing.T) {
+	for seed := range uint64(300) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		entries := make([]entry, random.IntN(40))
+		for at := range entries {
+			entries[at] = entry{
+				series: []string{"", versions, "a-*", "b-*"}[random.IntN(4)],
+				key:    string(digits[random.IntN(6)]),
+				built:  time.Time{}.AddDate(random.IntN(6), 0, 0),
+			}
+		}
+		for at, got := range countNewer(entries) {
+			want := 0
+			for _, other := range entries {
+				if clearlyNewer(other, entries[at]) {
+					want++
+				}
+			}
+			if got != want {
+				t.Fatalf("seed %d, entry %d: %d are newer, want %d", seed, at, got, want)
+			}
 		}
 	}
 }

@@ -3,97 +3,127 @@ package newest
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/meta"
 )
 
-// Order returns tags with the newest first. The caller must pass the last written first.
+// An Order is the result of [Dates.Order]. The zero value has no tags.
+type Order struct {
+	Tags    []Tag   // the newest first
+	entries []entry // in the same order; nil if no arrived tag had to be ordered
+}
+
+// Order sorts tags. The caller must pass the last written first.
 //
-// Pushed tags keep their order. An arrived tag moves behind all higher tags of its series. If it is alone in its series
-// or has none, it moves behind all tags with a later build date. unordered has those tags for which that date is
-// unknown, or equals the date of another image. Their arrival decides.
-func (d *Dates) Order(
-	ctx context.Context, repo meta.RepoName, tags []Tag,
-) (ordered []Tag, unordered map[meta.Tag]bool, err error) {
+// Pushed tags keep their order. An arrived tag counts as pushed at its build date, or without one at its arrival. But
+// it never ranks above a higher tag of its series.
+func (d *Dates) Order(ctx context.Context, repo meta.RepoName, tags []Tag) (o Order, err error) {
 	if len(tags) < 2 || !slices.ContainsFunc(tags, Tag.Arrived) {
-		return tags, nil, nil
+		return Order{Tags: tags}, nil
 	}
-	series := slices.Collect(maps.Values(bySeries(tags)))
-	unordered = loneArrivals(tags, series)
-	tags = demote(tags, Tag.Arrived, series...)
-	if len(unordered) == 0 {
-		return tags, nil, nil
-	}
-	dates, err := d.byDate(ctx, repo, tags, func(t Tag, err error) error {
-		return fmt.Errorf("cannot read the build date of %s:%s: %w", repo, t.Name, err)
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	ordered = demote(tags, func(t Tag) bool { return unordered[t.Name] }, dates)
-	for tie := range dates.ties {
-		if !slices.ContainsFunc(tie, func(e entry) bool { return tags[e.at].Digest != tags[tie[0].at].Digest }) {
-			for _, e := range tie {
-				delete(unordered, tags[e.at].Name)
-			}
-		}
-	}
-	return ordered, unordered, nil
-}
-
-// loneArrivals returns the arrived tags that share a series with no other tag.
-func loneArrivals(tags []Tag, series []ranking) map[meta.Tag]bool {
-	shares := make([]bool, len(tags))
-	for _, r := range series {
-		for _, e := range r {
-			shares[e.at] = len(r) > 1
-		}
-	}
-	lone := map[meta.Tag]bool{}
+	entries := make([]entry, len(tags))
 	for at, t := range tags {
-		if t.Arrived() && !shares[at] {
-			lone[t.Name] = true
+		if entries[at], err = d.entryOf(ctx, repo, t); err != nil {
+			return o, fmt.Errorf("cannot read the build date of %s:%s: %w", repo, t.Name, err)
 		}
 	}
-	return lone
-}
-
-// ties iterates over the groups of entries with equal keys.
-func (r ranking) ties(yield func(ranking) bool) {
-	for len(r) > 0 {
-		tie := r.first(1)
-		if !yield(tie) {
-			return
-		}
-		r = r[len(tie):]
+	slices.SortStableFunc(entries, latestFirst)
+	o.entries = demote(entries)
+	for _, e := range o.entries {
+		o.Tags = append(o.Tags, e.Tag)
 	}
+	return o, nil
 }
 
-// demote moves each movable tag behind the tags that are newer in its ranking. No tag moves forward, so an old tag
-// that arrives again cannot lift its series over other tags.
-func demote(tags []Tag, movable func(Tag) bool, rankings ...ranking) []Tag {
-	behind := make([][]Tag, len(tags)) // the tags that move behind each position
-	moved := make([]bool, len(tags))
-	for _, r := range rankings {
-		last := 0 // the last position of a newer tag
-		for tie := range r.ties {
-			for _, e := range tie {
-				if e.at < last && movable(tags[e.at]) {
-					moved[e.at] = true
-					behind[last] = append(behind[last], tags[e.at])
+func latestFirst(a, b entry) int { return b.released().Compare(a.released()) }
+
+// demote moves each arrived tag behind the higher tags of its series. No tag moves forward, so an old tag that arrives
+// again cannot lift its series over other tags.
+func demote(entries []entry) []entry {
+	behind := make([][]entry, len(entries)) // the entries that move behind each position
+	moved := make([]bool, len(entries))
+	for _, r := range bySeries(entries) {
+		last := 0 // the last position of a higher tag
+		for _, group := range r {
+			for _, at := range group {
+				if at < last && entries[at].Arrived() {
+					moved[at] = true
+					behind[last] = append(behind[last], entries[at])
 				}
 			}
-			last = max(last, tie[len(tie)-1].at)
+			last = max(last, group[len(group)-1])
 		}
 	}
-	result := make([]Tag, 0, len(tags))
-	for at, t := range tags {
+	result := make([]entry, 0, len(entries))
+	for at, e := range entries {
 		if !moved[at] {
-			result = append(result, t)
+			result = append(result, e)
 		}
 		result = append(result, behind[at]...)
 	}
 	return result
+}
+
+// Doubt returns a chosen tag, and a tag of another image that was left out although it may be newer. Both are empty if
+// the choice is clear. chosen has a value for each tag that could be chosen.
+func (o Order) Doubt(chosen map[meta.Tag]bool) (tag, other meta.Tag) {
+	var taken, rest []entry
+	images := map[digest.Digest]bool{}
+	for _, e := range o.entries {
+		if chosen[e.Name] {
+			taken = append(taken, e)
+			images[e.Digest] = true
+		}
+	}
+	for _, e := range o.entries {
+		if _, offered := chosen[e.Name]; offered && !images[e.Digest] {
+			rest = append(rest, e)
+		}
+	}
+	latest, ofSeries := rivals(rest)
+	for _, e := range taken {
+		for _, rival := range slices.Concat(latest, ofSeries[e.series]) {
+			if e.mayBeOlder(rival) {
+				return e.Name, rival.Name
+			}
+		}
+	}
+	return "", ""
+}
+
+// rivals returns the few entries that are most likely to be newer than a chosen one, so that not all pairs need a
+// comparison. latest has the latest entries of two series. ofSeries has the highest and the last built arrival of each
+// series. rest must be in the order of [Order.Tags].
+func rivals(rest []entry) (latest []entry, ofSeries map[string][]entry) {
+	ofSeries = map[string][]entry{}
+	for _, e := range rest {
+		switch pair := ofSeries[e.series]; {
+		case !e.Arrived():
+		case pair == nil:
+			ofSeries[e.series] = []entry{e, e}
+		case e.built.After(pair[1].built):
+			pair[1] = e
+		}
+	}
+	for _, e := range slices.SortedStableFunc(slices.Values(rest), latestFirst) {
+		if len(latest) == 0 || len(latest) == 1 && e.series != latest[0].series {
+			latest = append(latest, e)
+		}
+	}
+	return latest, ofSeries
+}
+
+// mayBeOlder reports whether e may be older than an entry that ranks below it.
+func (e entry) mayBeOlder(other entry) bool {
+	sameSeries := e.series != "" && e.series == other.series
+	switch {
+	case !e.Arrived(): // a push is a decision, but not against a tag that arrived later
+		return sameSeries && other.Arrived() && other.key > e.key && other.Written.After(e.Written)
+	case sameSeries: // a lower version with a later date is a backport
+		return e.series != versions && other.built.After(e.built)
+	}
+	return !e.built.After(other.released())
 }

@@ -1,6 +1,8 @@
 package newest
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"skerry.dev/skerry/kube/resource"
@@ -15,7 +17,8 @@ const (
 	versions = "versions"
 )
 
-// seriesOf returns the series of a tag, such as "build-*", or "" if it has none. A higher tag has a greater key.
+// seriesOf returns the series of a tag, such as "build-*", or "" if it has none. A series has all versions, or the
+// names that differ only in numbers. A higher tag has a greater key.
 func seriesOf(tag string) (series, key string) {
 	if hasHash(tag) {
 		return "", ""
@@ -23,14 +26,47 @@ func seriesOf(tag string) (series, key string) {
 	if resource.IsVersion(tag) {
 		return versions, versionKey(tag)
 	}
-	number := strings.TrimLeft(tag[len(strings.TrimRight(tag, digits+".")):], ".")
-	if number == "" {
+	for {
+		at := strings.IndexAny(tag, digits)
+		if at < 0 {
+			break
+		}
+		end := len(tag) - len(strings.TrimLeft(tag[at:], digits+"."))
+		number := strings.TrimRight(tag[at:end], ".") // 1.4.9 is one number
+		series += tag[:at] + "*"
+		key += padNumbers(number) + " "
+		tag = tag[at+len(number):]
+	}
+	if series == "" {
 		return "", ""
 	}
-	if number == tag {
-		return "numbers", padNumbers(number)
+	return series + tag, key
+}
+
+// A ranking has the positions of the entries of one series, the highest first. Equal numbers form one group, in which
+// the positions ascend.
+type ranking [][]int
+
+// bySeries returns a ranking for each series.
+func bySeries(entries []entry) map[string]ranking {
+	var positions []int
+	for at, e := range entries {
+		if e.series != "" {
+			positions = append(positions, at)
+		}
 	}
-	return strings.TrimSuffix(tag, number) + "*", padNumbers(number)
+	slices.SortFunc(positions, func(a, b int) int { return cmp.Or(cmp.Compare(entries[b].key, entries[a].key), a-b) })
+	all := map[string]ranking{}
+	for _, at := range positions {
+		e := entries[at]
+		r := all[e.series]
+		if last := len(r) - 1; last >= 0 && entries[r[last][0]].key == e.key {
+			r[last] = append(r[last], at)
+		} else {
+			all[e.series] = append(r, []int{at})
+		}
+	}
+	return all
 }
 
 func hasHash(tag string) bool {

@@ -14,26 +14,16 @@ import (
 // datesTimeout limits the reading of build dates for one repository. The next attempt continues where it has ended.
 const datesTimeout = 10 * time.Second
 
-// A tagOrderFunc sorts tags, the newest first. It gets the last written first. See [newest.Dates.Order].
-type tagOrderFunc func(meta.RepoName, []newest.Tag) (ordered []newest.Tag, unordered map[meta.Tag]bool, err error)
-
-// asWritten is the ordering of release 1.2.0, which takes each arrival for a push.
-func asWritten(_ meta.RepoName, tags []newest.Tag) ([]newest.Tag, map[meta.Tag]bool, error) {
-	return tags, nil, nil
-}
-
-// byAge returns the ordering of rollouts. It returns a stalledError if it cannot read a build date.
-func (c *Centre) byAge(ctx context.Context) tagOrderFunc {
-	return func(repo meta.RepoName, tags []newest.Tag) ([]newest.Tag, map[meta.Tag]bool, error) {
-		ctx, cancel := context.WithTimeout(ctx, datesTimeout)
-		defer cancel()
-		ordered, unordered, err := c.dates.Order(ctx, repo, tags)
-		if err != nil {
-			c.retry.Store(true)
-			err = degraded("%v; if this lasts, import that image again or delete its tag", err)
-		}
-		return ordered, unordered, err
+// orderByAge is [newest.Dates.Order]. It returns a stalledError if it cannot read a build date.
+func (c *Centre) orderByAge(ctx context.Context, repo meta.RepoName, tags []newest.Tag) (newest.Order, error) {
+	ctx, cancel := context.WithTimeout(ctx, datesTimeout)
+	defer cancel()
+	order, err := c.dates.Order(ctx, repo, tags)
+	if err != nil {
+		c.retry.Store(true)
+		err = degraded("%v; if this lasts, import that image again or delete its tag", err)
 	}
+	return order, err
 }
 
 // allowRetry lets the next look read the build dates again if one was unreadable.
@@ -45,29 +35,40 @@ func (c *Centre) allowRetry() {
 	}
 }
 
-// describeUpgrade describes a change that release 1.2.0 would not make to a revision that it has selected. It returns
-// "" for other changes.
-func (c *Centre) describeUpgrade(r *rollout, next []sites.Image) (string, error) {
-	if r.history.ByAge || r.history.present() == "" || contentOf(next) == r.content {
-		return "", nil
+// describeUpgrade describes the first change to a revision that an earlier release has selected, if the order of
+// imported tags may be its cause. It returns "" for other changes.
+func (r *rollout) describeUpgrade(s selectedImages, next []sites.Image) string {
+	if r.history.ByBuildDate || !s.byArrivals || r.history.present() == "" || contentOf(next) == r.content {
+		return ""
 	}
-	old, err := c.selection(r, asWritten)
-	if err != nil || contentOf(old.images) == contentOf(next) {
-		return "", err
-	}
-	return "since the upgrade, imported tags are ordered by number and build date, which changes " +
-		describeChange(r.images, next), nil
+	return "since the upgrade, imported tags count as pushed at their build date; the selection changes " +
+		describeChange(r.images, next)
 }
 
-// describeUnordered returns a warning if only the order of arrival has decided between a chosen tag and another one.
-func (c *candidateTags) describeUnordered(chosen []sites.Image) string {
-	if len(c.unordered) == 0 || len(chosen) >= len(c.good) {
-		return ""
+// fromLastArrival returns the last arrived tag, and all that were written before it. Later pushes rank first in every
+// release. tags must have the last written first.
+func fromLastArrival(tags []newest.Tag) []newest.Tag {
+	if at := slices.IndexFunc(tags, newest.Tag.Arrived); at >= 0 && len(tags) > 1 {
+		return tags[at:]
 	}
-	at := slices.IndexFunc(chosen, func(i sites.Image) bool { return c.unordered[i.Tag] })
-	if at < 0 {
-		return ""
+	return nil
+}
+
+// noteArrivals records in s how the order of imported tags has affected a choice.
+func (c *candidateTags) noteArrivals(s *selectedImages, choice []sites.Image) {
+	if len(c.reordered) == 0 {
+		return
 	}
-	return fmt.Sprintf("%s counts as newest only because it was imported last; no number or build date orders it, "+
-		"so name the tags in spec.images", chosen[at])
+	chosen := make(map[meta.Tag]bool, len(c.good))
+	for _, i := range c.good {
+		chosen[i.Tag] = false
+	}
+	for _, i := range choice {
+		chosen[i.Tag] = true
+	}
+	s.byArrivals = s.byArrivals || slices.ContainsFunc(c.reordered, func(t newest.Tag) bool { return chosen[t.Name] })
+	if tag, other := c.order.Doubt(chosen); tag != "" && s.warning == "" {
+		s.warning = fmt.Sprintf("%s:%s is selected, but %s may be newer; numbers and build dates do not clearly order "+
+			"them, so name the tags in spec.images", choice[0].Repository, tag, other)
+	}
 }

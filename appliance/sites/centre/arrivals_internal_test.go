@@ -19,12 +19,12 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// upgraded gives the rollout base the history that release 1.2.0 writes after an import. It selects the last tag.
+// upgraded gives the rollout base a history of release 1.3.0, which selects the last tag.
 func (w world) upgraded(imported, last string) {
 	w.setRollout("base", fmt.Sprintf(`"images":[{"repository":"app","tags":[%q]}]`, last))
 	w.releaseAs("import", imported+" "+last)
 	h := w.base().history
-	h.ByAge = false
+	h.ByBuildDate = false
 	w.must(historyKind.Put(w.t.Context(), w.Meta, "", "base", h))
 	w.setRollout("base", `"images":[`+newestOne+`]`)
 }
@@ -77,7 +77,7 @@ func TestARolloutWarnsIfOnlyTheArrivalDecides(t *testing.T) {
 		w.warns("")
 		w.releaseAs("import", "green")
 		w.sends("green")
-		w.warns("app:green counts as newest only because")
+		w.warns("app:green is selected, but blue may be newer")
 		w.release("red")
 		w.warns("")
 	})

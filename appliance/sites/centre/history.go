@@ -32,7 +32,9 @@ type rolloutHistory struct {
 	Pending digest.Digest `json:"pending,omitempty"`
 	// Warning says why the present revision may not have the newest images.
 	Warning string `json:"warning,omitempty"`
-	// ByAge is set once the rollout orders imported tags by their age. A leader of release 1.2.0 drops the field.
+	// ByBuildDate is set once the rollout uses the order of ADR 162. A leader of an earlier release drops the field.
+	ByBuildDate bool `json:"byBuildDate,omitempty"`
+	// ByAge is the corresponding field of release 1.3.0, which reads it after a rollback.
 	ByAge bool `json:"byAge,omitempty"`
 }
 

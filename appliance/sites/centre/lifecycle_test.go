@@ -23,12 +23,13 @@ import (
 // lifecyclesteps_test.go has the operations. The other files check these properties:
 //
 //  1. Retention keeps the current release, unless its name and its date mislead.
-//  2. Rollouts select the highest tag of an imported series, in any order of arrival.
-//  3. Retention deletes nothing that release 1.2.0 keeps, and everything that no rule keeps.
+//  2. Rollouts select the highest tag of an imported series, and else the latest build, in any order of arrival.
+//  3. Retention deletes nothing that release 1.2.0 keeps, and everything that no rule keeps. It spares the imports
+//     from before an upgrade until the confirmation.
 //  4. No arrival makes retention delete the last pushes.
 //  5. Immutable tags never change. Used, mirrored and pinned images survive the jobs.
 //  6. Every removal has a rule of an administrator, or evicts cached content.
-//  7. Complete images that stay keep their parts and signatures.
+//  7. Complete images that stay keep their parts and signatures. After a collection, a repository has no other blobs.
 //  8. Without new input, downloads and deletions stop.
 //  9. An undisturbed run equals its preview.
 func TestLifecycle(t *testing.T) {
@@ -89,7 +90,7 @@ func drawBuilds(seed uint64) []build {
 		}
 		return func() string { return variants[random.IntN(len(variants))] }
 	}
-	series := style("build-%d", "1.%d.0", "", "", "countdown-%d")
+	series := style("build-%d-amd64", "1.%d.0", "", "", "countdown-%d")
 	dates := style("honest", "honest", "zero", "equal", "false", "future")
 	builds := make([]build, buildsPerSeed)
 	for n := range builds {
@@ -198,6 +199,9 @@ type place struct {
 	immutable map[meta.Tag]bool
 	arrived   map[sites.Name]bool // the last write of the tag was not a push
 	now       inventory
+
+	upgraded time.Time // zero unless an upgrade waits for its confirmation
+	confirms bool      // the next run of retention confirms it
 }
 
 func newPlace(name string, r *sitestest.Registry, pods *atomic.Pointer[sites.Set], keep func(*sites.Set) error) *place {

@@ -44,7 +44,7 @@ func (l *lifecycle) facts(p *place) (all []fact) {
 
 // A standing has the numbers of tags that are ahead of a tag, by each measure.
 type standing struct {
-	truly, written, pushed, inSeries, byDate int
+	truly, written, pushed, clearly int
 }
 
 func (f fact) standingAmong(all []fact) standing {
@@ -66,35 +66,43 @@ func (f fact) standingAmong(all []fact) standing {
 			ahead(func(o fact) bool { return counts(o) && cmp.Or(o.Perhaps.Compare(f.Perhaps), tie(o)) > 0 }))
 	}
 	return standing{
-		truly:    ahead(func(o fact) bool { return o.position > f.position }),
-		written:  later(func(fact) bool { return true }),
-		pushed:   later(func(o fact) bool { return !o.arrived }),
-		inSeries: ahead(func(o fact) bool { return o.arrived && o.series == f.series && o.number > f.number }),
-		byDate:   ahead(func(o fact) bool { return o.arrived && o.date.After(f.date) }),
+		truly:   ahead(func(o fact) bool { return o.position > f.position }),
+		written: later(func(fact) bool { return true }),
+		pushed:  later(func(o fact) bool { return !o.arrived }),
+		clearly: ahead(func(o fact) bool { return o.arrived && o.displaces(f) }),
 	}
+}
+
+// displaces reports whether f is clearly newer than another arrived tag.
+func (f fact) displaces(other fact) bool {
+	if f.series != "" && f.series == other.series {
+		return f.number > other.number && !f.date.Before(other.date)
+	}
+	return other.series != "1.%d.0" && !other.date.IsZero() && f.date.After(other.date)
 }
 
 // among reports whether a tag counts as one of the newest n, apart from the order of release 1.2.0.
 func (f fact) among(n int, s standing) bool {
-	switch {
-	case !f.arrived:
-		return s.pushed < n
-	case f.series == "" && f.date.IsZero():
-		return true
+	if f.arrived {
+		return s.clearly < n
 	}
-	return f.series != "" && s.inSeries < n || !f.date.IsZero() && s.byDate < n
+	return s.pushed < n
 }
 
 // retain runs retention, and checks property 9.
 func (l *lifecycle) retain(p *place) {
 	l.logf("%s: run retention", p.name)
 	before, facts := p.now, l.facts(p)
+	confirm := p.confirms
+	if confirm {
+		p.upgraded, p.confirms = time.Time{}, false
+	}
 	var preview, run api.RetentionReport
 	l.observe(p, byRetention, func() {
 		var err error
-		preview, err = p.Editor.Retain(l.request(), api.RetentionRequest{DryRun: true}, "pruner")
+		preview, err = p.Editor.Retain(l.request(), api.RetentionRequest{DryRun: true, ConfirmUpgrade: confirm}, "pruner")
 		l.Must(err)
-		run, err = p.Editor.Retain(l.request(), api.RetentionRequest{}, "pruner")
+		run, err = p.Editor.Retain(l.request(), api.RetentionRequest{ConfirmUpgrade: confirm}, "pruner")
 		l.Must(err)
 	})
 	if !slices.Equal(preview.Images, run.Images) {
@@ -119,7 +127,11 @@ func (l *lifecycle) checkDecisions(p *place, before inventory, facts []fact) {
 		s := f.standingAmong(facts)
 		needed := p.count == 0 || p.immutable[f.name.Tag] || l.mirrored(before, f.name) ||
 			used.Manifest(f.name.Repository, f.Digest) || used.Tag(f.name.Repository, f.name.Tag)
+		spared := f.arrived && f.Moved.Before(p.upgraded)
 		switch _, stays := p.now.tags[f.name]; {
+		case spared && !stays:
+			l.violate("property 3: retention has deleted %s before the upgrade was confirmed", f.name)
+		case spared:
 		case stays && (needed || s.written < p.count || f.among(p.count, s)):
 		case stays:
 			l.violate("property 3: no rule keeps %s, but it stays", f.name)
@@ -135,7 +147,7 @@ func (l *lifecycle) checkDecisions(p *place, before inventory, facts []fact) {
 	}
 }
 
-// checkSelection updates the rollout, and checks property 2. Among tags without a series, it checks the dates.
+// checkSelection updates the rollout, and checks property 2.
 func (l *lifecycle) checkSelection() {
 	all, err := l.Centre.Rollouts(l.T.Context(), "")
 	l.Must(err)
@@ -157,16 +169,44 @@ func (l *lifecycle) checkSelection() {
 		if !f.arrived || strings.Count(names, f.Digest.String()) > 1 || !sent["main"].Tag(ownRepo, f.name.Tag) {
 			continue // a second tag of an image can be selected with the first
 		}
-		at := slices.IndexFunc(facts, func(o fact) bool { return o.supersedes(f) && !sent["main"].Tag(ownRepo, o.name.Tag) })
+		at := slices.IndexFunc(facts, func(o fact) bool {
+			return l.supersedes(o, f) && !sent["main"].Tag(ownRepo, o.name.Tag)
+		})
 		if at >= 0 {
 			l.violate("property 2: the rollout selects %s, but not %s", f.name, facts[at].name)
 		}
 	}
 }
 
-func (f fact) supersedes(other fact) bool {
-	if f.series != "" || other.series != "" {
-		return f.series == other.series && f.number > other.number
+// supersedes reports whether a rollout must prefer f to another tag, which has arrived.
+func (l *lifecycle) supersedes(f, other fact) bool {
+	if f.series != "" && f.series == other.series {
+		return f.number > other.number
 	}
-	return !other.date.IsZero() && f.date.After(other.date)
+	released := cmp.Or(other.date, other.Time)
+	if !f.arrived {
+		return f.Time.After(released)
+	}
+	for name := range l.centre.now.tags {
+		b := l.named(name.Tag)
+		if name.Repository == ownRepo && f.series != "" && b.series == f.series && b.number > f.number {
+			return false // f ranks below that tag, which can be older
+		}
+	}
+	return cmp.Or(f.date, f.Time).After(released)
+}
+
+// upgrade lets the policy of a registry be one of release 1.3.0. The next such step confirms the upgrade.
+func (l *lifecycle) upgrade(s step) {
+	p := l.at(s)
+	if p.confirms = !p.upgraded.IsZero(); p.confirms {
+		l.logf("%s: confirm the upgrade", p.name)
+	} else if p.count > 0 {
+		l.logf("%s: upgrade", p.name)
+		l.Skip(time.Second)
+		p.upgraded = l.Now()
+		l.Must(p.Meta.DeleteResource(l.T.Context(), "RetentionUpgrade", "", "cluster"))
+		l.Must(p.GC.Objects.RecordRetentionUpgrade(l.T.Context()))
+	}
+	l.retain(p)
 }

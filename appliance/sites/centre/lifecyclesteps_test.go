@@ -33,6 +33,7 @@ var lifecycleOperations = []struct {
 	{(*lifecycle).setMirror, 2, false},
 	{(*lifecycle).changeUpstream, 2, false},
 	{(*lifecycle).setPolicy, 1, false},
+	{(*lifecycle).upgrade, 1, false},
 	{(*lifecycle).applyRollout, 1, false},
 	{(*lifecycle).pin, 1, false},
 	{(*lifecycle).withdraw, 1, false},
@@ -178,6 +179,7 @@ func (l *lifecycle) setPolicy(s step) { l.setCount(l.at(s), pick(&s, 1, 1, 2, 3)
 func (l *lifecycle) setCount(p *place, count int) {
 	l.logf("%s: keep the newest %d", p.name, count)
 	p.count = count
+	l.Must(p.GC.Objects.RecordRetentionUpgrade(l.T.Context())) // as skerry apply does
 	p.Apply(resource.RetentionKind,
 		fmt.Sprintf(`{"rules":[{"repositories":["*"],"tags":["*"],"keep":{"mostRecentlyPushedCount":%d}}]}`, count))
 }
@@ -262,6 +264,7 @@ func (l *lifecycle) collect(p *place) {
 	l.logf("%s: collect garbage two days later", p.name)
 	l.Skip(2 * day)
 	l.observe(p, byCollection, func() { l.Must(p.CollectGarbage(l.T.Context())) })
+	l.checkLinks(p)
 }
 
 func (l *lifecycle) evict(p *place) {

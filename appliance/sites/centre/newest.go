@@ -5,16 +5,17 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/kube/resource"
-	"skerry.dev/skerry/meta"
 )
 
 // candidateTags are the tags of one repository that match an entry of spec.images. Each list has the newest first.
 type candidateTags struct {
 	spec      resource.RolloutImages
 	present   map[sites.Name]digest.Digest // the tags of the present revision
-	unordered map[meta.Tag]bool            // the imported tags whose age is unknown
+	order     newest.Order                 // zero unless the order of pushes decides
+	reordered []newest.Tag                 // see fromLastArrival
 
 	good       []sites.Image
 	unreplaced []sites.Image // withdrawn; they stay in the revision if no good image needs their places

@@ -142,7 +142,7 @@ func (c *Centre) deleted(r *rollout) stalledError {
 
 // advance updates h to the revision that the rollout selects. It returns a stalledError if the update must wait.
 func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, accepted digest.Digest) error {
-	s, err := c.selection(r, c.byAge(ctx))
+	s, err := c.selection(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -154,10 +154,7 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 	if err != nil {
 		return err
 	}
-	upgrade, err := c.describeUpgrade(r, images)
-	if err != nil {
-		return err
-	}
+	upgrade := r.describeUpgrade(s, images)
 	d := digest.FromBytes(doc)
 	if loss := cmp.Or(upgrade, r.describeLargeRemoval(images), s.describeDisplaced()); loss != "" && d != accepted {
 		h.Pending = d
@@ -176,7 +173,9 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 		h.putFirst(entry{Revision: d, Content: content, Created: c.Now()}, r.content)
 	}
 	h.Warning = s.warning
-	h.ByAge = h.ByAge || !r.pinned() || h.present() == ""
+	if !r.pinned() || h.present() == "" {
+		h.ByAge, h.ByBuildDate = true, true
+	}
 	h.setPresent(d, content, r.content)
 	h.Unreplaced = nil
 	for _, i := range images {

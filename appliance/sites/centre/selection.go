@@ -2,6 +2,7 @@ package centre
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,9 +15,10 @@ import (
 
 // selectedImages has the tags and digests that a rollout asks for.
 type selectedImages struct {
-	images    []sites.Image // sorted by name
-	displaced []sites.Image // highest versions of the present revision that an entry has lost to other tags
-	warning   string        // see [candidateTags.describeUnordered]
+	images     []sites.Image // sorted by name
+	displaced  []sites.Image // highest versions of the present revision that an entry has lost to other tags
+	warning    string        // why a selected tag may not be the newest
+	byArrivals bool          // the order of imported tags may have decided
 }
 
 func byName(a, b sites.Image) int {
@@ -34,7 +36,7 @@ func (s selectedImages) describeDisplaced() string {
 }
 
 // selection returns the images of the pin, or those that spec.images selects now. It may return a stalledError.
-func (c *Centre) selection(r *rollout, order tagOrderFunc) (s selectedImages, err error) {
+func (c *Centre) selection(ctx context.Context, r *rollout) (s selectedImages, err error) {
 	if r.pinned() {
 		s.images, err = c.pinnable(r, r.Spec.Revision)
 		return s, err
@@ -46,13 +48,13 @@ func (c *Centre) selection(r *rollout, order tagOrderFunc) (s selectedImages, er
 		}
 		before := len(s.images)
 		for _, repo := range repos {
-			tags, err := c.candidates(r, repo, n, order)
+			tags, err := c.candidates(ctx, r, repo, n)
 			if err != nil {
 				return s, err
 			}
 			first := len(s.images)
 			tags.addTo(&s)
-			s.warning = cmp.Or(s.warning, tags.describeUnordered(s.images[first:]))
+			tags.noteArrivals(&s, s.images[first:])
 		}
 		if len(s.images) == before {
 			return s, degraded("spec.images[%d] matches no tag of %s; push one, or run skerry rollout edit %s",
@@ -127,13 +129,15 @@ func usesPushOrder(spec resource.RolloutImages, tags []newest.Tag) bool {
 }
 
 // candidates returns the tags of a repository from which spec.images[n] chooses.
-func (c *Centre) candidates(r *rollout, repo meta.RepoName, n int, order tagOrderFunc) (*candidateTags, error) {
+func (c *Centre) candidates(ctx context.Context, r *rollout, repo meta.RepoName, n int) (*candidateTags, error) {
 	all := &candidateTags{spec: r.Spec.Images[n], present: r.tags}
 	tags, err := c.tagged(repo, func(tag string) bool {
 		return r.Fits[n](tag) && (all.spec.Order != resource.OrderVersion || resource.IsVersion(tag))
 	})
 	if err == nil && usesPushOrder(all.spec, tags) {
-		tags, all.unordered, err = order(repo, tags)
+		all.reordered = fromLastArrival(tags)
+		all.order, err = c.orderByAge(ctx, repo, tags)
+		tags = all.order.Tags
 	}
 	if err != nil {
 		return nil, err

@@ -34,9 +34,10 @@ type Jobs struct {
 // NewJobs returns the jobs of a registry. pods has the images that pods use, and protect adds those of rollouts.
 func (r *Registry) NewJobs(pods *atomic.Pointer[sites.Set], protect func(*sites.Set) error) *Jobs {
 	j := &Jobs{Registry: r}
+	r.w.Must(r.Meta.Founded(r.w.T.Context()))
 	j.effective.Store(new(objects.Effective))
 	var anyCluster struct{ objects.Kubernetes }
-	stored := objects.New(objects.Config{Meta: r.Meta, Kubernetes: anyCluster})
+	stored := objects.New(objects.Config{Meta: r.Meta, Kubernetes: anyCluster, Now: r.w.Now})
 	users := imageUsers{pods: pods, protect: protect}
 	j.Keep = &keep.List{
 		Kubernetes: users, Rollouts: users, GraphData: stored.GraphData, ScanDatabase: stored.ScanDatabase,
@@ -51,7 +52,7 @@ func (r *Registry) NewJobs(pods *atomic.Pointer[sites.Set], protect func(*sites.
 	now.Follow(r.Meta.DB, false)
 	j.Editor = edit.New(edit.Config{
 		Meta: r.Meta, Log: log, Registry: v2Handler{r}, Auth: allowAllAuthorizer{}, Keep: j.Keep, Confirm: r.confirm,
-		Now: r.w.Now, ClockWrong: now.Wrong, Rules: stored.RetentionRules, Open: r.openFile,
+		Now: r.w.Now, ClockWrong: now.Wrong, Rules: stored.RetentionRules, Open: r.openFile, Upgrade: stored,
 		Audit:    func(*http.Request, registry.Event) {},
 		Grace:    func() time.Duration { return time.Hour },
 		ReadOnly: func() bool { return false },

@@ -99,7 +99,7 @@ func (g *Collector) Problems() (all []problem.Problem) {
 			all = append(all, problem.RetentionUnordered.If(*warning)...)
 		}
 	}
-	return append(all, g.scrubProblems()...)
+	return slices.Concat(all, g.Objects.BareNameProblems(), g.scrubProblems())
 }
 
 // missedRuns returns the jobs that have missed a run, and do not catch up by themselves.

@@ -1,0 +1,52 @@
+package edit
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/meta"
+)
+
+// unconfirmed is the reason for keeping a tag that an earlier release may have kept.
+const unconfirmed = "spared since the upgrade, until skerry prune --retention --confirm-upgrade"
+
+// Upgrade stores which deletions wait for a confirmation. [objects.Objects] implements it.
+type Upgrade interface {
+	RetentionUpgrade() (objects.RetentionUpgrade, error)
+	AnnounceRetentionUpgrade(ctx context.Context) error
+	ConfirmRetentionUpgrade(ctx context.Context) error
+}
+
+// firstDecision is dryRun with the warnings. Afterwards it records a confirmation of the upgrade.
+func (n *retentionRun) firstDecision(
+	ctx context.Context, report *api.RetentionReport,
+) (names []meta.RepoName, err error) {
+	if n.Upgrade != nil && !n.q.ConfirmUpgrade {
+		if n.upgrade, err = n.Upgrade.RetentionUpgrade(); err != nil {
+			return nil, err
+		}
+	}
+	if names, err = n.dryRun(ctx, report); err != nil {
+		return nil, err
+	}
+	if n.q.Draft == "" && n.Warned != nil {
+		n.Warned(report.Warning)
+	}
+	if n.spared > 0 {
+		report.Warning = strings.TrimSpace(fmt.Sprintf("Tags that are spared since the upgrade: %d. %s %s",
+			n.spared, objects.ConfirmUpgradeAdvice, report.Warning))
+	}
+	switch {
+	case n.q.DryRun || n.Upgrade == nil:
+	case n.q.ConfirmUpgrade:
+		return names, n.Upgrade.ConfirmRetentionUpgrade(ctx)
+	case n.spared > 0 && !n.upgrade.Announced:
+		if err := n.Upgrade.AnnounceRetentionUpgrade(ctx); err != nil { // the next run tries again
+			n.Log.WarnContext(ctx, "cannot record that retention needs a confirmation", "err", err)
+		}
+	}
+	return names, nil
+}
