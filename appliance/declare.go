@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/declare"
 	"skerry.dev/skerry/meta"
@@ -17,7 +18,7 @@ func (a *Appliance) openDeclare() {
 			return operator{a: a}.SetTagRules(ctx, was, rules, actor)
 		},
 	})
-	a.access.Deleting = a.syncer.Deleting
+	a.access.Overriding = a.syncer.Overriding
 	a.access.InSet = a.syncer.Manages
 	a.directory = declare.NewDirectory(a.syncer, &a.live)
 	a.joinFile = declare.NewJoinFile(a.syncer, &a.live, a.sites, a.sites.AsSite.Joined)
@@ -33,7 +34,7 @@ func (a *Appliance) declareProblems() []problem.Problem {
 
 // ReloadObjects reads objects-dir and site-join-file again. It returns an error if the objects are not in force. It
 // needs a running appliance.
-func (a *Appliance) ReloadObjects(ctx context.Context) error {
+func (a *Appliance) ReloadObjects(ctx context.Context) (*api.SyncSummary, error) {
 	a.joinFile.Reload()
 	return a.directory.Reload(ctx)
 }

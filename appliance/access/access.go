@@ -39,8 +39,8 @@ type Config struct {
 	// These parts are opened later. They have credentials that a user can create.
 	JoinTokens func() JoinTokens
 	SiteTokens func() ([]api.UnusedSiteToken, error)
-	// Deleting is called before a command deletes a user or a token. It may be nil.
-	Deleting func(context.Context, meta.Grantee)
+	// Overriding is called before a user or a token is deleted, is edited, or gets a new secret. It may be nil.
+	Overriding func(context.Context, meta.Grantee)
 	// InSet reports whether a user or a token is a member of a set. It must be set before the first request.
 	InSet func(meta.Grantee) (bool, error)
 }

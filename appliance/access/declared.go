@@ -42,8 +42,8 @@ func (d Declared) CheckUser(ctx context.Context, was, next meta.Account) error {
 	}
 	for _, f := range features {
 		d.accounts.access.Meta.Preview(ctx, f)
-		for _, n := range d.accounts.access.Cluster.Others() {
-			if about := f.About(); n.Level < about.Level {
+		for _, n := range d.accounts.access.Meta.Nodes() {
+			if about := f.About(); !n.Gone() && n.Level < about.Level {
 				return fmt.Errorf("%w: upgrade the node %s before you use %s", meta.ErrLevel, n.Name, about.Name)
 			}
 		}
@@ -108,18 +108,19 @@ func editTo(was, next meta.Account) (q api.UserEdit, differs bool) {
 // may start from its files after that date.
 func (d Declared) CheckToken(name, actor string) error { return d.accounts.checkNewToken(name, actor) }
 
-// PutToken creates a token with roles. If replace is set, it first deletes the token with that name.
-func (d Declared) PutToken(ctx context.Context, t meta.Token, roles []meta.Binding, replace bool) error {
+// PutToken creates the token next with roles if was is zero, and otherwise replaces was. Until the upgrade is final, it
+// deletes was first, so that requests with the token fail for a moment.
+func (d Declared) PutToken(ctx context.Context, was, next meta.Token, roles []meta.Binding) error {
 	o := d.accounts
-	if !replace {
-		return o.createToken(ctx, t, roles)
+	if was.Name == "" {
+		return o.createToken(ctx, next, roles)
 	}
-	old, err := o.access.Meta.AccessOf([]meta.Grantee{{Kind: meta.SubjectToken, Name: t.Name}})
-	if err == nil {
-		err = o.replaceToken(ctx, t, roles)
+	err := o.access.Meta.ReplaceToken(ctx, next, was.Secret)
+	if errors.Is(err, meta.ErrLevel) {
+		err = o.replaceToken(ctx, next, roles)
 	}
-	if err == nil && len(old.Tokens) > 0 && old.Tokens[0].Secret != t.Secret {
-		o.warnOfOldSecret(ctx, t.Name)
+	if err == nil && was.Secret != next.Secret {
+		o.warnOfOldSecret(ctx, next.Name)
 	}
 	return err
 }
@@ -136,9 +137,9 @@ func (d Declared) Teams() ([]api.Team, error) { return d.accounts.teams() }
 // CheckTeam returns the text of a namespace as it would be stored.
 func (Declared) CheckTeam(t api.Team) (api.Team, error) { return checkTeam(t) }
 
-func (a *Control) deleting(ctx context.Context, kind meta.SubjectKind, name string) {
-	if a.Deleting != nil {
-		a.Deleting(ctx, meta.Grantee{Kind: kind, Name: name})
+func (a *Control) overriding(ctx context.Context, kind meta.SubjectKind, name string) {
+	if a.Overriding != nil {
+		a.Overriding(ctx, meta.Grantee{Kind: kind, Name: name})
 	}
 }
 

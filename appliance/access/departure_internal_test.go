@@ -169,7 +169,10 @@ func TestANewSecretNamesWhatTheOldOneCreated(t *testing.T) {
 
 	for _, want := range []int{1, 0} { // the second time, the secret stays
 		ctx = outcome.WithWarnings(t.Context())
-		err = Declared{o}.PutToken(ctx, meta.Token{Name: "ci", Secret: "declared"}, nil, true)
+		was, err := o.access.Meta.Tokens()
+		if err == nil {
+			err = Declared{o}.PutToken(ctx, was[0], meta.Token{Name: "ci", Secret: "declared"}, nil)
+		}
 		if got := outcome.Warnings(ctx); err != nil || len(got) != want {
 			t.Errorf("a declared secret gives the warnings %q (%v), want %d", got, err, want)
 		}

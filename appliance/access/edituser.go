@@ -111,7 +111,7 @@ func (o accountOperator) deleteAccount(ctx context.Context, name, actor string) 
 	if err := o.checkOtherAdmin(name); err != nil {
 		return err
 	}
-	o.access.deleting(ctx, meta.SubjectUser, name)
+	o.access.overriding(ctx, meta.SubjectUser, name)
 	err := o.access.Meta.DeleteAccount(ctx, name, actor)
 	if errors.Is(err, meta.ErrConflict) {
 		return lastAdmin(name)
@@ -129,6 +129,7 @@ func (o accountOperator) editAccount(
 	next := edited(was, q)
 	changed := next.Admin != was.Admin || !slices.Equal(next.Groups, was.Groups)
 	if changed {
+		o.access.overriding(ctx, meta.SubjectUser, was.Name)
 		if err := o.storeEdit(ctx, next, actor); err != nil {
 			return false, err
 		}

@@ -42,7 +42,7 @@ func apply(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	docs, skipped, err := readFiles(c)
+	docs, skipped, err := readFiles(c, &q)
 	if err != nil {
 		return err
 	}
@@ -154,9 +154,14 @@ func objectFiles(c *cli.Context) []string {
 	return append(names, c.Args().Slice()...)
 }
 
-func showApplied(c *cli.Context, all []api.Applied) error {
+func showApplied(c *cli.Context, all []api.Applied) (err error) {
 	if len(all) == 0 {
 		return nil
+	}
+	for i := range all { // the output often goes to the log of a pipeline
+		if all[i].Document, err = resource.HideWebhookURL(all[i].Document); err != nil {
+			return err
+		}
 	}
 	return cmdutil.Show(c, all, func(w io.Writer) { appliedRows(w, all) })
 }

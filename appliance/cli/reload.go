@@ -25,8 +25,8 @@ func reloadCommand() *cli.Command {
 		Description: "Lists the changed settings: some take effect immediately, others need a restart. If the file has an\n" +
 			"error, no setting changes and the exit code is 1. In any case, the registry reopens the audit\n" +
 			"log and reads the certificate files again. If it cannot use them, it keeps the old ones, and the\n" +
-			"exit code is 3. It also syncs objects-dir; if that fails, the exit code is 1. SIGHUP does the same\n" +
-			"without a report.",
+			"exit code is 3. It also syncs objects-dir; if that fails, the exit code is 1. If an empty\n" +
+			"subdirectory prevents pruning, it is 3. SIGHUP does the same without a report.",
 		Flags:  cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		Action: reload,
 	}
@@ -46,6 +46,9 @@ func reload(c *cli.Context) error {
 		return err
 	}
 	err = cmdutil.Show(c, r, func(w io.Writer) {
+		if r.Objects != nil {
+			cmdutil.Row(w, fmt.Sprintf("objects-dir: %d changed", r.Objects.Changed))
+		}
 		if len(r.Changes) == 0 {
 			cmdutil.Row(w, "nothing has changed in the settings")
 			return
@@ -62,7 +65,10 @@ func reload(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return fileProblems(c, client)
+	if err = fileProblems(c, client); r.Objects != nil && r.Objects.Withheld > 0 {
+		return cmdutil.ErrFound
+	}
+	return err
 }
 
 // signalService sends SIGHUP to the systemd service, if the command was meant for it. An error in the configuration

@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/declare"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -36,6 +37,7 @@ func setFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "prune", Usage: "delete the members of the set that the files no longer have"},
 		pruneKindFlag(),
 		&cli.BoolFlag{Name: "reset", Usage: "end emergency changes, such as a pause or a deleted token"},
+		&cli.BoolFlag{Name: "adopt", Usage: "move objects from other sets into this set, and keep their emergency changes"},
 	)
 }
 
@@ -50,6 +52,7 @@ func syncRequest(c *cli.Context) (api.SyncRequest, error) {
 	q := api.SyncRequest{
 		Set: c.String("set"), Prune: c.Bool("prune"), PruneKinds: c.StringSlice("prune-kind"), Reset: c.Bool("reset"),
 		Delete: c.Command.Name == "delete", DryRun: c.Bool("dry-run") || c.Command.Name == "diff",
+		Adopt: c.Bool("adopt"),
 	}
 	if c.IsSet("set") && q.Set == "" { // an empty variable must not cancel emergency changes
 		return q, cmdutil.Usagef("--set needs a name")
@@ -64,15 +67,14 @@ func syncRequest(c *cli.Context) (api.SyncRequest, error) {
 }
 
 // readFiles returns the objects for the registry in the files of the command. skipped is [cmdutil.ErrFound] if the
-// files have a login provider that the registry cannot use.
-func readFiles(c *cli.Context) (docs []resource.Part, skipped, err error) {
+// files have a login provider that the registry cannot use. It adds the empty directories to a request that prunes.
+func readFiles(c *cli.Context, q *api.SyncRequest) (docs []resource.Part, skipped, err error) {
 	files, reader := objectFiles(c), objectReader(c)
-	for _, name := range files {
-		more, err := reader.Read(name)
-		if err != nil {
-			return nil, nil, err
-		}
-		docs = append(docs, more...)
+	if docs, err = reader.Read(files...); err != nil {
+		return nil, nil, err
+	}
+	if q.Prune {
+		q.EmptyDirectories = reader.Empty
 	}
 	for _, dir := range reader.Skipped {
 		if c.Bool("prune") {
@@ -127,7 +129,7 @@ func deleteFiles(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	docs, skipped, err := readFiles(c)
+	docs, skipped, err := readFiles(c, &q)
 	if err != nil {
 		return err
 	}
@@ -176,22 +178,39 @@ func diff(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	docs, skipped, err := readFiles(c)
+	docs, skipped, err := readFiles(c, &q)
 	if err != nil {
 		return err
 	}
-	all, err := sendSync(c, q, docs)
-	if err != nil {
-		return err
+	all, failed := sendSync(c, q, docs) // with a revoked hash, the other objects still have results
+	if failed != nil && len(all) == 0 {
+		return failed
 	}
+	printNotes(c.App.ErrWriter, all)
 	all = slices.DeleteFunc(all, func(a api.Applied) bool { return !a.Drifted() })
 	for i := range all {
 		all[i].Document = nil // it has the stored secrets as hidden values, and tells nothing new
 	}
 	if err := cmdutil.Show(c, all, func(w io.Writer) { appliedRows(w, all) }); err != nil || len(all) == 0 {
-		return cmp.Or(err, skipped)
+		return cmp.Or(err, failed, skipped)
 	}
-	return errDrift
+	return cmp.Or(failed, errDrift)
+}
+
+// printNotes prints the findings of a diff that are not drift.
+func printNotes(w io.Writer, all []api.Applied) {
+	for _, a := range all {
+		var notes []string
+		if !a.Drifted() {
+			notes = slices.Clone(a.Warnings)
+		}
+		for _, role := range a.UndeclaredRoles {
+			notes = append(notes, "no file grants its role "+role+"; a sync keeps it, and skerry role revoke removes it")
+		}
+		for _, note := range notes {
+			_, _ = fmt.Fprintln(w, "note:", plain.Line(a.Object+": "+note))
+		}
+	}
 }
 
 func exportCommand() *cli.Command {

@@ -249,7 +249,7 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	}
 	p.pending.set(problem.RestartNeeded.If(strings.Join(waiting, ", ")))
 	p.log.InfoContext(ctx, "reloaded", "file", next.File, "changes", len(changes))
-	if err := p.appliance.ReloadObjects(ctx); err != nil {
+	if report.Objects, err = p.appliance.ReloadObjects(ctx); err != nil {
 		return report, fmt.Errorf("%w: the settings are reloaded, but objects-dir is not synced: %w", api.ErrInvalid, err)
 	}
 	return report, nil

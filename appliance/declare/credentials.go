@@ -1,7 +1,9 @@
 package declare
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,56 +18,9 @@ import (
 const (
 	deletedByHand  = "it was deleted by hand, and stays deleted until its hash changes in the file"
 	replacedByHand = "its secret was replaced by hand, and stays until spec.secretHash changes in the file"
+	revokedByHand  = "the hash in its file was revoked by hand"
+	disabledByHand = "it was disabled by hand"
 )
-
-// hashFor returns the hash that a user or a token must have after the step. file is the hash of the document, or "" if
-// the stored one stays. If the result is "" and the step has no override, the object is new and has no hash.
-func (r *syncRun) hashFor(s *planStep, file string) (string, error) {
-	field, stored := hashField(s.kind.Name), r.state.hashOf(s.key())
-	m, sum := s.after, fingerprint(file)
-	r.state.gone[s.key().subject()] = false
-	switch {
-	case m == nil && file == "":
-		return stored, nil
-	case m == nil:
-		return file, r.checkNotRevoked(s, file)
-	case file == "" && (m.Applied[field] == "" || r.Reset && stored == ""):
-		m.updateFingerprint(field, unmanaged)
-		return stored, nil
-	case file != "" && r.Reset:
-		m.updateFingerprint(field, sum)
-		m.Revoked = slices.DeleteFunc(m.Revoked, func(other string) bool { return other == sum })
-		return file, nil
-	case file != "" && sum != m.Applied[field]:
-		if file != stored { // otherwise an interrupted sync has stored it
-			m.rememberRevoked(field, stored)
-		}
-		m.updateFingerprint(field, sum)
-		return file, r.checkNotRevoked(s, file)
-	case stored == "":
-		r.state.gone[s.key().subject()] = true
-		s.Result, s.Overrides = api.ResultAbsent, []string{deletedByHand}
-	case file != "" && file != stored && field == fieldSecret: // users may change their passwords
-		s.Overrides = []string{replacedByHand}
-	}
-	return stored, nil
-}
-
-// checkNotRevoked returns an error if a hash was in a file before, and was revoked by hand (I16).
-func (r *syncRun) checkNotRevoked(s *planStep, hash string) error {
-	const reset = "; to allow it again, use --set with --reset"
-	sum := fingerprint(hash)
-	switch token, revoked := r.state.revoked[sum]; {
-	case hash == r.state.hashOf(s.key()):
-		return nil
-	case revoked:
-		return mistake("spec.secretHash: this secret of the token %s was revoked by hand. Run skerry token generate"+
-			reset, token)
-	case slices.Contains(r.state.members[s.key()].Revoked, sum):
-		return mistake("spec.passwordHash: this password was revoked or changed by hand. Set a new one" + reset)
-	}
-	return nil
-}
 
 func errHidden(field string) error {
 	return mistake("spec.%s: %s keeps the value that is stored, and there is none; export with --show-secrets",
@@ -82,8 +37,8 @@ func (r *syncRun) planUser(ctx context.Context, s *planStep, spec resource.UserS
 	if next.Secret, err = readUser(spec); err != nil {
 		return err
 	}
-	if next.Secret, err = r.hashFor(s, next.Secret); err != nil || s.Result == api.ResultAbsent {
-		return err
+	if next.Secret = r.hashFor(s, next.Secret); s.Result == api.ResultAbsent {
+		return nil
 	}
 	if r.disabledAfter(s, was, spec.Disabled) {
 		next.Groups = append(next.Groups, auth.GroupDisabled)
@@ -96,7 +51,7 @@ func (r *syncRun) planUser(ctx context.Context, s *planStep, spec resource.UserS
 	if differs, err := r.differs(s, userSpec(next)); err != nil || !differs {
 		return err
 	}
-	r.state.admins[s.name] = next.Admin && !auth.Disabled(next)
+	r.state.admins[s.name] = isUsableAdmin(next, *cmp.Or(s.after, &setMember{}))
 	s.change = func(ctx context.Context) error {
 		notes, err := r.Access.Declared().PutUser(ctx, was, next, r.actor)
 		s.Warnings = append(s.Warnings, notes...)
@@ -114,6 +69,11 @@ func (r *syncRun) completeNewUser(s *planStep, spec resource.UserSpec, next *met
 	switch {
 	case next.Secret != "":
 		return nil
+	case s.refused != nil:
+		_, next.Secret = auth.NewSecret()
+		s.after.Placeholder = fingerprint(next.Secret) // only a record causes a refusal
+		s.Warnings = append(s.Warnings, "it has no password; change spec.passwordHash, or run skerry user passwd")
+		return nil
 	case spec.PasswordHash == resource.Hidden:
 		return errHidden(fieldPassword)
 	case next.Admin: // it would count as the administrator that remains
@@ -126,30 +86,52 @@ func (r *syncRun) completeNewUser(s *planStep, spec resource.UserSpec, next *met
 
 // disabledAfter reports whether a user is disabled after the step. file is nil if the document omits the field.
 func (r *syncRun) disabledAfter(s *planStep, was meta.Account, file *bool) bool {
-	stored, m := auth.Disabled(was), s.after
+	m := s.after
+	if m == nil {
+		return *cmp.Or(file, new(auth.Disabled(was)))
+	}
+	stored := auth.Disabled(was) || m.Disabled
+	byHand := stored && m.Applied[fieldDisabled] == ""
+	m.Disabled = false // the account takes over this state
+	if r.Set == "" {
+		return r.disabledWithoutSet(s, stored, byHand, file)
+	}
 	switch {
-	case m == nil && file == nil:
-		return stored
-	case m == nil:
-		return *file
-	case file == nil && stored && m.Applied[fieldDisabled] == "" && r.Reset:
+	case byHand && r.Reset && (file == nil || !*file):
+		s.Warnings = append(s.Warnings, "--reset enables this user, who was disabled by hand")
 		return false
-	case file == nil && m.Applied[fieldDisabled] != "":
-		m.updateFingerprint(fieldDisabled, unmanaged)
-	case file != nil && (m.updateFingerprint(fieldDisabled, fingerprint(flag(*file))) || r.Reset || was.Name == ""):
+	case file == nil:
+		if m.Applied[fieldDisabled] != "" {
+			m.updateFingerprint(fieldDisabled, unmanaged)
+		}
+	case m.updateFingerprint(fieldDisabled, fingerprint(boolText(*file))), r.Reset, was.Name == "" && !stored:
+		m.PendingDisabled = file
 		return *file
 	}
 	s.Overrides = append(s.Overrides, m.disabledOverride(stored)...)
 	return stored
 }
 
+// disabledWithoutSet is disabledAfter for a plain apply to a present or a former member of a set.
+func (r *syncRun) disabledWithoutSet(s *planStep, stored, byHand bool, file *bool) bool {
+	switch {
+	case file == nil:
+		return stored
+	case *file || !byHand || r.edit:
+		return *file
+	}
+	s.Overrides = append(s.Overrides, disabledByHand)
+	s.refused = cmp.Or(s.refused, errors.New("spec.disabled: it was disabled by hand. Run skerry user edit --enable"))
+	return true
+}
+
 // disabledOverride describes a user whom a command has disabled or enabled.
 func (m setMember) disabledOverride(stored bool) []string {
 	switch last := m.Applied[fieldDisabled]; {
-	case last == unmanaged, last == fingerprint(flag(stored)):
+	case last == unmanaged, last == fingerprint(boolText(stored)):
 		return nil
 	case stored:
-		return []string{"it was disabled by hand"}
+		return []string{disabledByHand}
 	}
 	return []string{"it was enabled by hand"}
 }
@@ -158,7 +140,7 @@ func (m setMember) disabledOverride(stored bool) []string {
 const expiryNotice = 14 * 24 * time.Hour
 
 func (r *syncRun) planToken(s *planStep, spec resource.TokenSpec) (err error) {
-	was, exists := r.state.tokens[s.name]
+	was := r.state.tokens[s.name]
 	if owner := auth.OwnerOf(was); owner != "" {
 		return mistake("this is a personal token of %s, which files cannot declare; choose another name", owner)
 	}
@@ -167,16 +149,15 @@ func (r *syncRun) planToken(s *planStep, spec resource.TokenSpec) (err error) {
 	if next.Secret, err = readToken(spec); err != nil {
 		return err
 	}
-	switch next.Secret, err = r.hashFor(s, next.Secret); {
-	case err != nil || s.Result == api.ResultAbsent:
-		return err
+	switch next.Secret = r.hashFor(s, next.Secret); {
+	case s.Result == api.ResultAbsent:
+		return nil
 	case next.Secret == "":
 		return errHidden(fieldSecret)
 	}
-	if other := r.state.holders[next.Secret]; other != "" && other != s.name {
-		return mistake("spec.secretHash: the token %s has the same secret; run skerry token generate for each token", other)
+	if err := r.claimSecret(s, next.Secret); err != nil {
+		return err
 	}
-	r.state.holders[next.Secret] = s.name
 	if verb := expiryVerb(next, r.Cluster.Clock.Latest()); verb != "" {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("it %s on %s", verb, next.Expires.UTC().Format(time.DateOnly)))
 	}
@@ -184,8 +165,26 @@ func (r *syncRun) planToken(s *planStep, spec resource.TokenSpec) (err error) {
 		return err
 	}
 	roles := r.rolesToKeep(s)
-	s.change = func(ctx context.Context) error { return r.Access.Declared().PutToken(ctx, next, roles, exists) }
+	s.change = func(ctx context.Context) error {
+		if err := r.allowAgain(ctx, next.Secret); err != nil {
+			return err
+		}
+		return r.Access.Declared().PutToken(ctx, was, next, roles)
+	}
 	return r.Access.Declared().CheckToken(s.name, r.actor)
+}
+
+// claimSecret returns an error if another token has a secret, and keeps it. A token that this sync prunes is renamed.
+func (r *syncRun) claimSecret(s *planStep, hash string) error {
+	if other := (item{kind: s.kind, name: r.state.holders[hash]}); other.name != "" && other.name != s.name {
+		if !r.isDropped(other.key()) || r.reasonToKeep(other, nil) != "" {
+			return mistake("spec.secretHash: the token %s has the same secret; run skerry token generate for each token, "+
+				"or rename a token in a sync that prunes its old name", other.name)
+		}
+		s.renames = other.key()
+	}
+	r.state.holders[hash] = s.name
+	return nil
 }
 
 // expiryVerb returns "expires" or "expired" if the end of a token is near or past, and otherwise "".
@@ -201,7 +200,7 @@ func expiryVerb(t meta.Token, now time.Time) string {
 
 // rolesToKeep returns the roles of a token that is created again. The record keeps them while the token does not exist,
 // so that a crash neither loses them, nor looks like a deletion by hand.
-func (r *syncRun) rolesToKeep(s *planStep) (roles []meta.Binding) {
+func (r *syncRun) rolesToKeep(s *planStep) []meta.Binding {
 	kept := r.state.members[s.key()].Renewal
 	if t, exists := r.state.tokens[s.name]; exists {
 		kept = &renewal{Hash: t.Secret}
@@ -209,14 +208,8 @@ func (r *syncRun) rolesToKeep(s *planStep) (roles []meta.Binding) {
 			kept.Roles = append(kept.Roles, role{b.Role, b.On})
 		}
 	}
-	if kept == nil {
-		return nil
-	}
 	if s.after != nil {
 		s.after.Renewal = kept
 	}
-	for _, g := range kept.Roles {
-		roles = append(roles, meta.Binding{Role: g.Role, Kind: meta.SubjectToken, Subject: s.name, On: g.On})
-	}
-	return roles
+	return kept.bindings(s.name)
 }

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/api/problem"
@@ -20,43 +18,39 @@ import (
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
-	"skerry.dev/skerry/meta/record"
 )
 
 const (
 	// directorySet is the set of the objects from objects-dir.
 	directorySet = "directory"
 
-	// syncedKind is the kind of the record about the last sync of the directory. Its name is directorySet.
-	syncedKind record.Kind[syncRecord] = "DirectorySynced"
-
 	// reloadWait is how long a reload waits for its sync. After that, the sync continues alone.
 	reloadWait = 30 * time.Second
 	// startWait is how long a single node delays its first requests for a sync.
 	startWait = 2 * time.Second
-	// leftAloneMax limits the objects in synced.LeftAlone.
-	leftAloneMax = 100
 )
-
-// syncRecord is the result of the last sync of the directory.
-type syncRecord struct {
-	Digest    string            `json:"digest,omitempty"`    // of the documents; "" while a sync is unfinished
-	LeftAlone map[string]string `json:"leftAlone,omitempty"` // why an object was kept or skipped, by its name
-}
 
 // A Directory syncs the files of the setting objects-dir. It is safe for concurrent use.
 type Directory struct {
 	*Syncer
 	live *config.Live
 
-	reloads chan chan error // each gets the result of its round
-	first   chan struct{}   // closed after the first round
-	failure atomic.Pointer[string]
+	reloads   chan chan roundResult // each gets the result of its round
+	first     chan struct{}         // closed after the first round
+	failure   atomic.Pointer[string]
+	documents atomic.Pointer[string] // the result of documentsDigest for this node's valid files, or nil
+}
+
+// A roundResult is the result of an attempt to sync the directory.
+type roundResult struct {
+	settled bool             // nothing remains to do before a reload
+	summary *api.SyncSummary // nil unless the files are synced
+	err     error
 }
 
 // NewDirectory returns a Directory. It reads nothing before [Directory.Run].
 func NewDirectory(s *Syncer, live *config.Live) *Directory {
-	return &Directory{Syncer: s, live: live, reloads: make(chan chan error, 1), first: make(chan struct{})}
+	return &Directory{Syncer: s, live: live, reloads: make(chan chan roundResult, 1), first: make(chan struct{})}
 }
 
 // directoryFiles has the files of the directory, as of the start or of the last reload.
@@ -74,7 +68,7 @@ func (d *Directory) read() (c directoryFiles) {
 		return c
 	}
 	c.request = api.SyncRequest{Set: directorySet, Prune: true, PruneKinds: settings.ObjectsPruneKinds}
-	if c.request.Documents, c.err = readDirectory(settings.ObjectsDir); c.err != nil {
+	if c.request.Documents, c.request.EmptyDirectories, c.err = readDirectory(settings.ObjectsDir); c.err != nil {
 		c.err = refusal([]error{c.err})
 		return c
 	}
@@ -86,7 +80,7 @@ func (d *Directory) read() (c directoryFiles) {
 
 // CheckDirectory returns the mistakes in the files of objects-dir that do not depend on the state of a registry.
 func CheckDirectory(dir string) error {
-	docs, err := readDirectory(dir)
+	docs, _, err := readDirectory(dir)
 	if err != nil {
 		return err
 	}
@@ -100,58 +94,51 @@ func CheckDirectory(dir string) error {
 	return nil
 }
 
-func readDirectory(dir string) ([]api.Document, error) {
-	parts, err := (&Reader{Recursive: true}).Read(dir)
+// readDirectory returns the documents in a directory, and its empty subdirectories.
+func readDirectory(dir string) (docs []api.Document, empty []string, err error) {
+	reader := &Reader{Recursive: true}
+	parts, err := reader.Read(dir)
 	switch {
 	case err != nil && datadir.Hidden(dir):
-		return nil, fmt.Errorf("the service cannot see %s: move it to /etc/skerry, or %s",
+		return nil, nil, fmt.Errorf("the service cannot see %s: move it to /etc/skerry, or %s",
 			dir, datadir.SandboxReadRemedy(dir))
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("%w; let the group of the registry read all files, for example with %s and %s", err,
+		return nil, nil, fmt.Errorf("%w; let the group of the registry read all files, for example with %s and %s", err,
 			plain.Command("chgrp", "-R", "skerry", dir), plain.Command("chmod", "-R", "g+rX", dir))
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("%w; create it, or correct objects-dir, and run skerry reload", err)
+		return nil, nil, fmt.Errorf("%w; create it, or correct objects-dir, and run skerry reload", err)
 	case err != nil:
-		return nil, err
+		return nil, nil, err
 	}
 	for _, part := range parts {
 		if note, is := part.OtherLogin(); is {
-			return nil, fmt.Errorf("%s: %s; remove this provider", part.Place, note)
+			return nil, nil, fmt.Errorf("%s: %s; remove this provider", part.Place, note)
 		}
 	}
-	return Documents(slices.DeleteFunc(parts, func(p resource.Part) bool {
+	docs, err = Documents(slices.DeleteFunc(parts, func(p resource.Part) bool {
 		_, forCluster := p.ForCluster()
 		return forCluster
 	}))
-}
-
-// digestOf does not depend on the names of the files, on comments, or on the order of the documents.
-func digestOf(q api.SyncRequest) string {
-	lines := slices.Clone(q.PruneKinds)
-	for _, doc := range q.Documents {
-		lines = append(lines, digest.FromBytes(doc.Object).Encoded())
-	}
-	slices.Sort(lines)
-	return fingerprint(strings.Join(lines, "\n"))
+	return docs, reader.Empty, err
 }
 
 // Run reads the directory, and syncs it until that succeeds. It does the same after each reload, until ctx ends.
 func (d *Directory) Run(ctx context.Context) error {
 	files, retry := d.read(), backoff{}
-	reply := make(chan error, 1)
+	reply := make(chan roundResult, 1)
 	for first := true; ; first = false {
-		settled, err := d.round(ctx, files)
-		d.noteResult(ctx, err)
+		result := d.round(ctx, files)
+		d.noteResult(ctx, result.err)
 		select {
-		case reply <- err:
+		case reply <- result:
 		default: // the reload has its answer already
 		}
 		if first {
 			close(d.first)
 		}
 		var again <-chan time.Time
-		if !settled {
-			again = time.After(retry.next(err))
+		if !result.settled {
+			again = time.After(retry.next(result.err))
 		}
 		select {
 		case <-ctx.Done():
@@ -165,7 +152,7 @@ func (d *Directory) Run(ctx context.Context) error {
 
 // noteResult keeps the result of a round for the status, and logs a new failure.
 func (d *Directory) noteResult(ctx context.Context, err error) {
-	if err == nil || ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil || errors.Is(err, errRevoked) { // the record has that error for all nodes
 		d.failure.Store(nil)
 		return
 	}
@@ -175,28 +162,45 @@ func (d *Directory) noteResult(ctx context.Context, err error) {
 	}
 }
 
-// round votes for the files, and syncs them if that is due. It reports whether nothing remains to do before a reload.
-func (d *Directory) round(ctx context.Context, files directoryFiles) (settled bool, err error) {
-	switch err := d.vote(ctx, files); {
-	case !files.set:
-		return err == nil, nil
-	case err != nil || files.err != nil:
-		return err == nil, errors.Join(files.err, err)
+// round votes for the files, and syncs them if that is due.
+func (d *Directory) round(ctx context.Context, files directoryFiles) roundResult {
+	var documents *string
+	if files.digest != "" {
+		documents = new(documentsDigest(files.request))
 	}
-	if due, done, err := d.due(files.digest); err != nil || !due {
-		return done, err
+	d.documents.Store(documents)
+	err := d.vote(ctx, files)
+	if !files.set {
+		return roundResult{settled: err == nil}
 	}
-	r := &syncRun{Syncer: d.Syncer, SyncRequest: files.request, actor: auth.ActorLocal}
-	r.record = d.Access.RecorderFor("objects-dir", "sync")
-	err = d.locked(ctx, func(ctx context.Context) error {
-		due, done, err := d.due(files.digest) // another node may have been faster
-		settled = due || done
-		if err != nil || !due {
-			return err
-		}
-		return d.syncFiles(ctx, r, files.digest)
-	})
-	return settled && err == nil, err
+	if err == nil {
+		err = d.stopKeptRules(ctx)
+	}
+	if err != nil || files.err != nil {
+		return roundResult{settled: err == nil, err: errors.Join(files.err, err)}
+	}
+	current := d.confirm(ctx) == nil // otherwise this node may have missed a manual sync
+	r := d.newRun(files.request)
+	due, done, err := d.due(files.digest)
+	if due {
+		err = d.locked(ctx, func(ctx context.Context) (err error) {
+			if due, done, err = d.due(files.digest); !due { // another node may have been faster
+				return err
+			}
+			return d.syncFiles(ctx, r)
+		})
+	}
+	if (due || done && current) && (err == nil || errors.Is(err, errRevoked)) {
+		return roundResult{settled: true, summary: &r.summary, err: err}
+	}
+	return roundResult{err: err}
+}
+
+// newRun returns a request of the node itself.
+func (d *Directory) newRun(q api.SyncRequest) *syncRun {
+	return &syncRun{
+		Syncer: d.Syncer, SyncRequest: q, actor: auth.ActorLocal, record: d.Access.RecorderFor("objects-dir", "sync"),
+	}
 }
 
 // due reports whether all nodes have the files with this digest, and no sync has completed them. done is true if one
@@ -211,7 +215,7 @@ func (d *Directory) due(sum string) (due, done bool, err error) {
 }
 
 // syncFiles syncs the set. The caller must hold the lock.
-func (d *Directory) syncFiles(ctx context.Context, r *syncRun, sum string) error {
+func (d *Directory) syncFiles(ctx context.Context, r *syncRun) error {
 	ctx = outcome.WithWarnings(ctx)
 	items, err := itemsOf(r.SyncRequest)
 	if err != nil {
@@ -221,31 +225,19 @@ func (d *Directory) syncFiles(ctx context.Context, r *syncRun, sum string) error
 	if err != nil {
 		return err
 	}
-	// After a crash, even the earlier files need a sync.
-	if err := syncedKind.Put(ctx, d.Meta, "", directorySet, syncRecord{}); err != nil {
-		return err
-	}
-	result, changed := syncRecord{Digest: sum, LeftAlone: map[string]string{}}, 0
 	r.done = func(a api.Applied) {
-		switch {
-		case a.Incomplete() && len(result.LeftAlone) < leftAloneMax:
-			result.LeftAlone[a.Object] = a.Result + ": " + a.Warnings[0]
-		case a.Result != api.ResultUnchanged && a.Result != api.ResultAbsent:
-			changed++
-		}
 		for _, note := range slices.Concat(a.Warnings, a.Overrides) {
 			d.Log.WarnContext(ctx, "note about an object of objects-dir", "object", a.Object, "note", note)
 		}
 	}
-	err = r.write(ctx, steps)
+	err = r.writeDirectory(ctx, steps, false)
 	for _, note := range outcome.Warnings(ctx) {
 		d.Log.WarnContext(ctx, "note about objects-dir", "note", note)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		d.Log.InfoContext(ctx, "objects-dir synced", "objects", len(items), "changed", r.summary.Changed)
 	}
-	d.Log.InfoContext(ctx, "objects-dir synced", "objects", len(items), "changed", changed)
-	return syncedKind.Put(ctx, d.Meta, "", directorySet, result)
+	return err
 }
 
 // AwaitStart returns when a single node has tried its first sync, or after a short time. So the first clients of a new
@@ -262,60 +254,89 @@ func (d *Directory) AwaitStart(ctx context.Context) {
 }
 
 // Reload reads the directory again, and returns the result of the sync. If the sync takes long or waits for other
-// nodes, Reload returns nil and adds a warning to ctx.
-func (d *Directory) Reload(ctx context.Context) error {
+// nodes, Reload returns no summary and adds a warning to ctx.
+func (d *Directory) Reload(ctx context.Context) (*api.SyncSummary, error) {
 	limited, cancel := context.WithTimeout(ctx, reloadWait)
 	defer cancel()
-	reply := make(chan error, 1)
+	reply := make(chan roundResult, 1)
 	select {
 	case d.reloads <- reply:
 	case <-limited.Done(): // an earlier reload still waits, and reads the files later
 	}
 	if d.live.Now().ObjectsDir == "" {
-		return nil
+		return nil, nil
 	}
 	select {
-	case err := <-reply:
-		if err != nil {
-			return errors.New(textOf(err))
+	case result := <-reply:
+		if result.err != nil {
+			return nil, errors.New(textOf(result.err))
 		}
-		for _, p := range d.Problems() {
+		for _, p := range append(d.Problems(), d.keptMembers()...) {
 			outcome.Warn(ctx, p.Title+" "+p.Text)
 		}
+		return result.summary, nil
 	case <-limited.Done():
 		outcome.Warn(ctx, "the sync of objects-dir continues; skerry status shows a failure")
+		return nil, nil
 	}
-	return nil
 }
 
 // Problems returns why the registry does not follow the directory.
 func (d *Directory) Problems() (all []problem.Problem) {
-	if text := d.failure.Load(); text != nil {
-		line := strings.NewReplacer(":\n", ": ", "\n", "; ").Replace(*text)
-		all = append(all, problem.ObjectsDirFails.New(fmt.Sprintf("%.2000s", line)).About("node/"+d.live.Now().Node))
-	}
 	votes, err := d.votes()
 	var last syncRecord
-	if err = errors.Join(err, syncedKind.Load(d.Meta.DB, "", directorySet, &last)); err != nil {
+	err = errors.Join(err, syncedKind.Load(d.Meta.DB, "", directorySet, &last))
+	own := d.documents.Load()
+	syncedByHand := own != nil && *own == last.Manual
+	if text := d.failure.Load(); text != nil && !syncedByHand {
+		all = append(all, d.failureProblem(*text))
+	} else if last.Refused != "" && own != nil {
+		all = append(all, d.failureProblem(last.Refused))
+	}
+	switch {
+	case err != nil:
 		return append(all, problem.StateUnknown.New("cannot read the state of objects-dir: "+err.Error()))
-	}
-	if len(votes) > 1 {
+	case len(votes) == 0:
+		return all
+	case len(votes) > 1:
 		all = append(all, problem.ObjectsDirDiffers.New(describe(votes)))
+	case last.Manual != "" && !syncedByHand && votes[last.Digest] == nil:
+		all = append(all, problem.ObjectsDirDiffers.New("The last skerry apply --set directory had other objects than "+
+			"objects-dir. The next start or reload syncs objects-dir, so update its files first.").
+			Titled("The files in objects-dir are not in force."))
 	}
+	named := d.keptMembers()
 	for _, object := range sortedKeys(last.LeftAlone) {
-		if why := last.LeftAlone[object]; len(votes) > 0 && !d.deletedSince(object, why) {
-			all = append(all, problem.ObjectsLeftAlone.New(object+" is "+why).About(object))
+		why := last.LeftAlone[object]
+		p := problem.ObjectsLeftAlone.New(object + " is " + why).About(object)
+		if !slices.ContainsFunc(named, p.Same) && !d.leftSince(object, why) {
+			all = append(all, p)
 		}
 	}
 	return limited(all)
 }
 
-// deletedSince reports whether an object that pruning has kept was deleted afterwards.
-func (d *Directory) deletedSince(object, why string) bool {
+func (d *Directory) failureProblem(text string) problem.Problem {
+	line := strings.NewReplacer(":\n", ": ", "\n", "; ").Replace(text)
+	return problem.ObjectsDirFails.New(fmt.Sprintf("%.2000s", line)).About("node/" + d.live.Now().Node)
+}
+
+// keptMembers returns the problems of [Syncer.Problems] that are about kept objects.
+func (d *Directory) keptMembers() []problem.Problem {
+	return slices.DeleteFunc(d.Syncer.Problems(), func(p problem.Problem) bool {
+		return p.Reason != problem.ObjectsLeftAlone
+	})
+}
+
+// leftSince reports whether an object that pruning has kept was deleted or adopted afterwards.
+func (d *Directory) leftSince(object, why string) bool {
 	word, name, _ := strings.Cut(object, "/")
 	k, err := resource.FindKind(word)
 	if err != nil || !strings.HasPrefix(why, api.ResultKept) {
 		return false
+	}
+	if m, err := memberKind.Get(d.Meta.DB, k.Name, fingerprint(name)); err == nil && m.Set != directorySet {
+		return true
 	}
 	r := &syncRun{Syncer: d.Syncer}
 	if k.IsView() {

@@ -69,10 +69,14 @@ func refusal(mistakes []error) error {
 	if len(mistakes) == 0 {
 		return nil
 	}
+	return fmt.Errorf("%w: nothing was changed:\n%w", api.ErrInvalid, joinLimited(mistakes))
+}
+
+func joinLimited(mistakes []error) error {
 	if more := len(mistakes) - errorsMax; more > 0 {
 		mistakes = append(mistakes[:errorsMax], fmt.Errorf("and %d more errors", more))
 	}
-	return fmt.Errorf("%w: nothing was changed:\n%w", api.ErrInvalid, errors.Join(mistakes...))
+	return errors.Join(mistakes...)
 }
 
 // CheckRequest returns an error if the options of a request contradict each other. It ignores the documents.
@@ -82,6 +86,8 @@ func CheckRequest(q api.SyncRequest) error {
 		return fmt.Errorf("--set %.100q: expected up to 63 lower case letters, digits, - and dots", q.Set)
 	case q.Set == "" && (q.Prune || q.Reset):
 		return errors.New("--prune and --reset need --set NAME")
+	case q.Set == "" && q.Adopt:
+		return errors.New("--adopt needs --set NAME")
 	case q.Set != "" && q.Delete:
 		return errors.New("a request to delete objects has no set")
 	case len(q.PruneKinds) > 0 && !q.Prune && !q.Delete:

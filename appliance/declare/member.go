@@ -2,15 +2,12 @@ package declare
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"reflect"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/api/outcome"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
@@ -32,13 +29,10 @@ const (
 // unmanaged stands for the fingerprint of a field that the file omits, so that the stored value stays.
 const unmanaged = "unmanaged"
 
-// revokedMax limits the revoked hashes that a record keeps.
-const revokedMax = 64
-
 // A setMember is the record of an object of a set.
 type setMember struct {
 	Name string `json:"name"`
-	Set  string `json:"set,omitempty"` // "" after pruning; then the record stays only for Revoked
+	Set  string `json:"set,omitempty"` // "" after pruning; then the record stays only for revocations
 	// Applied has the fingerprint of each emergency field, as the file had it at the last sync. An unset one is absent.
 	Applied map[string]string `json:"applied,omitempty"`
 	// Revoked has the fingerprints of earlier hashes from the file that were revoked by hand (I16).
@@ -47,12 +41,38 @@ type setMember struct {
 	Pending string `json:"pending,omitempty"`
 	// Renewal is set while a sync deletes a token and creates it again.
 	Renewal *renewal `json:"renewal,omitempty"`
+	// PendingDisabled is the value that a sync is writing to the field disabled.
+	PendingDisabled *bool `json:"pendingDisabled,omitempty"`
+	// Pruning is the last value in Applied for the hash, while a sync prunes the user or the token.
+	Pruning string `json:"pruning,omitempty"`
+
+	// Unsynced is the fingerprint of a hash that an apply without a set has stored.
+	Unsynced string `json:"unsynced,omitempty"`
+	// Placeholder is the fingerprint of the unknown password that a user has got instead of a revoked one.
+	Placeholder string `json:"placeholder,omitempty"`
+	// Disabled is set for a pruned user who had been disabled by hand (I16).
+	Disabled bool `json:"disabled,omitempty"`
+	// Dropped is set if no file has the object, but pruning has kept it.
+	Dropped bool `json:"dropped,omitempty"`
+
+	unsaved bool // [storedState.settle] has changed the record in memory
 }
 
 // A renewal has what a token had before a sync deleted it.
 type renewal struct {
 	Hash  string `json:"hash"`
 	Roles []role `json:"roles,omitempty"`
+}
+
+// bindings returns the roles for a token. r may be nil.
+func (r *renewal) bindings(token string) (all []meta.Binding) {
+	if r == nil {
+		return nil
+	}
+	for _, g := range r.Roles {
+		all = append(all, meta.Binding{Role: g.Role, Kind: meta.SubjectToken, Subject: token, On: g.On})
+	}
+	return all
 }
 
 type role struct {
@@ -81,8 +101,8 @@ func fingerprint(value string) string {
 	return digest.FromString(value).Encoded()
 }
 
-// flag returns a bool as the value of a field, in which false is unset.
-func flag(set bool) string {
+// boolText returns a bool as the value of a field, in which false is unset.
+func boolText(set bool) string {
 	if set {
 		return "true"
 	}
@@ -92,6 +112,7 @@ func flag(set bool) string {
 // clone returns a copy that shares no memory that a plan changes.
 func (m setMember) clone() *setMember {
 	m.Applied, m.Revoked = maps.Clone(m.Applied), slices.Clone(m.Revoked)
+	m.unsaved = false
 	return &m
 }
 
@@ -106,44 +127,6 @@ func (m *setMember) updateFingerprint(field, sum string) (changed bool) {
 		delete(m.Applied, field)
 	}
 	return changed
-}
-
-// revokedNow returns the fingerprint of the last hash from the file if a command has revoked that hash, and otherwise
-// "". stored is the hash in force, or "".
-func (m setMember) revokedNow(field, stored string) string {
-	last := m.Applied[field]
-	if last == unmanaged || last == fingerprint(stored) || auth.Rehashed(stored) {
-		return ""
-	}
-	return last
-}
-
-// rememberRevoked adds the result of revokedNow to Revoked.
-func (m *setMember) rememberRevoked(field, stored string) {
-	if last := m.revokedNow(field, stored); last != "" && !slices.Contains(m.Revoked, last) {
-		m.Revoked = append(m.Revoked[max(0, len(m.Revoked)+1-revokedMax):], last)
-	}
-}
-
-// Deleting must be called before a command deletes a user or a token. If an interrupted sync has left the record
-// incomplete, Deleting completes it. Otherwise the next sync would create the credential again (I16).
-func (s *Syncer) Deleting(ctx context.Context, subject meta.Grantee) {
-	k := itemKey{string(subject.Kind), subject.Name}
-	m, err := memberKind.Get(s.Meta.DB, k.kind, fingerprint(k.name))
-	if errors.Is(err, meta.ErrNotFound) || err == nil && m.Pending == "" {
-		return
-	}
-	st := newStoredState()
-	if err = errors.Join(err, st.refresh(s.Meta.DB, k)); err == nil {
-		if m.Pending == unmanaged || m.Pending == fingerprint(st.hashOf(k)) {
-			m.updateFingerprint(hashField(k.kind), m.Pending)
-		}
-		m.Pending, m.Renewal = "", nil
-		err = memberKind.Put(ctx, s.Meta, k.kind, fingerprint(k.name), m)
-	}
-	if err != nil { // the deletion is more urgent
-		outcome.Warn(ctx, "an unfinished sync may create "+k.String()+" again; remove it from the files: "+err.Error())
-	}
 }
 
 // readMembers returns the records of the members of some kinds.
@@ -180,7 +163,7 @@ func (r *syncRun) storeMember(ctx context.Context, k itemKey, m *setMember) (err
 	switch {
 	case reflect.DeepEqual(next, r.state.members[k]):
 		return nil
-	case next.Set == "" && next.Revoked == nil:
+	case next.Set == "" && next.Revoked == nil && next.Applied == nil && !next.Disabled:
 		err = memberKind.Delete(ctx, r.Meta, k.kind, fingerprint(k.name))
 	default:
 		err = memberKind.Put(ctx, r.Meta, k.kind, fingerprint(k.name), next)

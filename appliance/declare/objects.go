@@ -71,7 +71,7 @@ func (r *syncRun) withEmergencyFields(s *planStep) ([]byte, error) {
 		return nil, mistake("%w", err)
 	}
 	newPin := s.after.updateFingerprint(fieldRevision, fingerprint(string(file.Spec.Revision)))
-	newPause := s.after.updateFingerprint(fieldPaused, fingerprint(flag(file.Spec.Paused)))
+	newPause := s.after.updateFingerprint(fieldPaused, fingerprint(boolText(file.Spec.Paused)))
 	stored, version, err := r.storedEmergencyFields(s.name)
 	if err != nil || version == 0 || r.Reset {
 		return s.doc, err
@@ -120,7 +120,7 @@ func (m setMember) rolloutOverrides(stored emergencyFields) (all []string) {
 		all = append(all, fmt.Sprintf("it was pinned to %s by hand", stored.Revision))
 	}
 	switch {
-	case fingerprint(flag(stored.Paused)) == m.Applied[fieldPaused]:
+	case fingerprint(boolText(stored.Paused)) == m.Applied[fieldPaused]:
 	case stored.Paused:
 		all = append(all, "it was paused by hand")
 	default:

@@ -20,9 +20,11 @@ type planStep struct {
 	target  string                      // the name of the object in the audit log
 	change  func(context.Context) error // nil if the object stays as it is
 	removes bool
-	silent  bool // only the record changes, and users need not know
+	silent  bool    // only the record changes, and users need not know
+	refused error   // why the step does not restore a revoked credential; it stores the other fields
+	renames itemKey // the pruned token whose secret this token gets
 
-	// before and after are the records to store around the change. They are nil without a set.
+	// before and after are the records to store around the change. They are nil if there is none to store.
 	before, after *setMember
 }
 
@@ -53,7 +55,7 @@ func (r *syncRun) plan(ctx context.Context, items []item) (steps []*planStep, er
 	if r.Delete {
 		return r.planRemovals(ctx, items)
 	}
-	r.state.index(items)
+	r.index(items)
 	var mistakes []error
 	for _, i := range items {
 		switch s, err := r.planOne(ctx, i); {
@@ -76,36 +78,36 @@ func (r *syncRun) plan(ctx context.Context, items []item) (steps []*planStep, er
 }
 
 // index prepares the state for a plan.
-func (st *storedState) index(items []item) {
-	st.holders, st.revoked, st.folded = map[string]string{}, map[string]string{}, map[string]string{}
+func (r *syncRun) index(items []item) {
+	st := r.state
+	st.holders, st.folded = map[string]string{}, map[string]string{}
 	st.gone, st.planned, st.admins = map[resource.Subject]bool{}, map[itemKey]bool{}, map[string]bool{}
 	for _, i := range items {
 		st.planned[i.key()] = true
 	}
 	for name, a := range st.accounts {
-		st.admins[name] = a.Admin && !auth.Disabled(a) && !isStopped(a)
+		st.admins[name] = isUsableAdmin(a, st.members[itemKey{resource.UserKind, name}])
 	}
 	for name, t := range st.tokens {
 		st.holders[auth.TokenHash(t)] = name
 	}
 	for k, m := range st.members {
-		field := hashField(k.kind)
-		if field == "" {
-			continue
-		}
-		st.gone[k.subject()] = m.Applied[field] != "" && st.hashOf(k) == ""
-		if k.kind == resource.TokenKind {
-			for _, sum := range append(slices.Clone(m.Revoked), m.revokedNow(field, st.hashOf(k))) {
-				st.revoked[sum] = k.name
+		// The roles that the files grant to a pruned user are for another holder of the name.
+		member := m.Set != "" && (k.kind != resource.UserKind || !r.isDropped(k))
+		st.gone[k.subject()] = member && st.isDeletedByHand(k)
+		st.indexRevoked(k)
+		if _, exists := st.tokens[k.name]; !exists && st.planned[k] {
+			for _, b := range m.Renewal.bindings(k.name) { // they return with the token, so pruning must see them
+				st.bindings[bindingName(b)] = b
 			}
 		}
 	}
 }
 
-// isStopped reports whether an LDAP directory has suspended an account.
-func isStopped(a meta.Account) bool {
-	m, _ := auth.MemberOf(a)
-	return m.Stopped != ""
+// isUsableAdmin reports whether an account is an administrator who can log in. m is its record.
+func isUsableAdmin(a meta.Account, m setMember) bool {
+	ldap, _ := auth.MemberOf(a)
+	return a.Admin && !auth.Disabled(a) && ldap.Stopped == "" && fingerprint(a.Secret) != m.Placeholder
 }
 
 // planOne returns the step that stores an item.
@@ -117,7 +119,9 @@ func (r *syncRun) planOne(ctx context.Context, i item) (s *planStep, err error) 
 			return nil, err
 		}
 		s.after = last.clone()
-		s.after.Name, s.after.Set, s.after.Pending, s.after.Renewal = i.name, r.Set, "", nil
+		s.after.Name, s.after.Set, s.after.Dropped = i.name, r.Set, false
+	} else if last.Name != "" && hashField(i.kind.Name) != "" { // revocations also hold without a set
+		s.after = last.clone()
 	}
 	switch value := i.value.(type) {
 	case resource.UserSpec:
@@ -136,23 +140,51 @@ func (r *syncRun) planOne(ctx context.Context, i item) (s *planStep, err error) 
 	if s.after != nil { // the new fingerprints count only when the object has the new values
 		s.before = s.after.clone()
 		s.before.Applied, s.before.Pending = last.Applied, s.after.Applied[hashField(i.kind.Name)]
-		s.after.Renewal = nil
-	} else if last.Set != "" && s.change != nil {
-		s.Warnings = append(s.Warnings, "it belongs to the set "+last.Set+", so the next sync may change it again")
+		s.before.Disabled = last.Disabled
+		if s.after.Unsynced != last.Unsynced {
+			s.before.Unsynced = ""
+		}
+		s.after.Renewal, s.after.PendingDisabled = nil, nil
 	}
+	r.noteMembership(s, last.Set)
 	return s, err
+}
+
+// noteMembership adds the notes about sets to a step. set is that of the object until now, or "".
+func (r *syncRun) noteMembership(s *planStep, set string) {
+	switch {
+	case set == "", set == r.Set:
+	case r.Adopt:
+		s.Warnings = append(s.Warnings, "it moves here from the set "+set)
+	case r.Set == "" && s.change != nil:
+		s.Warnings = append(s.Warnings, "it belongs to the set "+set+", so the next sync may change it again")
+	}
+	if r.DryRun && (set != "" || r.Set != "") {
+		s.UndeclaredRoles = r.state.undeclaredRoles(s.key())
+	}
+}
+
+// undeclaredRoles describes the roles of a user or a token that neither the request nor a set has.
+func (st *storedState) undeclaredRoles(k itemKey) (all []string) {
+	for _, b := range st.roles[k.subject()] {
+		if role := (itemKey{resource.RoleBindingKind, bindingName(b)}); !st.planned[role] && st.members[role].Set == "" {
+			all = append(all, b.Role+" on "+b.On)
+		}
+	}
+	return all
 }
 
 // checkSet returns an error if an object belongs to another set. A deleted one is free.
 func (r *syncRun) checkSet(i item, last setMember) error {
-	if last.Set == "" || last.Set == r.Set {
+	if last.Set == "" || last.Set == r.Set || r.Adopt {
 		return nil
 	}
 	exists, err := r.exists(i)
 	if err != nil || !exists {
 		return err
 	}
-	return mistake("it belongs to the set %s; remove it from these files, or first prune or delete it there", last.Set)
+	return mistake("it belongs to the set %s; remove it from these files, or move it with "+
+		"skerry apply --set %s --adopt -R -f DIR", last.Set, r.Set)
 }
 
 func (r *syncRun) exists(i item) (bool, error) {

@@ -2,6 +2,7 @@ package declare
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,11 +21,11 @@ const problemsListed = 10
 // memberStatus has what the status shows about members, as of two generations of the metadata. It is immutable.
 type memberStatus struct {
 	generations [2]uint64
-	overrides   []problem.Problem
+	problems    []problem.Problem
 	tokens      []meta.Token
 }
 
-// Problems returns the overrides of all sets, and their tokens that expire soon or have expired.
+// Problems returns the overrides of all sets, their dropped rules and administrators, and their expiring tokens.
 func (s *Syncer) Problems() []problem.Problem {
 	w := s.memberStatus.Load()
 	if now := [2]uint64{s.Meta.ResourceGeneration(), s.Meta.AccessGeneration()}; w == nil || w.generations != now {
@@ -34,7 +35,7 @@ func (s *Syncer) Problems() []problem.Problem {
 		}
 		s.memberStatus.Store(w)
 	}
-	all, now := slices.Clone(w.overrides), s.Cluster.Clock.Latest()
+	all, now := slices.Clone(w.problems), s.Cluster.Clock.Latest()
 	for _, t := range w.tokens {
 		verb := expiryVerb(t, now)
 		if verb == "" || auth.ExpiresSoon(t.Created, t.Expires, now) { // package access reports these
@@ -52,7 +53,8 @@ func (s *Syncer) Problems() []problem.Problem {
 
 // watch fills w. It is cheap if there is no set.
 func (s *Syncer) watch(w *memberStatus) error {
-	members, err := readMembers(s.Meta.DB, emergencyKinds()...)
+	kinds := append(emergencyKinds(), resource.RetentionKind, resource.PrunerKind)
+	members, err := readMembers(s.Meta.DB, kinds...)
 	if err != nil || len(members) == 0 {
 		return err
 	}
@@ -63,6 +65,7 @@ func (s *Syncer) watch(w *memberStatus) error {
 	st.members = members
 	byName := func(a, b itemKey) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name)) }
 	for _, k := range slices.SortedFunc(maps.Keys(members), byName) {
+		st.settle(k)
 		m := members[k]
 		if m.Set == "" {
 			continue
@@ -70,14 +73,19 @@ func (s *Syncer) watch(w *memberStatus) error {
 		if t, exists := st.tokens[k.name]; exists && k.kind == resource.TokenKind {
 			w.tokens = append(w.tokens, t)
 		}
-		overrides, err := s.overridesOf(st, k)
-		if err != nil {
+		overrides, overridesErr := s.overridesOf(st, k)
+		kept, err := s.describeKept(st, k)
+		if err := errors.Join(overridesErr, err); err != nil {
 			return err
 		}
+		if kept != "" {
+			w.problems = append(w.problems, problem.ObjectsLeftAlone.New(k.String()+" is kept: "+kept).About(k.String()).
+				Titled("No file of the set "+m.Set+" has "+k.String()+"."))
+		}
 		if len(overrides) > 0 {
-			text := fmt.Sprintf("%s: %s. Change its file, or add --reset to skerry apply --set %s to end all overrides.",
+			text := fmt.Sprintf("%s: %s. To end this, change its file in the set %s, or undo the command.",
 				k, strings.Join(overrides, "; "), m.Set)
-			w.overrides = append(w.overrides, problem.ObjectOverridden.New(text).About(k.String()))
+			w.problems = append(w.problems, problem.ObjectOverridden.New(text).About(k.String()))
 		}
 	}
 	return nil
@@ -86,6 +94,9 @@ func (s *Syncer) watch(w *memberStatus) error {
 // overridesOf describes how commands have changed a member since its last sync.
 func (s *Syncer) overridesOf(st *storedState, k itemKey) ([]string, error) {
 	m, field := st.members[k], hashField(k.kind)
+	if !hasEmergencyFields(k.kind) {
+		return nil, nil
+	}
 	if field == "" {
 		stored, version, err := s.storedEmergencyFields(k.name)
 		if err != nil || version == 0 {
@@ -99,7 +110,7 @@ func (s *Syncer) overridesOf(st *storedState, k itemKey) ([]string, error) {
 		return []string{deletedByHand}, nil
 	case k.kind == resource.UserKind:
 		return m.disabledOverride(auth.Disabled(st.accounts[k.name])), nil
-	case m.Renewal == nil && m.revokedNow(field, stored) != "":
+	case m.Renewal == nil && len(m.revokedNow(field, stored)) > 0:
 		return []string{replacedByHand}, nil
 	}
 	return nil, nil

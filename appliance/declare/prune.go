@@ -12,15 +12,27 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
+// These are reasons to keep an object.
+const (
+	protectsImages = "without it, images may be deleted" // records of release 1.3 have this text
+	keptAdmin      = "files never delete an administrator; first set admin: false and remove the role cluster-admin, " +
+		"or run skerry user delete"
+)
+
 // droppedMembers returns the members of the set that the files no longer name.
 func (r *syncRun) droppedMembers() (items []item) {
-	for k, m := range r.state.members {
-		if kind, known := resource.KindOf(k.kind); known && m.Set == r.Set && !r.state.planned[k] {
+	for k := range r.state.members {
+		if kind, known := resource.KindOf(k.kind); known && r.isDropped(k) {
 			items = append(items, item{kind: kind, name: k.name})
 		}
 	}
 	slices.SortFunc(items, inOrder)
 	return items
+}
+
+// isDropped reports whether the request prunes a set, and its files no longer name this member.
+func (r *syncRun) isDropped(k itemKey) bool {
+	return r.Prune && r.state.members[k].Set == r.Set && !r.state.planned[k]
 }
 
 // planRemovals returns the steps that delete items, which must be in the order of their writes.
@@ -31,7 +43,7 @@ func (r *syncRun) planRemovals(ctx context.Context, items []item) (steps []*plan
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", i.key(), err)
 		}
-		removed[i.key()] = s.change != nil
+		removed[i.key()] = s.Result == api.ResultDeleted
 		steps = append(steps, s)
 	}
 	return steps, nil
@@ -57,8 +69,7 @@ func (r *syncRun) planRemoval(ctx context.Context, i item, removed map[itemKey]b
 		}
 	}
 	if why := r.reasonToKeep(i, removed); why != "" {
-		s.Result, s.Warnings = api.ResultKept, []string{why}
-		return s, nil
+		return s, r.keep(ctx, s, why)
 	}
 	s.Result = api.ResultDeleted
 	r.remove(s)
@@ -66,19 +77,31 @@ func (r *syncRun) planRemoval(ctx context.Context, i item, removed map[itemKey]b
 	return s, nil
 }
 
-// endMembership lets a step of pruning end the membership of its object. The record forgets the fingerprints first, so
-// that a crash does not look like a deletion by hand. Revoked hashes stay known.
+// endMembership lets a step of pruning end the membership of its object. The record sets the hash aside first, so that
+// a crash does not look like a deletion by hand. It remembers all revocations, in case the file returns (I16).
 func (r *syncRun) endMembership(s *planStep) {
-	if !r.Prune {
+	if !r.Prune || r.withholdsPruning() {
 		return
 	}
-	s.before = r.state.members[s.key()].clone()
-	if field := hashField(s.kind.Name); field != "" {
-		s.before.rememberRevoked(field, r.state.hashOf(s.key()))
-		s.before.Applied, s.before.Pending, s.before.Renewal = nil, "", nil
+	m, field := r.state.members[s.key()].clone(), hashField(s.kind.Name)
+	s.before, s.after = m, &setMember{Name: s.name}
+	if field == "" {
+		return
 	}
-	s.after = s.before.clone()
-	s.after.Set, s.after.Applied = "", nil
+	m.rememberRevoked(field, r.state.hashOf(s.key()))
+	if r.state.isDeletedByHand(s.key()) {
+		s.after.updateFingerprint(field, unmanaged)
+	} else {
+		m.Pruning = m.Applied[field]
+		m.updateFingerprint(field, "")
+	}
+	if field == fieldPassword && auth.Disabled(r.state.accounts[s.name]) {
+		m.Disabled = m.Applied[fieldDisabled] != fingerprint(boolText(true))
+	}
+	if m.Disabled {
+		s.after.updateFingerprint(fieldDisabled, m.Applied[fieldDisabled])
+	}
+	m.Renewal, s.after.Revoked, s.after.Disabled = nil, m.Revoked, m.Disabled
 }
 
 // remove lets a step delete its object, with the function of the command.
@@ -93,6 +116,9 @@ func (r *syncRun) remove(s *planStep) {
 			return ignoreAbsent(err)
 		}
 	case resource.TokenKind:
+		for _, role := range r.state.undeclaredRoles(s.key()) {
+			s.Warnings = append(s.Warnings, "the role "+role+" goes with it")
+		}
 		s.change = func(ctx context.Context) error { return ignoreAbsent(accounts.DeleteToken(ctx, s.name, r.actor)) }
 	case resource.RoleBindingKind:
 		grant := api.Grant(r.state.bindings[s.name])
@@ -138,9 +164,11 @@ func (st *storedState) describeDependents(user string) (all []string) {
 // before it.
 func (r *syncRun) reasonToKeep(i item, removed map[itemKey]bool) string {
 	switch {
+	case r.withholdsPruning():
+		return fmt.Sprintf("the directory %.500s is empty, so its objects may be missing, as in a clone without its "+
+			"submodules. Fill or remove it, or add a file .keep to it", r.EmptyDirectories[0])
 	case i.kind.Name == resource.UserKind && r.state.administers(i.name, removed):
-		return "files never delete an administrator; first set admin: false and remove the role cluster-admin, " +
-			"or run skerry user delete"
+		return keptAdmin
 	case r.isNeededByCaller(i):
 		return "your own access depends on it; let another administrator delete it"
 	case r.mayRemove(i.kind):
@@ -148,11 +176,20 @@ func (r *syncRun) reasonToKeep(i item, removed map[itemKey]bool) string {
 	}
 	why := "other objects may need it"
 	switch i.kind.Name {
-	case resource.TagRuleKind, resource.RolloutKind, resource.UpstreamKind, resource.RetentionKind, resource.PrunerKind:
-		why = "without it, images may be deleted"
+	case resource.TagRuleKind, resource.RolloutKind, resource.UpstreamKind:
+		why = protectsImages
+	case resource.RetentionKind, resource.PrunerKind:
+		why = "its deletion would change what other rules delete"
 	}
-	return fmt.Sprintf("%s. To delete it, add --prune-kind %s, or add that kind to objects-prune-kinds", why, i.kind.Short)
+	return why + ". " + pruneAdvice(i.kind)
 }
+
+func pruneAdvice(k resource.Kind) string {
+	return "To delete it, add --prune-kind " + k.Short + ", or add that kind to objects-prune-kinds"
+}
+
+// withholdsPruning reports whether the request may lack objects that the files have.
+func (r *syncRun) withholdsPruning() bool { return r.Prune && len(r.EmptyDirectories) > 0 }
 
 // mayRemove reports whether the request may delete objects of a kind. The default kinds protect no image.
 func (r *syncRun) mayRemove(k resource.Kind) bool {
@@ -222,6 +259,11 @@ func (r *syncRun) withRemovals(steps, removals []*planStep) ([]*planStep, error)
 	var first, last []*planStep
 	var mistakes []error
 	for _, s := range steps {
+		if s.renames.name != "" { // two tokens must never share a secret, so the old name goes first
+			at := slices.IndexFunc(removals, func(old *planStep) bool { return old.key() == s.renames })
+			first = append(first, removals[at])
+			removals = slices.Delete(removals, at, at+1)
+		}
 		switch b, _ := s.value.(meta.Binding); {
 		case !pruned[subjectOf(b)]:
 			first = append(first, s)

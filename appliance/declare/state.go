@@ -1,6 +1,7 @@
 package declare
 
 import (
+	"errors"
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
@@ -34,6 +35,7 @@ func newStoredState() *storedState {
 	return &storedState{
 		accounts: map[string]meta.Account{}, tokens: map[string]meta.Token{}, bindings: map[string]meta.Binding{},
 		teams: map[string]api.Team{}, rules: map[string]meta.TagRule{}, roles: map[resource.Subject][]meta.Binding{},
+		members: map[itemKey]setMember{}, revoked: map[string]string{},
 	}
 }
 
@@ -60,6 +62,9 @@ func (s *Syncer) readState(kinds ...string) (*storedState, error) {
 		st.rules[ruleName(rule)] = rule
 	}
 	st.members, err = readMembers(s.Meta.DB, kinds...)
+	for k := range st.members {
+		st.settle(k)
+	}
 	return st, err
 }
 
@@ -80,7 +85,7 @@ func (st *storedState) add(all meta.Access) {
 	}
 }
 
-// refresh reads a user or a token again. It ignores other kinds.
+// refresh reads a user or a token again, with its record. It ignores other kinds.
 func (st *storedState) refresh(db *meta.DB, k itemKey) error {
 	switch k.kind {
 	case resource.UserKind:
@@ -92,8 +97,15 @@ func (st *storedState) refresh(db *meta.DB, k itemKey) error {
 	}
 	delete(st.roles, k.subject())
 	all, err := db.AccessOf([]meta.Grantee{{Kind: k.subject().Kind, Name: k.name}})
+	var m setMember
+	if err := errors.Join(err, memberKind.Load(db, k.kind, fingerprint(k.name), &m)); err != nil {
+		return err
+	}
 	st.add(all)
-	return err
+	st.members[k] = m
+	st.settle(k)
+	st.indexRevoked(k)
+	return nil
 }
 
 // subject returns the key of a user or a token as the subject of roles.

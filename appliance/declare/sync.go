@@ -57,10 +57,12 @@ func New(cfg Config) *Syncer { return &Syncer{Config: cfg, busy: make(chan struc
 type syncRun struct {
 	*Syncer
 	api.SyncRequest
-	actor  string
-	record access.Recorder   // nil if the caller writes the audit record
-	done   func(api.Applied) // gets the result for each object
-	state  *storedState
+	actor   string
+	record  access.Recorder   // nil if the caller writes the audit record
+	done    func(api.Applied) // gets the result for each object
+	edit    bool              // the request is about one object, as in skerry patch, and not about files
+	state   *storedState
+	summary api.SyncSummary
 }
 
 // Sync implements [api.SyncOperator].
@@ -79,6 +81,9 @@ func (r *syncRun) sync(ctx context.Context) error {
 		steps, err := r.plan(ctx, items)
 		if err != nil {
 			return err
+		}
+		if r.Set == directorySet && !r.DryRun {
+			return r.writeDirectory(ctx, steps, true)
 		}
 		return r.write(ctx, steps)
 	}
@@ -141,8 +146,13 @@ func (s *Syncer) locked(ctx context.Context, f func(context.Context) error) erro
 	return err
 }
 
-// write carries out the steps in order, and stops at the first error. In a dry run it only reports them.
+// write carries out the steps in order, and stops at the first error. In a dry run it only reports them. If steps
+// have refused revoked credentials, it returns errRevoked at the end.
 func (r *syncRun) write(ctx context.Context, steps []*planStep) error {
+	if !r.Delete { // which is a deletion by hand
+		ctx = context.WithValue(ctx, bySync{}, true)
+	}
+	var refused []error
 	for _, s := range steps {
 		if !r.DryRun {
 			var err error
@@ -154,8 +164,24 @@ func (r *syncRun) write(ctx context.Context, steps []*planStep) error {
 		if !s.silent {
 			r.done(s.Applied)
 		}
+		if s.refused != nil {
+			refused = append(refused, s.errorAt(s.refused))
+		}
+		r.count(s)
+	}
+	if len(refused) > 0 {
+		return fmt.Errorf("%w: %w:\n%w", api.ErrInvalid, errRevoked, joinLimited(refused))
 	}
 	return nil
+}
+
+func (r *syncRun) count(s *planStep) {
+	if s.change != nil {
+		r.summary.Changed++
+	}
+	if s.Result == api.ResultKept && r.withholdsPruning() {
+		r.summary.Withheld++
+	}
 }
 
 // writeFresh carries out a step, and repeats it after a failure that may pass. For example, a killed process leaves the
@@ -177,11 +203,15 @@ func (r *syncRun) writeFresh(ctx context.Context, s *planStep) (*planStep, error
 // planAgain plans a step anew if it changes an object with emergency fields, because commands do not take the lock of
 // syncs.
 func (r *syncRun) planAgain(ctx context.Context, s *planStep) (*planStep, error) {
-	if s.change == nil || s.removes || !hasEmergencyFields(s.kind.Name) {
+	if s.change == nil || !hasEmergencyFields(s.kind.Name) {
 		return s, nil
 	}
 	if err := r.state.refresh(r.Meta.DB, s.key()); err != nil {
 		return nil, err
+	}
+	if s.removes {
+		r.endMembership(s)
+		return s, nil
 	}
 	return r.planOne(ctx, s.item)
 }

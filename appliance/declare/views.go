@@ -110,7 +110,7 @@ func (o operator) DeleteObject(ctx context.Context, q api.ObjectName, actor stri
 
 // syncOne carries out a request with one item. The route writes the audit record.
 func (o operator) syncOne(ctx context.Context, q api.SyncRequest, actor string) (result api.Applied, err error) {
-	r := &syncRun{Syncer: o.syncer, SyncRequest: q, actor: actor, done: func(a api.Applied) { result = a }}
+	r := &syncRun{Syncer: o.syncer, SyncRequest: q, actor: actor, edit: true, done: func(a api.Applied) { result = a }}
 	err = r.sync(ctx)
 	return result, err
 }

@@ -42,7 +42,8 @@ func (d *Directory) vote(ctx context.Context, files directoryFiles) error {
 // votes returns the names of the nodes by the digest of their files. Old and removed nodes have no vote.
 func (d *Directory) votes() (map[string][]string, error) {
 	self := meta.Node{Server: d.Cluster.Server, Name: d.live.Now().Node, Level: voteLevel}
-	return tally(append(d.Cluster.Others(), self), func(server string) (vote, error) {
+	others := slices.DeleteFunc(d.Meta.Nodes(), func(n meta.Node) bool { return n.Gone() || n.Server == self.Server })
+	return tally(append(others, self), func(server string) (vote, error) {
 		return voteKind.Get(d.Meta.DB, "", server)
 	})
 }

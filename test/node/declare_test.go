@@ -202,11 +202,18 @@ func TestASyncKeepsEmergencyActions(t *testing.T) {
 	next := newDeclaredToken()
 	n.syncs(files(next, "revision: sha256:"+strings.Repeat("b", 64)), "token/ci created", "configured [it was paused")
 	n.logsIn("ci", next, true)
-	n.refusesSync(files(ci, ""), "was revoked by hand")
-	n.refusesSync(syncOf(t, tokenDoc("other", ci, "never")), "secret of the token ci was revoked")
+	staysRevoked := func(name string, q api.SyncRequest) {
+		q.Prune = false
+		if _, err := c.Sync(ctx, q); !strings.Contains(fmt.Sprint(err), "secret of the token ci was revoked by hand") {
+			t.Errorf("a sync of the revoked secret as %s returns %v", name, err)
+		}
+		n.logsIn(name, ci, false)
+	}
+	staysRevoked("ci", files(ci, ""))
+	staysRevoked("other", syncOf(t, tokenDoc("other", ci, "never")))
 	without := syncOf(t, userDoc("ann", ann, ""), userDoc("bob", bob, ""))
 	n.syncs(without, "token/ci deleted", "rollout/all kept")
-	n.refusesSync(files(ci, ""), "was revoked by hand")
+	staysRevoked("ci", files(ci, ""))
 
 	reset := files(ci, "")
 	reset.Reset = true
@@ -401,6 +408,12 @@ func TestAKilledSyncRevivesNoToken(t *testing.T) {
 	}
 }
 
+func (n *node) reloadObjects() {
+	n.t.Helper()
+	_, err := n.a.ReloadObjects(n.t.Context())
+	n.noError(err)
+}
+
 func writeObjects(t *testing.T, dir string, docs ...string) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Join(dir, "team"), 0o700); err != nil {
@@ -418,7 +431,7 @@ func TestADirectoryIsSyncedOnlyWhenItChanges(t *testing.T) {
 	awaitProblem(t, n.client(), problem.ObjectsDirFails, "no such file")
 	ann, rule := newDeclaredPassword(), viewDoc("TagRule", "", "repositories: 'team/*', tags: 'v*'")
 	writeObjects(t, cfg.ObjectsDir, userDoc("ann", ann, ""), viewDoc("Namespace", "team", "title: Team"), rule)
-	n.noError(n.a.ReloadObjects(t.Context()))
+	n.reloadObjects()
 	n.logsIn("ann", ann, true)
 	awaitProblem(t, n.client(), problem.ObjectsDirFails, "")
 
@@ -426,10 +439,10 @@ func TestADirectoryIsSyncedOnlyWhenItChanges(t *testing.T) {
 	before := n.exported()
 	n.stop()
 	n = start(t, cfg)
-	n.noError(n.a.ReloadObjects(t.Context()))
+	n.reloadObjects()
 	for _, bad := range []string{"", viewDoc("User", "bob", "admn: true"), viewDoc("User", "admin", "")} {
 		writeObjects(t, cfg.ObjectsDir, bad)
-		if err := n.a.ReloadObjects(t.Context()); err == nil || !strings.Contains(err.Error(), "all.yaml") {
+		if _, err := n.a.ReloadObjects(t.Context()); err == nil || !strings.Contains(err.Error(), "all.yaml") {
 			t.Errorf("%q: the reload returns %v", bad, err)
 		}
 	}
@@ -438,7 +451,7 @@ func TestADirectoryIsSyncedOnlyWhenItChanges(t *testing.T) {
 	}
 
 	writeObjects(t, cfg.ObjectsDir, viewDoc("Namespace", "team", "title: Team"))
-	n.noError(n.a.ReloadObjects(t.Context()))
+	n.reloadObjects()
 	n.logsIn("ann", ann, false)
 	awaitProblem(t, n.client(), problem.ObjectsLeftAlone, "--prune-kind tagrule")
 	n.noError(n.client().ChangeTagRules(t.Context(), func([]meta.TagRule) ([]meta.TagRule, error) { return nil, nil }))
@@ -459,7 +472,7 @@ func TestADirectoryWaitsUntilAllNodesAgree(t *testing.T) {
 	}
 	reload := func(node int, text string) {
 		writeObjects(t, dirs[node], title(text))
-		if err := nodes[node].ReloadObjects(t.Context()); err != nil {
+		if _, err := nodes[node].ReloadObjects(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -488,17 +501,17 @@ func TestASiteJoinsOnceWithItsFile(t *testing.T) {
 	site := start(t, cfg)
 	awaitProblem(t, site.client(), problem.SiteJoinFails, "expected the URL")
 	centre.noError(os.WriteFile(cfg.SiteJoinFile, []byte(centre.url+" "+token.Token+"\n"), 0o600))
-	site.noError(site.a.ReloadObjects(t.Context()))
+	site.reloadObjects()
 	awaitProblem(t, site.client(), problem.SiteJoinFails, "")
 	_, err = site.client().ChangeCentre(t.Context(), api.CentreChange{Action: api.CentreLeave})
 	site.noError(err)
 
 	// The problem shows when the node has read the file again.
 	site.noError(os.WriteFile(cfg.SiteJoinFile, nil, 0o600))
-	site.noError(site.a.ReloadObjects(t.Context()))
+	site.reloadObjects()
 	awaitProblem(t, site.client(), problem.SiteJoinFails, "expected the URL")
 	site.noError(os.WriteFile(cfg.SiteJoinFile, []byte("skerry site join "+centre.url+" "+token.Token), 0o600))
-	site.noError(site.a.ReloadObjects(t.Context()))
+	site.reloadObjects()
 	awaitProblem(t, site.client(), problem.SiteJoinFails, "")
 	if s, err := site.client().Centre(t.Context()); err == nil {
 		text, _ := json.Marshal(s)
