@@ -34,6 +34,10 @@ func growthRows() []Row {
 		{Name: "prune-one", What: "skerry prune, one repository", Unit: perOp},
 		{Name: "prune-many", What: "skerry prune, ten images in each repository", Unit: perOp},
 		{Name: "user-import", What: "skerry user import", Unit: perOp},
+		{Name: "on-push", What: "all features on, ten times the images: a push, and the work that follows", Unit: perOp},
+		{Name: "on-pull", What: "the same: a pull", Unit: perOp},
+		{Name: "on-status", What: "the same: the status", Unit: perOp},
+		{Name: "on-idle", What: "the same: an idle minute", Unit: perOp},
 	}
 }
 
@@ -60,7 +64,8 @@ func benchGrowth(ctx context.Context, opts Options, stdout, progress io.Writer) 
 	}
 	b.report.Names = [2]string{count(g.sizes[0]), count(g.sizes[1])}
 	b.report.rows = growthRows()
-	for _, measure := range []func(context.Context) error{g.oneRepository, g.oneTeam, g.prune, g.importUsers} {
+	parts := []func(context.Context) error{g.oneRepository, g.oneTeam, g.prune, g.importUsers, g.allFeatures}
+	for _, measure := range parts {
 		if err := measure(ctx); err != nil {
 			return err
 		}

@@ -126,7 +126,7 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	f.BoolVar(&o.Cache, "cache", false, "both as pull-through caches of a third registry, over a fast and a slow line")
 	f.BoolVar(&o.Bundle, "bundle", false, "loading images from a disk, beside skopeo and the disk's own speed")
 	f.BoolVar(&o.Logins, "logins", false, "a user of an LDAP directory beside a local account; needs slapd")
-	f.BoolVar(&o.Growth, "growth", false, "lists, pruning and imports of users, at two sizes")
+	f.BoolVar(&o.Growth, "growth", false, "lists, pruning, imports of users, and all features together, at two sizes")
 	f.BoolVar(&o.Idle, "idle", false, "servers without clients; -rows of single, failover, traffic; needs strace")
 	f.DurationVar(&o.Settle, "settle", 11*time.Minute, "with -idle: the wait for the first jobs of a new registry")
 	f.DurationVar(&o.Span, "span", 12*time.Minute, "with -idle: how long to measure; Go collects garbage every 2m")
