@@ -322,3 +322,22 @@ func TestUnknownDurabilityStopsWritingNotReading(t *testing.T) {
 		t.Errorf("opened at %d, want the last checkpoint, 0", index)
 	}
 }
+
+func TestLimitGrowthLetsALongLogReusePages(t *testing.T) {
+	size := func(limit bool) int64 {
+		w := newWorldIn(t, ramDir(t), meta.Seam{})
+		for i := range 40 {
+			_, err := w.PutResource(t.Context(), meta.Resource{Kind: "Large", Name: "one", Doc: make([]byte, 500<<10+i)})
+			w.must(err)
+			if limit {
+				w.must(w.LimitGrowth())
+			}
+		}
+		stats, err := w.Stats()
+		w.must(err)
+		return stats.DatabaseBytes
+	}
+	if with, without := size(true), size(false); with > without/2 {
+		t.Errorf("the database has %d bytes with the limit, and %d without", with, without)
+	}
+}

@@ -9,7 +9,7 @@ import (
 // recentChangesMax is how many changes of content are remembered at least, if there were so many.
 const recentChangesMax = 1 << 14
 
-// A contentKey names a tag with a new event. Without a tag, it names a repository that has gained or lost a manifest.
+// A contentKey names a changed tag. Without a tag, it names a repository that has gained or lost a manifest.
 type contentKey struct {
 	repo repoID
 	tag  Tag
@@ -74,8 +74,12 @@ func (r *recentChanges) countLocked(index uint64) int {
 
 // changeContent notes a change for [recentChanges].
 func (c *commandTx) changeContent(r repoID, t Tag) {
-	if c.sums != nil {
-		c.sums.content = append(c.sums.content, contentChange{contentKey{r, t}, c.entry})
+	if c.sums == nil {
+		return
+	}
+	change := contentChange{contentKey{r, t}, c.entry}
+	if n := len(c.sums.content); n == 0 || c.sums.content[n-1] != change {
+		c.sums.content = append(c.sums.content, change)
 	}
 }
 

@@ -217,6 +217,7 @@ func (c *commandTx) putTag(r repoID, t Tag, rec tagRecord) error {
 	if err := c.countTag(r, getTag(c.tx, r, t), &rec); err != nil {
 		return err
 	}
+	c.changeContent(r, t) // a repeated push has no event
 	return bucket(c.tx, bucketTags).Put(keyTag(r, t), rec.pack())
 }
 

@@ -74,3 +74,14 @@ func TestOnlyChangedTagsAndRepositoriesAreReadAgain(t *testing.T) {
 		after = index
 	}
 }
+
+func TestARepeatedPushChangesItsRepository(t *testing.T) {
+	w := newWorld(t)
+	w.must(w.UpgradeFinal(t.Context(), meta.Level))
+	w.push(manifest("a", "one", []meta.Tag{"v1"}))
+	after, _ := w.Position()
+	w.push(manifest("a", "one", []meta.Tag{"v1"}))
+	if c, err := w.ChangedRepositories(after); err != nil || len(c.Names) != 1 {
+		t.Errorf("changes %+v, error %v", c, err)
+	}
+}
