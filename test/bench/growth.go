@@ -34,7 +34,7 @@ func growthRows() []Row {
 		{Name: "prune-one", What: "skerry prune, one repository", Unit: perOp},
 		{Name: "prune-many", What: "skerry prune, ten images in each repository", Unit: perOp},
 		{Name: "user-import", What: "skerry user import", Unit: perOp},
-		{Name: "on-push", What: "all features on, ten times the images: a push, and the work that follows", Unit: perOp},
+		{Name: "on-push", What: "all features on, ten tags for each image: a push, and the work that follows", Unit: perOp},
 		{Name: "on-pull", What: "the same: a pull", Unit: perOp},
 		{Name: "on-status", What: "the same: the status", Unit: perOp},
 		{Name: "on-idle", What: "the same: an idle minute", Unit: perOp},

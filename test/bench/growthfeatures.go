@@ -89,7 +89,7 @@ func (g growthBench) allFeatures(ctx context.Context) error {
 	defer far.Close()
 	return g.withPair(ctx, clientOptions{TLS: true}, func(p *Pair) error {
 		for side, planted := range p.servers {
-			s, err := restartWithFeatures(ctx, planted, 10*g.sizes[side], far.Listener.Addr().String())
+			s, err := restartWithFeatures(ctx, planted, g.sizes[side], far.Listener.Addr().String())
 			if err != nil {
 				return err
 			}
@@ -118,12 +118,32 @@ func allowPlainHTTP(s *Server, remote string) error {
 	return err
 }
 
+// plantWithTenTags is plantMany with ten tags for each image, and the same tags in each repository.
+func plantWithTenTags(ctx context.Context, s *Server, images int) error {
+	const tags = 10
+	repo := func(i int) string { return fmt.Sprint("many/r", i) }
+	return plantImages(ctx, s, images*tags/perRepository, repo, images, func(i int) (string, string) {
+		var names []string
+		for n := range tags {
+			names = append(names, fmt.Sprint("v", (i*tags+n)%perRepository))
+		}
+		return repo(i * tags / perRepository), strings.Join(names, " ")
+	})
+}
+
+// imageOnPlantedLayer needs no new inventory. A busy machine would postpone that for longer than afterPush.
+func imageOnPlantedLayer(i int) Image {
+	image := Image{Config: newImage(3, i).Config, Layer: newImage(5, 0).Layer}
+	image.Manifest = manifest(image.Config, image.Layer, "")
+	return image
+}
+
 // restartWithFeatures fills a new server with images, and starts it again with a directory of objects.
 func restartWithFeatures(ctx context.Context, s *Server, images int, remote string) (*Server, error) {
 	if err := allowPlainHTTP(s, remote); err != nil {
 		return nil, err
 	}
-	if err := plantMany(ctx, s, images); err != nil {
+	if err := plantWithTenTags(ctx, s, images); err != nil {
 		return nil, fmt.Errorf("make images: %w", err)
 	}
 	kind, dir := s.kind, filepath.Dir(s.logPath)
@@ -146,10 +166,16 @@ func restartWithFeatures(ctx context.Context, s *Server, images int, remote stri
 
 // useFeatures joins a site, and waits until the scans, the mirror and the rollout have done their first work.
 func useFeatures(ctx context.Context, s, site *Server) error {
-	if err := retry(ctx, func() error { return checkScanned(ctx, s) }); err != nil {
+	err := retry(ctx, func() error {
+		for _, image := range []string{"many/r0:first", "far/vendor/app:v1"} {
+			_, _ = s.command("scan", image) // raises the priority of its layer, and fails without a database
+		}
+		return checkScanned(ctx, s)
+	})
+	if err != nil {
 		return err
 	}
-	if err := pushImage(ctx, s, pushedRepo, "first", newImage(3, 0)); err != nil {
+	if err := pushImage(ctx, s, pushedRepo, "first", imageOnPlantedLayer(0)); err != nil {
 		return err
 	}
 	out, err := s.command("site", "create", "ship", "--every", "10s")
@@ -196,7 +222,7 @@ func retry(ctx context.Context, check func() error) error {
 
 func (g growthBench) compareWithFeatures(ctx context.Context, p *Pair) error {
 	push := func(ctx context.Context, s *Server, i int) error {
-		return errors.Join(pushImage(ctx, s, pushedRepo, fmt.Sprint("b", i), newImage(3, i)), rest(ctx, afterPush))
+		return errors.Join(pushImage(ctx, s, pushedRepo, fmt.Sprint("b", i), imageOnPlantedLayer(i)), rest(ctx, afterPush))
 	}
 	layer := "/v2/many/r1/blobs/" + digest.FromBytes(newImage(5, 0).Layer).String()
 	pull := func(ctx context.Context, s *Server, i int) error {

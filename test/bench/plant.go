@@ -189,10 +189,14 @@ func plantBlob(ctx context.Context, m *meta.Store, repo string, blob []byte) err
 	return m.LinkBlob(ctx, meta.RepoName(repo), digest.FromBytes(blob), int64(len(blob)), account)
 }
 
-// plantImage is what the push of an image's manifest leaves. Its blobs are there.
-func plantImage(ctx context.Context, m *meta.Store, repo, tag string, image Image) error {
+// plantImage is what the push of an image's manifest leaves. Its blobs are there. Spaces separate the tags.
+func plantImage(ctx context.Context, m *meta.Store, repo, tags string, image Image) error {
+	var all []meta.Tag
+	for tag := range strings.FieldsSeq(tags) {
+		all = append(all, meta.Tag(tag))
+	}
 	return m.PutManifest(ctx, meta.PutManifest{
-		Repo: meta.RepoName(repo), Tags: []meta.Tag{meta.Tag(tag)}, Actor: account,
+		Repo: meta.RepoName(repo), Tags: all, Actor: account,
 		Digest: digest.FromBytes(image.Manifest), MediaType: manifestType, Payload: image.Manifest,
 		Blobs: []digest.Digest{digest.FromBytes(image.Config), digest.FromBytes(image.Layer)},
 	})
