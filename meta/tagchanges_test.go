@@ -77,7 +77,7 @@ func TestOnlyChangedTagsAndRepositoriesAreReadAgain(t *testing.T) {
 
 func TestARepeatedPushChangesItsRepository(t *testing.T) {
 	w := newWorld(t)
-	w.must(w.UpgradeFinal(t.Context(), meta.Level))
+	w.must(w.Founded(t.Context()))
 	w.push(manifest("a", "one", []meta.Tag{"v1"}))
 	after, _ := w.Position()
 	w.push(manifest("a", "one", []meta.Tag{"v1"}))

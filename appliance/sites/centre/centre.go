@@ -75,8 +75,9 @@ type Centre struct {
 
 	directories lru.Cache[digest.Digest, struct{}] // see [fileSkippingSource]
 
-	changing sync.Mutex // held while a login, a history or the withdrawals are changed; guards resolver
+	changing sync.Mutex // held while a login, a history or the withdrawals are changed; guards resolver and choices
 	resolver resolver
+	choices  choiceCache
 
 	reported wait.Signal // notified by each report of a site
 

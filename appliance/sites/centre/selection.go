@@ -21,6 +21,13 @@ type selectedImages struct {
 	byArrivals bool          // the order of imported tags may have decided
 }
 
+func (s *selectedImages) add(part selectedImages) {
+	s.images = append(s.images, part.images...)
+	s.displaced = append(s.displaced, part.displaced...)
+	s.warning = cmp.Or(s.warning, part.warning)
+	s.byArrivals = s.byArrivals || part.byArrivals
+}
+
 func byName(a, b sites.Image) int {
 	return cmp.Or(cmp.Compare(a.Repository, b.Repository), cmp.Compare(a.Tag, b.Tag))
 }
@@ -48,13 +55,11 @@ func (c *Centre) selection(ctx context.Context, r *rollout) (s selectedImages, e
 		}
 		before := len(s.images)
 		for _, repo := range repos {
-			tags, err := c.candidates(ctx, r, repo, n)
+			part, err := c.choose(ctx, r, repo, n)
 			if err != nil {
 				return s, err
 			}
-			first := len(s.images)
-			tags.addTo(&s)
-			tags.noteArrivals(&s, s.images[first:])
+			s.add(part)
 		}
 		if len(s.images) == before {
 			return s, degraded("spec.images[%d] matches no tag of %s; push one, or run skerry rollout edit %s",
