@@ -2,7 +2,9 @@ package operator
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"reflect"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,17 +18,18 @@ import (
 // prunerJob is the CronJob of packaging/openshift, which prunes Images and the history of image streams.
 const prunerJob = "image-pruner"
 
-// followPruner copies spec.suspend of the ImagePruner to the CronJob. It resumes the CronJob only if the ImagePruner is
-// in force. A failure is logged once, and stays out of the status, for which updates of OpenShift wait.
+// followPruner makes the CronJob follow the ImagePruner. It resumes the CronJob only if the ImagePruner is in force. A
+// failure is logged once, and stays out of the status, for which updates of OpenShift wait.
 func (o *Operator) followPruner(ctx context.Context, pruner *unstructured.Unstructured, inForce bool) {
 	if pruner == nil || o.cfg.Cluster.Home() != resource.SecretNamespace { // other installations have no such CronJob
 		return
 	}
 	suspend, _, _ := unstructured.NestedBool(pruner.Object, "spec", "suspend")
-	if !suspend && !inForce {
+	err := o.updateJob(ctx, pruner, suspend, inForce)
+	if apierrors.IsConflict(err) {
+		o.outdated = true
 		return
 	}
-	err := o.suspendJob(ctx, suspend)
 	if err == nil {
 		o.prunerWarning = ""
 		return
@@ -40,21 +43,40 @@ func (o *Operator) followPruner(ctx context.Context, pruner *unstructured.Unstru
 	}
 }
 
-// suspendJob sets spec.suspend of the CronJob. It skips a CronJob without our label, because OpenShift's own has the
-// same name and deletes images that pods run.
-func (o *Operator) suspendJob(ctx context.Context, suspend bool) error {
+// updateJob raises the numbers of the CronJob and sets spec.suspend, in one request. It suspends a job whose numbers it
+// cannot verify. It skips a CronJob without our label, because OpenShift's own has the same name and deletes images
+// that pods run.
+func (o *Operator) updateJob(ctx context.Context, pruner *unstructured.Unstructured, suspend, inForce bool) error {
 	job, err := o.get(ctx, cronJobs(), resource.SecretNamespace, prunerJob)
 	if err != nil || job == nil || job.GetLabels()["app.kubernetes.io/part-of"] != "skerry" {
 		return err
 	}
-	if now, _, _ := unstructured.NestedBool(job.Object, "spec", "suspend"); now == suspend {
-		return nil
+	path := []string{"spec", "jobTemplate", "spec", "template", "spec", "containers"}
+	before, _, _ := unstructured.NestedSlice(job.Object, path...)
+	containers, _, _ := unstructured.NestedSlice(job.Object, path...)
+	unverified := raiseContainers(containers, pruner)
+	if unverified != nil {
+		unverified = fmt.Errorf("the CronJob is suspended, because it may prune too much: %w", unverified)
 	}
-	patch := fmt.Appendf(nil, `{"spec": {"suspend": %t}}`, suspend)
+	suspended, _, _ := unstructured.NestedBool(job.Object, "spec", "suspend")
+	suspend = suspend || unverified != nil || suspended && !inForce
+	if suspend == suspended && reflect.DeepEqual(before, containers) {
+		return unverified
+	}
+	change := map[string]any{
+		"metadata": map[string]any{"resourceVersion": job.GetResourceVersion()}, "spec": map[string]any{"suspend": suspend},
+	}
+	if err := unstructured.SetNestedSlice(change, containers, path...); err != nil {
+		return err
+	}
+	patch, err := json.Marshal(change)
+	if err != nil {
+		return err
+	}
 	_, err = o.objects(cronJobs(), resource.SecretNamespace).Patch(ctx, prunerJob, types.MergePatchType, patch,
 		metav1.PatchOptions{FieldManager: kube.Manager})
 	if err != nil {
 		return fmt.Errorf("change CronJob %s/%s: %w", resource.SecretNamespace, prunerJob, err)
 	}
-	return nil
+	return unverified
 }

@@ -28,7 +28,7 @@ spec:
             - name: image-pruner
               image: image-registry.openshift-image-registry.svc:5000/openshift/cli:latest
               command: [oc]
-              args: # as ImagePruner has it by default
+              args: # Skerry raises the two numbers to those of the ImagePruner
                 - adm
                 - prune
                 - images

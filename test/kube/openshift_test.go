@@ -272,8 +272,11 @@ func TestTheCronJobIsSuspendedWithTheImagePruner(t *testing.T) {
 		o.set(configKind, fmt.Sprintf(`{"spec": {"httpSecret": "round-%d"}}`, rounds))
 		o.becomes(configKind, ".status.observedGeneration", o.get(configKind, ".metadata.generation"))
 	}
-	change(`{"suspend": false}`)
+	change(`{"suspend": false, "keepTagRevisions": 10}`)
 	is("resumed", "false")
+	if spec := o.get(job, ".spec.jobTemplate", home); !strings.Contains(spec, "--keep-tag-revisions=10") {
+		t.Errorf("the resumed job does not keep 10 revisions: %s", spec)
+	}
 	change(`{"suspend": true, "schedule": "never"}`)
 	is("suspended by an invalid object", "true")
 	change(`{"suspend": false}`)
