@@ -158,9 +158,24 @@ func (s observedState) managed(w *desiredState) {
 			w.followSpec("replicas", replicas)
 		}
 	}
+	if w.came.NoService = s.serviceProblem(); w.came.NoService != "" {
+		w.wrong = append(w.wrong, w.came.NoService)
+	}
 	made, kept := s.wantedRoutes(w)
 	w.apply = append(w.apply, made...)
 	w.remove = s.obsoleteRoutes(made, kept)
+}
+
+// serviceProblem returns why clients cannot reach the pods, or "". In place of OpenShift's registry, no other Service
+// is enough, because workloads have the name in their images.
+func (s observedState) serviceProblem() string {
+	switch {
+	case s.openshift && s.home == resource.SecretNamespace && (s.service == nil || s.service.name != operatorName):
+		return "the Service image-registry is missing, or does not select the pods; apply packaging/openshift again"
+	case s.service == nil:
+		return "no Service selects the pods of the registry; apply the manifests or the chart again"
+	}
+	return ""
 }
 
 // address returns the address of the service for pods and, in OpenShift, for nodes.

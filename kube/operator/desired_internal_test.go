@@ -448,3 +448,23 @@ func TestCertificates(t *testing.T) {
 		t.Errorf("in a plain cluster they are in %s", got)
 	}
 }
+
+func TestAMissingServiceIsReported(t *testing.T) {
+	for _, c := range []struct {
+		home    string
+		service *service
+		missing bool
+	}{
+		{"skerry", &service{name: "other"}, false},
+		{"skerry", nil, true},
+		{"openshift-image-registry", &service{name: "image-registry"}, false},
+		{"openshift-image-registry", &service{name: "other"}, true},
+		{"openshift-image-registry", nil, true},
+	} {
+		s := inPods(t, `{}`)
+		s.openshift, s.home, s.service = true, c.home, c.service
+		if w := s.desired(); (w.came.NoService != "") != c.missing || (len(w.wrong) > 0) != c.missing {
+			t.Errorf("in %s with %v: %q and %q", c.home, c.service, w.came.NoService, w.wrong)
+		}
+	}
+}

@@ -105,14 +105,17 @@ func (c Config) conditions(f ConfigFacts) []operatorv1.OperatorCondition {
 		}
 	}
 	return []operatorv1.OperatorCondition{
-		c.available(f.Cluster), c.progressing(f), degraded(append(f.NodeProblems(), c.notInForce(f)...)),
+		c.available(f), c.progressing(f), degraded(append(f.NodeProblems(), c.notInForce(f)...)),
 		condition("Removed", false, "", ""),
 	}
 }
 
-func (c Config) available(nodes Cluster) operatorv1.OperatorCondition {
-	if nodes.Nodes > 1 {
-		return nodes.available()
+func (c Config) available(f ConfigFacts) operatorv1.OperatorCondition {
+	if f.Kubernetes.NoService != "" {
+		return condition("Available", false, "ServiceNotFound", "The registry is unreachable: "+f.Kubernetes.NoService)
+	}
+	if f.Cluster.Nodes > 1 {
+		return f.Cluster.available()
 	}
 	if c.Replicas > 1 {
 		return condition("Available", true, "MinimumAvailability", fmt.Sprintf(

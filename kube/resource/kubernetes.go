@@ -33,6 +33,8 @@ type Kubernetes struct {
 	Routes   []string  `json:"routes,omitempty"`   // the problems of routes, one sentence each
 	Mode     string    `json:"mode,omitempty"`     // the import mode if image.config sets no mode
 	NodeCA   *NodeCA   `json:"nodeCA,omitempty"`   // nil if the cluster needs no node-ca, or it cannot be read
+	// NoService is the problem, with its remedy, if the Service of the pods is missing. Failed has it too.
+	NoService string `json:"noService,omitempty"`
 }
 
 // A NodeCA is the state of the DaemonSet node-ca, which installs trusted CAs on the machines of an OpenShift cluster.

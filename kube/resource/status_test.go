@@ -79,6 +79,10 @@ func TestConfigStatus(t *testing.T) {
 			f.Writes = "no majority of the nodes answers"
 			f.Kubernetes.Workload = &resource.Workload{Namespace: "ns", Name: "skerry", Replicas: 3, Ready: 3, Updated: 3}
 		},
+		"pods-no-service": func(f *resource.ConfigFacts) {
+			const text = "no Service selects the pods"
+			f.Kubernetes = resource.Kubernetes{NoService: text, Trouble: text, Failed: text}
+		},
 		"pods-refused": func(f *resource.ConfigFacts) {
 			f.Kubernetes = resource.Kubernetes{Invalid: map[string]string{
 				resource.ConfigKind: "spec.replicas: -1: replicas must be greater than or equal to 0",
