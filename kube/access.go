@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"time"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -12,6 +13,9 @@ import (
 
 // ErrDenied means that the roles of the cluster do not allow an act.
 var ErrDenied = errors.New("permission denied")
+
+// AllowedFor is how long a permission is cached.
+const AllowedFor = 30 * time.Second
 
 // An Act is what a user wants to do with a repository or with the registry.
 type Act string

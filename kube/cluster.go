@@ -17,11 +17,10 @@ const (
 	waitMax     = time.Second            // how long a user of the cluster waits for an answer
 	passerbyMax = 250 * time.Millisecond // how long an anonymous user waits
 
-	allowedFor    = 30 * time.Second // how long a permission is valid
-	deniedFor     = 5 * time.Second  // how long a refusal is valid
-	heldInDoubt   = 5 * time.Minute  // how long a permission is extended while single calls fail
-	heldAway      = 24 * time.Hour   // how old a permission may be when the cluster becomes unavailable
-	rememberedMax = 8192             // how many answers of each type are cached
+	deniedFor     = 5 * time.Second // how long a refusal is valid
+	heldInDoubt   = 5 * time.Minute // how long a permission is extended while single calls fail
+	heldAway      = 24 * time.Hour  // how old a permission may be when the cluster becomes unavailable
+	rememberedMax = 8192            // how many answers of each type are cached
 
 	lookEvery  = 15 * time.Second
 	lookAgain  = 2 * time.Second        // while the cluster is unavailable
@@ -99,7 +98,7 @@ func newCluster(cfg Config, at clusterLocation, c client, objects dynamic.Interf
 // lifeOf returns how long a positive or negative answer is valid.
 func lifeOf(yes bool) time.Duration {
 	if yes {
-		return allowedFor
+		return AllowedFor
 	}
 	return deniedFor
 }

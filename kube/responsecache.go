@@ -34,7 +34,7 @@ func newAnswers[V any](c *Cluster, life func(V) time.Duration) *responseCache[V]
 func (c *responseCache[V]) lookup(key string) (last cachedResponse[V], valid bool) {
 	last, ok := c.known.Get(key)
 	left := last.until.Sub(c.cluster.cfg.Now())
-	return last, ok && left > 0 && left <= allowedFor // left is larger only if the clock was set back
+	return last, ok && left > 0 && left <= AllowedFor // left is larger only if the clock was set back
 }
 
 // expire ends the validity of an answer now. The answer still counts if the cluster cannot be asked.

@@ -15,6 +15,10 @@ type StreamTags struct {
 	// Behind is the number of tags that do not have the image that their stream names. First lists the first of them.
 	Behind int             `json:"behind"`
 	First  []StreamFinding `json:"first"`
+	// UnlistedCount is the number of tags that can be pulled, although their streams lack them and no change waits.
+	// Unlisted has the first of them, as REPOSITORY:TAG.
+	UnlistedCount int      `json:"unlistedCount,omitempty"`
+	Unlisted      []string `json:"unlisted,omitempty"`
 	// Error is why not all streams were compared. Then more tags may be behind.
 	Error string `json:"error,omitempty"`
 }

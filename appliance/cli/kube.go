@@ -23,7 +23,7 @@ func kubeCommand() *cli.Command {
 				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: kubeStatus,
 			},
 			{
-				Name: "retry", Usage: "send the rejected changes again, and compare all tags", ArgsUsage: " ",
+				Name: "retry", Usage: "send rejected changes again, and restore tags that image streams lack", ArgsUsage: " ",
 				Flags: cmdutil.ConnectFlags(), Action: kubeRetry,
 			},
 			kubeCheckCommand(), kubeAdoptCommand(),
@@ -64,6 +64,7 @@ func kubeStatus(c *cli.Context) error {
 			cmdutil.Row(w)
 			streamFindingRows(w, s.Tags.First)
 		}
+		unlistedRows(w, s.Tags)
 		formerRows(w, owners.Former)
 	})
 }
@@ -83,12 +84,31 @@ func rejectedRows(w io.Writer, all []api.RejectedChange) {
 	}
 }
 
+func unlistedRows(w io.Writer, t *api.StreamTags) {
+	if t == nil || t.UnlistedCount == 0 {
+		return
+	}
+	cmdutil.Row(w)
+	cmdutil.Row(w, "ONLY IN THE REGISTRY")
+	for _, name := range t.Unlisted {
+		cmdutil.Row(w, name)
+	}
+	if rest := t.UnlistedCount - len(t.Unlisted); rest > 0 {
+		cmdutil.Row(w, fmt.Sprintf("and %d more", rest))
+	}
+	cmdutil.Row(w)
+	cmdutil.Row(w, "These tags can still be pulled. To delete one, run: skerry rm REPOSITORY:TAG")
+	cmdutil.Row(w, "To add all of them to their image streams, run: skerry kube retry")
+}
+
 func tagsState(t *api.StreamTags) string {
 	switch {
 	case t.Error != "":
 		return "unknown: " + t.Error
 	case t.Behind > 0:
 		return cmdutil.Count(t.Behind, "tag") + " without the image that the stream names; run skerry kube check"
+	case t.UnlistedCount > 0:
+		return cmdutil.Count(t.UnlistedCount, "tag") + " only in the registry"
 	}
 	return "follow their image streams"
 }
@@ -100,7 +120,7 @@ func streamsState(s api.Streams) string {
 			cmdutil.Count(s.Waiting, "change") + " to send"
 	case !s.Kept:
 		return "none: the cluster has no API image.openshift.io, or has not responded yet"
-	case s.Waiting == 0 && s.Tags != nil && (s.Tags.Behind > 0 || s.Tags.Error != ""):
+	case s.Waiting == 0 && s.Tags != nil && (s.Tags.Behind+s.Tags.UnlistedCount > 0 || s.Tags.Error != ""):
 		return "no change to send"
 	case s.Waiting == 0:
 		return "have every change"

@@ -20,6 +20,9 @@ import (
 // checkImageMax is how long the check of one image may take.
 const checkImageMax = time.Minute
 
+// unlistedMax is higher than shownMax, because no other command lists these tags.
+const unlistedMax = 1000
+
 // needStreams returns an error unless the cluster has OpenShift's image streams, and this node is up to date.
 func (o operator) needStreams(ctx context.Context) error {
 	switch {
@@ -55,18 +58,7 @@ func (o operator) StreamTags(ctx context.Context) *api.StreamTags {
 		err = kube.ErrUnavailable
 	}
 	if err == nil {
-		err = o.streams.Each(ctx, "", func(l imagestream.Listed) error {
-			behind, err := l.Behind()
-			tags.Behind += len(behind)
-			for _, r := range behind[:min(len(behind), shownMax-len(tags.First))] {
-				_, obstacle := l.Locate(ctx, r)
-				if obstacle == nil {
-					obstacle = &imagestream.Obstacle{Kind: imagestream.Missing, Why: "the image is not imported yet"}
-				}
-				tags.First = append(tags.First, findingOf(l.Repo, r, obstacle))
-			}
-			return err
-		})
+		err = o.compareTags(ctx, tags)
 	}
 	if unavailable, is := errors.AsType[*auth.UnavailableError](err); is {
 		err = unavailable.Err
@@ -75,6 +67,31 @@ func (o operator) StreamTags(ctx context.Context) *api.StreamTags {
 		tags.Error = err.Error()
 	}
 	return tags
+}
+
+// compareTags adds the tags that differ from their streams to tags.
+func (o operator) compareTags(ctx context.Context, tags *api.StreamTags) error {
+	unlisted := imagestream.Unlisted{Streams: o.streams}
+	err := o.streams.Each(ctx, "", func(l imagestream.Listed) error {
+		behind, err := l.Behind()
+		tags.Behind += len(behind)
+		for _, r := range behind[:min(len(behind), shownMax-len(tags.First))] {
+			_, obstacle := l.Locate(ctx, r)
+			if obstacle == nil {
+				obstacle = &imagestream.Obstacle{Kind: imagestream.Missing, Why: "the image is not imported yet"}
+			}
+			tags.First = append(tags.First, findingOf(l.Repo, r, obstacle))
+		}
+		return errors.Join(err, unlisted.Note(l))
+	})
+	if err != nil {
+		return err
+	}
+	return unlisted.Find(ctx, func(repo meta.RepoName, tag meta.Tag) {
+		if tags.UnlistedCount++; tags.UnlistedCount <= unlistedMax {
+			tags.Unlisted = append(tags.Unlisted, fmt.Sprintf("%s:%s", repo, tag))
+		}
+	})
 }
 
 func findingOf(repo meta.RepoName, r imagestream.Reference, o *imagestream.Obstacle) api.StreamFinding {

@@ -62,6 +62,7 @@ type Integration struct {
 	pods     *disruption.Guard   // nil unless this node is a pod
 	owners   *owner.Owners       // nil if kube is nil
 	streams  imagestream.Streams // zero if kube is nil
+	pulls    *imagestream.Pulls  // nil if kube is nil
 	metrics  *imagestream.Metrics
 }
 
@@ -91,9 +92,11 @@ func New(cfg Config) *Integration {
 	if i.kube != nil {
 		i.owners = owner.New(owner.Config{
 			Cluster: i.kube, Meta: i.Meta, Confirm: i.Cluster.Confirm, Log: i.Log,
-			Returned: func(ctx context.Context) error { return imagestream.Retry(ctx, i.Meta) },
+			Returned: func(ctx context.Context, namespace string) error { return imagestream.Retry(ctx, i.Meta, namespace) },
+			Now:      i.Cluster.Clock.Now,
 		})
 		i.streams = imagestream.Streams{Cluster: i.kube, Meta: i.Meta, Owners: i.owners, Ours: i.Objects.Ours}
+		i.pulls = imagestream.NewPulls(i.streams)
 		i.pods = i.newGuard()
 		i.usage = usage.NewWatch(i.kube)
 		i.triggers = trigger.New(trigger.Config{
@@ -110,6 +113,7 @@ func (i *Integration) Run(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return i.kube.Run(ctx) })
+	g.Go(func() error { return i.pulls.Run(ctx) })
 	if i.pods != nil {
 		g.Go(func() error { return i.pods.Run(ctx) })
 	}

@@ -64,7 +64,7 @@ func (o operator) RetryStreams(ctx context.Context) (n int, err error) {
 		return 0, errNoKubernetes
 	}
 	if o.kube.Serves(kube.StreamsGroup) {
-		if err := imagestream.Retry(ctx, o.Meta); err != nil {
+		if err := imagestream.Retry(ctx, o.Meta, ""); err != nil {
 			return 0, err
 		}
 	}

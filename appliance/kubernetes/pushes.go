@@ -9,19 +9,22 @@ import (
 	"skerry.dev/skerry/kube/imagestream"
 )
 
-// Pushes returns the connection of pushes with image streams, or nil if there is no Kubernetes cluster.
+// Pushes returns the connection of pushes and pulls with image streams, or nil if there is no Kubernetes cluster.
 func (i *Integration) Pushes() registry.Streams {
 	if i.kube == nil {
 		return nil
 	}
-	return streamPushes{&imagestream.Pushes{Streams: i.streams}}
+	return streamPushes{&imagestream.Pushes{Streams: i.streams}, i.pulls}
 }
 
-type streamPushes struct{ *imagestream.Pushes }
+type streamPushes struct {
+	*imagestream.Pushes
+	*imagestream.Pulls
+}
 
 // Admit implements [registry.Streams].
 func (s streamPushes) Admit(ctx context.Context, p registry.TagPush) error {
-	limit, err := objects.StreamLimit(s.Meta.DB, p.Repo.Namespace())
+	limit, err := objects.StreamLimit(s.Pushes.Meta.DB, p.Repo.Namespace())
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 // keepStreams keeps the image streams of the cluster and the repositories in step. It runs while this node leads.
 func (i *Integration) keepStreams(ctx context.Context) error {
 	return imagestream.New(imagestream.Config{
-		Streams: i.streams, Blob: i.Storage.ReadBlob, Import: i.Import, Host: i.Objects.ImageHost,
+		Streams: i.streams, Pulls: i.pulls, Blob: i.Storage.ReadBlob, Import: i.Import, Host: i.Objects.ImageHost,
 		Log: i.Log, Metrics: i.metrics, Busy: i.Busy, Migrated: auth.FromStreamsLoad,
 	}).Run(ctx)
 }

@@ -59,6 +59,7 @@ func (h *frontHandler) lookUp(
 			return meta.Manifest{}, 0, err
 		}
 		h.refresh(w, r, t)
+		h.awaitStream(w, r, t)
 	}
 	m, size, err = h.findManifest(t, stat)
 	if t.digest != "" && h.needsConfirmation(err) {

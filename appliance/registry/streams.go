@@ -9,10 +9,15 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// Streams connects pushes with the image streams of a Kubernetes cluster. It must be safe for concurrent use.
+// Streams connects repositories with the image streams of a Kubernetes cluster. It must be safe for concurrent use.
 type Streams interface {
-	// Synced reports whether a repository has an image stream. Only then are the other methods called.
+	// Current returns false if a tag has not followed its stream, after a wait of some seconds at most. Every pull by tag
+	// calls it, so it must be fast for other tags.
+	Current(ctx context.Context, repo meta.RepoName, tag meta.Tag) bool
+	// Synced reports whether a repository has an image stream. Only then are the following methods called.
 	Synced(repo meta.RepoName) bool
+	// Empty reports whether the stream exists and has no image. known is false if the cluster has not responded.
+	Empty(ctx context.Context, repo meta.RepoName) (empty, known bool)
 	// Admit is called before a push is committed. It may return a [*meta.QuotaError] or a [*DeniedError].
 	Admit(ctx context.Context, p TagPush) error
 	// Await waits some seconds at most, and reports whether the stream has a committed push.
@@ -49,4 +54,26 @@ func (h *frontHandler) pushToStream(
 		w.Header().Add("Warning", `299 - "the image stream does not have this push yet; see skerry kube status"`)
 	}
 	return m, err
+}
+
+// awaitStream lets a tag follow its image stream, or else adds a warning to the response. A response that is stale
+// already does not wait, because no tag can move without a leader.
+func (h *frontHandler) awaitStream(w http.ResponseWriter, r *http.Request, t target) {
+	if h.streams != nil && w.Header()["Warning"] == nil && !h.streams.Current(r.Context(), t.repo, t.tag) {
+		w.Header().Set("Warning", `110 skerry "Response is Stale: the image stream names another image"`)
+		h.metrics.readStale.Inc()
+	}
+}
+
+// hasEmptyStream reports whether an unknown repository has an image stream, in the cluster or in this registry.
+func (h *frontHandler) hasEmptyStream(w http.ResponseWriter, r *http.Request, repo meta.RepoName) bool {
+	if h.streams == nil || !h.streams.Synced(repo) {
+		_, err := h.meta.Resource(meta.StreamKind, "", string(repo))
+		return err == nil
+	}
+	empty, known := h.streams.Empty(r.Context(), repo)
+	if !known {
+		h.warnStale(w)
+	}
+	return empty
 }

@@ -1,10 +1,12 @@
 package registry
 
 import (
+	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
 
+	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/tls"
 )
 
@@ -22,6 +24,9 @@ func (h *frontHandler) getTags(w http.ResponseWriter, r *http.Request, t target)
 		return err
 	}
 	tags, more, err := h.tags(w, r, t.repo, p.last, max(p.n, 1)) // n=0 must also check that the repository exists
+	if errors.Is(err, meta.ErrRepositoryUnknown) && h.hasEmptyStream(w, r, t.repo) {
+		err = nil
+	}
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,27 @@ func (w *world) promote(from, d, repo, tag string) {
 	w.changeLocked(repo, tag, append([]string{d}, w.streams[repo][tag]...))
 }
 
+// importImage is oc import-image.
+func (w *world) importImage(repo, tag, d string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.foreign[repo+":"+tag+"@"+d] = true
+	w.changeLocked(repo, tag, append([]string{d}, w.streams[repo][tag]...))
+}
+
+// dropLocked deletes a stream, if it exists.
+func (w *world) dropLocked(repo string) {
+	if w.streams[repo] == nil {
+		return
+	}
+	w.version++
+	w.emitLocked("DELETED", repo)
+	for tag := range w.streams[repo] {
+		delete(w.from, repo+":"+tag)
+	}
+	delete(w.streams, repo)
+}
+
 // expire ends an outage, and all watches. Their remaining events are lost.
 func (w *world) expire() {
 	w.mu.Lock()
@@ -79,7 +100,12 @@ func (w *world) objectLocked(repo string) map[string]any {
 	for tag, history := range w.streams[repo] {
 		items := []any{}
 		for _, d := range history {
-			items = append(items, map[string]any{"image": d, "created": w.created[repo+":"+tag+"@"+d]})
+			item, host := repo+":"+tag+"@"+d, "registry.test/"
+			if w.foreign[item] {
+				host = "vendor.test/"
+			}
+			items = append(items,
+				map[string]any{"image": d, "created": w.created[item], "dockerImageReference": host + repo + "@" + d})
 		}
 		tags = append(tags, map[string]any{"tag": tag, "items": items})
 	}
@@ -95,7 +121,8 @@ func (w *world) objectLocked(repo string) map[string]any {
 	}
 	return map[string]any{
 		"spec":       map[string]any{"tags": made},
-		"apiVersion": "image.openshift.io/v1", "kind": "ImageStream", "status": map[string]any{"tags": tags},
+		"apiVersion": "image.openshift.io/v1", "kind": "ImageStream",
+		"status":   map[string]any{"tags": tags, "dockerImageRepository": "registry.test/" + repo},
 		"metadata": map[string]string{"namespace": namespace, "name": name, "resourceVersion": fmt.Sprint(w.version)},
 	}
 }
@@ -103,6 +130,8 @@ func (w *world) objectLocked(repo string) map[string]any {
 // serveCluster answers the requests outside of the image API.
 func (w *world) serveCluster(rw http.ResponseWriter, r *http.Request) {
 	switch {
+	case strings.Contains(r.URL.Path, "/configmaps"):
+		w.serveMarker(rw, r)
 	case w.serveProjects(rw, r):
 	case r.URL.Path == "/apis":
 		w.answer(rw, http.StatusOK, map[string]any{"groups": []map[string]string{
@@ -156,12 +185,7 @@ func (w *world) serve(rw http.ResponseWriter, r *http.Request) {
 	}
 	if r.Method == http.MethodGet {
 		defer w.mu.Unlock()
-		part := strings.Split(path, "/")
-		if repo := part[1] + "/" + part[3]; w.streams[repo] != nil {
-			w.answer(rw, http.StatusOK, w.objectLocked(repo))
-		} else {
-			w.fail(rw, http.StatusNotFound)
-		}
+		w.getLocked(rw, strings.Split(path, "/"))
 		return
 	}
 	code := w.writeLocked(r, strings.Split(path, "/"))
@@ -171,6 +195,18 @@ func (w *world) serve(rw http.ResponseWriter, r *http.Request) {
 		after()
 	}
 	w.answerWrite(rw, path, code, message)
+}
+
+// getLocked returns images/DIGEST or namespaces/NAMESPACE/imagestreams/NAME.
+func (w *world) getLocked(rw http.ResponseWriter, path []string) {
+	switch repo := path[1] + "/" + path[len(path)-1]; {
+	case path[0] == "images" && !w.pruned[path[1]]:
+		w.answer(rw, http.StatusOK, map[string]any{"apiVersion": "image.openshift.io/v1", "kind": "Image"})
+	case w.streams[repo] != nil:
+		w.answer(rw, http.StatusOK, w.objectLocked(repo))
+	default:
+		w.fail(rw, http.StatusNotFound)
+	}
 }
 
 func (w *world) answerWrite(rw http.ResponseWriter, path string, code int, message string) {
@@ -208,9 +244,10 @@ func (w *world) listMirrors(rw http.ResponseWriter, at string) {
 
 // writeLocked does what is asked for at namespaces/NAMESPACE/PLURAL.
 func (w *world) writeLocked(r *http.Request, path []string) (status int) {
-	if w.writes++; len(path) < 3 || r.URL.Query().Has("dryRun") {
+	if len(path) < 3 || r.URL.Query().Has("dryRun") {
 		return http.StatusCreated // an Image, or a dry run
 	}
+	w.writes++
 	var body struct {
 		Metadata struct{ Name string }
 		Tag      string
@@ -236,8 +273,7 @@ func (w *world) writeLocked(r *http.Request, path []string) (status int) {
 		if w.streams[repo] == nil {
 			return http.StatusNotFound
 		}
-		w.created[repo+":"+body.Tag+"@"+body.Image.Metadata.Name] = time.Now()
-		w.changeLocked(repo, body.Tag, append([]string{body.Image.Metadata.Name}, w.streams[repo][body.Tag]...))
+		w.mapLocked(repo, body.Tag, body.Image.Metadata.Name)
 		return http.StatusCreated
 	}
 	if w.streams[repo] != nil {
@@ -245,6 +281,16 @@ func (w *world) writeLocked(r *http.Request, path []string) (status int) {
 	}
 	w.streams[repo] = map[string][]string{}
 	return http.StatusCreated
+}
+
+// mapLocked applies a mapping. If that only repairs the newest item, the history gets no other one.
+func (w *world) mapLocked(repo, tag, d string) {
+	item, history := repo+":"+tag+"@"+d, w.streams[repo][tag]
+	if repairs := w.foreign[item] || w.pruned[d]; !repairs || len(history) == 0 || history[0] != d {
+		history = append([]string{d}, history...)
+	}
+	w.created[item], w.foreign[item], w.pruned[d] = time.Now(), false, false
+	w.changeLocked(repo, tag, history)
 }
 
 func (w *world) watch(rw http.ResponseWriter, r *http.Request) {

@@ -106,3 +106,24 @@ func TestAnImportByAUserReachesTheStream(t *testing.T) {
 	}))
 	w.has("shop/app", "v", digestOf("far"), pushed)
 }
+
+func TestARepeatedPushIsSentOnlyIfItChangesTheCluster(t *testing.T) {
+	d := digestOf("secret")
+	for name, c := range map[string]struct {
+		foreign, pruned bool
+		revisions       int
+	}{"unchanged": {false, false, 1}, "imported": {true, false, 2}, "without its Image": {false, true, 2}} {
+		t.Run(name, func(t *testing.T) {
+			w, _ := shop(t)
+			w.with(func() { w.foreign["shop/app:v@"+d], w.pruned[d] = c.foreign, c.pruned })
+			p := imagestream.Push{Repo: "shop/app", Tags: []meta.Tag{"v"}, Digest: digest.Digest(d)}
+			w.must(w.pushes().Admit(t.Context(), p, meta.Quota{}))
+			w.run() // a new leader must not take the push as delivered
+			w.settled()
+			w.must(w.pushes().Admit(t.Context(), p, meta.Quota{}))
+			if events, err := w.History("shop/app", "v"); err != nil || len(events) != c.revisions {
+				t.Errorf("%d revisions (%v), want %d", len(events), err, c.revisions)
+			}
+		})
+	}
+}

@@ -135,6 +135,7 @@ func (t *sender) superseded(m meta.Message) bool {
 // recordAccepted records that the cluster has accepted a message.
 func (t *sender) recordAccepted(m meta.Message) {
 	t.Metrics.told(m)
+	t.unmarked.Store(true)
 	if m.Problem == "" {
 		return
 	}
@@ -207,9 +208,13 @@ func (t *sender) countDelivered(ctx context.Context, of tagKey, messages []meta.
 	if of.tag == "" || messages[0].Time.After(t.began) || messages[last].Again {
 		return n
 	}
-	there, _ := t.Names(ctx, of.repo, of.tag) // after an error, the history may get an item twice
+	live, err := readOrEmpty(ctx, t.Cluster, of.repo)
+	if err != nil { // the history may get an item twice
+		return n
+	}
 	for i := last; i >= n; i-- {
-		if m := messages[i]; m.Change != meta.ChangeDelete && m.Digest == there && !m.Time.After(t.began) {
+		if m := messages[i]; m.Change != meta.ChangeDelete && !m.Time.After(t.began) &&
+			t.hasPush(ctx, live, m.Tag, m.Digest) {
 			return i + 1
 		}
 	}

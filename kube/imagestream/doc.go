@@ -8,8 +8,8 @@
 // Both directions follow one rule. The history of the stream is the order of events, and a push to this registry that
 // has not reached the stream yet is newer than that history. So the last change that reaches the stream wins. A tag
 // here follows the stream only if none of its changes waits in the outbox; the metadata checks that when it moves the
-// tag. A tag is deleted here only if it was seen to be deleted in the stream. If it is merely missing there, because
-// nothing watched or because the cluster was restored from a backup, it is sent again.
+// tag. A tag is deleted here only if it was seen to be deleted in the stream. If it is merely missing there,
+// neither side changes, and [Unlisted] reports it. It is sent again if the cluster was restored from a backup.
 //
 // Changes that the cluster refuses are set aside, and no longer count as newer than the stream. If the stream moves the
 // tag afterwards, the refused change is dropped. A change whose attempts keep failing with any other error is set aside
@@ -20,5 +20,5 @@
 // and the repository of an earlier project (package owner).
 //
 // Only one node runs the [Syncer] at a time. A message leaves the outbox when the cluster has accepted it, and the next
-// node first checks which messages have arrived already. Every node has [Streams] and [Pushes].
+// node first checks which messages have arrived already. Every node has [Streams], [Pushes] and [Pulls].
 package imagestream

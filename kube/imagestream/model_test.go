@@ -33,6 +33,7 @@ const (
 	blind            // the watch shows nothing, and then expires
 	outage           // blind, and the image API fails for the registry
 	overflow         // stopped, and then the outbox loses its messages
+	restored         // stopped, and then the cluster is restored from a backup without streams
 	weathers
 )
 
@@ -49,14 +50,15 @@ type model struct {
 	stop    func()
 
 	want       map[spot]string            // "" for a deleted tag; absent if the registry may restore the tag
+	unseen     map[spot]bool              // tags that may remain here, because their deletion was not watched
 	pending    map[spot]string            // undelivered pushes, which are newer than the stream
 	brought    map[string][]meta.RepoName // by digest: where it was pushed or loaded
 	rights     map[[2]string]bool         // UID and digest
 	promotions [][3]string                // UIDs of source and target, and digest
 }
 
-// TestModel mixes pushes, loads, oc operations, forged mappings and new owners with restarts, outages and overflows.
-// The seeds run side by side, because they mostly wait.
+// TestModel mixes pushes, loads, oc operations, forged mappings and new owners with restarts, outages, overflows
+// and restores. The seeds run side by side, because they mostly wait.
 func TestModel(t *testing.T) {
 	t.Parallel()
 	const atOnce = 12
@@ -75,6 +77,7 @@ func runModel(t *testing.T, seed uint64) {
 	m := &model{
 		world: hurried(t), random: mathrand.New(mathrand.NewPCG(seed, 0)), want: map[spot]string{},
 		pending: map[spot]string{}, brought: map[string][]meta.RepoName{}, rights: map[[2]string]bool{},
+		unseen: map[spot]bool{},
 	}
 	m.stop = m.run()
 	for range 10 {
@@ -82,11 +85,12 @@ func runModel(t *testing.T, seed uint64) {
 		m.round(weather(m.random.IntN(int(weathers))))
 	}
 	m.rest()
+	m.retry()
 	var before, after int
 	m.with(func() { before = m.writes })
 	m.stop()
 	m.stop = m.run()
-	m.rest()
+	m.retry()
 	if m.with(func() { after = m.writes }); after != before {
 		t.Errorf("a resync of unchanged streams has written %d times", after-before)
 	}
@@ -103,7 +107,7 @@ func (m *model) round(w weather) {
 	m.weather = w
 	m.t.Log("weather", w)
 	switch w {
-	case stopped, overflow:
+	case stopped, overflow, restored:
 		m.stop()
 		defer func() { m.stop = m.run() }()
 	case blind, outage:
@@ -114,11 +118,50 @@ func (m *model) round(w weather) {
 	}
 	for range 6 {
 		at, name := m.anySpot(), fmt.Sprint(m.random.IntN(8))
-		pick(m, m.pushTag, m.pushTag, m.pushTag, m.load, m.ocTag, m.ocTag, m.ocTag, m.forge, m.untag, m.rare)(at, name)
+		pick(m, m.pushTag, m.pushTag, m.pushTag, m.load, m.ocTag, m.ocTag, m.ocTag, m.forge, m.untag, m.rare,
+			m.deleteStream, m.pushCopy)(at, name)
 	}
 	if w == overflow {
 		m.overflow()
 		m.doubtErasedPushes()
+		m.expectResync()
+	}
+	if w == restored {
+		m.restore()
+	}
+}
+
+// expectResync lets the streams get the tags that have remained here.
+func (m *model) expectResync() {
+	for at, unseen := range m.unseen {
+		if unseen && m.want[at] == "" {
+			delete(m.want, at)
+		}
+	}
+	clear(m.unseen)
+}
+
+// retry is skerry kube retry.
+func (m *model) retry() {
+	m.must(imagestream.Retry(m.t.Context(), m.Store, ""))
+	m.expectResync()
+	m.rest()
+}
+
+// restore takes the cluster back to the time before its streams. They must get all tags of the registry.
+func (m *model) restore() {
+	m.with(func() {
+		for _, repo := range modelRepos() {
+			m.dropLocked(string(repo))
+		}
+		m.marker.data = pick(m, nil, map[string]string{"counter": "0"})
+	})
+	clear(m.unseen)
+	for _, at := range allSpots() {
+		if m.want[at] = ""; m.may(kube.Pull, at.repo) == nil {
+			here, _ := m.ResolveTag(at.repo, at.tag)
+			m.want[at] = here.Digest.String()
+		}
 	}
 }
 
@@ -207,9 +250,44 @@ func (m *model) untag(at spot, _ string) {
 	}
 	m.t.Logf("untag %v", at)
 	m.tag(string(at.repo), string(at.tag))
-	if m.want[at] = ""; m.weather != healthy {
-		delete(m.want, at)
+	m.want[at], m.unseen[at] = "", m.weather != healthy
+}
+
+func (m *model) deleteStream(of spot, _ string) {
+	m.t.Log("delete", of.repo)
+	for _, at := range allSpots() {
+		if at.repo == of.repo && m.there(at) != "" {
+			m.want[at], m.unseen[at] = "", m.weather != healthy
+		}
 	}
+	m.with(func() { m.dropLocked(string(of.repo)) })
+}
+
+// pushCopy pushes the image that a tag has just imported. The stream must then point at the registry.
+func (m *model) pushCopy(at spot, name string) {
+	d := digestOf(name)
+	if m.weather != healthy || !m.brings(at.repo, d) {
+		return
+	}
+	m.load(at, name)
+	m.importImage(string(at.repo), string(at.tag), d)
+	m.names(at.repo, at.tag, d)
+	m.pushTag(at, name)
+	m.with(func() {
+		if m.foreign[fmt.Sprintf("%s:%s@%s", at.repo, at.tag, d)] {
+			m.t.Fatalf("after the push of a copy, %v points at the vendor", at)
+		}
+	})
+}
+
+// pushLate pushes to a project that was just deleted. The next project of that name must be able to push.
+func (m *model) pushLate(at spot, name string) {
+	m.t.Log("late push", at)
+	m.load(at, name)
+	m.removeWatched(at.repo.Namespace())
+	m.push(at.repo, at.tag, name)
+	m.slowReuse(at.repo.Namespace())
+	m.must(m.may(kube.Push, at.repo))
 }
 
 // rare lets prod pull from dev, or gives a name to another owner.
@@ -220,7 +298,11 @@ func (m *model) rare(at spot, name string) {
 		m.with(func() { m.pullers[[2]string{m.uidLocked("dev"), "prod"}] = true })
 	} else {
 		m.t.Log("reuse", namespace)
-		m.slowReuse(namespace)
+		if name < "5" && m.may(kube.Push, at.repo) == nil {
+			m.pushLate(at, name)
+		} else {
+			m.slowReuse(namespace)
+		}
 		for _, at := range allSpots() {
 			if at.repo.Namespace() == namespace {
 				delete(m.pending, at)
@@ -255,7 +337,7 @@ func (m *model) there(at spot) string { return append(m.history(at), "")[0] }
 func (m *model) rest() {
 	maps.Copy(m.want, m.pending)
 	clear(m.pending)
-	m.watched()
+	m.settled()
 	m.forgetReviews()
 	var last string
 	defer func() {
@@ -275,7 +357,9 @@ func (m *model) rest() {
 		return m.idle()
 	})
 	for _, at := range allSpots() {
-		m.want[at] = m.there(at)
+		if m.want[at] = m.there(at); m.want[at] != "" {
+			delete(m.unseen, at)
+		}
 	}
 	for _, repo := range modelRepos() {
 		for d := range m.brought {
@@ -292,6 +376,12 @@ func (m *model) differs(at spot) string {
 		return fmt.Sprintf("the stream has %v = %q, want %q", at, there, want)
 	}
 	if locked && there == "" || !locked && here.Digest.String() == there {
+		return ""
+	}
+	if there == "" && m.unseen[at] {
+		if !slices.Contains(m.unlisted(), at) {
+			return fmt.Sprintf("%v is only here, and the status does not list it", at)
+		}
 		return ""
 	}
 	if !locked && (there == "" || m.linkable(at.repo, there)) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -41,7 +42,7 @@ func shop(t *testing.T) (w *world, d string) {
 	stop := w.run()
 	d = w.push("shop/app", "v", "secret")
 	w.has("shop/app", "v", d)
-	w.until("nothing waits", w.idle)
+	w.settled()
 	stop()
 	return w, d
 }
@@ -69,6 +70,17 @@ func TestRepositoriesThatOthersMayNeedAreOnlyLocked(t *testing.T) {
 	for name, prepare := range map[string]func(*world){
 		"another cluster":  func(w *world) { w.with(func() { w.id = "second" }) },
 		"undelivered push": func(w *world) { w.push("shop/app", "later", "later") },
+		"push long after the deletion": func(w *world) {
+			w.seenSkew = -time.Minute
+			w.removeWatched("shop")
+			w.push("shop/app", "mirror", "mirror")
+		},
+		"deletion with a wrong clock": func(w *world) {
+			w.seenSkew = time.Hour
+			w.removeWatched("shop")
+			w.seenSkew = 0
+			w.push("shop/app", "mirror", "mirror")
+		},
 		"immutable tag": func(w *world) {
 			w.must(w.SetTagRules(t.Context(), []meta.TagRule{{Repositories: "*", Tags: "v"}}, "root"))
 		},
@@ -97,6 +109,20 @@ func TestRepositoriesThatOthersMayNeedAreOnlyLocked(t *testing.T) {
 			w.has("shop/app", "v", d)
 			w.names("shop/copy", "v", d)
 		})
+	}
+}
+
+func TestALatePushIsRetiredEvenIfTheNextProjectIsFasterThanTheWatch(t *testing.T) {
+	w, _ := shop(t)
+	uid := w.member("shop").Name
+	late := w.push("shop/app", "v", "late")
+	w.reuse("shop")
+	if err := w.may(kube.Push, "shop/app"); !owner.IsLocked(err) {
+		t.Fatalf("before the deletion is seen: %v, want the lock", err)
+	}
+	w.showRemoval("shop", uid, func() bool { return w.may(kube.Push, "shop/app") == nil })
+	if w.reads("shop/app", late) {
+		t.Error("the next owner reads the late push")
 	}
 }
 

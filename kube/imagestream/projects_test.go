@@ -12,14 +12,15 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// The projects of a world. Each name exists, unless a test deletes it. The watch of namespaces shows nothing, so that
-// no guard can rely on it.
+// The projects of a world. Each name exists, unless a test deletes it. The watch of namespaces usually shows nothing,
+// so that no guard can rely on it.
 type projects struct {
 	lives     map[string]int // how often each name was created again
 	deleted   map[string]bool
 	pullers   map[[2]string]bool // the UID of a project, and the namespace whose pods may pull from it
 	id        string             // of the cluster
 	forbidden bool               // the registry may not read namespaces
+	removal   string             // the events of showRemoval
 	warnings  []string           // the messages of Events
 }
 
@@ -73,17 +74,38 @@ func (w *world) reuse(namespace string) {
 func (w *world) remove(namespace string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for repo, tags := range w.streams {
+	for repo := range w.streams {
 		if strings.HasPrefix(repo, namespace+"/") {
-			w.version++
-			w.emitLocked("DELETED", repo)
-			for tag := range tags {
-				delete(w.from, repo+":"+tag)
-			}
-			delete(w.streams, repo)
+			w.dropLocked(repo)
 		}
 	}
 	w.deleted[namespace] = true
+}
+
+// removeWatched deletes a project that has repositories, and lets the watch of namespaces show that.
+func (w *world) removeWatched(namespace string) {
+	uid := w.member(namespace).Name
+	w.remove(namespace)
+	w.showRemoval(namespace, uid, func() bool {
+		r, _ := w.Resource("NamespaceOwner", "", namespace)
+		return strings.Contains(string(r.Doc), `"`+uid+`":`)
+	})
+}
+
+// showRemoval runs a watch of namespaces that shows one deletion, until that has had its effect.
+func (w *world) showRemoval(namespace, uid string, done func() bool) {
+	event := func(kind, uid string) string {
+		return fmt.Sprintf(`{"type": %q, "object": {"apiVersion": "v1", "kind": "Namespace",
+			"metadata": {"name": %q, "uid": %q}}}`, kind, namespace, uid)
+	}
+	w.with(func() {
+		w.removal = event("ADDED", uid) + event("DELETED", uid)
+		if next := w.uidLocked(namespace); next != "" {
+			w.removal += event("ADDED", next)
+		}
+	})
+	defer w.start(w.node().Owners.Run)()
+	w.until("the deletion of the project is seen", done)
 }
 
 // serveProjects answers requests for namespaces, events and reviews. It returns false for other requests.
@@ -93,6 +115,7 @@ func (w *world) serveProjects(rw http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	if r.URL.Query().Has("watch") {
+		w.with(func() { _, _ = fmt.Fprint(rw, w.removal) })
 		rw.(http.Flusher).Flush()
 		<-r.Context().Done()
 		return true

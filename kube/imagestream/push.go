@@ -68,10 +68,11 @@ func (s *Pushes) Admit(ctx context.Context, p Push, limit meta.Quota) error {
 			return err
 		}
 	}
-	// A push that changes nothing here creates no message, although the stream may have moved.
+	// A push that changes nothing here creates no message, although the stream may differ. Other repeats must add
+	// no revision, because the pruner counts revisions.
 	for _, t := range unchanged {
 		if waits, _ := s.Meta.MessagesOf(p.Repo, t); slices.ContainsFunc(waits, original) ||
-			known && newest(live, string(t)) == p.Digest {
+			known && s.hasPush(ctx, live, t, p.Digest) {
 			continue
 		}
 		err := s.Meta.RepeatTag(ctx, p.Repo, t, p.Digest, p.Actor)
@@ -80,6 +81,29 @@ func (s *Pushes) Admit(ctx context.Context, p Push, limit meta.Quota) error {
 		}
 	}
 	return nil
+}
+
+// hasPush reports whether a push of d to a tag would change nothing in the cluster: the tag points at that image in its
+// own repository here, and the Image is not known to be missing.
+func (s Streams) hasPush(ctx context.Context, live *imagev1.ImageStream, tag meta.Tag, d digest.Digest) bool {
+	items := history(live, string(tag))
+	if len(items) == 0 || imageOf(items[0]) != d {
+		return false
+	}
+	host, repo, _ := strings.Cut(repositoryOf(items[0].DockerImageReference), "/")
+	if !s.Ours(host) || meta.RepoName(repo) != repoOf(live) {
+		return false
+	}
+	ctx, cancel := s.Cluster.Within(ctx, askMax)
+	defer cancel()
+	_, err := s.Cluster.Objects(resource("images")).Get(ctx, d.String(), metav1.GetOptions{})
+	return !apierrors.IsNotFound(err)
+}
+
+// Empty reports whether a repository has a stream without images. known is false if the cluster has not responded.
+func (s *Pushes) Empty(ctx context.Context, repo meta.RepoName) (empty, known bool) {
+	live, known := s.glance(ctx, repo)
+	return known && live.Name != "" && len(Listed{live: live}.References()) == 0, known
 }
 
 // original reports whether a message comes from a change, and not from a resync.

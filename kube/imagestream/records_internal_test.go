@@ -9,4 +9,5 @@ import (
 func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, resyncKind)
 	recordtest.Frozen(t, retryKind)
+	recordtest.Frozen(t, markerKind)
 }

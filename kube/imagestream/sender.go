@@ -2,6 +2,7 @@ package imagestream
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -53,9 +54,9 @@ type sender struct {
 	slow sync.Mutex // held while a message is sent on a busy machine, so that it is the only one
 
 	// Only run uses these fields.
-	requested uint64        // the version of the last request for a resync
-	passed    time.Time     // when the last pass began
-	read      time.Duration // how long the last pass took to read the outbox
+	raised time.Time     // when the marker was last due
+	passed time.Time     // when the last pass began
+	read   time.Duration // how long the last pass took to read the outbox
 }
 
 // retryState is when to try a tag again, and how often that was done.
@@ -72,8 +73,7 @@ func newSender(s *Syncer) *sender {
 	}
 	t.express = kube.NewQueue(s.Cluster, t.sendFresh)
 	box, _ := s.Meta.Outbox() // an error only causes needless work
-	request, _ := retryKind.Stored(s.Meta.DB, "", recordName)
-	t.began, t.requested = box.Clock, request.Version
+	t.began = box.Clock
 	return t
 }
 
@@ -87,7 +87,7 @@ func (t *sender) run(ctx context.Context) error {
 		if revive {
 			revived = time.Now()
 		}
-		if err := t.pass(ctx, revive); err != nil && ctx.Err() == nil {
+		if err := errors.Join(t.checkMarker(ctx), t.pass(ctx, revive)); err != nil && ctx.Err() == nil {
 			t.Log.WarnContext(ctx, "image streams not updated", "err", err)
 			wait.For(ctx, t.again)
 			t.sendable.Notify()
@@ -97,7 +97,7 @@ func (t *sender) run(ctx context.Context) error {
 		case <-ctx.Done():
 		case <-changed:
 		case <-sendable:
-		case <-time.After(t.next()):
+		case <-time.After(min(t.next(), t.untilRaise())):
 		}
 		t.Cluster.Await(ctx) // nothing can be sent while the cluster is unavailable
 	}
@@ -156,7 +156,7 @@ func (t *sender) pass(ctx context.Context, revive bool) (err error) {
 		}
 	}
 	t.Metrics.refusedAre(aside)
-	if t.overflowed.Load() && !repeats {
+	if t.resyncing.Load().active() && !repeats {
 		return t.storeResync(ctx, resyncState{})
 	}
 	return nil

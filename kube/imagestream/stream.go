@@ -28,6 +28,12 @@ type stream struct {
 	promoted map[meta.Tag]promotion // nil if there is none
 }
 
+// has reports whether the stream has a tag, with or without an image.
+func (s stream) has(t meta.Tag) bool {
+	_, has := s.tags[t]
+	return has
+}
+
 // streamOf is summaryOf for the watch. It treats an unreadable object as empty, which only causes another read.
 func streamOf(o *unstructured.Unstructured) stream {
 	s, _ := decode(o)

@@ -27,6 +27,8 @@ func resource(plural string) kube.Resource {
 // Config has what a [Syncer] needs. Import, Busy and Migrated are optional.
 type Config struct {
 	Streams
+	// Pulls is that of this node. Its pulls stop waiting for a tag when an attempt to follow has failed.
+	Pulls *Pulls
 	// Blob reads a small blob, such as the configuration of an image.
 	Blob BlobReader
 	// Import imports the image that a tag of a stream names from another registry, and sets the tag here. If nil, such
@@ -51,10 +53,12 @@ type Syncer struct {
 	moved   *kube.Queue[meta.RepoName] // repositories with notes
 	imports *kube.Queue[resolveAttempt]
 
-	missed     atomic.Bool // whether tags may have disappeared from streams while nothing watched
-	overflowed atomic.Bool // see resyncState
-	sendable   wait.Signal // wakes the sender
-	postponed  wait.Signal // a tag was recorded as unresolved
+	resyncing atomic.Pointer[resyncState] // never nil
+
+	relisted  atomic.Bool // whether the watch has had a gap since the marker was checked
+	unmarked  atomic.Bool // whether streams have changed since the marker was raised
+	sendable  wait.Signal // wakes the sender
+	postponed wait.Signal // a tag was recorded as unresolved
 
 	mu         sync.Mutex                              // guards the three maps
 	notes      map[meta.RepoName]map[meta.Tag]dirtyTag // tags to compare
@@ -80,6 +84,8 @@ func New(cfg Config) *Syncer {
 		Config: cfg, notes: map[meta.RepoName]map[meta.Tag]dirtyTag{}, posted: map[tagKey]unconfirmedChanges{},
 		unresolved: map[tagKey]unresolvedTag{}, probe: probeEvery, again: retryFirst,
 	}
+	s.resyncing.Store(new(resyncState))
+	s.unmarked.Store(true) // the last leader may have left changes
 	s.moved = kube.NewQueue(cfg.Cluster, s.compare)
 	s.imports = kube.NewQueue(cfg.Cluster, s.importOne)
 	s.streams = kube.NewInformer(cfg.Cluster, resource("imagestreams"), streamOf, s.changed).AfterList(s.listed)
@@ -108,7 +114,7 @@ func (s *Syncer) Run(ctx context.Context) error {
 // push counts as newer than its stream only from then on.
 func (s *Syncer) begin(ctx context.Context) {
 	s.persist(ctx, func() (bool, error) {
-		err := s.fill(ctx, "") // the last leader's work must be complete before an outage lets the outbox overflow
+		err := s.fill(ctx, "", nil) // the last leader's work must be complete before an outage lets the outbox overflow
 		return err == nil, err
 	})
 	s.persist(ctx, func() (bool, error) {

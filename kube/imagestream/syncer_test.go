@@ -79,12 +79,15 @@ func TestTagsFollowTheirStreams(t *testing.T) {
 	// While nobody watches, the stream moves one tag, and loses another.
 	w.has("team/app", "one", one)
 	w.has("team/app", "two", two)
+	w.settled()
 	stop()
 	w.tag("team/app", "one", two, one)
 	w.tag("team/app", "two")
 	w.run()
 	w.names("team/app", "one", two)
-	w.has("team/app", "two", two)
+	w.settled()
+	w.has("team/app", "two")
+	w.names("team/app", "two", two)
 }
 
 // TestTagThatIsPushedAgainStays has the watch tell of our own deletion only after the tag was pushed again.

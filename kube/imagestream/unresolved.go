@@ -72,8 +72,10 @@ func (s *Syncer) conclude(ctx context.Context, a resolveAttempt, failure error) 
 	}
 	if failure == nil {
 		s.Metrics.followed.Inc()
+		s.unmarked.Store(true)
 		return
 	}
+	s.Pulls.limitWait(a.tagKey, a.digest, 0)
 	if ctx.Err() != nil || a.digest != "" && !s.postponeTag(a, failure) {
 		return
 	}

@@ -52,9 +52,6 @@ func (s *Syncer) changed(c kube.Change[stream]) {
 		}
 	}
 	for tag, d := range before.tags {
-		if _, is := now.tags[tag]; !is && c.Unseen {
-			s.requestResync()
-		}
 		if d != "" && now.tags[tag] == "" {
 			s.absentLocked(tagKey{repo, tag}, d, c.Unseen)
 		}
@@ -97,11 +94,12 @@ func (s *Syncer) listed() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for of := range s.posted {
-		s.requestResync()
 		s.noteLocked(of, s.notes[of.repo][of.tag])
 		s.moved.Add(of.repo)
 	}
 	clear(s.posted)
+	s.relisted.Store(true)
+	s.sendable.Notify()
 }
 
 func (s *Syncer) noteLocked(of tagKey, n dirtyTag) {

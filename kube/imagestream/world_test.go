@@ -36,19 +36,24 @@ type world struct {
 	api  *httptest.Server
 	file string // kubeconfig
 
-	metrics *imagestream.Metrics       // of the last Syncer
-	node    func() imagestream.Streams // connects at the first call
-	ahead   atomic.Int64               // how far the clock of the cached reviews is ahead
-	busy    bool
-	log     slog.Handler
+	metrics  *imagestream.Metrics       // of the last Syncer
+	node     func() imagestream.Streams // connects at the first call
+	ahead    atomic.Int64               // how far the clock of the cached reviews is ahead
+	pulls    func() *imagestream.Pulls  // of the leader; it watches only if a test runs it
+	seenSkew time.Duration              // how far the clock for deletions of projects is ahead
+	busy     bool
+	log      slog.Handler
 
 	mirrors map[string]string // lists of objects, by GROUP/VERSION/PLURAL; set before anybody asks
 
 	mu sync.Mutex // guards the rest
 	projects
+	marker  markerObject
+	foreign map[string]bool                // namespace/name:tag@digest, if the item points at another registry
+	pruned  map[string]bool                // the digests without an Image
 	made    map[string]int                 // namespace/name:tag → the generation of its source
 	created map[string]time.Time           // namespace/name:tag@digest → its last mapping
-	writes  int                            // requests that change something
+	writes  int                            // requests that change a stream
 	oldest  int                            // the first version that can be watched
 	down    bool                           // the image API fails
 	streams map[string]map[string][]string // namespace/name → tag → digests, newest first
@@ -70,7 +75,9 @@ func newWorld(t *testing.T) *world {
 	t.Helper()
 	w := &world{t: t, streams: map[string]map[string][]string{}, status: map[string]int{}, news: make(chan struct{})}
 	w.from, w.refusal = map[string]string{}, map[string]int{}
+	w.foreign, w.pruned = map[string]bool{}, map[string]bool{}
 	w.log, w.node = slog.DiscardHandler, sync.OnceValue(w.connect)
+	w.pulls = sync.OnceValue(func() *imagestream.Pulls { return imagestream.NewPulls(w.node()) })
 	w.projects, w.made, w.created = newProjects(), map[string]int{}, map[string]time.Time{}
 	w.Store = metatest.OpenWith(t, metatest.Config{Now: func() time.Time { return time.Now().Add(w.skew) }})
 	w.must(w.Founded(t.Context()))
@@ -109,9 +116,11 @@ func (w *world) connect() imagestream.Streams {
 	w.until("the cluster is known", func() bool { return cluster.Serves(kube.StreamsGroup) })
 	owners := owner.New(owner.Config{
 		Cluster: cluster, Meta: w.Store, Log: slog.New(w.log), Confirm: func(context.Context) error { return nil },
-		Returned: func(ctx context.Context) error { return imagestream.Retry(ctx, w.Store) },
+		Returned: func(ctx context.Context, namespace string) error { return imagestream.Retry(ctx, w.Store, namespace) },
+		Now:      func() time.Time { return time.Now().Add(w.seenSkew) },
 	})
-	return imagestream.Streams{Cluster: cluster, Meta: w.Store, Owners: owners, Ours: func(string) bool { return false }}
+	ours := func(host string) bool { return host == "registry.test" }
+	return imagestream.Streams{Cluster: cluster, Meta: w.Store, Owners: owners, Ours: ours}
 }
 
 func (w *world) pushes() *imagestream.Pushes { return &imagestream.Pushes{Streams: w.node()} }
@@ -125,7 +134,7 @@ func (w *world) run() (stop func()) {
 	w.metrics = imagestream.NewMetrics()
 	s := imagestream.New(imagestream.Config{
 		Streams: w.node(), Host: func() string { return "registry.test" }, Busy: func() bool { return w.busy },
-		Log: slog.New(w.log), Metrics: w.metrics,
+		Log: slog.New(w.log), Metrics: w.metrics, Pulls: w.pulls(),
 		Blob: func(context.Context, meta.RepoName, digest.Digest, int) ([]byte, error) { return []byte("{}"), nil },
 	})
 	if w.probe > 0 {

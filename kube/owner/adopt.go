@@ -123,7 +123,7 @@ func (o *Owners) Adopt(ctx context.Context, e Estate, actor string) error {
 			err = errors.Join(err, o.restore(ctx, r, actor))
 		}
 	}
-	return errors.Join(err, o.Returned(ctx))
+	return errors.Join(err, o.Returned(ctx, e.Namespace))
 }
 
 // restore gives a retired repository its name back, or else copies its images there.
@@ -166,7 +166,7 @@ func (o *Owners) Retire(ctx context.Context, e Estate, actor string) (err error)
 	for _, r := range e.Locked {
 		err = errors.Join(err, o.retire(ctx, meta.Move{From: r, Actor: actor, Requested: true}, e.UID))
 	}
-	return errors.Join(err, o.Refresh(ctx, e.Namespace), o.Returned(ctx))
+	return errors.Join(err, o.Refresh(ctx, e.Namespace), o.Returned(ctx, e.Namespace))
 }
 
 // problemMax limits Problem, because a user waits for it.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/kube"
@@ -33,8 +34,10 @@ type Config struct {
 	// Confirm returns nil once this node has all committed changes.
 	Confirm func(context.Context) error
 	// Returned is called after a project has got repositories that were locked or retired.
-	Returned func(context.Context) error
-	Log      *slog.Logger
+	Returned func(ctx context.Context, namespace string) error
+	// Now is the clock of the metadata.
+	Now func() time.Time
+	Log *slog.Logger
 }
 
 // Owners decides which project a repository belongs to. Every node has one. It is safe for concurrent use.
@@ -126,6 +129,12 @@ func (o *Owners) Lock(repo meta.RepoName) error {
 		return err
 	}
 	return o.lockOf(d, repo)
+}
+
+// Recorded reports whether a project is known to have, or to have had, a name. It does not ask the cluster.
+func (o *Owners) Recorded(namespace string) (bool, error) {
+	d, err := o.record(namespace)
+	return d.Owner.UID != "", err
 }
 
 // Tenure returns a function that reports whether the recorded owner of a namespace is still the present one. If it is

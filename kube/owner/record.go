@@ -16,6 +16,8 @@ type ownerRecord struct {
 	// Owner has all repositories that no lock lists. If it is zero, the first project of that name gets them.
 	Owner project `json:"owner"`
 	Locks []lock  `json:"locks,omitempty"`
+	// Deleted has, by UID, when the deletion of these projects was seen, in Unix milliseconds.
+	Deleted map[string]int64 `json:"deleted,omitempty"`
 
 	version uint64 // of the record; 0 if there is none
 }

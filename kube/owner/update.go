@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/meta"
@@ -71,7 +72,7 @@ func (o *Owners) tryUpdate(ctx context.Context, namespace string, rule ownerOver
 			returned = returned || wasLocked
 			continue
 		}
-		gone, err := o.retireIfSafe(ctx, r, p, present)
+		gone, err := o.retireIfSafe(ctx, r, p, present, old.pushedUntil(p.UID, o.Now()))
 		if err != nil {
 			return old, err
 		}
@@ -79,10 +80,11 @@ func (o *Owners) tryUpdate(ctx context.Context, namespace string, rule ownerOver
 			next.lock(p, r.Number)
 		}
 	}
+	next.keepDeletions(old)
 	if err := o.store(ctx, namespace, old, next); err != nil || !returned {
 		return next, err
 	}
-	return next, o.Returned(ctx)
+	return next, o.Returned(ctx, namespace)
 }
 
 // store replaces a record, unless it is unchanged.
@@ -112,12 +114,15 @@ func (o *Owners) present(ctx context.Context, namespace string) (p project, err 
 }
 
 // retireIfSafe retires a repository of a former owner, and reports whether its name is free now. Any user can cause
-// this. So it takes away only tags that the deletion of the project would have removed, had the registry seen it.
-func (o *Owners) retireIfSafe(ctx context.Context, r meta.Numbered, former, present project) (gone bool, err error) {
+// this. So it takes away only tags that the deletion of the project would have removed, had the registry seen it, and
+// tags from the time until which the former owner could push.
+func (o *Owners) retireIfSafe(
+	ctx context.Context, r meta.Numbered, former, present project, until time.Time,
+) (gone bool, err error) {
 	if present.UID == "" || former.Cluster != present.Cluster { // probably a new cluster that needs the images
 		return false, nil
 	}
-	if own, err := o.hasOwnTags(r.Name); own || err != nil {
+	if own, err := o.hasOwnTags(r.Name, until); own || err != nil {
 		return false, err
 	}
 	err = o.retire(ctx, meta.Move{From: r, Actor: actor}, former.UID)
@@ -145,9 +150,9 @@ func (o *Owners) retire(ctx context.Context, m meta.Move, uid string) (err error
 // tagsPage is how many tags are read at once.
 const tagsPage = 1000
 
-// hasOwnTags reports whether a repository has a tag that its image stream never got.
-func (o *Owners) hasOwnTags(repo meta.RepoName) (bool, error) {
-	undelivered := func(m meta.Message) bool { return !m.Again }
+// hasOwnTags reports whether a repository has a tag that its image stream never got. Undelivered pushes count only
+// after a time.
+func (o *Owners) hasOwnTags(repo meta.RepoName, after time.Time) (bool, error) {
 	for last := ""; ; {
 		tags, more, err := o.Meta.Tags(repo, last, tagsPage)
 		if meta.Absent(err) {
@@ -157,7 +162,7 @@ func (o *Owners) hasOwnTags(repo meta.RepoName) (bool, error) {
 			return true, err
 		}
 		for _, t := range tags {
-			if waiting, err := o.Meta.MessagesOf(repo, t); err != nil || slices.ContainsFunc(waiting, undelivered) {
+			if own, err := o.undelivered(repo, t, after); own || err != nil {
 				return true, err
 			}
 			last = string(t)
@@ -166,6 +171,19 @@ func (o *Owners) hasOwnTags(repo meta.RepoName) (bool, error) {
 			return false, nil
 		}
 	}
+}
+
+// undelivered reports whether a tag was pushed after a time, and has not reached its stream.
+func (o *Owners) undelivered(repo meta.RepoName, t meta.Tag, after time.Time) (bool, error) {
+	waiting, err := o.Meta.MessagesOf(repo, t)
+	if err != nil || !slices.ContainsFunc(waiting, func(m meta.Message) bool { return !m.Again }) {
+		return false, err
+	}
+	info, err := o.Meta.ResolveTag(repo, t)
+	if meta.Absent(err) {
+		return false, nil
+	}
+	return info.Time.After(after), err
 }
 
 // retiredOwner returns the UID in the name of a retired repository.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube"
@@ -32,8 +31,9 @@ const (
 // A namespaceWatcher updates the records of namespaces that change or get a repository.
 type namespaceWatcher struct {
 	*Owners
-	uids *kube.Informer[string]
-	due  *kube.Queue[string]
+	states    *kube.Informer[namespaceState]
+	deletions *kube.Queue[deletion]
+	due       *kube.Queue[string]
 }
 
 // Run records owners until ctx ends, for the repositories that no user of the cluster has touched. Only the leader must
@@ -51,14 +51,14 @@ func (o *Owners) Run(ctx context.Context) error {
 		}
 		w := &namespaceWatcher{Owners: o}
 		w.due = kube.NewQueue(o.Cluster, w.check)
-		w.uids = kube.NewInformer(o.Cluster, namespaces(),
-			func(o *unstructured.Unstructured) string { return string(o.GetUID()) },
-			func(c kube.Change[string]) { w.due.Add(c.Name.Name) })
+		w.deletions = kube.NewQueue(o.Cluster, w.recordDeletion)
+		w.states = kube.NewInformer(o.Cluster, namespaces(), stateOf, w.changed)
 		var g errgroup.Group
-		g.Go(func() error { return w.uids.Run(ctx) })
+		g.Go(func() error { return w.states.Run(ctx) })
+		g.Go(func() error { return w.deletions.Run(ctx, 1) })
 		g.Go(func() error { return w.due.Run(ctx, workersMax) })
 		w.followRepositories(ctx)
-		_ = g.Wait() // both return nil
+		_ = g.Wait() // all return nil
 	})
 	return nil
 }
@@ -134,9 +134,9 @@ func (w *namespaceWatcher) check(ctx context.Context, namespace string) error {
 	if err != nil {
 		return err
 	}
-	uid, exists := w.uids.Get(kube.Name{Name: namespace})
+	state, exists := w.states.Get(kube.Name{Name: namespace})
 	switch {
-	case d.version == 0 && len(repos) == 0, exists && uid == d.Owner.UID && len(d.Locks) == 0:
+	case d.version == 0 && len(repos) == 0, exists && state.uid == d.Owner.UID && len(d.Locks) == 0:
 		return nil
 	case !exists && len(repos) == 0:
 		return recordKind.Delete(ctx, w.Meta, "", namespace)

@@ -168,6 +168,9 @@ rules:
   - apiGroups: [""]
     resources: [events] # why a pod cannot leave
     verbs: [create, patch]
+  - apiGroups: [""]
+    resources: [configmaps] # on OpenShift, a counter shows whether the cluster was restored from a backup
+    verbs: [get, create, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -198,6 +201,9 @@ rules:
   - apiGroups: [image.openshift.io]
     resources: [images, imagestreammappings]
     verbs: [create]
+  - apiGroups: [image.openshift.io]
+    resources: [images] # whether a repeated push must create its Image again
+    verbs: [get]
   - apiGroups: [image.openshift.io]
     resources: [imagestreamtags]
     verbs: [delete]

@@ -32,6 +32,9 @@ func TestInPlaceOfOpenShiftsRegistry(t *testing.T) {
 		{"the next owner of a name gets nothing", (*replacement).nextOwner},
 		{"a rollback works after missed promotions", (*replacement).rollback},
 		{"one promotion gives one image", (*replacement).forgery},
+		{"a missed deletion stays, unless the cluster was restored", (*replacement).missedDeletions},
+		{"a late push does not lock the next project", (*replacement).latePush},
+		{"an imported tag can be pushed and imported again", (*replacement).repeatedImports},
 		{"limits count as the API server counts", (*replacement).limits},
 	} {
 		t.Run(s.name, func(t *testing.T) { s.run(r.in(t)) })
