@@ -53,7 +53,7 @@ var ErrUnlisted = errors.New("the referrers are not cached, and the upstream did
 func (h *frontHandler) refreshReferrers(w http.ResponseWriter, r *http.Request, t target) error {
 	err := h.origins.Refer(r, t.repo, t.digest)
 	if err != nil {
-		h.warnStale(w)
+		warnStale(w)
 	}
 	if !errors.Is(err, ErrUnlisted) {
 		return nil
@@ -102,7 +102,10 @@ func (h *frontHandler) refresh(w http.ResponseWriter, r *http.Request, t target)
 		return
 	}
 	if age, err := h.origins.Refresh(r, t.repo, t.tag); err != nil {
-		h.warnStale(w)
+		if remote.Nonexistent(err) && !h.hasTarget(t) {
+			return // the upstream has confirmed the absence
+		}
+		warnStale(w)
 		if errors.Is(err, remote.ErrStale) && remote.Rejected(err) {
 			w.Header()["Warning"] = valueUnconfirmed
 		}
@@ -121,11 +124,8 @@ func immutableWarning(rule meta.TagRule) string {
 	return "110 skerry " + strconv.QuoteToASCII(text)
 }
 
-// warnStale adds the warning that an answer may be stale.
-func (h *frontHandler) warnStale(w http.ResponseWriter) {
-	w.Header()["Warning"] = valueUnasked
-	h.metrics.readStale.Inc()
-}
+// warnStale adds the warning that an answer may be stale. The metric of stale reads is only for a missing leader.
+func warnStale(w http.ResponseWriter) { w.Header()["Warning"] = valueUnasked }
 
 // tags returns up to n tags after last. For a cached repository they come from the upstream, if it answers.
 func (h *frontHandler) tags(w http.ResponseWriter, r *http.Request, repo meta.RepoName, last string, n int) (
@@ -136,7 +136,7 @@ func (h *frontHandler) tags(w http.ResponseWriter, r *http.Request, repo meta.Re
 		var all []meta.Tag
 		var is bool
 		if all, is, unasked = h.origins.Tags(r, repo); unasked != nil {
-			h.warnStale(w)
+			warnStale(w)
 		}
 		if is {
 			from, found := slices.BinarySearch(all, meta.Tag(last))
