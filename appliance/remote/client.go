@@ -286,6 +286,7 @@ func (c *Client) ask(
 			return nil, ctx.Err()
 		}
 		c.note(q, login, e)
+		c.statuses.recordTransfer(q, login, answer, e)
 		if e == nil {
 			c.admitted.Add(at.Name(), login)
 			c.statuses.recordAccepted(at, login)

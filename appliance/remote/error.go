@@ -44,6 +44,7 @@ type Error struct {
 	Err        error         // the cause; may be nil
 
 	general     bool      // the failure concerns more than the requested object
+	intercepted bool      // the response is not from a registry, but from a firewall or a proxy
 	stranger    bool      // a client without a valid token may get this answer
 	basic       bool      // the registry checks the login in each request, and has no tokens
 	nameUnknown bool      // it is a 404 with the code NAME_UNKNOWN, which a token service may also send
@@ -87,6 +88,9 @@ func (e *Error) Unasked() bool {
 	return slices.ContainsFunc([]error{ErrOffline, ErrSpent, ErrClosed, ErrMirrored},
 		func(why error) bool { return errors.Is(e.Err, why) })
 }
+
+// isOfRegistry reports whether the registry itself has failed, and neither a firewall nor the target of a redirect.
+func (e *Error) isOfRegistry() bool { return e.By == "" && !e.intercepted }
 
 // refused reports whether another login may get another answer. Some registries answer 404 for objects that a login may
 // not see, and rate limits apply to each login separately.

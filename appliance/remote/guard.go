@@ -31,6 +31,8 @@ type guardTransport struct {
 	doubted atomic.Bool
 	// accepted is set when the registry has confirmed the login of a push.
 	accepted atomic.Bool
+	// intercepted is set when a firewall or a proxy has rejected a request.
+	intercepted atomic.Bool
 }
 
 // secrets returns the secrets that the hosts have seen, and that their answers may repeat.
@@ -75,6 +77,10 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 	}
 	if r.URL.Path == "/v2/" && (answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusUnauthorized) {
 		g.deltas(answer.Header.Get(HeadDeltas))
+		g.intercepted.Store(false) // that was the other scheme
+	}
+	if isIntercepted(r, answer) {
+		g.intercepted.Store(true)
 	}
 	answer.Body = transientErrorBody{answer.Body}
 	if link := g.link(); link != nil {

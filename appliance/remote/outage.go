@@ -14,7 +14,7 @@ import (
 // unconfirmedFor is how long the failure of an object or a rate limit counts, if no request confirms or ends it.
 const unconfirmedFor = 5 * time.Minute
 
-// An Outage is a time in which all requests to a registry have failed.
+// An Outage is a time in which all requests to a registry have failed, or all its downloads.
 type Outage struct {
 	Since time.Time `json:"since"`
 	Error string    `json:"error"` // of the last request; it has no secrets
@@ -30,6 +30,7 @@ type hostStatus struct {
 	request  request   // the last one that failed
 	login    Login     // of that request
 	refusal  loginRefusal
+	blockage blockage
 }
 
 // hostStatuses has the statuses of registries, by their hosts.
@@ -45,8 +46,9 @@ func (s *hostStatuses) record(q request, login Login, e *Error) {
 	defer s.mu.Unlock()
 	host := naming.Host(q.at.RegistryStr())
 	c, _ := s.hosts.Get(host)
-	if e == nil || e.By != "" || !Temporary(e) && (e.Status != 0 || !e.general) {
-		s.hosts.Add(host, hostStatus{answered: true, refusal: c.refusal})
+	if e == nil || e.By != "" || !Temporary(e) && (e.Status != 0 && !e.intercepted || !e.general) {
+		c.Outage, c.answered = Outage{}, true
+		s.hosts.Add(host, c)
 		return
 	}
 	if c.Since.IsZero() {
@@ -76,7 +78,7 @@ func (c *Client) Answered(host string) bool { return c.statuses.of(host).answere
 // neither.
 func (c *Client) Outage(host string) (o Outage, failing bool) {
 	last := c.statuses.of(host)
-	o = cmp.Or(last.Outage, last.refusal.Outage)
+	o = cmp.Or(last.Outage, last.blockage.Outage, last.refusal.Outage)
 	return o, !o.Since.IsZero()
 }
 
@@ -84,6 +86,9 @@ func (c *Client) Outage(host string) (o Outage, failing bool) {
 // It does not repeat a refused login, because registries lock an account after some attempts.
 func (c *Client) Probe(ctx context.Context, host string) {
 	last := c.statuses.of(host)
+	if last.Since.IsZero() && !last.blockage.Since.IsZero() {
+		c.probeBlockage(ctx, last.blockage)
+	}
 	if last.Since.IsZero() || time.Now().Before(last.settled) {
 		return
 	}

@@ -29,7 +29,7 @@ type rejectedLogin struct {
 // an anonymous token. ECR has no tokens, and responds with 403 to an expired password.
 func mayHideRefusal(login Login, e *Error) bool {
 	denied := e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden && e.basic
-	return denied && login != (Login{}) && !e.general && e.By == ""
+	return denied && login != (Login{}) && !e.general && e.isOfRegistry()
 }
 
 // checkLogin returns nil if the registry accepts a login without any scope, as in docker login. Otherwise it returns
@@ -93,7 +93,7 @@ func (f *loginFailures) add(q request, login Login, e *Error, worked bool) {
 // isOfLogin reports whether e is about the login itself. Many registries also answer 401 or 403 for a repository that
 // does not exist, and a mistyped name must cause no warning.
 func isOfLogin(e *Error, worked bool) bool {
-	return e.By == "" && (e.Status == http.StatusUnauthorized && (e.general || e.basic || worked) ||
+	return e.isOfRegistry() && (e.Status == http.StatusUnauthorized && (e.general || e.basic || worked) ||
 		e.Status == http.StatusForbidden && e.general && (e.basic || worked))
 }
 

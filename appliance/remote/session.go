@@ -93,7 +93,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 	}}
 	answer, err := client.Do(req)
 	ofToken := isOfToken(err)
-	var stranger, unconfirmed bool
+	var stranger, unconfirmed, intercepted bool
 	if err == nil {
 		good := []int{http.StatusOK, http.StatusPartialContent}
 		if strings.Contains(q.what, deltaQuery) {
@@ -104,6 +104,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 			return answer, nil
 		}
 		stranger = forStrangers(q.method, answer, err)
+		intercepted = isIntercepted(req, answer) && !q.isPing()
 		unconfirmed = StaleAbsence(answer.StatusCode, answer.Header)
 		err = errors.Join(err, answer.Body.Close())
 	}
@@ -112,6 +113,9 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 	e.general = e.general || ofToken
 	e.stranger = stranger
 	e.basic = len(s.guard.tokens.all()) == 0
+	if intercepted {
+		e.markIntercepted()
+	}
 	if unconfirmed {
 		e.Err = ErrStale
 	}
@@ -151,6 +155,9 @@ func (c *Client) open(ctx context.Context, q request, login Login) (session, *Er
 	if err != nil {
 		e := asError(q.of.Name, err, login.secrets()...)
 		e.general = true
+		if s.guard != nil && s.guard.intercepted.Load() && e.Status > http.StatusUnauthorized {
+			e.markIntercepted()
+		}
 		return s, e
 	}
 	c.sessions.Add(sessionKey{q.at.Name(), q.of.Insecure, login}, s)
