@@ -297,9 +297,7 @@ func (c *Client) ask(
 			break
 		}
 	}
-	worst := tried.result(q)
-	c.statuses.recordRejected(at, tried.firstRejected, worst)
-	return nil, worst
+	return nil, c.conclude(ctx, q, &tried)
 }
 
 // note records the result of a request for [Client.Outage]. If the CA is unknown, it first adds the remedy to e.

@@ -47,6 +47,7 @@ type Error struct {
 	intercepted bool      // the response is not from a registry, but from a firewall or a proxy
 	stranger    bool      // a client without a valid token may get this answer
 	basic       bool      // the registry checks the login in each request, and has no tokens
+	challenged  bool      // the root of the API needs a login, so it can confirm one
 	nameUnknown bool      // it is a 404 with the code NAME_UNKNOWN, which a token service may also send
 	conceals    bool      // it is a 401 for one repository, after an accepted or anonymous login
 	despite     *Error    // the failure of another login or mirror, which may have the object; may be nil

@@ -33,6 +33,8 @@ type guardTransport struct {
 	accepted atomic.Bool
 	// intercepted is set when a firewall or a proxy has rejected a request.
 	intercepted atomic.Bool
+	// challenged is set when the root of the API has asked for a login.
+	challenged atomic.Bool
 }
 
 // secrets returns the secrets that the hosts have seen, and that their answers may repeat.
@@ -77,6 +79,7 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 	}
 	if r.URL.Path == "/v2/" && (answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusUnauthorized) {
 		g.deltas(answer.Header.Get(HeadDeltas))
+		g.challenged.CompareAndSwap(false, answer.StatusCode == http.StatusUnauthorized)
 		g.intercepted.Store(false) // that was the other scheme
 	}
 	if isIntercepted(r, answer) {

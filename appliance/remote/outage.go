@@ -26,6 +26,7 @@ type Outage struct {
 type hostStatus struct {
 	Outage             // zero if the last request was answered
 	answered bool      // whether any request was answered
+	public   bool      // whether any request without a login has succeeded
 	settled  time.Time // from then on, a successful login ends the outage
 	request  request   // the last one that failed
 	login    Login     // of that request

@@ -122,6 +122,27 @@ func (f *loginFailures) result(q request) *Error {
 	return &e
 }
 
+// conclude returns the error of a request that has failed with all logins, and records a refusal for the status.
+func (c *Client) conclude(ctx context.Context, q request, tried *loginFailures) *Error {
+	worst, rejected := tried.result(q), tried.firstRejected
+	if rejected != nil && c.mayBeTypo(ctx, q, rejected) {
+		rejected = nil
+	}
+	c.statuses.recordRejected(q.at, rejected, worst)
+	return worst
+}
+
+// mayBeTypo reports whether the registry accepts the login in general, and has never served this repository to it.
+func (c *Client) mayBeTypo(ctx context.Context, q request, r *rejectedLogin) bool {
+	switch {
+	case c.worked(q.at, r.login) && !isAttachmentRequest(q.what):
+		return false
+	case r.login != Login{}:
+		return !r.answer.general && r.answer.challenged // checkLogin has succeeded
+	}
+	return c.statuses.of(q.at.RegistryStr()).public || c.logInOnly(ctx, q, Login{}) == nil
+}
+
 // recordRejected records the refusal of a login in a request that has failed with worst. rejected may be nil. A refusal
 // does not count if another login was accepted, and only the object is missing.
 func (s *hostStatuses) recordRejected(at name.Repository, rejected *rejectedLogin, worst *Error) {
@@ -151,6 +172,7 @@ func (s *hostStatuses) recordAccepted(at name.Repository, login Login) {
 	c, _ := s.hosts.Get(host)
 	if r := c.refusal; r.Refused && (login != Login{} || r.anonymous || r.repository == at.Name()) {
 		c.refusal = loginRefusal{}
-		s.hosts.Add(host, c)
 	}
+	c.public = c.public || login == Login{}
+	s.hosts.Add(host, c)
 }

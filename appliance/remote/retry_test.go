@@ -267,7 +267,7 @@ func TestARefusedLoginIsKnownUntilOneIsAccepted(t *testing.T) {
 		f := &fake{first: func(r *http.Request) answer {
 			_, password, _ := r.BasicAuth()
 			switch checked := r.URL.Path == "/token" || basic; {
-			case basic && r.URL.Path == "/v2/":
+			case basic && r.URL.Path == "/v2/" && password != "right":
 				return says(http.StatusUnauthorized, "", "WWW-Authenticate", `Basic realm="r"`)
 			case strings.Contains(r.URL.Path, "/mistyped/"):
 				return no
@@ -282,9 +282,8 @@ func TestARefusedLoginIsKnownUntilOneIsAccepted(t *testing.T) {
 			wantRefusal(t, c, "app", "wrong", wrong)
 			wantRefusal(t, c, "public", "wrong", wrong)
 			wantRefusal(t, c, "app", "right", "")
-			if !basic {
-				wantRefusal(t, c, "mistyped", "right", "")
-			}
+			wantRefusal(t, c, "mistyped", "right", "")
+			wantRefusal(t, c, "mistyped", "", "")
 		})
 	}
 }

@@ -112,6 +112,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 	e.By = by
 	e.general = e.general || ofToken
 	e.stranger = stranger
+	e.challenged = s.guard.challenged.Load()
 	e.basic = len(s.guard.tokens.all()) == 0
 	if intercepted {
 		e.markIntercepted()

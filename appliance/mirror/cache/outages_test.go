@@ -55,6 +55,8 @@ func TestTheStatusShowsADeadUpstreamUntilItIsBack(t *testing.T) {
 
 func TestTheStatusShowsAnUpstreamThatRefusesTheLogin(t *testing.T) {
 	inWorld(t, resource.Upstream{}, func(w *world) {
+		w.pull("a") // so the name is no typo
+		w.pass(time.Hour)
 		w.far.answer(0, http.StatusUnauthorized)
 		_, _ = w.refresh("a") // the status has the error
 		if s := w.cache.UpstreamStatus()[0]; s.State != api.LineRefused || s.FailingSince != nil ||
