@@ -234,7 +234,7 @@ func foreignError(t target, e *remote.Error) *httpError {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		f.status = http.StatusForbidden
 		f.code = codeDenied
-		f.message += "; the upstream needs credentials: add or correct its pull secret"
+		f.message += "; " + e.Remedy()
 	case http.StatusNotFound:
 		message := f.message
 		f = unknown(t)

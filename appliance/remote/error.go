@@ -50,6 +50,7 @@ type Error struct {
 	challenged  bool      // the root of the API needs a login, so it can confirm one
 	nameUnknown bool      // it is a 404 with the code NAME_UNKNOWN, which a token service may also send
 	conceals    bool      // it is a 401 for one repository, after an accepted or anonymous login
+	ofName      bool      // nothing shows that a login is wrong, so a 401 or a 403 concerns the repository
 	despite     *Error    // the failure of another login or mirror, which may have the object; may be nil
 	since       time.Time // when the failures began, if there were several in a row
 }
@@ -88,6 +89,17 @@ func (e *Error) Unwrap() error { return e.Err }
 func (e *Error) Unasked() bool {
 	return slices.ContainsFunc([]error{ErrOffline, ErrSpent, ErrClosed, ErrMirrored},
 		func(why error) bool { return errors.Is(e.Err, why) })
+}
+
+// Remedy returns the probable cause of a 401 or a 403, and what to do.
+func (e *Error) Remedy() string {
+	switch {
+	case !e.isOfRegistry():
+		return "a firewall or a proxy may block the request: allow this host there"
+	case e.ofName:
+		return "the repository does not exist in the upstream, or this registry may not read it: check the name"
+	}
+	return "the upstream needs credentials: add or correct its pull secret"
 }
 
 // isOfRegistry reports whether the registry itself has failed, and neither a firewall nor the target of a redirect.

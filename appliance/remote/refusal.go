@@ -129,6 +129,7 @@ func (c *Client) conclude(ctx context.Context, q request, tried *loginFailures) 
 		rejected = nil
 	}
 	c.statuses.recordRejected(q.at, rejected, worst)
+	worst.ofName = rejected == nil && tried.rejected == nil && tried.withheld == nil && tried.unusable == nil
 	return worst
 }
 

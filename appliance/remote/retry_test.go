@@ -298,7 +298,10 @@ func wantRefusal(t *testing.T, c *remote.Client, repository, password, want stri
 		})
 		r.Logins.In("Secret pull")
 	}
-	_, _, _ = c.Tagged(t.Context(), r, "1") // the outage has the error
+	_, _, err := c.Tagged(t.Context(), r, "1")
+	if e, is := errors.AsType[*remote.Error](err); is && strings.Contains(e.Remedy(), "pull secret") != (want != "") {
+		t.Errorf("%s with %q: %s", repository, password, e.Remedy())
+	}
 	if o, is := c.Outage("r.test"); is != (want != "") || o.Refused != is || !strings.HasSuffix(o.Error, want) {
 		t.Errorf("%s with %q: %+v, want %q", repository, password, o, want)
 	}
