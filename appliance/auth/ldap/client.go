@@ -47,6 +47,7 @@ type Client struct {
 	first  atomic.Int64 // the index of the server to try first
 	idle   atomic.Pointer[Session]
 	closed atomic.Bool
+	guard  *lockoutGuard
 
 	reported atomic.Pointer[[]string] // the directory's domain names; nil before the first session
 }
@@ -59,7 +60,7 @@ func New(cfg Config) (c *Client, err error) {
 	if cfg.Dial == nil {
 		cfg.Dial = new(net.Dialer).DialContext
 	}
-	c = &Client{cfg: cfg}
+	c = &Client{cfg: cfg, guard: newLockoutGuard(cfg.Servers)}
 	if c.tls, err = tls.NewClient(cfg.CA, "spec.ca (--ca)"); err != nil {
 		return nil, fmt.Errorf("spec.ca: %w", err)
 	}
@@ -119,8 +120,10 @@ func (c *Client) Do(ctx context.Context, f func(*Session) error) error {
 	})
 }
 
-// Trace is [Client.Do] with a new session. It calls done after each step of the connection that succeeds.
+// Trace is [Client.Do] with a new session. It calls done after each step of the connection that succeeds. It sends
+// the bind password even if that was just rejected.
 func (c *Client) Trace(ctx context.Context, done func(step, text string), f func(*Session) error) error {
+	c.guard.rejected.Store(nil)
 	return c.failOver(ctx, c.first.Load(), func(t targetServer) error { return c.runNew(ctx, t, done, f) })
 }
 
@@ -176,7 +179,7 @@ func (c *Client) open(ctx context.Context, t targetServer, done func(step, text 
 	done("connect", conn.about)
 	stop := context.AfterFunc(ctx, conn.abort)
 	s := &Session{cfg: c.cfg, conn: conn, server: t.server}
-	if err = s.begin(done); err == nil {
+	if err = s.begin(ctx, c.guard, done); err == nil {
 		err = c.discoverDomains(s)
 	}
 	if !stop() && err == nil {

@@ -2,6 +2,7 @@ package ldap
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -38,14 +39,14 @@ type Session struct {
 }
 
 // begin finds out the kind of the directory, and logs in.
-func (s *Session) begin(done func(step, text string)) error {
+func (s *Session) begin(ctx context.Context, guard *lockoutGuard, done func(step, text string)) error {
 	about, early := s.readRoot() // some servers answer only after a login
 	if early == nil {
 		done("directory", about)
 	} else if s.conn.ldap.IsClosing() {
 		return early
 	}
-	if err := s.login(); err != nil {
+	if err := s.login(ctx, guard); err != nil {
 		return err
 	}
 	done("bind", cmp.Or(s.cfg.BindDN, "anonymous")+": accepted")
@@ -62,14 +63,14 @@ func (s *Session) begin(done func(step, text string)) error {
 	return err
 }
 
-func (s *Session) login() error {
+func (s *Session) login(ctx context.Context, guard *lockoutGuard) error {
 	c := s.cfg
 	if c.BindDN == "" {
 		return nil
 	}
 	var err error = Wrong
 	if Sendable(c.BindPassword) {
-		err = c.bind(s.conn, c.BindDN, c.BindPassword)
+		err = guard.bind(ctx, s)
 	}
 	var denial Denial
 	if !errors.As(err, &denial) {
@@ -79,7 +80,8 @@ func (s *Session) login() error {
 	switch denial {
 	case Wrong:
 		denial = "wrong name or password"
-		remedy = "correct spec.bindDN, or the password in secret/" + c.Secret
+		remedy = "correct spec.bindDN, or the password in secret/" + c.Secret +
+			"; this node sends the same password again after an hour, or for skerry user test"
 	case Locked, Disabled, Expired, NotAllowed:
 		remedy = "allow the account again in the directory, or set another spec.bindDN"
 	case PasswordExpired, MustChange:
