@@ -98,7 +98,7 @@ type CopiedImage struct {
 	Blobs      int           `json:"blobs"`         // the number of blobs linked from another repository
 	// Lacking names the parts of the image that were not copied.
 	Lacking []string `json:"lacking,omitempty"`
-	// Notes names the foreign layers that the source lacks. Clients download them from their URLs.
+	// Notes names the foreign layers that the source lacks, and a target that looks like another registry.
 	Notes []string `json:"notes,omitempty"`
 }
 

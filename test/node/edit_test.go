@@ -201,3 +201,15 @@ func TestImagesOfTheKubernetesClusterStay(t *testing.T) {
 		t.Errorf("deleted %s, %v", got, err)
 	}
 }
+
+func TestACopyToAHostNameSaysWhereItIs(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	n.push("shop/app", "v1", []byte("layer"))
+	for target, notes := range map[string]int{"harbor.example/shop/app": 1, "prod/app.v2": 0} {
+		i, err := n.client().CopyImage(t.Context(), api.CopyRequest{Source: "shop/app:v1", Target: target})
+		if err != nil || len(i.Notes) != notes {
+			t.Errorf("%s: %q, %v", target, i.Notes, err)
+		}
+	}
+}

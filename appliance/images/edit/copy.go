@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
@@ -53,6 +54,10 @@ func (e *Editor) CopyImage(r *http.Request, q api.CopyRequest) (i api.CopiedImag
 		if err := c.copyImage(source.text); err != nil {
 			return i, fmt.Errorf("copy %s to %s: %w", source.text, to, err)
 		}
+	}
+	if host, _, nested := strings.Cut(target.repo, "/"); nested && from != to && naming.IsHost(host) {
+		i.Notes = append(i.Notes, fmt.Sprintf("%s is a repository of this registry; nothing was sent to %s. "+
+			"To copy to another registry, use a client such as skopeo", to, host))
 	}
 	if target.tag == "" {
 		return i, nil
