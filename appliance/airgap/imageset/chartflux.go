@@ -79,7 +79,6 @@ func (ic *imageCollector) allCharts() []namedChart {
 	for _, r := range ic.flux.releases {
 		c := ic.flux.locate(r)
 		c.by, c.Values, c.unread = r.by, r.Values, r.unread
-		c.optional = true
 		all = append(all, c)
 	}
 	return all

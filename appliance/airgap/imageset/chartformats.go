@@ -150,7 +150,6 @@ func k3sChart(spec any) namedChart {
 	c.addValues(spec, "values")
 	c.addSettings(spec, "set")
 	c.skipValues(spec, "valuesSecrets")
-	c.optional = true
 	return c
 }
 

@@ -32,8 +32,7 @@ func (f *File) needCharts(ctx context.Context, s *Set, n *Needs) error {
 		return err
 	}
 	need := func(r chartRepository) error { return f.needRepository(ctx, s, n, r) }
-	failed, optional := s.takeCharts(ctx, f.charts, need)
-	n.Problems = slices.Concat(failed, optional)
+	n.Problems = s.takeCharts(ctx, f.charts, need)
 	if f.openshift == nil {
 		return ctx.Err()
 	}

@@ -188,12 +188,12 @@ func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
 		}
 	}
 	take := func(r chartRepository) error { return r.resolve(ctx, s, f.Updates) }
-	failed, optional := s.takeCharts(ctx, f.charts, take)
+	failed := s.takeCharts(ctx, f.charts, take)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	s.Lacking = append(s.Lacking, failed...)
-	s.Notes = slices.Concat(s.Notes, optional, s.leftCharts())
+	s.Notes = slices.Concat(s.Notes, s.leftCharts())
 	for _, entry := range f.blocked.unused(s.Images) {
 		s.note("nothing for %s under blocked, which matches no image of the list", entry)
 	}

@@ -26,7 +26,6 @@ type namedChart struct {
 	url      string   // of the repository; may have credentials
 	obstacle string   // why the chart cannot be taken
 	unread   []string // the fields with values that are not used for rendering
-	optional bool     // a failure leaves the exit code at 0, as in releases that never took such a chart
 }
 
 // Obstacles that several formats share.
@@ -143,11 +142,8 @@ func (c namedChart) entry() chartRepository {
 	return chartRepository{Name: c.Name, URL: c.url, Charts: []chartSpec{c.chartSpec}}
 }
 
-// takeCharts calls take for each chart without an obstacle, and returns a message for each failure. The failures of
-// optional charts are apart.
-func (s *Set) takeCharts(
-	ctx context.Context, all []namedChart, take func(chartRepository) error,
-) (failed, optional []string) {
+// takeCharts calls take for each chart without an obstacle, and returns a message for each failure.
+func (s *Set) takeCharts(ctx context.Context, all []namedChart, take func(chartRepository) error) (failed []string) {
 	for _, c := range all {
 		if c.obstacle != "" {
 			s.left = append(s.left, c)
@@ -157,15 +153,13 @@ func (s *Set) takeCharts(
 			break
 		}
 		switch err := take(c.entry()); {
-		case err != nil && c.optional:
-			optional = append(optional, c.failure(err))
 		case err != nil:
 			failed = append(failed, c.failure(err))
 		case len(c.unread) > 0:
 			s.note("%s: images that only the values in %s select", c, strings.Join(distinct(c.unread), " and "))
 		}
 	}
-	return failed, optional
+	return failed
 }
 
 func (c namedChart) failure(err error) string {

@@ -166,8 +166,7 @@ func TestANamedChartTravelsOrIsLacking(t *testing.T) {
 	}
 }
 
-// Version 1.2.0 left these charts out, with the exit code 0.
-func TestAFailedChartOfFluxOrK3sIsOnlyLeftOut(t *testing.T) {
+func TestAFailedChartOfFluxOrK3sIsLacking(t *testing.T) {
 	for _, text := range []string{
 		fluxRelease("{chart: {spec: {chart: gone, sourceRef: {kind: HelmRepository, name: shop}}}}") +
 			fluxSource("HelmRepository", "{url: '"+chartsURL+"'}"),
@@ -177,7 +176,7 @@ func TestAFailedChartOfFluxOrK3sIsOnlyLeftOut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(s.Lacking) != 0 || len(s.Notes) != 1 || !strings.Contains(s.Notes[0], "the chart gone and its images") {
+		if len(s.Lacking) != 1 || len(s.Notes) != 0 || !strings.Contains(s.Lacking[0], "the chart gone and its images") {
 			t.Errorf("%s\nlacking %q, notes %q", text, s.Lacking, s.Notes)
 		}
 	}
