@@ -92,7 +92,7 @@ func (c chartSpec) addImages(ctx context.Context, s *Set, q chart.Request) (none
 			return none, fmt.Errorf("output of %s: %w", name, err)
 		}
 	}
-	for _, note := range slices.Concat(m.notes, m.unusedPaths(), unrendered(r.Annotations, m.images)) {
+	for _, note := range slices.Concat(m.allNotes(), m.unusedPaths(), unrendered(r.Annotations, m.images)) {
 		s.note("chart %s: %s", c.Name, note)
 	}
 	s.rendered = append(s.rendered, r.Name)

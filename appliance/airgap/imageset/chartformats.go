@@ -25,6 +25,7 @@ func (ic *imageCollector) findCharts(o map[string]any) {
 	case group == "argoproj.io" && kind == "Application":
 		ic.argoCharts(spec)
 	case group == "argoproj.io" && kind == "ApplicationSet":
+		ic.noteUnknown(spec, argoSetFields)
 		ic.argoCharts(dig(spec, "template", "spec"))
 		ic.otherCharts(dig(spec, "generators"), "a generator names it")
 		return
@@ -40,7 +41,7 @@ func (ic *imageCollector) findCharts(o map[string]any) {
 	case group == "builtin" && kind == "HelmChartInflationGenerator":
 		c := chartAt(field(o, "repo"), field(o, "name"), o["version"])
 		c.addValues(o, "valuesInline")
-		c.skipValues(o, "valuesFile", "additionalValuesFiles")
+		c.addUnknown(o, inflationFields)
 		ic.addChart(c)
 	case isZarf(o):
 		ic.zarfCharts(o)
@@ -48,6 +49,7 @@ func (ic *imageCollector) findCharts(o map[string]any) {
 		ic.fleetChart(o)
 		ic.helmfileCharts(o)
 		if o["releases"] != nil { // they may all be uninstalled
+			ic.noteUnknown(o, helmfileFields)
 			return
 		}
 	}
@@ -86,18 +88,20 @@ func (ic *imageCollector) noteGit() {
 func (ic *imageCollector) haulerCharts(spec any) {
 	for _, entry := range items(spec, "charts") {
 		c := chartAt(field(entry, "repoURL"), field(entry, "name"), dig(entry, "version"))
-		c.skipValues(entry, "valuesFile", "valuesFiles")
+		c.addUnknown(entry, haulerChartFields)
 		ic.addChart(c)
 	}
 }
 
 // argoCharts reads the spec of an Application of Argo CD.
 func (ic *imageCollector) argoCharts(spec any) {
+	ic.noteUnknown(spec, argoFields)
 	sources := items(spec, "sources")
 	if len(sources) == 0 { // otherwise Argo CD ignores source
 		sources = []any{dig(spec, "source"), dig(spec, "sourceHydrator", "drySource")}
 	}
 	for _, source := range sources {
+		ic.noteUnknown(source, argoSourceFields)
 		url, name, dir := field(source, "repoURL"), field(source, "chart"), field(source, "path")
 		switch {
 		case name != "" || strings.HasPrefix(url, "oci://"):
@@ -131,7 +135,7 @@ func argoChart(source any) namedChart {
 	}
 	c.addValues(options, "valuesObject")
 	c.addSettings(options, "parameters")
-	c.skipValues(options, "valueFiles", "fileParameters")
+	c.addUnknown(options, argoHelmFields)
 	c.KubeVersion = field(options, "kubeVersion")
 	return c
 }
@@ -149,18 +153,22 @@ func k3sChart(spec any) namedChart {
 	c.addValues(spec, "valuesContent")
 	c.addValues(spec, "values")
 	c.addSettings(spec, "set")
-	c.skipValues(spec, "valuesSecrets")
+	c.addUnknown(spec, k3sFields)
 	return c
 }
 
 // fleetChart reads a fleet.yaml, or the spec of a HelmOp or a Bundle.
 func (ic *imageCollector) fleetChart(spec any) {
 	if !hasFleetChart(spec) {
+		if items(spec, "resources") != nil && ic.apiVersion != "" { // the manifests of a Bundle
+			ic.noteUnknown(spec, fleetFields)
+		}
 		return
 	}
 	options := dig(spec, "helm")
 	targets := slices.Concat(items(spec, "targetCustomizations"), items(spec, "targets"))
 	for _, target := range append([]any{spec}, targets...) { // a target may change the chart and its values
+		ic.noteUnknown(target, fleetFields)
 		own := dig(target, "helm")
 		if own == nil {
 			continue
@@ -173,7 +181,7 @@ func (ic *imageCollector) fleetChart(spec any) {
 		c := chartAt(setting("repo"), setting("chart"), version)
 		for _, from := range []any{options, own} {
 			c.addValues(from, "values")
-			c.skipValues(from, "valuesFiles", "valuesFrom", "templateValues")
+			c.addUnknown(from, fleetHelmFields)
 		}
 		ic.addChart(c)
 	}
@@ -206,13 +214,14 @@ func (ic *imageCollector) helmfileCharts(o any) {
 			}
 		}
 		c.addSettings(release, "set")
-		c.skipValues(release, "secrets", "valuesTemplate", "setTemplate")
+		c.addUnknown(release, helmfileReleaseFields)
 		ic.addChart(c)
 	}
 }
 
 func (ic *imageCollector) zarfCharts(o any) {
 	for _, component := range items(o, "components") {
+		ic.noteUnknown(component, zarfComponentFields)
 		if dig(component, "import") != nil || dig(component, "manifests") != nil {
 			ic.note("the imports and manifests of its component " + field(component, "name"))
 		}
@@ -225,7 +234,7 @@ func (ic *imageCollector) zarfCharts(o any) {
 				url = ""
 			}
 			c := chartAt(url, name, dig(entry, "version"))
-			c.skipValues(entry, "valuesFiles")
+			c.addUnknown(entry, zarfChartFields)
 			ic.addChart(c)
 		}
 	}

@@ -106,7 +106,7 @@ func (ic *imageCollector) read(text []byte) error {
 
 // file returns the File with all that was read.
 func (ic *imageCollector) file() *File {
-	return &File{images: ic.images, notes: ic.notes, charts: ic.allCharts()}
+	return &File{images: ic.images, notes: ic.allNotes(), charts: ic.allCharts()}
 }
 
 // documents calls each with the documents in text that have content.

@@ -26,6 +26,7 @@ type namedChart struct {
 	url      string   // of the repository; may have credentials
 	obstacle string   // why the chart cannot be taken
 	unread   []string // the fields with values that are not used for rendering
+	artifact bool     // it is an OCI artifact with unknown content, and Name is its repository
 }
 
 // Obstacles that several formats share.
@@ -120,16 +121,6 @@ func (c *namedChart) addSettings(mapping any, key string) {
 	}
 }
 
-// skipValues records the fields of a mapping that have values from elsewhere, such as files or Secrets.
-func (c *namedChart) skipValues(mapping any, keys ...string) {
-	for _, key := range keys {
-		value := dig(mapping, key)
-		if list, isList := value.([]any); len(list) > 0 || !isList && value != nil && value != "" {
-			c.unread = append(c.unread, key)
-		}
-	}
-}
-
 // String returns the chart and its place. A name may be a URL, so only its last element is shown.
 func (c namedChart) String() string {
 	name, _, _ := strings.Cut(c.Name, "?")
@@ -156,7 +147,7 @@ func (s *Set) takeCharts(ctx context.Context, all []namedChart, take func(chartR
 		case err != nil:
 			failed = append(failed, c.failure(err))
 		case len(c.unread) > 0:
-			s.note("%s: images that only the values in %s select", c, strings.Join(distinct(c.unread), " and "))
+			s.note("%s: %s", c, unreadText(c.unread))
 		}
 	}
 	return failed
@@ -170,6 +161,11 @@ func (c namedChart) failure(err error) string {
 func (s *Set) leftCharts() (all []string) {
 	for _, c := range s.left {
 		if c.obstacle == inChart && slices.Contains(s.rendered, c.Name) {
+			continue
+		}
+		if c.artifact {
+			all = append(all, fmt.Sprintf("%s: the artifact %.300s and the images in its manifests; name the artifact in "+
+				"a list of images, and give its manifests instead of this object", c.by, c.Name))
 			continue
 		}
 		all = append(all, fmt.Sprintf("%s and its images, because %s; name the chart in mirror.helm of an "+

@@ -107,6 +107,11 @@ func TestChartsThatCannotBeTakenAreNamed(t *testing.T) {
 		{object("helm.cattle.io/v1", "HelmChart", "{chartContent: H4sI}"), "chartContent"},
 		{fluxRelease("{chart: {spec: {chart: db, sourceRef: {kind: HelmRepository, name: a}}}}"), "HelmRepository/a is not"},
 		{fluxRelease("{chart: {spec: {chart: ./db, sourceRef: {kind: GitRepository, name: a}}}}"), "chart db and"},
+		{fluxSource("OCIRepository", "{url: 'oci://u:"+chartPassword+"@r.test/deploy'}"), "the artifact r.test/deploy and"},
+		{
+			fluxRelease("{chartRef: {kind: OCIRepository, name: shop}}") +
+				fluxSource("OCIRepository", "{url: 'oci://r.test/db', ref: {semver: '*', semverFilter: rc}}"), "semverFilter",
+		},
 		{"---\nreleases: [{chart: ./db}]", "chart db and"},
 		{"---\nkind: ZarfPackageConfig\ncomponents: [{charts: [{name: db, url: 'https://git.test/a.git@1'}]}]", "chart db"},
 		{object("helm.crossplane.io/v1beta1", "Release", "{forProvider: {chart: {name: db}}}"), "chart db and"},
@@ -124,6 +129,34 @@ func TestChartsThatCannotBeTakenAreNamed(t *testing.T) {
 			if !strings.Contains(said, c[1]) || strings.Contains(said, chartPassword) || strings.Contains(said, "chart no") {
 				t.Errorf("%s\n%s\nwant %s", c[0], said, c[1])
 			}
+		}
+	}
+}
+
+func TestUnknownFieldsAreNamed(t *testing.T) {
+	const url, kustomize = "'https://charts.test'", "kustomize.toolkit.fluxcd.io/v1"
+	for _, text := range []string{
+		argo("{source: {repoURL: " + url + ", chart: app, helm: {novel: 1}}}"),
+		argo("{source: {repoURL: " + url + ", chart: app, novel: 1}}"),
+		object("argoproj.io/v1alpha1", "ApplicationSet", "{novel: 1}"),
+		object("helm.cattle.io/v1", "HelmChart", "{chart: app, repo: "+url+", timeout: 1m, novel: 1}"),
+		object(hauler, "Charts", "{charts: [{name: app, repoURL: "+url+", novel: 1}]}"),
+		fluxRelease("{chartRef: {kind: OCIRepository, name: shop}, timeout: 1m, novel: 1}") +
+			fluxSource("OCIRepository", "{url: 'oci://r.test/c/app'}"),
+		fluxSource("novel", "{}"),
+		object(kustomize, "Kustomization", "{timeout: 1m, novel: 1}"),
+		object(kustomize, "Kustomization", "{sourceRef: {kind: OCIRepository, name: novel}}"),
+		"---\nhelm: {repo: " + url + ", chart: app}\ntargetCustomizations: [{novel: 1}]",
+		"---\nreleases: [{chart: 'oci://r.test/c/app', timeout: 1, novel: 1}]",
+		"---\nkind: ZarfPackageConfig\ncomponents: [{novel: 1}]",
+	} {
+		f, err := imageset.Parse([]byte(pod("{containers: [{image: r.test/a}]}") + text))
+		if err != nil {
+			t.Fatalf("%s\n%v", text, err)
+		}
+		n, _ := farSide(t, f)
+		if said := fmt.Sprint(n.Notes); !strings.Contains(said, "novel") || strings.Contains(said, "timeout") {
+			t.Errorf("%s\nnotes: %s", text, said)
 		}
 	}
 }
