@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"encoding/csv"
 	"encoding/json"
-	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 const (
@@ -65,10 +65,7 @@ func records(all []api.Activity) [][]string {
 }
 
 // asText escapes a cell so that a spreadsheet does not run it as a formula. Cells are untrusted, because a login
-// attempt can have any name.
-func asText(cell string) string {
-	if cell != "" && strings.ContainsRune("=+-@\t\r", rune(cell[0])) {
-		return "'" + cell
-	}
-	return cell
-}
+// attempt can have any name. Some spreadsheets split at semicolons or tabs, and then ignore the quotes around a cell.
+func asText(cell string) string { return formulaStart().ReplaceAllString(cell, "$1'$2") }
+
+var formulaStart = lazy.Regexp(`(^|[;\t\r\n])([ "]*[-=+@])`)
