@@ -58,6 +58,10 @@ func TestTheAnswerHasTheBestTypeThatTheClientAccepts(t *testing.T) {
 		{node, json + ";as=Table;v=v1;g=meta.k8s.io|" + asProtobuf, asProtobuf}, // the resource has no table
 		{"/api", "text/html|" + discovery, discovery},
 		{"/api", discovery + ";q=0.5, " + json, json},
+		{
+			"/openapi/v2", "application/com.github.proto-openapi.spec.v2@v1.0+protobuf",
+			"application/com.github.proto-openapi.spec.v2.v1.0+protobuf",
+		},
 		{"/openapi/v2", "application/com.github.proto-openapi.spec.v2@v1.0+protobuf;q=0, */*", json},
 	} {
 		r, w := httptest.NewRequestWithContext(t.Context(), http.MethodGet, c.path, nil), httptest.NewRecorder()

@@ -47,6 +47,6 @@ func TestOpenAPI(t *testing.T) {
 	w.do(exchange{method: "GET", path: "/openapi/v2", status: 200, has: []string{
 		`"swagger":"2.0"`, `"definitions":{"ConfigMap":{`, `"consumes":["application/apply-patch+yaml"`,
 	}})
-	const binary = "application/com.github.proto-openapi.spec.v2@v1.0+protobuf"
+	const binary = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
 	w.do(exchange{method: "GET", path: "/openapi/v2", accept: binary, status: 200, has: []string{binary, "ConfigMap"}})
 }

@@ -15,6 +15,8 @@ import (
 const (
 	swaggerPath     = "/openapi/v2"
 	swaggerProtobuf = "application/com.github.proto-openapi.spec.v2@v1.0+protobuf"
+	// swaggerResponse is the Content-Type for swaggerProtobuf. Clients ask for that type, but cannot parse its "@".
+	swaggerResponse = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
 )
 
 // swagger answers clients that read the older version 2 of OpenAPI. Argo CD and old versions of oc are among them. It
@@ -38,8 +40,10 @@ func (h *handler) swagger(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return fmt.Errorf("encode the schemas: %w", err)
 	}
-	o, _ := choose(r, mediaOffer{mediaType: contentJSON}, mediaOffer{mediaType: swaggerProtobuf})
-	if o.mediaType == swaggerProtobuf {
+	o, _ := choose(r, mediaOffer{mediaType: contentJSON}, mediaOffer{mediaType: swaggerProtobuf},
+		mediaOffer{mediaType: swaggerResponse})
+	if o.mediaType == swaggerProtobuf || o.mediaType == swaggerResponse {
+		o.mediaType = swaggerResponse
 		parsed, err := openapiv2.ParseDocument(document)
 		if err == nil {
 			document, err = proto.Marshal(parsed)
