@@ -8,21 +8,27 @@ import (
 	"strings"
 )
 
+const buildkiteHost = "agent.buildkite.com"
+
 // ownerClaims returns the claims of a public issuer that a stranger cannot choose, the best one first. It returns nil
 // for other issuers. GitHub's job_workflow_ref is not among them, because anybody can call a public workflow.
+// Neither is its actor, who may have triggered a stranger's workflow with a comment. GitLab's groups are those of the
+// user, and not of the project.
 func ownerClaims(at *url.URL) []string {
 	switch strings.ToLower(at.Hostname()) {
 	case "token.actions.githubusercontent.com":
 		return []string{
 			"repository_owner_id", "repository_owner", "repository_id", "repository", "enterprise_id", "enterprise",
-			"actor_id", "actor", "workflow_ref", "sub",
+			"workflow_ref", "sub",
 		}
 	case "gitlab.com":
 		return []string{
 			"namespace_id", "namespace_path", "project_id", "project_path", "job_namespace_id", "job_namespace_path",
-			"job_project_id", "job_project_path", "user_id", "user_login", "user_email", "groups", "groups_direct",
+			"job_project_id", "job_project_path", "user_id", "user_login", "user_email",
 			"preferred_username", "nickname", "email", "sub",
 		}
+	case buildkiteHost:
+		return []string{"organization_id", "organization_slug", "pipeline_id", "cluster_id", "queue_id", "sub"}
 	case "accounts.google.com":
 		return []string{"hd", "email", "sub"}
 	}

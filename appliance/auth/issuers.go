@@ -24,7 +24,8 @@ func (c OIDCConfig) checkNamed(at *url.URL) error {
 	if !issuerName().MatchString(c.Name) {
 		return fmt.Errorf("name %q: expected up to 32 lowercase letters, digits and hyphens, such as github", c.Name)
 	}
-	if len(c.RequiredClaims) == 0 && IsPublicIssuer(at) {
+	// Version 1.3 has accepted such a file for Buildkite, so it only gets a warning.
+	if len(c.RequiredClaims) == 0 && IsPublicIssuer(at) && !strings.EqualFold(at.Hostname(), buildkiteHost) {
 		return fmt.Errorf("anybody can get a token from %s: set required-claims to accept only your organization", at.Host)
 	}
 	return nil
