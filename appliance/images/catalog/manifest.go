@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/meta"
 )
@@ -89,7 +90,7 @@ func (c *Catalog) add(
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	in := manifest.Stored(m.Payload)
+	in := cacheAsArtifact(manifest.Stored(m.Payload))
 	o.partsBytes += len(m.Payload)
 	o.manifests = append(o.manifests, m.Digest)
 	if parts := fileset.PartsOf(in); parts != nil && in.ArtifactType != "" && depth == nestedMax {
@@ -134,6 +135,24 @@ func (c *Catalog) add(
 	o.platforms = append(o.platforms, p)
 	o.configs = append(o.configs, config.Digest)
 	return nil
+}
+
+// cacheAsArtifact converts an index of blobs to the manifest that BuildKit writes with image-manifest=true. It returns
+// other manifests unchanged.
+func cacheAsArtifact(m manifest.Manifest) manifest.Manifest {
+	artifact := m
+	for _, d := range m.Manifests {
+		switch {
+		case graph.IsCacheConfig(d):
+			artifact.Config = &d
+		case graph.IsCacheBlob(d):
+			artifact.Layers = append(artifact.Layers, d)
+		default:
+			return m
+		}
+		artifact.Manifests = nil
+	}
+	return artifact
 }
 
 func (c *Catalog) addIndex(

@@ -33,8 +33,7 @@ func PartsOf(m manifest.Manifest, isManifest func(ocispec.Descriptor) bool) (p P
 	}
 	for _, d := range m.Manifests {
 		switch {
-		case strings.Contains(d.MediaType, ".layer."), strings.Contains(d.MediaType, ".rootfs.diff."),
-			strings.Contains(d.MediaType, ".cacheconfig."): // a BuildKit cache
+		case IsCacheBlob(d):
 			p.Blobs = append(p.Blobs, d)
 		case manifest.IsManifest(d.MediaType) || d.Platform != nil || isManifest(d):
 			p.Entries = append(p.Entries, d)
@@ -44,6 +43,14 @@ func PartsOf(m manifest.Manifest, isManifest func(ocispec.Descriptor) bool) (p P
 	}
 	return p
 }
+
+// IsCacheBlob reports whether an entry of an index is a blob, as in the cache of BuildKit.
+func IsCacheBlob(d ocispec.Descriptor) bool {
+	return strings.Contains(d.MediaType, ".layer.") || strings.Contains(d.MediaType, ".rootfs.diff.") || IsCacheConfig(d)
+}
+
+// IsCacheConfig reports whether d is the configuration of a BuildKit cache.
+func IsCacheConfig(d ocispec.Descriptor) bool { return strings.Contains(d.MediaType, ".cacheconfig.") }
 
 // links returns the links to those entries of an index that the options select.
 func (o Options) links(entries []ocispec.Descriptor) (all []link) {
