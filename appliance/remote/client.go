@@ -54,6 +54,7 @@ type Client struct {
 	backoff   backoff
 	statuses  hostStatuses
 	sessions  lru.Cache[sessionKey, session]
+	paused    lru.Cache[hostLogin, pausedLogin]
 	admitted  lru.Cache[string, Login]  // for each repository, the login of the last successful request
 	formats   lru.Cache[string, string] // for each registry, the format of its deltas; "" if it has none
 	referring lru.Cache[string, bool]   // the repositories that have responded to the referrers API
@@ -80,6 +81,7 @@ func New(cfg Config) (*Client, error) {
 		cfg: cfg, sessions: lru.New[sessionKey, session](sessionsMax), admitted: lru.New[string, Login](sessionsMax),
 		formats: lru.New[string, string](hostsMax), referring: lru.New[string, bool](hostsMax),
 	}
+	c.paused = lru.New[hostLogin, pausedLogin](hostsMax)
 	c.statuses.hosts = lru.New[string, hostStatus](hostsMax)
 	c.backoff.hosts = lru.New[backoffKey, backoffState](hostsMax)
 	return c, nil
@@ -278,15 +280,10 @@ func (c *Client) ask(
 		if login == (Login{}) && tried.worst != nil && (Missing(tried.worst) || q.isCatalog()) {
 			break
 		}
-		answer, e := c.askAs(ctx, q, login)
-		if e != nil && mayHideRefusal(login, e) {
-			e = cmp.Or(c.checkLogin(ctx, q, login, e), e)
-		}
+		answer, e := c.tryLogin(ctx, q, login)
 		if e != nil && abandoned(ctx) {
 			return nil, ctx.Err()
 		}
-		c.note(q, login, e)
-		c.statuses.recordTransfer(q, login, answer, e)
 		if e == nil {
 			c.admitted.Add(at.Name(), login)
 			c.statuses.recordAccepted(at, login)

@@ -61,7 +61,7 @@ func (im *Importer) mirrorLoop(ctx context.Context) error {
 
 // mirror copies the new images of a mirrored repository, and returns the pause until its next update.
 func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource.Mirror) time.Duration {
-	ctx, stop := context.WithCancel(asked)
+	ctx, stop := context.WithCancel(remote.Unattended(asked))
 	defer stop()
 	go im.whileOpen(ctx, stop, repo) // ends with ctx
 	at, is := im.Cache.UpstreamOf(repo)
