@@ -67,6 +67,9 @@ func (j jar) list(content *io.SectionReader) error {
 		case isJar(entry.Name):
 			nested := jar{j.walker, j.file, base, clip(path.Join(j.inner, layer.Clean(entry.Name))), j.depth + 1}
 			err = nested.tolerate(nested.open(entry))
+		case isArchive(entry.Name):
+			inner := path.Join(j.inner, layer.Clean(entry.Name))
+			j.file.Packages = append(j.file.Packages, Package{Name: base, Inner: inner, Unassessed: unopenedArchive})
 		}
 		if err != nil {
 			return err

@@ -89,6 +89,7 @@ func guess(file jarName, m manifest) Package {
 	if partOf(file.artifact, p.Name) { // the manifest names the product, and not this jar
 		p.Name = file.artifact
 	}
+	p.Clues.Unsure = p.Clues.Unsure || bundleNames(file, m) != nil
 	if aliases := aliasesOf(p, file, m); len(aliases) > 0 {
 		p.Source, p.Clues.Aliases = aliases[0], strings.Join(aliases, " ")
 	}
@@ -97,9 +98,8 @@ func guess(file jarName, m manifest) Package {
 
 // aliasesOf returns the further names of a jar, the most likely first.
 func aliasesOf(p Package, file jarName, m manifest) []string {
-	candidates := []string{
-		withoutGroup(file.artifact), file.artifact, m.artifact(), withoutMajor(file.artifact, p.Version),
-	}
+	candidates := append(bundleNames(file, m),
+		withoutGroup(file.artifact), file.artifact, m.artifact(), withoutMajor(file.artifact, p.Version))
 	if file.version == "" {
 		candidates = append(candidates, m.withProduct(file.artifact))
 	}
@@ -111,6 +111,19 @@ func aliasesOf(p Package, file jarName, m manifest) []string {
 		}
 	}
 	return names[1:]
+}
+
+// bundleNames guesses the artifact of a jar that has only the name of its module, as in Eclipse. For example,
+// org.eclipse.jetty.server is jetty-server. It returns nil for other jars.
+func bundleNames(file jarName, m manifest) []string {
+	unnamed := file.version == "" && m.artifact() == "" && len(m.title()) == 0
+	for _, module := range m.modules() {
+		words := strings.Split(module, ".")
+		if len(words) > 2 && (unnamed || file.artifact == module || strings.HasPrefix(file.stem, module+"_")) {
+			return []string{strings.Join(words[2:], "-"), strings.Join(words[len(words)-2:], "-")}
+		}
+	}
+	return nil
 }
 
 // partOf reports whether an artifact is one part of a product, as poi-ooxml is of poi. It then does not have the

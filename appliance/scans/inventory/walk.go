@@ -25,6 +25,8 @@ type walker struct {
 	build  Build
 	owners fileOwners
 
+	classRoots map[string]bool // the directories whose loose Java classes are listed
+
 	mask               layer.MaskBuilder
 	maskBytes, settled int // its size now, and after its last compaction
 
@@ -41,7 +43,7 @@ func Read(ctx context.Context, blob io.Reader, job scan.ReadJob, known scan.Link
 
 func newWalker(job scan.ReadJob, known scan.Links) *walker {
 	return &walker{
-		dir: job.Inventories, files: map[string]*File{}, owners: newFileOwners(),
+		dir: job.Inventories, files: map[string]*File{}, owners: newFileOwners(), classRoots: map[string]bool{},
 		known: known, wanted: scan.Links{}, linked: map[string]*File{}, targets: map[string]string{},
 		left: budget{
 			bytes: max(unpackedMin, ratioMax*job.Layer.Size), room: cmp.Or(job.Room, math.MaxInt64),
@@ -159,11 +161,14 @@ func (w *walker) put(name string, f *File) {
 // readRegular reads a file under its own name, and under those of its hard links.
 func (w *walker) readRegular(ctx context.Context, name string, h *tar.Header, content *bufio.Reader) error {
 	read := w.parserFor(name)
+	if read == nil && h.Size <= max(inMemoryMax, min(zipBytesMax, w.left.room)) && isZip(content) {
+		read = readZip
+	}
 	if read == nil {
 		read = programParser(ctx, name, h.Mode, content)
 	}
 	if read == nil {
-		w.put(name, nil)
+		w.put(name, w.unreadFile(name, content))
 	}
 	if read == nil && len(w.known[name]) == 0 {
 		return nil

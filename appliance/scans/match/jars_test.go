@@ -13,7 +13,8 @@ const mavenNames = `org.apache.tomcat:tomcat-catalina org.apache.tomcat:tomcat o
 	junit:junit org.jenkins-ci.plugins:junit org.jenkins-ci.plugins:groovy io.jenkins.plugins:testng org.webjars:rhino
 	log4j:log4j org.springframework:spring-core org.xerial:sqlite-jdbc com.google.guava:guava org.postgresql:postgresql
 	org.apache.poi:poi org.apache.ant:ant org.apache.derby:derby org.hsqldb:hsqldb org.example.mail:core org.other:cache
-	dom4j:dom4j org.dom4j:dom4j org.fork:dom4j io.projectreactor.netty:reactor-netty com.h2database:h2`
+	dom4j:dom4j org.dom4j:dom4j org.fork:dom4j io.projectreactor.netty:reactor-netty com.h2database:h2
+	org.eclipse.jetty:jetty-server`
 
 func TestAJarIsIdentifiedByItsManifestAndItsClasses(t *testing.T) {
 	const (
@@ -74,6 +75,11 @@ func TestAJarIsIdentifiedByItsManifestAndItsClasses(t *testing.T) {
 			"hsqldb-2.6.0", "Specification-Title: HSQLDB\nSpecification-Version: 2.7.1\nImplementation-Version: private",
 			"org/hsqldb", "hsqldb 2.7.1 org.hsqldb:hsqldb",
 		},
+		{
+			"org.eclipse.jetty.server_8.1", "Bundle-SymbolicName: org.eclipse.jetty.server\nBundle-Version: 8.1",
+			"org/eclipse/jetty", "org.eclipse.jetty.server_8.1 8.1 org.eclipse.jetty:jetty-server",
+		},
+		{"com.shop.pay-1.0", "Bundle-SymbolicName: com.shop.pay", "com/shop", "com.shop.pay 1.0 unidentified jar"},
 		{"shop-1.0", junit, "com/shop", "shop 1.0"},
 		{"driver", driver, "org/postgresql", "driver 42.5.5 org.postgresql:postgresql"},
 		{
@@ -114,5 +120,16 @@ func TestOnlyItsOwnPOMStandsForAJar(t *testing.T) {
 		files{scantest.Zip(t, "beans.jar", spring, scantest.POM("org.springframework", "spring-beans", "5.3.15"))})
 	c.add("a version in the name", "Covered",
 		files{scantest.Zip(t, "spring-beans-1.2-api.jar", scantest.POM("org.example", "spring-beans-1.2-api", "2.0"))})
+	c.check()
+}
+
+func TestJavaThatIsNotReadIsNotAssessed(t *testing.T) {
+	c := newTable(t)
+	inner := scantest.Spring4Shell(t)
+	c.add("a ZIP file", "Covered a.plugin?", debian, files{scantest.Zip(t, "a.plugin", inner)})
+	c.add("without Java", "Covered", debian, files{scantest.Zip(t, "a.zip", text("a.txt", "a"))})
+	c.add("in a jar", "Covered b.zip?", debian, files{scantest.Zip(t, "a-1.0.jar", scantest.Zip(t, "b.zip", inner))})
+	c.add("a tar file", "Covered a.tar.gz?", debian, files{text("a.tar.gz", "a")})
+	c.add("classes", "Covered A.class?", debian, files{text("opt/a/b/A.class", "a"), text("opt/a/c/B.class", "b")})
 	c.check()
 }

@@ -1,0 +1,57 @@
+package inventory
+
+import (
+	"archive/zip"
+	"bufio"
+	"io"
+	"path"
+	"slices"
+	"strings"
+)
+
+// This file lists the places of Java code that no reader compares with the database.
+
+const (
+	unopenedArchive = "archive that was not opened"
+	// zipBytesMax is the size of the largest ZIP file that is searched for Java code. It needs a temporary copy.
+	zipBytesMax = 256 << 20
+)
+
+// isArchive reports whether a name is that of an archive which may have jars, but is not read as a jar.
+func isArchive(name string) bool {
+	return endsIn(strings.ToLower(name), ".zip", ".aar", ".kar", ".rar", ".sar", ".7z", ".tar", ".tgz", ".tar.gz",
+		".tar.bz2", ".tar.xz", ".tar.zst", ".jar.gz", ".jar.xz", ".pack.gz")
+}
+
+func isZip(content *bufio.Reader) bool {
+	start, _ := content.Peek(4) // the next read returns the error
+	return string(start) == "PK\x03\x04"
+}
+
+// readZip lists a ZIP file with any name, unless it has no Java code.
+func readZip(name string, content *io.SectionReader) (*File, error) {
+	mayBeJava := func(f *zip.File) bool { return endsIn(f.Name, ".class") || isJar(f.Name) || isArchive(f.Name) }
+	archive, err := zip.NewReader(content, content.Size())
+	if err == nil && !slices.ContainsFunc(archive.File, mayBeJava) {
+		return nil, nil
+	}
+	return unassessed(unopenedArchive)(name, nil)
+}
+
+// unreadFile lists a file without a reader if it may have Java code. Otherwise it returns nil. The first class below a
+// directory such as /opt/shop stands for all others.
+func (w *walker) unreadFile(name string, content *bufio.Reader) *File {
+	if isArchive(name) || isZip(content) {
+		return single(Program, name, Package{Name: path.Base(name), Unassessed: unopenedArchive})
+	}
+	if !endsIn(name, ".class") {
+		return nil
+	}
+	elements := strings.SplitN(path.Dir(name), "/", 3)
+	root := path.Join(elements[:min(len(elements), 2)]...)
+	if w.classRoots[root] {
+		return nil
+	}
+	w.classRoots[root] = true
+	return single(Program, name, Package{Name: path.Base(name), Unassessed: "Java classes outside a jar"})
+}
