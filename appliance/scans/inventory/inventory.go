@@ -49,6 +49,8 @@ type File struct {
 	Owner    string // the package of the operating system in the same layer that has installed it
 	Owned    bool   // it has an owner; the first readers stored no name
 	Vendor   string // of that package
+
+	Components []string // of Bitnami
 }
 
 // A Kind is a kind of file. The kinds of languages have Trivy's names.

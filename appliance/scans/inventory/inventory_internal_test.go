@@ -87,7 +87,7 @@ func TestOrdinaryEntriesCostOnlyTheirHashes(t *testing.T) {
 // stored inventories are still complete. Then update the checksum.
 func TestChangedReadersGetANewVersion(t *testing.T) {
 	text, err := json.Marshal(list(t, ocitest.Tar(t, samples(t)...), nil).Files)
-	const want = "version 2: e384bbed"
+	const want = "version 3: 8edf0da0"
 	if got := fmt.Sprintf("version %d: %x", scan.ReaderVersion, crc32.ChecksumIEEE(text)); err != nil || got != want {
 		t.Errorf("%s, want %s; %v", got, want, err)
 	}

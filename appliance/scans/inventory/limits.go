@@ -78,6 +78,9 @@ func (f *File) weigh() int {
 	if f.Gap != nil {
 		keep(&f.Gap.Message)
 	}
+	for i := range f.Components {
+		keep(&f.Components[i])
+	}
 	for i := range f.Packages {
 		p := &f.Packages[i]
 		keep(&p.Name, &p.Version, &p.Source, &p.SourceVersion, &p.Arch, &p.Module, &p.Vendor, &p.Inner)

@@ -69,6 +69,8 @@ func (w *walker) parserFor(name string) fileParser {
 	case endsIn(name, "/var/lib/dpkg/status", "/lib/apk/db/installed", "/rpm/rpmdb.sqlite", "/rpm/Packages",
 		"/rpm/Packages.db"):
 		return unassessed("package list of another root directory")
+	case base == ".bitnami_components.json" && unreadEcosystem(dir, base) != "":
+		return ofText(readBitnami)
 	case unreadEcosystem(dir, base) != "":
 		return noReader
 	}

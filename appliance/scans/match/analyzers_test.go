@@ -98,6 +98,10 @@ func TestAnSBOMInAnImageAddsWhatNoOtherFileHas(t *testing.T) {
 			strings.Join(urls, `"},{"referenceLocator":"`)+`"}]}]}`)
 	}
 	const spring = "pkg:maven/org.springframework/spring-beans@5.3.15?type=jar"
+	const components = "opt/bitnami/.bitnami_components.json"
+	redis := spdx("opt/bitnami/redis/.spdx-redis.spdx", "pkg:bitnami/redis@7.0.12-1")
+	c.add("all components", "Covered", debian, files{redis, text(components, `{"redis": {"version": "7"}}`)})
+	c.add("another component", "Incomplete NoReader", debian, files{redis, text(components, `{"redis": {}, "gosu": {}}`)})
 	c.add("Bitnami", "Covered redis<7.0.12", debian,
 		files{spdx("opt/bitnami/redis/.spdx-redis.spdx", "cpe:2.3:a:redis", "pkg:bitnami/redis@7.0.11-0?arch=amd64")})
 	c.add("nested", "Covered @shop/cart<2.0.0 node?", debian, files{text("a.cdx.json",

@@ -93,7 +93,7 @@ func (i *imageMatcher) assess(ctx context.Context) scan.Result {
 			i.listOwned(ctx, f)
 			continue
 		}
-		if f.Gap != nil {
+		if f.Gap != nil && !inventory.DescribedBySBOMs(f, files) {
 			i.addGapAt("/"+f.Path+": ", f.Gap)
 		}
 		if !f.Kind.System() {
