@@ -143,19 +143,16 @@ func ldapObjects(c *cli.Context, name string, q api.LDAPTest) (all []newObject, 
 		all = append(all, newObject{objectRef{k, name}, key, doc})
 		err = errors.Join(err, unknown, invalid)
 	}
-	spec := map[string]any{
-		"url": c.String("url"), "bindDN": c.String("bind-dn"), "insecure": c.Bool("insecure"),
-		"groupsQuery": map[string]string{"baseDN": c.String("groups-base-dn"), "filter": c.String("groups-filter")},
-	}
-	if domains := c.StringSlice("domain"); len(domains) > 0 {
-		spec["domains"] = domains
+	spec := resource.LDAPSpec{
+		URL: c.String("url"), BindDN: c.String("bind-dn"), Insecure: c.Bool("insecure"), Domains: c.StringSlice("domain"),
+		GroupsQuery: resource.LDAPGroupsQuery{BaseDN: c.String("groups-base-dn"), Filter: c.String("groups-filter")},
 	}
 	if q.BindPassword != "" {
-		spec["bindPassword"] = map[string]string{"name": name}
+		spec.BindPassword.Name = name
 		add("secret", name, bindPasswordKey, "data", map[string][]byte{bindPasswordKey: []byte(q.BindPassword)})
 	}
 	if q.CA != "" {
-		spec["ca"] = map[string]string{"name": name + "-ca"}
+		spec.CA.Name = name + "-ca"
 		add("configmap", name+"-ca", directoryCAKey, "data", map[string]string{directoryCAKey: q.CA})
 	}
 	add("ldap", name, "", "spec", spec)
