@@ -30,6 +30,9 @@ var (
 
 	errBadRequest      = errors.New("bad request")
 	errNoSuchOperation = errors.New("the registry does not support this operation; use the skerry program of its version")
+	// errSplitName is not a 404, which commands would report as a missing token or user.
+	errSplitName = fmt.Errorf("%w: the slash in the name must arrive as %%2F, but a proxy seems to decode it; "+
+		"let the proxy pass the path unchanged, or run the command on a node", ErrInvalid)
 )
 
 // A LimitError means that the caller must wait: 429.

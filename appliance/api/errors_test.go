@@ -33,3 +33,12 @@ func TestMissingDiskIsUnavailableAndKeepsItsMessage(t *testing.T) {
 		t.Errorf("%d %s, want 503 with the error of the disk", w.Code, w.Body)
 	}
 }
+
+func TestADecodedSlashIsNoMissingToken(t *testing.T) {
+	w := httptest.NewRecorder()
+	r := httptest.NewRequestWithContext(t.Context(), http.MethodDelete, api.Prefix+"/tokens/admin/x", nil)
+	api.Handler(api.Config{Log: slog.New(slog.DiscardHandler)}).ServeHTTP(w, r)
+	if w.Code == http.StatusNotFound || !strings.Contains(w.Body.String(), "proxy") {
+		t.Errorf("%d: %s", w.Code, w.Body)
+	}
+}

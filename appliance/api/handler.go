@@ -61,6 +61,14 @@ func Handler(cfg Config) http.Handler {
 		rest = unknown
 	}
 	mux.Handle(Prefix+"/", unknown)
+	split := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.fail(w, r, errSplitName) })
+	for _, pattern := range []string{
+		"POST " + tokensPath + "/{user}/{name}", "DELETE " + tokensPath + "/{user}/{name}",
+		tokensPath + "/{user}/{name}/secret", "DELETE " + usersPath + "/{issuer}/{name}",
+		usersPath + "/{issuer}/{name}/{operation}",
+	} {
+		mux.Handle(pattern, split)
+	}
 	mux.Handle("/apis/", rest)
 	mux.Handle("/api/", rest)
 	return mux
