@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/blobstore"
+	"skerry.dev/skerry/meta"
 )
 
 // missingMax limits the missing blobs that each status looks for.
@@ -43,8 +44,20 @@ func (s *Store) Missing(ctx context.Context, known []digest.Digest) []digest.Dig
 	if cmp.Or(ctx.Err(), s.Err(), s.DiskError()) == nil { // otherwise the list may be incomplete
 		s.saveMissing(ctx, all[:min(len(all), missingMax)])
 	}
+	if len(all) < missingMax { // otherwise images may need blobs beyond the list
+		all = slices.DeleteFunc(all, s.unused) // they stay in the file, because a deleted image can be restored
+	}
 	all = slices.DeleteFunc(all, func(d digest.Digest) bool { return slices.Contains(known, d) })
 	return all[:min(len(all), missingMax)]
+}
+
+// unused reports whether it is certain that no image needs a blob.
+func (s *Store) unused(d digest.Digest) bool {
+	repos, err := s.Meta.BlobSources(d, sourcesMax)
+	return err == nil && len(repos) < sourcesMax && !slices.ContainsFunc(repos, func(repo meta.RepoName) bool {
+		images, err := s.Meta.Containing(repo, d)
+		return err != nil || len(images) > 0
+	})
 }
 
 // missingBlobsFile is the state of the file that keeps the missing blobs over a restart.
