@@ -80,7 +80,7 @@ func (a *Control) Open(ctx context.Context) (err error) {
 	if a.Audit, err = openAudit(a.Settings.AuditLog, a.Log, a.Settings.Output); err != nil {
 		return err
 	}
-	a.Audit.recent.now = a.Cluster.Clock.Now
+	a.Audit.initActivities(a.Cluster.Clock.Now)
 	a.Directories, err = directory.Open(directory.Config{
 		Meta: a.Meta, Log: a.Log, Now: a.Cluster.Clock.Latest, Leading: a.Cluster.Leading, Record: a.Audit.recordAccount,
 		Machine: time.Now, Isolated: a.Settings.Isolated, Demoted: accountOperator{a}.demotedByDirectory,

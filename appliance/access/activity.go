@@ -24,11 +24,12 @@ import (
 const (
 	activityName  = "activity/"
 	activitySlots = 20
+	refusalSlots  = 5        // for each of the two logs of refusals
 	activitySlot  = 100      // activities of a slot
 	activityBytes = 60 << 10 // of a slot; the metadata takes at most 64 KiB
 	activityEvery = time.Minute
 	activityFinal = time.Second // for the last write before the process ends
-	activityText  = 200         // bytes of a request, and of a reason
+	activityText  = 200         // bytes of a request
 	// activityAgain is how long the same refusal is not added again. A client that may not push tries it for each layer,
 	// and activityLayers is how many activities are compared for that.
 	activityAgain  = 10 * time.Second
@@ -37,7 +38,8 @@ const (
 
 // An activityLog keeps the last activities of this node. It is safe for concurrent use.
 type activityLog struct {
-	now func() time.Time
+	now          func() time.Time
+	first, slots int // the range of its slots
 
 	mu    sync.Mutex // guards the rest
 	slot  int        // the slot that has saved
@@ -46,10 +48,24 @@ type activityLog struct {
 	waiting, added []api.Activity
 }
 
+// initActivities gives refusals their own slots, so that they never replace other activities.
+func (a *auditLog) initActivities(now func() time.Time) {
+	first, slots := 0, activitySlots
+	for _, l := range a.activityLogs() {
+		l.now, l.first, l.slot, l.slots = now, first, first, slots
+		first, slots = first+slots, refusalSlots
+	}
+}
+
+func (a *auditLog) activityLogs() []*activityLog {
+	return []*activityLog{&a.recent, &a.denied, &a.unidentified}
+}
+
 // add adds an activity, and sets its time.
 func (l *activityLog) add(a api.Activity) {
 	a.Time = l.now().UTC().Truncate(time.Microsecond)
-	for _, text := range []*string{&a.Act, &a.Why, &a.Object} {
+	a.Why = strings.ToValidUTF8(a.Why[:min(len(a.Why), reasonMax)], "")
+	for _, text := range []*string{&a.Act, &a.Object} {
 		*text = strings.ToValidUTF8((*text)[:min(len(*text), activityText)], "")
 	}
 	if client, err := netip.ParseAddrPort(a.From); err == nil {
@@ -60,7 +76,7 @@ func (l *activityLog) add(a api.Activity) {
 	if !a.Done() && l.isRepeatedRefusal(a) {
 		return
 	}
-	if l.added = append(l.added, a); len(l.added) > activitySlots*activitySlot {
+	if l.added = append(l.added, a); len(l.added) > l.slots*activitySlot {
 		l.added = slices.Clone(l.added[activitySlot:])
 	}
 }
@@ -74,17 +90,32 @@ func (l *activityLog) isRepeatedRefusal(a api.Activity) bool {
 	})
 }
 
-// registry adds a push or a delete. It leaves out parts of an image, unless they are refused.
-func (l *activityLog) registry(from, who string, e registry.Event) {
+// addEvent adds a refusal, a push or a delete, and reports whether the event gets an audit record. It leaves out parts
+// of an image, unless they are refused.
+func (a *auditLog) addEvent(from, who string, e registry.Event) bool {
+	if isRefusal(e) {
+		return a.admitRefusal(classOf(e.Caller.How), activityOf(from, who, e))
+	}
+	if e.Action != registry.Pull && !isPart(e) {
+		a.recent.add(activityOf(from, who, e))
+	}
+	return true
+}
+
+// isRefusal reports whether a request was denied, has met a read-only or full registry, or has failed before a login.
+func isRefusal(e registry.Event) bool {
+	return resultOf(e.Status) == "denied" || e.Status == http.StatusMethodNotAllowed ||
+		e.Status == http.StatusInsufficientStorage || e.Status >= http.StatusBadRequest && e.Caller.Name == "" ||
+		e.Action == registry.Pull && e.Status == http.StatusPreconditionFailed
+}
+
+func activityOf(from, who string, e registry.Event) api.Activity {
 	a := api.Activity{
 		Who: who, From: from, Act: string(e.Action), Repository: e.Repo, Reference: cmp.Or(e.Reference, string(e.Digest)),
-		Result: resultOf(e.Status),
-	}
-	if e.Action == registry.Pull || isPart(e) && a.Result != "denied" {
-		return
+		Result: resultOf(e.Status), Why: e.Why,
 	}
 	if a.Result == "failed" {
-		a.Why = strings.ToLower(http.StatusText(e.Status))
+		a.Why = cmp.Or(a.Why, strings.ToLower(http.StatusText(e.Status)))
 	}
 	switch {
 	case e.Object == registry.ObjectBlob:
@@ -92,7 +123,7 @@ func (l *activityLog) registry(from, who string, e registry.Event) {
 	case len(e.Tags) > 0 && a.Reference == string(e.Digest):
 		a.Reference = e.Tags[0]
 	}
-	l.add(a)
+	return a
 }
 
 // isPart reports whether a client pushes more after this, before it pushes the tag of the image. Manifests of platforms
@@ -108,13 +139,16 @@ func (a *Control) Activities() ([]api.Activity, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &a.Audit.recent
-	l.mu.Lock()
-	all := slices.Concat(l.saved, l.waiting, l.added)
-	own := a.slotName(l.slot)
-	l.mu.Unlock()
+	var all []api.Activity
+	own := map[string]bool{}
+	for _, l := range a.Audit.activityLogs() {
+		l.mu.Lock()
+		all = slices.Concat(all, l.saved, l.waiting, l.added)
+		own[a.slotName(l.slot)] = true
+		l.mu.Unlock()
+	}
 	for _, name := range names {
-		if name == own {
+		if own[name] {
 			continue
 		}
 		slot, err := a.readSlot(name)
@@ -158,8 +192,14 @@ func (a *Control) activityLoop(ctx context.Context) error {
 
 // resumeActivities goes on with the slot that the last process has written.
 func (a *Control) resumeActivities(ctx context.Context) {
+	for _, l := range a.Audit.activityLogs() {
+		a.resumeLog(ctx, l)
+	}
+}
+
+func (a *Control) resumeLog(ctx context.Context, l *activityLog) {
 	var last time.Time
-	for slot := range activitySlots {
+	for slot := l.first; slot < l.first+l.slots; slot++ {
 		all, err := a.readSlot(a.slotName(slot))
 		if err != nil {
 			a.Log.WarnContext(ctx, "last activities not read", "err", err)
@@ -169,22 +209,28 @@ func (a *Control) resumeActivities(ctx context.Context) {
 			continue
 		}
 		last = all[len(all)-1].Time
-		a.Audit.recent.set(slot, all, nil)
+		l.set(slot, all, nil)
 	}
 }
 
 // saveActivities writes new activities. What cannot be written now is written the next time.
 func (a *Control) saveActivities(ctx context.Context) {
-	l := &a.Audit.recent
+	a.Audit.renewBudgets(ctx)
+	for _, l := range a.Audit.activityLogs() {
+		a.saveLog(ctx, l)
+	}
+}
+
+func (a *Control) saveLog(ctx context.Context, l *activityLog) {
 	l.mu.Lock()
 	all := slices.Concat(l.waiting, l.added)
-	l.waiting = all[max(0, len(all)-activitySlots*activitySlot):]
+	l.waiting = all[max(0, len(all)-l.slots*activitySlot):]
 	l.added = nil
 	l.mu.Unlock()
 	for len(l.waiting) > 0 {
 		text, n := encodeSlot(l.saved, l.waiting)
 		if n == 0 { // the slot is full
-			l.set((l.slot+1)%activitySlots, nil, l.waiting)
+			l.set(l.first+(l.slot-l.first+1)%l.slots, nil, l.waiting)
 			continue
 		}
 		if err := a.Meta.PutSecret(ctx, a.slotName(l.slot), text); err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/meta"
@@ -24,8 +25,8 @@ func activityWorld(t *testing.T) (log *metatest.Log, start func(server string) *
 	store, now := meta.NewStore(log.DB, log, meta.StoreConfig{Now: time.Now}), time.Unix(1_800_000_000, 0)
 	return log, func(server string) *Control {
 		a := New(Config{Meta: store, Cluster: &cluster.Cluster{Server: server}, Log: slog.New(slog.DiscardHandler)})
-		a.Audit = &auditLog{}
-		a.Audit.recent.now = func() time.Time { now = now.Add(time.Second); return now }
+		a.Audit = &auditLog{log: a.Log}
+		a.Audit.initActivities(func() time.Time { now = now.Add(time.Second); return now })
 		a.resumeActivities(t.Context())
 		return a
 	}
@@ -77,7 +78,7 @@ func TestActivitiesAreLimited(t *testing.T) {
 	const all = activitySlots * activitySlot
 	for i := range 3 * all {
 		a.Audit.recent.add(api.Activity{
-			Act: "push", Reference: fmt.Sprint(i), Result: "failed", Why: strings.Repeat("\x00", 2*activityText),
+			Act: "push", Reference: fmt.Sprint(i), Result: "failed", Why: strings.Repeat("\x00", activityText),
 		})
 		if i%150 == 0 {
 			a.saveActivities(t.Context())
@@ -95,16 +96,54 @@ func TestActivitiesAreLimited(t *testing.T) {
 // TestARefusedPushIsOneActivity sends what a client sends that may not push: it begins with each layer.
 func TestARefusedPushIsOneActivity(t *testing.T) {
 	_, start := activityWorld(t)
-	l := &start("first").Audit.recent
+	a := start("first").Audit
+	l := &a.unidentified
 	for _, from := range []string{"192.0.2.7:1", "192.0.2.7:2", "192.0.2.7:3"} {
-		l.registry(from, "ann", registry.Event{
+		a.addEvent(from, "ann", registry.Event{
 			Action: registry.Push, Object: registry.ObjectBlob, Repo: "a/b", Status: http.StatusForbidden,
 		})
 	}
-	l.registry("192.0.2.7:1", "ann", registry.Event{
+	a.addEvent("192.0.2.7:1", "ann", registry.Event{
 		Action: registry.Push, Object: registry.ObjectBlob, Repo: "a/c", Status: http.StatusCreated,
 	})
-	if len(l.added) != 1 || l.added[0].Result != "denied" || l.added[0].Repository != "a/b" {
+	if a.recent.added != nil || len(l.added) != 1 || l.added[0].Result != "denied" || l.added[0].Repository != "a/b" {
 		t.Errorf("the activities are %+v", l.added)
+	}
+}
+
+func TestStrangersHideNeitherChangesNorOtherRefusals(t *testing.T) {
+	_, start := activityWorld(t)
+	a := start("first")
+	var log strings.Builder
+	a.Audit.log = slog.New(slog.NewTextHandler(&log, nil))
+	record := func(who, how string, status int) {
+		a.RecordRegistry(new(http.Request), registry.Event{
+			Action: registry.Push, Caller: registry.Caller{Name: who, How: how}, Repo: "a/b", Status: status,
+		})
+	}
+	record("pusher", "token", http.StatusCreated)
+	const minutes = 25
+	for minute := range minutes {
+		for i := range refusalsPerClass + 7 {
+			a.Audit.loginFailed(t.Context(), auth.Failure{Name: fmt.Sprint(minute, i), Address: fmt.Sprintf("192.0.2.%d:1", i)})
+		}
+		if minute == 0 {
+			for range refusalsPerClass {
+				record("noisy", "token", http.StatusForbidden)
+			}
+			record("quiet", "token", http.StatusForbidden)
+		}
+		a.saveActivities(t.Context())
+	}
+	for text, want := range map[string]int{
+		"act=login": minutes * refusalsPerClass, "count=7 ": minutes, "who=noisy": refusalsPerSource, "who=quiet": 1,
+	} {
+		if got := strings.Count(log.String(), text); got != want {
+			t.Errorf("%d records with %s, want %d", got, text, want)
+		}
+	}
+	all, err := start("first").Activities()
+	if text := fmt.Sprint(all); !strings.Contains(text, "pusher") || !strings.Contains(text, "quiet") {
+		t.Errorf("the push or its refusal is not among %d activities (%v)", len(all), err)
 	}
 }

@@ -29,6 +29,9 @@ const auditMessage = "audit"
 // auditNameMax limits the length, in bytes, of a user name in the record of a failed login.
 const auditNameMax = 255
 
+// reasonMax limits the length, in bytes, of the reason for a failure.
+const reasonMax = 500
+
 // auditObjectMax limits the length, in bytes, of the object in the record of an administrative action.
 const auditObjectMax = 4 << 10
 
@@ -43,7 +46,9 @@ type auditLog struct {
 	records *stall.Lane  // gets the output of log; nil if that has no queue
 	calls   stall.Calls  // reopen and close the file
 
-	recent activityLog
+	recent               activityLog
+	denied, unidentified activityLog // the refusals of clients with and without a login
+	budgets              [classCount]refusalBudget
 }
 
 // openAudit opens the file at path, which gets records as JSON lines. If path is empty, the records go to log.
@@ -151,14 +156,18 @@ func (a *auditLog) loginFailed(ctx context.Context, f auth.Failure) {
 	if errors.As(f.Err, new(*auth.LimitError)) {
 		result = "refused" // further attempts are not recorded until the limit has passed
 	}
-	if refusal := new(auth.Refusal); errors.As(f.Err, &refusal) {
-		f.Err = errors.New(refusal.Reason) // the client has got less
+	class := strangers
+	if f.Exists {
+		class = claimants
 	}
-	a.recent.add(api.Activity{
-		Who: f.Name[:min(len(f.Name), auditNameMax)], From: f.Address, Act: "login", Result: result, Why: f.Err.Error(),
-	})
-	a.log.WarnContext(ctx, auditMessage, "act", "login", "who", f.Name[:min(len(f.Name), auditNameMax)], "from", f.Address,
-		"how", f.Method, "result", result, "err", f.Err)
+	did := api.Activity{
+		Who: untrusted(f.Name, auditNameMax), From: f.Address, Act: "login", Result: result,
+		Why: untrusted(f.Reason, reasonMax),
+	}
+	if a.admitRefusal(class, did) {
+		a.log.WarnContext(ctx, auditMessage, "act", did.Act, "who", did.Who, "from", did.From, "how", f.Method,
+			"result", result, "err", did.Why)
+	}
 }
 
 // fromSocket stands for the address of a client in records of requests through the socket in the data directory.
@@ -167,10 +176,10 @@ const fromSocket = "socket"
 // howOwner is the login method of the owner of the data directory.
 const howOwner = "owner"
 
-// RecordRegistry records a push or a delete. It ignores requests that were not authenticated, because loginFailed
-// records those. The caller comes from the start of the request, because a token may expire while a large blob is sent.
+// RecordRegistry records a push, a delete or a pull. It ignores challenges, and the failed logins that loginFailed
+// records. The caller comes from the start of the request, because a token may expire while a large blob is sent.
 func (a *Control) RecordRegistry(r *http.Request, e registry.Event) {
-	if e.Status == http.StatusUnauthorized || e.Status == http.StatusTooManyRequests {
+	if e.Status == http.StatusUnauthorized && e.Why == "" || e.Status == http.StatusTooManyRequests {
 		return
 	}
 	who := e.Caller.Name
@@ -181,7 +190,13 @@ func (a *Control) RecordRegistry(r *http.Request, e registry.Event) {
 	if auth.IsLocal(r) {
 		from = fromSocket
 	}
-	a.Audit.recent.registry(from, who, e)
+	if e.Status >= http.StatusBadRequest {
+		e.Repo = meta.RepoName(untrusted(string(e.Repo), auditNameMax))
+		e.Reference, e.Why = untrusted(e.Reference, auditNameMax), untrusted(e.Why, reasonMax)
+	}
+	if !a.Audit.addEvent(from, who, e) {
+		return
+	}
 	attrs := []any{
 		"act", e.Action, "who", who, "from", from, "how", howOf(r, e.Caller.How),
 		"object", e.Object, "repo", e.Repo, "reference", e.Reference, "digest", e.Digest,
@@ -195,7 +210,11 @@ func (a *Control) RecordRegistry(r *http.Request, e registry.Event) {
 	if e.Source != "" {
 		attrs = append(attrs, "source", e.Source)
 	}
-	a.Audit.log.InfoContext(r.Context(), auditMessage, append(attrs, "result", resultOf(e.Status), "status", e.Status)...)
+	attrs = append(attrs, "result", resultOf(e.Status), "status", e.Status)
+	if e.Why != "" {
+		attrs = append(attrs, "err", e.Why)
+	}
+	a.Audit.log.InfoContext(r.Context(), auditMessage, attrs...)
 }
 
 // RecordImport records a manifest that came from another registry, or that the image policy kept out.
@@ -207,16 +226,16 @@ func (a *auditLog) RecordImport(ctx context.Context, i meta.Import, signed trust
 	took := api.Activity{
 		Who: i.Actor, From: i.Origin.Name, Act: "import", Repository: i.Repo, Reference: string(i.Tag), Result: "done",
 	}
-	if err != nil {
-		took.Result, took.Why = "denied", err.Error()
-	}
-	a.recent.add(took)
 	log := a.log.With("act", "import", "who", i.Actor, "from", i.Origin.Name,
 		"object", "manifest", "repo", i.Repo, "reference", i.Tag, "digest", i.Digest)
 	if err != nil {
-		log.WarnContext(ctx, auditMessage, "result", "denied", "err", err)
+		took.Result, took.Why = "denied", err.Error()
+		if a.admitRefusal(identified, took) {
+			log.WarnContext(ctx, auditMessage, "result", took.Result, "err", err)
+		}
 		return
 	}
+	a.recent.add(took)
 	log.InfoContext(ctx, auditMessage, "result", "done", "size", len(i.Payload),
 		"policy", signed.Scope, "signed_by", signed.By)
 }
@@ -241,7 +260,7 @@ func resultOf(status int) string {
 	switch {
 	case status < http.StatusBadRequest:
 		return "done"
-	case status == http.StatusForbidden:
+	case status == http.StatusForbidden, status == http.StatusUnauthorized:
 		return "denied"
 	}
 	return "failed"
@@ -286,6 +305,9 @@ func (a *auditLog) admin(r *http.Request, who, from, how string, err error) {
 func (a *auditLog) record(ctx context.Context, did api.Activity, how string, ended outcome.Outcome) {
 	err := ended.Err
 	did.Result = "done"
+	if errors.Is(err, api.ErrForbidden) {
+		did.Act, ended.Object = untrusted(did.Act, auditNameMax), untrusted(ended.Object, auditNameMax)
+	}
 	log := a.log.With("act", "admin", "who", did.Who, "from", did.From, "how", how, "what", did.Act)
 	if ended.Object != "" {
 		did.Object = ended.Object[:min(len(ended.Object), auditObjectMax)]
@@ -298,7 +320,10 @@ func (a *auditLog) record(ctx context.Context, did api.Activity, how string, end
 	switch {
 	case errors.Is(err, api.ErrForbidden):
 		did.Result = "denied"
-		log.InfoContext(ctx, auditMessage, "result", did.Result)
+		if a.admitRefusal(classOf(how), did) {
+			log.InfoContext(ctx, auditMessage, "result", did.Result)
+		}
+		return
 	case err != nil:
 		did.Result, did.Why = "failed", err.Error()
 		log.InfoContext(ctx, auditMessage, "result", did.Result, "err", err)

@@ -11,8 +11,12 @@ import (
 func (a *Control) RecordJoin(ctx context.Context, j peer.JoinRecord) {
 	did := api.Activity{Who: "join/" + j.By, From: j.From, Act: "join", Reference: j.Name, Result: "done"}
 	log := a.Audit.log.With("act", did.Act, "who", did.Who, "from", j.From, "node", j.Name, "server", j.Server)
-	if j.Err != nil { // only the log has refusals, because strangers can cause them
-		log.WarnContext(ctx, auditMessage, "result", "failed", "err", j.Err)
+	if j.Err != nil {
+		did.Who, did.Reference = untrusted(did.Who, auditNameMax), untrusted(j.Name, auditNameMax)
+		did.Result, did.Why = "failed", j.Err.Error()
+		if a.Audit.admitRefusal(strangers, did) {
+			log.WarnContext(ctx, auditMessage, "result", did.Result, "err", j.Err)
+		}
 		return
 	}
 	a.Audit.recent.add(did)

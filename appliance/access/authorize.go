@@ -91,13 +91,14 @@ func (a registryAuth) Authorize(_ http.ResponseWriter, r *http.Request, access .
 	case err != nil:
 		return registry.Caller{}, err
 	}
-	for _, need := range access {
+	var need registry.Access
+	for _, need = range access {
 		if err = p.Allow(r.Context(), authAction(need.Action), string(need.Repo)); err != nil {
 			break
 		}
 	}
 	if errors.Is(err, auth.ErrScope) || err != nil && p.Anonymous() {
-		return registry.Caller{}, a.challenge(r, err, access) // and does not count, because each login begins with it
+		return registry.Caller{}, a.challengeAgain(r, p, err, access) // not counted, because each login begins with it
 	}
 	if limited := a.rates.admit(r, p); limited != nil {
 		return registry.Caller{}, limited
@@ -113,7 +114,21 @@ func (a registryAuth) Authorize(_ http.ResponseWriter, r *http.Request, access .
 	case errors.Is(err, registry.ErrDenied): // it has a reason for the client
 		return caller, err
 	}
-	return caller, registry.ErrDenied
+	why := p.WhyDenied(authAction(need.Action), string(need.Repo))
+	return caller, &registry.RefusalError{Err: registry.ErrDenied, Caller: caller, Why: why}
+}
+
+// challengeAgain is challenge for a client that lacks a permission. If the client has already responded to a challenge
+// with an anonymous token, that is a refusal.
+func (a registryAuth) challengeAgain(r *http.Request, p *auth.Principal, err error, access []registry.Access) error {
+	challenge := a.challenge(r, err, access)
+	if errors.Is(err, auth.ErrScope) || r.Header["Authorization"] == nil {
+		return challenge
+	}
+	return &registry.RefusalError{
+		Err: challenge, Caller: registry.Caller{Name: p.String(), How: string(auth.MethodNone)},
+		Why: "the client sent no credentials, and no role allows this without a login; a pod needs a pull secret",
+	}
 }
 
 // withReason adds the reason for a push to the caller's name, if the client has given one.

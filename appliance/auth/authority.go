@@ -78,7 +78,9 @@ type Failure struct {
 	Name    string // as the client sent it, except for letter case; "" for a bearer token
 	Method  Method
 	Address string // of the client, with port
-	Err     error
+	Err     error  // as the client gets it
+	Reason  string // for administrators
+	Exists  bool   // a user or a token has the name or the secret
 }
 
 // An Authority authenticates requests. It is safe for concurrent use.

@@ -20,7 +20,7 @@ const (
 func errTokenExpired(t meta.Token) error {
 	return fmt.Errorf("%w: %w", ErrExpired, &Refusal{
 		Sentence: "the token expired on " + t.Expires.UTC().Format(time.DateOnly) + "; log in with a new token",
-		Reason:   ErrExpired.Error(),
+		Reason:   ErrExpired.Error() + ": " + t.Name,
 	})
 }
 

@@ -176,7 +176,7 @@ func (a *Authority) refuse(w http.ResponseWriter, r *http.Request, err error) {
 		word = "temporarily_unavailable"
 		message = Sentence(err)
 		w.Header().Set("Retry-After", retryAfter)
-		a.cfg.Log.WarnContext(r.Context(), "login not checked", "err", err)
+		a.warnLimited(r.Context(), "login not checked", err)
 	case r.Context().Err() != nil: // the client has stopped waiting
 		return
 	case errors.Is(err, errGrant):

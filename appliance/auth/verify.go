@@ -90,7 +90,9 @@ func (a *Authority) count(ctx context.Context, r *http.Request, c parsedCredenti
 	// Signed tokens expire all the time, so do not report them. An expired robot needs the attention of an operator.
 	if !errors.Is(err, ErrExpired) || c.method == MethodToken {
 		a.refusals.failed[c.method].Inc()
-		a.cfg.Failed(ctx, Failure{Name: c.name, Method: c.method, Address: r.RemoteAddr, Err: err})
+		a.reportFailure(ctx, r, c, err)
+	} else if c.name != "" { // a stored password, such as a pull secret, does not renew itself
+		a.reportFailure(ctx, r, c, err)
 	}
 	return err
 }
@@ -101,7 +103,7 @@ func (a *Authority) tooMany(
 ) error {
 	a.refusals.limited[c.method].Inc()
 	if news {
-		a.cfg.Failed(ctx, Failure{Name: c.name, Method: c.method, Address: r.RemoteAddr, Err: err})
+		a.reportFailure(ctx, r, c, err)
 	}
 	return err
 }
@@ -241,10 +243,8 @@ func (a *Authority) verifyOIDCToken(ctx context.Context, p *policy, c parsedCred
 		return nil, err
 	}
 	if err != nil {
-		if a.limits.wait(a.limits.refusalBuckets(c.count)...) == 0 {
-			a.cfg.Log.WarnContext(ctx, "token of the OIDC issuer rejected", "err", err)
-		}
-		return nil, errors.Join(ErrBadCredentials, expired(err))
+		a.warnLimited(ctx, "token of the OIDC issuer rejected", err)
+		return nil, errors.Join(&Refusal{Reason: err.Error()}, expired(err))
 	}
 	return a.acceptIssued(p, user)
 }

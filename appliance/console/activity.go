@@ -121,6 +121,8 @@ func (pr *pageRequest) seesActivity(a api.Activity, pushes map[meta.RepoName]boo
 		return true, nil
 	case a.Act == "login": // the name in a login attempt is not verified
 		return false, nil
+	case a.Act == "pull": // only refusals are listed, and their reasons are for administrators
+		return false, nil
 	case a.Who == pr.who.String() && !a.Time.Before(pr.who.Since): // an earlier account may have had this name
 		return true, nil
 	case a.Repository == "" || (!a.Done() || a.Former) && !pr.who.Delegates(a.Repository.Namespace()):
@@ -157,6 +159,8 @@ func activityRowOf(a api.Activity, summary func(string) string) activityRow {
 	row := activityRow{Activity: a, What: a.Act}
 	for _, known := range []struct{ act, did, tried string }{
 		{"push", "Pushed", "Push"},
+		{"pull", "Pulled", "Pull"},
+		{"refusals", "", "Further requests"},
 		{"delete", "Deleted", "Delete"},
 		{"undelete", "Restored", "Restore"},
 		{"import", "Imported", "Import"},

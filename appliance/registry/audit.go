@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"errors"
 	"net/http"
 
 	"github.com/opencontainers/go-digest"
@@ -29,7 +30,20 @@ type Event struct {
 	Size      int64         // of the pushed content; 0 if nothing was pushed
 	Source    meta.RepoName // the repository that a blob was mounted from; empty if its bytes were sent
 	Status    int           // the HTTP status; below 400 means success
+	Why       string        // the reason for a failure, for administrators; empty for the challenge that begins a login
 }
+
+// A RefusalError is an error of an [Authorizer] with the facts for the audit log. The client gets only Err.
+type RefusalError struct {
+	Err    error
+	Caller Caller
+	Why    string
+}
+
+func (e *RefusalError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *RefusalError) Unwrap() error { return e.Err }
 
 // begins reports whether the request only started an upload.
 func (e Event) begins() bool {
@@ -60,7 +74,8 @@ type auditWriter struct {
 	size   int64
 	source meta.RepoName
 	tags   []string // of a manifest that is deleted
-	passed bool     // whether the request was forwarded to another node, which records it
+	why    string
+	passed bool // whether the request was forwarded to another node, which records it
 }
 
 // addDetails adds the size of the pushed content to the event, and the repository that a blob was mounted from. It does
@@ -90,6 +105,31 @@ func (h *frontHandler) auditPart(w http.ResponseWriter, r *http.Request, repo me
 	}
 }
 
+// auditFailure adds the reason for a failure to the event of a request. If the request has no event, and is a refused
+// pull, auditFailure records it. f is the response to err.
+func (h *frontHandler) auditFailure(w http.ResponseWriter, r *http.Request, t target, f *httpError, err error) {
+	seen, audited := w.(*auditWriter)
+	if !audited {
+		seen = &auditWriter{ResponseWriter: w, status: f.status}
+	}
+	seen.why = f.message
+	if f.status == http.StatusUnauthorized {
+		seen.why = ""
+	}
+	refusal, explained := errors.AsType[*RefusalError](err)
+	if explained {
+		seen.caller, seen.why = refusal.Caller, refusal.Why
+	}
+	read := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if audited || h.audit == nil || !read || isOwn(r) || !explained && f.code != codeDenied {
+		return
+	}
+	if !explained { // an allowed pull does not keep its caller
+		_, _ = h.allow(seen, r, Access{t.repo, Pull})
+	}
+	h.audit(r, seen.event(r, t))
+}
+
 // WriteHeader implements [http.ResponseWriter].
 func (w *auditWriter) WriteHeader(status int) {
 	if w.status == 0 {
@@ -106,11 +146,13 @@ func (w *auditWriter) event(r *http.Request, t target) Event {
 	e := Event{
 		Action: Push, Object: ObjectBlob, Caller: w.caller, Repo: t.repo, Digest: t.digest,
 		Tags: append(w.tags, w.Header()["Oci-Tag"]...),
-		Size: w.size, Source: w.source, Status: w.status,
+		Size: w.size, Source: w.source, Status: w.status, Why: w.why,
 	}
 	switch t.kind {
 	case kindManifest:
 		e.Object, e.Reference = ObjectManifest, t.ref
+	case kindTags, kindReferrers, kindCatalog, kindBase:
+		e.Object = ObjectManifest
 	case kindBlob:
 		e.Reference = t.digest.String()
 	default:
@@ -120,7 +162,7 @@ func (w *auditWriter) event(r *http.Request, t target) Event {
 	switch r.Method {
 	case http.MethodDelete:
 		e.Action = Delete
-	case http.MethodGet:
+	case http.MethodGet, http.MethodHead:
 		e.Action = Pull
 		if e.Status == 0 { // the handler has only written the manifest
 			e.Status = http.StatusOK

@@ -262,7 +262,7 @@ func TestPushesAndDeletesAreToldOf(t *testing.T) {
 	var events []registry.Event
 	p := &policy{user: "alice", may: []string{"a:pull", "a:push", "a:delete"}}
 	w := newWorld(t, p.into, func(c *registry.Config) {
-		c.Audit = func(_ *http.Request, e registry.Event) { events = append(events, e) }
+		c.Audit = collectEvents(t, &events)
 	})
 	m := w.image("a", "one")
 	d := digest.FromBytes(m)
@@ -282,14 +282,14 @@ func TestPushesAndDeletesAreToldOf(t *testing.T) {
 	named := registry.Caller{Name: "alice"}
 	ref := layer.String()
 	want := []registry.Event{
-		{push, blob, alice, "a", config.String(), config, nil, 14, "", 201},
-		{push, blob, alice, "a", ref, layer, nil, size, "", 201},
-		{push, manifest, alice, "a", "v1", d, nil, whole, "", 201},
-		{push, manifest, alice, "a", d.String(), d, []string{"t1", "t2"}, whole, "", 201},
-		{push, manifest, named, "b", "v1", "", nil, 0, "", 403},
-		{remove, blob, alice, "a", ref, layer, nil, 0, "", 202},
-		{remove, manifest, alice, "a", d.String(), d, []string{"t1", "t2", "v1"}, 0, "", 202},
-		{remove, blob, alice, "a", ref, layer, nil, 0, "", 202},
+		{push, blob, alice, "a", config.String(), config, nil, 14, "", 201, ""},
+		{push, blob, alice, "a", ref, layer, nil, size, "", 201, ""},
+		{push, manifest, alice, "a", "v1", d, nil, whole, "", 201, ""},
+		{push, manifest, alice, "a", d.String(), d, []string{"t1", "t2"}, whole, "", 201, ""},
+		{push, manifest, named, "b", "v1", "", nil, 0, "", 403, ""},
+		{remove, blob, alice, "a", ref, layer, nil, 0, "", 202, ""},
+		{remove, manifest, alice, "a", d.String(), d, []string{"t1", "t2", "v1"}, 0, "", 202, ""},
+		{remove, blob, alice, "a", ref, layer, nil, 0, "", 202, ""},
 	}
 	if !reflect.DeepEqual(events, want) {
 		t.Errorf("told of\n%+v\nwant\n%+v", events, want)
@@ -302,7 +302,7 @@ func TestBlobsAreToldOfWhenTheyAreThere(t *testing.T) {
 	var events []registry.Event
 	p := &policy{user: "alice", may: []string{"a:pull", "a:push", "b:pull", "b:push"}}
 	w := newWorld(t, p.into, func(c *registry.Config) {
-		c.Audit = func(_ *http.Request, e registry.Event) { events = append(events, e) }
+		c.Audit = collectEvents(t, &events)
 	})
 	one, two := digest.FromString("0123456789"), digest.FromString("other bytes")
 	l := w.do("POST", "/v2/a/blobs/uploads/", nil).want(202).location()
@@ -325,12 +325,12 @@ func TestBlobsAreToldOfWhenTheyAreThere(t *testing.T) {
 	alice, bob := registry.Caller{Name: "alice", How: "by its word"}, registry.Caller{Name: "bob", How: "by its word"}
 	named := registry.Caller{Name: "alice"}
 	want := []registry.Event{
-		{push, blob, bob, "a", one.String(), one, nil, 0, "", 404},
-		{push, blob, alice, "a", one.String(), one, nil, 10, "", 201},
-		{push, blob, alice, "a", two.String(), two, nil, 0, "", 400},
-		{push, blob, alice, "b", one.String(), one, nil, 10, "a", 201},
-		{push, blob, named, "c", one.String(), one, nil, 0, "", 403},
-		{push, blob, named, "c", "", "", nil, 0, "", 403},
+		{push, blob, bob, "a", one.String(), one, nil, 0, "", 404, ""},
+		{push, blob, alice, "a", one.String(), one, nil, 10, "", 201, ""},
+		{push, blob, alice, "a", two.String(), two, nil, 0, "", 400, ""},
+		{push, blob, alice, "b", one.String(), one, nil, 10, "a", 201, ""},
+		{push, blob, named, "c", one.String(), one, nil, 0, "", 403, ""},
+		{push, blob, named, "c", "", "", nil, 0, "", 403, ""},
 	}
 	if !reflect.DeepEqual(events, want) {
 		t.Errorf("told of\n%+v\nwant\n%+v", events, want)
@@ -348,5 +348,16 @@ func TestWhoHasToWaitIsToldHowLong(t *testing.T) {
 	w := newWorld(t, func(c *registry.Config) { c.Auth = limits{} })
 	for _, path := range []string{"/v2/", "/v2/_catalog", "/v2/a/manifests/x"} {
 		w.do("GET", path, nil).want(429, "TOOMANYREQUESTS").wantHead("Retry-After", "7")
+	}
+}
+
+// collectEvents checks that exactly the failures have a reason, and collects the events without it.
+func collectEvents(t *testing.T, events *[]registry.Event) func(*http.Request, registry.Event) {
+	return func(_ *http.Request, e registry.Event) {
+		if (e.Why != "") != (e.Status >= http.StatusBadRequest) {
+			t.Errorf("status %d with the reason %q", e.Status, e.Why)
+		}
+		e.Why = ""
+		*events = append(*events, e)
 	}
 }

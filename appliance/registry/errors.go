@@ -254,6 +254,7 @@ func bodyError(t target, e *bodyReadError) *httpError {
 func (h *frontHandler) fail(w http.ResponseWriter, r *http.Request, t target, err error) {
 	f := translate(t, err)
 	h.logError(r, f)
+	h.auditFailure(w, r, t, f, err)
 	if f.status == statusClientGone {
 		return
 	}

@@ -52,7 +52,7 @@ func (h *frontHandler) serveFiles(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if err == nil {
-		if err = h.getFile(rec, r, &q); err != nil {
+		if err = h.getFile(rec, r, &q); err != nil && translate(q.target, err).code != codeDenied {
 			h.auditFile(r, &q, translate(q.target, err).status)
 		}
 	}
@@ -194,6 +194,7 @@ func (h *frontHandler) auditFile(r *http.Request, q *fileRequest, status int) {
 func (h *frontHandler) failFile(w http.ResponseWriter, r *http.Request, q *fileRequest, err error) {
 	f := translate(q.target, err)
 	h.logError(r, f)
+	h.auditFailure(w, r, q.target, f, err)
 	answer, is := r.Context().Value(strangerKey{}).(http.HandlerFunc)
 	switch {
 	case f.status == statusClientGone:

@@ -129,7 +129,7 @@ type Config struct {
 	// Public reports whether everybody may pull from repo. Then shared caches may keep its files. If nil, they may not.
 	Public func(repo meta.RepoName) bool
 	// Audit, if not nil, is called after each request to push or delete a manifest, a tag or a blob, whether it succeeded
-	// or not. It must be safe for concurrent use.
+	// or not, and after a refused pull. It must be safe for concurrent use.
 	Audit func(r *http.Request, e Event)
 	// AuditPulls calls Audit after each request of a client to pull a manifest, too.
 	AuditPulls bool

@@ -77,7 +77,8 @@ func (a authorizer) Authorize(
 	}
 	s, rollouts, err := a.centre.rightsOf(secret)
 	if errors.Is(err, api.ErrUnauthorized) {
-		return registry.Caller{}, &registry.ChallengeError{Challenge: `Basic realm="Skerry"`, Advice: err.Error()}
+		challenge := &registry.ChallengeError{Challenge: `Basic realm="Skerry"`, Advice: err.Error()}
+		return registry.Caller{}, &registry.RefusalError{Err: challenge, Why: err.Error()}
 	}
 	if err != nil {
 		return registry.Caller{}, err
@@ -87,7 +88,8 @@ func (a authorizer) Authorize(
 	for _, need := range access {
 		allows := func(o *rollout) bool { return a.centre.allows(o, need.Repo, tag) }
 		if !single || need.Action != registry.Pull || !slices.ContainsFunc(rollouts, allows) {
-			return caller, registry.ErrDenied
+			const why = "a site may only pull the images of its rollouts"
+			return caller, &registry.RefusalError{Err: registry.ErrDenied, Caller: caller, Why: why}
 		}
 	}
 	return caller, nil
