@@ -92,7 +92,7 @@ func (a *Control) Open(ctx context.Context) (err error) {
 		Source: a.Meta.DB, Key: key, OIDC: a.oidc, Failed: a.Audit.loginFailed, Log: a.Log,
 		Now:        a.Cluster.Clock.Latest,
 		Kubernetes: a.Kubernetes, Front: a.Settings.Front(), TokenPath: a.tokenPath, Proofs: a.readProofs(ctx),
-		Records: a.Meta, Directories: a.Directories, FIPS: fips140.Enabled(),
+		Records: a.Meta, Directories: a.Directories, FIPS: fips140.Enabled(), CatchUp: a.Cluster.ConfirmRead,
 		TokenKeys: func() ([]byte, error) { return a.Meta.SecretOrNil(auth.TokenKeysSecret) },
 	}
 	if a.Settings.Isolated { // a copy of a registry must not issue tokens for the original

@@ -59,6 +59,9 @@ type Config struct {
 	// Failed, if not nil, is called for each refused login. While the limits refuse a client, it is called only for the
 	// first refusal. It must be safe for concurrent use.
 	Failed func(ctx context.Context, f Failure)
+	// CatchUp waits until Source has all committed changes, or returns an error. It does not wait without a leader. It
+	// is called only before a login is rejected, and may be nil.
+	CatchUp func(ctx context.Context) (stale bool, err error)
 	// Front describes the proxies between clients and the registry. It may be nil.
 	Front *Front
 	// TokenPath returns the path of the token service for challenges. If nil, the path is [TokenPath].

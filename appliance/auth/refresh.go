@@ -32,14 +32,17 @@ func (a *Authority) refreshed(r *http.Request, raw string) (*Principal, error) {
 	if carried := unverifiedAs[claims](raw); strings.HasPrefix(carried.Credential, TokenPrefix) {
 		c = parsedCredentials{method: MethodToken, name: carried.Subject, secret: carried.Credential}
 	}
-	l, err := a.try(r, c, func(_ context.Context, c parsedCredentials) (*verifiedLogin, error) {
-		switch {
-		case len(raw) > credentialMax:
-			return nil, ErrBadCredentials
-		case c.method == MethodToken:
-			return a.verifyCarried(p, c)
-		}
-		return a.verifySigned(p, raw)
+	l, err := a.withCatchUp(p, func(p, unconfirmed *policy) (*verifiedLogin, error) {
+		c.unconfirmed = unconfirmed
+		return a.try(r, c, func(_ context.Context, c parsedCredentials) (*verifiedLogin, error) {
+			switch {
+			case len(raw) > credentialMax:
+				return nil, ErrBadCredentials
+			case c.method == MethodToken:
+				return a.verifyCarried(p, c)
+			}
+			return a.verifySigned(p, raw)
+		})
 	})
 	if errors.Is(err, ErrExpired) && Told(err) == "" {
 		return nil, &Refusal{Sentence: "the login has expired or was revoked; log in again"}

@@ -22,6 +22,8 @@ type parsedCredentials struct {
 	count     attemptKeys
 	again     bool // the proof was valid before, but its cached login has ended
 	directory bool // the proof is a password that the directories must check
+
+	unconfirmed *policy // the policy that checks the proof, if it may be outdated; see withCatchUp
 }
 
 // errGuess is returned by a check if a proof needs a bcrypt hash or another server. The limits then decide whether that
@@ -30,14 +32,17 @@ var errGuess = errors.New("not looked at yet")
 
 // verify checks credentials that have no valid login in the cache.
 func (a *Authority) verify(r *http.Request, p *policy, id [32]byte, header string) (*verifiedLogin, error) {
-	c, ok := a.read(header)
-	ok = ok && (c.name == "" || p.routeLogin(&c))
-	c.id, c.again = id, a.wasValidToken(id)
-	return a.try(r, c, func(ctx context.Context, c parsedCredentials) (*verifiedLogin, error) {
-		if !ok {
-			return nil, ErrBadCredentials
-		}
-		return a.check(ctx, p, c)
+	return a.withCatchUp(p, func(p, unconfirmed *policy) (*verifiedLogin, error) {
+		c, ok := a.read(header)
+		c.unconfirmed = unconfirmed
+		ok = ok && (c.name == "" || p.routeLogin(&c))
+		c.id, c.again = id, a.wasValidToken(id)
+		return a.try(r, c, func(ctx context.Context, c parsedCredentials) (*verifiedLogin, error) {
+			if !ok {
+				return nil, ErrBadCredentials
+			}
+			return a.check(ctx, p, c)
+		})
 	})
 }
 
@@ -65,6 +70,12 @@ func (a *Authority) try(
 		l, err = a.guess(ctx, c)
 		guessed = guessed && !errors.Is(err, errRepeated) && !c.directory // member counts its own guesses
 	}
+	if errors.Is(err, ErrBadCredentials) {
+		if guessed && !errors.Is(err, ErrExpired) { // first, so that a slow leader allows no further guesses
+			a.limits.recordFailure(append(a.limits.guessBuckets(c.count), a.limits.accountGuessBucket(c.count))...)
+		}
+		err = cmp.Or(a.confirmRejection(ctx, c), err)
+	}
 	return l, a.count(ctx, r, c, err, guessed)
 }
 
@@ -83,9 +94,6 @@ func (a *Authority) count(ctx context.Context, r *http.Request, c parsedCredenti
 			return a.tooMany(ctx, r, c, &LimitError{RetryAfter: wait}, a.limits.recordRefusal(refusals...))
 		}
 		a.limits.recordFailure(refusals...)
-		if guessed {
-			a.limits.recordFailure(append(a.limits.guessBuckets(c.count), a.limits.accountGuessBucket(c.count))...)
-		}
 	}
 	// Signed tokens expire all the time, so do not report them. An expired robot needs the attention of an operator.
 	if !errors.Is(err, ErrExpired) || c.method == MethodToken {
