@@ -8,6 +8,7 @@ import (
 	"iter"
 	"sync"
 
+	"github.com/opencontainers/go-digest"
 	"go.etcd.io/bbolt"
 )
 
@@ -97,6 +98,34 @@ func (s *Snapshot) Blobs(n NodeID) iter.Seq2[Blob, error] { return s.blobs(n) }
 // AllBlobs iterates like Blobs over every known blob, with or without a holder. It leaves out blobs that only another
 // registry has.
 func (s *Snapshot) AllBlobs() iter.Seq2[Blob, error] { return s.blobs(anyNode) }
+
+// UnusedBlobs returns the blobs that no manifest refers to.
+func (s *Snapshot) UnusedBlobs() (unused map[digest.Digest]bool, err error) {
+	unused = map[digest.Digest]bool{}
+	err = guarded(s.h.name, func() (err error) {
+		tx, used := &txn{Tx: s.tx}, map[id]bool{}
+		var refs []id
+		for _, v := range under(bucket(tx, bucketManifests), nil) {
+			if refs, err = unpackRefs(v, refs[:0]); err != nil {
+				return err
+			}
+			for _, blob := range refs {
+				used[blob] = true
+			}
+		}
+		for k, v := range under(bucket(tx, bucketBlobs), nil) {
+			rec, err := unpackBlob(v)
+			if err != nil {
+				return err
+			}
+			if blob, ok := parseID(k); ok && !used[blob] {
+				unused[rec.blob().Digest] = true
+			}
+		}
+		return nil
+	})
+	return unused, err
+}
 
 // anyNode is not a valid node id.
 const anyNode NodeID = 0

@@ -16,6 +16,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
@@ -178,4 +179,20 @@ func TestADatabaseDoesNotGrowWithEveryPushWhileABackupCopiesBlobs(t *testing.T) 
 		t.Errorf("grew by %d KiB", grown>>10)
 	}
 	b.restore()
+}
+
+// In a cluster, another node may collect such a blob while the backup runs.
+func TestALostBlobOfADeletedImageIsNoProblem(t *testing.T) {
+	t.Parallel()
+	w, content := watch(t, appliance.Config{}), []byte("layer")
+	w.push("team/app", "1", content)
+	w.noError(os.Remove(blobFile(w.data, content)))
+	w.do(http.MethodGet, blobPath("team/app", content), "", nil)
+	for _, want := range []int{1, 0} {
+		w.agree(want, problem.BlobFilesMissing)
+		if _, report := w.beginBackup().restore(); len(report.Damaged) != want {
+			t.Errorf("the backup lacks %v, want %d", report.Damaged, want)
+		}
+		w.do(http.MethodDelete, "/v2/team/app/manifests/"+digestOf(manifestOf(content)), "", nil)
+	}
 }

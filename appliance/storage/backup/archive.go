@@ -74,7 +74,8 @@ func readReason(member io.Reader) error {
 // report returns the report about an archive with this tail.
 func (i archiveInfo) report() *Report {
 	return &Report{
-		Index: i.Index, Blobs: i.Blobs, Bytes: i.Bytes, Damaged: i.Damaged, Lacking: i.Lacking, Encrypted: i.encrypted(),
+		Index: i.Index, Blobs: i.Blobs, Bytes: i.Bytes, Damaged: i.needed(i.Damaged), Lacking: i.Lacking,
+		Encrypted: i.encrypted(),
 	}
 }
 

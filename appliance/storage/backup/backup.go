@@ -69,6 +69,22 @@ type archiveInfo struct {
 	Bytes   int64           `json:"bytes,omitempty"`
 	Damaged []digest.Digest `json:"damaged,omitempty"` // blobs that could not be read when the archive was written
 	Lacking []api.Lack      `json:"lacking,omitempty"` // the images that need the damaged blobs
+	// Unused has those of Damaged that no image needs. Usually another node has collected them during the backup.
+	Unused []digest.Digest `json:"unused,omitempty"`
+}
+
+// needed returns the blobs without those in Unused.
+func (i archiveInfo) needed(blobs []digest.Digest) (needed []digest.Digest) {
+	unused := map[digest.Digest]bool{}
+	for _, d := range i.Unused {
+		unused[d] = true
+	}
+	for _, d := range blobs {
+		if !unused[d] {
+			needed = append(needed, d)
+		}
+	}
+	return needed
 }
 
 // A Source is a node that writes an archive. All fields are required.
@@ -88,6 +104,7 @@ type Source struct {
 type archivedBlob struct {
 	digest digest.Digest
 	size   int64
+	unused bool // no image of the archive needs it
 }
 
 // paddedReader returns exactly as many bytes as the tar header announces. If the disk cannot be read any further, the
@@ -171,16 +188,17 @@ func (s Source) write(ctx context.Context, w io.Writer, skip blobList) error {
 		return err
 	}
 	level := slog.LevelInfo
-	if len(info.Damaged) > 0 {
+	damaged := info.needed(info.Damaged)
+	if len(damaged) > 0 {
 		level = slog.LevelWarn
-		if info.Lacking, err = s.Storage.Lacking(info.Damaged); err != nil {
+		if info.Lacking, err = s.Storage.Lacking(damaged); err != nil {
 			return err
 		}
 	}
 	if err := ar.addJSON(archiveTail, info); err != nil {
 		return err
 	}
-	s.Log.Log(ctx, level, "backup written", "blobs", info.Blobs, "bytes", info.Bytes, "damaged", len(info.Damaged))
+	s.Log.Log(ctx, level, "backup written", "blobs", info.Blobs, "bytes", info.Bytes, "damaged", len(damaged))
 	return ar.tw.Close()
 }
 
@@ -202,6 +220,10 @@ func (s Source) backupMetadata(
 	if err := snap.Verify(); err != nil {
 		return nil, errors.Join(err, ar.addReason(err.Error()))
 	}
+	unused, err := snap.UnusedBlobs()
+	if err != nil {
+		return nil, err
+	}
 	for b, err := range snap.AllBlobs() {
 		if err != nil {
 			return nil, err
@@ -209,7 +231,7 @@ func (s Source) backupMetadata(
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		blobs = append(blobs, archivedBlob{b.Digest, b.Size})
+		blobs = append(blobs, archivedBlob{b.Digest, b.Size, unused[b.Digest]})
 	}
 	if ar.skip != nil {
 		var list []byte
@@ -239,6 +261,9 @@ func (s Source) backupBlobs(ctx context.Context, ar *archiver, blobs []archivedB
 		}
 		if !ok {
 			info.Damaged = append(info.Damaged, b.digest)
+			if b.unused {
+				info.Unused = append(info.Unused, b.digest)
+			}
 			continue
 		}
 		info.Blobs++

@@ -68,7 +68,7 @@ func (s *snapshotWriter) planPrune(ctx context.Context) (old []int, needed blobL
 			return nil, nil, fmt.Errorf("snapshot %d is corrupt: check the disk, and run %s: %w", p.Number,
 				plain.Command("rm", "-r", filepath.Join(s.path, snapshotPath(p.Number))), err)
 		}
-		complete := !hasComplete && len(p.info.Damaged) == 0
+		complete := !hasComplete && len(p.info.needed(p.info.Damaged)) == 0
 		whole := !hasWhole && len(s.good.lacks(blobs)) == 0
 		hasComplete = hasComplete || complete
 		hasWhole = hasWhole || whole

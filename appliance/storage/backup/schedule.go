@@ -157,7 +157,7 @@ func (k *Keeper) adopt(ctx context.Context, d *Dir, b config.Backup) bool {
 	}
 	// The directory may be an incomplete copy, which a backup repairs.
 	now, err := d.assess([]Point{p})
-	if err != nil || len(now) == 0 || now[0].Error != "" || now[0].Missing > len(p.info.Damaged) {
+	if err != nil || len(now) == 0 || now[0].Error != "" || now[0].Missing > len(p.info.needed(p.info.Damaged)) {
 		return false
 	}
 	report := p.info.report()

@@ -79,6 +79,9 @@ func (d *Dir) assess(snapshots []Point) ([]Point, error) {
 		if err != nil {
 			p.Error = err.Error()
 		}
+		for _, unused := range p.info.Unused {
+			delete(blobs, unused)
+		}
 		p.Missing = len(have.good.lacks(blobs))
 		assessed = append(assessed, p)
 	}
@@ -266,7 +269,7 @@ func (d *Dir) copyBlobs(
 		seen[blob] = !spoilt
 	}
 	r.report.Point = p.Number
-	r.report.Damaged = slices.Sorted(maps.Keys(r.corrupt))
+	r.report.Damaged = p.info.needed(slices.Sorted(maps.Keys(r.corrupt)))
 	return nil
 }
 
