@@ -308,7 +308,7 @@ acme: build ## certificates from a real ACME server, and what happens without it
 	@packaging/tools/packages $(ACME)
 	$(TAGGED),acme -timeout 10m ./test/acme
 
-alerts: ## alert rules, that they fire and when, and the dashboard's queries, by promtool
+alerts: build ## alert rules, that they fire and when, and the dashboard's queries, by promtool
 	bin=$(PROMTOOL) && PATH="$$bin:$$PATH" $(TAGGED),alerts ./test/alerts
 
 boot: build ## one QEMU machine boots from files by the manual's recipe; dnsmasq and Kea check their configurations
