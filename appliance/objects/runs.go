@@ -18,6 +18,12 @@ const (
 	RetentionJob Job = resource.RetentionKind
 )
 
+// CollectionJob is garbage collection. It has no rules, so its [LastRun] has only a Failure.
+const CollectionJob Job = "Collection"
+
+// ScrubJob is like [CollectionJob], for the scrub of one node.
+func ScrubJob(server string) Job { return Job("Scrub-" + server) }
+
 // lastRunKind is the kind of the records with the LastRun of each Job (ADR 155).
 const lastRunKind record.Kind[LastRun] = "LastRun"
 
@@ -27,6 +33,8 @@ type LastRun struct {
 	// Epoch is that of the metadata when the job ran or got its first rule. It is empty if neither is known to have
 	// happened. At is then the time when the registry began to look for missed runs.
 	Epoch string `json:"epoch,omitempty"`
+	// Failure is the error of the last run, or empty if that has succeeded.
+	Failure string `json:"failure,omitempty"`
 }
 
 // CatchesUp reports whether a missed run may start late.
@@ -56,6 +64,16 @@ func (o *Objects) RecordRun(ctx context.Context, job Job, now time.Time) error {
 		return err
 	}
 	return o.SetLastRun(ctx, job, LastRun{At: now, Epoch: epoch})
+}
+
+// RecordFailure sets the Failure of a job's last run. It writes only a change.
+func (o *Objects) RecordFailure(ctx context.Context, job Job, failure string) error {
+	last, err := o.LastRun(job)
+	if err == nil && last.Failure == failure {
+		return nil
+	}
+	last.Failure = failure
+	return o.SetLastRun(ctx, job, last)
 }
 
 // Active reports whether a scheduled run of a job may delete something. Rules that cannot be read count as active.

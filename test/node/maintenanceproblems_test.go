@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -57,6 +58,13 @@ func TestFailedPruningAndRetentionAreProblems(t *testing.T) {
 		w.agree(want, problem.PruningFails, problem.RetentionFails)
 	}
 	run(1)
+	w.stop()
+	w.node = startWithMetrics(t, appliance.Config{Data: w.data, HealthTime: 100 * time.Millisecond})
+	for _, reason := range []problem.Reason{problem.PruningFails, problem.RetentionFails} {
+		if !slices.ContainsFunc(w.problems(), func(p problem.Problem) bool { return p.Reason == reason }) {
+			t.Errorf("the restart has ended %s", reason)
+		}
+	}
 	w.want(http.StatusAccepted, http.MethodDelete, "/v2/site/release/manifests/"+unreadable.Digest.String(), "", nil)
 	run(0)
 }

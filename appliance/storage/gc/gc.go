@@ -60,7 +60,12 @@ type Collector struct {
 
 // New returns a Collector. It does nothing by itself; [Collector.Run] starts its schedules.
 func New(cfg Config) *Collector {
-	return &Collector{Config: cfg, metrics: newMetrics(), started: time.Now(), sweepSoon: make(chan struct{}, 1)}
+	g := &Collector{Config: cfg, metrics: newMetrics(), started: time.Now(), sweepSoon: make(chan struct{}, 1)}
+	g.storeResult(&g.results.collect, objects.CollectionJob)
+	g.storeResult(&g.results.prune, objects.PrunerJob)
+	g.storeResult(&g.results.retain, objects.RetentionJob)
+	g.storeResult(&g.results.scrub, objects.ScrubJob(cfg.Cluster.Server))
+	return g
 }
 
 // Unevictable returns the images that must stay on a full disk: those in use, and those that users have imported. It

@@ -2,23 +2,18 @@ package gc
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
-	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/objects"
-	"skerry.dev/skerry/kube/usage"
-	"skerry.dev/skerry/meta"
 )
 
 // scrubLate is how long after the end of its period a scrub is overdue.
 const scrubLate = time.Hour
 
-// taskResults has the last result of each task in this process. It is safe for concurrent use.
+// taskResults has the last result of each task. It is safe for concurrent use.
 type taskResults struct {
 	collect, prune, retain, scrub taskResult
 
@@ -32,35 +27,6 @@ func (r *taskResults) of(job objects.Job) *taskResult {
 		return &r.prune
 	}
 	return &r.retain
-}
-
-// A taskResult is the state of a task's last run.
-type taskResult struct {
-	failure atomic.Pointer[string]
-	late    atomic.Bool // the run was missed, and has not started since
-}
-
-// record records a run. It ignores dry runs, runs that a user has ended, and causes that are problems of their own. err
-// is a pointer so that ended can be deferred.
-func (r *taskResult) record(dryRun bool, err *error) {
-	ignored := []error{
-		context.Canceled, api.ErrInvalid, usage.ErrUnknown, meta.ErrUnavailable, meta.ErrSuspended, errElsewhere,
-	}
-	switch {
-	case dryRun || slices.ContainsFunc(ignored, func(kind error) bool { return errors.Is(*err, kind) }):
-	case *err == nil:
-		r.failure.Store(nil)
-	default:
-		r.failure.Store(new(datadir.Named((*err).Error())))
-	}
-}
-
-// problems returns the failure, if there is one. command repeats the task.
-func (r *taskResult) problems(reason problem.Reason, command string) []problem.Problem {
-	if cause := r.failure.Load(); cause != nil {
-		return reason.If(*cause + ". Correct the cause, and run on that node: " + command)
-	}
-	return nil
 }
 
 // scrubbedAt records the end of a scrub, unless a later one is known.

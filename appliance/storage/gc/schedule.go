@@ -76,7 +76,7 @@ func (g *Collector) lastRun(ctx context.Context, job *scheduledJob, now time.Tim
 	last, err := g.Objects.LastRun(job.name)
 	switch {
 	case err != nil || last.At.IsZero():
-		last = unknown
+		last = objects.LastRun{At: unknown.At, Failure: last.Failure}
 	case last.At.After(now):
 		last.At = now
 	default:

@@ -74,7 +74,7 @@ func (g *Collector) scrubAfter(
 		"damaged", len(report.Damaged), "missing", len(report.Missing), "orphans", report.Orphans,
 		"unreadable", len(report.Unreadable), "corrupt_manifests", len(report.CorruptManifests))
 	if failed == nil {
-		g.results.scrub.failure.Store(nil)
+		g.results.scrub.record(false, &failed)
 		g.results.scrubbedAt(time.Now())
 	}
 	return report, failed
