@@ -61,7 +61,6 @@ func (h *frontHandler) pushToStream(
 func (h *frontHandler) awaitStream(w http.ResponseWriter, r *http.Request, t target) {
 	if h.streams != nil && w.Header()["Warning"] == nil && !h.streams.Current(r.Context(), t.repo, t.tag) {
 		w.Header().Set("Warning", `110 skerry "Response is Stale: the image stream names another image"`)
-		h.metrics.readStale.Inc()
 	}
 }
 
@@ -73,7 +72,7 @@ func (h *frontHandler) hasEmptyStream(w http.ResponseWriter, r *http.Request, re
 	}
 	empty, known := h.streams.Empty(r.Context(), repo)
 	if !known {
-		h.warnStale(w)
+		warnStale(w)
 	}
 	return empty
 }
