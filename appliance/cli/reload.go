@@ -65,7 +65,8 @@ func reload(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err = fileProblems(c, client); r.Objects != nil && r.Objects.Withheld > 0 {
+	err = fileProblems(c, client)
+	if r.Objects != nil && r.Objects.Withheld > 0 {
 		return cmdutil.ErrFound
 	}
 	return err

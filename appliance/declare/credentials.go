@@ -37,7 +37,8 @@ func (r *syncRun) planUser(ctx context.Context, s *planStep, spec resource.UserS
 	if next.Secret, err = readUser(spec); err != nil {
 		return err
 	}
-	if next.Secret = r.hashFor(s, next.Secret); s.Result == api.ResultAbsent {
+	next.Secret = r.hashFor(s, next.Secret)
+	if s.Result == api.ResultAbsent {
 		return nil
 	}
 	if r.disabledAfter(s, was, spec.Disabled) {
