@@ -18,7 +18,7 @@ func (r *replacement) missedDeletions() {
 		r.api.must("DELETE", inProject("tidy")+"imagestreamtags/app:v", "")
 	})
 	r.put(r.Server, "tidy/app", "later", "later")
-	r.prints("kube status", 0, "2 tags only in the registry", "tidy/app:v", "tidy/old:v", "skerry rm", "skerry kube retry")
+	r.prints("kube status", 0, "ONLY IN THE REGISTRY", "tidy/app:v", "tidy/old:v", "skerry rm", "skerry kube retry")
 	r.gets(token, "tidy/old/manifests/v", http.StatusOK, "")
 	r.prints("rm tidy/app:v", 0, "")
 
