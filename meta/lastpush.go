@@ -23,7 +23,10 @@ type LastPush struct {
 // LastPushes returns the last push of every tag in a repository. It returns [ErrRepositoryUnknown] if the repository
 // does not exist.
 func (db *DB) LastPushes(repo RepoName) (all map[Tag]LastPush, err error) {
-	exactFrom, exact := db.goBackEnd()
+	exactFrom, exact, err := db.pushesExactFrom()
+	if err != nil {
+		return nil, err
+	}
 	all = map[Tag]LastPush{}
 	err = db.view(func(tx *txn) error {
 		r, err := findRepo(tx, repo)

@@ -95,6 +95,9 @@ func (db *DB) upgradedFrom() (uint16, error) {
 
 // noteUpgrade records that a node had an older level until now. The time for going back then begins again.
 func (s *Store) noteUpgrade(ctx context.Context, from uint16) error {
+	if err := s.saveExactPushes(ctx, from); err != nil {
+		return err
+	}
 	if err := s.DeleteSecret(ctx, upgradedSecret); err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
