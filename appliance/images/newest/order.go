@@ -1,6 +1,7 @@
 package newest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,21 +15,29 @@ import (
 type Order struct {
 	Tags    []Tag   // the newest first
 	entries []entry // in the same order; nil if no arrived tag had to be ordered
+
+	unreadable map[meta.Tag]error // why these tags have no build date
 }
 
 // Order sorts tags. The caller must pass the last written first.
 //
 // Pushed tags keep their order. An arrived tag counts as pushed at its build date, or without one at its arrival. But
-// it never ranks above a higher tag of its series.
+// it never ranks above a higher tag of its series. The caller must check its choice with [Order.Unreadable].
 func (d *Dates) Order(ctx context.Context, repo meta.RepoName, tags []Tag) (o Order, err error) {
 	if len(tags) < 2 || !slices.ContainsFunc(tags, Tag.Arrived) {
 		return Order{Tags: tags}, nil
 	}
 	entries := make([]entry, len(tags))
+	o.unreadable = map[meta.Tag]error{}
 	for at, t := range tags {
-		if entries[at], err = d.entryOf(ctx, repo, t); err != nil {
-			return o, fmt.Errorf("cannot read the build date of %s:%s: %w", repo, t.Name, err)
+		if entries[at], err = d.entryOf(ctx, repo, t); err == nil {
+			continue
 		}
+		err = fmt.Errorf("cannot read the build date of %s:%s: %w", repo, t.Name, err)
+		if ctx.Err() != nil {
+			return Order{}, err
+		}
+		o.unreadable[t.Name] = err
 	}
 	slices.SortStableFunc(entries, latestFirst)
 	o.entries = demote(entries)
@@ -36,6 +45,18 @@ func (d *Dates) Order(ctx context.Context, repo meta.RepoName, tags []Tag) (o Or
 		o.Tags = append(o.Tags, e.Tag)
 	}
 	return o, nil
+}
+
+// Unreadable returns an error if a build date that could not be read may change the choice. Such a tag ranks at its
+// arrival, and its date could only move it back. So it does not matter behind the last chosen tag.
+func (o Order) Unreadable(chosen map[meta.Tag]bool) error {
+	var first error
+	for _, t := range o.Tags {
+		if first = cmp.Or(first, o.unreadable[t.Name]); first != nil && chosen[t.Name] {
+			return first
+		}
+	}
+	return nil
 }
 
 func latestFirst(a, b entry) int { return b.released().Compare(a.released()) }

@@ -14,16 +14,21 @@ import (
 // datesTimeout limits the reading of build dates for one repository. The next attempt continues where it has ended.
 const datesTimeout = 10 * time.Second
 
-// orderByAge is [newest.Dates.Order]. It returns a stalledError if it cannot read a build date.
+// orderByAge is [newest.Dates.Order]. It returns a stalledError if reading the build dates takes too long.
 func (c *Centre) orderByAge(ctx context.Context, repo meta.RepoName, tags []newest.Tag) (newest.Order, error) {
 	ctx, cancel := context.WithTimeout(ctx, datesTimeout)
 	defer cancel()
 	order, err := c.dates.Order(ctx, repo, tags)
 	if err != nil {
-		c.retry.Store(true)
-		err = degraded("%v; if this lasts, import that image again or delete its tag", err)
+		err = c.stallForDate(err)
 	}
 	return order, err
+}
+
+// stallForDate returns the stalledError for an unreadable build date, and requests another attempt.
+func (c *Centre) stallForDate(err error) error {
+	c.retry.Store(true)
+	return degraded("%v; if this lasts, import that image again or delete its tag", err)
 }
 
 // allowRetry lets the next look read the build dates again if one was unreadable.
@@ -54,10 +59,11 @@ func fromLastArrival(tags []newest.Tag) []newest.Tag {
 	return nil
 }
 
-// noteArrivals records in s how the order of imported tags has affected a choice.
-func (c *candidateTags) noteArrivals(s *selectedImages, choice []sites.Image) {
+// noteArrivals records in s how the order of imported tags has affected a choice. It returns an error if the choice
+// depends on an unreadable build date.
+func (c *candidateTags) noteArrivals(s *selectedImages, choice []sites.Image) error {
 	if len(c.reordered) == 0 {
-		return
+		return nil
 	}
 	chosen := make(map[meta.Tag]bool, len(c.good))
 	for _, i := range c.good {
@@ -71,4 +77,5 @@ func (c *candidateTags) noteArrivals(s *selectedImages, choice []sites.Image) {
 		s.warning = fmt.Sprintf("%s:%s is selected, but %s may be newer; numbers and build dates do not clearly order "+
 			"them, so name the tags in spec.images", choice[0].Repository, tag, other)
 	}
+	return c.order.Unreadable(chosen)
 }

@@ -83,26 +83,44 @@ func TestARolloutWarnsIfOnlyTheArrivalDecides(t *testing.T) {
 	})
 }
 
+// importUnreadable imports an image whose configuration cannot be read until the result is set.
+func (w world) importUnreadable(tag meta.Tag) *atomic.Bool {
+	var readable atomic.Bool
+	w.dates = newest.NewDates(w.Meta.DB, func(context.Context, digest.Digest) (io.ReadSeekCloser, error) {
+		if !readable.Load() {
+			return nil, blobstore.ErrUnavailable
+		}
+		return struct {
+			io.ReadSeeker
+			io.Closer
+		}{strings.NewReader("{}"), io.NopCloser(nil)}, nil
+	})
+	ctx, config := w.t.Context(), digest.FromString("{}")
+	payload := fmt.Appendf(nil, `{"config":{"mediaType":%q,"digest":%q,"size":2}}`, ocispec.MediaTypeImageConfig, config)
+	w.must(w.Meta.LinkBlob(ctx, "app", config, 2, "import"))
+	w.must(w.Meta.PutManifest(ctx, meta.PutManifest{
+		Repo: "app", Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageManifest, Payload: payload,
+		Blobs: []digest.Digest{config}, Tags: []meta.Tag{tag}, Actor: "import",
+	}))
+	return &readable
+}
+
+func TestAnUnreadableDateThatCannotMatterDoesNotStallARollout(t *testing.T) {
+	withRollout(t, newestOne, func(w world) {
+		w.releaseAs("import", "b-2")
+		w.importUnreadable("b-1")
+		w.sends("b-2")
+		w.importUnreadable("b-3")
+		w.sends("b-2 Degraded")
+		w.release("fix")
+		w.sends("fix")
+	})
+}
+
 func TestAnUnreadableDateStallsARolloutUntilItIsReadable(t *testing.T) {
 	withRollout(t, newestOne, func(w world) {
-		var readable atomic.Bool
-		w.dates = newest.NewDates(w.Meta.DB, func(context.Context, digest.Digest) (io.ReadSeekCloser, error) {
-			if !readable.Load() {
-				return nil, blobstore.ErrUnavailable
-			}
-			return struct {
-				io.ReadSeeker
-				io.Closer
-			}{strings.NewReader("{}"), io.NopCloser(nil)}, nil
-		})
 		w.release("blue")
-		ctx, config := w.t.Context(), digest.FromString("{}")
-		payload := fmt.Appendf(nil, `{"config":{"mediaType":%q,"digest":%q,"size":2}}`, ocispec.MediaTypeImageConfig, config)
-		w.must(w.Meta.LinkBlob(ctx, "app", config, 2, "import"))
-		w.must(w.Meta.PutManifest(ctx, meta.PutManifest{
-			Repo: "app", Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageManifest, Payload: payload,
-			Blobs: []digest.Digest{config}, Tags: []meta.Tag{"green"}, Actor: "import",
-		}))
+		ctx, readable := w.t.Context(), w.importUnreadable("green")
 		w.sends("blue Degraded")
 		ended := make(chan error)
 		go func() { ended <- w.Lead(ctx) }()

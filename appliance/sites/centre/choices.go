@@ -59,7 +59,9 @@ func (c *Centre) choose(ctx context.Context, r *rollout, repo meta.RepoName, n i
 		return s, err
 	}
 	tags.addTo(&s)
-	tags.noteArrivals(&s, s.images)
+	if err := tags.noteArrivals(&s, s.images); err != nil {
+		return s, c.stallForDate(err)
+	}
 	if withdrawn || len(tags.reordered) > 0 {
 		return s, nil
 	}
