@@ -75,9 +75,8 @@ groups:
         annotations:
           summary: The disk of Skerry {{ $labels.instance }} will be too full for pushes within a day.
           runbook: >-
-            At --disk-high (90 %) uploads are rejected. Run skerry prune --dry-run to see what the ImagePruner would
-            delete, prune, and run skerry gc --now: without --now, what was deleted takes its space until --grace has
-            passed. Or make the disk larger.
+            At --disk-high (90 %) uploads are rejected. Run skerry disk to see what fills the disk, and which step
+            frees it. Or make the disk larger.
 
       - alert: SkerryDiskHigh
         expr: skerry_blobstore_pressure{state=~"high|critical"} == 1
@@ -86,10 +85,9 @@ groups:
         annotations:
           summary: "The disk of Skerry {{ $labels.instance }} is too full: its state is {{ $labels.state }}."
           runbook: >-
-            Uploads get 507; when the state is critical, everything but deletes does. Run skerry gc --now --dry-run to
-            see how many bytes deleted images and interrupted pushes take, and skerry gc --now to free them immediately.
-            If that is not enough, delete images (or run skerry prune) and run it again, or make the disk larger. Look
-            for files on the same file system that are not Skerry's.
+            Uploads get 507; when the state is critical, everything but deletes does. Run skerry disk to see what fills
+            the disk, and which step frees it. skerry gc --now frees deleted images and interrupted pushes immediately.
+            If that is not enough, make the disk larger.
 
       - alert: SkerryBlobsDamaged
         expr: skerry_scrub_damaged_blobs > 0
