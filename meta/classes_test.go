@@ -44,3 +44,19 @@ func TestSignatureTagsOfUsedImagesAreNotEvictable(t *testing.T) {
 		t.Errorf("evictable signatures: %v", got)
 	}
 }
+
+func TestOwnRemoteBytesOmitStoredSharedAndDeletedBlobs(t *testing.T) {
+	w := newWorld(t)
+	w.fetched("a", "stored", "stored")
+	deleted := foreign("a", "deleted", "v0", "deleted")
+	for _, i := range []meta.Import{
+		deleted, foreign("a", "one", "v2", "own", "shared"), foreign("a", "two", "v3", "own"),
+		foreign("b", "other", "v1", "shared"),
+	} {
+		w.must(w.Import(t.Context(), i))
+	}
+	w.must(w.DeleteManifest(t.Context(), "a", deleted.Digest, "ann"))
+	if got, err := w.OwnRemoteBytes(t.Context()); err != nil || len(got) != 1 || got["a"] != int64(len("own")) {
+		t.Errorf("got %v, %v; want only the blob own of a", got, err)
+	}
+}

@@ -1,6 +1,11 @@
 package meta
 
-import "github.com/opencontainers/go-digest"
+import (
+	"cmp"
+	"context"
+
+	"github.com/opencontainers/go-digest"
+)
 
 // FreedWith returns how many bytes of blobs become free when these manifests are gone for good. Blobs that other
 // manifests refer to do not count. It reads the manifests of every repository that has one of the blobs.
@@ -105,4 +110,61 @@ func dropNeeded(tx *txn, r repoID, going map[string]bool, blobs map[id]int64) er
 		}
 	}
 	return nil
+}
+
+// OwnRemoteBytes returns for each repository the size of the blobs that only it needs, and that only an upstream has.
+// They count in its size, but deleting them frees nothing. It reads every blob.
+func (db *DB) OwnRemoteBytes(ctx context.Context) (map[RepoName]int64, error) {
+	sums := map[RepoName]int64{}
+	err := db.view(func(tx *txn) error {
+		remote, err := remoteBlobSizes(tx)
+		if err != nil {
+			return err
+		}
+		repos, err := reposWith(tx, remote)
+		if err != nil {
+			return err
+		}
+		users := map[id][]repoID{}
+		for r := range repos {
+			if err := cmp.Or(addBlobUser(tx, r, remote, users), ctx.Err()); err != nil {
+				return err
+			}
+		}
+		for i, all := range users {
+			if len(all) == 1 {
+				sums[repos[all[0]]] += remote[i]
+			}
+		}
+		return nil
+	})
+	return sums, err
+}
+
+func remoteBlobSizes(tx *txn) (map[id]int64, error) {
+	sizes := map[id]int64{}
+	for k, v := range under(bucket(tx, bucketBlobs), nil) {
+		i, _ := parseID(k)
+		size, kind, err := blobFacts(v, linkValues(tx, i))
+		if err != nil {
+			return nil, err
+		}
+		if kind == kindRemote {
+			sizes[i] = size
+		}
+	}
+	return sizes, nil
+}
+
+// addBlobUser adds r once to the users of those blobs to which its manifests refer.
+func addBlobUser(tx *txn, r repoID, blobs map[id]int64, users map[id][]repoID) error {
+	skipDeleted := func([]byte, tombstone) bool { return true }
+	return eachReference(tx, r, skipDeleted, func(_ id, refs []id) bool {
+		for _, i := range refs {
+			if all := users[i]; blobs[i] > 0 && (len(all) == 0 || all[len(all)-1] != r) {
+				users[i] = append(all, r)
+			}
+		}
+		return true
+	})
 }

@@ -275,7 +275,12 @@ type DiskUsage struct {
 	// says why it is unknown.
 	Cleanup      *Cleanup `json:"cleanup,omitempty"`
 	CleanupError string   `json:"cleanupError,omitempty"`
+	// OwnRemote has the part of each repository's OwnBytes that was evicted or never fetched.
+	OwnRemote map[meta.RepoName]int64 `json:"ownRemoteBytes,omitempty"`
 }
+
+// Frees returns the space that deleting a repository would free.
+func (u DiskUsage) Frees(r Repository) int64 { return max(0, r.OwnBytes-u.OwnRemote[r.Name]) }
 
 // Cleanup shows which step frees how many bytes.
 type Cleanup struct {

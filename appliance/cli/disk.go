@@ -17,7 +17,7 @@ func diskCommand() *cli.Command {
 		Usage:     "show what fills the disk, and how to free space",
 		ArgsUsage: " ",
 		Description: "FREES is how much space becomes free if you delete the entire repository. It is less than SIZE if\n" +
-			"other repositories share some of its layers.\n\n" +
+			"other repositories share some of its layers, or if only an upstream has them.\n\n" +
 			"The registry writes nothing to DATA/storage while the disk with its blobs is missing there. If that\n" +
 			"disk is lost, mount a new one, and run this command with --accept on the same machine.",
 		Flags: cmdutil.ConnectFlags(
@@ -65,7 +65,7 @@ func disk(c *cli.Context) error {
 		cmdutil.Row(w)
 		cmdutil.Row(w, "REPOSITORY", "SIZE", "FREES")
 		for _, r := range largest.Items {
-			cmdutil.Row(w, r.Name, human.Size(r.Bytes), human.Size(r.OwnBytes))
+			cmdutil.Row(w, r.Name, human.Size(r.Bytes), human.Size(u.Frees(r)))
 		}
 	})
 }

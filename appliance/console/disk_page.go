@@ -63,6 +63,9 @@ func (pr *pageRequest) diskSection(rest string) error {
 	if err != nil {
 		return err
 	}
+	for at, r := range largest.Items {
+		largest.Items[at].OwnBytes = usage.Frees(r)
+	}
 	now := pr.Live.Now()
 	p := diskPage{
 		diskUsage: diskUsageOf(usage), Alone: usage.ImagesHere, Problems: diskProblems(usage),
