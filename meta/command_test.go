@@ -97,7 +97,7 @@ func everyCommand(t testing.TB) [][]byte {
 	w.must(w.RaiseLevel(ctx))
 	w.collectMounts(1)
 	w.must(w.CreateToken(ctx, meta.Token{Name: "replaced", Secret: "s"}, nil))
-	w.must(w.ReplaceToken(ctx, meta.Token{Name: "replaced", Secret: "t", Expires: w.now()}, "s"))
+	w.must(w.ReplaceToken(ctx, meta.Token{Name: "replaced", Secret: "t", Expires: w.now().Add(grace)}, "s"))
 	w.step(time.Hour)
 	seen := map[string]bool{}
 	for _, c := range w.log {
