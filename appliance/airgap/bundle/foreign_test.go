@@ -181,8 +181,8 @@ func TestALoadIntoAnyRegistryResumesAtEachRequest(t *testing.T) {
 				t.Fatalf("the registry failed after %d of %d requests: %v", last, requests, err)
 			}
 			far.before = nil
-			if _, err := far.load(t, l, b); err != nil {
-				t.Fatal(err)
+			if r, err := far.load(t, l, b); err != nil || strings.Count(strings.Join(r.Notes, " "), "retention") != 1 {
+				t.Fatalf("got %v with the notes %q, want one note about retention", err, r.Notes)
 			}
 			far.holds(t, "site/team-app", "1", app)
 			far.holds(t, "site/team-app", "digest-sha256-"+signature.Digest.Encoded(), signature)

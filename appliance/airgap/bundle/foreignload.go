@@ -22,6 +22,18 @@ func keepTag(d digest.Digest) string {
 	return fmt.Sprintf("digest-%s-%.64s", d.Algorithm(), d.Encoded())
 }
 
+// keepTagNote tells the user how the tags of [keepTag] affect retention.
+const keepTagNote = "manifests without a tag are tagged digest-sha256-*. The registry's retention must always retain " +
+	"these tags, and must not count them; see skerry manual air-gaps-registries"
+
+// useKeepTag returns the [keepTag] of a manifest, and adds its note to the report. The caller must hold mu.
+func (j *loadJob) useKeepTag(d digest.Digest) string {
+	if j.To.foreign != nil && !slices.Contains(j.report.Notes, keepTagNote) {
+		j.report.Notes = append(j.report.Notes, keepTagNote)
+	}
+	return keepTag(d)
+}
+
 // withoutFallbackTags frees the fallback tags for [loadJob.listReferrers]. It drops the source's own lists of
 // referrers, which would replace those of the registry, and the tags that oc-mirror makes from digests.
 func withoutFallbackTags(all []parsedManifest) []parsedManifest {

@@ -53,7 +53,7 @@ type LoadReport struct {
 	Partial []Partial `json:"partial,omitempty"`
 	// Lacking lists the tags whose images are in neither the source nor the registry. An earlier archive has them.
 	Lacking []string `json:"lacking,omitempty"`
-	// Notes has the checks that the registry did not allow. They do not make a load incomplete.
+	// Notes has the checks that the registry did not allow, and advice. They do not make a load incomplete.
 	Notes []string `json:"notes,omitempty"`
 }
 

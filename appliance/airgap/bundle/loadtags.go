@@ -83,7 +83,7 @@ func (j *loadJob) repeatIfRaced(set func() error) (err error) {
 func (j *loadJob) put(ctx context.Context, repository string, w *pendingManifest) error {
 	m := w.Manifest
 	if j.To.foreign != nil && len(m.Tags) == 0 { // even a child, because a collector may not follow indexes
-		m.Tags = []string{keepTag(m.Digest)}
+		m.Tags = []string{j.useKeepTag(m.Digest)}
 	}
 	tags, err := j.tagsToSet(ctx, repository, m)
 	if err != nil {
@@ -128,7 +128,7 @@ func (j *loadJob) unlessPart(repository string, m Manifest, payload []byte, tags
 			j.report.Untagged = append(j.report.Untagged, Refusal{Name: repository + ":" + tag, Why: why.Error()})
 		}
 	}
-	return []tagUpdate{{tags: []string{keepTag(m.Digest)}}}
+	return []tagUpdate{{tags: []string{j.useKeepTag(m.Digest)}}}
 }
 
 // pushWithTags pushes a manifest with tags. If the registry forbids a tag, it pushes the manifest without this tag and

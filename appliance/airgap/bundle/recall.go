@@ -34,7 +34,7 @@ func (j *loadJob) setRecalledTags(ctx context.Context) error {
 	for _, n := range j.recalled() {
 		into := j.Into(n.Repository)
 		if j.To.foreign != nil && n.Tag == string(graph.FallbackTag(n.Digest)) { // see withoutFallbackTags
-			n.Tag = keepTag(n.Digest)
+			n.Tag = j.useKeepTag(n.Digest)
 		}
 		if err := j.repeatIfRaced(func() error { return j.tag(ctx, n, into) }); j.To.rejects(err) {
 			j.report.Rejected = append(j.report.Rejected, Refusal{Name: into + ":" + n.Tag, Why: err.Error()})
