@@ -235,6 +235,11 @@ func (k keyringEntry) matches(host, repository string) bool {
 		clean == naming.Hub && matchLabels(k.host, name.DefaultRegistry)
 }
 
+// Covers reports whether the keyring has an entry for host, or for some of its repositories.
+func (k Keyring) Covers(host string) bool {
+	return slices.ContainsFunc(k, func(key keyringEntry) bool { return key.matches(host, key.path) })
+}
+
 // matchLabels reports whether each label of host matches the same label of pattern.
 func matchLabels(pattern, host string) bool {
 	want := strings.Split(pattern, ".")

@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/mirror/setup"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -53,7 +54,8 @@ func (p *Parts) slowProblems() []problem.Problem {
 	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.GC.Problems(),
 		p.checkpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
 		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.Access.IssuerProblems(), p.upgradeSteps(),
-		p.declaredProblems(), p.KeyProblems(), p.clientCAProblems())
+		p.declaredProblems(), p.KeyProblems(), p.clientCAProblems(),
+		setup.Setup{Objects: p.Objects}.Problems())
 }
 
 func (p *Parts) declaredProblems() []problem.Problem {

@@ -256,6 +256,7 @@ var (
 var (
 	UpstreamFails         = row("UpstreamFails", Warning, Upstreams, "An upstream is unavailable.")
 	UpstreamRefusesLogin  = row("UpstreamRefusesLogin", Warning, Upstreams, "An upstream rejects the credentials.")
+	CredentialsShared     = row("CredentialsShared", Warning, Upstreams, "Caches with different readers share a login.")
 	PullSecretInvalid     = row("PullSecretInvalid", Warning, Upstreams, "Credentials for upstreams cannot be read.")
 	BudgetLow             = row("BudgetLow", Warning, Upstreams, "The monthly budget of an upstream will not last.")
 	MirrorsBehind         = row("MirrorsBehind", Warning, Upstreams, "Some mirrors are not up to date.")

@@ -1,0 +1,92 @@
+package setup
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/meta"
+)
+
+// Problems returns a warning about the registries whose credentials serve caches with different readers. It needs
+// only the field Objects.
+func (s Setup) Problems() []problem.Problem {
+	var texts []string
+	hosts := map[string]bool{}
+	for _, u := range s.Objects.Effective().Upstreams.All() {
+		hosts[naming.Host(u.Registry)] = true
+	}
+	for _, host := range slices.Sorted(maps.Keys(hosts)) {
+		texts = append(texts, s.readerWarnings(host)...)
+	}
+	return problem.CredentialsShared.If(strings.Join(texts, ". "))
+}
+
+// readerWarnings returns a warning if host has credentials, and caches with different readers.
+func (s Setup) readerWarnings(host string) []string {
+	var caches []string
+	for name := range s.Objects.Effective().Upstreams.Of(host).All() {
+		caches = append(caches, name)
+	}
+	if len(caches) < 2 {
+		return nil
+	}
+	logins, loginErr := s.logins(api.UpstreamSetup{}, host)
+	if loginErr == nil && !logins.Covers(host) {
+		return nil
+	}
+	bindings, err := s.Objects.Meta.Bindings()
+	if err = cmp.Or(loginErr, err); err != nil {
+		return []string{fmt.Sprintf("cannot compare the readers of the caches of %s: %v", host, err)}
+	}
+	for i, cache := range caches { // if each cache has only readers of the next one, all have the same
+		next := caches[(i+1)%len(caches)]
+		if hasOtherReaders(bindings, cache, next) {
+			return []string{fmt.Sprintf("upstream/%s and upstream/%s share the credentials of %s, but their readers differ, "+
+				"so both serve its private images; grant the same roles on both, or delete one", cache, next, host)}
+		}
+	}
+	return nil
+}
+
+// A reader is a subject that can pull the repositories of a cache that match path.
+type reader struct {
+	kind       meta.SubjectKind
+	name, path string
+}
+
+func readersOf(bindings []meta.Binding, cache string) map[reader]bool {
+	pulls := map[string]bool{}
+	for _, role := range auth.Roles() {
+		pulls[role.Name] = role.Actions&auth.Pull != 0
+	}
+	all := map[reader]bool{}
+	for _, b := range bindings {
+		if namespace, path, _ := strings.Cut(b.On, "/"); pulls[b.Role] && meta.MatchGlob(namespace, cache) {
+			all[reader{b.Kind, b.Subject, cmp.Or(path, "*")}] = true
+		}
+	}
+	return all
+}
+
+// hasOtherReaders reports whether a subject can pull a repository from cache, but not from other. It does not resolve
+// the members of groups.
+func hasOtherReaders(bindings []meta.Binding, cache, other string) bool {
+	theirs := readersOf(bindings, other)
+	for r := range readersOf(bindings, cache) {
+		reads := func(kind meta.SubjectKind, name string) bool {
+			return theirs[reader{kind, name, r.path}] || theirs[reader{kind, name, "*"}]
+		}
+		byLogin := r.name != auth.GroupUnauthenticated && reads(meta.SubjectGroup, auth.GroupAuthenticated)
+		if !reads(r.kind, r.name) && !reads(meta.SubjectGroup, auth.GroupUnauthenticated) && !byLogin {
+			return true
+		}
+	}
+	return false
+}
