@@ -138,7 +138,7 @@ func (c *Client) ListReferrers(ctx context.Context, r Repository, d digest.Diges
 	}
 	hasAPI := c.referring.Contains(r.Name)
 	switch {
-	case hasAPI && Declined(e) && !Missing(e):
+	case hasAPI && Declined(e) && !Missing(e), Blocked(e):
 		return nil, fmt.Errorf("%w: %w", ErrUnlisted, err)
 	case Declined(e), !hasAPI && (unknownRoute(e) || internalError(e)):
 		return nil, ErrNoReferrers

@@ -44,12 +44,16 @@ func (s *Search) Run(ctx context.Context, image digest.Digest) ([]trust.Signatur
 	referrers, listFailed := graph.Referrers(ctx, s.Source, image)
 	referrers = slices.DeleteFunc(referrers, func(a graph.Attachment) bool { return !maySign(a.ArtifactType) })
 	slices.SortStableFunc(referrers, func(a, b graph.Attachment) int { return rank(a) - rank(b) })
+	var blocked error
 	for _, a := range referrers {
-		if err := s.read(ctx, a.Digest); err != nil || s.done() {
+		switch err := s.read(ctx, a.Digest); {
+		case errors.Is(err, graph.ErrBlocked): // a blocked SBOM must not hide a later signature
+			blocked = err
+		case err != nil || s.done():
 			return s.signatures, err
 		}
 	}
-	return s.signatures, cmp.Or(tagFailed, listFailed)
+	return s.signatures, cmp.Or(tagFailed, listFailed, blocked)
 }
 
 // maySign reports whether a referrer that is listed with this type may be a signature. Some clients and registries list

@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
@@ -26,8 +27,11 @@ type registrySource struct {
 
 func (s registrySource) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
 	m, err := s.editor.manifest(s.r.WithContext(ctx), s.Repo, d.String())
-	if errors.Is(err, meta.ErrNotFound) {
+	switch {
+	case errors.Is(err, meta.ErrNotFound):
 		err = graph.Absent(err)
+	case errors.Is(err, api.ErrConflict): // a cache passes on the 412 of its upstream
+		err = graph.Blocked(err)
 	}
 	return m.MediaType, m.Payload, err
 }

@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
@@ -177,7 +178,7 @@ func (i *transfer) fetchBlobs(ctx context.Context, g *graph.Graph) error {
 				blobs = append(blobs, b)
 			}
 		}
-		if err := i.blobs(ctx, blobs); lost(err) && n.Parent != "" {
+		if err := i.blobs(ctx, blobs); lost(err) && n.Parent != "" || remote.Blocked(err) && n.Attached {
 			g.Remove(n, err)
 		} else if err != nil {
 			return err

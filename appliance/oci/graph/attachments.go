@@ -110,7 +110,7 @@ func (l *attachmentLookup) resolve(ctx context.Context, tag meta.Tag) error {
 // readFallback reads the manifest under the bare tag. An index of platforms is an image that lost its digest in a copy.
 func (l *attachmentLookup) readFallback(ctx context.Context, tag meta.Tag, d digest.Digest) (isIndex bool, err error) {
 	n, err := readNode(ctx, l.source, d)
-	if errors.Is(err, ErrAbsent) {
+	if isGap(err) {
 		return false, nil // whoever reads the attachment finds the gap
 	}
 	if err != nil {

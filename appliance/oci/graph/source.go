@@ -14,13 +14,15 @@ import (
 var (
 	// ErrAbsent means that the source was asked, and does not have the manifest or the tag.
 	ErrAbsent = errors.New("not found")
+	// ErrBlocked means that the source has the manifest, but its policy forbids to read it.
+	ErrBlocked = errors.New("blocked by a policy")
 	// ErrStale comes together with a result that may be out of date.
 	ErrStale = errors.New("the response may be stale")
 )
 
 // A Source is one repository. It must be safe for concurrent use.
 type Source interface {
-	// Manifest returns a manifest, or [ErrAbsent].
+	// Manifest returns a manifest, [ErrAbsent] or [ErrBlocked].
 	Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error)
 	// Resolve returns the digest of a tag, or [ErrAbsent]. With [ErrStale], the digest is empty if the tag was absent.
 	Resolve(ctx context.Context, tag string) (digest.Digest, error)
@@ -31,6 +33,12 @@ type Source interface {
 
 // Absent returns an error with the text of err that also matches [ErrAbsent].
 func Absent(err error) error { return markedError{err, ErrAbsent} }
+
+// Blocked returns an error with the text of err that also matches [ErrBlocked].
+func Blocked(err error) error { return markedError{err, ErrBlocked} }
+
+// isGap reports whether a walk can continue without a manifest that has failed with err.
+func isGap(err error) bool { return errors.Is(err, ErrAbsent) || errors.Is(err, ErrBlocked) }
 
 // Stale returns an error with the text of err that also matches [ErrStale].
 func Stale(err error) error { return markedError{err, ErrStale} }

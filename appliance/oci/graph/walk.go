@@ -41,7 +41,7 @@ type Options struct {
 }
 
 // Walk returns the image root with everything that belongs to it. It reads no blobs and writes nothing. It returns
-// [ErrAbsent] if the source lacks the root.
+// [ErrAbsent] if the source lacks the root, and [ErrBlocked] if it blocks a manifest that a pull needs.
 func Walk(ctx context.Context, s Source, root digest.Digest, o Options) (Graph, error) {
 	top := &vertex{Node: Node{Descriptor: ocispec.Descriptor{Digest: root}}}
 	w := walker{Options: o, source: s, known: map[digest.Digest]*vertex{root: top}, order: []*vertex{top}}
@@ -50,12 +50,17 @@ func Walk(ctx context.Context, s Source, root digest.Digest, o Options) (Graph, 
 		done = len(w.order)
 		for _, v := range level {
 			v.err = w.read(ctx, v)
-			if v.err != nil && (v == top || !errors.Is(v.err, ErrAbsent)) {
+			if v.err != nil && (v == top || !isGap(v.err)) {
 				return Graph{}, v.err
 			}
 		}
 		if err := w.lookUp(ctx, level); err != nil {
 			return Graph{}, err
+		}
+	}
+	for _, v := range w.order { // only now is it known which manifests are mere attachments
+		if !v.Attached && errors.Is(v.err, ErrBlocked) {
+			return Graph{}, v.err
 		}
 	}
 	return w.result(), nil

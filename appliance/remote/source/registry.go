@@ -46,8 +46,11 @@ func (s *Registry) Manifest(ctx context.Context, d digest.Digest) (mediaType str
 		mediaType, payload, err = s.Client.Manifest(ctx, r, d)
 		return err
 	})
-	if remote.Missing(err) {
+	switch {
+	case remote.Missing(err):
 		err = graph.Absent(err)
+	case remote.Blocked(err):
+		err = graph.Blocked(err)
 	}
 	return mediaType, payload, err
 }
