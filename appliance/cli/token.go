@@ -53,6 +53,12 @@ func tokenCommand() *cli.Command {
 			},
 			tokenShowCommand(),
 			{
+				Name: "renew", Usage: "replace the secret of a token and print the new one", ArgsUsage: "NAME",
+				Description: "The old secret stops working immediately. The token keeps its roles, and its lifetime starts\n" +
+					"again. If a file declares the token, the next sync keeps the secret, but restores the file's expiry.",
+				Flags: cmdutil.ConnectFlags(), Action: tokenRenew, BashComplete: completeNames(tokens),
+			},
+			{
 				Name: "delete", Usage: "delete tokens and revoke their access immediately", ArgsUsage: "NAME…",
 				Flags: cmdutil.ConnectFlags(), Action: tokenDelete, BashComplete: completeNames(tokens),
 			},
@@ -80,6 +86,22 @@ func tokenCreate(c *cli.Context) error {
 		return err
 	}
 	return tellSecret(c, secret, "Secret for "+args[0])
+}
+
+func tokenRenew(c *cli.Context) error {
+	args, err := cmdutil.WantArgs(c, "NAME")
+	if err != nil {
+		return err
+	}
+	client, err := cmdutil.Connect(c)
+	if err != nil {
+		return err
+	}
+	secret, err := client.RenewToken(c.Context, args[0])
+	if err != nil {
+		return cmdutil.NameNotFound(err, "token", args[0], "token list")
+	}
+	return tellSecret(c, secret, "New secret for "+args[0])
 }
 
 func tokenGenerate(c *cli.Context) error {
