@@ -11,6 +11,7 @@
 //	diagnose/    archives about the state of all nodes
 //	keys/        replaces the keys of the registry
 //	declare/     sets up the registry from files
+//	harbor/      turns the settings of a Harbor into such files
 //	scans/       vulnerabilities of images      results · scan · worker · inventory · rpm · match · scantest
 //	sites/       a centre and its sites         centre · agent · node · carrier · sitestest
 //	files/       files between a directory and a tag

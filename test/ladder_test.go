@@ -22,8 +22,8 @@ const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash,identiti
 var wings = []string{
 	"cli", "daemon", "",
 	"console", "manual", "doc",
-	"status", "server", "diagnose", "keys", "declare", "scans", "sites", "files", "nodeconfig", "airgap", "openshift",
-	"mirror", "kubernetes", "images", "access",
+	"status", "server", "diagnose", "keys", "declare", "harbor", "scans", "sites", "files", "nodeconfig", "airgap",
+	"openshift", "mirror", "kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "process", "oci",
 	"fips", "trace", "plain", "wait", "lru", "build", "lazy",
 }

@@ -37,8 +37,8 @@ func commandGroups() []commandGroup {
 		}},
 		{"Set rules for images", []*cli.Command{quotaCommand(), retentionCommand(), webhookCommand()}},
 		{"Manage configuration objects", []*cli.Command{
-			getCommand(), applyCommand(), diffCommand(), exportCommand(), createCommand(), editCommand(), patchCommand(),
-			withFiles(deleteCommand()), explainCommand(), secretCommand(), configMapCommand(),
+			getCommand(), applyCommand(), diffCommand(), withHarbor(exportCommand()), createCommand(), editCommand(),
+			patchCommand(), withFiles(deleteCommand()), explainCommand(), secretCommand(), configMapCommand(),
 		}},
 		{"Set up clients", []*cli.Command{
 			loginCommand(), logoutCommand(), contextCommand(),

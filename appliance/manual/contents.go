@@ -50,7 +50,8 @@ func pageGroups() []pageGroup {
 	return []pageGroup{
 		{"Start", []string{"tutorial", "architecture"}},
 		{"Install", []string{
-			"install", "kubernetes-install", "kubernetes-drains", "openshift", "migration", "openshift-migration",
+			"install", "kubernetes-install", "kubernetes-drains", "openshift", "migration", "harbor",
+			"openshift-migration",
 		}},
 		{"Configure", []string{"configuration", "gitops", "certificates", "proxies", "machines"}},
 		{"Control access", []string{"access", "oidc", "ldap", "keys", "compromise", "fips", "quotas", "signatures"}},

@@ -151,6 +151,8 @@ func UseContext(c *cli.Context) error {
 func chosenContext(c *cli.Context) (SavedLogin, error) {
 	name := c.String("context")
 	switch {
+	case c.IsSet("from-harbor"): // the command uses no Skerry
+		return SavedLogin{}, nil
 	case OnCommandLine(c, "context"):
 		if OnCommandLine(c, "server") || OnCommandLine(c, "data") {
 			return SavedLogin{}, Usagef("--context already selects a registry; omit --server and --data")
