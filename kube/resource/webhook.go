@@ -292,10 +292,10 @@ func validateWebhook(o *WebhookObject, p *problems) {
 	spec := o.Spec
 	u, err := url.Parse(spec.URL)
 	switch {
+	case err != nil && strings.Contains(spec.URL, " (hidden"):
+		p.add("spec.url", "a part of it is hidden; skerry get webhook -o yaml prints the entire URL")
 	case err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https":
 		p.add("spec.url", "expected a URL with scheme, such as https://ci.example.com/hook")
-	case strings.HasSuffix(spec.URL, "/"+Hidden):
-		p.add("spec.url", "a part of it is hidden; skerry get webhook -o yaml prints the entire URL")
 	case u.User != nil:
 		p.add("spec.url", "the URL must not have a password, because every reader of the object sees it")
 	}

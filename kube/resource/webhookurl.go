@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// hideURL returns the scheme and the host of a webhook's URL. The rest is often a secret.
+// hideURL returns the scheme and the host of a webhook's URL. The rest is often a secret. A space follows the host,
+// so that no release accepts the result as a URL.
 func hideURL(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {
@@ -17,7 +18,7 @@ func hideURL(address string) string {
 	if strings.TrimSuffix(address, "/") == origin {
 		return address
 	}
-	return origin + "/" + Hidden
+	return origin + " " + Hidden
 }
 
 // hideChangedURL applies hideURL to the changes of a Webhook.
