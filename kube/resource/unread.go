@@ -20,17 +20,21 @@ func (r documentReader) toJSON(text []byte) ([]byte, error) {
 		if err := yamlv3.Unmarshal(text, &root); err != nil {
 			return nil, err
 		}
-		if err := checkUniqueKeys(&root); err != nil {
+		if err := checkKeys(&root); err != nil {
 			return nil, err
 		}
 	}
 	return yaml.YAMLToJSON(text)
 }
 
-func checkUniqueKeys(n *yamlv3.Node) error {
+func checkKeys(n *yamlv3.Node) error {
 	seen := map[string]bool{}
 	for i, inner := range n.Content {
 		if n.Kind == yamlv3.MappingNode && i%2 == 0 && inner.Tag != "!!merge" {
+			if len(inner.Content) > 0 { // the parser's error would repeat the text, which may be a secret
+				return fmt.Errorf("line %d of the document seems to have a template; render the file first, or put the "+
+					"value in straight quotes", inner.Line)
+			}
 			if seen[inner.Value] {
 				key, _ := withoutValue(inner.Value)
 				return fmt.Errorf("the key %.100q is repeated in line %d of the document; remove one, or put a line with --- "+
@@ -38,7 +42,7 @@ func checkUniqueKeys(n *yamlv3.Node) error {
 			}
 			seen[inner.Value] = true
 		}
-		if err := checkUniqueKeys(inner); err != nil {
+		if err := checkKeys(inner); err != nil {
 			return err
 		}
 	}

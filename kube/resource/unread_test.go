@@ -48,7 +48,9 @@ func storedPassword(file string) (string, error) {
 
 func TestASecretThatYAMLWouldChangeIsRejected(t *testing.T) {
 	for _, field := range []string{"data", "stringData"} {
-		for _, value := range []string{"&hunter", "#hunter", "~", "", "!vault |\n    hunter", "!hunter two", "!!hunter"} {
+		for _, value := range []string{
+			"&hunter", "#hunter", "~", "", "!vault |\n    hunter", "!hunter two", "!!hunter", "{{ hunter }}",
+		} {
 			_, err := storedPassword("apiVersion: v1\nkind: Secret\nmetadata: {name: a}\n" + field + ":\n  password: " + value)
 			if err == nil || !strings.Contains(err.Error(), "quotes") || strings.Contains(err.Error(), "hunter") {
 				t.Errorf("%s %q: got %v, want the remedy without the value", field, value, err)
