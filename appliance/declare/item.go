@@ -208,6 +208,7 @@ const (
 	rankUser
 	rankToken
 	rankBinding
+	rankImage // a new mirror starts at once, and needs its CAs and its blocked and insecure registries
 	rankOther
 	rankRetention
 	rankSingle // such as the ImagePruner
@@ -228,6 +229,8 @@ func rank(i item) int {
 		return rankBinding
 	case i.kind.Name == resource.RetentionKind:
 		return rankRetention
+	case i.kind.Name == resource.ImageKind:
+		return rankImage
 	case i.kind.Single():
 		return rankSingle
 	}

@@ -37,6 +37,7 @@ func (r *syncRun) planObject(ctx context.Context, s *planStep) (err error) {
 		}
 	}
 	if unchanged {
+		s.Warnings = d.Warnings(r.Meta.DB)
 		return nil
 	}
 	s.change = func(ctx context.Context) error { return r.applyObject(ctx, s, doc, false) }

@@ -153,3 +153,29 @@ func TestACheckoutDuringTheReadMixesNoCommits(t *testing.T) {
 		}
 	}
 }
+
+func TestADiffWarnsOfABareNamespaceInAnUnchangedPolicy(t *testing.T) {
+	g := newTestRegistry(t)
+	files := directoryRequest(testDocument(itemKey{resource.RetentionKind, "builds"},
+		`"rules":[{"keep":{"mostRecentlyPushedCount":1},"repositories":["shop"]}]`))
+	g.applies(files, nil)
+	files.DryRun = true
+	all, err := g.apply(files)
+	g.must(err)
+	if policy := all[len(all)-1]; policy.Drifted() || !strings.Contains(fmt.Sprint(policy.Warnings), "'shop/*'") {
+		t.Errorf("got %+v, want a warning without drift", policy)
+	}
+}
+
+func TestTheImageConfigurationPrecedesUpstreams(t *testing.T) {
+	items, err := itemsOf(directoryRequest(
+		testDocument(itemKey{resource.UpstreamKind, "up"}, `"registry":"up.test"`),
+		testDocument(itemKey{resource.ImageKind, resource.SingleName}, ""),
+	))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first := items[0].kind.Name; first != resource.ImageKind {
+		t.Errorf("the sync begins with the %s", first)
+	}
+}

@@ -64,6 +64,19 @@ func WithMistakes(k Kind, doc []byte, check func(pattern string) error) ([]byte,
 	return encode(o)
 }
 
+// Warnings returns the warnings that [WithMistakes] adds, such as those of [CheckBareName]. It needs no status, so it
+// is fast enough for each unchanged object of a sync.
+func (d Document) Warnings(db *meta.DB) []string {
+	var p problems
+	if warn := d.Kind.funcs.warn; warn != nil {
+		warn(d.object, &p, func(pattern string) error { return CheckBareName(db, pattern) })
+	}
+	if err := p.err(); err != nil {
+		return strings.Split(err.Error(), "\n")
+	}
+	return nil
+}
+
 // RepositoryPatterns returns the patterns of a stored document that [WithMistakes] checks.
 func RepositoryPatterns(k Kind, doc []byte) (all []string, err error) {
 	_, err = WithMistakes(k, doc, func(pattern string) error {
