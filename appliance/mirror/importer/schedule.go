@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -27,31 +28,36 @@ const (
 type nextRun struct {
 	settings string
 	at       time.Time
+	failed   bool
+}
+
+// A mirrorKey identifies an entry of spec.mirror.
+type mirrorKey struct {
+	repo     meta.RepoName
+	position int // among the entries for this repository
 }
 
 // mirrorLoop updates the mirrored repositories that are due, until ctx ends.
 func (im *Importer) mirrorLoop(ctx context.Context) error {
-	type entry struct {
-		repo     meta.RepoName
-		position int // among the entries of spec.mirror for this repository
-	}
-	turns := map[entry]nextRun{}
+	turns := map[mirrorKey]nextRun{}
+	generation := im.Meta.ResourceGeneration()
 	pacer := wait.NewPacer(mirrorLook, im.Meta.Changed)
 	var idle bool
 	for ok := wait.For(ctx, mirrorLook); ok; ok = pacer.Next(ctx, idle) {
 		idle = true
+		generation = im.retryAfterChange(turns, generation)
 		for name, u := range im.Objects.Effective().Upstreams.All() {
 			seen := map[meta.RepoName]int{}
 			for _, m := range u.Mirror {
 				idle = false
 				repo := meta.RepoName(name + "/" + m.Repository)
-				key := entry{repo, seen[repo]}
+				key := mirrorKey{repo, seen[repo]}
 				seen[repo]++
 				next := turns[key]
 				due := next.settings != m.Settings || time.Now().After(next.at)
 				if due && !u.Offline && im.Links.Wait(repo, remote.ForMirror) == 0 {
-					pause := im.mirror(ctx, repo, m)
-					turns[key] = nextRun{m.Settings, time.Now().Add(pause)}
+					pause, failed := im.mirror(ctx, repo, m)
+					turns[key] = nextRun{m.Settings, time.Now().Add(pause), failed}
 				}
 			}
 		}
@@ -59,14 +65,42 @@ func (im *Importer) mirrorLoop(ctx context.Context) error {
 	return nil
 }
 
+// retryAfterChange shortens the pause of failed mirrors if an object that may repair them has changed since a
+// generation. It returns the present generation.
+func (im *Importer) retryAfterChange(turns map[mirrorKey]nextRun, since uint64) uint64 {
+	generation := im.Meta.ResourceGeneration()
+	changed, _ := im.Meta.ResourcesChangedSince(since) // if they are unknown, the pause stays
+	if !slices.ContainsFunc(changed, affectsConnections) {
+		return generation
+	}
+	soon := time.Now().Add(mirrorLook) // a stored object is not in force at once
+	for key, next := range turns {
+		if next.failed && next.at.After(soon) {
+			next.at = soon
+			turns[key] = next
+		}
+	}
+	return generation
+}
+
+// affectsConnections reports whether an object may have the address, the CA or the credentials of an upstream.
+func affectsConnections(k meta.ResourceKey) bool {
+	return slices.Contains([]string{
+		resource.UpstreamKind, resource.ImageKind, resource.ConfigKind, resource.SecretKind, resource.ConfigMapKind,
+		resource.DigestMirrorKind, resource.TagMirrorKind,
+	}, k.Kind)
+}
+
 // mirror copies the new images of a mirrored repository, and returns the pause until its next update.
-func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource.Mirror) time.Duration {
+func (im *Importer) mirror(
+	asked context.Context, repo meta.RepoName, m resource.Mirror,
+) (_ time.Duration, failed bool) {
 	ctx, stop := context.WithCancel(remote.Unattended(asked))
 	defer stop()
 	go im.whileOpen(ctx, stop, repo) // ends with ctx
 	at, is := im.Cache.UpstreamOf(repo)
 	if !is {
-		return m.Every
+		return m.Every, false
 	}
 	i := &transfer{
 		Importer: im, repo: repo, at: meta.Origin{Name: at, Via: repo}, platforms: m.Platforms, use: remote.ForMirror,
@@ -82,7 +116,7 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 		err = mirrors.EndDownloads(ctx, repo, m)
 	}
 	if ctx.Err() != nil || errors.Is(err, meta.ErrUnavailable) { // another node may lead now
-		return mirrorLook
+		return mirrorLook, false
 	}
 	if r := i.report; err == nil && len(r.Images) == 0 && len(r.Lacking) > 0 {
 		err = fmt.Errorf("none of the %d tags can be copied; the first error is: %s", len(r.Lacking), r.Lacking[0])
@@ -92,13 +126,13 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	if err != nil {
 		im.failures.Inc()
 		im.Log.WarnContext(ctx, "mirror not updated", "repo", repo, "err", err)
-		return min(m.Every, mirrorAgain)
+		return min(m.Every, mirrorAgain), true
 	}
 	if left := i.report.Lacking; len(left) > 0 {
 		im.Log.WarnContext(ctx, "images left out of mirror", "repo", repo, "count", len(left), "first", left[0])
 	}
 	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(i.report.Images), "bytes", i.report.Bytes)
-	return m.Every
+	return m.Every, false
 }
 
 // incomplete returns an error that names the first gap of the run, or nil.

@@ -8,6 +8,7 @@ import (
 
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 // look is the time within which the importer notices that a mirror is due.
@@ -54,6 +55,26 @@ func TestAFailedMirrorIsTriedAgainAfterFiveMinutes(t *testing.T) {
 		if w.pass(2 * look); w.store.failure.Load() {
 			w.t.Error("the status still has the failure")
 		}
+		w.wantTags("1")
+	})
+}
+
+func TestOnlyAFailedMirrorIsTriedAgainAfterAChangeOfItsConnection(t *testing.T) {
+	inWorld(t, func(w *world) {
+		change := func(kind string) {
+			_, err := w.meta.PutResource(w.t.Context(), meta.Resource{Kind: kind, Name: "cluster", Doc: []byte("{}")})
+			w.must(err)
+			w.pass(3 * look)
+		}
+		w.node.set(hourly(""))
+		w.pass(look)
+		w.far.image("1", "a", "")
+		change(resource.QuotaKind)
+		w.wantTags()
+		change(resource.ImageKind)
+		w.wantTags("1")
+		w.far.image("2", "b", "")
+		change(resource.SecretKind)
 		w.wantTags("1")
 	})
 }
