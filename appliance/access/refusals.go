@@ -104,9 +104,9 @@ func (a *auditLog) renewBudgets(ctx context.Context) {
 	}
 }
 
-// secretForm matches the tokens of this registry, of sites and of OpenShift, and signed tokens. It ignores letter case,
-// because the names of logins are converted to lower case.
-var secretForm = lazy.Regexp(`(?i)(sk[rs]_)[a-z0-9]{20}[\w.-]*|(sks1\.|sha256~|eyJ)[\w.-]{20,}`)
+// secretForm matches the tokens of this registry, of sites, of nodes and of OpenShift, and signed tokens. It ignores
+// letter case, because the names of logins are converted to lower case.
+var secretForm = lazy.Regexp(`(?i)(sk[rs]_)[a-z0-9]{20}[\w.-]*|(sk[sj]1\.|sha256~|\beyJ)[\w.-]{20,}`)
 
 // untrusted returns the first bytes of a text that a client has chosen. It hides tokens, because users swap the name
 // and the password.
