@@ -28,7 +28,7 @@ func applyCommand() *cli.Command {
 			"out gets its default value. FILE - means standard input. To change an object:\n" +
 			"   skerry get config.imageregistry -o yaml > config.yaml; edit config.yaml; skerry apply -f config.yaml\n" +
 			"To sync a directory from git, with users, tokens and roles (see skerry manual gitops):\n" +
-			"   skerry apply --set main --prune -R -f registry/",
+			"   skerry apply --set directory --prune -R -f registry/",
 		Flags: cmdutil.ConnectFlags(append(setFlags(),
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would change, but change nothing"},
 			cmdutil.OutputFlag(),

@@ -48,8 +48,8 @@ func parse(text string) (s imageSelector, err error) {
 	_, badTag := meta.ParseTag(strings.NewReplacer("*", "x", "?", "x").Replace(s.tag))
 	switch {
 	case strings.Contains(host, ":"):
-		return s, fmt.Errorf("%w: image %s: leave out the address of the registry: %s", api.ErrInvalid, text,
-			strings.TrimPrefix(text, host+"/"))
+		return s, fmt.Errorf("%w: image %s: this command reaches no other registry; for an image of this one, "+
+			"leave out the address of the registry: %s", api.ErrInvalid, text, strings.TrimPrefix(text, host+"/"))
 	case badRepo != nil && isPattern(s.repo):
 		return s, fmt.Errorf("%w: %w", api.ErrInvalid, badRepo)
 	case badRepo != nil:
