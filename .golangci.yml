@@ -1,7 +1,7 @@
 version: "2"
 run:
   build-tags: [acme, alerts, boot, bundle, clients, cluster, conformance, console, crash, bench, kube, kubelet, packaging, storage,
-    sites, older, identities, system, directories, drains, scans, vm, disable_grpc_modules, urfave_cli_no_docs]
+    sites, older, identities, system, directories, drains, scans, vm, years, disable_grpc_modules, urfave_cli_no_docs]
 linters:
   default: none
   enable:
@@ -50,7 +50,7 @@ linters:
           deny:
             - {pkg: github.com/hashicorp/raft, desc: only raft opens this door}
         bolt:
-          files: ["!**/meta/**", "!**/appliance/scans/**", "!**/test/clients/trivy_test.go"] # Trivy's database is one, too
+          files: ["!**/meta/**", "!**/test/years/**", "!**/appliance/scans/**", "!**/test/clients/trivy_test.go"] # Trivy's database is one, too
           deny:
             - {pkg: go.etcd.io/bbolt, desc: only meta opens this door}
         pgp:

@@ -29,6 +29,9 @@ FAULT   ?=
 FAULTS  ?= 2000
 # make sites-model and lifecycle-model: how many seeds, from SEED on.
 SEEDS   ?=
+# make years: a pattern for the names of the lives, and flags; see test/years/doc.go.
+LIFE    ?= .
+YEARS   ?=
 # JSON=-json makes the test targets report events, which test/tally counts.
 JSON    ?=
 # The stages of make test, and the rest of make test-all. Of those joined by +, two run at once: some compute, and
@@ -405,6 +408,12 @@ lost-state: ## each part of a data directory and each pair as missing, empty and
 chaos: build ## an hour of chaos (CHAOS) among three nodes (NODES); it tells its SEED, to repeat it
 	@packaging/tools/packages $(NETNS)
 	CHAOS=$(CHAOS) SEED=$(SEED) NODES=$(NODES) FAULT='$(FAULT)' $(TAGGED),cluster $(ASROOT) -v -run 'TestChaos$$' -timeout 0 ./test/cluster
+
+years: ## eleven years without a visit, in simulated time (LIFE, YEARS); needs user namespaces, and compiles everything again
+	@packaging/tools/packages ip=iproute2 unshare=util-linux
+	$(if $(findstring -program,$(YEARS)),,GO=$(GO) test/years/build bin/skerry-years env $(BUILD))
+	$(TAGGED),years -exec $(CURDIR)/test/years/isolate -v -run '$(LIFE)' -parallel 7 -timeout 1h ./test/years \
+	  -args -program $(CURDIR)/bin/skerry-years $(YEARS)
 
 vm: build ## the package on a virtual machine: upgrade, late and full disks, power cuts; needs root on amd64
 	@packaging/tools/packages debootstrap=debootstrap qemu-system-x86_64=qemu-system-x86 ssh=openssh-client $(EXT4) $(TOUR)

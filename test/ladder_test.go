@@ -136,6 +136,7 @@ var ladder = map[string][]string{
 	"test/sites":           {},
 	"test/skerry":          {"test/await", "test/clock"},
 	"test/storage":         {"blobstore", "blobstore/blobstoretest", "blobstore/object", "test/skerry"},
+	"test/years":           {},
 	"test/tally":           {},
 	"test/peers":           {"tls/tlstest"},
 	"test/tour": { // of the registry's code, only what makes test data

@@ -50,11 +50,11 @@ func launch(o Options) (*process, error) {
 	if o.Plain {
 		mode = "off"
 	}
-	// Turn the disk thresholds off, because this machine's disk may be nearly full. Tests of full disks have their own.
-	args := append([]string{
-		"serve", "--data", o.Data, "--listen", o.Listen, "--tls", mode,
-		"--disk-soft", "100", "--disk-high", "100", "--disk-critical", "100",
-	}, o.Args...)
+	args := []string{"serve", "--data", o.Data, "--listen", o.Listen, "--tls", mode}
+	if !o.OwnDisk {
+		args = append(args, "--disk-soft", "100", "--disk-high", "100", "--disk-critical", "100")
+	}
+	args = append(args, o.Args...)
 	p := &process{
 		cmd:  exec.Command(o.Binary, args...),
 		addr: make(chan string, 1), done: make(chan struct{}), stuck: make(chan struct{}, 1),

@@ -25,6 +25,8 @@ type Options struct {
 	Binary string
 	// Data is the data directory. The default is a new one, removed with the test.
 	Data string
+	// OwnDisk keeps the default disk thresholds. Otherwise they are off, because this machine's disk may be nearly full.
+	OwnDisk bool
 	// Listen is the address. The default is a free port of 127.0.0.1.
 	Listen string
 	// Plain serves http instead of https.
