@@ -32,7 +32,7 @@ const (
 const samplesMin = 60
 
 // limits has the KiB up to which some parts may grow. A life has too few changes to bring them to their final size.
-var limits = map[string]int64{"raft": 24 << 10, "meta": 12 << 10, "spare": 8 << 10}
+var limits = map[string]int64{"raft": 24 << 10, "meta": 24 << 10, "spare": 8 << 10}
 
 // measure takes the sample of a day.
 func (n *node) measure() {

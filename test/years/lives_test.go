@@ -189,7 +189,8 @@ func TestPartTimeSite(t *testing.T) {
 func TestThreeNodes(t *testing.T) {
 	w := newWorld(t)
 	w.retry = time.Second // longer steps would prevent elections
-	var flags []string
+	// A daily timer would always fire in a long step, when there is no leader.
+	flags := []string{"--collect-every", "3s"}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		flags = append(flags, "--peers", w.newNode(name, 256, smallSegments).Options.Listen)
 	}
@@ -215,6 +216,7 @@ func TestThreeNodes(t *testing.T) {
 		}
 		image := c.push(first, app, version(d), "latest")
 		c.checkTags(first, app, 2*keptTags)
+		w.pass(slices.Repeat([]time.Duration{400 * time.Millisecond}, 8)...)
 		first.checkStatus(expected...)
 		for _, n := range w.running() {
 			c.pull(n, app, "latest", image)

@@ -45,6 +45,7 @@ func (w *world) newNode(name string, mebibytes int, flags ...string) *node {
 		Env: []string{
 			"YEARS_TIMELINE=" + w.file, "SKERRY_DATA=" + data, "SKERRY_CONFIG=" + os.DevNull, "TZ=UTC",
 			"SKERRY_CONTEXTS=" + filepath.Join(w.t.TempDir(), "contexts"),
+			"GOGC=",        // the caller's value would change the memory use
 			"GOMAXPROCS=1", // so one wake-up finds all timers
 		},
 	})}
