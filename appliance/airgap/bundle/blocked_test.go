@@ -2,11 +2,17 @@ package bundle_test
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 func TestABlockedTagOfAPatternIsLeftOut(t *testing.T) {
@@ -22,5 +28,48 @@ func TestABlockedTagOfAPatternIsLeftOut(t *testing.T) {
 	x, err := c.Create(t.Context(), filepath.Join(t.TempDir(), "out"), bundle.Request{File: "list", PartSize: 1 << 30})
 	if err != nil || !slices.Equal(x.Names(), []string{"team/app:v1"}) {
 		t.Errorf("the bundle has %q: %v", x.Names(), err)
+	}
+}
+
+// block makes the site respond with 412 for a manifest or a blob.
+func (s *site) block(d digest.Digest) {
+	s.answer(func(w http.ResponseWriter, r *http.Request) bool {
+		blocked := strings.HasSuffix(r.URL.Path, d.String())
+		if blocked {
+			w.WriteHeader(http.StatusPreconditionFailed)
+		}
+		return blocked
+	})
+}
+
+func TestABlockedAttachmentIsLeftOutAndNamed(t *testing.T) {
+	near := newSite(t)
+	tagged, referred := near.push("a", "1", 1, nil, 10), near.push("a", "2", 2, nil, 10)
+	tag := "sha256-" + tagged.Digest.Encoded() + ".sbom"
+	sbom, referrer := near.push("a", tag, 3, nil, 10), near.push("a", "", 4, &referred.Descriptor, 10)
+	for _, c := range []struct {
+		tag, name         string
+		image, attachment image
+	}{{"1", tag, tagged, sbom}, {"2", referrer.Digest.String(), referred, referrer}} {
+		for _, d := range []digest.Digest{c.attachment.Digest, c.attachment.blobs[0].Digest} {
+			near.block(d)
+			dir, far := t.TempDir(), newSite(t)
+			if why := createLacking(t, near, dir, request("a:"+c.tag)); len(why) != 1 || !strings.Contains(why[0], c.name) {
+				t.Errorf("lacking: %q, want %s", why, c.name)
+			}
+			load(t, dir, far)
+			far.holds("a", c.tag, c.image)
+		}
+	}
+}
+
+func TestABlockedLayerLeavesTheBundleOfOneImageUnfinished(t *testing.T) {
+	near := newSite(t)
+	platform := near.push("a", "", 1, nil, 10)
+	near.put("a", "1", ocitest.Index(platform.entry().On("amd64")))
+	near.block(platform.blobs[0].Digest)
+	_, err := near.creator().Create(t.Context(), t.TempDir(), request("a:1"))
+	if err == nil || errors.As(err, new(*bundle.LackingError)) {
+		t.Errorf("got %v, want a failure that can be resumed", err)
 	}
 }

@@ -46,7 +46,8 @@ func (w *writer) fetch(ctx context.Context, e *entry, sum hash.Hash) error {
 		return err
 	}
 	err = w.from.stream(ctx, from, e.digest, e.size, w.at-e.content(), into)
-	if remote.Missing(err) || remote.OfOneObject(err) && w.state.Index.several() {
+	if remote.Missing(err) || remote.OfOneObject(err) && w.state.Index.several() ||
+		remote.Blocked(err) && !w.pullNeeds(e.digest) {
 		return &lostBlobError{e.digest, err}
 	}
 	return err

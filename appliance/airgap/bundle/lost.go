@@ -9,11 +9,16 @@ import (
 	"slices"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
 )
 
 // A lostBlobError is returned for a blob that its registry no longer has, or delivers with wrong bytes. Old registries
 // often have images with such blobs, because their garbage collection removed layers that were in use. If a bundle has
-// several images, a blob is also lost if the registry keeps failing for this blob alone.
+// several images, a blob is also lost if the registry keeps failing for this blob alone. So is the blob of an
+// attachment that a policy blocks.
 type lostBlobError struct {
 	blob digest.Digest
 	err  error
@@ -31,13 +36,46 @@ func (x *Index) several() bool {
 	images := 0
 	for _, r := range x.Repositories {
 		for _, m := range r.Manifests {
-			if !m.Child && !slices.ContainsFunc(m.Tags, isAttached) {
+			if m.isImage() {
 				images++
 			}
 		}
 	}
 	return images > 1
 }
+
+// pullNeeds reports whether a blob belongs to an image, and not only to attachments. In doubt, it returns true.
+func (w *writer) pullNeeds(blob digest.Digest) bool {
+	var todo []digest.Digest
+	for _, r := range w.state.Index.Repositories {
+		for _, m := range r.Manifests {
+			if m.isImage() {
+				todo = append(todo, m.Digest)
+			}
+		}
+	}
+	written := newBundle(w.dir, w.state.Index)
+	for i := 0; i < len(todo); i++ {
+		payload, err := written.Document(todo[i])
+		if err != nil {
+			return true
+		}
+		refs := referencesOf(manifest.Stored(payload))
+		isBlob := func(b ocispec.Descriptor) bool { return b.Digest == blob }
+		if slices.ContainsFunc(slices.Concat(refs.blobs, refs.optional), isBlob) {
+			return true
+		}
+		for _, m := range refs.manifests {
+			if !graph.IsAttestation(m) && w.state.Index.hasManifest(m.Digest) && !slices.Contains(todo, m.Digest) {
+				todo = append(todo, m.Digest)
+			}
+		}
+	}
+	return false
+}
+
+// isImage reports whether a manifest counts as an image of its own. A referrer does.
+func (m Manifest) isImage() bool { return !m.Child && !slices.ContainsFunc(m.Tags, isAttached) }
 
 // writeRemainder writes the rest of the archive. It leaves out lost blobs, and records them in the state.
 func (w *writer) writeRemainder(ctx context.Context) error {
