@@ -253,6 +253,7 @@ type store struct {
 	meta    *meta.Store
 	takes   atomic.Int64 // the duration of a download
 	failure atomic.Bool  // the last update of the mirror has failed
+	blocked sync.Map     // the digests of the blobs that get 412
 }
 
 func (*store) AtCentre(meta.RepoName) (meta.Origin, error) { return meta.Origin{}, meta.ErrNotFound }
@@ -286,6 +287,9 @@ func (s *store) ImportWanted(ctx context.Context, w cache.Wanted, all ...meta.Or
 func (s *store) Download(
 	ctx context.Context, repo meta.RepoName, d digest.Digest, _ remote.Priority, progress io.Writer,
 ) error {
+	if _, is := s.blocked.Load(d); is {
+		return errBlocked
+	}
 	if !wait.For(ctx, time.Duration(s.takes.Load())) {
 		return ctx.Err()
 	}
