@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -47,6 +48,22 @@ type Origins interface {
 // ErrUnlisted means that the upstream has failed to list referrers, and that there is no earlier list.
 var ErrUnlisted = errors.New("the referrers are not cached, and the upstream did not list them")
 
+// BlockedReferrers begins the text of a [BlockedReferrersError], which a list has in its warning.
+const BlockedReferrers = "a policy of the upstream blocks the referrers "
+
+// A BlockedReferrersError has the referrers that a policy of the upstream keeps out of a list.
+type BlockedReferrersError []digest.Digest
+
+// Error implements error. The text fits into a header.
+func (e BlockedReferrersError) Error() string {
+	const namedMax = 10
+	text := BlockedReferrers + fmt.Sprint([]digest.Digest(e[:min(len(e), namedMax)]))
+	if len(e) > namedMax {
+		text += fmt.Sprintf(" and %d more", len(e)-namedMax)
+	}
+	return text
+}
+
 // refreshReferrers updates the referrers of a cached manifest. If that fails, it adds a warning to the response, and
 // may return an httpError. That is always temporary, because clients take other statuses for a registry without the
 // referrers API.
@@ -54,6 +71,9 @@ func (h *frontHandler) refreshReferrers(w http.ResponseWriter, r *http.Request, 
 	err := h.origins.Refer(r, t.repo, t.digest)
 	if err != nil {
 		warnStale(w)
+	}
+	if blocked, is := errors.AsType[BlockedReferrersError](err); is {
+		w.Header().Set("Warning", fmt.Sprintf("110 skerry %q", "Response is Stale: "+blocked.Error()))
 	}
 	if !errors.Is(err, ErrUnlisted) {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
@@ -98,8 +99,10 @@ func (c *imageCopier) copyImage(name string) error {
 	if err != nil {
 		return err
 	}
-	for _, n := range g.Nodes {
-		if err := c.copyManifest(&g, n); err != nil {
+	for _, n := range slices.Clone(g.Nodes) {
+		if err := c.copyManifest(&g, n); remote.Blocked(err) && n.Attached {
+			g.Remove(n, err)
+		} else if err != nil {
 			return err
 		}
 	}

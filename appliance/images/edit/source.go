@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
@@ -66,6 +67,9 @@ func (s registrySource) refresh(ctx context.Context, path string) error {
 	case err != nil && !errors.Is(err, meta.ErrNotFound):
 		return upstreamFailure(err)
 	case strings.HasPrefix(a.head.Get("Warning"), "110 "):
+		if _, names, blocked := strings.Cut(a.head.Get("Warning"), registry.BlockedReferrers); blocked {
+			return graph.Stale(errors.New(registry.BlockedReferrers + strings.TrimSuffix(names, `"`)))
+		}
 		return fmt.Errorf("%w; copy the image again when the upstream responds", graph.ErrStale)
 	}
 	return nil

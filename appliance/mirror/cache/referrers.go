@@ -83,6 +83,7 @@ func (c *Cache) importReferrers(ctx context.Context, of cachedRepo, subject dige
 		return incomplete
 	}
 	repo := of.At.Via
+	var blocked registry.BlockedReferrersError
 	for _, ref := range all {
 		if _, _, missing := c.Meta.StatManifest(repo, ref.Digest); missing == nil {
 			continue
@@ -93,9 +94,15 @@ func (c *Cache) importReferrers(ctx context.Context, of cachedRepo, subject dige
 		switch err := c.ImportFrom(ctx, repo, "", ref.Digest, of.At); {
 		case remote.Declined(err), trust.Refused(err), errors.Is(err, manifest.ErrInvalid):
 			incomplete = graph.Stale(err) // one bad referrer must not hide the others
+			if remote.Blocked(err) {
+				blocked = append(blocked, ref.Digest)
+			}
 		case err != nil:
 			return err
 		}
+	}
+	if len(blocked) > 0 {
+		return fmt.Errorf("%w: %w", blocked, incomplete)
 	}
 	return incomplete
 }

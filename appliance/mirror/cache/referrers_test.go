@@ -12,6 +12,8 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
+	front "skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -134,5 +136,21 @@ func TestA502IsNoEmptyListOfReferrers(t *testing.T) {
 		// Each attempt requests the fallback tag, and then the list.
 		w.far.answer(0, slices.Repeat([]int{http.StatusNotFound, http.StatusBadGateway}, 20)...)
 		w.wantReferrers("cosign", d, "failure")
+	})
+}
+
+func TestABlockedReferrerIsNamed(t *testing.T) {
+	inWorld(t, resource.Upstream{}, func(w *world) {
+		d := w.far.put("a", "a")
+		w.far.attach(d, 2)
+		index, _ := w.far.content.Load(string(graph.FallbackTag(d)))
+		sbom := manifest.Stored(index.([]byte)).Manifests[0].Digest
+		w.far.content.Store(sbom.String(), http.StatusPreconditionFailed)
+		w.pull("a")
+		w.wantReferrers("oras", d, "1 stale")
+		err := w.cache.Refer(w.request(), app, d)
+		if blocked, _ := errors.AsType[front.BlockedReferrersError](err); len(blocked) != 1 || blocked[0] != sbom {
+			w.t.Errorf("got %v, want an error that names %s", err, sbom)
+		}
 	})
 }

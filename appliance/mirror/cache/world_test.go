@@ -251,6 +251,8 @@ func (g *registry) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, syscall.ECONNRESET
 		case status > 0:
 			w.WriteHeader(status)
+		case content == http.StatusPreconditionFailed: // a policy blocks this object
+			w.WriteHeader(http.StatusPreconditionFailed)
 		case !has, strings.Contains(r.URL.Path, "/referrers/"):
 			w.WriteHeader(http.StatusNotFound)
 		default:
