@@ -28,9 +28,10 @@ func (a *Authority) refreshed(r *http.Request, raw string) (*Principal, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := parsedCredentials{method: MethodOIDC}
-	if carried := unverifiedAs[claims](raw); strings.HasPrefix(carried.Credential, TokenPrefix) {
-		c = parsedCredentials{method: MethodToken, name: carried.Subject, secret: carried.Credential}
+	carried := unverifiedAs[claims](raw)
+	c := parsedCredentials{method: MethodOIDC, name: carried.Subject}
+	if strings.HasPrefix(carried.Credential, TokenPrefix) {
+		c.method, c.secret = MethodToken, carried.Credential
 	}
 	l, err := a.withCatchUp(p, func(p, unconfirmed *policy) (*verifiedLogin, error) {
 		c.unconfirmed = unconfirmed

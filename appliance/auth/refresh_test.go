@@ -36,6 +36,9 @@ func TestALoginLastsAsLongAsItsToken(t *testing.T) {
 	w.refreshes(ann, "")
 	w.pass(auth.RefreshLife)
 	w.refreshes(ann, "the login has expired")
+	if got := w.failures(); len(got) != 1 || got[0].Name != "ann" || !strings.Contains(got[0].Reason, "expired") {
+		t.Errorf("recorded %+v, want the expired login of ann", got)
+	}
 	w.refreshes(ci, "")
 	w.pass(10 * year)
 	w.refreshes(ci, "the token expired on")
