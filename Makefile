@@ -121,7 +121,8 @@ STANDINS = $$(packaging/tools/install test/kube/servers)
 SMALLER  = disable_grpc_modules,urfave_cli_no_docs
 # The program, the tests, the go commands that tests run and lint all have the same flags, so each package is compiled
 # only once.
-SAME     = CGO_ENABLED=0 GOFIPS140=$(file < packaging/gofips140) GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging/goflags)"
+SAME     = CGO_ENABLED=0 GOFIPS140=$(file < packaging/gofips140) $(FLAGS)
+FLAGS    = GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging/goflags)"
 # The go command, the compiler and the tests need less CPU if they collect their garbage less often.
 HEAP     = GOGC=400 GOMEMLIMIT=1GiB
 THRIFTY  = -toolexec $(CURDIR)/packaging/tools/thrifty
@@ -166,7 +167,7 @@ UNRACED  = TestScripts TestWhatIsPrintedHasNamesInLowerCamelCase TestHiddenIsLik
 UNRACED += TestNodesFindEachOtherAtNewAddresses TestAddressesChange
 # By default a program under the race detector sleeps for a second at its end, and tests run hundreds. It makes a
 # password cost a second of CPU, and finds nothing in its hash.
-RACED    = CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON) -buildvcs=false -tags $(SMALLER) \
+RACED    = CGO_ENABLED=1 $(FLAGS) GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON) \
            -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false \
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
