@@ -60,7 +60,16 @@ func Handler(cfg Config) http.Handler {
 	if rest == nil {
 		rest = unknown
 	}
-	mux.Handle(Prefix+"/", unknown)
+	mux.Handle(Prefix+"/", h.explainSplitNames(unknown))
+	mux.Handle("/apis/", rest)
+	mux.Handle("/api/", rest)
+	return mux
+}
+
+// explainSplitNames rejects the paths that result if a proxy decodes %2F in a name. It passes all others to next.
+func (h *handler) explainSplitNames(next http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", next)
 	split := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.fail(w, r, errSplitName) })
 	for _, pattern := range []string{
 		"POST " + tokensPath + "/{user}/{name}", "DELETE " + tokensPath + "/{user}/{name}",
@@ -69,8 +78,6 @@ func Handler(cfg Config) http.Handler {
 	} {
 		mux.Handle(pattern, split)
 	}
-	mux.Handle("/apis/", rest)
-	mux.Handle("/api/", rest)
 	return mux
 }
 
