@@ -174,6 +174,9 @@ linters:
       - {path: appliance/console/console\.go, linters: [contextcheck]} # a pageRequest has its request, and so its context
       - {text: '->permitReview->permit', linters: [contextcheck]} # an answer has its request, and so its context
       - {text: '->RoomForUploads', linters: [contextcheck]} # probes ask, and the answer is remembered for all of them
+      - {text: '->storeResult', linters: [contextcheck]} # a failure is saved after the deadline of its run
+      - {text: 'Retain\$1', linters: [contextcheck]} # it passes the context of its request
+      - {path: appliance/auth/reasons\.go, text: string literal, linters: [sloglint]} # the callers pass constants
       - {text: 'is unused for linter "contextcheck"', linters: [nolintlint]} # its findings depend on what the cache has
       - {path: _test\.go, linters: [funlen, gochecknoglobals, gocognit, bodyclose]}
 formatters:

@@ -5,7 +5,7 @@ import (
 	cryptotls "crypto/tls"
 	"crypto/x509"
 	"io"
-	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -138,7 +138,7 @@ func TestOnlyAClockThatIsBehindIgnoresOnlyTheStartDate(t *testing.T) {
 				}
 			}))
 			server.TLS = &cryptotls.Config{Certificates: []cryptotls.Certificate{c.cert}}
-			server.Config.ErrorLog = log.New(io.Discard, "", 0)
+			server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 			server.StartTLS()
 			defer server.Close()
 			over, clock := must(tls.HTTPTransport(ca.CertPEM)), &registryClock{now.Add(20 * day), true}

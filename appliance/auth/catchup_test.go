@@ -10,27 +10,29 @@ import (
 )
 
 func TestANodeCatchesUpBeforeItRejectsALogin(t *testing.T) {
-	var catchUp func() (stale bool, err error)
-	w := newWorld(t, func(c *auth.Config) { c.CatchUp = func(context.Context) (bool, error) { return catchUp() } })
+	var stale bool
+	var failure error
+	catchUp := func() {}
+	w := newWorld(t, func(c *auth.Config) {
+		c.CatchUp = func(context.Context) (bool, error) {
+			catchUp()
+			return stale, failure
+		}
+	})
 	secret, hash := auth.NewSecret()
 
-	catchUp = func() (bool, error) { return false, context.DeadlineExceeded }
+	failure = context.DeadlineExceeded
 	if _, err := w.login("ann", secret); !errors.Is(err, auth.ErrUnavailable) || len(w.failures()) > 0 {
 		t.Errorf("behind the leader: %v, failures %v", err, w.failures())
 	}
 
-	catchUp = func() (bool, error) { return true, nil } // no leader
+	stale, failure = true, nil // no leader
 	w.out(w.login("ann", secret))
 
-	catchUp = func() (bool, error) {
-		w.made("ann", func(a *meta.Account) { a.Secret = hash })
-		return false, nil
-	}
+	stale = false
+	catchUp = func() { w.made("ann", func(a *meta.Account) { a.Secret = hash }) }
 	w.in(w.login("ann", secret))
 
-	catchUp = func() (bool, error) {
-		t.Error("a valid login has asked the leader")
-		return false, nil
-	}
+	catchUp = func() { t.Error("a valid login has asked the leader") }
 	w.in(w.login("bob", w.made("bob")))
 }

@@ -20,7 +20,6 @@ import (
 	"skerry.dev/skerry/test/rounds"
 )
 
-//nolint:gochecknoglobals // flags of the test program
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed of TestModel")
 	seedCount = flag.Uint64("seeds", 0, "the number of seeds of TestModel")

@@ -207,7 +207,7 @@ func TestASyncKeepsEmergencyActions(t *testing.T) {
 		if _, err := c.Sync(ctx, q); !strings.Contains(fmt.Sprint(err), "secret of the token ci was revoked by hand") {
 			t.Errorf("a sync of the revoked secret as %s returns %v", name, err)
 		}
-		n.logsIn(name, ci, false)
+		n.logsIn(name, ci, false) //nolint:contextcheck // it has the context of the test
 	}
 	staysRevoked("ci", files(ci, ""))
 	staysRevoked("other", syncOf(t, tokenDoc("other", ci, "never")))

@@ -34,7 +34,7 @@ func watch(t *testing.T, cfg appliance.Config) problemViews {
 	t.Helper()
 	cfg.HealthTime = 100 * time.Millisecond
 	w := problemViews{startWithMetrics(t, cfg), newReceiver(t)}
-	w.node.applyWebhook(w.hook, ", events: [Problem]")
+	w.applyWebhook(w.hook, ", events: [Problem]")
 	return w
 }
 

@@ -116,9 +116,9 @@ func (w *world) running() []*node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.rests == nil })
 }
 
-// check repeats try until it succeeds, and reports whether it did. Only the first failure of a check is reported, and
-// the life continues, so that one run finds several faults.
-func (w *world) check(what string, try func() error) bool {
+// check repeats try until it succeeds. Only the first failure of a check is reported, and the life continues, so that
+// one run finds several faults.
+func (w *world) check(what string, try func() error) {
 	w.t.Helper()
 	err := try()
 	for tries := 1; err != nil && tries < triesMax && !w.failed[what]; tries++ {
@@ -130,7 +130,6 @@ func (w *world) check(what string, try func() error) bool {
 	if err != nil {
 		w.fail(what, err)
 	}
-	return err == nil
 }
 
 func (w *world) fail(what string, err error) {

@@ -56,7 +56,7 @@ func TestOnlyWhatIsAdmittedComesIn(t *testing.T) {
 	far.holds("x/good", signature.Digest.String(), signature)
 	far.holds("x/bad", "two", two)
 	for _, d := range []ocispec.Descriptor{index, one.Descriptor, list, about.Descriptor} {
-		far.do(http.MethodHead, "/v2/x/bad/manifests/"+d.Digest.String(), "", "", http.StatusNotFound)
+		far.do(http.MethodHead, "/v2/x/bad/manifests/"+d.Digest.String(), "", http.StatusNotFound)
 	}
 	if want := int64(1000 + 100 + 3000); r.Bytes < want || r.Bytes > want+500 {
 		t.Errorf("%d bytes were sent, want %d and some configurations", r.Bytes, want)

@@ -63,7 +63,7 @@ func TestImagesCrossTheGap(t *testing.T) {
 	far.holds("team/app", "sha256-"+index.Digest.Encoded()+".sig", signature)
 	far.holds("team/app", list.Digest.String(), list)
 	far.holds("other", "x", same)
-	far.do(http.MethodHead, "/v2/team/app/manifests/v2", "", "", http.StatusNotFound)
+	far.do(http.MethodHead, "/v2/team/app/manifests/v2", "", http.StatusNotFound)
 	if want := len(one.blobs) + len(two.blobs) + len(list.blobs) + len(signature.blobs); r.Blobs != want {
 		t.Errorf("%d blobs were sent, want %d", r.Blobs, want)
 	}
@@ -196,7 +196,7 @@ func TestABundleSaysWhatIsWrongWithIt(t *testing.T) {
 		!strings.Contains(r.Damaged[0].Why, "corrupt, in part-0001.tar to part-0004.tar") {
 		t.Errorf("loaded: %v %v", r.Damaged, err)
 	}
-	far.do(http.MethodHead, "/v2/a/manifests/1", "", "", http.StatusNotFound)
+	far.do(http.MethodHead, "/v2/a/manifests/1", "", http.StatusNotFound)
 
 	if err := os.Remove(filepath.Join(dir, "part-0003.tar")); err != nil {
 		t.Fatal(err)
@@ -289,7 +289,7 @@ func TestADeltaNeedsItsBase(t *testing.T) {
 	if _, err = (bundle.Loader{To: other.target()}).Diff(t.Context(), b); !errors.As(err, &missing) {
 		t.Errorf("compared without its base: %v", err)
 	}
-	other.do(http.MethodGet, "/v2/b/c/tags/list", "", "", http.StatusNotFound)
+	other.do(http.MethodGet, "/v2/b/c/tags/list", "", http.StatusNotFound)
 	d, err := bundle.Loader{To: far.target()}.Diff(t.Context(), b)
 	if err != nil || len(d.Names) != 1 || d.Names[0].Name != "b/c:2" {
 		t.Errorf("differs by %+v %v", d, err)

@@ -102,12 +102,12 @@ func TestDamagedImagesStayOutAlone(t *testing.T) {
 	}
 	far.holds("good", "1", good)
 	far.holds("bent", "2", beside)
-	far.do(http.MethodHead, "/v2/half/manifests/1", "", "", http.StatusOK)
+	far.do(http.MethodHead, "/v2/half/manifests/1", "", http.StatusOK)
 	for _, what := range []string{
 		"lost/manifests/1", "bent/manifests/1", "gone/manifests/1", "none/manifests/1",
 		"bent/manifests/" + signed.Digest.String(), "half/manifests/" + half.Digest.String(),
 	} {
-		far.do(http.MethodHead, "/v2/"+what, "", "", http.StatusNotFound)
+		far.do(http.MethodHead, "/v2/"+what, "", http.StatusNotFound)
 	}
 	if again := load(t, dir, far); len(again.Damaged) > 0 {
 		t.Errorf("the whole bundle is damaged, too: %v", again.Damaged)

@@ -104,7 +104,7 @@ func TestAFullDiskStopsALoad(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "507 the disk is full") {
 		t.Errorf("loaded: %v", err)
 	}
-	far.do(http.MethodHead, "/v2/a/manifests/1", "", "", http.StatusNotFound)
+	far.do(http.MethodHead, "/v2/a/manifests/1", "", http.StatusNotFound)
 	far.answer(nil)
 	// The registry may have stored a blob whose answer the first load never got.
 	if again := load(t, dir, far); again.Blobs+again.Present != len(i.blobs) || again.Present < r.Blobs {
@@ -179,7 +179,7 @@ func TestALargeBlobGoesOn(t *testing.T) {
 	answer, err := far.client.Do(r)
 	far.must(err)
 	far.must(answer.Body.Close())
-	far.do(http.MethodPatch, answer.Header.Get("Location"), "", strings.Repeat("\x00", mib), http.StatusAccepted)
+	far.do(http.MethodPatch, answer.Header.Get("Location"), strings.Repeat("\x00", mib), http.StatusAccepted)
 	if got := load(t, dir, far); got.Blobs != 2 {
 		t.Errorf("loaded %+v", got)
 	}

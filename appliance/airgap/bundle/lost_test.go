@@ -55,7 +55,7 @@ func TestALostLayerKeepsOnlyItsImageOut(t *testing.T) {
 	far.holds("a", "1", first)
 	far.holds("a", "3", last)
 	far.holds("b", "multi", image{list, arm.blobs})
-	far.do(http.MethodHead, "/v2/a/manifests/2", "", "", http.StatusNotFound)
+	far.do(http.MethodHead, "/v2/a/manifests/2", "", http.StatusNotFound)
 }
 
 func TestALayerWithOtherBytesKeepsOnlyItsImageOut(t *testing.T) {
@@ -107,7 +107,7 @@ func TestAnIndexWithoutSomeOfItsImagesIsCarried(t *testing.T) {
 		t.Errorf("lacking: %q, want %q", why, want)
 	}
 	load(t, dir, far)
-	far.do(http.MethodHead, "/v2/a/manifests/v1", "", "", http.StatusOK)
+	far.do(http.MethodHead, "/v2/a/manifests/v1", "", http.StatusOK)
 	far.holds("a", arm.Digest.String(), arm)
 
 	near.lose(amd.Digest, arm.Digest)

@@ -49,15 +49,15 @@ func TestNewNamesForWhatIsThere(t *testing.T) {
 		name("1", app.Digest), name("stable", app.Digest), name("bad", app.Digest), name("other", app.Digest),
 		name("gone", digest.FromString("gone")),
 	}}
-	far.do(http.MethodHead, "/v2/x/app/manifests/stable", "", "", http.StatusNotFound)
+	far.do(http.MethodHead, "/v2/x/app/manifests/stable", "", http.StatusNotFound)
 	r, err := l.Load(t.Context(), again)
 	if err != nil {
 		t.Fatal(err)
 	}
 	far.holds("x/app", "stable", app)
 	far.holds("x/app", "other", app)
-	far.do(http.MethodHead, "/v2/x/app/manifests/bad", "", "", http.StatusNotFound)
-	far.do(http.MethodHead, "/v2/x/app/manifests/"+other.Digest.String(), "", "", http.StatusOK)
+	far.do(http.MethodHead, "/v2/x/app/manifests/bad", "", http.StatusNotFound)
+	far.do(http.MethodHead, "/v2/x/app/manifests/"+other.Digest.String(), "", http.StatusOK)
 	if !slices.Equal(r.Lacking, []string{"x/app:gone"}) {
 		t.Errorf("lacking are %v", r.Lacking)
 	}

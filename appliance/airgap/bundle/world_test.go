@@ -135,13 +135,10 @@ func (s *site) put(repository, tag string, i ocitest.Image) ocispec.Descriptor {
 	return i.Push(s.t, ocitest.Registry{URL: "http://" + s.host, Client: s.client}, repository, tag).Descriptor
 }
 
-func (s *site) do(method, path, mediaType, body string, want int) http.Header {
+func (s *site) do(method, path, body string, want int) http.Header {
 	s.t.Helper()
 	r, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.host+path, strings.NewReader(body))
 	s.must(err)
-	if mediaType != "" {
-		r.Header.Set("Content-Type", mediaType)
-	}
 	answer, err := s.client.Do(r)
 	s.must(err)
 	defer answer.Body.Close()
@@ -154,11 +151,11 @@ func (s *site) do(method, path, mediaType, body string, want int) http.Header {
 // holds fails the test unless a repository has the image under a tag, with all its blobs.
 func (s *site) holds(repository, tag string, i image) {
 	s.t.Helper()
-	head := s.do(http.MethodHead, "/v2/"+repository+"/manifests/"+tag, "", "", http.StatusOK)
+	head := s.do(http.MethodHead, "/v2/"+repository+"/manifests/"+tag, "", http.StatusOK)
 	if got := head.Get("Docker-Content-Digest"); got != i.Digest.String() {
 		s.t.Errorf("%s:%s is %s, want %s", repository, tag, got, i.Digest)
 	}
 	for _, b := range i.blobs {
-		s.do(http.MethodHead, "/v2/"+repository+"/blobs/"+b.Digest.String(), "", "", http.StatusOK)
+		s.do(http.MethodHead, "/v2/"+repository+"/blobs/"+b.Digest.String(), "", http.StatusOK)
 	}
 }

@@ -32,7 +32,7 @@ func TestCountsSpareWhatAnEarlierReleaseHasImported(t *testing.T) {
 			}
 			for _, tag := range imported {
 				wait.For(ctx, time.Minute)
-				r.put(tag, "import", time.Time{})
+				r.put(tag, "import", time.Time{}) //nolint:contextcheck // it has the context of the test
 			}
 		}
 		const policy = `{"spec":{"rules":[{"repositories":["*"],"keep":{"mostRecentlyPushedCount":1}}]}}`

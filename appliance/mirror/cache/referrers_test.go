@@ -13,14 +13,14 @@ import (
 
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
-	front "skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
 // attach gives an image referrers, which are listed as cosign 3.0 lists them. The layer s of the last one is a bundle.
-func (g *registry) attach(to digest.Digest, n int) {
+func (g *fakeRegistry) attach(to digest.Digest, n int) {
 	const empty = "application/vnd.oci.empty.v1+json"
 	g.put("blobs", "e", "s")
 	var entries []string
@@ -149,7 +149,7 @@ func TestABlockedReferrerIsNamed(t *testing.T) {
 		w.pull("a")
 		w.wantReferrers("oras", d, "1 stale")
 		err := w.cache.Refer(w.request(), app, d)
-		if blocked, _ := errors.AsType[front.BlockedReferrersError](err); len(blocked) != 1 || blocked[0] != sbom {
+		if blocked, _ := errors.AsType[registry.BlockedReferrersError](err); len(blocked) != 1 || blocked[0] != sbom {
 			w.t.Errorf("got %v, want an error that names %s", err, sbom)
 		}
 	})

@@ -50,7 +50,7 @@ type world struct {
 	meta    *meta.Store
 	dir     *datadir.Dir
 	stop    func()
-	far     registry
+	far     fakeRegistry
 	objects config
 	nodes   nodes
 	disk    disk
@@ -181,8 +181,8 @@ func layer(name string) []byte { return bytes.Repeat([]byte(name), layerSize) }
 
 func digestOf(name string) digest.Digest { return digest.FromBytes(layer(name)) }
 
-// A registry is the upstream. All its repositories have the same content.
-type registry struct {
+// A fakeRegistry is the upstream. All its repositories have the same content.
+type fakeRegistry struct {
 	content sync.Map // bytes, by tag or digest
 
 	mu     sync.Mutex
@@ -198,7 +198,7 @@ const reset, cut = -1, -2
 const imageType = "application/vnd.oci.image.manifest.v1+json"
 
 // put sets a tag to an image with these layers. The first layer is also the configuration.
-func (g *registry) put(tag string, layers ...string) digest.Digest {
+func (g *fakeRegistry) put(tag string, layers ...string) digest.Digest {
 	var blobs []string
 	for _, name := range layers {
 		g.content.Store(digestOf(name).String(), layer(name))
@@ -212,21 +212,21 @@ func (g *registry) put(tag string, layers ...string) digest.Digest {
 }
 
 // answer delays all further answers, and replaces the next ones by these errors.
-func (g *registry) answer(delay time.Duration, status ...int) {
+func (g *fakeRegistry) answer(delay time.Duration, status ...int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.delay, g.status = delay, status
 }
 
 // requests returns the number of requests since its last call.
-func (g *registry) requests() (n int) {
+func (g *fakeRegistry) requests() (n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	n, g.asked = g.asked, 0
 	return n
 }
 
-func (g *registry) next() (delay time.Duration, status int) {
+func (g *fakeRegistry) next() (delay time.Duration, status int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.asked++; len(g.status) > 0 {
@@ -235,7 +235,7 @@ func (g *registry) next() (delay time.Duration, status int) {
 	return g.delay, status
 }
 
-func (g *registry) RoundTrip(r *http.Request) (*http.Response, error) {
+func (g *fakeRegistry) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	if g.away.Load() {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
