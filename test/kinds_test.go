@@ -37,7 +37,7 @@ func kindDecisions() map[string][4]kindDecision {
 	return map[string][4]kindDecision{
 		resource.ConfigKind:       {ungated, single, onRequest, proxyOnly},
 		resource.PrunerKind:       {ungated, single, handled, noSecret},
-		resource.ImageKind:        {ungated, single, onRequest, noSecret},
+		resource.ImageKind:        {ungated, handled, onRequest, noSecret},
 		resource.SecretKind:       {ungated, referable, onRequest, handled},
 		resource.ConfigMapKind:    {ungated, referable, onRequest, noSecret},
 		resource.DigestMirrorKind: {ungated, anyOrder, onRequest, noSecret},
