@@ -75,6 +75,7 @@ user delete ann
 token create ci
 token list
 token show ci
+token renew ci
 token delete ci
 site create ship
 site token ship
