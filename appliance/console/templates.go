@@ -4,6 +4,7 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -50,6 +51,9 @@ func dict(pairs ...any) (map[any]any, error) {
 	return values, nil
 }
 
+// formatNumber writes a signed integer of any type with commas. Templates do not convert an int to an int64.
+func formatNumber(n any) string { return humanize.Comma(reflect.ValueOf(n).Int()) }
+
 func templateFuncs() template.FuncMap {
 	icons := map[string]string{}
 	text, _ := static.ReadFile("static/icons.txt") // cannot fail for an embedded file
@@ -79,7 +83,7 @@ func templateFuncs() template.FuncMap {
 		"stamp":  func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 		"moment": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") },
 		"size":   human.Size,
-		"number": humanize.Comma,
+		"number": formatNumber,
 		"text":   plain.Line,
 		"lines":  plain.Visible,
 		"short":  human.Digest,

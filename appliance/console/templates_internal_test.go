@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"skerry.dev/skerry/appliance/images/catalog"
 )
 
 func templateSources(t *testing.T) map[string]string {
@@ -23,6 +25,17 @@ func templateSources(t *testing.T) map[string]string {
 		sources[f.Name()] = string(text)
 	}
 	return sources
+}
+
+func TestAShortenedListCountsItsHiddenRows(t *testing.T) {
+	var out strings.Builder
+	page := nodesPage{Zones: []zone{{}}, Lacking: []catalog.Lacking{{Repository: "team/app"}}, LackingMore: 1200}
+	if err := parsePages().ExecuteTemplate(&out, "nodes.html", pageLayout{Page: page}); err != nil {
+		t.Fatal(err)
+	}
+	if want := "1,200 more are not shown"; !strings.Contains(out.String(), want) {
+		t.Errorf("the page lacks %q", want)
+	}
 }
 
 func TestTemplateLinesAreShort(t *testing.T) {
