@@ -79,6 +79,9 @@ func (a *auditLog) admitRefusal(class clientClass, did api.Activity) bool {
 	if class != identified {
 		source = auth.ClientAddress(&http.Request{RemoteAddr: did.From})
 	}
+	if did.Act == "login" && did.Result == "refused" { // otherwise failed logins would hide the lockout that they cause
+		source += " locked out"
+	}
 	if !a.budgets[class].take(source) {
 		return false
 	}

@@ -1,6 +1,29 @@
 package access
 
-import "testing"
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"skerry.dev/skerry/appliance/auth"
+)
+
+func TestFailedLoginsDoNotHideTheirLockout(t *testing.T) {
+	var out strings.Builder
+	a := &auditLog{log: slog.New(slog.NewTextHandler(&out, nil))}
+	a.initActivities(time.Now)
+	for _, err := range []error{auth.ErrBadCredentials, &auth.LimitError{}} {
+		for range refusalsPerClass {
+			a.loginFailed(t.Context(), auth.Failure{Name: "ann", Address: "192.0.2.1:4000", Err: err})
+		}
+	}
+	for _, result := range []string{"result=failed", "result=refused"} {
+		if got := strings.Count(out.String(), result); got != refusalsPerSource {
+			t.Errorf("%d records with %s, want %d", got, result, refusalsPerSource)
+		}
+	}
+}
 
 func TestARefusalHidesTokensAndKeepsOtherNames(t *testing.T) {
 	const rest = "abcdefgh.abcdefghijklmnopqrstuvwxyz"
