@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,7 +33,10 @@ type testRegistry struct {
 func newTestRegistry(t *testing.T) *testRegistry {
 	t.Helper()
 	g := &testRegistry{t: t}
+	var proposing sync.Mutex // a sync renews its lock while it writes
 	store := metatest.OpenWith(t, metatest.Config{Before: func(context.Context) error {
+		proposing.Lock()
+		defer proposing.Unlock()
 		if g.entries++; g.beforeEntry != nil {
 			return g.beforeEntry()
 		}
