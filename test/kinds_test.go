@@ -28,7 +28,7 @@ const (
 
 	noSecret  kindDecision = "it has no credential, or refers to a Secret"
 	hashOnly  kindDecision = "it has only a hash; passwordRemains lists those that can be guessed"
-	proxyOnly kindDecision = "httpSecret has no effect, and compromise.md names the password of a proxy"
+	proxyOnly kindDecision = "httpSecret has no effect, and keys.md names the password of a proxy"
 )
 
 // kindDecisions has the decisions about the gate for older nodes, the order of a sync, the deletions of a sync, and the
