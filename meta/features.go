@@ -55,7 +55,7 @@ func (f Feature) About() FeatureInfo {
 		Sites:           {11, "sites and rollouts", nil, "a `Site`, a `Rollout` or `skerry site join`"},
 		EditedUsers:     {11, "LDAP users and edited users", []uint16{150}, "an LDAP login or `skerry user edit`"},
 		ConditionalTags: {11, "conditional tag changes", []uint16{140}, "`skerry upload`, `bundle load` or `tag revert`"},
-		ClockSteps:      {10, "clock steps", []uint16{130}, "a [step of the clock](clock.md)"},
+		ClockSteps:      {10, "clock steps", []uint16{130}, "a step of the clock"},
 		AddedSignatures: {9, "added signatures of protected images", []uint16{120}, "a second signature under a rule `*`"},
 	}[f]
 }

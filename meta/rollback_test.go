@@ -147,12 +147,12 @@ func TestEachNewCommandWaitsOrHasAFeature(t *testing.T) {
 
 func TestTheManualListsTheFeaturesOfEachFormat(t *testing.T) {
 	const (
-		page  = "../appliance/doc/install.md"
+		page  = "../appliance/doc/upgrade.md"
 		start = "<!-- features: made by go test ./meta -run Format -update -->\n"
 		end   = "<!-- end of features -->"
 	)
 	var want strings.Builder
-	want.WriteString("| Ends a rollback to | Feature | Used by |\n|---|---|---|\n")
+	want.WriteString("| Prevents a rollback to | Feature | Used by |\n|---|---|---|\n")
 	for _, f := range meta.Features() {
 		about := f.About()
 		fmt.Fprintf(&want, "| %s | %s | %s |\n", meta.ReleaseBelow(about.Level), about.Name, about.Use)

@@ -3,7 +3,7 @@ package manual_test
 import (
 	"errors"
 	"os"
-	"regexp"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -11,8 +11,8 @@ import (
 	"skerry.dev/skerry/appliance/manual"
 )
 
-func TestContentsMatchTheREADME(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
+func TestContentsListEachPageOnce(t *testing.T) {
+	files, err := filepath.Glob("../doc/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -20,20 +20,15 @@ func TestContentsMatchTheREADME(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var got, want []string
+	var listed []string
 	for _, topic := range topics {
 		for _, page := range topic.Pages {
-			got = append(got, topic.Title+": "+page.Name)
+			listed = append(listed, "../doc/"+page.Name+".md")
 		}
 	}
-	_, table, _ := strings.Cut(string(readme), "\n## Manual\n")
-	for _, row := range regexp.MustCompile(`(?m)^\| (.+?) \|.*`).FindAllStringSubmatch(table, -1) {
-		for _, link := range regexp.MustCompile(`appliance/doc/([\w-]+)\.md`).FindAllStringSubmatch(row[0], -1) {
-			want = append(want, row[1]+": "+link[1])
-		}
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("contents.go has\n%q\nbut the README has\n%q", got, want)
+	slices.Sort(listed)
+	if !slices.Equal(listed, files) {
+		t.Errorf("contents.go has\n%q\nbut the pages are\n%q", listed, files)
 	}
 }
 

@@ -15,7 +15,7 @@ type step struct {
 
 func steps() []step {
 	return []step{
-		{"login", "access.md", login, nil},
+		{"login", "everyday.md", login, nil},
 		{"users and tokens", "access.md", usersAndTokens, nil},
 		{"LDAP", "ldap.md", ldap, nil},
 		{"OIDC", "oidc.md", oidc, prepareOIDC},
@@ -35,7 +35,7 @@ func steps() []step {
 		{"scheduled backup", "backup.md", scheduledBackup, prepareBackups},
 		{"encrypted backup", "backup.md", encryptedBackup, nil},
 		{"problems", "webhooks.md", problems, nil},
-		{"manual", "commands.md", builtInManual, nil},
+		{"manual", "everyday.md", builtInManual, nil},
 		{"status", "", status, nil},
 	}
 }
