@@ -93,5 +93,5 @@
 //	voter         a node whose vote counts for the quorum
 //	wing          a folder of appliance, with the packages in it
 //
-// The invariants I1 to I17, which comments cite, are explained in appliance/doc/invariants.md.
+// The invariants I1 to I17, which comments cite, are explained in test/INVARIANTS.md.
 package appliance

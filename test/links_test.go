@@ -18,7 +18,7 @@ var (
 
 // The tests that the page of the invariants names are there.
 func TestInvariantsNameTheirTests(t *testing.T) {
-	page, err := os.ReadFile("../appliance/doc/invariants.md")
+	page, err := os.ReadFile("INVARIANTS.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ func TestTheLongTestsExistAndLeaveTheInvariantsCovered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	invariants, err := os.ReadFile("../appliance/doc/invariants.md")
+	invariants, err := os.ReadFile("INVARIANTS.md")
 	if err != nil {
 		t.Fatal(err)
 	}

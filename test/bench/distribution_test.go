@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestTheManualNamesTheDistributionThatIsMeasured(t *testing.T) {
+func TestTheFiguresNameTheDistributionThatIsMeasured(t *testing.T) {
 	find := func(path, pattern string) string {
 		text, err := os.ReadFile(path)
 		found := regexp.MustCompile(pattern + `(\d+\.\d+\.\d+)`).FindSubmatch(text)
@@ -16,8 +16,8 @@ func TestTheManualNamesTheDistributionThatIsMeasured(t *testing.T) {
 		return string(found[1])
 	}
 	measured := find("distribution/go.mod", `distribution/v3 v`)
-	named := find("../../appliance/doc/performance.md", `Distribution\sregistry\s`)
+	named := find("README.md", `Distribution\sregistry\s`)
 	if named != measured {
-		t.Errorf("performance.md names Distribution %s, but the benchmark runs %s", named, measured)
+		t.Errorf("README.md names Distribution %s, but the benchmark runs %s", named, measured)
 	}
 }

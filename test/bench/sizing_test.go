@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-var update = flag.Bool("update", false, "rewrite the table of appliance/doc/sizing.md")
+var update = flag.Bool("update", false, "rewrite the tables of appliance/doc/sizing.md")
 
 // The assumptions of the sizing page, and constants of the program.
 const (
@@ -31,20 +31,26 @@ type costs struct {
 	scanPerBlob     time.Duration
 }
 
-// measured reads the costs from the performance page, so that the two pages cannot disagree.
-func measured(t *testing.T) costs {
+// published returns the first group of pattern in README.md, which is the only source of measured figures.
+func published(t *testing.T, pattern string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../appliance/doc/performance.md")
+	page, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	matches := regexp.MustCompile(pattern).FindAllSubmatch(page, -1)
+	if len(matches) != 1 {
+		t.Fatalf("README.md has %d figures that match %q, want 1", len(matches), pattern)
+	}
+	return string(matches[0][1])
+}
+
+// measured returns the costs that README.md has.
+func measured(t *testing.T) costs {
+	t.Helper()
 	figure := func(pattern string) float64 {
 		t.Helper()
-		m := regexp.MustCompile(pattern).FindSubmatch(page)
-		if m == nil {
-			t.Fatalf("performance.md has no figure that matches %q", pattern)
-		}
-		f, err := strconv.ParseFloat(string(m[1]), 64)
+		f, err := strconv.ParseFloat(published(t, pattern), 64)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -136,16 +142,40 @@ func bytesOf(b float64) string {
 
 // TestTheSizingPageIsComputed compares the table of the manual with the arithmetic.
 func TestTheSizingPageIsComputed(t *testing.T) {
-	const (
-		file  = "../../appliance/doc/sizing.md"
-		begin = "<!-- sizing: made by go test ./test/bench -run Sizing -update -->\n"
-		end   = "<!-- end of sizing -->"
-	)
 	p := plan{nodes: 100, manifests: 10_000_000, bytes: 50e12, pushes: 100}
 	want := "| What | How | Comes to |\n|---|---|---|\n"
 	for _, r := range p.rows(measured(t)) {
 		want += fmt.Sprintf("| %s | %s | %s |\n", r.what, r.how, r.comes)
 	}
+	checkTable(t, "sizing", want)
+}
+
+func TestTheSizingPageQuotesThePublishedFigures(t *testing.T) {
+	const nextCell = ` \| ([^|]+) \|`
+	want := "| What | Measured |\n|---|---|\n"
+	for _, f := range []struct{ what, pattern string }{
+		{"memory of an idle node", `\| peak memory` + nextCell},
+		{"CPU time of an idle node in a second, with readiness probes", `\| CPU a second` + nextCell},
+		{"CPU time for a manifest request, without TLS", `a manifest by tag` + nextCell},
+		{"CPU time for a pull of 1 GiB over TLS", `the pull of 1 GiB over TLS` + nextCell},
+		{"memory while 1000 machines pull", `1000 \| Skerry \| [^|]+` + nextCell},
+		{"small pushes in a second, by eight clients to one node", `8 clients, a single node` + nextCell},
+		{"small pushes in a second, by eight clients to the leader of three", `8 clients, through the leader` + nextCell},
+		{"failover: pushes resume after the leader dies", `failover: [^|]+` + nextCell},
+		{"metadata for an image with two blobs", `(\d+ B) of disk for each image`},
+		{"traffic between three idle nodes in a day", `a join token` + nextCell},
+	} {
+		want += fmt.Sprintf("| %s | %s |\n", f.what, published(t, f.pattern))
+	}
+	checkTable(t, "figures", want)
+}
+
+// checkTable compares a generated table of the sizing page with want. With -update, it writes the table instead.
+func checkTable(t *testing.T, name, want string) {
+	t.Helper()
+	const file = "../../appliance/doc/sizing.md"
+	begin := "<!-- " + name + ": made by go test ./test/bench -run Sizing -update -->\n"
+	end := "<!-- end of " + name + " -->"
 	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -22,7 +22,7 @@ const (
 	harmless    outcome = iota // all responses were right, and the node reported nothing
 	repaired                   // all responses were right after a repair
 	refused                    // the node exited with a reason, or responded with 5xx or a warning
-	withinLimit                // a response was wrong, as invariants.md allows
+	withinLimit                // a response was wrong, as test/INVARIANTS.md allows
 	wrong                      // the trial has failed
 	outcomes
 )

@@ -14,7 +14,7 @@ import (
 	"skerry.dev/skerry/test/kubelet/machine"
 )
 
-const drainsPage = "kubernetes-drains.md"
+const drainsPage = "kubernetes-operate.md"
 
 // A fleet is a registry on three machines in three zones. skerry-0 runs on node1, with the control plane.
 type fleet struct {

@@ -14,7 +14,7 @@ import (
 	"skerry.dev/skerry/test/kubelet/machine"
 )
 
-// A repair is a registry of three pods that an administrator treats as kubernetes-backup.md says.
+// A repair is a registry of three pods that an administrator treats as kubernetes-operate.md says.
 type repair struct {
 	*machine.Registry
 	m     *machine.Machine
@@ -37,7 +37,7 @@ func TestBackupAndRepairByTheManual(t *testing.T) {
 // block returns the commands of the manual that have the text.
 func (*repair) block(t *testing.T, text string) string {
 	t.Helper()
-	return machine.Manual(t, "kubernetes-backup.md", text)
+	return machine.Manual(t, "kubernetes-operate.md", text)
 }
 
 func (r *repair) backup(t *testing.T) {

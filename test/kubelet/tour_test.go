@@ -38,7 +38,7 @@ func tourTheChart(t *testing.T, m *machine.Machine) (r *machine.Registry) {
 	return r
 }
 
-// installChart gives the settings as values, and mounts a ConfigMap and a backup volume as kubernetes-chart.md says.
+// installChart gives the settings as values, and mounts a ConfigMap and a backup volume as kubernetes-install.md says.
 func installChart(t *testing.T, m *machine.Machine, s tour.Settings) *machine.Registry {
 	files, _ := json.Marshal(s.Files) // strings always encode
 	settings, _ := json.Marshal(s.Values)
