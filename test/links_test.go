@@ -34,28 +34,25 @@ func TestInvariantsNameTheirTests(t *testing.T) {
 	}
 }
 
-// A reader finds each page of the manual in the README, and each decision record in their index.
-func TestIndexesListEveryPage(t *testing.T) {
-	for index, pattern := range map[string]string{
-		"../README.md":                   "../appliance/doc/*.md",
-		"../appliance/doc/adr/README.md": "../appliance/doc/adr/[0-9]*.md",
-	} {
-		text, err := os.ReadFile(index)
-		if err != nil {
-			t.Fatal(err)
-		}
-		listed := map[string]bool{}
-		for _, m := range link.FindAllStringSubmatch(string(text), -1) {
-			listed[filepath.Join(filepath.Dir(index), m[1])] = true
-		}
-		pages, err := filepath.Glob(pattern)
-		if err != nil || len(pages) == 0 {
-			t.Fatalf("%s: %d pages: %v", pattern, len(pages), err)
-		}
-		for _, page := range pages {
-			if !listed[page] {
-				t.Errorf("%s has no link to %s", index, page)
-			}
+// A reader finds each decision record in their index. The package manual checks its own contents.
+func TestTheIndexListsEveryDecisionRecord(t *testing.T) {
+	const dir = "../appliance/doc/adr/"
+	text, err := os.ReadFile(dir + "README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	listed := map[string]bool{"README.md": true}
+	for _, m := range link.FindAllStringSubmatch(string(text), -1) {
+		file, _, _ := strings.Cut(m[1], "#")
+		listed[file] = true
+	}
+	pages, err := filepath.Glob(dir + "*.md")
+	if err != nil || len(pages) < 2 {
+		t.Fatalf("%d pages: %v", len(pages), err)
+	}
+	for _, page := range pages {
+		if !listed[filepath.Base(page)] {
+			t.Errorf("the index has no link to %s", page)
 		}
 	}
 }
