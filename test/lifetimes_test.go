@@ -94,7 +94,7 @@ var lifetimes = []lifetime{
 }
 
 func TestTheTableOfLifetimesFitsTheProblemsAndTests(t *testing.T) {
-	table := filesText(t, "appliance/api/problem/table.go")
+	table := filesText(t, "appliance/api/problem/table*.go")
 	var listed []string
 	for _, l := range lifetimes {
 		if strings.Contains(l.renewedBy, "operator") && l.problems == "" {

@@ -1,10 +1,63 @@
 package test_test
 
 import (
+	"flag"
+	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
+
+	"sigs.k8s.io/yaml"
 )
+
+var update = flag.Bool("update", false, "rewrite the table of alerts in reference.md")
+
+func TestAlertsReference(t *testing.T) {
+	const (
+		file  = "appliance/doc/reference.md"
+		begin = "<!-- alerts: made by go test ./test -run TestAlertsReference -update -->\n"
+		end   = "<!-- end of alerts -->"
+	)
+	head, rest, _ := strings.Cut(filesText(t, file), begin)
+	have, tail, ok := strings.Cut(rest, end)
+	if !ok {
+		t.Fatalf("%s lacks the markers of the table", file)
+	}
+	want := alertTable(t)
+	if *update {
+		if err := os.WriteFile("../"+file, []byte(head+begin+want+end+tail), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	} else if have != want {
+		t.Errorf("%s is out of date; run this test with -update", file)
+	}
+}
+
+// alertTable returns the alerts with their runbooks, as Markdown.
+func alertTable(t *testing.T) string {
+	t.Helper()
+	var rules struct {
+		Groups []struct {
+			Rules []struct {
+				Alert       string
+				Annotations map[string]string
+			}
+		}
+	}
+	if err := yaml.Unmarshal([]byte(filesText(t, "packaging/prometheus/skerry.rules.yaml")), &rules); err != nil {
+		t.Fatal(err)
+	}
+	label := regexp.MustCompile(`\{\{ \$labels\.\w+ }}`)
+	var table strings.Builder
+	table.WriteString("| Alert | Runbook |\n|---|---|\n")
+	for _, group := range rules.Groups {
+		for _, rule := range group.Rules {
+			fmt.Fprintf(&table, "| `%s` | %s |\n", rule.Alert, label.ReplaceAllString(rule.Annotations["runbook"], "NAME"))
+		}
+	}
+	return table.String()
+}
 
 func TestAlertsAboutAFullDiskNameTheReport(t *testing.T) {
 	rules, err := os.ReadFile("../packaging/prometheus/skerry.rules.yaml")

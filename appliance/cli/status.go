@@ -160,7 +160,7 @@ func findingRows(w io.Writer, all []problem.Problem) {
 		cmdutil.Row(w, strings.ToUpper(string(f.Level))+": "+f.Title)
 		cmdutil.Row(w, "   "+string(f.Reason)+" - "+f.Text)
 		if f.Manual != "" && f.Level != problem.Note {
-			cmdutil.Row(w, "   See: skerry manual "+f.Manual)
+			cmdutil.Row(w, "   See: skerry manual "+f.Section())
 		}
 	}
 }

@@ -44,7 +44,7 @@ type notice struct {
 
 func noticesOf(findings []problem.Problem) (all []notice) {
 	for _, f := range findings {
-		all = append(all, notice{signOf(f.Level), f.Title, f.Text, f.Reason, f.Manual, pageOf(f.Reason)})
+		all = append(all, notice{signOf(f.Level), f.Title, f.Text, f.Reason, f.Section(), pageOf(f.Reason)})
 	}
 	return all
 }

@@ -1,7 +1,6 @@
 package resource
 
-// Limits of objects, in addition to the limits that package plain has for all YAML. The manual lists them in
-// reference.md.
+// Limits of objects, in addition to the limits that package plain has for all YAML.
 const (
 	objectBytesMax   = 1 << 20 // as JSON, because package meta stores no more
 	objectsMax       = 10_000  // in a file

@@ -38,7 +38,7 @@ groups:
           summary: Skerry reports a problem ({{ $labels.level }} {{ $labels.reason }}).
           runbook: >-
             Run skerry status: it has the cause and the section with the remedy. For all reasons, run
-            skerry manual problems#reasons.
+            skerry manual problems.
 
       - alert: SkerryReadsNotReady
         expr: skerry_health_ready{of="reads"} == 0
@@ -200,8 +200,8 @@ groups:
         annotations:
           summary: "Skerry {{ $labels.instance }} rejects {{ $value | humanize }} logins a second."
           runbook: >-
-            A client has an old password, or an attacker is guessing passwords. Run with --log-level debug for a moment:
-            the log then has the path of each denied request. Block the address, or give the client its new password.
+            A client has an old password, or an attacker is guessing passwords. The audit log has the client's
+            address. Block the address, or give the client its new password.
 
       - alert: SkerryAuditLogFailing
         expr: skerry_audit_log_failing > 0
@@ -342,7 +342,7 @@ groups:
         annotations:
           summary: "Skerry {{ $labels.instance }} has no spare copy of its metadata."
           runbook: >-
-            Free disk space. Until then, only a backup can replace corrupt metadata.
+            Free disk space. Until then, corrupt metadata needs a backup or a salvage.
 
       - alert: SkerryNodeAway
         expr: max by (job) (skerry_cluster_nodes{state="away"}) > 0
@@ -555,8 +555,8 @@ groups:
         annotations:
           summary: "{{ $value }} rollouts are degraded, so their sites get no new images."
           runbook: >-
-            Run skerry rollout list. It lists the entry that matches no tag, or the image that was deleted. Push the
-            image again, or run skerry rollout edit NAME. The sites keep their images.
+            Run skerry rollout list. It lists the entry that matches no tag, or the deleted or unreadable image. Push
+            the image again, or run skerry rollout edit NAME. The sites keep their images.
 
       - alert: SkerrySitesHeld
         expr: max by (job) (skerry_sites{state="Held"} > 0 or skerry_rollouts{state="Held"} > 0)
@@ -589,6 +589,7 @@ groups:
           runbook: >-
             Run skerry site list --state Away. If many sites became unreachable together, check the address, the
             certificate and the proxies of the centre. At a site, skerry site show has the last error.
+            If your sites are often offline, raise the 10 % in this rule.
 
       - alert: SkerryImagesNotReady
         expr: max by (job) (skerry_centre_images{state="missing"}) > 0

@@ -83,7 +83,7 @@ func (w problemViews) views() map[string]map[problem.Reason]int {
 	}
 	page := w.overview()
 	for _, row := range problem.Rows() {
-		all["console"][row.Reason] = strings.Count(page, "/console/manual/"+row.Manual()+`">`+string(row.Reason)+" ")
+		all["console"][row.Reason] = strings.Count(page, "/console/manual/"+row.Section()+`">`+string(row.Reason)+" ")
 	}
 	for _, d := range w.hook.deliveries() {
 		var e struct {

@@ -4,8 +4,7 @@
 //
 // # Adding a problem
 //
-//  1. Add a row to table.go, and run go test -update here for the manual's list.
+//  1. Add a row with its remedy to one of the files table*.go. Run go test -update here to write problems.md.
 //  2. Return it from the method Problems of the part that detects it: problem.ReloadFailed.New(text). If a field of
 //     api.Status shows the problem already, return it from health.OfFields instead.
-//  3. Give its remedy in troubleshooting.md, in the section of its topic.
 package problem

@@ -50,6 +50,15 @@ func (r Reason) If(text string) []Problem {
 	return []Problem{r.New(text)}
 }
 
+// Section returns the most exact section of the manual with the remedy. For a reason that only a newer version knows,
+// that is p.Manual.
+func (p Problem) Section() string {
+	if row := p.Reason.Row(); row.Remedy != "" {
+		return row.Section()
+	}
+	return p.Manual
+}
+
 // Titled returns the problem with a more exact title than that of its row.
 func (p Problem) Titled(title string) Problem {
 	p.Title = title

@@ -10,7 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api/problem"
 )
 
-var update = flag.Bool("update", false, "rewrite the list in the manual")
+var update = flag.Bool("update", false, "rewrite the generated part of problems.md")
 
 func read(t *testing.T, file string) string {
 	t.Helper()
@@ -21,42 +21,69 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
-func TestEachReasonHasItsRemedyInTheManual(t *testing.T) {
-	sections := map[problem.Topic]string{}
-	for section := range strings.SplitSeq(read(t, "../../doc/troubleshooting.md"), "\n##") {
-		heading, _, _ := strings.Cut(strings.TrimLeft(section, "# "), "\n")
-		sections[problem.Topic(strings.ToLower(strings.ReplaceAll(heading, " ", "-")))] = section
-	}
-	seen := map[problem.Reason]bool{}
+func TestEachReasonHasItsOwnSectionWithARemedy(t *testing.T) {
+	page, seen := sections(), map[string]bool{}
 	for _, row := range problem.Rows() {
-		if !strings.Contains(sections[row.Topic], "`"+string(row.Reason)+"`") {
-			t.Errorf("%s lacks %s", row.Manual(), row.Reason)
+		if row.Remedy == "" {
+			t.Errorf("%s has no remedy", row.Reason)
 		}
-		if seen[row.Reason] {
-			t.Errorf("%s has two rows", row.Reason)
+		if !strings.Contains(page, "\n### "+string(row.Reason)+"\n") {
+			t.Errorf("the topic of %s has no heading", row.Reason)
 		}
-		seen[row.Reason] = true
+		if seen[row.Section()] {
+			t.Errorf("two rows have the section %s", row.Section())
+		}
+		seen[row.Section()] = true
 	}
+}
+
+func TestAProblemLinksToItsSectionAndKeepsItsReleasedAnchor(t *testing.T) {
+	const general, disk = "troubleshooting#settings-and-the-node", "troubleshooting#disk-and-blobs"
+	for reason, want := range map[problem.Reason]struct{ section, manual string }{
+		problem.DiskPressure:        {"problems#diskpressure", disk},
+		problem.VolumeEphemeral:     {"problems#pvc-issues-found", disk},
+		problem.FieldsNotApplicable: {"problems#skerrydevfieldsnotapplicable", general},
+		"OfTomorrow":                {general, general},
+	} {
+		if p := reason.New("x"); p.Section() != want.section || p.Manual != want.manual {
+			t.Errorf("%s links to %s and %s, want %v", reason, p.Section(), p.Manual, want)
+		}
+	}
+}
+
+// sections returns the generated part of problems.md. The anchor of each heading is a topic.
+func sections() string {
+	var page strings.Builder
+	for _, heading := range []string{
+		"Settings and the node", "Disk and blobs", "Cluster", "Clock", "Certificates", "Backups", "Kubernetes", "Logins",
+		"Tokens", "Upstreams and the image policy", "Webhooks", "Sites", "Scans", "Objects from files",
+	} {
+		fmt.Fprintf(&page, "\n## %s\n", heading)
+		topic := problem.Topic(strings.ToLower(strings.ReplaceAll(heading, " ", "-")))
+		for _, row := range problem.Rows() {
+			if row.Topic != topic {
+				continue
+			}
+			level := string(row.Level)
+			if row.Has(problem.Degrades) {
+				level += ", `Degraded`"
+			}
+			fmt.Fprintf(&page, "\n### %s\n\n%s (%s)\n\n%s\n", row.Reason, row.Title, level, row.Remedy)
+		}
+	}
+	return page.String()
 }
 
 func TestReference(t *testing.T) {
 	const file, mark = "../../doc/problems.md", "<!-- made by go test ./appliance/api/problem -update -->\n"
 	have := read(t, file)
 	before, _, _ := strings.Cut(have, mark)
-	var want strings.Builder
-	want.WriteString(before + mark + "| Reason | Level | Meaning |\n|---|---|---|\n")
-	for _, row := range problem.Rows() {
-		level := string(row.Level)
-		if row.Has(problem.Degrades) {
-			level += ", degrades"
-		}
-		fmt.Fprintf(&want, "| [`%s`](troubleshooting.md#%s) | %s | %s |\n", row.Reason, row.Topic, level, row.Title)
-	}
+	want := before + mark + sections()
 	if *update {
-		if err := os.WriteFile(file, []byte(want.String()), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(want), 0o600); err != nil {
 			t.Fatal(err)
 		}
-	} else if have != want.String() {
+	} else if have != want {
 		t.Errorf("%s is out of date; run this test with -update", file)
 	}
 }

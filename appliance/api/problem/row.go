@@ -1,6 +1,9 @@
 package problem
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // A Row describes all problems with one reason.
 type Row struct {
@@ -8,6 +11,7 @@ type Row struct {
 	Level  Level
 	Topic  Topic
 	Title  string
+	Remedy string // Markdown for problems.md
 	traits []Trait
 }
 
@@ -26,7 +30,7 @@ const (
 	Unknown
 )
 
-// A Topic is a section of troubleshooting.md, by its anchor.
+// A Topic is a group of problems. Its value is the anchor of the group in problems.md.
 type Topic string
 
 // These are the topics.
@@ -58,15 +62,21 @@ func (t Topic) Page() string {
 // Has reports whether the row has a trait.
 func (r Row) Has(t Trait) bool { return slices.Contains(r.traits, t) }
 
-// Manual returns the page and the section with the remedy, as an argument for skerry manual.
+// Section returns the reason's own section of the manual, as an argument for skerry manual.
+func (r Row) Section() string {
+	anchor := strings.NewReplacer(" ", "-", ".", "", "/", "").Replace(string(r.Reason))
+	return "problems#" + strings.ToLower(anchor)
+}
+
+// Manual returns the released value of [Problem.Manual]. An alias in package manual leads from it to the topic's group.
 func (r Row) Manual() string { return "troubleshooting#" + string(r.Topic) }
 
-//nolint:gochecknoglobals // only the declarations in table.go write it
+//nolint:gochecknoglobals // only the declarations in table*.go write it
 var table []Row
 
 // row adds a row to the table. So a reason cannot exist without one.
-func row(r Reason, l Level, t Topic, title string, traits ...Trait) Reason {
-	table = append(table, Row{r, l, t, title, traits})
+func row(r Reason, l Level, t Topic, title, remedy string, traits ...Trait) Reason {
+	table = append(table, Row{r, l, t, title, remedy, traits})
 	return r
 }
 

@@ -1,0 +1,105 @@
+package problem
+
+// These are the reasons about the cluster of nodes.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	NoQuorum = row("NoQuorum", Critical, Cluster,
+		"This node cannot reach a leader.",
+		"Pushes fail, and pulls continue. Start the unreachable nodes. If that is not possible, see [Quorum is "+
+			"lost](cluster-repair.md#quorum-is-lost).", Degrades, StopsPushes)
+	LeaderUnreachable = row("LeaderUnreachable", Critical, Cluster,
+		"The leader is unreachable.",
+		"The other nodes have a leader. Check the network and the firewall between it and this node, in both "+
+			"directions.", Degrades, StopsPushes)
+	NodesAway = row("NodesAway", Warning, Cluster,
+		"Some nodes are unreachable.",
+		"Start the node, or run `skerry cluster remove` if it is lost.", Degrades)
+	NodeUnreachable = row("NodeUnreachable", Warning, Cluster,
+		"A connection to a node fails.",
+		"The message has the cause. See [Why a node cannot be "+
+			"reached](cluster-repair.md#why-a-node-cannot-be-reached).", Degrades)
+	NodeRefuses = row("NodeRefuses", Warning, Cluster,
+		"A node cannot work with this one.",
+		"The process at the address has [another CA, cluster or "+
+			"version](cluster-repair.md#why-a-node-cannot-be-reached). Do not run `skerry cluster recover`.", Degrades)
+	NodeRefusesWrites = row("NodeRefusesWrites", Warning, Cluster,
+		"Pushes are rejected.",
+		"Run `skerry status` on the node that the message names.", Degrades)
+	NodeBehind = row("NodeBehind", Warning, Cluster,
+		"Pulls by tag are rejected.",
+		"Pull from another node. Check the disk, the load and the network of this one.", Degrades)
+	NodeCopied = row("NodeCopied", Warning, Cluster,
+		"A node was started twice.",
+		"Stop the process at the reported address. See [A data directory was "+
+			"copied](cluster-repair.md#a-data-directory-was-copied).", Degrades)
+	NodeRemoved = row("NodeRemoved", Warning, Cluster,
+		"This node was removed from the registry.",
+		"Use another node. To use this machine again, see [A removed node was started "+
+			"again](cluster-repair.md#a-removed-node-was-started-again).", Degrades)
+	NodeKeysOutdated = row("NodeKeysOutdated", Warning, Cluster,
+		"A node still trusts compromised keys.",
+		"Start the node that `--keep` has kept. If it runs and the problem lasts, stop it, and let it "+
+			"[rejoin](cluster-repair.md#rejoin-a-node).")
+	UpgradeUnfinished = row("UpgradeUnfinished", Note, Cluster,
+		"Some nodes run an older release.",
+		"[Upgrade](cluster.md#rolling-upgrades) the listed nodes.")
+	TwoRegistries = row("TwoRegistries", Warning, Cluster,
+		"The nodes belong to different registries.",
+		"Give the nodes that are not ready empty data directories, as the message says. See [Two "+
+			"registries](kubernetes-operate.md#two-registries-in-one-statefulset).", Degrades)
+	AddressUnreachable = row("AddressUnreachable", Warning, Cluster,
+		"Other nodes cannot reach this node.",
+		"Correct `--advertise`, or open the port in the firewall.", Degrades)
+	DNSUnavailable = row("DNSUnavailable", Warning, Cluster,
+		"DNS does not respond.",
+		"Repair the name servers. In Kubernetes, check the pods of CoreDNS. The nodes work with IP addresses "+
+			"meanwhile.", Degrades)
+	ClocksDiffer = row("ClocksDiffer", Warning, Cluster,
+		"The clocks of the nodes differ.",
+		"Set the clock of the reported machine, and synchronize it with NTP. The node uses the time of the other "+
+			"nodes meanwhile.", Degrades)
+	BlobsLost = row("BlobsLost", Critical, Cluster,
+		"Some layers are on no node.",
+		"Push the listed images again, or restore an older backup.", Degrades)
+	BlobsCutOff = row("BlobsCutOff", Critical, Cluster,
+		"Some layers are only on unreachable nodes.",
+		"Start one of the unreachable nodes, or push the images again.", Degrades)
+	CopiesMissing = row("CopiesMissing", Warning, Cluster,
+		"Some layers have too few replicas.",
+		"Start the unreachable nodes, and free space on full ones.", Degrades)
+)
+
+// These are the reasons about the registry's pods.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	ScaleDownStuck = row("ScaleDownStuck", Warning, Cluster,
+		"A pod cannot leave the cluster.",
+		"Fix the reported cause, or scale the StatefulSet up again. See [Scale "+
+			"down](kubernetes-operate.md#scale-up-or-down).", Degrades)
+	PodsUpdating = row("PodsUpdating", Note, Cluster,
+		"Drains wait for an update of the pods.",
+		"Wait until the update finishes.")
+	MembersMissing = row("MembersMissing", Warning, Cluster,
+		"The registry has fewer members than replicas.",
+		"Wait for a scale-up to end. After the loss of a machine, [delete its "+
+			"claim](kubernetes-operate.md#replace-a-lost-machine).")
+	QuorumOnOneMachine = row("QuorumOnOneMachine", Warning, Cluster,
+		"The loss of one machine would stop pushes.",
+		"[Move a pod](kubernetes-operate.md#move-a-pod) to another machine.")
+	QuorumInOneZone = row("QuorumInOneZone", Warning, Cluster,
+		"The loss of one zone would stop pushes.",
+		"[Move a pod](kubernetes-operate.md#move-a-pod) to another zone.")
+	PodsHeld = row("PodsHeld", Warning, Cluster,
+		"Drains and updates wait, because the registry cannot spare a pod.",
+		"Start the missing pods, or wait until the blobs are replicated. See [when a hold "+
+			"ends](kubernetes-operate.md#if-a-drain-or-an-update-is-stuck).")
+	ZoneBudgetLow = row("ZoneBudgetLow", Warning, Cluster,
+		"The monthly budget of a zone will not last.",
+		"Push less, or raise `spec.link.monthlyBytes` of the `Zone`.", Local)
+	HoldsInactive = row("HoldsInactive", Warning, Cluster,
+		"Drains and updates may not follow the state of the registry.",
+		"Correct the reported cause. If the message names a policy, apply the manifests or the chart of this "+
+			"version.")
+)

@@ -1,0 +1,134 @@
+package problem
+
+// These are the reasons about images from other registries.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	UpstreamFails = row("UpstreamFails", Warning, Upstreams,
+		"An upstream is unavailable.",
+		"Run `skerry upstream test NAME`. See [A pull through a cache "+
+			"fails](troubleshooting.md#a-pull-through-a-cache-fails).")
+	UpstreamRefusesLogin = row("UpstreamRefusesLogin", Warning, Upstreams,
+		"An upstream rejects the credentials.",
+		"Run `skerry upstream edit NAME --upstream-username USER`, or correct the reported Secret. Then pull an "+
+			"image of this upstream.")
+	CredentialsShared = row("CredentialsShared", Warning, Upstreams,
+		"Caches with different readers share a login.",
+		"Each cache of the host serves its private images. Grant the same roles on all of them, or delete one.")
+	PullSecretInvalid = row("PullSecretInvalid", Warning, Upstreams,
+		"Credentials for upstreams cannot be read.",
+		"Put valid [credentials](caches.md#upstream-credentials-and-certificates) into the key `.dockerconfigjson`.")
+	BudgetLow = row("BudgetLow", Warning, Upstreams,
+		"The monthly budget of an upstream will not last.",
+		"Mirror less, or raise `spec.link.monthlyBytes` of the `Upstream`.")
+	MirrorsBehind = row("MirrorsBehind", Warning, Upstreams,
+		"Some mirrors are not up to date.",
+		"Run `skerry mirror status` for the cause.")
+	RateInBits = row("RateInBits", Warning, Upstreams,
+		"A bandwidth limit may be eight times too high.",
+		"`bytesPerSecond: 2Mb` is read as bytes. Write `250k` for 2 Mbit/s, or `2MB` to confirm bytes.")
+	PolicyCertificateEnds = row("PolicyCertificateEnds", Warning, Upstreams,
+		"A certificate of the image policy expires.",
+		"Add the new certificate to the ConfigMap [`image-policy`](signatures.md).")
+	PolicyInvalid = row("PolicyInvalid", Critical, Upstreams,
+		"The image policy has an error, so it may reject or admit the wrong images.",
+		"Correct the ConfigMap [`image-policy`](signatures.md), and apply it again.")
+)
+
+// These are the reasons about webhooks.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	WebhookFails = row("WebhookFails", Warning, Webhooks,
+		"A webhook does not get its events.",
+		"Create the missing Secret or ConfigMap, or repair the endpoint. Events wait meanwhile.")
+	EventsGivenUp = row("EventsGivenUp", Note, Webhooks,
+		"Some events of a webhook were given up.",
+		"Repair the endpoint, and [send the events again](webhooks.md#retries-and-dead-letters).")
+)
+
+// These are the reasons about sites and their centre.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	SitesUnknown = row("SitesUnknown", Warning, Sites,
+		"The state of the rollouts is unknown.",
+		"Run `skerry status` on the leader.", Unknown)
+	SiteFailed = row("SiteFailed", Warning, Sites,
+		"This site cannot get all images of its centre.",
+		"Run `skerry site show` for the cause. See [the states](sites.md#site-states).")
+	CentreAway = row("CentreAway", Note, Sites,
+		"This site has no contact with its centre.",
+		"Run `skerry site show` for the cause. See [the states](sites.md#site-states).")
+	CentreRejectsLogin = row("CentreRejectsLogin", Warning, Sites,
+		"The centre rejects the credentials of this site.",
+		"Join again with a new token from `skerry site token --replace`, or run `skerry site leave`.")
+	SitesHeld = row("SitesHeld", Warning, Sites,
+		"The sites get no changes, because this registry was restored.",
+		"Run `skerry rollout list` to see what the centre has lost. Then follow [the steps after a "+
+			"restore](sites.md#after-a-restore).")
+	RolloutDegraded = row("RolloutDegraded", Warning, Sites,
+		"A rollout accepts no new images.",
+		"Push the missing image, or edit the rollout.")
+	SitesAway = row("SitesAway", Warning, Sites,
+		"More than 10% of the sites have not reported for an hour.",
+		"Run `skerry site list --state Away`. If many sites stopped together, check the centre's address and "+
+			"certificate.")
+	SitesDuplicated = row("SitesDuplicated", Warning, Sites,
+		"Two registries use the credentials of one site.",
+		"Run `skerry site token --replace NAME`, and join one of the two registries again.")
+	SitesFailed = row("SitesFailed", Warning, Sites,
+		"Some sites have failed.",
+		"Run `skerry site list`. Its first rows have the causes. If a site trusts a compromised or unknown key, "+
+			"[run `skerry site trust`](keys.md#after-a-compromise-of-the-centre) there.")
+	RolloutMayBeOld = row("RolloutMayBeOld", Warning, Sites,
+		"A rollout may not send the newest imported images.",
+		"After the upgrade, check the change and run `skerry rollout resume`. If [nothing orders the "+
+			"tags](rollouts.md#choose-images-and-sites), name them in the rollout.")
+	RolloutUnordered = row("RolloutUnordered", Note, Sites,
+		"Other tags can displace the releases of a rollout.",
+		"Set [`order`](rollouts.md) to `version` for releases, or to `pushed`. Either value prevents a "+
+			"[rollback](upgrade.md#rollback) to version 1.1.")
+)
+
+// These are the reasons about vulnerability scans.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	ScanDatabaseStale = row("ScanDatabaseStale", Warning, Scans,
+		"The vulnerability database is stale.",
+		"[Import a new database](scans.md#update-the-database), and check the clock. Scans that gate a CI pipeline "+
+			"fail until then.")
+	ScanDatabasesAccumulate = row("ScanDatabasesAccumulate", Warning, Scans,
+		"Old vulnerability databases take up space.",
+		"Set `deleteOldDatabases` in the `Scanner`, or delete them as the message says.")
+	ScansPaused = row("ScansPaused", Warning, Scans,
+		"Vulnerability scans are paused.",
+		"Free memory or disk space. Scans resume within 10 minutes, and earlier results are kept.")
+	ScanLayersUnread = row("ScanLayersUnread", Warning, Scans,
+		"Some layers could not be scanned.",
+		"Check the storage. Skerry retries the layers. Their images are pending or incomplete meanwhile.")
+	ScanNodeReplaced = row("ScanNodeReplaced", Note, Scans,
+		"Another node scans than the Scanner names.",
+		"Set `node` to a member of the cluster, with the command in the message.")
+	ScanAllowlistIdle = row("ScanAllowlistIdle", Note, Scans,
+		"Entries of the allowlist have no effect.",
+		"Correct or remove the entries with `skerry scanner edit`.")
+	RolloutMixesDatabase = row("RolloutMixesDatabase", Warning, Scans,
+		"A rollout mixes the vulnerability database with other images.",
+		"Give the [scan database](scans.md#update-the-database) its own rollout.")
+	CriticalImagesInUse = row("CriticalImagesInUse", Warning, Scans,
+		"Images in use have a critical vulnerability that has a fix.",
+		"Run `skerry scan`. Rebuild the images, or [accept the findings](scans.md#accept-a-finding).")
+	ScansUnavailable = row("ScansUnavailable", Warning, Scans,
+		"The results of vulnerability scans are unavailable.",
+		"Start the scanning node, or change `node` of the `Scanner`. A new node reads all layers again.", Unknown)
+	ScanDatabaseMissing = row("ScanDatabaseMissing", Warning, Scans,
+		"The registry lacks the configured vulnerability database.",
+		"[Import the database](scans.md#update-the-database), or correct `database` with `skerry scanner edit`. "+
+			"Scans use the previous database meanwhile, if there is one.")
+	ScanDatabaseUnusable = row("ScanDatabaseUnusable", Warning, Scans,
+		"The latest vulnerability database cannot be used.",
+		"The database is corrupt, empty or of a newer schema. Import it again, or upgrade Skerry. Scans use the "+
+			"previous database meanwhile.")
+)

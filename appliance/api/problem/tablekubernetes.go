@@ -1,0 +1,71 @@
+package problem
+
+// These are the reasons about the Kubernetes cluster.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	VerificationFailed = row("VerificationFailed", Warning, Kubernetes,
+		"An object of the cluster is invalid.",
+		"Correct the object with `kubectl`. The last valid one applies meanwhile.", Degrades)
+	ConfigNotApplied = row("ConfigNotApplied", Warning, Kubernetes,
+		"A part of the cluster's Config is not applied.",
+		"Correct the reported field, or apply `packaging/kubernetes/operator.yaml` if a permission is missing.")
+	RepositoriesLocked = row("RepositoriesLocked", Note, Kubernetes,
+		"Some projects have locked repositories.",
+		"[Give the images to the project](imagestreams.md#give-the-images-back), or retire them.")
+	NodeCAMissing = row("NodeCADaemonControllerDegraded", Warning, Kubernetes,
+		"The DaemonSet node-ca is missing.",
+		"Restore OpenShift's DaemonSet `node-ca`. Machines get no new CAs without it.")
+	KubernetesAway = row("KubernetesAway", Warning, Kubernetes,
+		"The Kubernetes cluster is unreachable. Its last known permissions apply.",
+		"Check the API server and the network. If the message has `Unauthorized`, the token has expired: [create "+
+			"the kubeconfig again](kubernetes.md#a-registry-beside-the-cluster), and restart. If the API server is "+
+			"overloaded, give the registry's user a `FlowSchema` with a higher priority.", Unknown, Local)
+	KeysUnknown = row("KeysUnknown", Warning, Kubernetes,
+		"Service accounts cannot log in while the cluster is unreachable.",
+		"Bind the ClusterRole `system:service-account-issuer-discovery` to the user of the kubeconfig.")
+	ProjectsUnknown = row("ProjectsUnknown", Warning, Kubernetes,
+		"Known projects cannot pull or push, and others may get a deleted project's images.",
+		"If the registry may not read namespaces, apply the manifests of this version.")
+	TriggersFail = row("TriggersFail", Warning, Kubernetes,
+		"Workloads are not updated to new images of their tags.",
+		"If Skerry cannot list workloads, apply `packaging/kubernetes/access.yaml`. If the message names an "+
+			"admission policy, check it. If it names a namespace, [allow triggers "+
+			"there](kubernetes-install.md#limit-triggers), or remove the workload's annotation. "+
+			"`kubectl get events -A --field-selector reason=ImageTriggerFailed` lists the workloads.")
+	UsageUnknown = row("UsageUnknown", Warning, Kubernetes,
+		"For now nothing is pruned, until the cluster reports again which images it uses.",
+		"If a permission is missing, apply `packaging/kubernetes/access.yaml` of this version. Otherwise check the "+
+			"API server, and give all nodes the same kubeconfig. If the cluster is gone permanently, remove "+
+			"`kubeconfig` from the settings of all nodes.")
+	ZoneUnknown = row("ZoneUnknown", Warning, Kubernetes,
+		"The zone of this machine in the cluster is unknown.",
+		"Apply `packaging/kubernetes/access.yaml`, or set `zone`.", Local)
+	StreamChangesRejected = row("StreamChangesRejected", Warning, Kubernetes,
+		"The cluster rejects changes of image streams.",
+		"Run `skerry kube status` for the causes. Correct them, and run `skerry kube retry`.", Local)
+	StreamTagsBehind = row("StreamTagsBehind", Warning, Kubernetes,
+		"Some tags cannot follow their image streams.",
+		"Run `skerry kube check`. It lists each tag with the cause.", Local)
+	UpdateServiceFails = row("UpdateServiceFails", Warning, Kubernetes,
+		"The update service offers no updates of OpenShift.",
+		"Load a bundle with graph data and releases, or correct the "+
+			"[`UpdateGraph`](air-gaps-openshift.md#turn-on-the-update-service), as the message says.")
+)
+
+// These are the reasons about the Secrets and ConfigMaps of the Kubernetes cluster.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	ClusterObjectUnreadable = row("ClusterObjectUnreadable", Warning, Kubernetes,
+		"Some objects cannot be read.",
+		"Restore the permission, or move the object to [a namespace that Skerry "+
+			"reads](kubernetes.md#use-the-clusters-secrets-and-configmaps).")
+	ClusterObjectDeleted = row("ClusterObjectDeleted", Warning, Kubernetes,
+		"The copy of a deleted object is in force.",
+		"Create the Secret or ConfigMap again, or remove its copy with `skerry delete`.")
+	ClusterObjectWins = row("ClusterObjectWins", Note, Kubernetes,
+		"The cluster's object has replaced the registry's.",
+		"Check that you want [the cluster's object](kubernetes.md#use-the-clusters-secrets-and-configmaps). The "+
+			"note ends after 7 days.")
+)
