@@ -4,4 +4,6 @@
 //	importer  copies images from upstreams, on demand and on a schedule
 //	setup     creates an upstream with its credentials and its CA, after a connection test
 //	delta     transfers a layer as its difference from an older one, between two Skerry registries
+//
+// README.md has the rules for outages and slow links.
 package mirror

@@ -14,7 +14,30 @@ import (
 	"skerry.dev/skerry/blobstore/durable"
 )
 
-// The names of the files and directories in a data directory.
+// The names of the files and directories in a data directory. Package backup adds "backups", with the results of the
+// last backups. A salvage adds "original-TIME", with the files that it has replaced.
+//
+// A node creates lock, Socket, ClusterSecret, Members, NodeKeys, Spare and Trust again if they are lost. The loss of
+// the other files has these effects:
+//
+//   - Storage: the blobs of this node are lost.
+//   - Meta: the node repairs itself, from Spare or from other nodes.
+//   - Raft: the node may need a salvage.
+//   - TLS: clients must trust a new CA.
+//   - AdminPassword: the password still works, but is stored nowhere else.
+//   - Member: the node acts as the founder of a cluster. It must join again with an empty directory.
+//   - NodeKey: the node creates a new key. After a rotation of the CA, it must be removed, and join again.
+//   - Left: the node does not empty the directory at its next start, and the other nodes reject it.
+//   - Removed: the node may serve clients until it reaches a peer.
+//   - Position: the node may not notice that Meta and Raft are both outdated.
+//   - Corrupt, Repaired: the node detects the corruption again, and repairs it without waiting.
+//   - storageDisk: the node recognizes the disk by its blobs.
+//   - StorageLocation: the node trusts the settings, or else the place where spec.storage was last in use.
+//   - Addresses: the next start needs DNS or the Kubernetes API server to find nodes with host names.
+//   - Logins: after a restart, clients may have to wait while other clients send wrong passwords.
+//   - Pulls: a full cache evicts the oldest blobs first, even if they are in use.
+//   - Scans, Scrub, Missing: the node repeats its scans or its scrub, and finds missing blobs again.
+//   - Conditions: objects show the time of the next start.
 const (
 	lock            = "lock"             // locked by the process that uses the directory
 	Left            = "left"             // marks a node that has left its cluster and needs its data no more

@@ -13,4 +13,8 @@
 // The registries check the signatures, in the packages agent and centre. The bundle needs no signature, because a site
 // loads only the digests that its revisions and lists name. A centre of release 1.1.0 writes no lists; then a site
 // also loads the attachments that it finds in the bundle.
+//
+// A centre does not wait for a disk to return. The next disk also carries what the earlier ones may have removed, and
+// the site is ready only after it has reported the latest. After ten changed disks without a report, a disk carries
+// everything.
 package carrier
