@@ -33,7 +33,7 @@
 //     checkpoint again, and the log applies the later commands a second time.
 //
 // So every start uses the same recovery. Install, which replaces the whole state by a snapshot of another node, is
-// also one rename of CURRENT. FORMAT.md describes the layout, and ADR 0003 has the reasons and the numbers.
+// also one rename of CURRENT. FORMAT.md describes the layout, and ADR 3 has the reasons.
 //
 // # Integrity
 //

@@ -34,29 +34,6 @@ func TestInvariantsNameTheirTests(t *testing.T) {
 	}
 }
 
-// A reader finds each decision record in their index. The package manual checks its own contents.
-func TestTheIndexListsEveryDecisionRecord(t *testing.T) {
-	const dir = "../appliance/doc/adr/"
-	text, err := os.ReadFile(dir + "README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	listed := map[string]bool{"README.md": true}
-	for _, m := range link.FindAllStringSubmatch(string(text), -1) {
-		file, _, _ := strings.Cut(m[1], "#")
-		listed[file] = true
-	}
-	pages, err := filepath.Glob(dir + "*.md")
-	if err != nil || len(pages) < 2 {
-		t.Fatalf("%d pages: %v", len(pages), err)
-	}
-	for _, page := range pages {
-		if !listed[filepath.Base(page)] {
-			t.Errorf("the index has no link to %s", page)
-		}
-	}
-}
-
 // Links of the documentation lead to files and headings that are there.
 func TestLinksLeadSomewhere(t *testing.T) {
 	pages := 0

@@ -11,8 +11,7 @@
 //
 // The front parses the path once into a valid target, asks the [Authorizer], and calls one method of repository. The
 // App of distribution uses the same type repository, so that there is only one implementation of pushes and deletes. In
-// the tests, App serves all routes, and both handlers must give the same answers.
-// appliance/doc/adr/0001-embed-distribution-at-the-namespace.md has the reasons.
+// the tests, App serves all routes, and both handlers must give the same answers. ADR 1 has the reasons.
 //
 // # What a push promises
 //
@@ -28,7 +27,7 @@
 //
 // The front also serves /files/, where the named layers of an artifact have plain URLs (files.go). It asks the same
 // Authorizer and finds the manifest in the same way as for /v2/. Unlike /v2/, it never sends a byte of a blob that is
-// still arriving, because firmware checks no digests. appliance/doc/adr/0093-files-are-named-layers.md has the reasons.
+// still arriving, because firmware checks no digests. ADR 93 has the reasons.
 //
 // # What this package does not know
 //

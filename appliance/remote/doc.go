@@ -20,5 +20,5 @@
 // that, and none of them is true for a rejected login.
 //
 // The package stores nothing that it reads. It compares manifests with their digests, but not blobs, which pass
-// through. appliance/doc/adr/0039-fetch-through-from-origins.md explains why it uses go-containerregistry.
+// through. ADR 39 explains why it uses go-containerregistry.
 package remote

@@ -11,5 +11,5 @@
 // way at the centre and at the site.
 //
 // Package centre answers the sites, package agent applies a state at a site, and package node joins both to the other
-// parts of a node. appliance/doc/adr/0086-let-sites-ask-their-centre.md has the reasons.
+// parts of a node. ADR 86 has the reasons.
 package sites

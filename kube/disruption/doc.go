@@ -11,5 +11,5 @@
 //
 // A label counts only while its pod is ready. So a hold needs no leader, and ends with the process that has set it.
 //
-// The reasons are in appliance/doc/adr/0109-let-each-pod-hold-itself.md.
+// The reasons are in ADR 109.
 package disruption

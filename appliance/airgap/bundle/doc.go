@@ -6,6 +6,5 @@
 //
 // The concatenated parts are one tar archive with an OCI image layout. The position of each byte is known before the
 // first blob is fetched. So an interrupted [Creator.Create] resumes at the byte where it stopped, and [Loader.Load]
-// reads only the blobs that the registry lacks. FORMAT.md has the details, and
-// appliance/doc/adr/0042-carry-images-in-one-archive-cut-in-parts.md has the reasons.
+// reads only the blobs that the registry lacks. FORMAT.md has the details, and ADR 42 has the reasons.
 package bundle

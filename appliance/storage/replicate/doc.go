@@ -30,5 +30,5 @@
 // The package does not know how nodes communicate ([Peers]), nor how their state is found ([Condition]). If there is
 // only one node, the package does nothing: no entry in the log, no timer, no goroutine that wakes up.
 //
-// The decisions behind it are in appliance/doc/adr/0023-place-copies-and-wait-for-them.md.
+// The decisions behind it are in ADR 23.
 package replicate
