@@ -160,7 +160,7 @@ type Config struct {
 	// most 32 MiB) and 2 minutes.
 	LogSnapshotEntries, LogTrailingEntries uint64
 	LogSnapshotEvery                       time.Duration
-	// LogSegmentBytes is the size of the files of the metadata log. Default 64 MiB, less on a small disk.
+	// LogSegmentBytes is the size of the files of the metadata log. Default 64 MiB.
 	LogSegmentBytes int
 	// ReserveBytes is the size of the reserve for deletes on a full disk. Default 256 MiB, less on a small disk.
 	ReserveBytes int64

@@ -249,7 +249,7 @@ func raftSettings(c *config.Config) setting.Table {
 			Meaning: "check the length of the metadata log every `DURATION`",
 		},
 		{
-			Key: "log-segment-bytes", Value: setting.Size(&c.LogSegmentBytes), Default: "64 MiB, less on a small disk",
+			Key: "log-segment-bytes", Value: setting.Size(&c.LogSegmentBytes), Default: "64 MiB",
 			Meaning: "allocate disk space for the metadata log in segments of `BYTES`",
 		},
 	}
