@@ -80,7 +80,7 @@ func unorderedRollouts(store *meta.Store) (all []problem.Problem, err error) {
 	}
 	caution := ""
 	if rollback.To == meta.ReleaseBelow(meta.OrderedRollouts.About().Level) {
-		caution = " This ends the rollback to " + rollback.To + ", so do it last."
+		caution = " This prevents a rollback to " + rollback.To + ", so do it last."
 	}
 	stored, err := store.Resources(resource.RolloutKind)
 	for _, r := range stored {
