@@ -79,8 +79,8 @@ func featureName(t *commandType) string {
 }
 
 // Require raises the cluster to the level of f, so that no older node can join. It returns [ErrLevel] if the cluster
-// has an older node. If Require ends the rollback, it adds a warning to ctx. The level of f must have a command that
-// changes nothing else.
+// has an older node. If Require prevents a rollback, it adds a warning to ctx. The level of f must have a command
+// that changes nothing else.
 func (s *Store) Require(ctx context.Context, f Feature) error {
 	about := f.About()
 	if level, err := s.level(); err != nil || level >= about.Level {

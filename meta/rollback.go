@@ -104,7 +104,7 @@ func (s *Store) noteUpgrade(ctx context.Context, from uint16) error {
 	return s.PutSecret(ctx, upgradedFromSecret, strconv.AppendUint(nil, uint64(from), 10))
 }
 
-// rollbackEndedBy returns the release to which a command of a level would end the rollback, or "". It ignores read
+// rollbackEndedBy returns the release to which a command of a level would prevent a rollback, or "". It ignores read
 // errors, because a warning must not fail a command.
 func (s *Store) rollbackEndedBy(level uint16) string {
 	if level <= firstReleaseLevel {
@@ -119,7 +119,7 @@ func (s *Store) rollbackEndedBy(level uint16) string {
 	return ""
 }
 
-// proposeFor proposes a command, and warns if that has ended the rollback. Every command passes here, so no feature can
+// proposeFor proposes a command, and warns if that prevents a rollback. Every command passes here, so no feature can
 // omit the warning. If feature is "", the type of the command determines it.
 func (s *Store) proposeFor(ctx context.Context, feature string, t *commandType, body commandBody, reply any) error {
 	release := s.rollbackEndedBy(t.level)

@@ -42,7 +42,7 @@ func (db *DB) SecretOrNil(name string) ([]byte, error) {
 
 // SwapSecrets changes up to 1,000 secrets, all or none. It returns [ErrConflict] if one does not have the expected
 // value, and [ErrName] for a repeated name or beyond the limits of [Store.PutSecret]. Unlike PutSecret, it raises
-// [DB.AccessGeneration]. Its first use ends the rollback.
+// [DB.AccessGeneration]. Its first use prevents a rollback.
 func (s *Store) SwapSecrets(ctx context.Context, swaps []SecretSwap, actor string) error {
 	cmd := swapSecrets{stamp: s.stamp(actor)}
 	for _, w := range swaps {

@@ -38,9 +38,9 @@ type ACME struct {
 	// EABID and EABKeyFile are the key identifier of an external account (RFC 8555, section 7.3.4), and the file with
 	// its key in base64. Both are optional.
 	EABID, EABKeyFile string
-	// KeyType is the type of new keys. Empty means [KeyECDSA].
+	// KeyType is the type of new keys. Empty means [KeyECDSA]. A change applies from the next renewal.
 	KeyType KeyType
-	// Profile is the name of the profile to request; optional.
+	// Profile is the name of the profile to request; optional. A change applies from the next renewal.
 	Profile string
 	// Names are host names. Each gets a certificate of its own. The ACME server must reach this server under each name,
 	// unless DNS is set. Wildcards need DNS. IP addresses are skipped, unless Addresses is set.

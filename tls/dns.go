@@ -32,7 +32,8 @@ const (
 // DNS is a server that accepts the records of DNS-01 as signed updates (RFC 2136). No other DNS server is asked, so it
 // also works without public DNS.
 type DNS struct {
-	// Server is the primary server of the zones, as host or host:port.
+	// Server is the primary server of the zones, as host or host:port. No other server is contacted, whatever the SOA
+	// and NS records say, so a hidden primary works.
 	Server string
 	// KeyFile has the TSIG key in a form that nsupdate or knsupdate accept.
 	KeyFile string

@@ -34,7 +34,9 @@ func within(dir, name string) bool {
 	return fs.ValidPath(name) && (dir == "." || name == dir || strings.HasPrefix(name, dir+"/"))
 }
 
-// unpack writes the files of a packed directory that at selects into dir, and adds them to the report.
+// unpack writes the files of a packed directory that at selects into dir, and adds them to the report. New files get
+// the archive's permissions, but their owner can always read and write them. Symbolic links become copies, and empty
+// directories are left out.
 func (d Downloader) unpack(ctx context.Context, at fileset.Address, l ocispec.Descriptor, dir string, r *Report) error {
 	packed := packedDirectory(l)
 	name, _ := fileset.Clean(packed) // "" for the top directory

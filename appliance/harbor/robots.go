@@ -67,6 +67,7 @@ func unusableHash(name string) string {
 	return "sha256$$" + base64.RawStdEncoding.EncodeToString(sum[:])
 }
 
+// grantRobot gives a token the roles of its robot. A robot for all projects gets roles only on the present ones.
 func (t *translator) grantRobot(r robot, token string, ofProject bool, projects []project) {
 	lost := r.untranslated()
 	for _, p := range projects {

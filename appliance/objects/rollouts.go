@@ -13,7 +13,7 @@ import (
 
 // requireFeature returns [meta.ErrLevel] unless all nodes know the kind and the fields of an object. An older leader
 // would prune the images of rollouts, ignore a pin or an order, or evict the scan database. A dry run only warns if the
-// object would end the rollback.
+// object would prevent a rollback.
 func (o *Objects) requireFeature(ctx context.Context, k resource.Kind, doc []byte, dryRun bool) (err error) {
 	var f meta.Feature
 	switch k.Name {

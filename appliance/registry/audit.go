@@ -52,6 +52,7 @@ func (e Event) begins() bool {
 
 // audited reports whether a request must be recorded, because it adds or removes content. The start of an upload
 // counts, too, because a client without permission is refused there. The chunks of an upload do not count.
+// A blob gets one record, when its upload completes or fails. A cancelled upload gets none.
 func audited(r *http.Request, t target) bool {
 	switch t.kind { //nolint:exhaustive // the other requests change nothing
 	case kindManifest:
