@@ -11,15 +11,15 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/daemon/settings"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/tls"
 	"skerry.dev/skerry/tls/certfile"
 )
 
-// printFirstSteps prints the first commands to try, for a user who has just started the registry. certificate is the
-// file of tls-cert, or "".
-func printFirstSteps(w io.Writer, a *appliance.Appliance, data, certificate string) {
-	host := ClientHost(a.Addr())
+// printFirstSteps prints the first commands to try, for a user who has just started the registry.
+func printFirstSteps(w io.Writer, a *appliance.Appliance, values *settings.Values) {
+	host, data := ClientHost(a.Addr()), values.Data
 	if path, err := filepath.Abs(data); err == nil {
 		data = path
 	}
@@ -33,11 +33,15 @@ func printFirstSteps(w io.Writer, a *appliance.Appliance, data, certificate stri
 	case a.CA() != nil:
 		trust = " --cert-dir " + plain.Command(filepath.Join(data, "trust"))
 	default:
-		host = certifiedHost(host, certificate)
+		host = certifiedHost(host, values.TLSCert)
 	}
 	password := filepath.Join(data, "admin-password")
 	if _, err := os.Stat(password); err != nil { // a node that joined a cluster has no password file
 		password = "PASSWORD-FILE"
+	}
+	console := ""
+	if !values.ConsoleOff {
+		console = fmt.Sprintf("  console  %s://%s/console/\n", scheme, host)
 	}
 	_, _ = fmt.Fprintf(w, `Skerry %s serves %s://%s
 
@@ -45,9 +49,9 @@ func printFirstSteps(w io.Writer, a *appliance.Appliance, data, certificate stri
   push     podman push%s IMAGE %s/NAMESPACE/NAME:TAG
   pull     podman pull%s %s/NAMESPACE/NAME:TAG
   look     skerry status --data %s
-%s
+%s%s
 `, appliance.Version(), scheme, host, trust, host, plain.Command(password),
-		trust, host, trust, host, plain.Command(data), trustLine(a, ClientHost(a.Addr())))
+		trust, host, trust, host, plain.Command(data), console, trustLine(a, ClientHost(a.Addr())))
 }
 
 // trustLine returns the line of the greeting that makes other machines trust the registry's CA.
