@@ -25,10 +25,10 @@ func manualCommand() *cli.Command {
 		ArgsUsage: "[PAGE[#SECTION]]",
 		Description: "Lists all pages, or prints one. It needs no registry and no network.\n" +
 			"   skerry manual tutorial | less\n" +
-			"   skerry manual troubleshooting#certificates\n" +
+			"   skerry manual backup#restore-a-backup\n" +
 			"   skerry manual --search 'rate limit'",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "search", Usage: "list the sections that contain all `WORDS`, the best first"},
+			&cli.StringFlag{Name: "search", Usage: "list the best sections for `WORDS`, a question or a pasted error"},
 			cmdutil.OutputFlag(),
 		},
 		BashComplete: completeManual,
@@ -75,7 +75,7 @@ type manualText struct {
 
 func printManual(c *cli.Context, reference string) error {
 	// A reference that is copied from a message may include the end of the sentence.
-	name, anchor, _ := strings.Cut(strings.TrimRight(reference, ".,;)"), "#")
+	name, anchor := manual.Locate(strings.TrimRight(reference, ".,;)"))
 	page, err := manual.Open(name)
 	if err != nil {
 		return fmt.Errorf("%w%s\nTo search all pages, run: %s",
@@ -126,7 +126,7 @@ func searchManual(c *cli.Context, words string) error {
 		return err
 	}
 	if len(hits) == 0 {
-		return fmt.Errorf("no section of the manual contains %q; try fewer or other words", words)
+		return fmt.Errorf("no section of the manual contains %q; try other words", words)
 	}
 	return nil
 }

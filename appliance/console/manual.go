@@ -2,9 +2,12 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"html/template"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,8 +32,37 @@ type manualIndex struct {
 }
 
 // A manualPage is a page of the manual.
+//
+// A browser does not send the anchor, so the server cannot redirect the links of earlier releases. Instead, the page
+// has an element for each former anchor.
 type manualPage struct {
 	*manual.Page
+	Successor string              // the present reference, if the address has a former name
+	Renamed   map[string][]string // the former anchors of each section
+	Moved     map[string]string   // the references for former anchors that lead to other pages
+}
+
+// openManualPage opens a page by its present or former name.
+func openManualPage(name string) (manualPage, error) {
+	present, _ := manual.Locate(name)
+	page, err := manual.Open(present)
+	if err != nil {
+		return manualPage{}, err
+	}
+	aliases, anchors := manual.Aliases(name), page.Anchors()
+	p := manualPage{Page: page, Successor: aliases[""], Renamed: map[string][]string{}, Moved: map[string]string{}}
+	for _, former := range slices.Sorted(maps.Keys(aliases)) {
+		if former == "" || slices.Contains(anchors, former) {
+			continue
+		}
+		if target, anchor, _ := strings.Cut(aliases[former], "#"); target == page.Name {
+			anchor = cmp.Or(anchor, anchors[0])
+			p.Renamed[anchor] = append(p.Renamed[anchor], former)
+		} else {
+			p.Moved[former] = aliases[former]
+		}
+	}
+	return p, nil
 }
 
 // Crumbs returns the breadcrumbs.
@@ -53,11 +85,11 @@ func (pr *pageRequest) manualSection(name string) error {
 		http.ServeContent(pr.w, pr.r, name, time.Time{}, bytes.NewReader(image))
 		return nil
 	}
-	page, err := manual.Open(name)
+	page, err := openManualPage(name)
 	if err != nil {
 		return pr.manualContents(http.StatusNotFound, "Page not found. These are all pages of the manual.")
 	}
-	return pr.show(http.StatusOK, "manualpage.html", page.Title(), manualKey, manualPage{page})
+	return pr.show(http.StatusOK, "manualpage.html", page.Title(), manualKey, page)
 }
 
 func (pr *pageRequest) manualContents(status int, message string) error {
@@ -79,7 +111,7 @@ func (pr *pageRequest) manualSearch(query string) error {
 	}
 	if len(hits) > hitsMax {
 		p.Hits = hits[:hitsMax]
-		p.Says = fmt.Sprintf("The best %d of %d sections. Add a word to narrow the search.", hitsMax, len(hits))
+		p.Says = fmt.Sprintf("The best %d of %d sections.", hitsMax, len(hits))
 	}
 	return pr.show(http.StatusOK, "manual.html", "Manual", manualKey, p)
 }

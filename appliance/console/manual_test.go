@@ -3,6 +3,7 @@ package console_test
 import (
 	"net/http"
 	"net/url"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -36,9 +37,8 @@ func TestAllLinksOfTheManualWork(t *testing.T) {
 			t.Errorf("%s: %d elements have this ID", at, n)
 		}
 	}
-	wantText(t, pages[manualRoot+"console-overview.png"], "\x89PNG")
+	wantText(t, pages[manualRoot+"console-image.png"], "\x89PNG")
 	wantText(t, pages[manualRoot+"packaging/proxies/nginx.conf"], "proxy_pass")
-	wantText(t, pages[manualRoot+"adr/README"], "<article")
 }
 
 func TestManualSearchAndUnknownPages(t *testing.T) {
@@ -51,15 +51,33 @@ func TestManualSearchAndUnknownPages(t *testing.T) {
 	}{
 		{"?q=support+bundle", 200, `href="/console/manual/troubleshooting#collect-a-support-bundle"`},
 		{"?q=QUORUM", 200, "<mark>quorum</mark>"},
-		{"?q=the", 200, "The best 50 of "},
+		{"?q=registry", 200, "The best 50 of "},
 		{"?q=" + url.QueryEscape(hostile), 200, "No section contains"},
 		{"backup.md", 200, "<article"},
+		{"adr/0134-embed-the-manual", 200, `moved to <a href="/console/manual/architecture#design-decisions"`},
+		{"troubleshooting", 200, `id="cluster">This section has moved to <a href="/console/manual/problems#cluster"`},
 		{"bakup", 404, `href="/console/manual/backup"`},
 		{"missing.png", 404, "Page not found"},
 	} {
 		status, page, _ := b.get(manualRoot + c.path)
 		if status != c.status || !strings.Contains(page, c.want) || strings.Contains(page, "<script>") {
 			t.Errorf("%s: status %d, want %d and %s\n%s", c.path, status, c.status, c.want, page)
+		}
+	}
+}
+
+func TestReleasedLinksOfTheManualWork(t *testing.T) {
+	w := newWorld(t)
+	b := w.browser().signIn("ann", w.account("ann", false))
+	released, err := os.ReadFile("../manual/testdata/released.txt")
+	w.must(err)
+	for _, paragraph := range strings.Split(string(released), "\n\n")[1:] {
+		names := strings.Fields(paragraph)
+		status, page, _ := b.get(manualRoot + names[0])
+		for _, anchor := range names[1:] {
+			if n := strings.Count(page, ` id="`+anchor+`"`); status != http.StatusOK || n != 1 {
+				t.Errorf("%s#%s: status %d, and %d elements have this ID", names[0], anchor, status, n)
+			}
 		}
 	}
 }

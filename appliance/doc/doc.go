@@ -3,7 +3,7 @@ package doc
 
 import "embed"
 
-// Files has the pages, their images and the decision records.
+// Files has the pages and their images.
 //
-//go:embed *.md *.png adr/*.md
+//go:embed *.md *.png
 var Files embed.FS

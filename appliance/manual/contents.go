@@ -45,33 +45,23 @@ type pageGroup struct {
 	pages []string
 }
 
-// pageGroups has the same topics and order as the README. A test compares them.
 func pageGroups() []pageGroup {
 	return []pageGroup{
-		{"Start", []string{"tutorial", "architecture"}},
-		{"Install", []string{
-			"install", "kubernetes-install", "kubernetes-drains", "openshift", "migration", "harbor",
-			"openshift-migration",
-		}},
-		{"Configure", []string{"configuration", "gitops", "certificates", "proxies", "machines"}},
-		{"Control access", []string{"access", "oidc", "ldap", "keys", "compromise", "fips", "quotas", "signatures"}},
-		{"Manage content", []string{"images", "console", "webhooks", "files", "scans", "scans-coverage"}},
-		{"Store data", []string{"disk", "mounts", "object-storage", "backup", "kubernetes-backup"}},
-		{"Replicate", []string{"cluster", "caches", "sites", "rollouts", "bandwidth"}},
-		{"Cross an air gap", []string{
-			"air-gaps", "air-gaps-charts", "air-gaps-registries", "air-gaps-archives", "air-gaps-openshift",
-			"air-gaps-operators", "openshift-updates",
-		}},
+		{"Start", []string{"tutorial", "everyday", "architecture"}},
+		{"Install", []string{"install", "upgrade", "migration"}},
+		{"Configure", []string{"configuration", "gitops", "certificates", "proxies"}},
+		{"Control access", []string{"access", "oidc", "ldap", "keys", "security"}},
+		{"Manage content", []string{"images", "signatures", "scans", "webhooks", "files"}},
+		{"Operate", []string{"disk", "storage", "backup", "cluster", "monitoring"}},
+		{"Distribute images", []string{"caches", "machines", "sites", "rollouts"}},
+		{"Cross an air gap", []string{"air-gaps", "air-gaps-charts", "air-gaps-openshift"}},
 		{"Work with Kubernetes", []string{
-			"kubernetes-chart", "kubernetes-secrets", "kubernetes-machines", "kubernetes", "imagestreams",
-			"openshift-projects",
+			"kubernetes-install", "kubernetes-operate", "kubernetes", "openshift", "imagestreams",
 		}},
-		{"Fix a problem", []string{
-			"troubleshooting", "problems", "monitoring", "cluster-repair", "corruption", "salvage", "clock",
-		}},
-		{"Look up", []string{
-			"commands", "reference", "performance", "performance-idle", "performance-growth", "performance-deltas",
-			"sizing", "compatibility", "invariants", "threat-model",
-		}},
+		{"Fix a problem", []string{"troubleshooting", "problems", "node-repair", "cluster-repair"}},
+		{"Look up", []string{"reference", "sizing", "guarantees"}},
 	}
 }
+
+// isGenerated reports whether a page is a list that is generated from the code.
+func isGenerated(page string) bool { return page == "problems" || page == "reference" }

@@ -9,7 +9,7 @@ import (
 func (q query) excerpt(passage string) string {
 	const wordsMax, wordsBefore = 30, 8
 	words := strings.Fields(passage)
-	first := slices.IndexFunc(words, func(word string) bool { return q.score(word) > 0 })
+	first := slices.IndexFunc(words, q.matches)
 	start := max(0, min(first-wordsBefore, len(words)-wordsMax))
 	end := min(len(words), start+wordsMax)
 	text := strings.Join(words[start:end], " ")
@@ -22,22 +22,27 @@ func (q query) excerpt(passage string) string {
 	return text
 }
 
+// matches reports whether a text has a term of the query.
+func (q query) matches(text string) bool {
+	return slices.ContainsFunc(splitTerms(text), func(t term) bool {
+		key := stem(t.text)
+		return slices.ContainsFunc(q.terms, func(wanted queryTerm) bool { return wanted.stems[key] > 0 })
+	})
+}
+
 // A Fragment is a part of an excerpt.
 type Fragment struct {
 	Text  string
 	Match bool
 }
 
-// Fragments divides the excerpt at the words of the search text, so that they can be highlighted.
-func (h Hit) Fragments(search string) (all []Fragment) {
-	words, end := parseQuery(search).words, 0
-	for i := range len(h.Excerpt) {
-		for _, word := range slices.Backward(words) { // so a word comes before its prefixes
-			if i >= end && matchesAt(h.Excerpt, i, word) {
-				all = append(all, Fragment{h.Excerpt[end:i], false}, Fragment{h.Excerpt[i : i+len(word)], true})
-				end = i + len(word)
-			}
-		}
+// Fragments divides the excerpt at the matching words, so that they can be highlighted.
+func (h Hit) Fragments() (all []Fragment) {
+	rest := h.Excerpt
+	for word := range strings.FieldsFuncSeq(h.Excerpt, isSeparator) {
+		before, after, _ := strings.Cut(rest, word)
+		all = append(all, Fragment{Text: before}, Fragment{word, h.query.matches(word)})
+		rest = after
 	}
-	return append(all, Fragment{Text: h.Excerpt[end:]})
+	return append(all, Fragment{Text: rest})
 }

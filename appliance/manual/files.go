@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/doc"
@@ -60,7 +61,7 @@ func resolve(page, link string) linkTarget {
 	if file == "" {
 		return linkTarget{reference: join(page, anchor)}
 	}
-	file = path.Join(pagesDir, path.Dir(page), file)
+	file = path.Join(pagesDir, file)
 	name := strings.TrimSuffix(strings.TrimPrefix(file, pagesDir), ".md")
 	if _, err := read(name); err != nil {
 		return linkTarget{file: file}
@@ -70,3 +71,8 @@ func resolve(page, link string) linkTarget {
 
 // join returns the reference to a section, or to the page if anchor is "".
 func join(page, anchor string) string { return strings.TrimSuffix(page+"#"+anchor, "#") }
+
+// tableLines returns the lines of an embedded table, without empty lines and comments.
+func tableLines(table string) []string {
+	return slices.DeleteFunc(strings.Split(table, "\n"), func(line string) bool { return line == "" || line[0] == '#' })
+}

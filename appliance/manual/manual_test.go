@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"skerry.dev/skerry/appliance/manual"
@@ -52,59 +51,5 @@ func TestExampleFilesArePrintedUnchanged(t *testing.T) {
 	}
 	if got := page.Text(40); got != string(want) {
 		t.Errorf("%s is printed as\n%s", name, got)
-	}
-}
-
-func search(t *testing.T, query string) []manual.Hit {
-	t.Helper()
-	hits, err := manual.Search(query)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return hits
-}
-
-func TestSearchPutsTheBestSectionFirst(t *testing.T) {
-	for query, want := range map[string]string{
-		"SUPPORT  bundle":  "troubleshooting#collect-a-support-bundle",
-		`"Move a pod"`:     "kubernetes-drains#move-a-pod",
-		"volumes grow":     "kubernetes-chart#grow-the-volumes",
-		"active directory": "ldap",
-		"backup":           "backup",
-		"NoQuorum":         "troubleshooting#cluster",
-
-		"the blob is missing or corrupt on this node": "troubleshooting#pulls",
-	} {
-		if hits := search(t, query); len(hits) == 0 || hits[0].Reference != want {
-			t.Errorf("%s finds %v, want %s first", query, hits[:min(3, len(hits))], want)
-		}
-	}
-}
-
-func TestSearchNeedsTheStartOfAllWords(t *testing.T) {
-	for _, query := range []string{"", " ", `""`, "backup xyzzy", "ackup", "\xff", "[a-+"} {
-		if hits := search(t, query); len(hits) > 0 {
-			t.Errorf("%q finds %v", query, hits[0])
-		}
-	}
-}
-
-func TestExcerptsShowTheMatch(t *testing.T) {
-	hits := search(t, "quorum")
-	if len(hits) < 10 {
-		t.Fatalf("%d hits", len(hits))
-	}
-	for _, hit := range hits {
-		fragments := hit.Fragments("quorum")
-		var text strings.Builder
-		for _, f := range fragments {
-			text.WriteString(f.Text)
-			if f.Match != strings.EqualFold(f.Text, "quorum") {
-				t.Errorf("%s has the fragment %v", hit.Reference, f)
-			}
-		}
-		if text.String() != hit.Excerpt || !strings.Contains(strings.ToLower(hit.Title+hit.Excerpt), "quorum") {
-			t.Errorf("%s has the excerpt %q, and the fragments %v", hit.Reference, hit.Excerpt, fragments)
-		}
 	}
 }

@@ -1,6 +1,7 @@
 package manual_test
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path"
@@ -20,8 +21,13 @@ var (
 	concatenation = regexp.MustCompile("[\"`] ?\\+\\s*[\"`]")
 )
 
+// resolve checks a reference without the help of aliases.
 func resolve(reference string) error {
 	name, anchor, _ := strings.Cut(reference, "#")
+	return openPart(name, anchor)
+}
+
+func openPart(name, anchor string) error {
 	page, err := manual.Open(name)
 	if err == nil {
 		_, err = page.Part(anchor)
@@ -71,7 +77,7 @@ func TestMessagesReferToExistingSections(t *testing.T) {
 		t.Errorf("only %d references were found", found)
 	}
 	for _, row := range problem.Rows() {
-		if err := resolve(row.Manual()); err != nil {
+		if err := errors.Join(resolve(row.Section()), openPart(manual.Locate(row.Manual()))); err != nil {
 			t.Errorf("%s: %v", row.Reason, err)
 		}
 	}

@@ -1,14 +1,11 @@
 package manual
 
 import (
-	"io/fs"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/yuin/goldmark/v2/ast"
-
-	"skerry.dev/skerry/appliance/doc"
 )
 
 func TestText(t *testing.T) {
@@ -36,9 +33,8 @@ func TestText(t *testing.T) {
 
 func TestHTML(t *testing.T) {
 	for source, want := range map[string]string{
-		"[a](../disk.md#b)":                `<a href="/m/disk#b">a</a>`,
-		"[a](README.md)":                   `<a href="/m/adr/README">a</a>`,
-		"[a](../../../meta/FORMAT.md)":     "<p>a (<code>meta/FORMAT.md</code> in the source code)</p>",
+		"[a](disk.md#b)":                   `<a href="/m/disk#b">a</a>`,
+		"[a](../../meta/FORMAT.md)":        "<p>a (<code>meta/FORMAT.md</code> in the source code)</p>",
 		`[a](https://a.example/")`:         `<a href="https://a.example/&#34;">`,
 		"[a](javascript:b)":                "<p>a</p>",
 		"<script>a</script>\n\nb <script>": "<p>b ",
@@ -48,7 +44,7 @@ func TestHTML(t *testing.T) {
 		"|A|\n|-|\n|" + strings.Repeat("x ", 100): `class="sk-table"`,
 		"|A|\n|-|\n|" + strings.Repeat("x", 100):  `class="sk-table sk-stacked"`,
 	} {
-		p := parse("adr/page", []byte("# T\n\n"+source))
+		p := parse("backup", []byte("# T\n\n"+source))
 		html, err := p.HTML(p.Sections[0], "/m/")
 		if got := string(html); err != nil || !strings.Contains(got, want) || strings.Contains(got, "<script") {
 			t.Errorf("%q gives %s, %v; want %s", source, got, err, want)
@@ -73,8 +69,7 @@ func TestPartHasItsSubsections(t *testing.T) {
 
 // Raw HTML is not rendered, so a placeholder such as <name> outside of code would vanish.
 func TestPagesStartWithATitleAndHaveNoRawHTML(t *testing.T) {
-	records, _ := fs.Glob(doc.Files, "adr/*.md") // the pattern is valid
-	for _, name := range append(Names(), records...) {
+	for _, name := range Names() {
 		p, err := Open(name)
 		if err != nil || !strings.HasPrefix(string(p.source), "# ") {
 			t.Fatalf("%s has no title: %v", name, err)

@@ -5,10 +5,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"sync"
-
-	"github.com/yuin/goldmark/v2/ast"
-	tables "github.com/yuin/goldmark/v2/extension/ast"
 )
 
 // A Hit is a section that matches a search.
@@ -18,165 +14,152 @@ type Hit struct {
 	Title     string `json:"title"`   // the title of the section
 	Excerpt   string `json:"excerpt"` // the best matching text
 
-	score int
+	score float64
+	query query
 }
 
-// Search returns the sections that contain all words of a query, the best first. It ignores case, and the start of a
-// word is enough.
+// A section's score is BM25 for its text, plus bonuses for its headings and its best passage.
+// TestSearchAnswersOperators measures a change of these numbers.
+const (
+	saturation   = 1.2 // k1 of BM25
+	lengthEffect = 0.5 // b of BM25
+
+	headingWeight = 1.3
+	parentsWeight = 0.7
+	passageWeight = 0.5
+
+	introFactor     = 0.8  // the introduction of a guide names many subjects, but has no steps
+	firstTaskFactor = 1.15 // a guide begins with its most common task
+	remedyFactor    = 1.4  // for the page about errors, if the query is an error
+	generatedFactor = 0.6  // for a section of a generated page
+	definesFactor   = 2.5  // instead, if the query has a name that the section defines
+
+	// scoreMin is the share of the best score that a hit needs.
+	scoreMin = 0.2
+)
+
+// Search returns the sections that match a question, some words or a pasted error, the best first. A section need not
+// have all words.
 func Search(text string) ([]Hit, error) {
-	sections, err := index()
+	x, err := loadIndex()
 	if err != nil {
 		return nil, err
 	}
-	q := parseQuery(text)
+	q := x.parseQuery(text)
+	if x.isOffTopic(q) {
+		return nil, nil
+	}
 	var hits []Hit
-	for _, s := range sections {
-		if q.matches(s) {
-			hits = append(hits, q.hit(s))
+	best := 0.0
+	for i, m := range x.match(q) {
+		if m.score > 0 {
+			hit := x.sections[i].rank(q, m)
+			hits = append(hits, hit)
+			best = max(best, hit.score)
 		}
 	}
+	for i, hit := range hits {
+		if hit.Reference == q.names[0] { // the name of a page
+			hits[i].score = math.Inf(1)
+		}
+	}
+	hits = slices.DeleteFunc(hits, func(h Hit) bool { return h.score < scoreMin*best })
 	slices.SortStableFunc(hits, func(a, b Hit) int { return cmp.Compare(b.score, a.score) })
 	return hits, nil
 }
 
-// An indexedSection is a section that is prepared for searches.
-type indexedSection struct {
-	hit      Hit      // without excerpt and score
-	passages []string // paragraphs, table rows and lines of code
-	text     string   // the title and the passages
+// A match has the scores of a section for a query.
+type match struct {
+	score    float64
+	passages []float64
+	words    float64 // the sum of the importance of the matching words
 }
 
-// index is built by the first search.
-var index = sync.OnceValues(buildIndex) //nolint:gochecknoglobals // the embedded pages never change
-
-func buildIndex() (all []indexedSection, err error) {
-	for _, name := range Names() {
-		p, err := Open(name)
-		if err != nil {
-			return nil, err
-		}
-		for i, s := range p.Sections {
-			entry := indexedSection{hit: Hit{Reference: name, Page: p.Title(), Title: s.Title}}
-			if i > 0 {
-				entry.hit.Reference = join(name, s.Anchor)
+// match returns a match for each section.
+func (x *index) match(q query) []match {
+	all := make([]match, len(x.sections))
+	for i, s := range x.sections {
+		all[i].passages = make([]float64, len(s.passages))
+	}
+	for _, t := range q.terms {
+		for i, o := range x.find(t) {
+			all[i].score += t.importance * (o.text + headingWeight*o.places[inHeading] + parentsWeight*o.places[inParents])
+			if t.kind == wordTerm {
+				all[i].words += t.importance
 			}
-			for _, block := range s.blocks {
-				entry.passages = append(entry.passages, p.passages(block)...)
+			for n := range all[i].passages {
+				all[i].passages[n] += t.importance * o.places[n]
 			}
-			entry.text = s.Title + "\n" + strings.Join(entry.passages, "\n")
-			all = append(all, entry)
 		}
 	}
-	return all, nil
+	return all
 }
 
-func (p *Page) passages(n ast.Node) []string {
-	switch n.(type) {
-	case *ast.Paragraph, *ast.CodeBlock:
-		return strings.Split(p.plainText(n), "\n")
-	case *tables.TableHeader, *tables.TableRow:
-		return []string{joinNonEmpty(mapChildren(n, p.plainText), " · ")}
-	}
-	return slices.Concat(mapChildren(n, p.passages)...)
+// A termMatch has the scores of a section for one term. Each score is that of the term's best stem.
+type termMatch struct {
+	text   float64
+	places map[int]float64 // by posting.passage
 }
 
-// A query is a parsed search text, in lower case.
-type query struct {
-	phrase string
-	words  []string // without duplicates
-}
-
-func parseQuery(text string) (q query) {
-	const punctuation = "\"'`“”‘’.,:;?!()…"
-	fields := strings.Fields(strings.ToLower(text))
-	q.phrase = strings.Trim(strings.Join(fields, " "), punctuation)
-	for _, field := range fields {
-		if word := strings.Trim(field, punctuation); word != "" {
-			q.words = append(q.words, word)
+// find returns the matches of a term, by section.
+func (x *index) find(t queryTerm) map[int]*termMatch {
+	found := map[int]*termMatch{}
+	for key, value := range t.stems {
+		counts := map[int]float64{}
+		for _, p := range x.postings[key] {
+			m := found[p.section]
+			if m == nil {
+				m = &termMatch{places: map[int]float64{}}
+				found[p.section] = m
+			}
+			m.places[p.passage] = max(m.places[p.passage], value*p.weight)
+			if p.passage != inParents {
+				counts[p.section] += p.weight
+			}
 		}
-	}
-	slices.Sort(q.words)
-	q.words = slices.Compact(q.words)
-	return q
-}
-
-// matches reports whether a section has all words. The title of its page may supply all but one of them.
-func (q query) matches(s indexedSection) (found bool) {
-	for _, word := range q.words {
-		if has(s.text, word) {
-			found = true
-		} else if !has(s.hit.Page, word) {
-			return false
+		for section, count := range counts {
+			found[section].text = max(found[section].text, value*x.frequency(section, count))
 		}
 	}
 	return found
 }
 
-// hit scores a section by its titles, its best passage and the number of its matching passages.
-func (q query) hit(s indexedSection) Hit {
-	const titleWeight, passageWeight, matchingMax = 3, 2, 5
-	best, bestScore, matching := "", -1, 0
-	for _, passage := range s.passages {
-		score := q.score(passage)
-		if score > bestScore {
-			best, bestScore = passage, score
-		}
-		if score > 0 {
-			matching++
-		}
-	}
+// frequency returns the term frequency of BM25. Repetitions count less and less, and so do words in long sections.
+func (x *index) frequency(section int, count float64) float64 {
+	relativeLength := float64(x.sections[section].length) * float64(len(x.sections)) / float64(x.length)
+	return count * (saturation + 1) / (count + saturation*(1-lengthEffect+lengthEffect*relativeLength))
+}
+
+// rank returns the section as a hit, with its final score and its excerpt.
+func (s indexedSection) rank(q query, m match) Hit {
 	hit := s.hit
-	hit.Excerpt = q.excerpt(best)
-	hit.score = titleWeight*q.score(hit.Title) + q.score(hit.Page) + passageWeight*bestScore + min(matching, matchingMax)
+	hit.query, hit.score = q, m.score
+	if len(m.passages) > 0 {
+		best := slices.Max(m.passages)
+		hit.score += passageWeight * best
+		hit.Excerpt = q.excerpt(s.passages[slices.Index(m.passages, best)])
+	}
+	hit.score *= math.Sqrt(1 + m.words) // several words of the query say more than one rare word
 	switch {
-	case hit.Reference == q.phrase: // the name of a page
-		hit.score = math.MaxInt
-	case strings.HasPrefix(hit.Reference, "troubleshooting#") && has(s.text, q.phrase):
-		hit.score += bestScore // the query may be a message, and this section has its remedy
+	case s.generated && slices.ContainsFunc(q.names, s.defines):
+		hit.score *= definesFactor
+	case s.generated:
+		hit.score *= generatedFactor
+	case q.isError && strings.HasPrefix(hit.Reference, "troubleshooting#"):
+		hit.score *= remedyFactor
+	case s.position == 0:
+		hit.score *= introFactor
+	case s.position == 1:
+		hit.score *= firstTaskFactor
 	}
 	return hit
 }
 
-// score counts the words that a text has. The exact phrase triples the result.
-func (q query) score(text string) (score int) {
-	const perWord = 3
-	for _, word := range q.words {
-		if has(text, word) {
-			score += perWord
-		}
-	}
-	if score > 0 && has(text, q.phrase) {
-		score *= 3
-	}
-	return score
+// defines reports whether a name is the section's heading, or the first cell of one of its rows.
+func (s indexedSection) defines(name string) bool {
+	return len(s.passages) > 0 && strings.EqualFold(s.hit.Title, name) ||
+		slices.ContainsFunc(s.passages, func(passage string) bool {
+			cell, _, isRow := strings.Cut(passage, cellSeparator)
+			return isRow && strings.EqualFold(cell, name)
+		})
 }
-
-// has reports whether part occurs in text at the start of a word.
-func has(text, part string) bool {
-	for i := range len(text) {
-		if matchesAt(text, i, part) {
-			return true
-		}
-	}
-	return false
-}
-
-// matchesAt reports whether a word starts at text[i], and begins with part. Words may be in camel case. So
-// quorum finds NoQuorum, but rate does not find separate.
-func matchesAt(text string, i int, part string) bool {
-	if i > 0 && continuesWord(text[i-1], text[i]) {
-		return false
-	}
-	return len(part) <= len(text)-i && strings.EqualFold(text[i:i+len(part)], part)
-}
-
-func continuesWord(before, c byte) bool {
-	if isUpper(c) {
-		return isUpper(before)
-	}
-	return isLower(c) && (isLower(before) || isUpper(before))
-}
-
-func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
-
-func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }

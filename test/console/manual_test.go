@@ -7,6 +7,7 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 )
 
 func testManualPages(t *testing.T, r *registry) {
@@ -16,7 +17,7 @@ func testManualPages(t *testing.T, r *registry) {
 		"manual":         "",
 		"manual-search":  "?q=rate+limit",
 		"manual-nothing": "?q=xyzzy",
-		"manual-images":  "console",
+		"manual-images":  "everyday",
 		"manual-code":    "proxies",
 		"manual-tables":  "sizing",
 	} {
@@ -36,5 +37,43 @@ func testManualWithoutJavaScript(t *testing.T, r *registry) {
 	b.click(".sk-hits li:first-child a")
 	if title := get(b, "read", chromedp.TextContent(chromedp.CSS(":target"))); title != "Collect a support bundle" {
 		t.Errorf("the first result leads to %q", title)
+	}
+}
+
+func testFormerLinks(t *testing.T, r *registry) {
+	b := r.open()
+	b.signIn("mira", password)
+	call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
+	b.visit("/console/manual/troubleshooting#cluster")
+	b.click(":target a")
+	if at := b.path(); at != "/console/manual/problems#cluster" {
+		t.Errorf("without JavaScript, the link leads to %s", at)
+	}
+	call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: false})
+	b.visit("/console/manual/troubleshooting#clock")
+	b.do("wait for the new place", chromedp.WaitVisible(chromedp.CSS("h2#clock:target")))
+}
+
+// cutOff returns the classes of the boxes that hide a part of their content.
+const cutOff = `[...document.querySelectorAll("body :is(div, main, pre)")].filter(e =>
+	getComputedStyle(e).overflow !== "visible" &&
+	(e.scrollHeight > e.clientHeight + 1 || e.scrollWidth > e.clientWidth + 1)
+).map(e => e.className)`
+
+func testLongPages(t *testing.T, r *registry) {
+	const paper = 720 // pixels
+	b := r.open()
+	b.signIn("mira", password)
+	for _, path := range []string{"/console/manual/troubleshooting", "/console/images/web/shop"} {
+		b.look(desktop, false)
+		b.visit(path)
+		b.do("press End", chromedp.KeyEvent(kb.End))
+		get(b, "scroll to the end of "+path, chromedp.Poll[bool](
+			`scrollY > 0 && document.querySelector("main").getBoundingClientRect().bottom <= innerHeight`))
+		b.resize(paper, windowHeight)
+		call(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Media: "print"})
+		if boxes := get(b, "print", chromedp.Evaluate[[]string](cutOff)); len(boxes) > 0 {
+			t.Errorf("%s is cut off on paper, in %q", path, boxes)
+		}
 	}
 }

@@ -31,6 +31,8 @@ func TestConsole(t *testing.T) {
 		{"pages", testPages},
 		{"manual pages", testManualPages},
 		{"manual without JavaScript", testManualWithoutJavaScript},
+		{"former links of the manual", testFormerLinks},
+		{"long pages", testLongPages},
 		{"security", testSecurity},
 		{"pages for operators", testOperate},
 	} {
@@ -136,11 +138,10 @@ func (b *tab) inspect(t *testing.T, axe, page, path string, missing bool) {
 	}
 }
 
-// picture writes the whole page to a file. The page scrolls below its head, so the window has to be higher for it.
+// picture writes the whole page to a file.
 func picture(b *tab, file string, width int64) {
 	b.t.Helper()
-	height := get(b, "height", chromedp.Evaluate[int64](`Math.max(800, ...["main", ".pf-v6-c-page__main-container"].map(
-		s => document.querySelector(s)).filter(e => e).map(e => e.getBoundingClientRect().top + e.scrollHeight + 24 | 0))`))
+	height := get(b, "height", chromedp.Evaluate[int64]("document.documentElement.scrollHeight"))
 	b.resize(width, height)
 	image := get(b, "picture", chromedp.CaptureScreenshot())
 	b.resize(width, windowHeight)
