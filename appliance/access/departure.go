@@ -91,7 +91,7 @@ func (o accountOperator) withdrawFrom(
 	}
 	if d.admin && !stays {
 		w.remaining = append(w.remaining, "An administrator can download backups, which contain the registry's keys. "+
-			`Follow "A departed administrator" in the manual.`)
+			"See skerry manual keys#when-an-administrator-leaves.")
 	}
 	return w, nil
 }

@@ -30,7 +30,7 @@ func keyCommand() *cli.Command {
 					"   token    signs bearer tokens and sessions; those that exist stay valid\n" +
 					"   ca       signs the certificates; run skerry trust on the clients, and then add --finish\n" +
 					"   centre   identifies this registry to its sites; they follow at their next contact\n" +
-					"After the loss of a disk or a backup, give --compromised instead; see skerry manual compromise.\n" +
+					"After the loss of a disk or a backup, give --compromised instead; see skerry manual keys.\n" +
 					"Create a backup afterwards, because a restore brings back the keys of the backup.",
 				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(),
 					&cli.BoolFlag{Name: "finish", Usage: "confirm that all clients trust the next or renewed CA, and use it"},

@@ -95,7 +95,8 @@ func (c *Cluster) lossRemedy() string {
 			"If that does not help, remove the node, and let it join again with an empty data directory"
 	}
 	return "put back what was moved in the data directory, or keep what is left with skerry check --repair --salvage, " +
-		"or restore a backup into a new one with skerry restore. For the steps, run skerry manual salvage"
+		"or restore a backup into a new one with skerry restore. " +
+		"For the steps, run skerry manual node-repair#files-of-the-data-directory-are-missing"
 }
 
 // positionText returns the content of the file position. Its checksum includes the ID of the node.

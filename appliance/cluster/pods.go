@@ -148,7 +148,7 @@ func (c *Cluster) causeFor(n meta.Node, err error) unreachableCause {
 		why.remedy = "No running pod has the volume of NODE. Bind that volume to the claim of a pod with an empty volume"
 	default:
 		why.remedy = "Check the pod with kubectl describe pod -n " + set.Namespace + " NODE. " +
-			"If its machine is lost, see skerry manual kubernetes-drains#replace-a-lost-machine"
+			"If its machine is lost, see skerry manual kubernetes-operate#replace-a-lost-machine"
 		return why
 	}
 	why.remedy += ". If the volume of NODE is lost, " + c.giveUp(n)

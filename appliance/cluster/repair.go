@@ -55,7 +55,8 @@ func (r *Repair) Message() string {
 	text := fmt.Sprintf("Node %s serves nothing, because it cannot use its metadata (%s). ",
 		r.cluster.Settings.Node, withoutRemedy(r.cause))
 	if obstacle := r.obstacle.Load(); obstacle != nil {
-		return text + "It cannot repair itself yet: " + *obstacle + "; see skerry manual corruption."
+		return text + "It cannot repair itself yet: " + *obstacle +
+			"; see skerry manual node-repair#the-metadata-is-corrupt."
 	}
 	return text + "It is repairing itself."
 }

@@ -26,5 +26,5 @@ func (p *Parts) logProblems(add func(reason problem.Reason, message string)) {
 		remedy = "Remove the node, and let it join again with a new data directory"
 	}
 	add(problem.LogCorrupt, "has a corrupt metadata log ("+datadir.Named(damage.Error())+"), so it "+
-		p.haltedService()+". Check its disk. "+remedy+"; see skerry manual corruption.")
+		p.haltedService()+". Check its disk. "+remedy+"; see skerry manual node-repair#the-log-is-corrupt.")
 }

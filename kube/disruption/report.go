@@ -54,7 +54,7 @@ func (s clusterState) missing() string {
 		}
 	}
 	return text + fmt.Sprintf("New pods join automatically. If that takes long, "+
-		"see skerry manual kubernetes-drains, and run: "+
+		"see skerry manual kubernetes-operate, and run: "+
 		"%s describe pod %s", kubectl, names[0])
 }
 
@@ -68,7 +68,7 @@ func (s clusterState) concentrated(kind string, domainOf func(Member) string) st
 	for domain, names := range domains {
 		if domain != "" && len(names) > max(1, len(voters)/2) {
 			return fmt.Sprintf("The %s %s has %d of %d voters: %s. Spread the pods over three %[1]ss: "+
-				"see skerry manual kubernetes-drains#move-a-pod.",
+				"see skerry manual kubernetes-operate#move-a-pod.",
 				kind, domain, len(names), len(voters), strings.Join(names, ", "))
 		}
 	}

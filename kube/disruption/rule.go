@@ -149,7 +149,7 @@ func (s clusterState) explain(pod string) string {
 	if absent := s.absent(); len(absent) > 0 {
 		remedy = "Waiting for " + strings.Join(absent, ", ")
 	}
-	return fmt.Sprintf("Pod %s must stay: %s. %s. If that lasts, see skerry manual kubernetes-drains.", pod, why, remedy)
+	return fmt.Sprintf("Pod %s must stay: %s. %s. If that lasts, see skerry manual kubernetes-operate.", pod, why, remedy)
 }
 
 // next returns the pod that a rolling update replaces next, or "" if there is no update.

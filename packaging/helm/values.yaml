@@ -14,7 +14,7 @@ pullPolicy: ""
 pullSecrets: []
 
 storage:
-  # Of each node. To change it later, see skerry manual kubernetes-chart#grow-the-volumes.
+  # Of each node. To change it later, see skerry manual kubernetes-operate#grow-the-volumes.
   size: 20Gi
   # A StorageClass; "" is the cluster's default. Local disks are good, NFS is not.
   class: ""
@@ -86,7 +86,7 @@ affinity: {}
 priorityClassName: system-cluster-critical
 podAnnotations: {}
 podLabels: {}
-# Run all pods in FIPS 140-3 mode (see skerry manual fips).
+# Run all pods in FIPS 140-3 mode (see skerry manual security#turn-on-fips-140-3-mode).
 fips: false
 # More volumes for the registry's pods, such as a certificate or a backup directory.
 extraVolumes: []

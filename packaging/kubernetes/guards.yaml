@@ -1,5 +1,5 @@
 # Drains and updates take a pod only if the registry can spare it. Each pod says that in its label skerry.dev/hold, so
-# these objects never change. See skerry manual kubernetes-drains.
+# these objects never change. See skerry manual kubernetes-operate.
 #
 # A drain evicts one pod at a time.
 apiVersion: policy/v1

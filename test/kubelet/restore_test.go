@@ -49,7 +49,7 @@ func (r *repair) backup(t *testing.T) {
 	r.m.Run(t, r.Exec(0, "check"))
 	for _, command := range []string{"cluster recover", "restore - </dev/null"} {
 		out := r.m.Fail(t, r.Exec(0, command))
-		if !strings.Contains(out, "skerry manual kubernetes-backup") || !strings.Contains(out, "exit code 1") {
+		if !strings.Contains(out, "skerry manual kubernetes-operate") || !strings.Contains(out, "exit code 1") {
 			t.Errorf("%s in a running pod: %s", command, out)
 		}
 	}

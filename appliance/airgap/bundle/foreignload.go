@@ -24,7 +24,7 @@ func keepTag(d digest.Digest) string {
 
 // keepTagNote tells the user how the tags of [keepTag] affect retention.
 const keepTagNote = "manifests without a tag are tagged digest-sha256-*. The registry's retention must always retain " +
-	"these tags, and must not count them; see skerry manual air-gaps-registries"
+	"these tags, and must not count them; see skerry manual air-gaps#load-into-another-registry"
 
 // useKeepTag returns the [keepTag] of a manifest, and adds its note to the report. The caller must hold mu.
 func (j *loadJob) useKeepTag(d digest.Digest) string {

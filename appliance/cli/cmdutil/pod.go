@@ -10,7 +10,7 @@ import (
 )
 
 // PodBackupPage is the command that prints the steps for pods.
-const PodBackupPage = "skerry manual kubernetes-backup"
+const PodBackupPage = "skerry manual kubernetes-operate"
 
 // OwnPod returns the pod in which the command runs. The StatefulSet of packaging/kubernetes sets the variables.
 func OwnPod() (p cluster.Pod, ok bool) {
