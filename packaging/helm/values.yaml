@@ -29,6 +29,7 @@ settings: {}
 
 # Users, tokens, roles, upstreams and other objects that the registry syncs and prunes (see skerry manual gitops).
 # objects: [{apiVersion: skerry.dev/v1, kind: Upstream, metadata: {name: quay}, spec: {registry: quay.io}}]
+# To prune further kinds, put objects-prune-kinds into settings.
 objects: []
 
 # Host names that clients use, for the certificate.
@@ -37,6 +38,7 @@ names: []
 service:
   type: ClusterIP
   # A fixed address in the cluster's Service range, which a new installation gets again. "" lets the cluster choose.
+  # Kubernetes cannot change the address of a Service. To get another one, delete the Service first.
   clusterIP: ""
   # A fixed port on each machine, for the types NodePort and LoadBalancer. "" lets the cluster choose.
   nodePort: ""
@@ -67,6 +69,7 @@ machines:
   # containerd, k3s, rke2 or cri-o.
   runtime: containerd
   # Registries whose images the machines pull through Skerry, such as [docker.io, quay.io]. "*" is all. Not for cri-o.
+  # "*" needs containerd 1.7. A hosts.toml that you have written is never replaced.
   mirrors: []
   # An existing namespace that allows hostPath volumes and has the pullSecrets. "" is the namespace of the release.
   namespace: ""
@@ -76,6 +79,7 @@ machines:
   nodeSelector: {}
 
 # Of each node's container. The Config object overrides resources, nodeSelector, tolerations and affinity.
+# With Argo CD, set resources to null if the Config has them. Otherwise each sync undoes them.
 resources:
   requests: {cpu: 100m, memory: 128Mi}
 

@@ -16,7 +16,7 @@ spec:
     matchExpressions:
       - {key: skerry.dev/hold, operator: NotIn, values: [all]}
 ---
-# A drain evicts no pod that is held. Usually there is none.
+# A drain evicts no pod that is held. Usually there is none. This budget always shows 0 allowed disruptions.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
