@@ -363,9 +363,8 @@ groups:
           summary: "Skerry {{ $labels.instance }} rejects another node ({{ $labels.reason }})."
           runbook: >-
             The log has the node's name and address ("node rejected"). copied: a data directory was copied, stop the
-            copy. removed: a node was removed but still runs, stop it or give it an empty directory. expired: a clock is
-            days off. cluster: it belongs to another cluster, or was restored from one. certificate: the peer is not a
-            Skerry node.
+            copy. removed: a node was removed but still runs, stop it or give it an empty directory. cluster: it belongs
+            to another cluster, or was restored from one. certificate: the peer is not a Skerry node.
 
       - alert: SkerryClockWrong
         expr: abs(skerry_cluster_clock_offset_seconds) > 10
@@ -374,8 +373,9 @@ groups:
         annotations:
           summary: "The clock of Skerry {{ $labels.instance }} is {{ $value | humanizeDuration }} ahead of the other nodes'."
           runbook: >-
-            The nodes use their median clock, so nothing is broken yet. Set the machine's clock, and have chrony or
-            systemd-timesyncd synchronize it. With a skew of one day, the nodes reject one another's certificates.
+            The nodes use their median clock, and still work together. Set the machine's clock, and have chrony or
+            systemd-timesyncd synchronize it. Connections to LDAP, OIDC, ACME, Kubernetes and object storage need a
+            correct clock.
 
       - alert: SkerryNoQuorum
         expr: skerry_cluster_quorum == 0
@@ -566,6 +566,7 @@ groups:
           summary: "The centre was restored, and changes nothing at its sites."
           runbook: >-
             Run skerry rollout list. It shows what the centre has lost. Push those images again, and repeat those withdrawals.
+            Also repeat each pin, promote, undo and revocation since the backup.
             Then run skerry rollout resume --restored.
 
       - alert: SkerrySitesFailed

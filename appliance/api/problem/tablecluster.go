@@ -46,7 +46,8 @@ var (
 		"[Upgrade](cluster.md#rolling-upgrades) the listed nodes.")
 	TwoRegistries = row("TwoRegistries", Warning, Cluster,
 		"The nodes belong to different registries.",
-		"Give the nodes that are not ready empty data directories, as the message says. See [Two "+
+		"Back up a node that is not ready, because it may have images that the other registry lacks. "+
+			"Then give the nodes that are not ready empty data directories, as the message says. See [Two "+
 			"registries](kubernetes-operate.md#two-registries-in-one-statefulset).", Degrades)
 	AddressUnreachable = row("AddressUnreachable", Warning, Cluster,
 		"Other nodes cannot reach this node.",
