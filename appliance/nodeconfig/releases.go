@@ -86,7 +86,7 @@ func (s Site) rule(source string, repositories ...string) mirrorRule {
 
 // releaseRules returns the rules for releases that lie under other names (ADR 83). Only pulls by digest go to those
 // names, because any pusher can make a release. A runtime uses only the longest source that matches, so both kinds of
-// rules repeat the mirrors of the whole registry.
+// rules repeat the mirrors of the whole registry. These rules never have NeverContactSource.
 func (s Site) releaseRules() (digests, tags []mirrorRule) {
 	places := s.releasePlaces()
 	for _, source := range slices.Sorted(maps.Keys(places)) {

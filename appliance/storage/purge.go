@@ -24,6 +24,7 @@ func (s *Store) purgeLoop(ctx context.Context) error {
 		if !s.MaintainsBlobs() {
 			continue
 		}
+		// Corrupt blobs stay in quarantine for one scrub period.
 		n, bytes, err = s.Blobs.PurgeQuarantine(ctx, s.Cluster.Clock.FileBefore(s.Live.Now().ScrubPeriod))
 		s.purged(ctx, "quarantined blobs", n, bytes, err)
 	}

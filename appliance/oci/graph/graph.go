@@ -34,7 +34,7 @@ type Node struct {
 	Tags     []string      // its attachment tags
 	Blobs    []ocispec.Descriptor
 	// Optional has the blobs without which a registry accepts the manifest, mostly foreign layers. Copy those that the
-	// source has, and pass the others to [Graph.MarkAbsent].
+	// source has, and pass the others to [Graph.MarkAbsent]. Their URLs are never followed.
 	Optional []ocispec.Descriptor
 }
 

@@ -133,6 +133,7 @@ func (k *readinessCheck) pull(ctx context.Context, name string) (p pullResult, e
 		return p, err
 	}
 	if p.signed = inScopes(p.image, k.cluster.SignedScopes); p.signed {
+		// The signature only has to be here. It is not verified.
 		f, err := k.findIn(ctx, image{tag: trust.Tag(p.lookupResult.digest)}, p.repo)
 		p.unsigned = f.why
 		return p, err

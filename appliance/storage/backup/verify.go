@@ -98,6 +98,7 @@ func scratchDir(spares ...string) (string, error) {
 }
 
 // probeScratch tries the operations that a database needs: a write at an offset, a lock and a shared mapping.
+// Some backup disks lack the mapping, such as mergerfs with cache.files=off.
 func probeScratch(dir string) error {
 	f, err := unnamedFile(dir)
 	if err != nil {
