@@ -27,6 +27,7 @@ var foreign = []string{
 	"no basic auth credentials", "invalid username/password", "currently logged in, auth file contains an Identity token",
 	"Failed to pull image", "not authorized to request tokens for this audience", "manifest unknown, not found",
 	"toomanyrequests: 429 Too Many Requests", "returned 429 Too Many Requests",
+	"i/o timeout, context deadline exceeded", "Client.Timeout exceeded while awaiting headers", "address already in use",
 }
 
 // An operator finds a message in the manual only if the manual has it as the program prints it.
