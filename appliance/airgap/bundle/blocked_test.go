@@ -73,3 +73,48 @@ func TestABlockedLayerLeavesTheBundleOfOneImageUnfinished(t *testing.T) {
 		t.Errorf("got %v, want a failure that can be resumed", err)
 	}
 }
+
+func TestAnImageFailsWithAnUnavailableAttachment(t *testing.T) {
+	near := newSite(t)
+	good := near.push("a", "good", 1, nil, 10)
+	near.push("a", "", 2, &good.Descriptor, 10)
+	tagged, referred := near.push("a", "tagged", 3, nil, 10), near.push("a", "referred", 4, nil, 10)
+	platform := near.push("a", "", 5, nil, 10)
+	near.put("a", "index", ocitest.Index(platform.entry().On("amd64")))
+	for tag, attachment := range map[string]image{
+		"tagged":   near.push("a", "sha256-"+tagged.Digest.Encoded()+".sig", 6, nil, 10),
+		"referred": near.push("a", "", 7, &referred.Descriptor, 10),
+		"index":    near.push("a", "", 8, &platform.Descriptor, 10),
+	} {
+		for _, failure := range []int{http.StatusBadGateway, cut, http.StatusTooManyRequests} {
+			from := flaky{near, func(r *http.Request) int {
+				if strings.HasSuffix(r.URL.Path, attachment.blobs[0].Digest.String()) {
+					return failure
+				}
+				return 0
+			}}
+			wantFailedImage(t, from, "r.test/a:"+tag, failure == http.StatusTooManyRequests)
+		}
+	}
+}
+
+// wantFailedImage bundles an image alone, and with a:good. A rate limit concerns all images.
+func wantFailedImage(t *testing.T, from flaky, name string, limited bool) {
+	t.Helper()
+	dir, lacking := t.TempDir(), new(bundle.LackingError)
+	if err := from.create(t.TempDir(), name); err == nil || errors.As(err, &lacking) {
+		t.Errorf("%s alone: got %v, want a failure that can be resumed", name, err)
+	}
+	err := from.create(dir, name, "r.test/a:good")
+	if err == nil || errors.As(err, &lacking) == limited {
+		t.Fatalf("%s: %v", name, err)
+	}
+	if limited {
+		return
+	}
+	b, err := bundle.Open(dir, nil)
+	from.site.must(err)
+	if kept := b.Index.Repositories[0].Manifests; len(kept) != 2 || !strings.HasPrefix(lacking.Images[0], name+": ") {
+		t.Errorf("%s: the bundle has %+v, and lacks %q", name, kept, lacking.Images)
+	}
+}

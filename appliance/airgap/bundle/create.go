@@ -62,6 +62,8 @@ type state struct {
 	Lacking []string `json:"lacking,omitempty"`
 	// Lost maps the blobs that their registries do not deliver to the reasons. Index.Blobs does not include these blobs.
 	Lost map[digest.Digest]string `json:"lost,omitempty"`
+	// Unavailable lists the blobs of Lost that their registries may deliver later.
+	Unavailable []digest.Digest `json:"unavailable,omitempty"`
 	// Mirrored has the place of each manifest that was read from a mirror.
 	Mirrored map[digest.Digest]Place `json:"mirrored,omitempty"`
 	// Operators has the operators whose bundle images must be left out if another of their images is lost.

@@ -46,8 +46,8 @@ func (w *writer) fetch(ctx context.Context, e *entry, sum hash.Hash) error {
 		return err
 	}
 	err = w.from.stream(ctx, from, e.digest, e.size, w.at-e.content(), into)
-	if remote.Missing(err) || remote.OfOneObject(err) && w.state.Index.several() ||
-		remote.Blocked(err) && !w.pullNeeds(e.digest) {
+	if remote.Missing(err) || remote.OfOneObject(err) && len(w.images()) > 1 ||
+		remote.Declined(err) && !w.pullNeeds(e.digest) {
 		return &lostBlobError{e.digest, err}
 	}
 	return err
@@ -165,17 +165,12 @@ func (w *writer) learnSources() error {
 	w.sources = map[digest.Digest]remote.Repository{}
 	written := newBundle(w.dir, w.state.Index)
 	for _, r := range w.state.Index.Repositories {
+		all, err := readReferences(written, r)
+		if err != nil {
+			return err
+		}
 		for _, m := range r.Manifests {
-			payload, err := written.Document(m.Digest)
-			if err != nil {
-				return err
-			}
-			refs, err := parseManifest(payload)
-			if err != nil {
-				return err
-			}
-			refs.require(m.carries)
-			for _, b := range refs.blobs {
+			for _, b := range all[m.Digest].blobs {
 				if _, known := w.sources[b.Digest]; !known {
 					w.sources[b.Digest] = w.place(r, m.Digest)
 				}

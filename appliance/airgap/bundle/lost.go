@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // A lostBlobError is returned for a blob that its registry no longer has, or delivers with wrong bytes. Old registries
@@ -30,30 +31,25 @@ func (e *lostBlobError) Error() string { return e.err.Error() }
 // Unwrap returns the cause.
 func (e *lostBlobError) Unwrap() error { return e.err }
 
-// several reports whether the index has more than one image. A bundle of one image stays unfinished after a failure, so
-// that the bytes which have come are kept.
-func (x *Index) several() bool {
-	images := 0
-	for _, r := range x.Repositories {
+// images returns the images of the bundle, without their entries and attachments. A bundle of one image stays
+// unfinished after a failure, so that the bytes which have come are kept.
+func (w *writer) images() (all []digest.Digest) {
+	written := newBundle(w.dir, w.state.Index)
+	for _, r := range w.state.Index.Repositories {
 		for _, m := range r.Manifests {
-			if m.isImage() {
-				images++
+			payload, _ := written.Document(m.Digest) // an unreadable manifest counts as an image
+			referrer := len(m.Tags) == 0 && r.has(referencesOf(manifest.Stored(payload)).subject)
+			if m.isImage() && !referrer {
+				all = append(all, m.Digest)
 			}
 		}
 	}
-	return images > 1
+	return all
 }
 
 // pullNeeds reports whether a blob belongs to an image, and not only to attachments. In doubt, it returns true.
 func (w *writer) pullNeeds(blob digest.Digest) bool {
-	var todo []digest.Digest
-	for _, r := range w.state.Index.Repositories {
-		for _, m := range r.Manifests {
-			if m.isImage() {
-				todo = append(todo, m.Digest)
-			}
-		}
-	}
+	todo := w.images()
 	written := newBundle(w.dir, w.state.Index)
 	for i := 0; i < len(todo); i++ {
 		payload, err := written.Document(todo[i])
@@ -103,6 +99,9 @@ func (w *writer) leaveOut(lost *lostBlobError) (err error) {
 		w.state.Lost = map[digest.Digest]string{}
 	}
 	w.state.Lost[lost.blob] = lost.Error()
+	if remote.OfOneObject(lost) && !remote.Rejected(lost) {
+		w.state.Unavailable = append(w.state.Unavailable, lost.blob)
+	}
 	x := &w.state.Index
 	x.Blobs = slices.DeleteFunc(x.Blobs, func(b Blob) bool { return b.Digest == lost.blob })
 	if w.entries, err = archive(x); err != nil {
@@ -120,18 +119,14 @@ func (s *state) withoutLost(dir string) error {
 	written := newBundle(dir, s.Index)
 	damaged := map[digest.Digest]string{}
 	for i, r := range s.Index.Repositories {
+		all, err := readReferences(written, r)
+		if err != nil {
+			return err
+		}
+		r.Manifests = s.withoutFailedImages(r, all, damaged)
 		why := map[digest.Digest]string{} // the reason for each manifest that is removed
 		for _, m := range r.Manifests {
-			payload, err := written.Document(m.Digest)
-			if err != nil {
-				return err
-			}
-			refs, err := parseManifest(payload)
-			if err != nil {
-				return err
-			}
-			refs.require(m.carries)
-			lost, whole := s.lostOf(refs, why)
+			lost, whole := s.lostOf(all[m.Digest], why)
 			if whole {
 				why[m.Digest] = lost[0].Why
 			}
@@ -151,6 +146,24 @@ func (s *state) withoutLost(dir string) error {
 		return len(r.Manifests) == 0
 	})
 	return nil
+}
+
+// readReferences returns the references of each manifest of a repository.
+func readReferences(from Source, r Repository) (map[digest.Digest]references, error) {
+	all := map[digest.Digest]references{}
+	for _, m := range r.Manifests {
+		payload, err := from.Document(m.Digest)
+		if err != nil {
+			return nil, err
+		}
+		refs, err := parseManifest(payload)
+		if err != nil {
+			return nil, err
+		}
+		refs.require(m.carries)
+		all[m.Digest] = refs
+	}
+	return all, nil
 }
 
 // lostOf returns the losses of a manifest. removed has the reasons for the manifests that are already removed. If whole
