@@ -84,6 +84,9 @@ func (s *hostStatuses) recordTransfer(q request, login Login, response *http.Res
 	defer s.mu.Unlock()
 	host := naming.Host(q.at.RegistryStr())
 	c, _ := s.hosts.Get(host)
+	if e == nil && !q.isDownload() {
+		c.served, c.servedBy = q, by
+	}
 	switch last := c.blockage; {
 	case e != nil && isBlockage(q, e):
 		cause := *e
@@ -112,8 +115,5 @@ func (c *Client) probeBlockage(ctx context.Context, b blockage) {
 	if e == nil {
 		defer response.Body.Close()
 	}
-	if !abandoned(ctx) {
-		c.note(q, b.login, e)
-		c.statuses.recordTransfer(q, b.login, response, e)
-	}
+	c.recordResult(ctx, q, b.login, response, e)
 }

@@ -56,3 +56,35 @@ func TestAFirewallIsAnOutageUntilContentArrives(t *testing.T) {
 		})
 	}
 }
+
+func TestAWebPageForAMistypedNameIsNoOutage(t *testing.T) {
+	for name, c := range map[string]struct {
+		blocks, pulls string
+		failing       bool
+	}{
+		"repositories":        {"typo/manifests", "app:1 a-typo:1 b-typo:1 c-typo:1", false},
+		"tag":                 {"typo", "app:1 app:typo", false},
+		"token":               {"typo", "app:1 typo:1", false},
+		"first pull":          {"typo/manifests", "typo:1 typo:1 typo:1", false},
+		"firewall":            {"/manifests/", "app:1 new:1", true},
+		"firewall at a start": {"/manifests/", "a:1 b:1 c:1", true},
+	} {
+		var image string
+		f := &fake{first: func(r *http.Request) answer {
+			if image != "app:1" && strings.Contains(r.URL.String(), c.blocks) {
+				return says(http.StatusForbidden, "<html>no</html>", "Content-Type", "text/html")
+			}
+			return nil
+		}}
+		withFake(t, name, f, func(t *testing.T, client *remote.Client, r remote.Repository) {
+			for _, image = range strings.Fields(c.pulls) {
+				var tag string
+				r.Name, tag, _ = strings.Cut("r.test/team/"+image, ":")
+				_, _, _ = client.Tagged(t.Context(), r, tag) // the outage has the error
+			}
+			if o, failing := client.Outage("r.test"); failing != c.failing {
+				t.Errorf("outage %+v, want %t", o, c.failing)
+			}
+		})
+	}
+}

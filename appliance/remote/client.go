@@ -54,7 +54,7 @@ type Client struct {
 	backoff   backoff
 	statuses  hostStatuses
 	sessions  lru.Cache[sessionKey, session]
-	paused    lru.Cache[hostLogin, pausedLogin]
+	passwords lru.Cache[hostLogin, *passwordState]
 	admitted  lru.Cache[string, Login]  // for each repository, the login of the last successful request
 	formats   lru.Cache[string, string] // for each registry, the format of its deltas; "" if it has none
 	referring lru.Cache[string, bool]   // the repositories that have responded to the referrers API
@@ -81,7 +81,7 @@ func New(cfg Config) (*Client, error) {
 		cfg: cfg, sessions: lru.New[sessionKey, session](sessionsMax), admitted: lru.New[string, Login](sessionsMax),
 		formats: lru.New[string, string](hostsMax), referring: lru.New[string, bool](hostsMax),
 	}
-	c.paused = lru.New[hostLogin, pausedLogin](hostsMax)
+	c.passwords = lru.New[hostLogin, *passwordState](hostsMax)
 	c.statuses.hosts = lru.New[string, hostStatus](hostsMax)
 	c.backoff.hosts = lru.New[backoffKey, backoffState](hostsMax)
 	return c, nil
@@ -280,7 +280,7 @@ func (c *Client) ask(
 		if login == (Login{}) && tried.worst != nil && (Missing(tried.worst) || q.isCatalog()) {
 			break
 		}
-		answer, e := c.tryLogin(ctx, q, login)
+		answer, e := c.tryUnlessPaused(ctx, q, login)
 		if e != nil && abandoned(ctx) {
 			return nil, ctx.Err()
 		}
@@ -295,6 +295,28 @@ func (c *Client) ask(
 		}
 	}
 	return nil, c.conclude(ctx, q, &tried)
+}
+
+// tryLogin sends a request with one login, and records the result for the status.
+func (c *Client) tryLogin(ctx context.Context, q request, login Login) (*http.Response, *Error) {
+	response, e := c.askAs(ctx, q, login)
+	if e != nil && mayHideRefusal(login, e) {
+		e = cmp.Or(c.checkLogin(ctx, q, login, e), e)
+	}
+	c.recordResult(ctx, q, login, response, e)
+	return response, e
+}
+
+// recordResult records a result for the status, unless the caller has ended the request. Either response or e is nil.
+func (c *Client) recordResult(ctx context.Context, q request, login Login, response *http.Response, e *Error) {
+	unclear := e != nil && c.explainWebPage(ctx, q, login, e)
+	if e != nil && abandoned(ctx) {
+		return
+	}
+	c.note(q, login, e)
+	if !unclear {
+		c.statuses.recordTransfer(q, login, response, e)
+	}
 }
 
 // note records the result of a request for [Client.Outage]. If the CA is unknown, it first adds the remedy to e.

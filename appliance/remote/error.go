@@ -50,6 +50,7 @@ type Error struct {
 	challenged  bool      // the root of the API needs a login, so it can confirm one
 	nameUnknown bool      // it is a 404 with the code NAME_UNKNOWN, which a token service may also send
 	conceals    bool      // it is a 401 for one repository, after an accepted or anonymous login
+	wrongLogin  bool      // it is a 401 for the login alone, as in docker login
 	ofName      bool      // nothing shows that a login is wrong, so a 401 or a 403 concerns the repository
 	despite     *Error    // the failure of another login or mirror, which may have the object; may be nil
 	since       time.Time // when the failures began, if there were several in a row

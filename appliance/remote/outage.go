@@ -32,6 +32,10 @@ type hostStatus struct {
 	login    Login     // of that request
 	refusal  loginRefusal
 	blockage blockage
+
+	served    request  // the last successful request for a manifest; zero before the first
+	servedBy  string   // the host to which it was redirected, or ""
+	forbidden []string // the repositories that have got a web page with 403 before the first
 }
 
 // hostStatuses has the statuses of registries, by their hosts.

@@ -49,16 +49,16 @@ func (c *Client) checkLogin(ctx context.Context, q request, login Login, denied 
 }
 
 // logInOnly requests the root of the API with a new token. An older one may have outlived its password.
-func (c *Client) logInOnly(ctx context.Context, q request, login Login) *Error {
+func (c *Client) logInOnly(ctx context.Context, q request, login Login) (e *Error) {
 	ping := request{at: q.at, of: q.of, method: http.MethodGet, head: http.Header{}}
-	s, err := c.logIn(ctx, ping, login)
-	if err != nil {
-		return asError(q.of.Name, err, login.secrets()...)
-	}
-	answer, e := s.send(ctx, ping)
-	if e == nil {
+	var answer *http.Response
+	if s, err := c.logIn(ctx, ping, login); err != nil {
+		e = asError(q.of.Name, err, login.secrets()...)
+	} else if answer, e = s.send(ctx, ping); e == nil {
 		_ = answer.Body.Close() // only the status counts
+		return nil
 	}
+	e.wrongLogin = e.Status == http.StatusUnauthorized && e.isOfRegistry()
 	return e
 }
 

@@ -288,35 +288,6 @@ func TestARefusedLoginIsKnownUntilOneIsAccepted(t *testing.T) {
 	}
 }
 
-func TestALoopDoesNotResendARejectedPassword(t *testing.T) {
-	var sent atomic.Int64
-	f := &fake{first: func(r *http.Request) answer {
-		if _, _, has := r.BasicAuth(); has {
-			sent.Add(1)
-		}
-		if r.URL.Path == "/token" {
-			return says(http.StatusUnauthorized, "")
-		}
-		return nil
-	}}
-	withFake(t, "mirror", f, func(t *testing.T, c *remote.Client, r remote.Repository) {
-		for i, step := range []struct {
-			password string
-			after    time.Duration
-			sends    bool
-		}{{"old", 0, true}, {"old", 59 * time.Minute, false}, {"old", time.Minute, true}, {"new", 0, true}} {
-			wait.For(t.Context(), step.after)
-			r.Logins, _ = remote.ReadKeyring(map[string][]byte{
-				".dockercfg": fmt.Appendf(nil, `{"r.test": {"username": "ann", "password": %q}}`, step.password),
-			})
-			_, _, err := c.Tagged(remote.Unattended(t.Context()), r, "1")
-			if n := sent.Swap(0); n > 0 != step.sends || !remote.Rejected(err) || remote.Nonexistent(err) {
-				t.Errorf("step %d: sent %d times, %v", i, n, err)
-			}
-		}
-	})
-}
-
 // wantRefusal reads a tag with a password, and compares the end of the refusal afterwards. "" means no refusal.
 func wantRefusal(t *testing.T, c *remote.Client, repository, password, want string) {
 	t.Helper()

@@ -12,7 +12,6 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/images/catalog"
-	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/apiserver"
 	"skerry.dev/skerry/kube/imageapi"
 	"skerry.dev/skerry/kube/imageschema"
@@ -93,7 +92,7 @@ func New(cfg Config) *API {
 }
 
 // Run sends changes to watches, and imports images into image streams, until ctx ends.
-func (a *API) Run(ctx context.Context) error { return a.images.Run(remote.Unattended(ctx)) }
+func (a *API) Run(ctx context.Context) error { return a.images.Run(ctx) }
 
 // Owns reports whether a request for a path outside /api/ and /apis/ belongs to the API of Kubernetes.
 func Owns(r *http.Request) bool {

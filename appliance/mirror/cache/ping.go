@@ -8,7 +8,7 @@ import (
 )
 
 // Ping is [remote.Client.Ping] for settings that need not be stored yet. ca has the additional CA certificates. A
-// failure neither delays pulls nor shows in the status.
+// failure neither delays pulls nor shows in the status. A success ends the pause of a rejected password.
 func (c *Cache) Ping(ctx context.Context, r remote.Repository, ca []byte) error {
 	client, err := c.newClient(func(host string, insecure, sent bool) (http.RoundTripper, error) {
 		return c.credentials.transportWithCA(ca, host, insecure, sent)
@@ -16,5 +16,9 @@ func (c *Cache) Ping(ctx context.Context, r remote.Repository, ca []byte) error 
 	if err != nil {
 		return err
 	}
-	return client.Ping(ctx, r)
+	if err := client.Ping(ctx, r); err != nil {
+		return err
+	}
+	c.Client.Resume(r)
+	return nil
 }

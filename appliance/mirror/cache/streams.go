@@ -8,7 +8,6 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
 )
@@ -27,7 +26,7 @@ var errStreamUnread = errors.New("image stream not read")
 func (c *Cache) ImportTag(ctx context.Context, repo meta.RepoName, tag meta.Tag) error {
 	ctx, cancel := context.WithTimeout(ctx, importMax)
 	defer cancel()
-	return c.follow(remote.Unattended(ctx), followMax, repo, tag, "")
+	return c.follow(ctx, followMax, repo, tag, "")
 }
 
 // importFromStream imports a manifest that a client asks for, if the image stream repo names it.

@@ -95,7 +95,7 @@ func affectsConnections(k meta.ResourceKey) bool {
 func (im *Importer) mirror(
 	asked context.Context, repo meta.RepoName, m resource.Mirror,
 ) (_ time.Duration, failed bool) {
-	ctx, stop := context.WithCancel(remote.Unattended(asked))
+	ctx, stop := context.WithCancel(asked)
 	defer stop()
 	go im.whileOpen(ctx, stop, repo) // ends with ctx
 	at, is := im.Cache.UpstreamOf(repo)
