@@ -36,3 +36,23 @@ func TestANodeCatchesUpBeforeItRejectsALogin(t *testing.T) {
 	catchUp = func() { t.Error("a valid login has asked the leader") }
 	w.in(w.login("bob", w.made("bob")))
 }
+
+func TestANodeCatchesUpBeforeItLeavesAScopeOutOfAToken(t *testing.T) {
+	var w *world
+	calls := 0
+	w = newWorld(t, func(c *auth.Config) {
+		c.CatchUp = func(context.Context) (bool, error) {
+			calls++
+			w.grant("registry-viewer", meta.SubjectUser, "ann", "team/app")
+			return false, nil
+		}
+	})
+	login := basic("ann", w.made("ann"))
+	for range 2 {
+		token := w.token(login, scoped("repository:team/app:pull")).Token
+		w.wants(w.in(w.bearer(token)), auth.Pull, "team/app", nil)
+	}
+	if calls != 1 {
+		t.Errorf("the leader was asked %d times, want once", calls)
+	}
+}

@@ -56,6 +56,24 @@ func (n *namespace) confirm(w http.ResponseWriter, r *http.Request) error {
 		w.Header()["Warning"] = valueStale
 		n.metrics.readStale.Inc()
 	}
+	return n.behindError(err)
+}
+
+// authorize asks the [Authorizer]. Before a refusal, it catches up with the leader and asks again, because the role may
+// be new. Without a leader, this node decides alone (I8). The catalog does not catch up for each name that it hides.
+func (h *frontHandler) authorize(w http.ResponseWriter, r *http.Request, access []Access) (Caller, error) {
+	caller, err := h.auth.Authorize(w, r, access...)
+	if !errors.Is(err, ErrDenied) || h.cluster == nil || len(access) == 0 || access[0].Action == Catalog {
+		return caller, err
+	}
+	if _, err := h.cluster.ConfirmRead(r.Context()); err != nil {
+		return caller, h.behindError(err)
+	}
+	return h.auth.Authorize(w, r, access...)
+}
+
+// behindError returns the response for an error of [Cluster.ConfirmRead], or nil.
+func (n *namespace) behindError(err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}

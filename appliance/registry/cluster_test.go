@@ -100,6 +100,30 @@ func TestReadsThatNobodyConfirmsSaySo(t *testing.T) {
 	w.do("GET", "/v2/team/app/manifests/"+d.String(), nil).want(200).wantHead("Warning", "")
 }
 
+// newRole denies everything until it is applied.
+type newRole struct{ applied bool }
+
+func (n *newRole) Authorize(http.ResponseWriter, *http.Request, ...registry.Access) (registry.Caller, error) {
+	if !n.applied {
+		return registry.Caller{Name: "ann"}, registry.ErrDenied
+	}
+	return registry.Caller{Name: "ann"}, nil
+}
+
+func TestANodeCatchesUpBeforeItDeniesARequest(t *testing.T) {
+	const path = "/v2/team/app/blobs/uploads/"
+	o, role := &others{behind: errAway}, &newRole{}
+	w := newWorld(t, func(c *registry.Config) { c.Cluster, c.Auth = o, role })
+	w.do("POST", path, nil).want(503)
+	o.behind, o.confirm = nil, func() error { return errAway } // no leader
+	w.do("POST", path, nil).want(403)
+	o.confirm = func() error {
+		role.applied = true
+		return nil
+	}
+	w.do("POST", path, nil).want(202)
+}
+
 func TestANodeThatIsBehindServesNoOldTagAndNoFalse404(t *testing.T) {
 	o := &others{}
 	w := withOthers(t, o)

@@ -409,7 +409,7 @@ func (h *frontHandler) allow(w http.ResponseWriter, r *http.Request, access ...A
 	if h.auth == nil {
 		return anonymous, nil
 	}
-	caller, err := h.auth.Authorize(w, r, access...)
+	caller, err := h.authorize(w, r, access)
 	if seen, ok := w.(*auditWriter); ok {
 		seen.caller = caller
 	}
