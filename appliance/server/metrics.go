@@ -72,7 +72,10 @@ func (h healthGauges) Collect(to chan<- prometheus.Metric) {
 		}
 		gauge(h.stalled, value, component)
 	}
-	damaged := func() (int, error) { return h.server.Storage.Damaged(context.Background()) }
+	damaged := func() (int, error) {
+		all, err := h.server.Storage.Damaged(context.Background())
+		return len(all), err
+	}
 	if n, err := stall.Call(&h.server.Storage.Inquiries, 2*stall.Brief, damaged); err != nil {
 		to <- prometheus.NewInvalidMetric(h.damaged, err)
 	} else {

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/build"
@@ -76,7 +74,7 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 	if err != nil {
 		return api.Status{}, err
 	}
-	damaged, err := p.damagedBlobs(ctx) // first, because it may find that the storage fails
+	damaged, err := p.Storage.Damaged(ctx) // first, because it may find that the storage fails
 	s := p.fromMemory()
 	if p.Cluster.DatabaseUnlinked() {
 		message := "Node " + p.Settings.Node + ": " + cluster.DatabaseLost + "."
@@ -139,31 +137,6 @@ func (p *Parts) addServices(ctx context.Context, s *api.Status) {
 	s.Updates = p.Updates.Status(ctx)
 	s.OIDCErrors = p.Access.IssuerFailures()
 	s.LDAP = p.Access.Directories.Status()
-}
-
-// damagedBlobs returns the blobs in quarantine that are still needed.
-func (p *Parts) damagedBlobs(ctx context.Context) (all []digest.Digest, err error) {
-	quarantined, err := p.Storage.Quarantined(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, b := range quarantined {
-		_, err := p.Storage.Blobs.Stat(ctx, b.Digest)
-		if err == nil {
-			continue // it was pushed again, or fetched
-		}
-		if !errors.Is(err, blobstore.ErrNotFound) {
-			return all, err
-		}
-		missed, err := p.Storage.Missed(b.Digest)
-		if err != nil {
-			return all, err
-		}
-		if missed {
-			all = append(all, b.Digest)
-		}
-	}
-	return all, nil
 }
 
 // clusterStatus returns the state of the cluster, or nil on a single node.

@@ -148,30 +148,35 @@ func (s *Store) Missed(d digest.Digest) (bool, error) {
 	return len(holders) == 0 || slices.Contains(holders, s.Cluster.Self()), nil
 }
 
-// Damaged returns the number of blobs that are missing because their bytes are in quarantine.
-func (s *Store) Damaged(ctx context.Context) (n int, err error) {
-	damaged, err := s.Quarantined(ctx)
+// Damaged returns the blobs that images lack because their bytes are in quarantine. With an error, it returns those
+// that it has found so far.
+func (s *Store) Damaged(ctx context.Context) (all []digest.Digest, err error) {
+	quarantined, err := s.Quarantined(ctx)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	seen := map[string]bool{} // a digest can be in quarantine more than once
-	for _, b := range damaged {
-		if seen[b.Digest.String()] {
+	seen := map[digest.Digest]bool{} // a digest can be in quarantine more than once
+	for _, b := range quarantined {
+		if seen[b.Digest] {
 			continue
 		}
-		seen[b.Digest.String()] = true
-		if _, err := s.Blobs.Stat(ctx, b.Digest); !errors.Is(err, blobstore.ErrNotFound) {
-			continue // pushed again
+		seen[b.Digest] = true
+		_, err := s.Blobs.Stat(ctx, b.Digest)
+		if err == nil {
+			continue // it was pushed again, or fetched
+		}
+		if !errors.Is(err, blobstore.ErrNotFound) {
+			return all, err
 		}
 		missed, err := s.Missed(b.Digest)
 		if err != nil {
-			return 0, err
+			return all, err
 		}
 		if missed {
-			n++
+			all = append(all, b.Digest)
 		}
 	}
-	return n, nil
+	return s.Needed(all), nil
 }
 
 // UnreadableBlobs returns the blobs for which this disk returns read errors. It reads only memory.

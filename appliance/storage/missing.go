@@ -44,11 +44,18 @@ func (s *Store) Missing(ctx context.Context, known []digest.Digest) []digest.Dig
 	if cmp.Or(ctx.Err(), s.Err(), s.DiskError()) == nil { // otherwise the list may be incomplete
 		s.saveMissing(ctx, all[:min(len(all), missingMax)])
 	}
-	if len(all) < missingMax { // otherwise images may need blobs beyond the list
-		all = slices.DeleteFunc(all, s.unused) // they stay in the file, because a deleted image can be restored
-	}
+	all = s.Needed(all) // the others stay in the file, because a deleted image can be restored
 	all = slices.DeleteFunc(all, func(d digest.Digest) bool { return slices.Contains(known, d) })
 	return all[:min(len(all), missingMax)]
+}
+
+// Needed returns ds without the blobs that no image needs. It returns a long list unchanged, because that may be
+// incomplete, and would take long to check.
+func (s *Store) Needed(ds []digest.Digest) []digest.Digest {
+	if len(ds) >= missingMax {
+		return ds
+	}
+	return slices.DeleteFunc(slices.Clone(ds), s.unused)
 }
 
 // unused reports whether it is certain that no image needs a blob.

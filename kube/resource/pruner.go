@@ -228,6 +228,8 @@ func prunerConditions(o registryv1.ImagePruner, last PrunerRun, next time.Time) 
 	degraded := condition("Degraded", false, "AsExpected", "")
 	if last.Err != nil {
 		failed = condition("Failed", true, "Error", last.Err.Error())
+	}
+	if last.Err != nil && !suspended { // otherwise no run would clear it
 		degraded = condition("Degraded", true, "JobFailed", last.Err.Error())
 	}
 	return []operatorv1.OperatorCondition{available, scheduled, failed, degraded}

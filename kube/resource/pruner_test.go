@@ -133,6 +133,14 @@ func TestAPrunerThatWaitsIsAvailable(t *testing.T) {
 	}
 }
 
+func TestASuspendedPrunerIsNotDegraded(t *testing.T) {
+	facts := resource.PrunerFacts{Last: resource.PrunerRun{Err: errors.New("no disk")}, Since: always(time.Now())}
+	doc, err := resource.PrunerWithStatus(store(t, head+"spec: {suspend: true}"), facts)
+	if err != nil || strings.Contains(string(doc), "JobFailed") {
+		t.Errorf("got %s (%v)", doc, err)
+	}
+}
+
 func TestStatusTellsScheduleAndFailure(t *testing.T) {
 	kept := store(t, head+"spec: {nodeSelector: {a: b}, tolerations: [{key: k}], failedJobsHistoryLimit: 3}")
 	next := time.Date(2026, 11, 21, 0, 0, 0, 0, time.UTC)

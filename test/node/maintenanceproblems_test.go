@@ -49,6 +49,8 @@ func TestFailedPruningAndRetentionAreProblems(t *testing.T) {
 	w.pushPart("old", "a")
 	w.pushPart("new", "b")
 	w.apply(retentionHead + `  - {repositories: [site/parts], tags: ["*"], keep: {mostRecentlyPushedCount: 1}}`)
+	const pruner = "apiVersion: imageregistry.operator.openshift.io/v1\nkind: ImagePruner\nmetadata: {name: cluster}\n"
+	w.apply(pruner + "spec: {suspend: false}")
 	unreadable := w.pushMade("site/release", "1", releasetest.NewImage(t, "amd64",
 		map[string]string{payload.Label: "4.20.1"}, map[string]string{payload.References: "{"}))
 	run := func(want int) {
@@ -57,6 +59,10 @@ func TestFailedPruningAndRetentionAreProblems(t *testing.T) {
 		t.Log(errPrune, errRetain)
 		w.agree(want, problem.PruningFails, problem.RetentionFails)
 	}
+	run(1)
+	w.apply(pruner + "spec: {suspend: true}")
+	w.agree(0, problem.PruningFails)
+	w.apply(pruner + "spec: {suspend: false}")
 	run(1)
 	w.stop()
 	w.node = startWithMetrics(t, appliance.Config{Data: w.data, HealthTime: 100 * time.Millisecond})
@@ -67,6 +73,35 @@ func TestFailedPruningAndRetentionAreProblems(t *testing.T) {
 	}
 	w.want(http.StatusAccepted, http.MethodDelete, "/v2/site/release/manifests/"+unreadable.Digest.String(), "", nil)
 	run(0)
+}
+
+func TestADeletedImageIsNotReportedAsDamaged(t *testing.T) {
+	t.Parallel()
+	w := watch(t, appliance.Config{})
+	content := []byte("layer")
+	w.push("team/app", "1", content)
+	if err := os.WriteFile(blobFile(w.data, content), []byte("wrong"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the second scrub does not find the file
+		w.want(http.StatusOK, http.MethodPost, api.Prefix+"/scrub", "application/json", []byte("{}"))
+	}
+	check := func(want int) {
+		for _, name := range []string{"skerry_scrub_damaged_blobs", "skerry_scrub_missing_blobs"} {
+			if got := w.metric(name); got != float64(want) {
+				t.Fatalf("%s is %v, want %d", name, got, want)
+			}
+		}
+		w.agree(want, problem.BlobsDamaged)
+		w.agree(0, problem.BlobFilesMissing)
+	}
+	check(1)
+	w.want(http.StatusAccepted, http.MethodDelete, "/v2/team/app/manifests/"+digestOf(manifestOf(content)), "", nil)
+	check(0)
+	if err := w.client().Undelete(t.Context(), api.UndeleteRequest{Repository: "team/app", Tag: "1"}); err != nil {
+		t.Fatal(err)
+	}
+	check(1)
 }
 
 func TestAFailingScrubIsAProblem(t *testing.T) {

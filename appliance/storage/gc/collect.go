@@ -11,32 +11,46 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// collectLoop collects garbage every CollectEvery until ctx ends. Only the leader does it. It waits for a maintenance
-// window, unless a disk is full.
-func (g *Collector) collectLoop(ctx context.Context) error {
+// errNotStarted means that a scheduled collection must wait.
+var errNotStarted = errors.New("garbage collection not started")
+
+// collectLoop calls collect every CollectEvery until ctx ends. After a failure, such as an election, it pauses only for
+// CollectFirst. That pause doubles with each further failure.
+func (g *Collector) collectLoop(ctx context.Context, collect func(context.Context) error) error {
 	first := func(c config.Config) time.Duration { return c.CollectFirst }
-	pause := first
-	urgent := func() bool { return !g.Cluster.Leading() || g.anyFull() }
-	for g.Live.Wait(ctx, pause) && g.awaitWindow(ctx, "garbage collection", urgent) {
-		pause = first
-		if !g.Cluster.Leading() {
-			continue // and checks again soon, because it may lead by then
-		}
-		if g.Cluster.Clock.Doubt() != nil && !g.anyFull() {
-			continue // the status and the log have the reason
-		}
-		silent := g.Cluster.RenewOthers(ctx)
-		if g.Cluster.Promised(silent) {
-			g.Log.InfoContext(ctx, "garbage collection postponed: unreachable nodes may have promised blobs to clients",
-				"away", cluster.Names(silent), "longest", g.Live.Now().Grace)
-			continue
-		}
-		pause = func(c config.Config) time.Duration { return c.CollectEvery }
-		if _, err := g.collectHere(ctx, meta.Collect{}); err != nil {
+	var retry time.Duration
+	for pause := first; g.Live.Wait(ctx, pause); {
+		switch err := collect(ctx); {
+		case errors.Is(err, errNotStarted):
+			pause = first
+		case err != nil:
 			g.Log.WarnContext(ctx, "garbage collection failed", "err", err)
+			retry = min(max(2*retry, g.Live.Now().CollectFirst), g.Live.Now().CollectEvery)
+			pause = func(c config.Config) time.Duration { return min(retry, c.CollectEvery) }
+		default:
+			retry = 0
+			pause = func(c config.Config) time.Duration { return c.CollectEvery }
 		}
 	}
 	return nil
+}
+
+// collectScheduled collects garbage if this node leads. It waits for a maintenance window, unless a disk is full.
+func (g *Collector) collectScheduled(ctx context.Context) error {
+	urgent := func() bool { return !g.Cluster.Leading() || g.anyFull() }
+	if !g.awaitWindow(ctx, "garbage collection", urgent) || !g.Cluster.Leading() {
+		return errNotStarted
+	}
+	if g.Cluster.Clock.Doubt() != nil && !g.anyFull() {
+		return errNotStarted // the status and the log have the reason
+	}
+	if silent := g.Cluster.RenewOthers(ctx); g.Cluster.Promised(silent) {
+		g.Log.InfoContext(ctx, "garbage collection postponed: unreachable nodes may have promised blobs to clients",
+			"away", cluster.Names(silent), "longest", g.Live.Now().Grace)
+		return errNotStarted
+	}
+	_, err := g.collectHere(ctx, meta.Collect{})
+	return err
 }
 
 // Collect runs a garbage collection at once, as an operator asks for it. With dryRun it only reports what would be

@@ -55,7 +55,8 @@ type Collector struct {
 	Pruned     lastPrune     // for the status
 	relief     freeableCache // for the errors of refused pushes
 
-	approved atomic.Pointer[[]uint64] // see approveTrash
+	approved atomic.Pointer[[]uint64]        // see approveTrash
+	missing  atomic.Pointer[[]digest.Digest] // the blobs that the last scrub did not find
 }
 
 // New returns a Collector. It does nothing by itself; [Collector.Run] starts its schedules.
@@ -83,7 +84,7 @@ func (g *Collector) Unevictable(ctx context.Context) (meta.InUse, error) {
 func (g *Collector) Run(ctx context.Context) error {
 	loops, ctx := errgroup.WithContext(ctx)
 	loops.Go(func() error { return g.sweepLoop(ctx) })
-	loops.Go(func() error { return g.collectLoop(ctx) })
+	loops.Go(func() error { return g.collectLoop(ctx, g.collectScheduled) })
 	loops.Go(func() error { return g.runOnSchedule(ctx, g.pruningJob(), g.Cluster.Leading) })
 	loops.Go(func() error { return g.runOnSchedule(ctx, g.retentionJob(), g.Cluster.Leading) })
 	loops.Go(func() error { return g.scrubLoop(ctx) })

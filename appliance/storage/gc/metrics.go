@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"skerry.dev/skerry/blobstore/stall"
 )
 
 // metrics are the metrics of a [Collector].
@@ -14,7 +16,6 @@ type metrics struct {
 	waitingBytes     prometheus.Gauge
 	prunedRevisions  prometheus.Counter
 	prunedManifests  prometheus.Counter
-	missingBlobs     prometheus.Gauge
 }
 
 // freed counts a removed blob. 0 bytes mean that nothing was removed.
@@ -37,7 +38,6 @@ func newMetrics() *metrics {
 			"Bytes that the last garbage collection found unreferenced and left, because their grace has not passed."),
 		prunedRevisions: counter("prune_deleted_revisions_total", "Revisions of tags deleted by the pruner."),
 		prunedManifests: counter("prune_deleted_manifests_total", "Manifests deleted by the pruner."),
-		missingBlobs:    gauge("scrub_missing_blobs", "Blobs that the last scrub did not find on the disk."),
 	}
 }
 
@@ -45,8 +45,25 @@ func newMetrics() *metrics {
 func (g *Collector) Collectors() []prometheus.Collector {
 	m := g.metrics
 	return slices.Concat(m.gc.Collectors(), m.prune.Collectors(), m.scrub.Collectors(), []prometheus.Collector{
-		m.freedBytes, m.freedBlobs, m.waitingBytes, m.prunedRevisions, m.prunedManifests, m.missingBlobs,
+		m.freedBytes, m.freedBlobs, m.waitingBytes, m.prunedRevisions, m.prunedManifests,
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "skerry_scrub_missing_blobs", Help: "Blobs that the last scrub did not find on the disk.",
+		}, g.countMissing),
 	})
+}
+
+// countMissing returns how many of the blobs that the last scrub did not find may still be needed.
+func (g *Collector) countMissing() float64 {
+	missing := g.missing.Load()
+	if missing == nil || len(*missing) == 0 {
+		return 0
+	}
+	count := func() (int, error) { return len(g.Storage.Needed(*missing)), nil }
+	n, err := stall.Call(&g.Storage.Inquiries, 2*stall.Brief, count)
+	if err != nil {
+		n = len(*missing)
+	}
+	return float64(n)
 }
 
 func counter(name, help string) prometheus.Counter {

@@ -53,19 +53,27 @@ func (g *Collector) Problems() (all []problem.Problem) {
 	r, leading := &g.results, g.Cluster.Leading()
 	if leading {
 		all = append(r.collect.problems(problem.CollectionFails, "skerry gc"),
-			r.prune.problems(problem.PruningFails, "skerry prune")...)
+			g.failedRun(objects.PrunerJob, problem.PruningFails, "skerry prune")...)
 		all = append(all, g.missedRuns()...)
 	}
 	switch rules, err := g.Objects.RetentionRules(); {
 	case err != nil:
 		all = append(all, problem.RetentionFails.New(err.Error()))
 	case leading && len(rules) > 0:
-		all = append(all, r.retain.problems(problem.RetentionFails, "skerry prune --retention")...)
+		all = append(all, g.failedRun(objects.RetentionJob, problem.RetentionFails, "skerry prune --retention")...)
 		if warning := r.retentionWarning.Load(); warning != nil {
 			all = append(all, problem.RetentionUnordered.If(*warning)...)
 		}
 	}
 	return slices.Concat(all, g.Objects.BareNameProblems(), g.scrubProblems())
+}
+
+// failedRun returns the failure of a job, unless the job is suspended.
+func (g *Collector) failedRun(job objects.Job, reason problem.Reason, command string) []problem.Problem {
+	if !g.Objects.Active(job) {
+		return nil
+	}
+	return g.results.of(job).problems(reason, command)
 }
 
 // missedRuns returns the jobs that have missed a run, and do not catch up by themselves.

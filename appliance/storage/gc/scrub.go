@@ -69,7 +69,7 @@ func (g *Collector) scrubAfter(
 		}
 		failed = cmp.Or(failed, err)
 	}
-	g.metrics.missingBlobs.Set(float64(len(report.Missing)))
+	g.missing.Store(new(report.Missing))
 	g.Log.InfoContext(ctx, "scrub finished", "blobs", report.Blobs, "bytes", report.Bytes,
 		"damaged", len(report.Damaged), "missing", len(report.Missing), "orphans", report.Orphans,
 		"unreadable", len(report.Unreadable), "corrupt_manifests", len(report.CorruptManifests))
