@@ -7,6 +7,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/declare"
+	"skerry.dev/skerry/appliance/mirror/setup"
 	"skerry.dev/skerry/meta"
 )
 
@@ -14,6 +15,7 @@ import (
 func (a *Appliance) openDeclare() {
 	a.syncer = declare.New(declare.Config{
 		Log: a.log, Meta: a.meta, Cluster: a.cluster, Objects: a.objects, Access: a.access,
+		SharedCredentials: setup.Setup{Objects: a.objects}.SharedCredentials,
 		SetTagRules: func(ctx context.Context, was string, rules []meta.TagRule, actor string) error {
 			return operator{a: a}.SetTagRules(ctx, was, rules, actor)
 		},

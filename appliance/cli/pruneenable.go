@@ -51,7 +51,7 @@ func enablePruner(c *cli.Context, client *api.Client, q api.PruneRequest) error 
 		return err
 	}
 	for _, warning := range applied.Warnings {
-		cmdutil.Row(c.App.ErrWriter, "note: "+warning)
+		cmdutil.Row(c.App.ErrWriter, "note: "+applied.Object+": "+warning)
 	}
 	cmdutil.Row(c.App.ErrWriter, "The pruner is on. skerry status shows its next run, and skerry prune runs it now.")
 	return nil

@@ -157,11 +157,20 @@ func (r *syncRun) noteMembership(s *planStep, set string) {
 	case r.Adopt:
 		s.Warnings = append(s.Warnings, "it moves here from the set "+set)
 	case r.Set == "" && s.change != nil:
-		s.Warnings = append(s.Warnings, "it belongs to the set "+set+", so the next sync may change it again")
+		s.Warnings = append(s.Warnings, memberWarning(set))
 	}
 	if r.DryRun && (set != "" || r.Set != "") {
 		s.UndeclaredRoles = r.state.undeclaredRoles(s.key())
 	}
+}
+
+// memberWarning returns the warning for a change by hand to a member of a set.
+func memberWarning(set string) string {
+	text := "it belongs to the set " + set + ", so the next sync may change it again"
+	if set == directorySet {
+		text += "; change its file in objects-dir, too"
+	}
+	return text
 }
 
 // undeclaredRoles describes the roles of a user or a token that neither the request nor a set has.

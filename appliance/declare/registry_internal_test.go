@@ -57,7 +57,10 @@ func newTestRegistry(t *testing.T) *testRegistry {
 		Live: live, Dir: dir, Log: log, Cluster: noPeers{}, Meta: store, Now: time.Now,
 		Changed: func(_, _ *objects.Effective) {}, Check: func(resource.Document) error { return nil },
 	})
-	g.Directory = NewDirectory(New(Config{Log: log, Meta: store, Cluster: node, Objects: stored, Access: control}), live)
+	g.Directory = NewDirectory(New(Config{
+		Log: log, Meta: store, Cluster: node, Objects: stored, Access: control,
+		SharedCredentials: func() []string { return nil },
+	}), live)
 	control.Overriding = g.Overriding
 	g.must(store.PutAccount(t.Context(), meta.Account{Name: "admin", Secret: "x$1", Admin: true}))
 	return g

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -39,6 +41,8 @@ type Config struct {
 	Cluster *cluster.Cluster
 	Objects *objects.Objects
 	Access  *access.Control
+	// SharedCredentials returns the warnings about caches that share a login, but not their readers.
+	SharedCredentials func() []string
 	// SetTagRules is [api.Operator.SetTagRules].
 	SetTagRules func(ctx context.Context, was string, rules []meta.TagRule, actor string) error
 }
@@ -169,10 +173,18 @@ func (r *syncRun) write(ctx context.Context, steps []*planStep) error {
 		}
 		r.count(s)
 	}
+	if !r.DryRun && slices.ContainsFunc(steps, func(s *planStep) bool { return affectsCaches(s.kind.Name) }) {
+		outcome.Warn(ctx, r.SharedCredentials()...)
+	}
 	if len(refused) > 0 {
 		return fmt.Errorf("%w: %w:\n%w", api.ErrInvalid, errRevoked, joinLimited(refused))
 	}
 	return nil
+}
+
+// affectsCaches reports whether objects of a kind can change the credentials or the readers of a cache.
+func affectsCaches(kind string) bool {
+	return kind == resource.UpstreamKind || kind == resource.SecretKind || kind == resource.RoleBindingKind
 }
 
 func (r *syncRun) count(s *planStep) {

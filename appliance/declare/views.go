@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
@@ -75,7 +77,7 @@ func (o operator) Objects(ctx context.Context, kind string) ([][]byte, error) {
 func (o operator) ApplyObject(ctx context.Context, q api.ApplyRequest, actor string) (api.Applied, error) {
 	about, _ := resource.Identify([]byte(q.Document)) // the apply reports an error
 	if _, is := viewKind(about.Kind); !is {
-		return o.objects.ApplyObject(ctx, q, actor)
+		return o.applyStored(ctx, about.Kind, q, actor)
 	}
 	if _, err := resource.Decode([]byte(q.Document)); err != nil {
 		return api.Applied{}, fmt.Errorf("%w:\n%w", api.ErrInvalid, err)
@@ -88,6 +90,28 @@ func (o operator) ApplyObject(ctx context.Context, q api.ApplyRequest, actor str
 		return api.Applied{}, mistake("spec.repositories: this operation takes one pattern; use skerry apply for more")
 	}
 	return o.syncOne(ctx, api.SyncRequest{Documents: []api.Document{{Object: doc}}, DryRun: q.DryRun}, actor)
+}
+
+// applyStored applies an object that is not a view, and adds the warnings that a sync would give.
+func (o operator) applyStored(ctx context.Context, kind string, q api.ApplyRequest, actor string) (api.Applied, error) {
+	applied, err := o.objects.ApplyObject(ctx, q, actor)
+	if err != nil || applied.Result == api.ResultUnchanged {
+		return applied, err
+	}
+	if !q.DryRun && affectsCaches(kind) {
+		outcome.Warn(ctx, o.syncer.SharedCredentials()...)
+	}
+	if hasEmergencyFields(kind) { // a sync keeps a pause or a pin
+		return applied, nil
+	}
+	var m setMember
+	_, name, _ := strings.Cut(applied.Object, "/")
+	if err := memberKind.Load(o.syncer.Meta.DB, kind, fingerprint(name), &m); err != nil {
+		applied.Warnings = append(applied.Warnings, "cannot read whether it belongs to a set: "+err.Error())
+	} else if m.Set != "" {
+		applied.Warnings = append(applied.Warnings, memberWarning(m.Set))
+	}
+	return applied, nil
 }
 
 // DeleteObject implements [api.ObjectOperator].

@@ -17,7 +17,11 @@ import (
 // Problems returns a warning about the registries whose credentials serve caches with different readers. It needs
 // only the field Objects.
 func (s Setup) Problems() []problem.Problem {
-	var texts []string
+	return problem.CredentialsShared.If(strings.Join(s.SharedCredentials(), ". "))
+}
+
+// SharedCredentials returns the warnings of [Setup.Problems], one for each registry.
+func (s Setup) SharedCredentials() (texts []string) {
 	hosts := map[string]bool{}
 	for _, u := range s.Objects.Effective().Upstreams.All() {
 		hosts[naming.Host(u.Registry)] = true
@@ -25,7 +29,7 @@ func (s Setup) Problems() []problem.Problem {
 	for _, host := range slices.Sorted(maps.Keys(hosts)) {
 		texts = append(texts, s.readerWarnings(host)...)
 	}
-	return problem.CredentialsShared.If(strings.Join(texts, ". "))
+	return texts
 }
 
 // readerWarnings returns a warning if host has credentials, and caches with different readers.
