@@ -2,6 +2,7 @@ package plain
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -26,7 +27,7 @@ func CheckTyped(text []byte) error { return new(Tally).Typed(text) }
 // Typed is [CheckTyped] for one more text.
 func (t *Tally) Typed(text []byte) error {
 	ranges := linesWithRanges(text)
-	return explained(text, t.yaml(text, func(n *yaml.Node) error { return misread(n, ranges) }))
+	return explained(text, t.yaml(text, func(n *yaml.Node) error { return cmp.Or(misread(n, ranges), strayAnchor(n)) }))
 }
 
 // linesWithRanges returns the numbers of the lines that end with a range of versions such as >4. For YAML, that is the
@@ -67,6 +68,29 @@ func misread(n *yaml.Node, ranges map[int]bool) error {
 	for _, inner := range n.Content {
 		if err := misread(inner, ranges); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// strayAnchor returns a [*Typo] for an unquoted value of a Secret or a ConfigMap that has an anchor without an alias.
+// YAML reads the password "&a b" as "b".
+func strayAnchor(root *yaml.Node) error {
+	var values []*yaml.Node
+	used := map[*yaml.Node]bool{}
+	for todo := []*yaml.Node{root}; len(todo) > 0; todo = todo[1:] {
+		n := todo[0]
+		used[n.Alias] = true
+		todo = append(todo, n.Content...)
+		for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
+			if key := n.Content[i].Value; key == "data" || key == "stringData" {
+				values = append(values, n.Content[i+1].Content...)
+			}
+		}
+	}
+	for _, n := range values {
+		if n.Kind == yaml.ScalarNode && n.Style == 0 && n.Anchor != "" && !used[n] {
+			return &Typo{n.Line, n.Column, special('&')}
 		}
 	}
 	return nil

@@ -50,12 +50,20 @@ func TestASecretThatYAMLWouldChangeIsRejected(t *testing.T) {
 	for _, field := range []string{"data", "stringData"} {
 		for _, value := range []string{
 			"&hunter", "#hunter", "~", "", "!vault |\n    hunter", "!hunter two", "!!hunter", "{{ hunter }}",
+			"&hunter abcd",
 		} {
 			_, err := storedPassword("apiVersion: v1\nkind: Secret\nmetadata: {name: a}\n" + field + ":\n  password: " + value)
 			if err == nil || !strings.Contains(err.Error(), "quotes") || strings.Contains(err.Error(), "hunter") {
 				t.Errorf("%s %q: got %v, want the remedy without the value", field, value, err)
 			}
 		}
+	}
+}
+
+func TestASecretMayRepeatAValueWithAnAlias(t *testing.T) {
+	got, err := storedPassword("apiVersion: v1\nkind: Secret\nmetadata: {name: a}\nstringData: {old: &a b, password: *a}")
+	if err != nil || got != "b" {
+		t.Errorf("got %q (%v), want b", got, err)
 	}
 }
 
