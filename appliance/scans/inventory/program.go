@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"path"
-	"slices"
 	"strings"
 
 	gobinary "github.com/aquasecurity/trivy/pkg/dependency/parser/golang/binary"
@@ -16,10 +15,7 @@ func executable(name string, mode int64) bool { return mode&0o111 != 0 || endsIn
 
 // isProgram reports whether a file begins as ELF, PE, Mach-O or WebAssembly do.
 func isProgram(content *bufio.Reader) bool {
-	head, _ := content.Peek(4) // the archive repeats an error
-	return slices.ContainsFunc([]string{"\x7fELF", "MZ", "\xcf\xfa\xed\xfe", "\x00asm"}, func(magic string) bool {
-		return strings.HasPrefix(string(head), magic)
-	})
+	return beginsWith(content, "\x7fELF", "MZ", "\xcf\xfa\xed\xfe", "\x00asm")
 }
 
 // programParser returns the reader for a program, or nil. It also reads one that is not executable, because a container

@@ -161,8 +161,8 @@ func (w *walker) put(name string, f *File) {
 // readRegular reads a file under its own name, and under those of its hard links.
 func (w *walker) readRegular(ctx context.Context, name string, h *tar.Header, content *bufio.Reader) error {
 	read := w.parserFor(name)
-	if read == nil && h.Size <= max(inMemoryMax, min(zipBytesMax, w.left.room)) && isZip(content) {
-		read = readZip
+	if read == nil && h.Size <= max(inMemoryMax, min(zipBytesMax, w.left.room)) {
+		read = zipParser(name, content)
 	}
 	if read == nil {
 		read = programParser(ctx, name, h.Mode, content)
