@@ -102,7 +102,7 @@ var ladder = map[string][]string{
 
 	"test/crash/volume":    {"test/skerry"},
 	"test":                 {},
-	"test/alerts":          {"test/skerry"},
+	"test/alerts":          {"appliance/scans/scan", "appliance/scans/scantest", "test/skerry"},
 	"test/await":           {},
 	"test/acme":            {"test/skerry", "tls"},
 	"test/bench":           {"meta", "raft", "test/await", "test/skerry"}, // it makes manifests without pushes

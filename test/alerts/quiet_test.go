@@ -14,16 +14,21 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"sigs.k8s.io/yaml"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/appliance/scans/scantest"
 	"skerry.dev/skerry/test/skerry"
 )
 
 func TestOrdinaryTrafficRaisesNoAlarm(t *testing.T) {
 	skerry.UseDisk()
-	far, near := skerry.Start(t, skerry.Options{Plain: true}), skerry.Start(t, skerry.Options{Plain: true})
+	far, near := skerry.Start(t, skerry.Options{Plain: true}), skerry.Start(t, skerry.Options{})
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer receiver.Close()
 	on := " --data " + near.Options.Data
@@ -32,7 +37,18 @@ func TestOrdinaryTrafficRaisesNoAlarm(t *testing.T) {
 		" --upstream-password-file " + writeFile(t, far.Password))
 	run("apply -f " + writeFile(t, "apiVersion: skerry.dev/v1\nkind: Webhook\nmetadata: {name: ci}\n"+
 		"spec: {addresses: Loopback, url: '"+receiver.URL+"'}\n"))
-	before := scrape(t, near)
+	site := skerry.Start(t, skerry.Options{Plain: true})
+	all := []*skerry.Server{near, join(t, near, "two"), join(t, near, "three"), site}
+	near.Await("the cluster has formed", func() error { return checkStatus(near) })
+	var added struct{ Token string }
+	if err := yaml.Unmarshal([]byte(run("site add shop --every 1s -o json")), &added); err != nil {
+		t.Fatal(err)
+	}
+	site.Must("site", "join", "--data", site.Options.Data, near.URL, added.Token)
+	var before []map[string]float64
+	for _, s := range all {
+		before = append(before, scrape(t, s))
+	}
 
 	cached, layer := strings.ReplaceAll(far.Addr, ":", "-")+"/team/app", make([]byte, 8<<20)
 	if err := errors.Join(far.Push("team/app", "1", layer), near.Push("own/app", "1", layer[1:])); err != nil {
@@ -40,12 +56,17 @@ func TestOrdinaryTrafficRaisesNoAlarm(t *testing.T) {
 	}
 	for repo, content := range map[string][]byte{cached: layer, "own/app": layer[1:]} {
 		makeMistakes(t, near, repo, digest.FromBytes(content))
-		if err := near.Pull(repo, "1", content); err != nil {
+		if err := all[1].Pull(repo, "1", content); err != nil {
 			t.Error(err)
 		}
 	}
+	near.PushTyped("trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
+		scantest.Database(t, time.Now(), scantest.Advisories()...))
+	near.PushTyped("own/os:1", ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip,
+		ocitest.Layer(t, scantest.Debian()...))
 	dir := t.TempDir()
 	for _, command := range []string{
+		"scanner create --database trivy/db:2", "scan own/os:1 --fail-on critical", "rollout create base own/app",
 		"copy own/app:1 prod/app", "upload own/files:1 " + writeFile(t, "text"), "rm prod/app:1",
 		"import " + far.Addr + "/team/app:1", "prune", "gc", "scrub", "backup " + filepath.Join(dir, "backup.tar"),
 	} {
@@ -57,10 +78,33 @@ func TestOrdinaryTrafficRaisesNoAlarm(t *testing.T) {
 		}
 	}
 
-	if status := run("status"); !strings.Contains(status, "All is well") {
-		t.Errorf("the status:\n%s", status)
+	site.Await("the site has the image", func() error { return site.Pull("own/app", "1", layer[1:]) })
+	makeMistakes(t, site, "own/app", digest.FromBytes(layer[1:]))
+
+	for i, s := range all {
+		if err := checkStatus(s); err != nil {
+			t.Errorf("server %d: %v", i, err)
+		}
+		wantNoAlert(t, before[i], scrape(t, s))
 	}
-	wantNoAlert(t, before, scrape(t, near))
+}
+
+// join starts another node of a registry.
+func join(t *testing.T, first *skerry.Server, name string) *skerry.Server {
+	t.Helper()
+	token := strings.TrimSpace(first.Must("cluster", "token", "create", "-q", "--data", first.Options.Data))
+	s := skerry.New(t, skerry.Options{Args: []string{"--node", name, "--join", first.URL, "--token", token}})
+	s.Password = first.Password
+	s.Restart()
+	return s
+}
+
+// checkStatus returns an error if a server reports a problem.
+func checkStatus(s *skerry.Server) error {
+	if out, _ := s.Run("status", "--data", s.Options.Data); !strings.Contains(out, "All is well") {
+		return errors.New(out)
+	}
+	return nil
 }
 
 // makeMistakes asks for names and signatures that do not exist, mistypes a password, and aborts two transfers.

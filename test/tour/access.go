@@ -76,7 +76,9 @@ func ldap(w *tour) {
 	create := w.manual("skerry ldap create corp", "dc1.corp.example", w.use.Expose(w.startSlapd(certificate)),
 		"corp-ca.crt", certificate.CA, "skerry@corp.example", "cn=skerry,dc=corp,dc=example")
 	w.write("secret", bindPassword)
-	w.output(0, "dev1 can log in", "echo password-of-dev1 | "+create)
+	if out := w.output(0, "dev1 can log in", "echo password-of-dev1 | "+create); strings.Contains(out, "spec.") {
+		w.t.Errorf("the command has notes about fields that it wrote itself:\n%s", out)
+	}
 	w.runManual("skerry role grant registry-editor --group 'corp:Registry Editors'")
 	w.dev1 = w.as("dev1", "password-of-dev1")
 	w.await(push(w.dev1, "team/app:by-ldap"))
