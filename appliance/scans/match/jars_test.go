@@ -130,7 +130,7 @@ func TestJavaThatIsNotReadIsNotAssessed(t *testing.T) {
 	c.add("without Java", "Covered", debian, files{scantest.Zip(t, "a.zip", text("a.txt", "a"))})
 	c.add("in a jar", "Covered b.zip?", debian, files{scantest.Zip(t, "a-1.0.jar", scantest.Zip(t, "b.zip", inner))})
 	const script = "#!/bin/sh\nexec java -jar $0\n"
-	c.add("a launch script", "Covered shop?", debian, files{text("opt/shop", script+inner.Content)})
+	c.add("a launch script", "Covered shop?", debian, files{text("opt/shop", script+scantest.Zip(t, "a", inner).Content)})
 	c.add("only a script", "Covered", debian, files{text("opt/shop", script)})
 	c.add("a module", "Covered a.jmod?", debian, files{text("a.jmod", "JM\x01\x00"+inner.Content)})
 	c.add("linked modules", "Covered modules?", debian, files{text("opt/shop/lib/modules", "\xda\xda\xfe\xca")})
