@@ -76,7 +76,8 @@ func (s *state) withoutFailedImages(
 		if m.isOnlyPart(links) {
 			continue
 		}
-		if kept[m.Digest] = why == ""; why != "" {
+		kept[m.Digest] = why == ""
+		if why != "" {
 			for _, name := range m.names(r.Name) {
 				s.Lacking = append(s.Lacking, name+": an attachment is unavailable: "+why)
 			}
