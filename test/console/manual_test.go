@@ -54,6 +54,10 @@ func testFormerLinks(t *testing.T, r *registry) {
 	b.do("wait for the new place", chromedp.WaitVisible(chromedp.CSS("h2#clock:target")))
 }
 
+// painted waits for the fonts, which change the height of a page, and for a frame, before which Chromium drops keys.
+const painted = `document.fonts.ready.then(() => new Promise(
+	done => requestAnimationFrame(() => requestAnimationFrame(() => done(true)))))`
+
 // cutOff returns the classes of the boxes that hide a part of their content.
 const cutOff = `[...document.querySelectorAll("body :is(div, main, pre)")].filter(e =>
 	getComputedStyle(e).overflow !== "visible" &&
@@ -61,12 +65,14 @@ const cutOff = `[...document.querySelectorAll("body :is(div, main, pre)")].filte
 ).map(e => e.className)`
 
 func testLongPages(t *testing.T, r *registry) {
-	const paper = 720 // pixels
+	const paper, lowWindow = 720, 400 // pixels
 	b := r.open()
 	b.signIn("mira", password)
 	for _, path := range []string{"/console/manual/troubleshooting", "/console/images/web/shop"} {
-		b.look(desktop, false)
+		call(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Media: "screen"})
+		b.resize(desktop, lowWindow)
 		b.visit(path)
+		get(b, "wait for the page", chromedp.Evaluate[bool](painted, chromedp.EvalAwaitPromise))
 		b.do("press End", chromedp.KeyEvent(kb.End))
 		get(b, "scroll to the end of "+path, chromedp.Poll[bool](
 			`scrollY > 0 && document.querySelector("main").getBoundingClientRect().bottom <= innerHeight`))
