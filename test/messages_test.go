@@ -28,6 +28,9 @@ var foreign = []string{
 	"Failed to pull image", "not authorized to request tokens for this audience", "manifest unknown, not found",
 	"toomanyrequests: 429 Too Many Requests", "returned 429 Too Many Requests",
 	"i/o timeout, context deadline exceeded", "Client.Timeout exceeded while awaiting headers", "address already in use",
+	"no matching manifest for … in the manifest list entries", "exec format error", "not a valid chart repository",
+	"short-name … did not resolve to an alias", "blob upload unknown",
+	"invalid reference format, invalid repository name",
 }
 
 // An operator finds a message in the manual only if the manual has it as the program prints it.

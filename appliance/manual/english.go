@@ -45,7 +45,7 @@ func isStopWord(word string) bool {
 	case "a", "an", "the", "this", "that", "these", "those", "there", "some", "any", "all",
 		"i", "me", "my", "we", "our", "you", "your", "he", "his", "she", "her", "it", "its", "they", "them", "their",
 		"am", "is", "are", "was", "were", "be", "been", "do", "does", "did", "has", "have", "had",
-		"can", "could", "may", "must", "should", "will", "would", "want", "please", "possible",
+		"can", "could", "may", "must", "should", "will", "would", "want", "please", "possible", "very", "just",
 		"how", "what", "when", "where", "which", "why", "and", "or", "but", "if", "so", "then", "because",
 		"about", "as", "at", "by", "for", "from", "into", "of", "to", "via", "with":
 		return true

@@ -29,6 +29,7 @@ type index struct {
 
 type indexedSection struct {
 	hit       Hit      // without excerpt and score
+	heading   []string // the stems of its words
 	passages  []string // paragraphs, table rows and lines of code
 	length    int      // of the passages, in bytes
 	position  int      // on the page; 0 for the introduction
@@ -85,6 +86,7 @@ func (x *index) addPage(p *Page) {
 		}
 		parents = append(parents, s.Title)
 		x.addText(s.Title, inHeading)
+		entry.heading = wordStems(s.Title)
 		for _, block := range s.blocks {
 			entry.passages = append(entry.passages, p.passages(block)...)
 		}

@@ -16,6 +16,7 @@ const (
 	pairWeight    = 0.25
 	synonymWeight = 0.7
 	guessWeight   = 0.7 // a completed or corrected word
+	repeatWeight  = 0.4 // a synonym of an earlier word
 	wrapperWeight = 0.4 // what a client prints before the cause of an error
 )
 
@@ -50,13 +51,26 @@ func (x *index) parseQuery(text string) query {
 			}
 			seen[t] = true
 			stems := x.matchingStems(t)
-			q.terms = append(q.terms, queryTerm{t, weight * x.importance(t), stems})
+			q.terms = append(q.terms, queryTerm{t, weight * x.importance(t) * q.repeatFactor(t), stems})
 			if t.kind == wordTerm && len(stems) > 0 {
 				words++
 			}
 		}
 	}
 	return q
+}
+
+// repeatFactor is low for a synonym of an earlier word, as in "add new", because both match the same text.
+func (q query) repeatFactor(t term) float64 {
+	if t.kind == wordTerm && q.hasWord(stem(t.text)) {
+		return repeatWeight
+	}
+	return 1
+}
+
+// hasWord reports whether a word of the query matches a stem.
+func (q query) hasWord(key string) bool {
+	return slices.ContainsFunc(q.terms, func(t queryTerm) bool { return t.kind == wordTerm && t.stems[key] > 0 })
 }
 
 // exactNames returns the parts of a text that may name a page, a setting, a field, a metric or a problem.

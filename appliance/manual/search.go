@@ -24,9 +24,10 @@ const (
 	saturation   = 1.2 // k1 of BM25
 	lengthEffect = 0.5 // b of BM25
 
-	headingWeight = 1.3
-	parentsWeight = 0.7
-	passageWeight = 0.5
+	headingWeight  = 1.3
+	parentsWeight  = 0.7
+	passageWeight  = 0.5
+	coverageWeight = 0.3
 
 	introFactor     = 0.8  // the introduction of a guide names many subjects, but has no steps
 	firstTaskFactor = 1.15 // a guide begins with its most common task
@@ -140,6 +141,7 @@ func (s indexedSection) rank(q query, m match) Hit {
 		hit.Excerpt = q.excerpt(s.passages[slices.Index(m.passages, best)])
 	}
 	hit.score *= math.Sqrt(1 + m.words) // several words of the query say more than one rare word
+	hit.score *= 1 + coverageWeight*s.headingCoverage(q)
 	switch {
 	case s.generated && slices.ContainsFunc(q.names, s.defines):
 		hit.score *= definesFactor
@@ -153,6 +155,19 @@ func (s indexedSection) rank(q query, m match) Hit {
 		hit.score *= firstTaskFactor
 	}
 	return hit
+}
+
+// headingCoverage returns the share of the heading's words that the query has. A heading with further words is about a
+// narrower subject.
+func (s indexedSection) headingCoverage(q query) float64 {
+	covered := 0.0
+	for _, key := range s.heading {
+		if q.hasWord(key) {
+			covered++
+		}
+	}
+	const wordsMin = 2 // one word says too little
+	return covered / float64(max(len(s.heading), wordsMin))
 }
 
 // defines reports whether a name is the section's heading, or the first cell of one of its rows.

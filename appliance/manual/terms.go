@@ -35,7 +35,8 @@ func (t term) weight() float64 {
 // splitTerms returns the terms of a text.
 func splitTerms(text string) (all []term) {
 	previous := ""
-	for field := range strings.FieldsSeq(withoutApostrophes(text)) {
+	text = strings.ReplaceAll(withoutApostrophes(text), "=", " ") // a name and its value are separate terms
+	for field := range strings.FieldsSeq(text) {
 		field = strings.TrimFunc(field, isSeparator)
 		words := strings.FieldsFunc(field, isSeparator)
 		if strings.ContainsAny(field, "._:@") || strings.Count(field, "/") > 1 {
@@ -55,6 +56,16 @@ func splitTerms(text string) (all []term) {
 		}
 	}
 	return all
+}
+
+// wordStems returns the stems of the ordinary words of a text.
+func wordStems(text string) (stems []string) {
+	for _, t := range splitTerms(text) {
+		if t.kind == wordTerm {
+			stems = append(stems, stem(t.text))
+		}
+	}
+	return stems
 }
 
 func appendParts(all []term, parts []string) []term {

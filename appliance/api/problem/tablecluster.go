@@ -43,7 +43,7 @@ var (
 			"[rejoin](cluster-repair.md#rejoin-a-node).")
 	UpgradeUnfinished = row("UpgradeUnfinished", Note, Cluster,
 		"Some nodes run an older release.",
-		"[Upgrade](cluster.md#rolling-upgrades) the listed nodes.")
+		"[Upgrade](cluster.md#rolling-upgrades-without-downtime) the listed nodes.")
 	TwoRegistries = row("TwoRegistries", Warning, Cluster,
 		"The nodes belong to different registries.",
 		"Back up a node that is not ready, because it may have images that the other registry lacks. "+

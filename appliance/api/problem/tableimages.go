@@ -44,7 +44,7 @@ var (
 		"Create the missing Secret or ConfigMap, or repair the endpoint. Events wait meanwhile.")
 	EventsGivenUp = row("EventsGivenUp", Note, Webhooks,
 		"Some events of a webhook were given up.",
-		"Repair the endpoint, and [send the events again](webhooks.md#retries-and-dead-letters).")
+		"Repair the endpoint, and [send the events again](webhooks.md#if-events-do-not-arrive).")
 )
 
 // These are the reasons about sites and their centre.
