@@ -30,7 +30,7 @@ var foreign = []string{
 	"i/o timeout, context deadline exceeded", "Client.Timeout exceeded while awaiting headers", "address already in use",
 	"no matching manifest for … in the manifest list entries", "exec format error", "not a valid chart repository",
 	"short-name … did not resolve to an alias", "blob upload unknown",
-	"invalid reference format, invalid repository name",
+	"invalid reference format, invalid repository name", "unexpected EOF, connection reset by peer",
 }
 
 // An operator finds a message in the manual only if the manual has it as the program prints it.
