@@ -79,8 +79,8 @@ type state struct {
 var ErrBusy = errors.New("another process writes this bundle")
 
 // Create writes a bundle into dir, and creates dir if necessary. After an interruption, a call with the same request
-// resumes the bundle. Tags then keep the digests that they had in the first call. Create fails if dir holds a complete
-// bundle.
+// resumes the bundle. Tags then keep the digests that they had in the first call. Create fails if dir holds a finished
+// bundle, even one that lacks images.
 //
 // If some images are left out, Create returns a [*LackingError]. If other images remain, it also returns the index of a
 // bundle with these images.
@@ -151,7 +151,8 @@ func (c Creator) resume(dir string, q Request) (*state, error) {
 	text, err := os.ReadFile(filepath.Join(dir, stateName))
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, done := readIndex(dir, nil); done == nil {
-			return nil, fmt.Errorf("there is already a complete bundle in %s: choose another directory, or remove that one", dir)
+			return nil, fmt.Errorf("there is already a bundle in %s, and nothing can be added to it: for new images or "+
+				"images that were left out, choose another directory, or remove that bundle", dir)
 		}
 		return nil, err
 	}

@@ -163,14 +163,8 @@ func storedChart(ctx context.Context, store ChartStore, repository, reference st
 // NeedListedCharts adds the images of the charts that the file lists as if they were images. found is
 // [api.Readiness.Charts] for n.Images. It reports whether n has more images now.
 func (f *File) NeedListedCharts(ctx context.Context, n *Needs, found map[string][]string) (more bool) {
-	listed := slices.Clone(f.images)
-	if f.openshift != nil {
-		for _, i := range f.openshift.Mirror.AdditionalImages {
-			listed = append(listed, qualifiedName(i.Name))
-		}
-	}
 	s := &Set{}
-	for _, image := range distinct(listed) {
+	for _, image := range f.listedImages() {
 		for _, place := range found[f.Needed(image, nil).Name] {
 			repository, d, _ := strings.Cut(place, "@")
 			archive, err := storedChart(ctx, f.Charts, repository, d)

@@ -30,7 +30,7 @@ type File struct {
 	Warnings  []string          // about limits that are written without a value
 
 	images    []string
-	lines     bool // the file is plain text with one image on each line
+	hub       bool // see [bundle.Wanted.Hub]
 	notes     []string
 	charts    []namedChart
 	blocked   blocklist
@@ -129,6 +129,7 @@ func parseDocument(text []byte, strange error) (*File, error) {
 		}
 		f.Warnings = configurationLimits().Empty(text)
 		f.PartSize = f.openshift.ArchiveSize << 30
+		f.hub = slices.ContainsFunc(f.openshift.Mirror.AdditionalImages, func(i image) bool { return i.LocalFirst })
 		for _, b := range f.openshift.Mirror.BlockedImages {
 			if err := f.blocked.addExpression(b.Name); err != nil {
 				return nil, fmt.Errorf("mirror.blockedImages: %.300q: %w", b.Name, err)
@@ -175,7 +176,7 @@ func (f *File) list(text []byte) error {
 // Images resolves the file to a set of images, without duplicates and blocked images. It calls files to read the
 // release images and the catalogs that the file names.
 func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
-	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images), Hub: f.lines, Blocked: f.blocked.covers}}
+	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images), Hub: f.hub, Blocked: f.blocked.covers}}
 	s.Notes = slices.Clone(f.notes)
 	if f.chart != nil {
 		if err := f.chart.resolve(ctx, s); err != nil {

@@ -14,7 +14,7 @@ import (
 // namesIn parses a list with one image on each line, and comments after #. A line may be an item of a YAML list, or
 // SOURCE=TARGET as in mapping.txt of oc. Its error names the first invalid line; the File then has the lines before.
 func namesIn(text []byte) (*File, error) {
-	f, number := &File{lines: true}, 0
+	f, number := &File{hub: true}, 0
 	for line := range bytes.Lines(text) {
 		number++
 		name, alone := nameIn(line)
@@ -47,7 +47,7 @@ func nameIn(line []byte) (name string, alone bool) {
 
 // itemsIn parses the items of a list of YAML or JSON.
 func itemsIn(items []resource.Part) (*File, error) {
-	f := &File{lines: true}
+	f := &File{hub: true}
 	for _, item := range items {
 		var name string
 		if json.Unmarshal(item.Text, &name) != nil {

@@ -13,6 +13,28 @@ import (
 	"skerry.dev/skerry/appliance/api"
 )
 
+// KeepLocalNames sets the source of each missing image that the file lists without a host. A bundle looks for such an
+// image in the near side's registry. The far side's registry does not know the file, and proposes another source.
+func (f *File) KeepLocalNames(n Needs, missing []api.Missing) {
+	local := map[string]bool{}
+	for _, image := range f.listedImages() {
+		local[f.Needed(image, nil).Name] = isShortName(image) || strings.HasPrefix(image, "/")
+	}
+	platforms := map[string][]string{}
+	for _, image := range n.Images {
+		platforms[image.Name] = image.Platforms
+	}
+	for at, m := range missing {
+		switch {
+		case !local[m.Name]:
+		case m.Image != nil: // the cluster may need more platforms than the file
+			m.Image.Name = m.Name
+		default:
+			missing[at].Image = &api.NeededImage{Name: m.Name, Platforms: platforms[m.Name]}
+		}
+	}
+}
+
 // ForMissing returns an ImageSetConfiguration that brings the missing items, and the items that it cannot bring. f is
 // the file that was checked, or nil. A missing catalog gets the entries that f has for it.
 func ForMissing(f *File, missing []api.Missing) (text []byte, left []api.Missing, err error) {
@@ -33,7 +55,7 @@ func ForMissing(f *File, missing []api.Missing) (text []byte, left []api.Missing
 		case m.Image != nil:
 			if !seen[m.Image.Name] {
 				c.Mirror.AdditionalImages = append(c.Mirror.AdditionalImages,
-					image{Name: m.Image.Name, Platforms: targets(m.Image.Platforms)})
+					image{Name: m.Image.Name, Platforms: targets(m.Image.Platforms), LocalFirst: isShortName(m.Image.Name)})
 			}
 			seen[m.Image.Name] = true
 		case len(r.Channels) > 0 || r.Release != "" || r.Graph:

@@ -74,9 +74,26 @@ func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, 
 	return n, nil
 }
 
-// Needed describes an image of the file. Only a list of lines may mean Docker Hub by a name without a host.
+// listedImages returns the sorted names that the file itself has, without those from releases, catalogs and charts.
+func (f *File) listedImages() []string {
+	listed := slices.Clone(f.images)
+	if f.openshift != nil {
+		for _, i := range f.openshift.Mirror.AdditionalImages {
+			listed = append(listed, i.listedName())
+		}
+	}
+	return distinct(listed)
+}
+
+// isShortName reports whether a name begins with neither a host nor a slash.
+func isShortName(image string) bool {
+	host, _, below := strings.Cut(image, "/")
+	return host != "" && (!below || !naming.IsHost(host))
+}
+
+// Needed describes an image of the file. A name without a host gets a slash, unless Docker Hub is its fallback.
 func (f *File) Needed(image string, platforms []bundle.Platform) api.NeededImage {
-	if host, _, below := strings.Cut(image, "/"); !f.lines && host != "" && (!below || !naming.IsHost(host)) {
+	if !f.hub && isShortName(image) {
 		image = "/" + image
 	}
 	if len(f.Platforms) > 0 {
@@ -96,7 +113,7 @@ func platformNames(platforms []bundle.Platform) (names []string) {
 func (c *configuration) needs(ctx context.Context, s *Set, files Files, n *Needs, by map[string]string) (err error) {
 	m := &c.Mirror
 	for _, i := range m.AdditionalImages {
-		if err := s.add(i.Platforms, qualifiedName(i.Name)); err != nil {
+		if err := s.add(i.Platforms, i.listedName()); err != nil {
 			return fmt.Errorf("mirror.additionalImages: %s: %w", i.Name, err)
 		}
 	}

@@ -35,6 +35,17 @@ type image struct {
 	TargetRepo string         `json:"targetRepo"`
 	TargetTag  string         `json:"targetTag"`
 	Platforms  []platformSpec `json:"platforms"`
+	// LocalFirst gives a name without a host the meaning that it has in a text file: this registry, then Docker Hub.
+	// The field is Skerry's own. Versions before 1.4.0 reject it, so they cannot take a stranger's image instead.
+	LocalFirst bool `json:"localFirst"`
+}
+
+// listedName returns the name that an entry of additionalImages would have in a text file.
+func (i image) listedName() string {
+	if i.LocalFirst || strings.HasPrefix(i.Name, "/") {
+		return i.Name
+	}
+	return qualifiedName(i.Name)
 }
 
 // platformSpec is a platform to take from a multi-platform image.
@@ -77,7 +88,7 @@ func (c *configuration) resolve(ctx context.Context, s *Set, files Files, u Upda
 		if i.TargetRepo != "" || i.TargetTag != "" {
 			s.note("%s: targetRepo and targetTag: it keeps the name that it has", i.Name)
 		}
-		if err := s.add(i.Platforms, qualifiedName(i.Name)); err != nil {
+		if err := s.add(i.Platforms, i.listedName()); err != nil {
 			return fmt.Errorf("mirror.additionalImages: %s: %w", i.Name, err)
 		}
 	}

@@ -89,6 +89,7 @@ func ready(c *cli.Context) error {
 	}
 	if file != nil {
 		r.Notes = append(r.Notes, file.Warnings...)
+		file.KeepLocalNames(needs, r.Missing)
 	}
 	wrote, failed := writeMissing(c.String("missing"), file, &r)
 	if err := cmp.Or(showReadiness(c, r, wrote), failed); err != nil || r.Ready {
@@ -188,8 +189,11 @@ func writeMissing(name string, file *imageset.File, r *api.Readiness) (wrote str
 	if len(left) == len(r.Missing) && len(r.Problems) > 0 {
 		return name + ": it is empty, and does not cover the problems", nil
 	}
-	if len(left) == len(r.Missing) {
+	if len(r.Missing) == 0 {
 		return name + ": it is empty, so there is nothing to carry", nil
+	}
+	if len(left) == len(r.Missing) {
+		return name + ": it is empty; push the missing items, or bundle them from their original source", nil
 	}
 	return name + ": carry it to the other side, for " + plain.Command("skerry", "bundle", "create", "DIR", "-f", name),
 		nil
