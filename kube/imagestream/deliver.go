@@ -156,9 +156,12 @@ func (t *sender) failed(ctx context.Context, of tagKey, m meta.Message, err erro
 }
 
 // failedAgain handles the failure of a message that is aside already, and stays there. It returns the new problem if
-// the old one was only a lasting failure, so that the status does not name an outage that is over.
+// the old one is over, such as an outage or a missing namespace, because warnings depend on it. A lock replaces only
+// an outage, because the status reports locks already.
 func (t *sender) failedAgain(ctx context.Context, m meta.Message, err error) (problem string) {
-	if problem = problemOf(err); !failing(m.Problem) || failing(problem) {
+	problem = problemOf(err)
+	changed := reasonOf(problem) != reasonOf(m.Problem) && !errors.Is(err, errLocked)
+	if failing(problem) || !failing(m.Problem) && !changed {
 		return ""
 	}
 	return t.setAside(ctx, m, problem)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -38,6 +39,8 @@ var (
 // problemOf returns the text with which a message is set aside after err.
 func problemOf(err error) string {
 	switch {
+	case terminating(err):
+		err = fmt.Errorf("%w for it: %w", errNoNamespace, err)
 	case isInvalidObject(err):
 		err = fmt.Errorf("%w: %w", errImpossible, err)
 	case tooLarge(err):
@@ -52,7 +55,7 @@ func problemOf(err error) string {
 // attemptsFor returns how often a message may fail with err before it is set aside.
 func attemptsFor(err error) int {
 	switch {
-	case errors.Is(err, errNoNamespace), errors.Is(err, errLocked), isInvalidObject(err):
+	case errors.Is(err, errNoNamespace), terminating(err), errors.Is(err, errLocked), isInvalidObject(err):
 		return 1
 	case errors.Is(err, errUnreadable):
 		return unreadMax
@@ -97,6 +100,11 @@ func isInvalidObject(err error) bool {
 	return details == nil || !slices.ContainsFunc(details.Causes, func(c metav1.StatusCause) bool {
 		return c.Type == metav1.CauseType(field.ErrorTypeForbidden)
 	})
+}
+
+// terminating reports whether the cluster rejects a change because its namespace is being deleted.
+func terminating(err error) bool {
+	return apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause)
 }
 
 // tooLarge reports whether an object exceeds a limit of the API server, of etcd, or of the connection between them.

@@ -119,6 +119,20 @@ func TestRefusalReplacesTheOutageThatIsOver(t *testing.T) {
 	w.refuses("team/app", "too large")
 }
 
+func TestARefusalAlertsOnlyWhileItsProjectExists(t *testing.T) {
+	w := hurried(t)
+	w.with(func() { w.deleted["team"] = true })
+	w.answers("imagestreammappings", "team/app", http.StatusForbidden)
+	w.run()
+	w.push("team/app", "v", "one")
+	w.refuses("team/app", "no namespace")
+	w.reuse("team")
+	w.until("the new project's refusal alerts", func() bool { return w.alerting() == 1 })
+	w.remove("team")
+	w.refuses("team/app", "no namespace")
+	w.until("the alert ends", func() bool { return w.alerting() == 0 })
+}
+
 // The first change has arrived without an answer, and the watch shows it when the Syncer no longer expects it.
 func TestFailedChangesStayNewerThanTheStream(t *testing.T) {
 	w := hurried(t)
