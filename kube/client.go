@@ -93,11 +93,11 @@ func access(ctx context.Context, by *rest.RESTClient, q authorizationv1.SubjectA
 }
 
 // hasOwnRight asks whether we have a right ourselves.
-func (c client) hasOwnRight(ctx context.Context, verb, group, resource string) (bool, error) {
+func (c client) hasOwnRight(ctx context.Context, need authorizationv1.ResourceAttributes) (bool, error) {
 	var answer authorizationv1.SelfSubjectAccessReview
 	err := c.own.Post().Resource("selfsubjectaccessreviews").
 		Body(&authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
-			ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: verb, Group: group, Resource: resource},
+			ResourceAttributes: &need,
 		}}).
 		Do(ctx).Into(&answer)
 	return answer.Status.Allowed, err

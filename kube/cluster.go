@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/apimachinery/pkg/version"
 	"k8s.io/client-go/dynamic"
 )
@@ -67,6 +68,7 @@ type checkResult struct {
 	unclear   string   // why the last attempt to read them has failed
 	// aggregation is not nil if this registry itself serves the API group for image streams. Then groups lacks it.
 	aggregation *aggregationTrust
+	permissions permissionCheck
 	over        chan struct{} // closed when there is a newer result
 }
 
@@ -81,6 +83,8 @@ type Status struct {
 	Keys string
 	// Projects is why the owners of OpenShift projects cannot be checked, or empty.
 	Projects string
+	// MissingPermissions lists what the registry needs for image streams and may not do, or is empty.
+	MissingPermissions string
 	// Zone is why the zone of this machine is unknown, or empty.
 	Zone string
 }
@@ -109,6 +113,7 @@ func (c *Cluster) Status() Status {
 	return Status{
 		Server: c.at.server.Host, Source: c.at.source, Version: now.version,
 		Error: text(now.err), Keys: text(now.keys), Zone: text(now.zoneError), Projects: text(now.projects),
+		MissingPermissions: now.permissions.missing,
 	}
 }
 
@@ -172,6 +177,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 		if now.err = c.probeAPIServer(ctx, &now.version); now.err == nil {
 			c.updateGroups(ctx, &now)
 			c.probeProjects(ctx, &now)
+			c.probePermissions(ctx, &now)
 		}
 		if now.err != nil && before == nil {
 			now.since = c.cfg.Now()
@@ -244,10 +250,11 @@ func (c *Cluster) waitForNextCheck(ctx context.Context, trouble bool) bool {
 func (c *Cluster) probeAPIServer(ctx context.Context, found *string) error {
 	ctx, cancel := c.Within(ctx, waitMax)
 	defer cancel()
-	for _, need := range []struct{ group, resource string }{
-		{"authentication.k8s.io", "tokenreviews"}, {"authorization.k8s.io", "subjectaccessreviews"},
+	for _, need := range []authorizationv1.ResourceAttributes{
+		{Verb: "create", Group: "authentication.k8s.io", Resource: "tokenreviews"},
+		{Verb: "create", Group: "authorization.k8s.io", Resource: "subjectaccessreviews"},
 	} {
-		may, err := c.client.hasOwnRight(ctx, "create", need.group, need.resource)
+		may, err := c.client.hasOwnRight(ctx, need)
 		if context.Cause(ctx) != nil {
 			err = context.Cause(ctx)
 		}
@@ -255,7 +262,7 @@ func (c *Cluster) probeAPIServer(ctx context.Context, found *string) error {
 			return err
 		}
 		if !may {
-			return fmt.Errorf("we may not create %s there: bind the ClusterRole system:auth-delegator", need.resource)
+			return fmt.Errorf("we may not create %s there: bind the ClusterRole system:auth-delegator", need.Resource)
 		}
 	}
 	if *found == "" {

@@ -48,6 +48,7 @@ type world struct {
 	status int                 // of every answer, if not 0
 	broken string              // ends the paths that are answered by 500; "" ends none
 	looks  int                 // how often we asked what we may ourselves
+	denied string              // a resource for which the registry has no permission
 	zone   string              // of the node "here"
 	taken  map[string][]string // token → audiences that it was taken for
 	wrong  string              // TokenReviewStatus.error of tokens that are not taken
@@ -191,7 +192,7 @@ func (w *world) answer(r *http.Request, body []byte) any {
 		var q authorizationv1.SelfSubjectAccessReview
 		read(&q)
 		w.looks++
-		q.Status.Allowed = true
+		q.Status.Allowed = q.Spec.ResourceAttributes.Resource != w.denied
 		return q
 	case strings.HasSuffix(path, "/subjectaccessreviews"):
 		var q authorizationv1.SubjectAccessReview

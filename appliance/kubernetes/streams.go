@@ -22,8 +22,16 @@ func (i *Integration) keepStreams(ctx context.Context) error {
 	}).Run(ctx)
 }
 
-// StreamProblems returns the changes and tags that are stuck. Only the leader knows them. It reads only memory.
+// StreamProblems returns missing permissions, and the changes and tags that are stuck. Only the leader knows what is
+// stuck. It reads only memory.
 func (i *Integration) StreamProblems() (all []problem.Problem) {
+	if i.kube == nil {
+		return nil
+	}
+	if missing := i.kube.Status().MissingPermissions; missing != "" {
+		all = append(all, problem.PermissionsMissing.
+			New("It may not "+missing+". Apply the manifests or the chart of this version."))
+	}
 	rejected, unresolved := i.metrics.Stuck()
 	if rejected > 0 {
 		all = append(all, problem.StreamChangesRejected.New("Run: skerry kube status").

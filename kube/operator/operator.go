@@ -67,7 +67,7 @@ type Operator struct {
 
 	outdated      bool   // whether something changed during the round
 	followed      bool   // whether the round has called Follow of the Registry
-	prunerWarning string // the last failure of followPruner that was logged
+	prunerWarning string // why the CronJob does not follow the ImagePruner, or empty
 }
 
 // New returns an Operator. It does nothing until [Operator.Run] is called.
@@ -181,6 +181,7 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	w.came.Kinds = in.kinds()
 	w.came.Invalid = in.invalid
 	w.came.Unknown = in.unknown
+	w.came.PrunerJob = o.prunerWarning
 	if err := o.cfg.Registry.Note(ctx, w.came); err != nil {
 		return config, err
 	}

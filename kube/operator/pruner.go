@@ -19,9 +19,10 @@ import (
 const prunerJob = "image-pruner"
 
 // followPruner makes the CronJob follow the ImagePruner. It resumes the CronJob only if the ImagePruner is in force. A
-// failure is logged once, and stays out of the status, for which updates of OpenShift wait.
+// failure is a problem in the status. It changes no condition, because updates of OpenShift wait for those.
 func (o *Operator) followPruner(ctx context.Context, pruner *unstructured.Unstructured, inForce bool) {
 	if pruner == nil || o.cfg.Cluster.Home() != resource.SecretNamespace { // other installations have no such CronJob
+		o.prunerWarning = ""
 		return
 	}
 	suspend, _, _ := unstructured.NestedBool(pruner.Object, "spec", "suspend")
@@ -37,7 +38,7 @@ func (o *Operator) followPruner(ctx context.Context, pruner *unstructured.Unstru
 	if apierrors.IsForbidden(err) {
 		err = fmt.Errorf("%w; apply packaging/openshift again", err)
 	}
-	if warning := fmt.Sprint(suspend, err); warning != o.prunerWarning && ctx.Err() == nil {
+	if warning := err.Error(); warning != o.prunerWarning && ctx.Err() == nil {
 		o.prunerWarning = warning
 		o.cfg.Log.WarnContext(ctx, "cannot suspend or resume the pruner's CronJob", "suspend", suspend, "err", err)
 	}

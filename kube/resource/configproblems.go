@@ -135,7 +135,7 @@ func (f ConfigFacts) storageProblems() []problem.Problem {
 
 // problems returns what the leader could not take from the Kubernetes cluster, or do there.
 func (k Kubernetes) problems() []problem.Problem {
-	all := problem.ConfigNotApplied.If(k.Failed)
+	all := slices.Concat(problem.ConfigNotApplied.If(k.Failed), problem.PrunerJobDiffers.If(k.PrunerJob))
 	for _, name := range []string{ConfigKind, PrunerKind} { // the facts have the problem of image.config
 		if wrong := k.Invalid[name]; wrong != "" {
 			kind, _ := KindOf(name)

@@ -35,6 +35,8 @@ type Kubernetes struct {
 	NodeCA   *NodeCA   `json:"nodeCA,omitempty"`   // nil if the cluster needs no node-ca, or it cannot be read
 	// NoService is the problem, with its remedy, if the Service of the pods is missing. Failed has it too.
 	NoService string `json:"noService,omitempty"`
+	// PrunerJob is why the pruner's CronJob does not follow the ImagePruner.
+	PrunerJob string `json:"prunerJob,omitempty"`
 }
 
 // A NodeCA is the state of the DaemonSet node-ca, which installs trusted CAs on the machines of an OpenShift cluster.

@@ -36,6 +36,9 @@ func (r *replacement) latePush() {
 	r.api.must("DELETE", "/api/v1/namespaces/nightly", "")
 	r.serves("nightly", "")
 	r.must(r.Push("nightly/app", "v", []byte("late")))
+	r.becomes(r.t, "the push counts as one without a namespace", func() bool {
+		return strings.Contains(r.kube("status"), "the cluster has no namespace")
+	})
 	r.plane.Kubectl("delete", "namespace", "--ignore-not-found", "nightly")
 	token := r.project("nightly")
 	r.gets(token, "nightly/app/manifests/v", http.StatusNotFound, "")
@@ -71,4 +74,12 @@ func (r *replacement) repeatedImports() {
 		_, header, manifest := r.Do(http.MethodGet, "/v2/again/app/manifests/v", nil, nil)
 		return hash(string(manifest)) == d && strings.HasPrefix(header.Get("Warning"), "110 ")
 	})
+}
+
+func (r *replacement) olderRoles() {
+	r.reports("PermissionsMissing", "")
+	r.stopped(func() {
+		r.api.must("DELETE", "/apis/rbac.authorization.k8s.io/v1/namespaces/skerry/rolebindings/skerry:nodes", "")
+	})
+	r.reports("PermissionsMissing", "patch configmaps in skerry")
 }

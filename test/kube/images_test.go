@@ -186,6 +186,17 @@ func pushFacts() []fact {
 			want: have{"status.tags.0.items.#": "2"},
 		},
 		{
+			says: "an Image can be deleted while a tag names it", known: image,
+			do: "DELETE /apis/image.openshift.io/v1/images/{two}", status: 200,
+		},
+		{
+			says: "a repeated mapping", known: mapping, as: "registry", do: "POST imagestreammappings",
+			body: push("two", "app", "v1"), status: 201,
+		},
+		{
+			says: "creates it again", known: mapping, do: "GET /apis/image.openshift.io/v1/images/{two}", status: 200,
+		},
+		{
 			says: "an image of the registry's is each stream's own", known: mapping, do: "POST imagestreams",
 			body: `{"metadata": {"name": "copy"}}`, status: 201,
 		},

@@ -299,4 +299,15 @@ func TestTheCronJobIsSuspendedWithTheImagePruner(t *testing.T) {
 	if log := s.Log(); strings.Count(log, warning) != 1 || !strings.Contains(log, "apply packaging/openshift again") {
 		t.Errorf("without the permission, want one warning with the remedy:\n%s", log)
 	}
+	s.reports("PrunerJobDiffers", "apply packaging/openshift again")
+
+	o.Kubectl("apply", "--filename", "../../packaging/openshift/pruner.yaml")
+	o.Kubectl("patch", job, home, "--type", "json", "--patch", `[{"op": "add", "path": "/spec/suspend", "value": false},
+		{"op": "add", "path": "/spec/jobTemplate/spec/template/spec/containers/0/args", "value": ["prune.sh"]}]`)
+	change(`{"suspend": false}`)
+	s.reports("PrunerJobDiffers", "without a script")
+	is("with a script", "true")
+	o.Kubectl("apply", "--filename", "../../packaging/openshift/pruner.yaml")
+	change(`{"suspend": false}`)
+	s.reports("PrunerJobDiffers", "")
 }

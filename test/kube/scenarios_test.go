@@ -36,6 +36,7 @@ func TestInPlaceOfOpenShiftsRegistry(t *testing.T) {
 		{"a late push does not lock the next project", (*replacement).latePush},
 		{"an imported tag can be pushed and imported again", (*replacement).repeatedImports},
 		{"limits count as the API server counts", (*replacement).limits},
+		{"the status has the permissions that older manifests lack", (*replacement).olderRoles},
 	} {
 		t.Run(s.name, func(t *testing.T) { s.run(r.in(t)) })
 	}

@@ -4,6 +4,7 @@ package kube
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -191,4 +192,23 @@ func pushImage(s *skerry.Server, client *http.Client, repo, tag, name string) (d
 		return "", err
 	}
 	return image.Digest.String(), nil
+}
+
+// reports waits until the status has a problem with a text. If text is "", it waits until the problem is gone.
+func (s *site) reports(reason, text string) {
+	s.t.Helper()
+	s.becomes(fmt.Sprintf("the problem %s is %q", reason, text), func() bool {
+		var status struct {
+			Problems []struct{ Reason, Text string }
+		}
+		if out, _ := s.Run("status", "-o", "json", "--data", s.Options.Data); json.Unmarshal([]byte(out), &status) != nil {
+			return false
+		}
+		for _, p := range status.Problems {
+			if p.Reason == reason {
+				return text != "" && strings.Contains(p.Text, text)
+			}
+		}
+		return text == ""
+	})
 }

@@ -27,6 +27,14 @@ var (
 	ProjectsUnknown = row("ProjectsUnknown", Warning, Kubernetes,
 		"Known projects cannot pull or push, and others may get a deleted project's images.",
 		"If the registry may not read namespaces, apply the manifests of this version.")
+	PermissionsMissing = row("PermissionsMissing", Warning, Kubernetes,
+		"The registry lacks permissions for image streams.",
+		"Apply the manifests or the chart of this version. Without ConfigMaps, deleted streams return after a "+
+			"restart. Without `get images`, a repeated push does not restore a pruned `Image`.", Local)
+	PrunerJobDiffers = row("PrunerJobDiffers", Warning, Kubernetes,
+		"The CronJob image-pruner does not follow the ImagePruner.",
+		"[Correct the CronJob](openshift.md#pruning), or apply your manifests again if a permission is missing. "+
+			"While the CronJob is suspended, the history of image streams grows.")
 	TriggersFail = row("TriggersFail", Warning, Kubernetes,
 		"Workloads are not updated to new images of their tags.",
 		"If Skerry cannot list workloads, apply `packaging/kubernetes/access.yaml`. If the message names an "+
