@@ -15,10 +15,14 @@ import (
 
 // KeepLocalNames sets the source of each missing image that the file lists without a host. A bundle looks for such an
 // image in the near side's registry. The far side's registry does not know the file, and proposes another source.
+//
+// A name such as nginx keeps that source. Strangers cannot publish it on Docker Hub, and older versions read the file.
 func (f *File) KeepLocalNames(n Needs, missing []api.Missing) {
 	local := map[string]bool{}
 	for _, image := range f.listedImages() {
-		local[f.Needed(image, nil).Name] = isShortName(image) || strings.HasPrefix(image, "/")
+		name := f.Needed(image, nil).Name
+		official := !strings.Contains(name, "/") || strings.HasPrefix(name, "library/")
+		local[name] = strings.HasPrefix(name, "/") || isShortName(name) && !official
 	}
 	platforms := map[string][]string{}
 	for _, image := range n.Images {
