@@ -181,6 +181,8 @@ type lifecycle struct {
 	upstream *sitestest.Upstream
 	mirror   mirror
 	ranked   bool // the rollout selects the newest tags
+
+	selection, previousSelection []string // of the rollout, as REPOSITORY:TAG@DIGEST
 }
 
 // A mirror is the spec.mirror of the upstream.

@@ -6,11 +6,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/meta"
 )
+
+// versionSeries is the series of the tags that are versions.
+const versionSeries = "1.%d.0"
 
 // A fact is a tag with the truth about it. The checks compare facts in pairs, and share no code with the ranking.
 type fact struct {
@@ -78,7 +83,7 @@ func (f fact) displaces(other fact) bool {
 	if f.series != "" && f.series == other.series {
 		return f.number > other.number && !f.date.Before(other.date)
 	}
-	return other.series != "1.%d.0" && !other.date.IsZero() && f.date.After(other.date)
+	return other.series != versionSeries && !other.date.IsZero() && f.date.After(other.date)
 }
 
 // among reports whether a tag counts as one of the newest n, apart from the order of release 1.2.0.
@@ -159,7 +164,10 @@ func (l *lifecycle) checkSelection() {
 	}
 	details, err := l.Centre.Rollouts(l.T.Context(), "main")
 	l.Must(err)
-	names := strings.Join(details.Rollouts[0].Names, " ")
+	if now := details.Rollouts[0].Names; !slices.Equal(now, l.selection) {
+		l.selection, l.previousSelection = now, l.selection
+	}
+	names := strings.Join(l.selection, " ")
 	sent, err := l.Centre.Sent()
 	l.Must(err)
 	facts := slices.DeleteFunc(l.facts(l.centre), func(f fact) bool {
@@ -169,13 +177,28 @@ func (l *lifecycle) checkSelection() {
 		if !f.arrived || strings.Count(names, f.Digest.String()) > 1 || !sent["main"].Tag(ownRepo, f.name.Tag) {
 			continue // a second tag of an image can be selected with the first
 		}
+		kept := strings.Contains(strings.Join(l.previousSelection, " "), f.Digest.String())
+		preferred := (kept || f.series == versionSeries) && l.hadWithdrawnVersion(all.Withdrawals)
 		at := slices.IndexFunc(facts, func(o fact) bool {
+			if preferred && o.series != versionSeries {
+				return false
+			}
 			return l.supersedes(o, f) && !sent["main"].Tag(ownRepo, o.name.Tag)
 		})
 		if at >= 0 {
 			l.violate("property 2: the rollout selects %s, but not %s", f.name, facts[at].name)
 		}
 	}
+}
+
+// hadWithdrawnVersion reports whether a version of the previous selection is withdrawn. Another version then takes
+// its place, and the rest stays, even if other tags are newer.
+func (l *lifecycle) hadWithdrawnVersion(withdrawals []api.Withdrawal) bool {
+	return slices.ContainsFunc(l.previousSelection, func(image string) bool {
+		tag, d, _ := strings.Cut(strings.TrimPrefix(image, string(ownRepo)+":"), "@")
+		return l.named(meta.Tag(tag)).series == versionSeries &&
+			withdraws(withdrawals, sites.Ref{Repository: ownRepo, Digest: digest.Digest(d)})
+	})
 }
 
 // supersedes reports whether a rollout must prefer f to another tag, which has arrived.
