@@ -43,7 +43,7 @@ func TestANodeCatchesUpBeforeItLeavesAScopeOutOfAToken(t *testing.T) {
 	w = newWorld(t, func(c *auth.Config) {
 		c.CatchUp = func(context.Context) (bool, error) {
 			calls++
-			w.grant("registry-viewer", meta.SubjectUser, "ann", "team/app")
+			w.grant("registry-viewer", meta.SubjectUser, "ann", "team/app") //nolint:contextcheck // it uses the test's context
 			return false, nil
 		}
 	})

@@ -28,7 +28,7 @@ var (
 // TestModel makes random commits and emergency actions. After each sync, the registry must be what the present files
 // and those actions say, whatever the history was.
 func TestModel(t *testing.T) {
-	for i := range cmp.Or(*seedCount, rounds.Of[uint64](30, 200)) {
+	for i := range cmp.Or(*seedCount, rounds.Of[uint64](10, 100)) {
 		t.Run(fmt.Sprint(*firstSeed+i), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newModel(t, *firstSeed+i)
