@@ -30,7 +30,7 @@ func (p *Plane) CRDs(wanted ...string) {
 	p.t.Helper()
 	apply, wait := Definitions(p.t, wanted...)
 	p.Kubectl(apply...)
-	p.Kubectl(wait...)
+	p.await(wait...) // kubectl fails at once if a definition has no status yet
 }
 
 // Definitions returns the arguments of two kubectl commands, which do the work of [Plane.CRDs] in any cluster.
