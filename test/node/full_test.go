@@ -120,18 +120,8 @@ func TestAFullDiskIsEmptiedOfManyImages(t *testing.T) {
 		n.want(http.StatusCreated, http.MethodPut, fmt.Sprintf("/v2/many/small/manifests/t%d", i), manifestType, image)
 		paths = append(paths, "/v2/many/small/manifests/"+digestOf(image))
 	}
-	hog := filepath.Join(filepath.Dir(data), "hog")
-	fillDisk(t, hog)
+	fillDisk(t, filepath.Join(filepath.Dir(data), "hog"))
 	eventually(t, "the reserve is given up", func() bool { return strings.Contains(n.status(), `"reserveBytes":0`) })
-	if freeBytes(t, data) < 4*mib { // it was, while the disk was being filled, and went with it
-		info, err := os.Stat(hog)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Truncate(hog, info.Size()-6*mib); err != nil { // with more room, the node would take its reserve back
-			t.Fatal(err)
-		}
-	}
 	occupy(t, filepath.Join(filepath.Dir(data), "more"), freeBytes(t, data)-4*mib)
 	before := freeBytes(t, data)
 	for _, path := range paths {
@@ -184,7 +174,7 @@ func TestAFullDiskIsNoHang(t *testing.T) {
 	n := start(t, appliance.Config{Data: data, LogSegmentBytes: mib, DiskSoft: 80, DiskHigh: 90, DiskCritical: 95})
 	n.push("full/app", "1", []byte("x"))
 	fillDisk(t, filepath.Join(filepath.Dir(data), "hog"))
-	eventually(t, "writes are refused", func() bool { return n.a.State().Writes != nil })
+	eventually(t, "the disk counts as critical", func() bool { return n.a.State().Pressure == "critical" })
 	for i := range 300 { // until the log itself has no room
 		n.do(http.MethodPut, heapTag(i), manifestType, manifestOf([]byte("x")))
 	}

@@ -24,7 +24,8 @@ func smallDisk(t *testing.T, size string) string {
 	return filepath.Join(dir, "data")
 }
 
-// fillDisk writes a file until the disk has no byte left.
+// fillDisk makes a file that takes all free bytes of the disk. That takes time, so a running node can see a lower
+// pressure first. If the node releases its reserve meanwhile, that space stays free.
 func fillDisk(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.Create(path)
@@ -32,9 +33,9 @@ func fillDisk(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	at := int64(0)
+	at, free := int64(0), freeBytes(t, path)
 	for size := int64(mib); size > 0; size /= 4 {
-		for syscall.Fallocate(int(f.Fd()), 0, at, size) == nil {
+		for at+size <= free && syscall.Fallocate(int(f.Fd()), 0, at, size) == nil {
 			at += size
 		}
 	}
