@@ -81,7 +81,8 @@ type registry struct {
 // from base.
 func start(t *testing.T) *registry {
 	t.Helper()
-	r := &registry{Server: skerry.Start(t, skerry.Options{Args: []string{"--public-url", "https://" + host}}), t: t}
+	options := skerry.Options{Args: []string{"--public-url", "https://" + host}, OwnCPU: true}
+	r := &registry{Server: skerry.Start(t, options), t: t}
 	r.control("/users/mira?group=web", object{"password": password})
 	for _, grant := range []string{
 		"role=registry-editor&kind=User&subject=mira&on=web",

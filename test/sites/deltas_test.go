@@ -16,7 +16,7 @@ import (
 
 func TestANewRevisionComesAsADelta(t *testing.T) {
 	t.Parallel()
-	patient := skerry.Options{Ready: 5 * time.Minute} // the process of a delta gets nearly no time on a busy machine
+	patient := skerry.Options{OwnCPU: true, Ready: 5 * time.Minute} // the process of a delta has the lowest priority
 	c, s := start(t, patient), start(t, patient)
 	l := line.New(t, nil, c.Client().Transport, c.URL)
 	c.apply("Site", "ship", "spec: {every: 1s, link: {monthlyBytes: 1G}}") // a fast line without a budget needs no deltas

@@ -34,7 +34,7 @@ func TestScansWithADatabaseFromEverySource(t *testing.T) {
 		db := scantest.Database(t, time.Now().Add(-time.Duration(days)*24*time.Hour), scantest.Advisories()...)
 		vendor.PushTyped("trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType, db)
 	}
-	c := start(t, skerry.Options{})
+	c := start(t, skerry.Options{OwnCPU: true})
 	c.PushTyped("team/pay:4.2", ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip,
 		ocitest.Layer(t, append(scantest.Debian(), scantest.Spring4Shell(t))...))
 	gate := []string{"scan", "team/pay:4.2", "--fail-on", "critical", "--timeout", "60s"}
@@ -63,8 +63,9 @@ func TestScansWithADatabaseFromEverySource(t *testing.T) {
 	c.Must("retention", "create", "all", "--repositories", "*", "--keep-newest", "1")
 	c.says(0, "the Scanner names the image", "prune", "--retention", "--dry-run", "-o", "json")
 
-	s := c.site("ship")
-	s.Options.Ready = 4 * time.Minute // no client waits for this scan, so it has the lowest priority
+	// No client waits for the site's scan, so it has the lowest priority.
+	s := start(t, skerry.Options{OwnCPU: true, Ready: 4 * time.Minute})
+	s.Must("site", "join", c.URL, c.token("add", "ship", "--every", "1s"))
 	s.Must("scanner", "create", "--database", "trivy/db:2")
 	c.Must("rollout", "create", "pay", "trivy/db:2", "team/pay:4.2")
 	c.says(0, "RolloutMixesDatabase", "status")

@@ -61,7 +61,7 @@ func launch(o Options) (*process, error) {
 	}
 	p.cmd.Env = append(os.Environ(), o.Env...)
 	// Kill the child with its parent, because a test that panics or times out cannot clean up.
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setsid: o.OwnCPU}
 	r, w, err := os.Pipe()
 	if err != nil {
 		return nil, err

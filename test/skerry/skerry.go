@@ -27,6 +27,9 @@ type Options struct {
 	Data string
 	// OwnDisk keeps the default disk thresholds. Otherwise they are off, because this machine's disk may be nearly full.
 	OwnDisk bool
+	// OwnCPU starts the server with setsid, so that Linux gives it a share of the CPU of its own, as a service has.
+	// Otherwise other tests starve its scans and deltas, which have the lowest priority.
+	OwnCPU bool
 	// Listen is the address. The default is a free port of 127.0.0.1.
 	Listen string
 	// Plain serves http instead of https.
