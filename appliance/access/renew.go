@@ -42,8 +42,10 @@ func (o accountOperator) RenewToken(ctx context.Context, name, actor string) (se
 	if owner := auth.OwnerOf(old); owner != "" {
 		hash = auth.Owned(hash, owner)
 	}
-	renewed := meta.Token{Name: name, Secret: hash, Actor: actor}
-	if !old.Expires.IsZero() { // the new secret lasts as long as the old one did
+	renewed := meta.Token{Name: name, Secret: hash, Expires: old.Expires, Actor: actor}
+	// The first secret of a migrated token keeps the date of its file, which the next sync would restore.
+	keepsDate := old.Secret == auth.UnusableHash(name) && old.Expires.After(o.access.Cluster.Clock.Latest())
+	if !old.Expires.IsZero() && !keepsDate { // the new secret lasts as long as the old one did
 		if !old.Expires.After(old.Created) {
 			return "", fmt.Errorf("%w: the token %s was created with a wrong clock, so its lifetime is unknown; "+
 				"delete it, and create it again", api.ErrInvalid, name)

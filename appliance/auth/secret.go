@@ -34,6 +34,13 @@ func NewToken() (plain, hash string) {
 	return plain, sha256Hash(nil, plain)
 }
 
+// UnusableHash returns the hash for a token that has no secret yet. Files contain the result, so it must never change.
+func UnusableHash(token string) string {
+	sum := sha256.Sum256([]byte(token))
+	clear(sum[:sha256.Size/2]) // otherwise the name would be the secret
+	return schemeSHA256 + "$$" + base64.RawStdEncoding.EncodeToString(sum[:])
+}
+
 // NewSecret generates a secret of 26 characters with 130 random bits, and returns it with the hash to store.
 func NewSecret() (plain, hash string) {
 	plain = rand.Text()

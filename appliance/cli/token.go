@@ -55,7 +55,8 @@ func tokenCommand() *cli.Command {
 			{
 				Name: "renew", Usage: "replace the secret of a token and print the new one", ArgsUsage: "NAME",
 				Description: "The old secret stops working immediately. The token keeps its roles, and its lifetime starts\n" +
-					"again. If a file declares the token, the next sync keeps the secret, but restores the file's expiry.",
+					"again. If a file declares the token, the next sync keeps the secret, but restores the file's expiry.\n" +
+					"The first secret of a token from Harbor keeps the robot's expiry.",
 				Flags: cmdutil.ConnectFlags(), Action: tokenRenew, BashComplete: completeNames(tokens),
 			},
 			{

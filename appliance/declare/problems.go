@@ -110,7 +110,7 @@ func (s *Syncer) overridesOf(st *storedState, k itemKey) ([]string, error) {
 		return []string{deletedByHand}, nil
 	case k.kind == resource.UserKind:
 		return m.disabledOverride(auth.Disabled(st.accounts[k.name])), nil
-	case m.Renewal == nil && len(m.revokedNow(field, stored)) > 0:
+	case m.Renewal == nil && m.declaresSecret(k.name) && len(m.revokedNow(field, stored)) > 0:
 		return []string{replacedByHand}, nil
 	}
 	return nil, nil

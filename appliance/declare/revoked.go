@@ -26,6 +26,12 @@ func (m setMember) revokedNow(field, stored string) []string {
 	})
 }
 
+// declaresSecret reports whether the member is a token whose file leaves no choice of the secret. With an unusable hash
+// in the file, a renewal is the intended way to get a secret, and overrides nothing.
+func (m setMember) declaresSecret(name string) bool {
+	return m.Applied[fieldSecret] != "" && m.Applied[fieldSecret] != fingerprint(auth.UnusableHash(name))
+}
+
 // rememberRevoked adds the result of revokedNow to Revoked. A plan must call it before it replaces the stored hash.
 func (m *setMember) rememberRevoked(field, stored string) {
 	for _, last := range m.revokedNow(field, stored) {
@@ -93,7 +99,7 @@ func (r *syncRun) hashFor(s *planStep, file string) string {
 		return file
 	case file == "":
 	case r.Set != "" && sum == m.Applied[field]:
-		if file != stored && field == fieldSecret { // users may change their passwords
+		if file != stored && m.declaresSecret(s.name) { // users may change their passwords
 			s.Overrides = []string{replacedByHand}
 		}
 	case revoked != nil && r.Set != "" && m.hasReplacedPlaceholder(stored):

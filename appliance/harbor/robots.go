@@ -1,8 +1,6 @@
 package harbor
 
 import (
-	"crypto/sha256"
-	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -56,15 +54,8 @@ func (t *translator) writeToken(r robot, name string) {
 		expires = time.Unix(min(r.ExpiresAt, expiryMax), 0).UTC().Format(time.RFC3339)
 	}
 	t.tokens[name] = true
-	t.object(accessGroup, "Token", name, field("secretHash", unusableHash(name)), field("expires", expires))
+	t.object(accessGroup, "Token", name, field("secretHash", auth.UnusableHash(name)), field("expires", expires))
 	t.comment("this token replaces %q", r.Name)
-}
-
-// unusableHash returns a stable hash for which no secret is known. Without the zeros, the name would be the secret.
-func unusableHash(name string) string {
-	sum := sha256.Sum256([]byte(name))
-	clear(sum[:sha256.Size/2])
-	return "sha256$$" + base64.RawStdEncoding.EncodeToString(sum[:])
 }
 
 // grantRobot gives a token the roles of its robot. A robot for all projects gets roles only on the present ones.
