@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -121,11 +120,11 @@ func (a *Authority) signClaims(who *Principal, c claims) (string, error) {
 // and a registry can be renamed. That is safe, since no other registry has the key.
 func (a *Authority) open(raw string, uses ...string) (c claims, err error) {
 	if err := fips.CheckJWT(raw); err != nil {
-		return c, fmt.Errorf("%w: %w", ErrBadCredentials, err)
+		return c, fmt.Errorf("%w: %w", &Refusal{Reason: err.Error()}, err)
 	}
 	token, err := jwt.ParseSigned(raw, []jose.SignatureAlgorithm{jose.HS256})
 	if err != nil {
-		return c, fmt.Errorf("%w: %w", ErrBadCredentials, err)
+		return c, &Refusal{Reason: "the token is malformed"}
 	}
 	ring, err := a.currentKeys()
 	if err != nil {
@@ -137,17 +136,19 @@ func (a *Authority) open(raw string, uses ...string) (c claims, err error) {
 		return c, errDroppedKey
 	}
 	if err := token.Claims(key.secret, &c); err != nil {
-		return c, fmt.Errorf("%w: %w", ErrBadCredentials, err)
+		return c, &Refusal{Reason: "the token's signature is wrong; the token is damaged, or is from another registry"}
 	}
 	now := a.cfg.Now()
 	switch {
-	case c.Issuer != issuer, !slices.Contains(uses, c.Use), c.Expiry == nil, c.IssuedAt == nil, len(c.Audience) == 0:
-		return c, fmt.Errorf("%w: not such a token", ErrBadCredentials)
+	case c.Issuer != issuer, c.Expiry == nil, c.IssuedAt == nil, len(c.Audience) == 0:
+		return c, &Refusal{Reason: "the token lacks a required claim"}
+	case !slices.Contains(uses, c.Use):
+		return c, &Refusal{Reason: fmt.Sprintf("the token was issued for %q, and is not valid for this login", c.Use)}
 	case !now.Before(c.Expiry.Time()):
-		return c, errors.Join(ErrBadCredentials, ErrExpired)
+		return c, errEnded("the token expired at " + c.Expiry.Time().UTC().Format(time.RFC3339))
 	case c.IssuedAt.Time().After(now.Add(clockSkew)):
 		// A clock was set back. If the token were accepted, it would be valid for longer than intended.
-		return c, errors.Join(ErrBadCredentials, ErrExpired)
+		return c, errEnded("the token was issued in the future; check the clocks of the nodes")
 	}
 	return c, nil
 }
@@ -178,7 +179,7 @@ func (a *Authority) bearer(p *policy, c parsedCredentials) (*verifiedLogin, erro
 		return who
 	})
 	if err != nil {
-		return nil, errors.Join(err, ErrExpired) // revoked; this is not a guess, but needs a new login
+		return nil, errHolderChanged
 	}
 	return l, nil
 }

@@ -20,6 +20,7 @@ func newRefusalCounters() refusalCounters {
 		c.failed[m] = c.all.WithLabelValues(string(m), "failed")
 		c.limited[m] = c.all.WithLabelValues(string(m), "limited")
 	}
+	c.failed[methodRegistry], c.limited[methodRegistry] = c.failed[MethodToken], c.limited[MethodToken]
 	return c
 }
 

@@ -27,6 +27,9 @@ const (
 	MethodOIDC        Method = "oidc"
 	MethodCertificate Method = "certificate"
 	MethodKubernetes  Method = "kubernetes" // a token of a Kubernetes cluster
+
+	// methodRegistry is for failures with a signed token of this registry. A valid one has the method of its login.
+	methodRegistry Method = "registry-token"
 )
 
 // anonymousActor is the name under which clients without credentials are recorded, as in Kubernetes.

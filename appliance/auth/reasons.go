@@ -24,6 +24,12 @@ func (p *Principal) WhyDenied(action Action, repo string) string {
 	return "no role allows this account to " + verb + " in this repository"
 }
 
+// errEnded returns the error for a signed token that may have been valid earlier.
+func errEnded(reason string) error { return errors.Join(&Refusal{Reason: reason}, ErrExpired) }
+
+// errHolderChanged is the error for a signed token whose login was revoked. The client must log in again.
+var errHolderChanged = errEnded("the user or token of this login has a new secret, or is deleted, disabled or expired")
+
 // reportFailure calls Config.Failed.
 func (a *Authority) reportFailure(ctx context.Context, r *http.Request, c parsedCredentials, err error) {
 	f := Failure{Name: c.name, Method: c.method, Address: r.RemoteAddr, Err: err}
@@ -48,7 +54,7 @@ func (p *policy) whyRejected(c parsedCredentials) (reason string, exists bool) {
 	_, isToken := p.tokens[c.name]
 	token, isSecret := p.secrets[sha256.Sum256([]byte(c.secret))]
 	switch {
-	case c.method == MethodOIDC:
+	case c.method == MethodOIDC, c.method == methodRegistry:
 	case c.method == MethodKubernetes:
 		reason = "the Kubernetes cluster does not accept the token"
 	case isSecret && c.name != "" && c.name != token:

@@ -29,7 +29,7 @@ func (a *Authority) refreshed(r *http.Request, raw string) (*Principal, error) {
 		return nil, err
 	}
 	carried := unverifiedAs[claims](raw)
-	c := parsedCredentials{method: MethodOIDC, name: carried.Subject}
+	c := parsedCredentials{method: methodRegistry, name: carried.Subject}
 	if strings.HasPrefix(carried.Credential, TokenPrefix) {
 		c.method, c.secret = MethodToken, carried.Credential
 	}
@@ -38,7 +38,7 @@ func (a *Authority) refreshed(r *http.Request, raw string) (*Principal, error) {
 		return a.try(r, c, func(_ context.Context, c parsedCredentials) (*verifiedLogin, error) {
 			switch {
 			case len(raw) > credentialMax:
-				return nil, ErrBadCredentials
+				return nil, &Refusal{Reason: "the token is too long"}
 			case c.method == MethodToken:
 				return a.verifyCarried(p, c)
 			}
@@ -78,7 +78,7 @@ func (a *Authority) verifySigned(p *policy, raw string) (*verifiedLogin, error) 
 	}
 	l, err := a.accept(p, func(p *policy) *Principal { return a.bearerOf(p, c) })
 	if err != nil {
-		return nil, errors.Join(err, ErrExpired)
+		return nil, errHolderChanged
 	}
 	return l, nil
 }

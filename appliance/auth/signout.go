@@ -145,7 +145,7 @@ func (a *Authority) checkOrigin(o *sessionOrigin) error {
 	latest := a.cfg.Now().Add(clockSkew).Unix() // a later record is from a wrong clock, and must not lock the user out
 	for _, s := range all {
 		if slices.Contains(o.sessions, s.session) || s.session == allSessions && o.began.Unix() <= s.at && s.at <= latest {
-			return errors.Join(ErrBadCredentials, ErrExpired)
+			return errEnded("the user has signed out")
 		}
 	}
 	return nil

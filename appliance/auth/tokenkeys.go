@@ -5,7 +5,6 @@ import (
 	"crypto/cipher"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -55,7 +54,7 @@ func ParseTokenKeys(doc []byte) (keys TokenKeys, err error) {
 
 // errDroppedKey is the error for a token of an unknown key. It is no guess, because after a compromise all clients send
 // such a token at once.
-var errDroppedKey = errors.Join(ErrBadCredentials, ErrExpired)
+var errDroppedKey = errEnded("the key that signed the token was rotated, or belongs to another registry")
 
 // A keyRing has the [TokenKeys] in the form for requests. It is immutable.
 type keyRing struct {

@@ -165,8 +165,10 @@ func (a *Authority) methodOf(c parsedCredentials, bearer bool) Method {
 		return MethodKubernetes
 	case strings.HasPrefix(c.secret, TokenPrefix):
 		return MethodToken
-	case looksSigned(c.secret) && (c.name == "" || len(a.cfg.OIDC) > 0 || issuedByRegistry(c.secret)):
-		return MethodOIDC // also for the signed tokens of this registry
+	case looksSigned(c.secret) && issuedByRegistry(c.secret):
+		return methodRegistry
+	case looksSigned(c.secret) && (c.name == "" || len(a.cfg.OIDC) > 0):
+		return MethodOIDC
 	}
 	return MethodPassword
 }
@@ -181,7 +183,7 @@ func (a *Authority) check(ctx context.Context, p *policy, c parsedCredentials) (
 		return nil, errGuess
 	case c.method == MethodToken:
 		return a.robot(p, c)
-	case c.method == MethodOIDC && issuedByRegistry(c.secret):
+	case c.method == methodRegistry:
 		return a.bearer(p, c)
 	case c.method == MethodOIDC:
 		return a.verifyOIDCToken(ctx, p, c)
@@ -244,7 +246,7 @@ func (a *Authority) robot(p *policy, c parsedCredentials) (*verifiedLogin, error
 // account has the same name.
 func (a *Authority) verifyOIDCToken(ctx context.Context, p *policy, c parsedCredentials) (*verifiedLogin, error) {
 	if len(a.cfg.OIDC) == 0 {
-		return nil, ErrBadCredentials
+		return nil, &Refusal{Reason: "the token does not name this registry as its issuer, and no OIDC issuer is set up"}
 	}
 	user, err := a.cfg.OIDC.verify(ctx, a.cfg.OIDC.of(c.secret), c.secret, a.cfg.Now)
 	if errors.Is(err, ErrUnavailable) {
