@@ -40,6 +40,12 @@ func (a *Control) admitTo(r *http.Request, action auth.Action, words string) (st
 		return "", refusal(err)
 	}
 	err = p.Allow(r.Context(), action, "")
+	if errors.Is(err, auth.ErrDenied) { // only now, so that a node that is behind still serves its metrics
+		if p, err = a.Authority.AuthenticateCurrent(r); err != nil {
+			return "", refusal(err)
+		}
+		err = p.Allow(r.Context(), action, "")
+	}
 	switch {
 	case errors.Is(err, auth.ErrUnavailable) && p.Method == auth.MethodKubernetes:
 		return "", fmt.Errorf("%w: %w", api.ErrUnsure, err)

@@ -14,7 +14,7 @@ import (
 // Views lets everybody who may pull read what the registry holds, through the control API on the public address. The
 // viewer sees the repositories that it may pull from.
 func (a *Control) Views(r *http.Request) (api.Viewer, error) {
-	p, err := a.Authority.Authenticate(r)
+	p, err := a.Authority.AuthenticateCurrent(r)
 	if errors.Is(err, auth.ErrNoCredentials) && p != nil && p.Allow(r.Context(), auth.Catalog, "") == nil {
 		err = nil // everybody may pull something
 	}

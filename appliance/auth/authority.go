@@ -60,7 +60,7 @@ type Config struct {
 	// first refusal. It must be safe for concurrent use.
 	Failed func(ctx context.Context, f Failure)
 	// CatchUp waits until Source has all committed changes, or returns an error. It does not wait without a leader. It
-	// is called only before a login or the scope of a token is rejected, and may be nil.
+	// is called before a login is rejected, and if a role may be missing. It may be nil.
 	CatchUp func(ctx context.Context) (stale bool, err error)
 	// Front describes the proxies between clients and the registry. It may be nil.
 	Front *Front

@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 )
 
@@ -46,11 +47,54 @@ func (a *Authority) withCatchUp(
 	return attempt(p, nil)
 }
 
+// confirmRoles is confirmPolicy for a principal that may lack a role. Concurrent calls share one request to the leader.
+// For anonymous clients over the limit of their address, this node decides alone.
+func (a *Authority) confirmRoles(r *http.Request, who *Principal, generation uint64) error {
+	if a.cfg.CatchUp == nil || r.Context().Value(noCatchUpKey{}) != nil {
+		return nil
+	}
+	if who.Anonymous() {
+		b := a.limits.bucketFor(addressFailures, addressPause, "catch up", ClientAddress(a.cfg.Front.Original(r)))
+		if a.limits.wait(b) > 0 {
+			return nil
+		}
+		a.limits.recordFailure(b)
+	}
+	return a.confirmPolicy(r.Context(), generation)
+}
+
+// AuthenticateCurrent is [Authority.Authenticate] with all roles that were granted before the call. It is for APIs and
+// pages, which also deny by hiding names. Without a leader, this node decides alone (I8). If this node cannot catch up
+// with its leader, the error is [ErrUnavailable]. Administrators lack no role, so they never wait.
+func (a *Authority) AuthenticateCurrent(r *http.Request) (*Principal, error) {
+	generation := a.cfg.Source.AccessGeneration()
+	who, err := a.Authenticate(r)
+	if who == nil || who.granted("", false)&Administer != 0 {
+		return who, err
+	}
+	switch behind := a.confirmRoles(r, who, generation); {
+	case errors.Is(behind, errOutdated):
+		return a.Authenticate(r)
+	case behind != nil:
+		return nil, behind
+	}
+	return who, err
+}
+
+// noCatchUpKey marks the context of a request from [WithoutCatchUp].
+type noCatchUpKey struct{}
+
+// WithoutCatchUp returns a copy of r for which [Authority.AuthenticateCurrent] does not ask the leader. So a request
+// with several checks waits only once.
+func WithoutCatchUp(r *http.Request) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), noCatchUpKey{}, true))
+}
+
 // withCurrentRoles calls read, and once more if the request lacks a role, and this node was behind the leader.
-func (a *Authority) withCurrentRoles(ctx context.Context, read func() (tokenRequest, error)) (tokenRequest, error) {
+func (a *Authority) withCurrentRoles(r *http.Request, read func() (tokenRequest, error)) (tokenRequest, error) {
 	generation := a.cfg.Source.AccessGeneration()
 	q, err := read()
-	if err != nil || a.cfg.CatchUp == nil || q.who.Method == MethodKubernetes { // a cluster's token gets no scope
+	if err != nil || q.who.Method == MethodKubernetes { // a cluster's token gets no scope
 		return q, err
 	}
 	if !slices.ContainsFunc(parseScopes(q.scopes), func(s Scope) bool {
@@ -58,7 +102,7 @@ func (a *Authority) withCurrentRoles(ctx context.Context, read func() (tokenRequ
 	}) {
 		return q, nil
 	}
-	if err := a.confirmPolicy(ctx, generation); !errors.Is(err, errOutdated) {
+	if err := a.confirmRoles(r, q.who, generation); !errors.Is(err, errOutdated) {
 		return q, err
 	}
 	return read()

@@ -57,9 +57,9 @@ func (a *Authority) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch r.Method {
 	case http.MethodGet:
-		q, err = a.withCurrentRoles(r.Context(), func() (tokenRequest, error) { return a.askedByGet(r) })
+		q, err = a.withCurrentRoles(r, func() (tokenRequest, error) { return a.askedByGet(r) })
 	case http.MethodPost:
-		q, err = a.withCurrentRoles(r.Context(), func() (tokenRequest, error) { return a.askedByPost(w, r) })
+		q, err = a.withCurrentRoles(r, func() (tokenRequest, error) { return a.askedByPost(w, r) })
 	default:
 		w.Header().Set("Allow", "GET, POST")
 		w.WriteHeader(http.StatusMethodNotAllowed)

@@ -207,6 +207,9 @@ func (pr *pageRequest) serve() error {
 
 // section returns the section for a path if the reader may open it, and the rest of the path.
 func (pr *pageRequest) section(path string) (s section, rest string, err error) {
+	if err := pr.catchUp(); err != nil {
+		return s, "", err
+	}
 	if pr.viewer, err = pr.View(pr.r); err != nil {
 		return s, "", err
 	}

@@ -74,10 +74,10 @@ func (pr *pageRequest) problemOf(err error) (int, errorPage) {
 	case errors.As(err, &limit):
 		pr.w.Header().Set("Retry-After", strconv.Itoa(limit.RetryAfter))
 		return http.StatusTooManyRequests, failed(limitText(limit))
-	case errors.Is(err, errBusy), errors.Is(err, context.DeadlineExceeded):
-		return http.StatusServiceUnavailable, failed("The registry is busy, and pulls have priority. Try again shortly.")
 	case errors.Is(err, api.ErrUnsure), errors.Is(err, auth.ErrUnavailable):
 		return http.StatusServiceUnavailable, failed("Your permissions cannot be checked: " + auth.Sentence(err) + ".")
+	case errors.Is(err, errBusy), errors.Is(err, context.DeadlineExceeded):
+		return http.StatusServiceUnavailable, failed("The registry is busy, and pulls have priority. Try again shortly.")
 	case errors.Is(err, meta.ErrUnavailable):
 		return http.StatusServiceUnavailable, failed("This node cannot reach the other nodes. Try again in a moment.")
 	case errors.Is(err, context.Canceled):

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/url"
@@ -42,6 +43,20 @@ func (pr *pageRequest) resume() error {
 		pr.setSessionCookie(name, renewed)
 	}
 	return err
+}
+
+// catchUp gives the reader the roles that other nodes have just granted. The page's calls of the control API then do
+// not wait again. Config.View reports a failed login.
+func (pr *pageRequest) catchUp() error {
+	if pr.who == nil {
+		return nil
+	}
+	who, err := pr.Authority.AuthenticateCurrent(pr.r)
+	if errors.Is(err, auth.ErrUnavailable) {
+		return err
+	}
+	pr.who, pr.r = cmp.Or(who, pr.who), auth.WithoutCatchUp(pr.r)
+	return nil
 }
 
 // session returns the name and the value of the session cookie. Over https it accepts only cookieSecure, because other
@@ -141,7 +156,7 @@ type signInPage struct {
 func (pr *pageRequest) signIn(status int, p signInPage) error {
 	nobody := pr.r.Clone(pr.r.Context())
 	nobody.Header.Del("Authorization")
-	_, err := pr.View(nobody)
+	_, err := pr.View(auth.WithoutCatchUp(nobody)) // an administrator must reach a node that is behind
 	p.Public = err == nil
 	p.Ended = pr.r.URL.Query().Has("ended")
 	p.Servers = pr.Authority.SignInServers()

@@ -40,6 +40,7 @@ type world struct {
 	stuck      error // the error that Changeable returns
 	activities []api.Activity
 	oidc       auth.Issuers
+	catchUp    func(context.Context) (stale bool, err error)
 }
 
 const host = "registry.test"
@@ -60,7 +61,7 @@ func (w *world) restart() {
 	w.Helper()
 	log := slog.New(slog.NewTextHandler(w.Output(), nil))
 	authority, err := auth.New(auth.Config{
-		Source: w.store.DB, Key: []byte("a key of at least thirty-two bytes"), Log: log, OIDC: w.oidc,
+		Source: w.store.DB, Key: []byte("a key of at least thirty-two bytes"), Log: log, OIDC: w.oidc, CatchUp: w.catchUp,
 	})
 	if err != nil {
 		w.Fatal(err)
@@ -87,7 +88,7 @@ func (w *world) restart() {
 
 // view returns the viewer for a request, as the control API does.
 func view(a *auth.Authority, r *http.Request) (api.Viewer, error) {
-	p, err := a.Authenticate(r)
+	p, err := a.AuthenticateCurrent(r)
 	if errors.Is(err, auth.ErrNoCredentials) && p.Allow(r.Context(), auth.Catalog, "") == nil {
 		err = nil
 	}

@@ -48,6 +48,7 @@ type Config struct {
 // Authority identifies clients, and issues the tokens of oc login. [auth.Authority] implements it.
 type Authority interface {
 	Authenticate(r *http.Request) (*auth.Principal, error)
+	AuthenticateCurrent(r *http.Request) (*auth.Principal, error)
 	Address(r *http.Request) (at url.URL, known bool)
 	LoginCode(r *http.Request, challenge string) (string, error)
 	Redeem(ctx context.Context, code, verifier string) (token string, life time.Duration, err error)

@@ -99,3 +99,12 @@ func TestClientsAreSentToAClusterThatHasImageStreams(t *testing.T) {
 		w.want(http.StatusNotFound, "log in to the API server of that cluster", http.MethodGet, path, "")
 	}
 }
+
+func TestANodeCatchesUpUnlessTheClusterHasAuthorizedTheRequest(t *testing.T) {
+	const path = "/apis/image.openshift.io/v1/namespaces/team/imagestreams/app"
+	w := newWorld(t)
+	w.may, w.mayAtLeader, w.forwarded = 0, auth.Pull, true
+	w.want(http.StatusForbidden, "", http.MethodGet, path, "")
+	w.forwarded = false
+	w.want(http.StatusOK, "app", http.MethodGet, path, "")
+}

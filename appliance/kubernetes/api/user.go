@@ -110,7 +110,7 @@ func (a *API) user(r *http.Request) (apiserver.User, error) {
 	if err != nil {
 		return nil, refusal(err)
 	}
-	u := &user{Principal: p, request: r, login: a.login, access: a.Meta.AccessGeneration}
+	u := &user{Principal: p, request: auth.WithoutCatchUp(r), login: a.login, access: a.Meta.AccessGeneration}
 	u.last.Store(&cachedLogin{p, generation, time.Now().Add(checkEvery)})
 	if a.Kubernetes.IsForwarded(r) {
 		u.mayImport = func(ctx context.Context) error { return a.Kubernetes.MayImport(ctx, r) }
@@ -119,7 +119,11 @@ func (a *API) user(r *http.Request) (apiserver.User, error) {
 }
 
 func (a *API) login(r *http.Request) (*auth.Principal, error) {
-	p, err := a.Authority.Authenticate(r)
+	authenticate := a.Authority.AuthenticateCurrent
+	if a.Kubernetes.IsForwarded(r) { // the cluster's own roles have allowed the request
+		authenticate = a.Authority.Authenticate
+	}
+	p, err := authenticate(r)
 	if errors.Is(err, auth.ErrNoCredentials) && p != nil && p.Allow(r.Context(), auth.Catalog, "") == nil {
 		err = nil
 	}

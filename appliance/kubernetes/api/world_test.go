@@ -34,6 +34,8 @@ type world struct {
 	refused   []api.RefusedImage // by the editor
 	deleted   []string
 	audited   []error
+
+	mayAtLeader auth.Action // is added to may when the node catches up
 }
 
 func newWorld(t *testing.T) *world {
@@ -89,6 +91,11 @@ func (w *world) Authenticate(r *http.Request) (*auth.Principal, error) {
 		return nil, err
 	}
 	return w.Authority.Authenticate(r.WithContext(auth.WithKubernetesUser(r.Context(), ann)))
+}
+
+func (w *world) AuthenticateCurrent(r *http.Request) (*auth.Principal, error) {
+	w.may |= w.mayAtLeader
+	return w.Authenticate(r)
 }
 
 func (w *world) Serves(string) bool                           { return w.openShift }
