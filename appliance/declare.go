@@ -22,6 +22,7 @@ func (a *Appliance) openDeclare() {
 	})
 	a.access.Overriding = a.syncer.Overriding
 	a.access.InSet = a.syncer.Manages
+	a.access.RoleWarnings = setup.Setup{Objects: a.objects}.RoleWarnings
 	a.directory = declare.NewDirectory(a.syncer, &a.live)
 	a.joinFile = declare.NewJoinFile(a.syncer, &a.live, a.sites, a.sites.AsSite.Joined)
 }

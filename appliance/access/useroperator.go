@@ -45,11 +45,11 @@ func (a *Control) Admits(r *http.Request) (string, error) {
 // For implements api.AccessOperator. Administrators may use everything, and robots nothing.
 func (o accountOperator) For(r *http.Request) (api.DelegateOperator, error) {
 	if auth.IsLocal(r) {
-		return o, nil
+		return adminOperator{o}, nil
 	}
-	_, err := o.access.Administers(r)
+	_, err := o.access.Administers(auth.WithoutCatchUp(r)) // the API or the console has caught up
 	if !errors.Is(err, api.ErrForbidden) {
-		return o, err
+		return adminOperator{o}, err
 	}
 	p, wrong := o.access.Authority.Authenticate(r)
 	if wrong != nil {

@@ -32,8 +32,28 @@ func (s Setup) SharedCredentials() (texts []string) {
 	return texts
 }
 
+// RoleWarnings returns the warnings of [Setup.Problems] that concern the caches and the subject of a changed role.
+func (s Setup) RoleWarnings(changed meta.Binding) (texts []string) {
+	hosts := map[string]bool{}
+	for name, u := range s.Objects.Effective().Upstreams.All() {
+		if len(readersOf([]meta.Binding{changed}, name)) > 0 {
+			hosts[naming.Host(u.Registry)] = true
+		}
+	}
+	isSubject := func(r reader) bool { return r.kind == changed.Kind && r.name == changed.Subject }
+	for _, host := range slices.Sorted(maps.Keys(hosts)) {
+		texts = append(texts, s.compareReaders(host, isSubject)...)
+	}
+	return texts
+}
+
 // readerWarnings returns a warning if host has credentials, and caches with different readers.
 func (s Setup) readerWarnings(host string) []string {
+	return s.compareReaders(host, func(reader) bool { return true })
+}
+
+// compareReaders is readerWarnings for the selected readers.
+func (s Setup) compareReaders(host string, selected func(reader) bool) []string {
 	var caches []string
 	for name := range s.Objects.Effective().Upstreams.Of(host).All() {
 		caches = append(caches, name)
@@ -51,7 +71,7 @@ func (s Setup) readerWarnings(host string) []string {
 	}
 	for i, cache := range caches { // if each cache has only readers of the next one, all have the same
 		next := caches[(i+1)%len(caches)]
-		if hasOtherReaders(bindings, cache, next) {
+		if slices.ContainsFunc(otherReaders(bindings, cache, next), selected) {
 			return []string{fmt.Sprintf("upstream/%s and upstream/%s share the credentials of %s, but their readers differ, "+
 				"so both serve its private images; grant the same roles on both, or delete one", cache, next, host)}
 		}
@@ -79,9 +99,9 @@ func readersOf(bindings []meta.Binding, cache string) map[reader]bool {
 	return all
 }
 
-// hasOtherReaders reports whether a subject can pull a repository from cache, but not from other. It does not resolve
+// otherReaders returns the readers that can pull a repository from cache, but not from other. It does not resolve
 // the members of groups.
-func hasOtherReaders(bindings []meta.Binding, cache, other string) bool {
+func otherReaders(bindings []meta.Binding, cache, other string) (only []reader) {
 	theirs := readersOf(bindings, other)
 	for r := range readersOf(bindings, cache) {
 		reads := func(kind meta.SubjectKind, name string) bool {
@@ -89,8 +109,8 @@ func hasOtherReaders(bindings []meta.Binding, cache, other string) bool {
 		}
 		byLogin := r.name != auth.GroupUnauthenticated && reads(meta.SubjectGroup, auth.GroupAuthenticated)
 		if !reads(r.kind, r.name) && !reads(meta.SubjectGroup, auth.GroupUnauthenticated) && !byLogin {
-			return true
+			only = append(only, r)
 		}
 	}
-	return false
+	return only
 }
