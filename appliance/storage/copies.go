@@ -27,7 +27,7 @@ func (s *Store) openCopies() (err error) {
 	s.Copies, err = replicate.New(replicate.Config{
 		Meta: s.Meta, Bytes: s.Blobs, Peers: blobPeers{s.Cluster}, Self: s.Cluster.Self, Log: s.Log,
 		Policy: s.CopyPolicy, Condition: s.condition, Refresh: s.Cluster.Refresh, Confirm: s.Cluster.Node.ReadIndex,
-		Upstream: s.lostUpstream, Doubted: s.Comparer.startComparison,
+		Upstream: s.lostUpstream, Doubted: s.Comparer.startComparison, Needed: s.Needed,
 		Shared: s.Bucket != nil || s.Cluster.Peers == nil,
 	})
 	return err

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
@@ -158,4 +160,26 @@ func TestAFullQuotaIsAProblem(t *testing.T) {
 	w.agree(1, problem.QuotaHigh)
 	w.quota("{openshift.io/image-tags: 7}")
 	w.agree(0, problem.QuotaHigh, problem.QuotaUsedUp)
+}
+
+func TestAClusterDoesNotReportADeletedImageAsLost(t *testing.T) {
+	t.Parallel()
+	var data [3]string
+	nodes, client, password := startThree(t, func(i int, c *appliance.Config) { data[i] = c.Data })
+	n := &node{t: t, a: nodes[0], url: "https://" + nodes[0].Addr().String(), password: password, over: client}
+	content := []byte("layer")
+	n.push("team/app", "1", content)
+	await := func(what string, want bool) {
+		eventually(t, what, func() bool {
+			for i, a := range nodes { // repeated, because a copy may still arrive
+				n.noError(os.RemoveAll(blobFile(data[i], content)))
+				a.Parts().Storage.Lost(t.Context(), digest.FromBytes(content))
+			}
+			n.a.Parts().Storage.Copies.Rescan()
+			return slices.ContainsFunc(n.problems(), problem.BlobsLost.New("").Same) == want
+		})
+	}
+	await("the layer is lost", true)
+	n.want(http.StatusAccepted, http.MethodDelete, "/v2/team/app/manifests/"+digestOf(manifestOf(content)), "", nil)
+	await("the deletion ends the problem", false)
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -108,6 +109,35 @@ func TestALastCopyThatIsLostIsReportedAndAPushHealsIt(t *testing.T) {
 		}
 		c.nodes[1].push(content(1, 5000))
 		c.settle([]digest.Digest{d})
+	})
+}
+
+func TestALostBlobCountsOnlyWhileItIsNeeded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, timing(), "a", "b")
+		for _, n := range c.nodes {
+			n.stop()
+		}
+		d, last := c.nodes[0].pushQuietly(content(1, 5000)), c.nodes[1]
+		c.nodes[0].pushQuietly(content(2, 5000))
+		if err := last.meta.SetNodeState(t.Context(), c.nodes[0].id, meta.NodeGone, ""); err != nil {
+			t.Fatal(err)
+		}
+		var needed atomic.Int64 // how many of the blobs
+		cfg := timing()
+		cfg.Needed = func(ds []digest.Digest) []digest.Digest { return ds[:min(len(ds), int(needed.Load()))] }
+		last.start(cfg)
+		for _, want := range []int{2, 0, 1} {
+			needed.Store(int64(want))
+			<-time.After(time.Minute)
+			r, lost := last.Report(), last.LostBlobs()
+			if r.Lost != want || r.Late != want || len(lost) != want || !slices.Equal(lost, last.FewCopies()) ||
+				slices.Contains(lost, d) != (want > 0) {
+				t.Errorf("%d blobs are needed: %+v, lost %v, few copies %v", want, r, lost, last.FewCopies())
+			}
+		}
+		last.push(content(1, 5000)) // at the end, the check of the metadata finds no lost blob
+		last.push(content(2, 5000))
 	})
 }
 

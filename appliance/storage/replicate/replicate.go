@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -100,6 +101,8 @@ type Config struct {
 	Upstream func(ctx context.Context, d digest.Digest, waited bool) *Upstream
 	// Doubted is called if another node got wrong bytes of d from this disk. It must not block. If nil, nothing is called.
 	Doubted func(ctx context.Context, d digest.Digest)
+	// Needed returns ds without the blobs that certainly no image needs. If nil, all blobs are needed.
+	Needed func(ds []digest.Digest) []digest.Digest
 	// Shared means that all nodes have the same Bytes, so that there are no copies to make.
 	Shared bool
 	// Log gets messages for operators. If nil, they are discarded.
@@ -149,6 +152,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Doubted == nil {
 		c.Doubted = func(context.Context, digest.Digest) {}
+	}
+	if c.Needed == nil {
+		c.Needed = slices.Clone
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

@@ -30,8 +30,8 @@ type Report struct {
 	Blobs   int       // all blobs of the registry
 	Held    int       // blobs on this node
 	Short   int       // blobs with too few copies, or in too few zones
-	Late    int       // those of Short that are older than a push takes
-	Lost    int       // blobs that no node holds; only a push or a backup restores them
+	Late    int       // those of Short that are older than a push takes, except lost blobs that no image needs
+	Lost    int       // needed blobs that no node holds; only a push or a backup restores them
 	Cut     int       // blobs whose holders have all been unreachable for long
 	Fetch   int       // blobs that this node must fetch
 	Surplus int       // blobs that this node need not hold
@@ -264,8 +264,8 @@ const drainPause = 100 * time.Millisecond
 // reports whether the nodes have been unchanged for a while.
 func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err error) {
 	r.scans.begin()
-	var few, lost []digest.Digest
-	var drops []meta.BlobCopies
+	var few []digest.Digest
+	var drops, unheld []meta.BlobCopies
 	for after := uint64(0); ; {
 		page, err := r.cfg.Meta.CopiesAfter(after, scanPage)
 		if err != nil {
@@ -279,18 +279,23 @@ func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err 
 		}
 		after = page[len(page)-1].ID
 		v := r.currentView()
-		surplus, lacking := r.considerPage(v, page, &report)
-		few = append(few, lacking[:min(len(lacking), fewMax-len(few))]...)
+		rest := make([]meta.BlobCopies, 0, len(page))
 		for _, c := range page {
-			if len(c.Holders) == 0 && !c.Elsewhere && len(lost) < fewMax {
-				lost = append(lost, c.Digest)
+			if len(c.Holders) == 0 && !c.Elsewhere && len(unheld) < fewMax {
+				unheld = append(unheld, c)
+			} else {
+				rest = append(rest, c)
 			}
 		}
+		surplus, lacking := r.considerPage(v, rest, &report)
+		few = append(few, lacking[:min(len(lacking), fewMax-len(few))]...)
 		drops = r.appendDroppable(ctx, drops, v, surplus, steady)
 	}
 	if err := r.dropSurplus(ctx, drops, &report); err != nil {
 		return report, err
 	}
+	lost := r.considerUnheld(unheld, &report)
+	few = slices.Concat(lost, few[:min(len(few), fewMax-len(lost))])
 	report.At = time.Now()
 	r.metrics.scanned(report)
 	r.scans.mu.Lock()
@@ -299,6 +304,25 @@ func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err 
 	r.scans.few = few
 	r.scans.lost = lost
 	return report, nil
+}
+
+// considerUnheld checks blobs that no node holds, and returns those that an image may need. The others raise no alarm.
+// They still count as Short, so that the next scan comes soon and notices an undeleted image.
+func (r *Replicator) considerUnheld(unheld []meta.BlobCopies, report *Report) (lost []digest.Digest) {
+	for _, c := range unheld {
+		lost = append(lost, c.Digest)
+	}
+	lost = r.cfg.Needed(lost)
+	v := r.currentView()
+	for _, c := range unheld {
+		if slices.Contains(lost, c.Digest) {
+			r.checkBlob(v, c, report)
+			continue
+		}
+		report.Blobs++
+		report.Short++
+	}
+	return lost
 }
 
 // considerPage checks some blobs. It returns those that this node holds without need, and those that lack copies.
