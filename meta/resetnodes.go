@@ -62,6 +62,12 @@ func (db *DB) ResetNodes(ctx context.Context) error {
 	return nil
 }
 
+// ResetSecret creates or replaces a secret in a restored database. Like [DB.ResetNodes], it is not a command, and must
+// be called before the log begins.
+func (db *DB) ResetSecret(name string, value []byte) error {
+	return db.offLog(func(tx *txn) error { return bucket(tx, bucketSecrets).Put([]byte(name), value) })
+}
+
 // offLog changes the database in a transaction outside of the log. fn must not change what the sums follow from.
 func (db *DB) offLog(fn func(*txn) error) error {
 	db.writing.Lock()

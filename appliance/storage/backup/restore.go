@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"log/slog"
@@ -48,6 +49,7 @@ type restorer struct {
 	blobs   storage.BytesStore // nil if the blobs are only verified
 	bucket  *object.Store      // nil if the blobs go into the directory
 	report  Report
+	record  backupRecord
 	corrupt map[digest.Digest]int64 // the sizes of the blobs in the backup that do not match their digests
 
 	identity *encryption.Identity // nil if the backup is not encrypted
@@ -70,18 +72,19 @@ func Restore(
 	if err != nil { // a directory that is in use is reported first, because no other archive would help
 		fill = func(*restorer) error { return err }
 	}
-	return restore(ctx, data, to, log, fill)
+	return restore(ctx, "the restored archive", data, to, log, fill)
 }
 
-// restore creates a data directory from the files and blobs that fill gives to the restorer.
+// restore creates a data directory from the files and blobs that fill gives to the restorer. from names the backup in
+// the status.
 func restore(
-	ctx context.Context, data string, to config.Storage, log *slog.Logger, fill func(*restorer) error,
+	ctx context.Context, from, data string, to config.Storage, log *slog.Logger, fill func(*restorer) error,
 ) (*Report, error) {
 	dir, err := datadir.BeginRestore(data)
 	if err != nil {
 		return nil, err
 	}
-	r := &restorer{dir: dir.Dir, corrupt: make(map[digest.Digest]int64)}
+	r := &restorer{dir: dir.Dir, record: backupRecord{Target: from}, corrupt: make(map[digest.Digest]int64)}
 	if err = r.run(ctx, to, log, fill); full(err) {
 		err = errNoRoom
 	}
@@ -121,6 +124,9 @@ func (r *restorer) run(
 
 // begin starts with the description of a backup.
 func (r *restorer) begin(head archiveInfo) error {
+	r.record = backupRecord{
+		Time: head.Created, InDoubt: head.ClockInDoubt, Index: head.Index, Node: head.Node, Target: r.record.Target,
+	}
 	r.report.Index = head.Index
 	r.report.Encrypted = head.encrypted()
 	if r.bucket == nil {
@@ -234,6 +240,9 @@ func (r *restorer) initCluster(ctx context.Context, db *meta.DB, log *slog.Logge
 	if err := db.ResetNodes(ctx); err != nil {
 		return err
 	}
+	if err := r.recordAsLast(db); err != nil {
+		return err
+	}
 	kept, err := sharedRecipients(db.Secrets, db.Secret)
 	if err != nil {
 		return err
@@ -241,4 +250,17 @@ func (r *restorer) initCluster(ctx context.Context, db *meta.DB, log *slog.Logge
 	r.report.KeepsRecipients = len(kept) > 0
 	index, position := db.Position()
 	return cluster.Refound(r.dir, db, index, position, log)
+}
+
+// recordAsLast records the backup as the last good one, unless it lacks blobs. Its own metadata knows only the backup
+// before it.
+func (r *restorer) recordAsLast(db *meta.DB) error {
+	if len(r.report.Damaged) > 0 {
+		return nil
+	}
+	text, err := json.Marshal(r.record)
+	if err != nil {
+		return err
+	}
+	return db.ResetSecret(sharedName, text)
 }

@@ -233,7 +233,7 @@ func (d *Dir) Restore(
 	if err != nil {
 		return nil, err
 	}
-	return restore(ctx, data, to, log, func(r *restorer) error {
+	return restore(ctx, d.path, data, to, log, func(r *restorer) error {
 		r.identity = identity
 		blobs, err := d.open(p, r.restoreFile)
 		if disconnected(err) {
