@@ -100,14 +100,19 @@ func checkStopped(c *cli.Context, found func(meta.Problem)) error {
 }
 
 func repairNode(c *cli.Context, data string, log *slog.Logger) error {
+	dir := filepath.Join(data, datadir.Meta)
+	missing := meta.DatabaseFile(dir) == ""
 	repaired, err := cluster.RepairMetadata(c.Context, data, log)
 	if err != nil {
 		return err
 	}
 	result := "The metadata opens, so it was not rebuilt."
-	if repaired {
+	switch {
+	case repaired && missing:
+		result = "The database in " + dir + " was missing. The metadata was rebuilt. You can start the registry."
+	case repaired:
 		result = "The metadata was rebuilt. When the registry works again, you can delete " +
-			filepath.Join(data, datadir.Meta, "*.damaged")
+			filepath.Join(dir, "*.damaged")
 	}
 	_, err = fmt.Fprintln(c.App.ErrWriter, result)
 	return err

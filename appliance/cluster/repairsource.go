@@ -104,7 +104,7 @@ func (c *Cluster) restoreFromSpare(ctx context.Context) error {
 func (c *Cluster) restoreFromLog(ctx context.Context) error {
 	err := meta.Rebuild(ctx, c.metaDir, nil, c.replayInto)
 	if errors.Is(err, raft.ErrBehind) {
-		return errors.New("its first entries were discarded")
+		return errLogTruncated
 	}
 	if errors.Is(err, errStateLost) {
 		return errors.New("it lacks the last entries")
@@ -132,7 +132,12 @@ func RepairMetadata(ctx context.Context, data string, log *slog.Logger) (repaire
 }
 
 func (c *Cluster) repairStopped(ctx context.Context) (repaired bool, err error) {
-	if err := c.openWithoutMetadata(ctx); err != nil {
+	missing := meta.DatabaseFile(c.Dir.Join(datadir.Meta)) == "" // withCheckpoint creates an empty one
+	err = c.openWithoutMetadata(ctx)
+	if missing && errors.Is(err, raft.ErrMismatch) { // there is no log
+		return false, c.missingDatabaseError(false, []string{withoutRemedy(err)})
+	}
+	if err != nil {
 		return false, err
 	}
 	sources := append(c.localSources(), &repairSource{name: "the database file", restore: func(ctx context.Context) error {
@@ -145,22 +150,56 @@ func (c *Cluster) repairStopped(ctx context.Context) (repaired bool, err error) 
 		if index >= max(1, copied) && !errors.Is(err, raft.ErrBehind) && !errors.Is(err, errStateLost) {
 			sources = sources[:1] // the fault is in the log, and the other sources are older
 		}
+		missing = missing || index == 0 && errors.Is(err, raft.ErrBehind) // an earlier attempt has created this one
 		return err
 	})
 	if marked := c.checkMarker(); cause == nil && marked != nil {
-		return false, c.finishRepair(ctx, marked, sources[0].name)
+		return missing, c.finishRepair(ctx, marked, sources[0].name)
+	}
+	if cause == nil {
+		return missing, nil // the log has filled the new database
 	}
 	if !salvageable(cause) {
 		return false, cause
 	}
-	failures := []string{withoutRemedy(cause)}
-	for _, s := range sources[1:] {
-		if s.try(ctx) == nil {
-			return true, c.finishRepair(ctx, cause, s.name)
-		}
-		failures = append(failures, s.failure())
+	if missing {
+		cause = errDatabaseMissing
 	}
-	return false, fmt.Errorf("%w; %s\n%s", errNoExactRepair, c.lossRemedy(), strings.Join(failures, "\n"))
+	err = c.restoreFromAny(ctx, cause, sources[1:])
+	return err == nil, err
 }
 
-var errNoExactRepair = errors.New("the metadata cannot be repaired from this disk without a loss, and is unchanged")
+// restoreFromAny repairs the metadata from the first source that works.
+func (c *Cluster) restoreFromAny(ctx context.Context, cause error, sources []*repairSource) error {
+	var failures []string
+	logUsable := true
+	for _, s := range sources {
+		if s.try(ctx) == nil {
+			return c.finishRepair(ctx, cause, s.name)
+		}
+		failures = append(failures, s.failure())
+		logUsable = logUsable && !errors.Is(s.err, errLogTruncated)
+	}
+	if errors.Is(cause, errDatabaseMissing) {
+		return c.missingDatabaseError(logUsable, failures)
+	}
+	failures = append([]string{withoutRemedy(cause)}, failures...)
+	return fmt.Errorf("%w, and is unchanged; %s\n%s", errNoExactRepair, c.lossRemedy(), strings.Join(failures, "\n"))
+}
+
+// missingDatabaseError returns the error of a failed repair without a database. It suggests a salvage only if that has
+// a source: a spare copy, or a log with its first entries.
+func (c *Cluster) missingDatabaseError(logUsable bool, failures []string) error {
+	remedy := c.lossRemedy()
+	if copied, _ := spare.Find(c.Dir.Join(datadir.Spare)); copied == "" && !logUsable && !c.inCluster() {
+		remedy = "if you have moved or unmounted files of the data directory, put them back in place of the new ones. " +
+			"Otherwise restore a backup into a new data directory with skerry restore"
+	}
+	return fmt.Errorf("%w, and %w; %s\n%s", errDatabaseMissing, errNoExactRepair, remedy, strings.Join(failures, "\n"))
+}
+
+var (
+	errNoExactRepair   = errors.New("the metadata cannot be repaired from this disk without a loss")
+	errDatabaseMissing = errors.New("the database in meta/ is missing or empty")
+	errLogTruncated    = errors.New("its first entries were discarded")
+)

@@ -224,3 +224,33 @@ func writeMeta(t *testing.T, s *skerry.Server, pattern string, content []byte) {
 		t.Fatal(err)
 	}
 }
+
+func TestARepairNamesMissingMetadataAndAStepThatWorks(t *testing.T) {
+	t.Parallel()
+	s := withImages(t, false)
+	s.Stop()
+	want := func(code int, text string, lost ...string) {
+		t.Helper()
+		for _, name := range lost {
+			harm(t, os.RemoveAll(filepath.Join(s.Options.Data, name)))
+		}
+		out, got := s.Run("check", "--repair", "--data", s.Options.Data)
+		if got != code || !strings.Contains(out, text) || strings.Contains(out, "--salvage") {
+			t.Errorf("without %v: exit code %d, want %d and %q: %s", lost, got, code, text, out)
+		}
+	}
+	want(0, "was missing. The metadata was rebuilt", "meta", "spare")
+	want(0, "was not rebuilt")
+	s.Restart()
+	harm(t, s.Pull("team/app", "0", []byte{0}))
+	s.Stop()
+	want(1, "meta/ is missing or empty", "meta", "spare", "raft")
+
+	s = withImages(t, true)
+	s.Stop()
+	want(1, "meta/ is missing or empty", "meta", "spare")
+	want(1, "meta/ is missing or empty") // the first attempt has left an empty database
+	if out, code := s.Run("check", "--repair", "--salvage", "--data", s.Options.Data); code != 1 {
+		t.Errorf("a salvage works, but was not suggested: %s", out)
+	}
+}
