@@ -45,6 +45,9 @@ func confirmLoss(c *cli.Context, r api.CollectReport) error {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, loss)
 		return nil
 	}
+	if r.Waiting > 0 {
+		loss += " " + keptForPushes(r)
+	}
 	yes, asked, err := cmdutil.Ask(c, loss+fmt.Sprintf(" Free %s?", human.Size(r.Bytes+r.UploadBytes)))
 	switch {
 	case err != nil:
@@ -59,6 +62,17 @@ func confirmLoss(c *cli.Context, r api.CollectReport) error {
 		return errors.New("not confirmed: nothing was changed")
 	}
 	return nil
+}
+
+// keptForPushes returns the step that frees the waiting blobs. The registry cannot tell a push that has failed from one
+// that pauses, so it waits a minute for both.
+func keptForPushes(r api.CollectReport) string {
+	pushes := "Pushes"
+	if len(r.Pushing) > 0 { // otherwise they began during the collection
+		pushes += " to " + strings.Join(r.Pushing, ", ")
+	}
+	return fmt.Sprintf("%s keep %s, even if they have failed. To free the unused part, repeat skerry gc --now a minute "+
+		"after they end.", pushes, human.Size(r.WaitingBytes))
 }
 
 func showFreed(c *cli.Context, r api.CollectReport) error {
@@ -86,6 +100,9 @@ func showFreed(c *cli.Context, r api.CollectReport) error {
 		}
 		if r.Away != nil {
 			cmdutil.Row(w, "Not reached", strings.Join(r.Away, ", "), "frees its space when it is reachable again")
+		}
+		if r.Waiting > 0 {
+			cmdutil.Row(w, keptForPushes(r))
 		}
 	})
 }

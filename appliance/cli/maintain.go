@@ -21,7 +21,7 @@ func gcCommand() *cli.Command {
 			"pulls continue.\n\n" +
 			"If the disk is full, run skerry gc --now. It removes deleted images and interrupted uploads\n" +
 			"immediately. Afterwards, these images cannot be undeleted, so the command asks first. Running pushes\n" +
-			"are safe.",
+			"are safe: a repository with an unfinished push frees no space until a minute after its last layer.",
 		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(), dryRunFlag(),
 			&cli.BoolFlag{Name: "resume", Usage: "first end the suspension of deletion after a salvage"},
 			&cli.BoolFlag{Name: "now", Usage: "do not wait for the grace period"},

@@ -131,13 +131,15 @@ func selfSigned(ts *testscript.TestScript, _ bool, args []string) {
 }
 
 // push pushes a small image whose only blob is CONTENT: push DATA REPOSITORY:TAG CONTENT. It sets $DIGEST to the digest
-// of the manifest, and $BLOB to the digest of the blob.
-func push(ts *testscript.TestScript, _ bool, args []string) {
+// of the manifest, and $BLOB to the digest of the blob. With !, the push must fail.
+func push(ts *testscript.TestScript, fails bool, args []string) {
 	repo, tag, _ := strings.Cut(args[1], ":")
 	password := strings.TrimSpace(ts.ReadFile(args[0] + "/admin-password"))
 	to := ocitest.Registry{URL: "http://" + ts.Getenv("ADDR"), User: "admin", Password: password}
 	image := ocitest.New(ocitest.NewBlob(ocispec.MediaTypeEmptyJSON, args[2]))
-	ts.Check(image.TryPush(context.Background(), to, repo, tag))
+	if err := image.TryPush(context.Background(), to, repo, tag); (err != nil) != fails {
+		ts.Fatalf("the error of the push is %v", err)
+	}
 	ts.Setenv("DIGEST", image.Digest.String())
 	ts.Setenv("BLOB", image.Blobs[0].Digest.String())
 }

@@ -35,7 +35,8 @@ func TestWhatAFullDiskInterruptedIsFreedAtOnce(t *testing.T) {
 		}
 	}
 	layers-- // the last was refused
-	if want := fmt.Sprintf(`\"skerry gc --now\" frees %d MiB at once`, 4*layers); !strings.Contains(answer, want) {
+	want := fmt.Sprintf(`\"skerry gc --now\" frees %d MiB at once, except`, 4*layers)
+	if !strings.Contains(answer, want) {
 		t.Errorf("507 does not say %q: %s", want, answer)
 	}
 	eventually(t, "the probe says what helps", func() bool {

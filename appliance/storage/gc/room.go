@@ -64,8 +64,8 @@ func (g *Collector) MakeRoom(ctx context.Context) string {
 	case l.bytes == 0:
 		return "there is nothing to collect yet: " + then
 	}
-	return fmt.Sprintf(`"skerry gc --now" frees %s at once; if that is not enough, %s`,
-		human.Size(l.bytes), then)
+	return fmt.Sprintf(`"skerry gc --now" frees %s at once, except in repositories with an unfinished push in the `+
+		`last minute; if that is not enough, %s`, human.Size(l.bytes), then)
 }
 
 // freeable returns how many bytes "skerry gc --now" would free on this disk if no client were pushing.
