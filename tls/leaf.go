@@ -54,7 +54,7 @@ func leafTerm(r clockTime, span time.Duration, ca *authority, stored *cryptotls.
 	ahead := min(leafAhead, span-backdate)
 	t := leafValidity{clockTime: r, span: span, begin: r.now.Add(ahead - span)}
 	if span == ValidityMax || !r.sure {
-		t.begin = earlier(t.begin, passedTime(stored).Add(-backdate))
+		t.begin = earlier(t.begin, latestBegin(r.now, stored))
 	}
 	t.begin = later(t.begin, earliest)
 	t.end = t.begin.Add(span)
@@ -70,12 +70,18 @@ func leafTerm(r clockTime, span time.Duration, ca *authority, stored *cryptotls.
 	return t
 }
 
-// passedTime returns the latest time that counts as passed. A leaf beyond ValidityMax may be from a fast clock.
-func passedTime(stored *cryptotls.Certificate) time.Time {
+// latestBegin returns the latest start date for the successor of stored, which may be nil.
+//
+// The successor begins before the issue of stored, because the clock may have jumped since then. It also keeps the
+// backdating of stored, because a clock that was fast may still be fast. A leaf beyond ValidityMax may be from a clock
+// that is many years fast, so its dates are ignored.
+func latestBegin(now time.Time, stored *cryptotls.Certificate) time.Time {
 	if stored == nil || spanOf(stored.Leaf) > ValidityMax {
-		return build.Date()
+		return build.Date().Add(-backdate)
 	}
-	return issuedAt(stored.Leaf)
+	issued := issuedAt(stored.Leaf)
+	age := max(now.Sub(issued), 0) // a clock that was set back needs less backdating
+	return earlier(issued.Add(-backdate), stored.Leaf.NotBefore.Add(age))
 }
 
 func spanOf(c *x509.Certificate) time.Duration { return c.NotAfter.Sub(c.NotBefore) }

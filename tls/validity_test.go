@@ -44,6 +44,38 @@ func TestForTenYearsLeavesTolerateAClockThatIsAYearOff(t *testing.T) {
 	}
 }
 
+func TestRenewedLeavesTolerateAClockThatStaysUpToTwoYearsFast(t *testing.T) {
+	for name, c := range map[string]struct {
+		fast  time.Duration
+		after int // the number of checks with a correct clock
+	}{
+		"400 days from the first start": {400 * day, 0},
+		"730 days from the first start": {730 * day, 0},
+		"400 days after a month":        {400 * day, 1},
+		"670 days after three years":    {670 * day, 36},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg, now := config(t, "localhost")
+			today := build.Date()
+			check := func(times int, fast, remaining time.Duration) {
+				t.Helper()
+				for range times {
+					now.t = today.Add(fast)
+					p := open(t, cfg)
+					accepted(t, p, p.CA(), now.t.Add(remaining))
+					if got := accepted(t, p, p.CA(), today); got.NotAfter.Sub(got.NotBefore) != tls.ValidityMax {
+						t.Fatalf("the leaf is valid from %s to %s", got.NotBefore, got.NotAfter)
+					}
+					today = today.Add(31 * day)
+				}
+			}
+			check(c.after, 0, year)
+			check(15, c.fast, 30*day)
+			check(3, 0, year) // the correction restores the limit for a slow clock
+		})
+	}
+}
+
 func TestALeafLastsAsLongAsTheCAOnlyWhileTheClockIsBehind(t *testing.T) {
 	cfg, now := config(t, "localhost")
 	behind := false
