@@ -59,10 +59,10 @@ type Error struct {
 // Error implements error.
 func (e *Error) Error() string {
 	if errors.Is(e.Err, ErrOurs) || errors.Is(e.Err, ErrBlocked) || errors.Is(e.Err, ErrSchema1) || e.Unasked() ||
-		e.Status == 0 && (Partial(e.Err) || errors.Is(e.Err, errPage)) {
-		return e.From + ": " + e.Err.Error()
+		e.Status == 0 && (Partial(e.Err) || errors.Is(e.Err, errPage) || e.Err != nil && InThisRegistry(e.From)) {
+		return DisplayName(e.From) + ": " + e.Err.Error()
 	}
-	text := e.From
+	text := DisplayName(e.From)
 	if e.By != "" {
 		text += fmt.Sprintf(" redirects to %.300s, which", e.By)
 	}
@@ -157,6 +157,9 @@ func asError(from string, err error, secrets ...string) *Error {
 	}
 	var answer *transport.Error
 	if !errors.As(err, &answer) {
+		if InThisRegistry(from) {
+			err = withoutURL(err)
+		}
 		return &Error{From: from, Err: redactError(err, secrets)}
 	}
 	return &Error{

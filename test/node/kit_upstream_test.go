@@ -128,7 +128,7 @@ func bundleOf(t *testing.T, near *node, images ...string) *bundle.Bundle {
 	}
 	dir := t.TempDir()
 	q := bundle.Request{Images: images, PartSize: 1 << 20}
-	from := bundle.Registries{Client: client, Here: "this.registry"}
+	from := bundle.Registries{Client: client}
 	if _, err := (bundle.Creator{From: from}).Create(t.Context(), dir, q); err != nil {
 		t.Fatal(err)
 	}

@@ -32,9 +32,8 @@ const (
 
 // Registries gives access to the registries from which images are read.
 type Registries struct {
+	// Client must reach this registry under the host [remote.ThisRegistry].
 	Client *remote.Client
-	// Here is the host name under which Client reaches this registry.
-	Here string
 	// Logins holds the credentials for other registries.
 	Logins remote.Keyring
 	// Insecure lists the hosts that may use plain HTTP or an unverified certificate.
@@ -50,7 +49,7 @@ type Registries struct {
 // repository returns the client's description of a repository. from and name are the fields of a [Repository].
 func (r Registries) repository(from, name string) remote.Repository {
 	if from == "" {
-		return remote.Repository{Name: r.Here + "/" + name}
+		return remote.Repository{Name: remote.ThisRegistry + "/" + name}
 	}
 	host, _, _ := strings.Cut(from, "/")
 	insecure := slices.ContainsFunc(r.Insecure, func(named string) bool { return naming.SameHost(named, host) })
@@ -137,8 +136,8 @@ func (b *bundleCollector) collectOrLeave(
 	switch {
 	case here && remote.Missing(err):
 		err = errors.New("there is no such image in this registry, or you may not pull it")
-	case one.from == "" && errors.As(err, &e) && e.Status == 0 && e.Err != nil && strings.HasPrefix(e.From, b.Here+"/"):
-		err = e.Err // the outer error names Here, which is not a real host
+	case one.from == "" && errors.As(err, &e) && e.Status == 0 && e.Err != nil && remote.InThisRegistry(e.From):
+		err = e.Err // the outer error only repeats the name of the image
 	}
 	failed := fmt.Errorf("image %s: %w", one.text, err)
 	if mistake || ctx.Err() != nil {
@@ -410,7 +409,7 @@ func (c *repoContent) addGraph(root Manifest, g graph.Graph) {
 		c.blobs = append(append(c.blobs, n.Blobs...), n.Optional...)
 		c.add(m, n.Payload)
 	}
-	for _, gap := range g.Gaps { // the errors of the client may name [Registries.Here], which is not a real host
+	for _, gap := range g.Gaps { // the errors of the client would repeat the name of the repository
 		if errors.Is(gap.Err, remote.ErrStale) {
 			gap.Err = remote.ErrStale
 		} else if remote.Missing(gap.Err) {

@@ -123,7 +123,7 @@ func (r Registries) streamSome(
 	defer body.Close()
 	if said >= 0 && said != size {
 		return 0, permanentError{&lostBlobError{d, fmt.Errorf("%s has %d bytes of it, and its manifest says %d",
-			from.Name, said, size)}}
+			remote.DisplayName(from.Name), said, size)}}
 	}
 	for at+n < size {
 		got, err := body.Read(buf[:min(size-at-n, int64(len(buf)))])

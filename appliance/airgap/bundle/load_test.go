@@ -83,6 +83,16 @@ func TestARegistryThatStopsIsToBeStartedAgain(t *testing.T) {
 	}
 }
 
+func TestACancelledRequestDoesNotNameTheHost(t *testing.T) {
+	far := newSite(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err := far.target().Tagged(ctx, "a", "1")
+	if !errors.Is(err, context.Canceled) || strings.Contains(err.Error(), far.host) {
+		t.Errorf("got %v", err)
+	}
+}
+
 // Load reports the message of a registry whose disk is full. With more space, another load does the rest.
 func TestAFullDiskStopsALoad(t *testing.T) {
 	near, far := newSite(t), newSite(t)

@@ -48,7 +48,7 @@ func (p *retryPolicy) waitToRetry(ctx context.Context, err error) bool {
 	case remote.OfOneObject(err):
 		most = objectMax
 	case e.Status != 0 || p.from.Client.Answered(p.host):
-	case p.host == p.from.Here: // the error says how to reach the registry
+	case p.host == remote.ThisRegistry: // the error says how to reach the registry
 		return false
 	default: // the host may not be a registry
 		most = remote.ShortFailure

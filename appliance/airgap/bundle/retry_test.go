@@ -55,7 +55,7 @@ func (f flaky) create(dir string, images ...string) (err error) {
 		if client, err = remote.New(remote.Config{
 			Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) { return f, nil },
 		}); err == nil {
-			c := bundle.Creator{From: bundle.Registries{Client: client, Here: "this.registry"}}
+			c := bundle.Creator{From: bundle.Registries{Client: client}}
 			_, err = c.Create(t.Context(), dir, request(images...))
 		}
 	})

@@ -275,11 +275,11 @@ func (t Target) ask(r *http.Request) (*http.Response, error) {
 	}
 	answer, err := t.HTTP.Do(r)
 	var broken *url.Error
-	if !errors.As(err, &broken) || r.Context().Err() != nil {
+	if !errors.As(err, &broken) {
 		return answer, err
 	}
 	for _, cut := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE} {
-		if errors.Is(err, cut) {
+		if errors.Is(err, cut) && r.Context().Err() == nil {
 			return answer, fmt.Errorf("the registry stopped: when it runs again, run the same command again (%w)", cut)
 		}
 	}

@@ -84,7 +84,7 @@ func (s *site) creator() bundle.Creator {
 		},
 	})
 	s.must(err)
-	return bundle.Creator{From: bundle.Registries{Client: client, Here: "this.registry"}}
+	return bundle.Creator{From: bundle.Registries{Client: client}}
 }
 
 // RoundTrip sends every request to the site, whatever its host.

@@ -49,7 +49,7 @@ func newCatalogs(t *testing.T) *catalogs {
 		Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) { return r, nil },
 	})
 	r.must(err)
-	r.from = bundle.Registries{Client: client, Here: "this.registry"}
+	r.from = bundle.Registries{Client: client}
 	return r
 }
 

@@ -90,7 +90,7 @@ func (ft *fetcher) graph(
 	if header.Get(headerSkerry) != "" {
 		ft.skerry = at
 		ft.From.Mirrors.Add(bundle.Mirror{Location: at.Host})
-		ft.From.Mirrors.Add(bundle.Mirror{Location: ft.From.Here, DigestsOnly: true}) // on its nodes, no login is needed
+		ft.From.Mirrors.Add(bundle.Mirror{Location: remote.ThisRegistry, DigestsOnly: true}) // its nodes need no login
 	}
 	g, err := release.ParseGraph(text)
 	if err != nil {
@@ -109,7 +109,7 @@ func (ft *fetcher) mirrorComponents(image string, components []string) {
 	}
 	for _, component := range components {
 		source, _, _ := strings.Cut(component, "@")
-		for _, registry := range []string{host, ft.From.Here} {
+		for _, registry := range []string{host, remote.ThisRegistry} {
 			for _, place := range payload.Places(source, home) {
 				ft.From.Mirrors.Add(bundle.Mirror{Source: source, Location: registry + "/" + place, DigestsOnly: true})
 			}

@@ -46,7 +46,7 @@ func newOutside(t *testing.T) *outside {
 	o.updates = imageset.Updates{
 		URL: "https://v.test/v1/graph", Chosen: true, Signatures: "https://v.test/signatures/",
 		VendorSignatures: "https://default.test/signatures",
-		HTTP:             &http.Client{Transport: o}, From: bundle.Registries{Client: client, Here: "this.registry"},
+		HTTP:             &http.Client{Transport: o}, From: bundle.Registries{Client: client},
 	}
 	return o
 }

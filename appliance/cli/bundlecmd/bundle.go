@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
@@ -89,7 +88,7 @@ func bundleCreate(c *cli.Context) error {
 		return err
 	}
 	m := cmdutil.NewMeter(c, "create")
-	from.Waits = func(why error, pause time.Duration) { m.ShowWait(sourceError{why}, pause) }
+	from.Waits = m.ShowWait
 	from.Spool = bundle.SpoolIn(dir)
 	var result createResult
 	creator := bundle.Creator{From: from, Progress: m.Show, Named: func(ctx context.Context) (bundle.Wanted, error) {
@@ -123,10 +122,9 @@ func bundleCreate(c *cli.Context) error {
 	x, err := creator.Create(c.Context, dir, q)
 	lacking := new(bundle.LackingError)
 	if err != nil && !errors.As(err, &lacking) {
-		return m.Fail(sourceError{err})
+		return m.Fail(err)
 	}
 	m.End()
-	hidePlaceholders(lacking.Images, result.Notes)
 	if len(x.Parts) == 0 {
 		return cmdutil.ReportLeftOut(c, lacking.Images)
 	}

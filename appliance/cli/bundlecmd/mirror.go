@@ -8,6 +8,7 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 func mirrorFlag() cli.Flag {
@@ -30,7 +31,7 @@ func mirroredRegistries(c *cli.Context) (bundle.Registries, error) {
 			source, location = "", text
 		}
 		if strings.HasPrefix(location, "/") {
-			location = cmdutil.ThisRegistry + location
+			location = remote.ThisRegistry + location
 		}
 		m := bundle.Mirror{Source: strings.TrimRight(source, "/"), Location: strings.TrimRight(location, "/")}
 		if !isPlace(m.Location) || hasSource && !isPlace(m.Source) {

@@ -21,9 +21,6 @@ import (
 	"skerry.dev/skerry/tls"
 )
 
-// ThisRegistry is a placeholder host for the registry that a command connects to. [registryTransport] replaces it.
-const ThisRegistry = "this.registry"
-
 // AuthFileFlag returns the flag --authfile, which [Registries] reads.
 func AuthFileFlag() cli.Flag {
 	return &cli.StringFlag{
@@ -46,16 +43,23 @@ func Registries(c *cli.Context) (r bundle.Registries, err error) {
 	if err != nil {
 		return r, err
 	}
-	r = bundle.Registries{Here: ThisRegistry, Insecure: c.StringSlice("insecure")}
+	r = bundle.Registries{Insecure: c.StringSlice("insecure")}
 	r.Mirrors = configuredMirrors()
 	if r.Logins, err = ReadLogins(c.String("authfile")); err != nil {
 		return r, err
 	}
 	network := remote.NewNetwork()
 	r.Client, err = remote.New(remote.Config{
-		Name: "skerry-bundle", Agent: "skerry/" + build.Version(), Trust: TrustAdvice,
+		Name: "skerry-bundle", Agent: "skerry/" + build.Version(),
+		Trust: func(host string) string {
+			if host != remote.ThisRegistry {
+				return TrustAdvice(host)
+			}
+			return "get the CA certificate with skerry trust --server " + plain.Command(client.Base) +
+				" --print > ca.crt, and name it with --ca ca.crt"
+		},
 		Transport: func(host string, insecure, sent bool) (http.RoundTripper, error) {
-			if host == ThisRegistry {
+			if host == remote.ThisRegistry {
 				return bundle.OrCached{RoundTripper: registryTransport{client}}, nil
 			}
 			t, err := ForeignTransport(host, insecure)
@@ -77,7 +81,7 @@ func TrustAdvice(host string) string {
 		"if the registry is a Skerry, run: skerry trust --server https://%[1]s podman", host)
 }
 
-// registryTransport sends requests for [ThisRegistry] to the address of client, with the login of client.
+// registryTransport sends requests for [remote.ThisRegistry] to the address of client, with the login of client.
 type registryTransport struct{ client *api.Client }
 
 // RoundTrip implements [http.RoundTripper].
@@ -133,7 +137,7 @@ func ForeignCAs(host string) (ca []byte, err error) {
 // BundleTarget returns the registry of client as the destination of a bundle.
 func BundleTarget(client *api.Client) bundle.Target {
 	return bundle.Target{
-		HTTP: &http.Client{Transport: registryTransport{client}}, Base: "https://" + ThisRegistry,
+		HTTP: &http.Client{Transport: registryTransport{client}}, Base: "https://" + remote.ThisRegistry,
 		Local: client.Base == LocalBase,
 		Changer: func(ctx context.Context, repository, tag string) (string, error) {
 			history, err := client.History(ctx, repository, tag)

@@ -24,7 +24,7 @@ func (c *Centre) Write(d carrier.Disk, names ...string) (carrier.Written, error)
 		Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) { return v2Handler{c.Registry}, nil },
 	})
 	c.w.Must(err)
-	return d.Write(c.w.T.Context(), bundle.Creator{From: bundle.Registries{Client: client, Here: centreHost}}, content)
+	return d.Write(c.w.T.Context(), bundle.Creator{From: bundle.Registries{Client: client}}, content)
 }
 
 // Read reads the report of a site from a disk, as skerry site read does at the centre.
