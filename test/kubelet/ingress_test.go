@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"skerry.dev/skerry/test/kube/plane"
 	"skerry.dev/skerry/test/kubelet/machine"
 )
 
@@ -14,8 +15,8 @@ import (
 // a pod, because its image cannot be had here.
 func (i installation) traefik(t *testing.T) {
 	i.Apply(t, traefikDefinitions())
-	i.Run(t, fmt.Sprintf(`kubectl wait --for condition=Established --timeout 4m crd --all
-		leaf=%s/tls/leaf.pem # with its key, for localhost too
+	plane.AwaitDefinitions(t, kubectlOn(i.Machine))
+	i.Run(t, fmt.Sprintf(`leaf=%s/tls/leaf.pem # with its key, for localhost too
 		kubectl create secret tls front -n skerry --cert $leaf --key $leaf
 		helm template any packaging/helm/ -n skerry --kube-version 1.34 --show-only templates/ingress.yaml \
 			--set ingress.host=localhost,ingress.class=traefik,ingress.tlsSecret=front | kubectl apply -f -

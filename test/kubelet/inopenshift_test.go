@@ -58,9 +58,14 @@ func inOpenShift(t *testing.T, m *machine.Machine) {
 	t.Run("the Config sets and removes the pods", i.ruled)
 }
 
+// kubectlOn returns a function that runs kubectl on a machine. It does not quote the arguments.
+func kubectlOn(m *machine.Machine) func(args ...string) (string, error) {
+	return func(args ...string) (string, error) { return m.Try("kubectl " + strings.Join(args, " ")) }
+}
+
 // resembleOpenShift creates the objects that OpenShift has when its own operator is switched off.
 func resembleOpenShift(t *testing.T, m *machine.Machine) {
-	apply, wait := plane.Definitions(t, "configs.imageregistry.operator.openshift.io",
+	apply := plane.Definitions(t, "configs.imageregistry.operator.openshift.io",
 		"imagepruners.imageregistry.operator.openshift.io", "routes.route.openshift.io", "images.config.openshift.io",
 		"clusteroperators.config.openshift.io", "clusterversions.config.openshift.io", "proxies.config.openshift.io",
 		"infrastructures.config.openshift.io", "apiservers.config.openshift.io", "imagedigestmirrorsets.config.openshift.io",
@@ -68,16 +73,16 @@ func resembleOpenShift(t *testing.T, m *machine.Machine) {
 	m.Serve(t, "images", `cd /etc/kubernetes/pki
 		exec images -listen 127.0.0.1:9443 -kubeconfig $KUBECONFIG -cert apiserver.crt -key apiserver.key \
 			-proxy-ca front-proxy-ca.crt -proxy-name front-proxy-client -internal-registry `+openshiftHost+`:5000`)
-	m.Run(t, fmt.Sprintf(`kubectl %s
-		kubectl %s --timeout 4m
-		for name in openshift-image-registry openshift-config openshift-config-managed; do
+	m.Run(t, "kubectl "+strings.Join(apply, " "))
+	plane.AwaitDefinitions(t, kubectlOn(m))
+	m.Run(t, fmt.Sprintf(`for name in openshift-image-registry openshift-config openshift-config-managed; do
 			kubectl create namespace $name
 		done
 		kubectl label namespace openshift-image-registry pod-security.kubernetes.io/enforce=restricted
 		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.crt \
-			-subj /CN=service -addext subjectAltName=DNS:%s,DNS:%[3]s.cluster.local
+			-subj /CN=service -addext subjectAltName=DNS:%s,DNS:%[1]s.cluster.local
 		kubectl create secret tls image-registry-tls -n openshift-image-registry --cert tls.crt --key tls.key`,
-		strings.Join(apply, " "), strings.Join(wait, " "), openshiftHost))
+		openshiftHost))
 	m.Apply(t, plane.ImagesAPI("9443")+`
 ---
 apiVersion: imageregistry.operator.openshift.io/v1

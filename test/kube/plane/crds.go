@@ -8,6 +8,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
+
+	"skerry.dev/skerry/test/await"
 )
 
 // gateway is the last version whose module asks for no later Kubernetes than ../servers/go.mod.
@@ -28,27 +31,34 @@ const (
 // them away again, delete the CustomResourceDefinitions.
 func (p *Plane) CRDs(wanted ...string) {
 	p.t.Helper()
-	apply, wait := Definitions(p.t, wanted...)
-	p.Kubectl(apply...)
-	p.await(wait...) // kubectl fails at once if a definition has no status yet
+	p.Kubectl(Definitions(p.t, wanted...)...)
+	AwaitDefinitions(p.t, p.try)
 }
 
-// Definitions returns the arguments of two kubectl commands, which do the work of [Plane.CRDs] in any cluster.
-func Definitions(t testing.TB, wanted ...string) (apply, wait []string) {
+// AwaitDefinitions waits until a cluster serves all its custom resources. It repeats kubectl wait, which fails at once
+// if a definition has no status yet.
+func AwaitDefinitions(t testing.TB, kubectl func(args ...string) (string, error)) {
+	t.Helper()
+	await.Within(4*time.Minute).Success(t, "established definitions", func() error {
+		_, err := kubectl("wait", "--for", "condition=Established", "crd", "--all")
+		return err
+	})
+}
+
+// Definitions returns the arguments with which kubectl creates the definitions of [Plane.CRDs] in any cluster.
+func Definitions(t testing.TB, wanted ...string) (apply []string) {
 	t.Helper()
 	missing := map[string]bool{}
 	for _, name := range wanted {
 		missing[name] = true
 	}
 	apply = []string{"apply", "--server-side"} // the longest do not fit the annotation of the other way
-	wait = []string{"wait", "--for", "condition=Established"}
 	for name, file := range definitions(t) {
 		_, group, _ := strings.Cut(name, ".")
 		for _, w := range wanted {
 			if w == name || w == group {
 				delete(missing, w)
 				apply = append(apply, "--filename", file)
-				wait = append(wait, "crd/"+name)
 				break
 			}
 		}
@@ -56,7 +66,7 @@ func Definitions(t testing.TB, wanted ...string) (apply, wait []string) {
 	if len(missing) > 0 {
 		t.Fatalf("nobody defines these custom resources: %v", missing)
 	}
-	return apply, wait
+	return apply
 }
 
 // definitions finds the file of each definition, by its name.
