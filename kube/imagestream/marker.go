@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
 )
 
@@ -32,6 +33,8 @@ type marker struct {
 	markerRecord
 	inCluster uint64 // 0 if the ConfigMap is missing, forbidden or invalid
 	version   string // of the ConfigMap; "" if it is missing or forbidden
+	forbidden bool
+	missing   bool
 }
 
 // behind reports whether the cluster may have lost changes that it had accepted.
@@ -54,19 +57,35 @@ func (t *sender) checkMarker(ctx context.Context) error {
 		t.Log.InfoContext(ctx, "restoring missing tags of image streams", "marker", m.inCluster, "expected", m.Counter)
 		err = t.resync(ctx, nil)
 	}
+	complete := gap                      // no tag is lost, or a resync restores it
+	if err == nil && !gap && m.missing { // the permission may have come after the last gap
+		complete, err = t.allListed(ctx)
+	}
 	switch {
 	case err != nil:
 		t.relisted.CompareAndSwap(false, gap)
 		return err
-	case m.behind() && !gap: // the known streams may be older than the restore, so the next list must find it too
-		t.unmarked.Store(false)
+	case m.behind() && !complete: // the known streams may be older than the restore, so the next list must find it too
+		t.unmarked.Store(m.forbidden)
 	case m.behind() || due:
 		t.unmarked.Store(false)
-		if err = t.raiseMarker(ctx, m); err != nil {
+		if err = t.raiseMarker(ctx, m); err != nil || m.forbidden {
 			t.unmarked.Store(true)
 		}
 	}
 	return err
+}
+
+// allListed reports whether a new list of the streams has all delivered tags. Then a resync would restore nothing, so
+// raising the marker hides no loss.
+func (s *Syncer) allListed(ctx context.Context) (bool, error) {
+	u := Unlisted{Streams: s.Streams}
+	if err := s.Each(ctx, "", u.Note); err != nil {
+		return false, err
+	}
+	all := true
+	err := u.Find(ctx, func(meta.RepoName, meta.Tag) { all = false })
+	return all, err
 }
 
 // untilRaise returns the time until the marker must be raised, at most retryMax.
@@ -88,7 +107,8 @@ func (s *Syncer) readMarker(ctx context.Context) (m marker, err error) {
 	ctx, cancel := context.WithTimeout(kube.Once(ctx), callMax)
 	defer cancel()
 	o, err := s.Cluster.Objects(configMaps()).Namespace(s.Cluster.Home()).Get(ctx, m.Name, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
+	m.missing, m.forbidden = apierrors.IsNotFound(err), apierrors.IsForbidden(err)
+	if m.missing || m.forbidden {
 		return m, nil
 	}
 	if err != nil {

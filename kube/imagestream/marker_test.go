@@ -134,3 +134,41 @@ func TestAMarkerThatFails(t *testing.T) {
 		})
 	}
 }
+
+// grantMarker permits the ConfigMap, and waits until the Syncer has handled that.
+func (w *world) grantMarker() {
+	w.t.Helper()
+	w.with(func() { w.marker = markerObject{} })
+	w.until("the marker is read twice", func() (is bool) {
+		w.push("marker/app", "", rand.Text())
+		w.with(func() { is = w.marker.reads > 1 })
+		return is
+	})
+}
+
+func TestALatePermissionForTheMarkerUndoesNoDeletion(t *testing.T) {
+	w, _ := shop(t)
+	w.with(func() { w.marker.failures = map[string]int{"GET": 403, "POST": 403} })
+	stop := w.run()
+	w.settled()
+	w.grantMarker()
+	stop()
+	w.tag("shop/app", "v")
+	w.run()
+	w.settled()
+	if got, want := w.unlisted(), []spot{{"shop/app", "v"}}; !slices.Equal(got, want) {
+		t.Errorf("unlisted: %v, want %v", got, want)
+	}
+}
+
+func TestALatePermissionForTheMarkerHidesNoRestore(t *testing.T) {
+	w, d := shop(t)
+	w.with(func() { w.marker.failures = map[string]int{"GET": 403, "POST": 403} })
+	w.run()
+	w.settled()
+	w.show(0)
+	w.with(func() { w.dropLocked("shop/app") })
+	w.grantMarker()
+	w.expire()
+	w.has("shop/app", "v", d)
+}
