@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/url"
 	"slices"
 
@@ -88,6 +89,17 @@ func (c *Cluster) Serves(group string) bool { return c.lastCheck.Load().serves(g
 func (c *Cluster) Lacks(group string) bool {
 	now := c.lastCheck.Load()
 	return now.groups != nil && !now.serves(group)
+}
+
+// AwaitGroups waits for the first check of the cluster. It fails if the API groups are still unknown then.
+func (c *Cluster) AwaitGroups(ctx context.Context) error {
+	if now := c.lastCheck.Load(); now.groups == nil && now.err == nil && now.unclear == "" {
+		now.wait(ctx)
+	}
+	if c.lastCheck.Load().groups == nil {
+		return fmt.Errorf("%w: its API groups are not known yet", ErrUnavailable)
+	}
+	return nil
 }
 
 // serves reports whether the cluster has an API group.

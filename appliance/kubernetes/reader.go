@@ -13,7 +13,7 @@ import (
 )
 
 // A Reader reads from the Kubernetes cluster while a client waits. Each call ends after the time within, as described
-// at [kube.Cluster.Within]. Without a cluster, only Unavailable may be called.
+// at [kube.Cluster.Within]. Without a cluster, only Unavailable and MayHaveStream may be called.
 type Reader struct {
 	kube    *kube.Cluster
 	streams imagestream.Streams
@@ -24,6 +24,11 @@ func (i *Integration) Reader() *Reader { return &Reader{i.kube, i.streams} }
 
 // Unavailable reports whether there is no cluster, or whether it was unavailable at the last check.
 func (r *Reader) Unavailable() bool { return r.kube == nil || r.kube.Unavailable() }
+
+// MayHaveStream returns false if it is known that repo cannot have an image stream in a cluster.
+func (r *Reader) MayHaveStream(repo meta.RepoName) bool {
+	return r.kube != nil && !r.kube.Lacks(kube.StreamsGroup) && imagestream.CanBe(repo)
+}
 
 // Find calls [imagestream.Streams.Find]. A failure starts a check of the cluster.
 func (r *Reader) Find(

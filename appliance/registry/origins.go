@@ -263,7 +263,9 @@ func foreignError(t target, e *remote.Error) *httpError {
 	default:
 		f.status = http.StatusServiceUnavailable
 		f.code = codeUnavailable
-		f.message = "the upstream registry failed: " + f.message
+		if !errors.Is(e, remote.ErrUnread) {
+			f.message = "the upstream registry failed: " + f.message
+		}
 	}
 	return f
 }

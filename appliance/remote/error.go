@@ -59,6 +59,7 @@ type Error struct {
 // Error implements error.
 func (e *Error) Error() string {
 	if errors.Is(e.Err, ErrOurs) || errors.Is(e.Err, ErrBlocked) || errors.Is(e.Err, ErrSchema1) || e.Unasked() ||
+		errors.Is(e.Err, ErrUnread) ||
 		e.Status == 0 && (Partial(e.Err) || errors.Is(e.Err, errPage) || e.Err != nil && InThisRegistry(e.From)) {
 		return DisplayName(e.From) + ": " + e.Err.Error()
 	}

@@ -47,6 +47,7 @@ type keyringEntry struct {
 	ask        func(host string) Login // if not nil, returns the login
 	sameAs     string                  // a registry that may send its login to host, if it names host for its tokens
 	from       loginSource
+	unread     bool // the entry has no login, see [Keyring.WithUnread]
 }
 
 // A loginSource is where logins are stored.

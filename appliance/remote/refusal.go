@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -68,6 +69,7 @@ type loginFailures struct {
 	firstRejected *rejectedLogin // the first login that the status must warn of
 	rejected      *Error         // the first failure of credentials themselves
 	informed      bool           // a login that may see the repository has got a response
+	absent        bool           // a login that has read the repository before has not found the object
 	withheld      *withheldError
 	unusable      *unusableError
 }
@@ -75,6 +77,10 @@ type loginFailures struct {
 // add records a failure. worked reports whether the last successful request to the repository used the login.
 func (f *loginFailures) add(q request, login Login, e *Error, worked bool) {
 	anonymous := login == Login{}
+	optional := isAttachmentRequest(q.what) || strings.HasPrefix(q.what, "referrers/")
+	if worked && (Missing(e) || optional && Absent(e)) {
+		f.absent = true
+	}
 	if f.firstRejected == nil && (!anonymous || f.worst == nil) && isOfLogin(e, worked && !isAttachmentRequest(q.what)) {
 		f.firstRejected = &rejectedLogin{login, e}
 	}
@@ -125,6 +131,9 @@ func (f *loginFailures) result(q request) *Error {
 // conclude returns the error of a request that has failed with all logins, and records a refusal for the status.
 func (c *Client) conclude(ctx context.Context, q request, tried *loginFailures) *Error {
 	worst, rejected := tried.result(q), tried.firstRejected
+	if q.of.Logins.HasUnread() && !tried.absent && worst.refused() && Rejected(worst) && worst.isOfRegistry() {
+		return Unread(worst)
+	}
 	if rejected != nil && c.mayBeTypo(ctx, q, rejected) {
 		rejected = nil
 	}

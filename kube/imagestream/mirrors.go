@@ -14,6 +14,9 @@ import (
 // MirrorSets returns the objects of the cluster that name mirrors of registries, as JSON: ImageDigestMirrorSets,
 // ImageContentSourcePolicies and ImageTagMirrorSets. It skips kinds that the cluster does not have.
 func MirrorSets(ctx context.Context, c *kube.Cluster) (docs [][]byte, err error) {
+	if err := c.AwaitGroups(ctx); err != nil {
+		return nil, err
+	}
 	for _, kind := range []struct{ group, version, plural string }{
 		{"config.openshift.io", "v1", "imagedigestmirrorsets"},
 		{"operator.openshift.io", "v1alpha1", "imagecontentsourcepolicies"},

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/kube/imagestream"
 )
@@ -31,4 +33,26 @@ func TestMirrorSetsOfEachKindAreRead(t *testing.T) {
 		!strings.Contains(string(docs[1]), "repositoryDigestMirrors") {
 		t.Errorf("mirror sets are %s", docs)
 	}
+}
+
+func TestNothingIsAbsentBeforeTheFirstCheck(t *testing.T) {
+	w := newWorld(t)
+	s := w.node()
+	cluster, err := kube.Find(kube.Config{Kubeconfig: w.file})
+	w.must(err)
+	s.Cluster = cluster
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := imagestream.MirrorSets(ended, cluster); err == nil {
+		t.Error("unknown mirror sets count as none")
+	}
+	if _, err := s.Secrets(ended, "team/app"); err == nil {
+		t.Error("unknown pull secrets count as none")
+	}
+	if _, err := s.Upstreams(ended, "team/app", digest.FromString("layer")); err == nil {
+		t.Error("unknown sources count as none")
+	}
+	w.start(cluster.Run)
+	_, err = imagestream.MirrorSets(t.Context(), cluster) // waits for the check
+	w.must(err)
 }

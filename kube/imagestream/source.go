@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"skerry.dev/skerry/kube/owner"
 	"skerry.dev/skerry/meta"
 )
 
@@ -28,8 +29,8 @@ type Source struct {
 // Upstreams returns the other registries that the stream repo names now for a blob or a platform, the best first. It
 // returns none if the stream lists no image with that part.
 func (s Streams) Upstreams(ctx context.Context, repo meta.RepoName, part digest.Digest) (all []Source, err error) {
-	if !s.Cluster.Serves(group) || !CanBe(repo) {
-		return nil, nil
+	if err := s.Cluster.AwaitGroups(ctx); err != nil || !s.Cluster.Serves(group) || !CanBe(repo) {
+		return nil, err
 	}
 	images, err := s.Meta.Containing(repo, part)
 	if len(images) == 0 && (err == nil || meta.Absent(err)) {
@@ -105,8 +106,13 @@ func repositoryOf(reference string) string {
 
 // Secrets returns the data of the pull secrets in the namespace of the stream repo. A locked repository has none.
 func (s Streams) Secrets(ctx context.Context, repo meta.RepoName) (all []map[string][]byte, err error) {
-	if !s.Cluster.Serves(group) || !CanBe(repo) || s.Owners.Lock(repo) != nil {
+	if err := s.Owners.Lock(repo); owner.IsLocked(err) || !CanBe(repo) {
 		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	if err := s.Cluster.AwaitGroups(ctx); err != nil || !s.Cluster.Serves(group) {
+		return nil, err
 	}
 	name := nameOf(repo)
 	o, err := s.Cluster.Objects(resource("imagestreams")).Namespace(name.Namespace).

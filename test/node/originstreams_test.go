@@ -44,7 +44,7 @@ func (c *streamsAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	c.mu.Unlock()
 	switch {
-	case strings.Contains(r.URL.Path, "/broken/"):
+	case strings.Contains(r.URL.Path, "/broken/"), strings.HasSuffix(r.URL.Path, "/unread/secrets"):
 		w.WriteHeader(http.StatusInternalServerError)
 	case hangs:
 		<-r.Context().Done()
@@ -126,6 +126,11 @@ func TestWhatAStreamNamesIsPulledAtOnce(t *testing.T) {
 	near.want(http.StatusOK, http.MethodGet, blobPath("prod/app", content), "", nil)
 	near.want(http.StatusNotFound, http.MethodGet, "/v2/thief/app/manifests/1", "", nil)
 	near.want(http.StatusForbidden, http.MethodGet, "/v2/shop/here/manifests/1", "", nil)
+	c.stream(t, "shop", "unread", fromDocker, l.host+"/org/app", elsewhere)
+	status, text := near.do(http.MethodGet, "/v2/shop/unread/manifests/1", "", nil)
+	if status != http.StatusServiceUnavailable || !strings.Contains(text, "/org/app: the Kubernetes API") {
+		t.Errorf("with unread pull secrets: %d %s", status, text)
+	}
 	near.giveLogin(ours, near.password)
 	near.want(http.StatusOK, http.MethodGet, "/v2/shop/here/manifests/"+mirrored.String(), "", nil)
 	near.want(http.StatusOK, http.MethodGet, blobPath("shop/here", content), "", nil)

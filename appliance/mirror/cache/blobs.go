@@ -260,7 +260,8 @@ func (c *Cache) Lost(ctx context.Context, d digest.Digest, waited bool) *replica
 		use = remote.ForRepair
 	}
 	rb := claims[0]
-	rb.Origin = c.presentOrigins(ctx, rb.Repo, d, rb.Origin)[0] // the caller may read the blob already
+	all, _ := c.presentOrigins(ctx, rb.Repo, d, rb.Origin)
+	rb.Origin = all[0] // the caller may read the blob already
 	return c.source(rb, use)
 }
 

@@ -136,6 +136,8 @@ type GC interface {
 type Kubernetes interface {
 	// Unavailable reports whether there is no cluster, or whether it did not answer the last check.
 	Unavailable() bool
+	// MayHaveStream returns false if it is known that repo cannot have an image stream in a cluster.
+	MayHaveStream(repo meta.RepoName) bool
 	Find(
 		ctx context.Context, within time.Duration, repo meta.RepoName, tag meta.Tag, d digest.Digest,
 	) (imagestream.Found, error)

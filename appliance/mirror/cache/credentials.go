@@ -3,8 +3,9 @@ package cache
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
-	"strings"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -29,16 +30,10 @@ const (
 // credentials has the logins for other registries, and the certificates that identify those registries.
 type credentials struct {
 	cfg        *Config
-	known      lru.Cache[meta.RepoName, streamLogins]
+	streams    *streamLogins
 	network    *remote.Network
 	transports lru.Cache[transportKey, tls.Transport]
 	centre     *atomic.Pointer[Centre] // points to nil until [Cache.Follow]
-}
-
-// streamLogins are the pull secrets for an image stream, and when they were read.
-type streamLogins struct {
-	remote.Keyring
-	read time.Time
 }
 
 // A transportKey identifies a transport by the certificates that it trusts.
@@ -53,7 +48,7 @@ func newCredentials(cfg *Config) credentials {
 	network.Log = cfg.Log
 	return credentials{
 		cfg: cfg, centre: new(atomic.Pointer[Centre]), network: network,
-		known:      lru.New[meta.RepoName, streamLogins](loginsMax),
+		streams:    &streamLogins{cfg: cfg, reads: lru.New[meta.RepoName, *secretsRead](loginsMax)},
 		transports: lru.NewWithEvict(transportsMax, func(_ transportKey, t tls.Transport) { t.CloseIdleConnections() }),
 	}
 }
@@ -64,32 +59,23 @@ func (c *Cache) repository(ctx context.Context, at meta.Origin) remote.Repositor
 	if logins := c.centreLogin(at); logins != nil {
 		return remote.Repository{Name: at.Name, Insecure: at.Insecure, Logins: logins, Foreign: true}
 	}
-	return remote.Repository{Name: at.Name, Insecure: insecure, Logins: c.credentials.of(ctx, at.Via)}
+	logins, current := c.credentials.streams.of(ctx, askStreamMax, at.Via)
+	if _, isCache := c.cached(at.Via); !current && !isCache { // a cache must not depend on the cluster
+		logins = logins.WithUnread()
+	}
+	return remote.Repository{Name: at.Name, Insecure: insecure, Logins: slices.Concat(logins, c.credentials.global(ctx))}
 }
 
-// of returns the logins of the image stream that repo belongs to, followed by the logins for all repositories.
-func (l credentials) of(ctx context.Context, repo meta.RepoName) remote.Keyring {
-	k, known := l.known.Get(repo)
-	if !l.cfg.Kubernetes.Unavailable() && (!known || time.Since(k.read) > loginsFor) {
-		secrets, err := l.cfg.Kubernetes.Secrets(ctx, askStreamMax, repo)
-		if err == nil {
-			namespace, _, _ := strings.Cut(string(repo), "/")
-			k = streamLogins{l.read(ctx, "a pull secret of namespace "+namespace, secrets...), time.Now()}
-			l.known.Add(repo, k)
-		} else if ctx.Err() == nil { // keep the previous logins
-			k.read = time.Now().Add(loginsAgain - loginsFor)
-			l.known.Add(repo, k)
-			l.cfg.Log.WarnContext(ctx, "pull secrets not read", "repo", repo, "err", err)
-		}
-	}
+// global returns the logins for all repositories.
+func (l credentials) global(ctx context.Context) remote.Keyring {
 	own, err := l.cfg.Objects.Secret(resource.PullSecret)
 	if err != nil {
 		if !errors.Is(err, meta.ErrNotFound) {
 			l.cfg.Log.WarnContext(ctx, "pull secret not read", "secret", resource.PullSecret, "err", err)
 		}
-		return k.Keyring
+		return nil
 	}
-	return append(k.Keyring[:len(k.Keyring):len(k.Keyring)], l.read(ctx, "Secret "+resource.PullSecret, own)...)
+	return readLogins(ctx, l.cfg.Log, "Secret "+resource.PullSecret, own)
 }
 
 // PullSecretProblems returns a problem if the credentials for all upstreams cannot be read.
@@ -105,12 +91,12 @@ func (c *Cache) PullSecretProblems() []problem.Problem {
 	return []problem.Problem{problem.PullSecretInvalid.New("correct " + object + ": " + err.Error()).About(object)}
 }
 
-// read returns the logins in secrets. It logs and skips what it cannot parse. name is the source of the secrets.
-func (l credentials) read(ctx context.Context, name string, secrets ...map[string][]byte) (all remote.Keyring) {
+// readLogins returns the logins in secrets. It logs and skips what it cannot parse. name is the source of the secrets.
+func readLogins(ctx context.Context, log *slog.Logger, name string, secrets ...map[string][]byte) (all remote.Keyring) {
 	for _, s := range secrets {
 		k, err := remote.ReadKeyring(s)
 		if err != nil {
-			l.cfg.Log.WarnContext(ctx, "pull secret not valid", "source", name, "err", err)
+			log.WarnContext(ctx, "pull secret not valid", "source", name, "err", err)
 		}
 		all = append(all, k.In(name)...)
 	}

@@ -116,7 +116,14 @@ func (c *Cache) importManifest(ctx context.Context, repo meta.RepoName, tag meta
 		if err != nil && !errors.Is(err, meta.ErrNotFound) {
 			return err
 		}
-		if all := c.presentOrigins(ctx, repo, d, stored); len(all) > 0 {
+		all, err := c.confirmedOrigins(ctx, repo, d, stored, func(r remote.Repository) error {
+			_, _, err := c.Client.Manifest(ctx, r, d)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		if len(all) > 0 {
 			// Otherwise a pull could complete an import into an image stream that a quota has stopped.
 			_, noStream := c.Meta.Resource(meta.StreamKind, "", string(repo))
 			w := Wanted{Repo: repo, Digest: d, Limited: noStream == nil, Again: c.pruned(repo, d)}
@@ -179,7 +186,7 @@ func (c *Cache) ImportWanted(ctx context.Context, w Wanted, all ...meta.Origin) 
 		if !worthTryingNext(err) && !trust.Refused(err) {
 			return err
 		}
-		if errors.Is(first, meta.ErrNotFound) {
+		if errors.Is(first, meta.ErrNotFound) || errors.Is(err, remote.ErrUnread) {
 			first = err
 		}
 	}

@@ -78,11 +78,12 @@ func (c *Cache) askNames(ctx context.Context, at meta.Origin, here bool, f func(
 }
 
 // askWithRetries calls askEach again while one of the registries has a temporary failure that has not lasted longer
-// than most.
+// than most. It also does so once after the pull secrets have arrived late.
 func (c *Cache) askWithRetries(
 	ctx context.Context, at meta.Origin, names []string, most time.Duration, f func(remote.Repository) error,
 ) error {
 	var retry remote.Retry
+	awaited := false
 	for {
 		var temporary []error
 		err := c.askEach(ctx, at, names, func(r remote.Repository) error {
@@ -92,6 +93,12 @@ func (c *Cache) askWithRetries(
 			}
 			return err
 		})
+		if errors.Is(err, remote.ErrUnread) && !awaited {
+			awaited = true
+			if _, current := c.credentials.streams.of(ctx, followMax, at.Via); current {
+				continue
+			}
+		}
 		again := func(why error) bool { return retry.Again(ctx, why, most) }
 		if !worthTryingNext(err) || !slices.ContainsFunc(temporary, again) {
 			return err
@@ -112,7 +119,8 @@ func (c *Cache) askEach(
 		if !worthTryingNext(err) {
 			return err
 		}
-		if errors.Is(first, remote.ErrOurs) || errors.Is(first, meta.ErrNotFound) || remote.Absent(first) && busy(err) {
+		if errors.Is(first, remote.ErrOurs) || errors.Is(first, meta.ErrNotFound) || remote.Absent(first) && busy(err) ||
+			errors.Is(err, remote.ErrUnread) {
 			first = err
 		} else {
 			first = remote.Despite(first, err)
@@ -159,6 +167,10 @@ func (c *Cache) copyLocalAs(ctx context.Context, w Wanted, r remote.Repository, 
 // anonymous client, must be allowed to pull from there, as if this were another registry.
 func (c *Cache) mayCopy(ctx context.Context, repo meta.RepoName, r remote.Repository, from meta.RepoName) error {
 	host, path, _ := strings.Cut(r.Name, "/")
+	failure := &remote.Error{From: r.Name, Status: http.StatusForbidden}
+	if r.Logins.HasUnread() {
+		failure = remote.Unread(failure)
+	}
 	for _, login := range append(r.Logins.Of(host, path), remote.Login{}) {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+r.Name, nil)
 		if err != nil {
@@ -170,10 +182,13 @@ func (c *Cache) mayCopy(ctx context.Context, repo meta.RepoName, r remote.Reposi
 		nobody := login == (remote.Login{}) && errors.Is(err, auth.ErrNoCredentials)
 		// The request without a login is anonymous. It must not have the rights of the client that caused the import.
 		if nobody || err == nil && login != (remote.Login{}) {
-			if who.Allow(ctx, auth.Pull, string(from)) == nil {
+			if err = who.Allow(ctx, auth.Pull, string(from)); err == nil {
 				return nil
 			}
 		}
+		if errors.Is(err, auth.ErrUnavailable) {
+			failure = &remote.Error{From: r.Name, Status: http.StatusServiceUnavailable, Err: auth.ErrUnavailable}
+		}
 	}
-	return &remote.Error{From: r.Name, Status: http.StatusForbidden}
+	return failure
 }

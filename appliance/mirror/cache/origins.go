@@ -3,6 +3,7 @@ package cache
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -25,18 +26,47 @@ func originsOf(repo meta.RepoName, sources []imagestream.Source) (all []meta.Ori
 
 // presentOrigins returns where a blob or a platform of repo must be fetched, the best first. The image stream decides,
 // because its source and its settings may have changed since the import. The stored origin, which may be zero, counts
-// if the stream names no registry or cannot be read.
+// if the stream names no registry or cannot be read. In the second case, current is false.
 func (c *Cache) presentOrigins(
 	ctx context.Context, repo meta.RepoName, part digest.Digest, stored meta.Origin,
-) (all []meta.Origin) {
-	if _, isCache := c.cached(repo); !isCache && !c.kubeUnavailable() {
+) (all []meta.Origin, current bool) {
+	_, isCache := c.cached(repo)
+	current = isCache || !c.Kubernetes.MayHaveStream(repo)
+	if !current && !c.kubeUnavailable() {
 		sources, err := c.Kubernetes.Upstreams(ctx, askStreamMax, repo, part)
 		if err != nil {
 			c.streamUnread(ctx, repo, err)
 		}
-		all = originsOf(repo, sources)
+		all, current = originsOf(repo, sources), err == nil
 	}
-	return c.withStored(all, part, stored)
+	return c.withStored(all, part, stored), current
+}
+
+// confirmedOrigins is like presentOrigins, but does not let an outdated origin deny a pull. If the stream is unread, it
+// calls try with the stored origin. If that is rejected, it waits longer for the stream, or returns [remote.ErrUnread].
+func (c *Cache) confirmedOrigins(
+	ctx context.Context, repo meta.RepoName, part digest.Digest, stored meta.Origin, try func(remote.Repository) error,
+) ([]meta.Origin, error) {
+	all, current := c.presentOrigins(ctx, repo, part, stored)
+	if current {
+		return all, nil
+	}
+	_, failure := c.first(ctx, all, try)
+	if said, is := errors.AsType[*remote.Error](failure); is && remote.Rejected(said) {
+		failure = remote.Unread(said)
+	}
+	if !errors.Is(failure, remote.ErrUnread) {
+		return all, nil
+	}
+	if c.Kubernetes.Unavailable() {
+		return nil, failure
+	}
+	sources, err := c.Kubernetes.Upstreams(ctx, followMax, repo, part)
+	if err != nil {
+		c.streamUnread(ctx, repo, err)
+		return nil, failure
+	}
+	return c.withStored(originsOf(repo, sources), part, stored), nil
 }
 
 // withStored adds the stored origin of a part to the origins that its stream names, if it still counts.
@@ -63,7 +93,10 @@ func (c *Cache) hasPart(repo meta.RepoName, part digest.Digest) bool {
 // presentOrigin returns the first of the present origins that has a blob. Any but the stored origin must confirm that,
 // because downloads from one origin are shared, and an editor of a stream can name any origin (I7).
 func (c *Cache) presentOrigin(ctx context.Context, rb meta.RemoteBlob) (meta.Origin, error) {
-	all := c.presentOrigins(ctx, rb.Repo, rb.Digest, rb.Origin)
+	all, err := c.confirmedOrigins(ctx, rb.Repo, rb.Digest, rb.Origin, c.statBlob(ctx, rb.Blob))
+	if err != nil {
+		return meta.Origin{}, err
+	}
 	if len(all) == 1 && all[0] == rb.Origin {
 		return rb.Origin, nil
 	}
@@ -72,14 +105,19 @@ func (c *Cache) presentOrigin(ctx context.Context, rb meta.RemoteBlob) (meta.Ori
 
 // firstWith returns the first origin that confirms that it has a blob.
 func (c *Cache) firstWith(ctx context.Context, all []meta.Origin, b meta.Blob) (meta.Origin, error) {
-	return c.first(ctx, all, func(r remote.Repository) error {
+	return c.first(ctx, all, c.statBlob(ctx, b))
+}
+
+// statBlob returns a function that fails unless a repository has a blob.
+func (c *Cache) statBlob(ctx context.Context, b meta.Blob) func(remote.Repository) error {
+	return func(r remote.Repository) error {
 		_, err := c.Client.Has(ctx, r, b.Digest, b.Size) // the download checks the size
 		return err
-	})
+	}
 }
 
 // first returns the first origin for which [Cache.Ask] succeeds. If all fail, it returns the first error. Without
-// origins, it returns [meta.ErrNotFound].
+// origins, it returns [meta.ErrNotFound]. [remote.ErrUnread] replaces earlier errors.
 func (c *Cache) first(ctx context.Context, all []meta.Origin, f func(remote.Repository) error) (meta.Origin, error) {
 	var failed error
 	for _, at := range all {
@@ -87,7 +125,9 @@ func (c *Cache) first(ctx context.Context, all []meta.Origin, f func(remote.Repo
 		if !worthTryingNext(err) {
 			return at, err
 		}
-		failed = cmp.Or(failed, err)
+		if failed == nil || errors.Is(err, remote.ErrUnread) {
+			failed = err
+		}
 	}
 	return meta.Origin{}, cmp.Or(failed, meta.ErrNotFound)
 }

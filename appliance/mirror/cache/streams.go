@@ -13,7 +13,7 @@ import (
 )
 
 // askStreamMax is how long a client waits for an answer of the Kubernetes cluster. followMax is how long the follower
-// of image streams waits.
+// of image streams waits, and a client whom an upstream has rejected without that answer.
 const (
 	askStreamMax = time.Second
 	followMax    = 10 * time.Second

@@ -22,6 +22,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/mirror/cache"
@@ -97,8 +98,9 @@ func (w *world) start() {
 		Objects: &w.objects, Nodes: &w.nodes, Leadership: &w.nodes, Zones: &w.nodes,
 		Storage: &w.disk, Blobs: &w.disk, Copies: &w.disk, GC: &w.disk, Kubernetes: &w.kube,
 		Now: w.now, ReadIndex: w.readIndex,
-		Admit: func(trust.Image, ...func() ([]trust.Signature, error)) (v trust.Verdict, err error) { return v, nil },
-		Audit: func(context.Context, meta.Import, trust.Verdict, error) {},
+		Authenticate: func(*http.Request) (*auth.Principal, error) { return nil, auth.ErrBadCredentials },
+		Admit:        func(trust.Image, ...func() ([]trust.Signature, error)) (v trust.Verdict, err error) { return v, nil },
+		Audit:        func(context.Context, meta.Import, trust.Verdict, error) {},
 	})
 	w.must(err)
 	w.must(c.UseTransport(&w.far))
@@ -183,7 +185,8 @@ func digestOf(name string) digest.Digest { return digest.FromBytes(layer(name)) 
 
 // A fakeRegistry is the upstream. All its repositories have the same content.
 type fakeRegistry struct {
-	content sync.Map // bytes, by tag or digest
+	content   sync.Map     // bytes, by tag or digest
+	anonymous atomic.Int64 // the status for requests without a login; 0 if the content is public
 
 	mu     sync.Mutex
 	asked  int           // requests for content
@@ -241,7 +244,13 @@ func (g *fakeRegistry) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
 	delay, status := time.Duration(0), 0
-	if r.URL.Path != "/v2/" {
+	if denial := int(g.anonymous.Load()); denial != 0 && r.Header.Get("Authorization") == "" {
+		if r.URL.Path == "/v2/" {
+			denial = http.StatusUnauthorized
+		}
+		w.Header().Set("WWW-Authenticate", `Basic realm="up"`)
+		w.WriteHeader(denial)
+	} else if r.URL.Path != "/v2/" {
 		delay, status = g.next()
 		if !wait.For(r.Context(), delay) {
 			return nil, r.Context().Err()
@@ -281,7 +290,7 @@ func (c *config) set(up resource.Upstream) {
 func (c *config) Effective() *objects.Effective          { return c.now.Load() }
 func (*config) ZoneLink(string) *resource.Link           { return nil }
 func (*config) Sources() resource.Sources                { return resource.Sources{} }
-func (*config) Ours(string) bool                         { return false }
+func (*config) Ours(host string) bool                    { return host == "own.test" }
 func (*config) Secret(string) (map[string][]byte, error) { return nil, meta.ErrNotFound }
 func (*config) ForeignCA(string) ([]byte, error)         { return nil, nil }
 
@@ -441,9 +450,24 @@ type kubernetes struct {
 	tags   sync.Map // digests, by tag
 	silent atomic.Bool
 	asked  atomic.Int64 // for image streams
+
+	unavailable atomic.Bool
+	sourced     atomic.Bool  // the streams name the upstream for their blobs
+	failing     atomic.Bool  // reads of sources and pull secrets fail
+	delay       atomic.Int64 // of these reads
 }
 
-func (*kubernetes) Unavailable() bool { return false }
+func (k *kubernetes) Unavailable() bool { return k.unavailable.Load() }
+
+func (*kubernetes) MayHaveStream(repo meta.RepoName) bool { return imagestream.CanBe(repo) }
+
+func (k *kubernetes) respond(ctx context.Context, within time.Duration) error {
+	delay := time.Duration(k.delay.Load())
+	if !wait.For(ctx, min(delay, within)) || delay > within || k.failing.Load() {
+		return errors.New("no response")
+	}
+	return nil
+}
 
 func (k *kubernetes) Find(
 	ctx context.Context, within time.Duration, repo meta.RepoName, tag meta.Tag, _ digest.Digest,
@@ -466,14 +490,22 @@ func (k *kubernetes) Names(
 	return "", meta.ErrNotFound
 }
 
-func (*kubernetes) Upstreams(
-	context.Context, time.Duration, meta.RepoName, digest.Digest,
+func (k *kubernetes) Upstreams(
+	ctx context.Context, within time.Duration, _ meta.RepoName, _ digest.Digest,
 ) ([]imagestream.Source, error) {
-	return nil, nil
+	if err := k.respond(ctx, within); err != nil || !k.sourced.Load() {
+		return nil, err
+	}
+	return []imagestream.Source{{Repository: "up.test/org/app"}}, nil
 }
 
-func (*kubernetes) Secrets(context.Context, time.Duration, meta.RepoName) ([]map[string][]byte, error) {
-	return nil, nil
+func (k *kubernetes) Secrets(
+	ctx context.Context, within time.Duration, repo meta.RepoName,
+) ([]map[string][]byte, error) {
+	if err := k.respond(ctx, within); err != nil || repo != stream {
+		return nil, err
+	}
+	return []map[string][]byte{{".dockercfg": []byte(`{"up.test": {"username": "ann", "password": "right"}}`)}}, nil
 }
 
 func (*kubernetes) MirrorSets(context.Context, time.Duration) ([][]byte, error) { return nil, nil }
