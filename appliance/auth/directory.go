@@ -25,7 +25,7 @@ type Accepted struct {
 	Holds func() bool
 }
 
-// A Refusal is [ErrBadCredentials] for a login that a directory has refused.
+// A Refusal is [ErrBadCredentials] with a known reason, such as that of a directory or of a signed token.
 type Refusal struct {
 	Sentence string // for the client; "" if the client must not learn more than that the login is wrong
 	Reason   string // for the audit log
