@@ -77,6 +77,9 @@ func (singleNode) Sharing(string) int { return 1 }
 // Unavailable implements [cache.Kubernetes].
 func (singleNode) Unavailable() bool { return true }
 
+// MayHaveStream implements [cache.Kubernetes].
+func (singleNode) MayHaveStream(meta.RepoName) bool { return false }
+
 // WatchDisk implements [cache.Storage].
 func (singleNode) WatchDisk() error { return nil }
 
