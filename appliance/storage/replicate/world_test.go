@@ -332,6 +332,7 @@ func (n *node) RequestFetch(_ context.Context, at meta.Node, ds []digest.Digest)
 	down := other.down
 	other.mu.Unlock()
 	if down {
+		<-time.After(time.Millisecond) // as on a network; otherwise a waiting push retries, and fake time never passes
 		return errDown
 	}
 	return other.Hint(ds)
