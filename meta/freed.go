@@ -93,7 +93,11 @@ func reposWith(tx *txn, blobs map[id]int64) (map[repoID]RepoName, error) {
 	return repos, nil
 }
 
-// dropNeeded takes the blobs out of blobs to which a manifest of r refers that does not go.
+// dropNeeded removes from the map blobs each blob that the repository r still needs. It changes no stored data.
+//
+// The map going has the keys of the manifests to be deleted. All other manifests of r stay, and need their blobs. For
+// example, manifest A has the blobs 1 and 2, and manifest B has 2 and 3. If only A is deleted, blobs has 1 and 2 before
+// the call, and only 1 after it.
 func dropNeeded(tx *txn, r repoID, going map[string]bool, blobs map[id]int64) error {
 	var refs []id
 	for k, v := range under(bucket(tx, bucketManifests), keyRepo(r)) {

@@ -12,6 +12,14 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
+// Files declare the hashes of passwords and token secrets. In an emergency, an administrator revokes one by hand: a
+// command changes the password, renews the token, or deletes the user or the token. The file still has the old hash.
+// No later sync may restore that hash without --reset, even if the file is reverted, or removed and added again (I16).
+//
+// A revocation is detected by a comparison. The record of a set member has the fingerprint of the last hash from a
+// file. If the stored hash differs, a command has revoked the file's hash; see revokedNow. The next hash from a file
+// overwrites that fingerprint, so rememberRevoked first copies it to the list Revoked.
+
 // revokedMax limits the revoked hashes that a record keeps.
 const revokedMax = 64
 
@@ -21,9 +29,17 @@ var errRevoked = errors.New("revoked credentials were not restored; this affects
 // revokedNow returns the fingerprints of the last hashes from files, if a command has revoked them. stored is the hash
 // in force, or "".
 func (m setMember) revokedNow(field, stored string) []string {
-	return slices.DeleteFunc([]string{m.Applied[field], m.Unsynced}, func(last string) bool {
-		return last == "" || last == unmanaged || last == fingerprint(stored) || auth.Rehashed(stored)
-	})
+	if auth.Rehashed(stored) { // the registry has changed the hash, but the password is the same
+		return nil
+	}
+	var revoked []string
+	for _, last := range []string{m.Applied[field], m.Unsynced} {
+		fromFile := last != "" && last != unmanaged
+		if fromFile && last != fingerprint(stored) {
+			revoked = append(revoked, last)
+		}
+	}
+	return revoked
 }
 
 // declaresSecret reports whether the member is a token whose file leaves no choice of the secret. With an unusable hash
@@ -36,7 +52,9 @@ func (m setMember) declaresSecret(name string) bool {
 func (m *setMember) rememberRevoked(field, stored string) {
 	for _, last := range m.revokedNow(field, stored) {
 		if !slices.Contains(m.Revoked, last) {
-			m.Revoked = append(m.Revoked[max(0, len(m.Revoked)+1-revokedMax):], last)
+			m.Revoked = append(m.Revoked, last)
+			excess := max(0, len(m.Revoked)-revokedMax)
+			m.Revoked = m.Revoked[excess:] // the oldest are first
 		}
 	}
 	m.Unsynced = ""
@@ -69,56 +87,84 @@ func (st *storedState) isDeletedByHand(k itemKey) bool {
 
 // checkNotRevoked returns an error if a hash was in a file before, and was revoked by hand (I16).
 func (st *storedState) checkNotRevoked(k itemKey, hash string) error {
-	switch token, revoked := st.revoked[fingerprint(hash)]; {
-	case hash == "", hash == st.hashOf(k):
-	case revoked:
+	if hash == "" || hash == st.hashOf(k) { // the stored hash stays
+		return nil
+	}
+	sum := fingerprint(hash)
+	if token, revoked := st.revoked[sum]; revoked {
 		return fmt.Errorf("spec.secretHash: this secret of the token %s was revoked by hand. Run skerry token generate",
 			token)
-	case slices.Contains(st.revokedOf(k), fingerprint(hash)):
+	}
+	if slices.Contains(st.revokedOf(k), sum) {
 		return errors.New("spec.passwordHash: this password was revoked or changed by hand. Put a new hash into the file")
 	}
 	return nil
 }
 
-// hashFor returns the hash that a user or a token must have after the step. file is the hash of the document, or "" if
-// the stored one stays. If the result is "" and the step is not absent, the object is new and has no hash.
+// hashFor returns the hash that a user or a token must have after the step, and updates the step's record. file is the
+// hash of the document, or "" if the document has none. The first row that matches decides:
+//
+//	   request  hash in the file                        result  also
+//	1  --reset  any; none only if deleted by hand       file    the revocation ends, with a warning
+//	2  any      none                                    stored
+//	3  sync     the same as at the last sync            stored  a replaced token secret is an override
+//	4  sync     revoked, but the user has a new one     stored  the next sync matches row 3
+//	5  any      revoked                                 stored  the step is refused
+//	6  apply    new                                     file    the next sync sees a change by hand
+//	7  sync     new                                     file
+//
+// A sync is a request with a set, and an apply is one without. In rows 2 to 5, an object that was deleted by hand stays
+// absent. If the result is "" and the step is not absent, the object is new and has no hash.
 func (r *syncRun) hashFor(s *planStep, file string) string {
-	field, stored, sum := hashField(s.kind.Name), r.state.hashOf(s.key()), fingerprint(file)
-	deleted, revoked := r.state.isDeletedByHand(s.key()), r.state.checkNotRevoked(s.key(), file)
-	m := cmp.Or(s.after, &setMember{})
+	field := hashField(s.kind.Name)
+	stored := r.state.hashOf(s.key())
+	sum := fingerprint(file)
+	refusal := r.state.checkNotRevoked(s.key(), file)
+
+	revoked := refusal != nil
+	absent := r.state.isDeletedByHand(s.key())
+	canReset := file != "" || absent
+	isSync := r.Set != ""
+
+	m := cmp.Or(s.after, &setMember{}) // an object outside all sets has no record
 	m.updateFingerprint(field, cmp.Or(m.Applied[field], unmanaged))
 	r.state.gone[s.key().subject()] = false
+
 	switch {
-	case r.Reset && (file != "" || deleted):
-		if revoked != nil || file == "" {
+	case r.Reset && canReset: // row 1
+		if revoked || file == "" {
 			s.Warnings = append(s.Warnings, "--reset restores this credential, which was revoked by hand")
 		}
 		m.rememberRevoked(field, stored)
 		m.forgetRevoked(sum)
 		m.updateFingerprint(field, cmp.Or(sum, unmanaged))
 		return file
-	case file == "":
-	case r.Set != "" && sum == m.Applied[field]:
+	case file == "": // row 2
+	case isSync && sum == m.Applied[field]: // row 3
 		if file != stored && m.declaresSecret(s.name) { // users may change their passwords
 			s.Overrides = []string{replacedByHand}
 		}
-	case revoked != nil && r.Set != "" && m.hasReplacedPlaceholder(stored):
+	case isSync && revoked && m.hasReplacedPlaceholder(stored): // row 4
 		m.updateFingerprint(field, sum)
-	case revoked != nil:
-		s.refused, s.Overrides = revoked, []string{revokedByHand}
-		deleted = deleted || stored == "" && field == fieldSecret // only a user can exist without a hash
-	case r.Set == "": // for the next sync, this is a change by hand
+	case revoked: // row 5
+		s.refused = refusal
+		s.Overrides = []string{revokedByHand}
+		if field == fieldSecret && stored == "" { // only a user can exist without a hash
+			absent = true
+		}
+	case !isSync: // row 6
 		m.rememberRevoked(field, stored)
 		m.Unsynced = sum
 		return file
-	default:
+	default: // row 7
 		m.rememberRevoked(field, stored)
 		m.updateFingerprint(field, sum)
 		return file
 	}
-	if deleted {
+	if absent {
 		r.state.gone[s.key().subject()] = true
-		s.Result, s.Overrides = api.ResultAbsent, []string{deletedByHand}
+		s.Result = api.ResultAbsent
+		s.Overrides = []string{deletedByHand}
 	}
 	return stored
 }
@@ -126,8 +172,9 @@ func (r *syncRun) hashFor(s *planStep, file string) string {
 // hasReplacedPlaceholder reports whether a user who has returned without a password has got one by hand. That password
 // then overrides the file, as it did before the user was pruned.
 func (m setMember) hasReplacedPlaceholder(stored string) bool {
-	return m.Placeholder != "" && m.Applied[fieldPassword] == unmanaged && stored != "" &&
-		fingerprint(stored) != m.Placeholder
+	gotPlaceholder := m.Placeholder != "" && m.Applied[fieldPassword] == unmanaged
+	hasOtherPassword := stored != "" && fingerprint(stored) != m.Placeholder
+	return gotPlaceholder && hasOtherPassword
 }
 
 // allowAgain removes a secret that --reset restores from the records of the token's earlier names.

@@ -1,174 +1,129 @@
 package imagestream_test
 
 import (
-	"crypto/rand"
-	"encoding/json"
 	"net/http"
-	"slices"
 	"testing"
 
 	"skerry.dev/skerry/kube/imagestream"
-	"skerry.dev/skerry/meta"
 )
 
-// A markerObject is the registry's ConfigMap in a world.
-type markerObject struct {
-	data     map[string]string // nil if it does not exist
-	failures map[string]int    // statuses, by method
-	reads    int
-}
+// A tag can vanish from its stream while the Syncer does not watch. If a user has deleted it, it must stay deleted. If
+// a restore of the cluster has lost it, the Syncer must create it again. The marker tells these cases apart: after a
+// restore, the counter in the cluster's ConfigMap is behind the counter in the registry (ADR 168).
+//
+// Each test begins with shop: the registry and the cluster have the tag shop/app:v, and no Syncer runs.
 
-func (w *world) serveMarker(rw http.ResponseWriter, r *http.Request) {
-	var body struct {
-		Metadata struct{ ResourceVersion string }
-		Data     map[string]string
-	}
-	_ = json.NewDecoder(r.Body).Decode(&body) // a GET has none
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if r.Method == http.MethodGet {
-		w.marker.reads++
-	}
-	switch code := w.marker.failures[r.Method]; {
-	case code != 0:
-		w.fail(rw, code)
-		return
-	case w.marker.data == nil && r.Method != http.MethodPost:
-		w.fail(rw, http.StatusNotFound)
-		return
-	case r.Method != http.MethodGet && body.Metadata.ResourceVersion != w.marker.data["counter"]:
-		w.fail(rw, http.StatusConflict)
-		return
-	case r.Method != http.MethodGet:
-		w.marker.data = body.Data
-	}
-	w.answer(rw, http.StatusOK, map[string]any{
-		"apiVersion": "v1", "kind": "ConfigMap", "data": w.marker.data,
-		"metadata": map[string]string{"resourceVersion": w.marker.data["counter"]},
-	})
-}
-
-// settled waits until the Syncer has seen all changes, has checked the marker, and has sent all messages.
-func (w *world) settled() {
-	w.t.Helper()
-	w.watched()
-	for range 2 { // only a pass sends a manifest without a tag, and the first pass may have begun too early
-		w.push("marker/app", "", rand.Text())
-		w.until("nothing waits", w.idle)
-	}
-}
-
-func (w *world) unlisted() (all []spot) {
-	u := imagestream.Unlisted{Streams: w.node()}
-	w.must(w.node().Each(w.t.Context(), "", u.Note))
-	w.must(u.Find(w.t.Context(), func(repo meta.RepoName, tag meta.Tag) { all = append(all, spot{repo, tag}) }))
-	return all
-}
+var (
+	shopTag         = spot{"shop/app", "v"}
+	markerForbidden = map[string]int{"GET": http.StatusForbidden, "POST": http.StatusForbidden}
+)
 
 func TestARetryRestoresOnlyWhatWasRequested(t *testing.T) {
-	w, d := shop(t)
-	stop := w.run()
-	w.has("team/app", "v", w.push("team/app", "v", "secret"))
-	w.has("third/app", "v", w.push("third/app", "v", "secret"))
+	w, shopImage := shop(t)
+	stopSyncer := w.run()
+	teamImage := w.push("team/app", "v", "secret")
+	w.awaitStreamTag("team/app", "v", teamImage)
+	thirdImage := w.push("third/app", "v", "secret")
+	w.awaitStreamTag("third/app", "v", thirdImage)
 	w.settled()
-	stop()
-	w.with(func() { w.dropLocked("shop/app"); w.dropLocked("team/app"); w.dropLocked("third/app") })
-	w.must(imagestream.Retry(t.Context(), w.Store, "team")) // as an adoption does
+
+	// Users delete all three streams while no Syncer runs.
+	stopSyncer()
+	w.deleteStream("shop/app")
+	w.deleteStream("team/app")
+	w.deleteStream("third/app")
+
+	// A retry for a project, as in an adoption, restores only that project's stream.
+	w.must(imagestream.Retry(t.Context(), w.Store, "team"))
 	w.must(imagestream.Retry(t.Context(), w.Store, "third"))
-	w.run()
-	w.settled()
-	if got, want := w.unlisted(), []spot{{"shop/app", "v"}}; !slices.Equal(got, want) {
-		t.Errorf("unlisted: %v, want %v", got, want)
-	}
+	w.startSyncer()
+	w.wantOnlyInRegistry(shopTag)
+
+	// A retry for all projects restores the rest.
 	w.must(imagestream.Retry(t.Context(), w.Store, ""))
-	w.has("shop/app", "v", d)
+	w.awaitStreamTag("shop/app", "v", shopImage)
 }
 
 func TestARestoreIsFoundEvenIfTheWatchIsLate(t *testing.T) {
 	w, _ := shop(t)
-	w.run()
-	w.settled()
-	var backup map[string]string
-	w.with(func() { backup = w.marker.data })
-	d := w.push("team/app", "v", "after the backup")
-	w.has("team/app", "v", d)
-	w.until("the marker is raised", func() bool {
-		r, _ := w.Resource("ImageStreamMarker", "", "cluster")
-		var stored struct{ Counter json.Number }
-		w.must(json.Unmarshal(r.Doc, &stored))
-		now, _ := stored.Counter.Int64()
-		before, _ := json.Number(backup["counter"]).Int64()
-		return now > before
-	})
-	w.show(0)
-	w.with(func() { w.dropLocked("team/app"); w.marker = markerObject{data: backup} })
+	w.startSyncer()
+	backup := w.markerNow()
+
+	// A push after the backup creates a stream, and raises the marker.
+	teamImage := w.push("team/app", "v", "after the backup")
+	w.awaitStreamTag("team/app", "v", teamImage)
+	w.awaitCounterAbove(backup)
+
+	// The restore loses that stream, but the watch does not report it.
+	w.holdWatchEvents()
+	w.restoreCluster(backup, "team/app")
+
+	// Another push makes the Syncer read the old marker. If the Syncer raised it now, the restore would stay hidden.
 	w.push("shop/app", "later", "later")
-	w.until("the marker is read", func() (is bool) { w.with(func() { is = w.marker.reads > 0 }); return is })
-	w.expire()
-	w.has("team/app", "v", d)
+	w.until("the marker is read", func() bool { return w.markerNow().reads > 0 })
+
+	// The next list lacks the stream, and the marker is still behind. So the Syncer creates the stream again.
+	w.dropWatchEvents()
+	w.awaitStreamTag("team/app", "v", teamImage)
 }
 
 func TestAMarkerThatFails(t *testing.T) {
 	for name, c := range map[string]struct {
-		failures map[string]int
-		restores bool
+		statuses       map[string]int
+		onlyInRegistry []spot
 	}{
-		"forbidden":   {map[string]int{"GET": 403, "POST": 403}, true},
-		"read-only":   {map[string]int{"PATCH": 403}, true},
-		"unavailable": {map[string]int{"GET": 500}, false},
+		// Without the permission, the Syncer cannot rule out a restore, so it creates the tag again.
+		"forbidden": {markerForbidden, nil},
+		"read-only": {map[string]int{"PATCH": http.StatusForbidden}, nil},
+		// A server error only postpones the decision.
+		"unavailable": {map[string]int{"GET": http.StatusInternalServerError}, []spot{shopTag}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, d := shop(t)
-			w.with(func() { w.marker.failures = c.failures })
-			stop := w.run()
-			w.settled()
-			stop()
-			w.tag("shop/app", "v")
-			w.run()
-			w.settled()
-			if restored := len(w.unlisted()) == 0; restored != c.restores {
-				t.Errorf("restored: %v, want %v", restored, c.restores)
-			}
-			w.with(func() { w.marker = markerObject{} }) // an error has only postponed the decision
-			w.has("shop/app", "v", d)
+			w, shopImage := shop(t)
+			w.failMarker(c.statuses)
+			stopSyncer := w.startSyncer()
+
+			// The tag vanishes while no Syncer runs.
+			stopSyncer()
+			w.deleteStreamTag("shop/app", "v")
+			w.startSyncer()
+			w.wantOnlyInRegistry(c.onlyInRegistry...)
+
+			// The API works again, and has no ConfigMap. That counts as a restore.
+			w.resetMarker()
+			w.awaitStreamTag("shop/app", "v", shopImage)
 		})
 	}
 }
 
-// grantMarker permits the ConfigMap, and waits until the Syncer has handled that.
-func (w *world) grantMarker() {
-	w.t.Helper()
-	w.with(func() { w.marker = markerObject{} })
-	w.until("the marker is read twice", func() (is bool) {
-		w.push("marker/app", "", rand.Text())
-		w.with(func() { is = w.marker.reads > 1 })
-		return is
-	})
-}
-
 func TestALatePermissionForTheMarkerUndoesNoDeletion(t *testing.T) {
 	w, _ := shop(t)
-	w.with(func() { w.marker.failures = map[string]int{"GET": 403, "POST": 403} })
-	stop := w.run()
-	w.settled()
+	w.failMarker(markerForbidden)
+	stopSyncer := w.startSyncer()
+
+	// No tag is missing when the permission arrives, so the Syncer creates the marker.
 	w.grantMarker()
-	stop()
-	w.tag("shop/app", "v")
-	w.run()
-	w.settled()
-	if got, want := w.unlisted(), []spot{{"shop/app", "v"}}; !slices.Equal(got, want) {
-		t.Errorf("unlisted: %v, want %v", got, want)
-	}
+
+	// A user deletes the tag while no Syncer runs. The marker shows no restore, so the tag stays deleted.
+	stopSyncer()
+	w.deleteStreamTag("shop/app", "v")
+	w.startSyncer()
+	w.wantOnlyInRegistry(shopTag)
 }
 
 func TestALatePermissionForTheMarkerHidesNoRestore(t *testing.T) {
-	w, d := shop(t)
-	w.with(func() { w.marker.failures = map[string]int{"GET": 403, "POST": 403} })
-	w.run()
-	w.settled()
-	w.show(0)
-	w.with(func() { w.dropLocked("shop/app") })
+	w, shopImage := shop(t)
+	w.failMarker(markerForbidden)
+	w.startSyncer()
+
+	// A restore loses the stream, but the watch does not report it.
+	w.holdWatchEvents()
+	w.deleteStream("shop/app")
+
+	// A tag is missing when the permission arrives, so the Syncer must not create the marker yet.
 	w.grantMarker()
-	w.expire()
-	w.has("shop/app", "v", d)
+
+	// The next list lacks the stream, and there is no marker. So the Syncer creates the stream again.
+	w.dropWatchEvents()
+	w.awaitStreamTag("shop/app", "v", shopImage)
 }

@@ -15,11 +15,31 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A rolloutHistory is the record of a rollout. Views share its slices, so its methods must copy a slice to change it.
+// A rolloutHistory is the record of a rollout. It tells sites what to serve, and an undo where to go.
+//
+// One list of revisions cannot do both. An undo makes an old revision the present one, so a second undo would return to
+// the bad release. And each new signature makes a new revision, so an undo could lead to the same images. So there are
+// two lists:
+//
+//   - Revisions is in the order of use. Its first element is the present revision.
+//   - Entries is in the order of release, with one element for each set of images. An undo or a pin selects another
+//     entry, but does not reorder them.
+//
+// An undo leads to the next older entry that is not skipped. In this example, * marks the present entry, and brackets
+// mark skipped ones:
+//
+//	step              Entries           an undo leads to
+//	release A, B, C   C* B A            B
+//	undo              C B* A            A
+//	release D, unpin  D* [C] B A        B, because C was undone
+//	pin A             D [C] B A*        nothing
+//	unpin             D* [C] [B] A      A, which the sites had last
+//
+// Views share the slices of a history, so its methods must copy a slice to change it.
 type rolloutHistory struct {
 	UID string `json:"uid"` // of the object; the record of an earlier object does not count
-	// Revisions were sent to sites, the present one first. They include those that name entries, because a leader of an
-	// earlier release deletes all others.
+	// Revisions were sent to sites, the present one first. A revision stays in the list while an entry names it, because
+	// a leader of an earlier release deletes all unlisted revisions.
 	Revisions []digest.Digest `json:"revisions,omitempty"`
 	Lists     []digest.Digest `json:"lists,omitempty"`   // of attachments; the present one first
 	Entries   []entry         `json:"entries,omitempty"` // the newest first; a pin never reorders them
@@ -73,14 +93,15 @@ func (h rolloutHistory) list() digest.Digest {
 // awaitsImage reports whether the next revision waits for an image that is not completely here.
 func (h rolloutHistory) awaitsImage() bool { return h.State == api.StateWaiting && h.Pending == "" }
 
-// find returns the position of an entry, or -1.
+// find returns the position of the entry with this content, or -1. The newest entry has the position 0.
 func (h rolloutHistory) find(content digest.Digest) int {
 	return slices.IndexFunc(h.Entries, func(e entry) bool { return e.Content == content })
 }
 
 // previous returns the revision to which an undo leads from an entry, or "".
 func (h rolloutHistory) previous(content digest.Digest) digest.Digest {
-	for _, e := range h.Entries[h.find(content)+1:] {
+	older := h.Entries[h.find(content)+1:] // all entries, if content has none
+	for _, e := range older {
 		if !e.Skipped {
 			return e.Revision
 		}
@@ -88,52 +109,70 @@ func (h rolloutHistory) previous(content digest.Digest) digest.Digest {
 	return ""
 }
 
-// putFirst makes e the newest entry. A known entry keeps its name. If the history is full, it loses its oldest entry,
-// but never the present one.
+// putFirst makes e the newest entry. present is the content that the rollout serves now, or "".
+//
+// Entries that are newer than the present one were undone, so they become skipped. If the content of e has an entry
+// already, e replaces it, and takes over the revision by which users know it. For example, C B* A becomes A [C] B* when
+// the images of A are released again.
 func (h *rolloutHistory) putFirst(e entry, present digest.Digest) {
-	at := h.find(e.Content)
-	if at == 0 {
+	known := h.find(e.Content)
+	if known == 0 {
 		return
 	}
-	others := slices.Clone(h.Entries)
-	for n := range h.find(present) { // these were undone
-		others[n].Skipped = true
+	h.Entries = slices.Clone(h.Entries)
+	markSkipped(h.Entries, 0, h.find(present))
+	if known > 0 {
+		e.Revision = h.Entries[known].Revision
+		h.Entries = slices.Delete(h.Entries, known, known+1)
 	}
-	if at > 0 {
-		e.Revision = others[at].Revision
-		others = slices.Delete(others, at, at+1)
+	if len(h.Entries) >= revisionsKept {
+		h.Entries = deleteOldest(h.Entries, present)
 	}
-	if len(others) >= revisionsKept {
-		oldest := len(others) - 1
-		if others[oldest].Content == present {
-			oldest--
-		}
-		others = slices.Delete(others, oldest, oldest+1)
-	}
-	h.Entries = slices.Insert(others, 0, e)
+	h.Entries = slices.Insert(h.Entries, 0, e)
 }
 
-// setPresent makes a revision the present one. Its content must have an entry. before is the content until now.
+// markSkipped marks entries[from:to] as skipped. It does nothing unless from is less than to.
+func markSkipped(entries []entry, from, to int) {
+	for n := from; n < to; n++ {
+		entries[n].Skipped = true
+	}
+}
+
+// deleteOldest deletes the oldest entry that is not the present one: C B A* becomes C A*.
+func deleteOldest(entries []entry, present digest.Digest) []entry {
+	oldest := len(entries) - 1
+	if entries[oldest].Content == present {
+		oldest--
+	}
+	return slices.Delete(entries, oldest, oldest+1)
+}
+
+// setPresent makes a revision the present one. Its content must have an entry. before is the content until now, or "".
+//
+// A move to a newer entry skips the entries in between, so that an undo returns to before. For example, a move from
+// position 3 to position 0 turns D C B A* into D* [C] [B] A. A move to an older entry skips nothing.
 func (h *rolloutHistory) setPresent(revision, content, before digest.Digest) {
 	h.Entries = slices.Clone(h.Entries)
 	at := h.find(content)
 	h.Entries[at].Skipped = false
-	for n := at + 1; n < h.find(before); n++ {
-		h.Entries[n].Skipped = true
-	}
+	markSkipped(h.Entries, at+1, h.find(before))
+
+	// withFirst drops the oldest revisions, but those that entries name must stay.
 	kept := withFirst(h.Revisions, revision)
 	for _, e := range h.Entries {
-		if slices.Contains(h.Revisions, e.Revision) && !slices.Contains(kept, e.Revision) {
+		dropped := slices.Contains(h.Revisions, e.Revision) && !slices.Contains(kept, e.Revision)
+		if dropped {
 			kept = append(kept, e.Revision)
 		}
 	}
 	h.Revisions = kept
 }
 
-// withFirst returns the newest digests of a history, with d as the first.
+// withFirst returns a copy of all in which d is moved or added to the front. It keeps the first revisionsKept digests.
 func withFirst(all []digest.Digest, d digest.Digest) []digest.Digest {
-	earlier := slices.DeleteFunc(slices.Clone(all), func(e digest.Digest) bool { return e == d })
-	return append([]digest.Digest{d}, earlier[:min(len(earlier), revisionsKept-1)]...)
+	others := slices.DeleteFunc(slices.Clone(all), func(other digest.Digest) bool { return other == d })
+	list := slices.Insert(others, 0, d)
+	return list[:min(len(list), revisionsKept)]
 }
 
 // addEntries completes a history that an earlier release has written.
