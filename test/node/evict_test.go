@@ -41,6 +41,10 @@ func newSmallCache(t *testing.T, spec string) *smallCache {
 	return s
 }
 
+// imagesAboveSoft is how many images take the disk above DiskSoft by their layers alone. With fewer, an eviction would
+// depend on the size of the reserve, or on a check of the disk while a download has its temporary files.
+const imagesAboveSoft byte = 16
+
 // image is the layer of the image of that number.
 func (s *smallCache) image(n byte) []byte { return layer(n, 4*mib) }
 
@@ -70,6 +74,16 @@ func (s *smallCache) evicted() (e api.EvictionStatus) {
 	if all.Disk.Evicted != nil {
 		e = *all.Disk.Evicted
 	}
+	return e
+}
+
+// awaitEvictionAttempt waits until the node has evicted blobs, or reports why it cannot.
+func (s *smallCache) awaitEvictionAttempt() (e api.EvictionStatus) {
+	s.t.Helper()
+	eventuallySlow(s.t, "an eviction has run", func() bool {
+		e = s.evicted()
+		return e.Error != "" || e.Blobs > 0
+	})
 	return e
 }
 
@@ -131,7 +145,7 @@ func TestAFullDiskLosesWhatWasPulledLeastRecentlyAndCanBeFetchedAgain(t *testing
 func TestNothingIsEvictedThatItsUpstreamDoesNotGive(t *testing.T) {
 	t.Parallel()
 	s := newSmallCache(t, "freshFor: 1h")
-	for n := range byte(14) {
+	for n := range imagesAboveSoft {
 		s.far.putImage("org/app", fmt.Sprint(n), []byte("{}"), s.image(n))
 	}
 	gone := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -142,11 +156,10 @@ func TestNothingIsEvictedThatItsUpstreamDoesNotGive(t *testing.T) {
 		s.line.to.ServeHTTP(w, r)
 	})
 	s.line.answer.Store(&gone)
-	for n := range byte(14) {
+	for n := range imagesAboveSoft {
 		s.pull("plant/org/app", n)
 	}
-	eventuallySlow(t, "it says why the disk stays full", func() bool { return s.evicted().Error != "" })
-	if e := s.evicted(); e.Blobs > 0 {
+	if e := s.awaitEvictionAttempt(); e.Blobs > 0 {
 		t.Errorf("%+v", e)
 	}
 }
@@ -155,12 +168,11 @@ func TestNothingIsEvictedWhileDeletionIsSuspended(t *testing.T) {
 	t.Parallel()
 	s := newSmallCache(t, "freshFor: 1h")
 	s.a.Parts().Meta.SuspendDeletion(errors.New("nodes disagree"))
-	for n := range byte(14) {
+	for n := range imagesAboveSoft {
 		s.far.putImage("org/app", fmt.Sprint(n), []byte("{}"), s.image(n))
 		s.pull("plant/org/app", n)
 	}
-	eventuallySlow(t, "an eviction has run", func() bool { return s.evicted().Error != "" || s.evicted().Blobs > 0 })
-	if e := s.evicted(); e.Blobs > 0 {
+	if e := s.awaitEvictionAttempt(); e.Blobs > 0 {
 		t.Errorf("%+v", e)
 	}
 }

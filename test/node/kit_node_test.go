@@ -42,9 +42,13 @@ const steadyLeader = time.Minute
 // quickVoters is Config.Election for tests that wait for a node to get its vote, which takes some heartbeats.
 const quickVoters = 5 * time.Second
 
-// smallFiles gives a node in memory a small log and a small reserve, because the default sizes take 320 MiB.
+// smallDiskName is the directory on which smallDisk mounts its file system.
+const smallDiskName = "small-disk"
+
+// smallFiles gives a node in memory a small log and a small reserve, because the default sizes take 320 MiB. A
+// small disk keeps its sizes wherever it is mounted, because its tests count on them.
 func smallFiles(cfg appliance.Config) appliance.Config {
-	if skerry.InMemory(cfg.Data) {
+	if skerry.InMemory(cfg.Data) && !strings.Contains(cfg.Data, smallDiskName) {
 		cfg.LogSegmentBytes, cfg.ReserveBytes = cmp.Or(cfg.LogSegmentBytes, 4*mib), mib
 	}
 	return cfg
