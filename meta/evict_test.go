@@ -162,6 +162,31 @@ func TestAPushAfterAnEvictionSendsTheBlob(t *testing.T) {
 	w.must(w.PutManifest(t.Context(), m))
 }
 
+// A lease is the only way in which the evicting node learns that a client of another node relies on a blob.
+func TestALeaseStopsAnEviction(t *testing.T) {
+	w := newWorld(t)
+	i := w.fetched("a", "image", "x")
+	w.must(w.DeleteManifest(t.Context(), "a", i.Digest, "alice"))
+	w.pass(2 * grace)
+	b, err := w.Blob("a", digest.FromString("x"))
+	w.must(err)
+	other := w.at(meta.FirstNode)
+	other.Touch(b)
+	w.must(other.RenewTouched(t.Context()))
+
+	w.pass(grace - time.Second)
+	if got := w.evictable(nil, "x"); len(got) != 0 {
+		t.Error("a blob with a lease is listed")
+	}
+	if n := w.evict("x"); n != 0 {
+		t.Fatal("a blob with a lease was evicted")
+	}
+	w.pass(time.Second)
+	if listed, n := w.evictable(nil, "x"), w.evict("x"); len(listed) != 1 || n != 1 {
+		t.Errorf("after the lease, %d blobs are listed and %d evicted, want 1 and 1", len(listed), n)
+	}
+}
+
 // What another repository had from the same registry can go as if it had come twice.
 func TestASharedBlobIsEvictable(t *testing.T) {
 	w := newWorld(t)

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
 	"skerry.dev/skerry/appliance/access/directory"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/metatest"
@@ -94,4 +97,45 @@ func TestARobotSurvivesItsNewSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkRenewed(t, a, secret, 1)
+}
+
+func TestARenewedTokenKeepsItsOwner(t *testing.T) {
+	o, _ := departureWorld(t)
+	old := meta.Token{Name: "ann/ci", Secret: auth.Owned("old", "ann")}
+	if err := o.access.Meta.CreateToken(t.Context(), old, nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := o.RenewToken(t.Context(), "ann/ci", "ann"); err != nil {
+		t.Fatal(err)
+	}
+	all, err := o.access.Meta.Access()
+	if err != nil || len(all.Tokens) != 1 || auth.OwnerOf(all.Tokens[0]) != "ann" {
+		t.Errorf("tokens %+v (%v), want one that belongs to ann", all.Tokens, err)
+	}
+}
+
+func TestARenewalGivesAUserNoFurtherPermission(t *testing.T) {
+	for role, want := range map[string]error{"registry-editor": nil, "cluster-admin": api.ErrForbidden} {
+		o, _ := departureWorld(t)
+		ctx, store := t.Context(), o.access.Meta
+		password, hash := auth.NewSecret()
+		err := errors.Join(
+			store.PutAccount(ctx, meta.Account{Name: "bob", Secret: hash}),
+			store.Grant(ctx, meta.Binding{Role: "registry-admin", Kind: meta.SubjectUser, Subject: "bob", On: "team"}, ""),
+			store.CreateToken(ctx, meta.Token{Name: "team/ci", Secret: "old"}, nil),
+			store.Grant(ctx, meta.Binding{Role: role, Kind: meta.SubjectToken, Subject: "team/ci", On: "team"}, ""),
+		)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := httptest.NewRequest(http.MethodGet, "/", nil)
+		r.SetBasicAuth("bob", password)
+		bob, err := o.access.Authority.Authenticate(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := (userOperator{o, bob}).RenewToken(ctx, "team/ci", "bob"); !errors.Is(err, want) {
+			t.Errorf("the team's administrator renews a robot with %s: %v, want %v", role, err, want)
+		}
+	}
 }

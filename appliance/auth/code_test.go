@@ -50,6 +50,17 @@ func TestACodeWorksOnce(t *testing.T) {
 	w.redeems(code, "verifier", false)
 }
 
+func TestACodeFromAClockThatWasAheadIsRejected(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	login := basic("ann", w.made("ann"))
+	w.pass(2 * time.Hour)
+	code := w.codeFor(login)
+	w.pass(-2 * time.Hour)
+	w.redeems(code, "verifier", false)
+	w.redeems(w.codeFor(login), "verifier", true)
+}
+
 // crowded adds names to the list of the records of used codes.
 type crowded struct {
 	*records

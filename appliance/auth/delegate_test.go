@@ -2,6 +2,7 @@ package auth_test
 
 import (
 	"testing"
+	"time"
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
@@ -40,5 +41,37 @@ func TestADelegatedPatternIsWithinThatOfTheUser(t *testing.T) {
 		if !users[c[0]].Delegates(c[1]) {
 			t.Errorf("registry-admin on %s does not delegate %s", c[0], c[1])
 		}
+	}
+}
+
+// personalToken creates the token ann/ci, which belongs to ann, and returns its secret.
+func (w *world) personalToken() string {
+	w.t.Helper()
+	secret, hash := auth.NewToken()
+	w.must(w.store.CreateToken(w.t.Context(), meta.Token{Name: "ann/ci", Secret: auth.Owned(hash, "ann")}, nil))
+	return secret
+}
+
+func TestANewAccountDoesNotReviveTheTokensOfItsName(t *testing.T) {
+	w := newWorld(t)
+	w.made("ann")
+	secret := w.personalToken()
+	w.in(w.login("ann/ci", secret))
+
+	w.must(w.store.DeleteAccount(t.Context(), "ann", "admin"))
+	w.pass(time.Minute)
+	w.made("ann")
+	w.out(w.login("ann/ci", secret))
+}
+
+func TestAPersonalTokenHasNoRoleThatItsOwnerLacks(t *testing.T) {
+	w := newWorld(t)
+	w.made("ann")
+	secret := w.personalToken()
+	w.grant("registry-viewer", meta.SubjectUser, "ann", "team")
+	w.grant("registry-editor", meta.SubjectToken, "ann/ci", "team")
+	token := w.in(w.login("ann/ci", secret))
+	if views, edits := token.Has("registry-viewer", "team"), token.Has("registry-editor", "team"); !views || edits {
+		t.Errorf("the token of a viewer is a viewer: %t, and an editor: %t", views, edits)
 	}
 }

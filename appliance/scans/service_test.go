@@ -238,3 +238,31 @@ func TestOldDatabasesAreDeletedOnlyByTheRule(t *testing.T) {
 		stored(3)
 	})
 }
+
+func TestANodeThatWasBehindDeletesDatabasesOnlyByTheCurrentRule(t *testing.T) {
+	for name, c := range map[string]struct {
+		current resource.ScannerSpec
+		stored  int
+	}{
+		"unchanged":        {resource.ScannerSpec{Node: "a", Database: "db:2", DeleteOldDatabases: true}, 1},
+		"turned off":       {resource.ScannerSpec{Node: "a", Database: "db:2"}, 2},
+		"another database": {resource.ScannerSpec{Node: "a", Database: "other:2", DeleteOldDatabases: true}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scanned(t, func(w *world) {
+				w.pushDatabase(time.Now(), spring)
+				w.settle()
+				w.cfg.Confirm = func(context.Context) (stale bool, err error) {
+					w.spec.Store(&c.current) // the node catches up
+					return false, nil
+				}
+				w.restart()
+				w.configure(resource.ScannerSpec{DeleteOldDatabases: true})
+				w.settle()
+				all, err := w.store.HeldManifests("db", false)
+				w.must(err)
+				w.equal(len(all), c.stored)
+			})
+		})
+	}
+}

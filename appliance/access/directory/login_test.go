@@ -41,6 +41,54 @@ func TestOnlyKnownLoginsWorkWhileTheDirectoryIsAway(t *testing.T) {
 	w.tries("bob", "right", nil, 1)
 }
 
+func TestANewPasswordEndsTheCachedOldOne(t *testing.T) {
+	w := newWorld(t, "ann", "bob") // their entries do not show when a password has changed
+	w.tries("ann", "right", nil, 1)
+	w.tries("ann@example", "right", nil, 1)
+	w.tries("ann", "right", nil, 0) // another spelling is no new password
+	w.tries("bob", "right", nil, 1)
+
+	w.put("ann", user{password: "new"})
+	w.tries("ann", "new", nil, 1)
+	w.change(func() { w.down = true })
+	w.tries("ann", "right", auth.ErrUnavailable, 0)
+	w.tries("ann@example", "right", auth.ErrUnavailable, 0)
+	w.tries("ann", "new", nil, 0)
+	w.tries("bob", "right", nil, 0)
+}
+
+func TestANewPasswordEndsAnOldLoginThatHasBegun(t *testing.T) {
+	w := newWorld(t, "ann")
+	w.tries("ann", "right", nil, 1)
+	w.pass(time.Hour)
+	w.meanwhile.Store(new(func() {
+		w.put("ann", user{password: "new"})
+		w.tries("ann", "new", nil, 1)
+		w.change(func() { w.down = true })
+	}))
+	w.tries("ann", "right", auth.ErrUnavailable, 1) // the bind of the new password
+}
+
+func TestANewPasswordOnAnotherNodeEndsTheCachedOldOne(t *testing.T) {
+	w := newWorld(t, "ann")
+	w.tries("ann", "right", nil, 1)
+	const changed = "20270101000000Z"
+	w.put("ann", user{password: "new", more: attrs{"pwdChangedTime": changed}})
+
+	// The other node sees the change, and stores its time in the account.
+	account, err := w.meta.Account("ann")
+	if err != nil {
+		t.Fatal(err)
+	}
+	member, _ := auth.MemberOf(account)
+	member.Changed = changed
+	account.Secret = member.Secret()
+	if err := w.meta.PutAccount(t.Context(), account); err != nil {
+		t.Fatal(err)
+	}
+	w.tries("ann", "right", auth.ErrBadCredentials, 1)
+}
+
 func TestWrongPasswordsCannotLockAUserOutOfTheDirectory(t *testing.T) {
 	w := newWorld(t, "ann")
 	for _, guess := range []string{"a", "b", "c"} {

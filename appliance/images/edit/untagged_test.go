@@ -1,6 +1,7 @@
 package edit_test
 
 import (
+	"errors"
 	"net/http"
 	"testing"
 	"time"
@@ -50,5 +51,22 @@ func TestDeleteUntaggedKeepsWhatIsTaggedOrInUse(t *testing.T) {
 	}
 	if len(audited) != 1 || audited[0] != "rule "+all[0].String() {
 		t.Errorf("the audit log has %q", audited)
+	}
+}
+
+func TestDeleteUntaggedDeletesNothingWhileDeletionIsSuspended(t *testing.T) {
+	r := newRetained(t, metatest.Open(t), 1)
+	r.put("a", "ann", time.Unix(0, 0))
+	old, _ := r.Meta.ResolveTag("app", "a")
+	r.put("a", "ann", time.Now())
+	r.ReadOnly = func() bool { return false }
+	r.Audit = func(*http.Request, registry.Event) {}
+	r.Meta.SuspendDeletion(meta.ErrSalvaged)
+	err := r.DeleteUntagged(t.Context(), "app", []digest.Digest{old.Digest}, "rule")
+	if !errors.Is(err, meta.ErrSuspended) {
+		t.Errorf("got %v, want ErrSuspended", err)
+	}
+	if _, _, err := r.Meta.StatManifest("app", old.Digest); err != nil {
+		t.Errorf("the image is gone: %v", err)
 	}
 }

@@ -88,6 +88,27 @@ func TestIncompletePointsDoNotPushOutTheLastCompleteOne(t *testing.T) {
 	s.want("bc", 4)
 }
 
+func TestALostBlobKeepsTheLastCompletePointAndTheLastWholeOne(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.add(3, "a")
+	s.add(3, "b")      // point 2 is the last one whose blobs will all be there
+	s.add(3, "c", "d") // point 3 is the last one that was complete
+	ok(t, os.Remove(s.file("c")))
+	s.bad = "e"
+	s.add(1, "e")
+	for point, want := range map[int]bool{1: false, 2: true, 3: true, 4: true} {
+		if _, err := os.Stat(filepath.Join(s.path, snapshotPath(point))); (err == nil) != want {
+			t.Errorf("point %d must exist: %t, got %v", point, want, err)
+		}
+	}
+	for blob, want := range map[string]bool{"a": false, "b": true, "d": true} {
+		if _, err := os.Stat(s.file(blob)); (err == nil) != want {
+			t.Errorf("blob %s must exist: %t, got %v", blob, want, err)
+		}
+	}
+}
+
 func TestAWrongClockFreesNothing(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
