@@ -85,11 +85,12 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{200, "Level14", 14, 0, by((*commandTx).level14)},
 		{201, "CondemnLinks", 14, 0, by((*commandTx).condemnLinks)},
 		{202, "ReplaceToken", 14, spreads | changesAccess, by((*commandTx).replaceToken)},
+		{203, "Level15", 15, 0, by((*commandTx).level15)},
 	})
 })
 
 // Level is the highest level in the table of commands. A command is not proposed before all nodes have its level.
-const Level = 14
+const Level = 15
 
 // A commandType is a row in the table of commands.
 type commandType struct {

@@ -86,7 +86,8 @@ func (s *Store) Require(ctx context.Context, f Feature) error {
 	if level, err := s.level(); err != nil || level >= about.Level {
 		return err
 	}
-	for _, empty := range []commandBody{moveTags{stamp: s.stamp("")}, fleets{s.stamp("")}, level14{s.stamp("")}} {
+	now := s.stamp("")
+	for _, empty := range []commandBody{moveTags{stamp: now}, fleets{now}, level14{now}, level15{now}} {
 		if t := typeOf(empty); t.level == about.Level {
 			return s.proposeFor(ctx, about.Name, t, empty, nil)
 		}

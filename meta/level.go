@@ -39,3 +39,8 @@ func (db *DB) level() (uint16, error) {
 type level14 struct{ stamp }
 
 func (*commandTx) level14(*level14) (any, error) { return nil, nil }
+
+// level15 is a command behind [Store.Require]. It only raises the cluster to the level of release 1.5.
+type level15 struct{ stamp }
+
+func (*commandTx) level15(*level15) (any, error) { return nil, nil }

@@ -21,6 +21,8 @@ const (
 // ReleaseBelow returns the newest release that cannot read data of a level, such as "1.2".
 func ReleaseBelow(level uint16) string {
 	switch {
+	case level > 14:
+		return "1.4"
 	case level > 13:
 		return "1.3"
 	case level > 12:

@@ -86,6 +86,9 @@ func TestDataOfEarlierReleases(t *testing.T) {
 			if _, rotated := have.Shown["fingerprints"]; rotated {
 				syncAndRotationWork(r)
 			}
+			if have.Secrets["renewed"] != "" {
+				revocationsHold(r, have.Secrets)
+			}
 			works(r, have)
 			r.Stop()
 			r.Restart()

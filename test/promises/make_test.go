@@ -52,6 +52,7 @@ func fill(t *testing.T, data string) inventory {
 	}
 	r.image("ci:"+have.Secrets["ci"], "b-1/xy", "v1", "pushed by a robot")
 	r.image(admin, "public/app", "v1", "for everybody")
+	revokeLink(r, admin)
 	r.image(admin, "prod/app", "v1", "protected")
 	r.image(admin, "prod/app", "v1-rc1", "not protected")
 	r.run("", "tag", "protect", "prod/*", "v*", "--except", "*-rc*")
@@ -65,6 +66,7 @@ func fill(t *testing.T, data string) inventory {
 
 	fleet(r, admin)
 	syncAndRotate(r)
+	revokeCredentials(r, have.Secrets)
 
 	have.Shown = r.shown()
 	uploadFiles(r, 1, splitFiles) // too large for the inventory

@@ -90,11 +90,13 @@ func TestCommandsWarnOfTheEndOfTheRollback(t *testing.T) {
 }
 
 func TestFeaturesOfTheLastReleaseKeepTheRollback(t *testing.T) {
-	r := upgraded(t, "1.3.0")
-	r.warns("key rotate token", "")
-	r.warns("upload shared/notes:v1 README.md", "")
-	if s := r.status().Rollback; s.To != "1.3" || time.Until(*s.Until).Round(time.Hour) != 24*time.Hour {
-		t.Errorf("the rollback is %+v, want one to 1.3 for a day", s)
+	for _, release := range []string{"1.3", "1.4"} {
+		r := upgraded(t, release+".0")
+		r.warns("key rotate token", "")
+		r.warns("upload shared/notes:v1 README.md", "")
+		if s := r.status().Rollback; s.To != release || time.Until(*s.Until).Round(time.Hour) != 24*time.Hour {
+			t.Errorf("the rollback is %+v, want one to %s for a day", s, release)
+		}
 	}
 }
 
