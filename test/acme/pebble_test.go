@@ -100,7 +100,7 @@ func (p *pebble) program(name string, args ...string) *exec.Cmd {
 	}
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
-		p.t.Fatalf("start %s (make packages installs it): %v", name, err)
+		p.t.Fatalf("start %s (make acme installs it): %v", name, err)
 	}
 	p.t.Cleanup(func() {
 		_ = cmd.Process.Kill()

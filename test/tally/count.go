@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // An event is one line of go test -json; see "go doc test2json".
@@ -19,6 +20,8 @@ type event struct {
 // A stageResult is what the events of one stage said so far. The zero value is ready
 // to use; it is owned by one goroutine.
 type stageResult struct {
+	name           string
+	wall, cpu      time.Duration // set when the stage ends
 	passed, failed int
 	seen           bool // any event at all
 	packages       map[string]*packageResult
@@ -76,7 +79,8 @@ func (r *stageResult) close(ok bool) []*packageResult {
 	case !ok && r.failed == 0:
 		r.failed++
 	case r.seen && r.passed+r.failed == 0:
-		r.failed++ // a test stage without a test
+		r.failed++
+		r.failures = []string{"make " + r.name + " ran no test; check the packages, their build tags and the pattern"}
 	case !r.seen && ok:
 		r.passed++
 	}

@@ -9,7 +9,8 @@
 // A target is run as "make -o build STAGE JSON=-json", so
 // that the go test commands in it report events, which tally reads. What passed
 // is told in one line per package, what failed with its whole output. After 20 s
-// without output, a line shows the progress. The last line, which also goes to FILE, is
+// without output, a line shows the progress. The run ends with a summary, which also
+// goes to FILE: the wall and CPU time of each stage, the failures, and the line
 //
 //	N passed, N failed
 //

@@ -23,6 +23,7 @@ func stage(ctx context.Context, out *progressPrinter, name string) stageResult {
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = grace
 	c, err := follow(cmd, out)
+	c.name, c.wall, c.cpu = name, time.Since(start), cpu(cmd)
 	for _, p := range c.close(err == nil) {
 		report(out, p)
 	}
@@ -34,7 +35,7 @@ func stage(ctx context.Context, out *progressPrinter, name string) stageResult {
 		out.printf("%s: %v\n", name, err)
 	}
 	out.printf("=== %s %s: %d passed, %d failed, %.0fs, %.0fs of CPU\n",
-		name, verdict, c.passed, c.failed, time.Since(start).Seconds(), cpu(cmd).Seconds())
+		name, verdict, c.passed, c.failed, c.wall.Seconds(), c.cpu.Seconds())
 	return c
 }
 

@@ -104,7 +104,7 @@ cd "${0%/*}" && touch "running-$4" && sleep 0.1 && ls -d running-* | wc -l >"saw
 		t.Fatal(err)
 	}
 	t.Setenv("MAKE", program)
-	passed, failed := run(t.Context(), &progressPrinter{to: io.Discard}, []string{"a", "b+c+d+e+f"}, 2)
+	passed, failed := run(t.Context(), &progressPrinter{to: io.Discard}, []string{"a", "b+c+d+e+f"}, 2).sum()
 	if passed != 6 || failed != 0 {
 		t.Fatalf("%d passed, %d failed, want 6 and 0", passed, failed)
 	}
@@ -125,18 +125,18 @@ cd "${0%/*}" && touch "running-$4" && sleep 0.1 && ls -d running-* | wc -l >"saw
 func TestTheEndNamesEachFailure(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "make")
 	const script = `#!/bin/sh
-[ "$4" = lint ] || { cd testdata/ends && go test -json ./panics; }
+[ "$4" = lint ] || { cd testdata/ends && go test -json -vet=off ./panics; }
 exit 1
 `
 	if err := os.WriteFile(program, []byte(script), 0o700); err != nil { //nolint:gosec // it is run
 		t.Fatal(err)
 	}
 	t.Setenv("MAKE", program)
-	var out strings.Builder
-	run(t.Context(), &progressPrinter{to: &out}, []string{"unit", "lint"}, 1)
-	end := regexp.MustCompile(`\n--- FAIL: Test\w+ in ends/panics \| panic: out of luck.*\n--- FAIL: make lint\n$`)
+	out := run(t.Context(), &progressPrinter{to: io.Discard}, []string{"unit", "lint"}, 1)
+	end := regexp.MustCompile(`^  unit +\d+ s +\d+ s of CPU\n  lint +\d+ s +\d+ s of CPU\n` +
+		`--- FAIL: Test\w+ in ends/panics \| panic: out of luck.*\n--- FAIL: make lint\n1 passed, 2 failed\n$`)
 	if !end.MatchString(out.String()) {
-		t.Errorf("the output does not end with both failures:\n%s", &out)
+		t.Errorf("the summary lacks the times, the failures or the sum:\n%s", out)
 	}
 }
 

@@ -8,6 +8,6 @@
 //
 // RBAC decides, and for nodes what Kubernetes has for them. The controllers fill aggregated
 // roles, and make the service account of each namespace, the tokens of Secrets, and the pods of
-// StatefulSets. The programs are those of PLANE in the Makefile, and PATH must lead to them.
+// StatefulSets. The programs are those of PLANE in tools.mk, and PATH must lead to them.
 // See make kube.
 package plane

@@ -1,0 +1,102 @@
+# Tests that CI does not run. SEED is the first seed of a random test, and SEEDS is their number.
+
+##@ Long and special tests, outside make test-all
+
+FUZZTIME ?= 1m
+
+fuzz: ## every fuzz target for a minute each (FUZZTIME)
+	@$(GO) list ./... | while read -r p; do \
+	  $(GO) test -list '^Fuzz' $$p | grep ^Fuzz | while read -r f; do \
+	    $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$p || exit 1; done || exit 1; done
+
+load-distribution: build ## the test of bundle load --registry with Debian's Distribution; make clients uses version 3
+	@$(APT) $(CLIENTS)
+	$(call with,CRANE REGCTL DEBIAN_DISTRIBUTION) $(TAGGED),clients -run LoadsIntoDistribution ./test/clients
+
+# Real jars. They are only unpacked, so no Java is installed.
+JARS = ant groovy junit4 libapache-poi-java libbcprov-java libderby-java libdom4j-java libh2-java libhsqldb-java \
+       liblog4j1.2-java liblog4j2-java liblucene8-java libpostgresql-jdbc-java libspring-beans-java libspring-core-java \
+       libtomcat10-embed-java libtomcat10-java libxalan2-java libxerces2-java
+
+scans: build ## the findings of vulnerability scans beside those of Trivy, on the same database
+	@$(APT) $(SCANS)
+	$(call with,MORE_CLIENTS) jars=$$(for p in $(JARS); do packaging/tools/unpack $$p || exit; done) && \
+	JARS="$$jars" $(TAGGED),scans -v -timeout 20m ./test/scans
+
+bad-deltas: build ## 1,000 damaged and hostile deltas from mock senders; make clients sends one of each kind
+	$(TAGGED),clients -v -run AfterABadDelta -timeout 1h ./test/clients -args -bad-deltas 1000
+
+boot-all: build ## make boot with a BIOS, with UEFI, and with Secure Boot
+	@$(APT) $(RACK) /usr/share/OVMF=ovmf xorriso=xorriso mcopy=mtools
+	$(BOOT) -v ./test/boot
+
+tour: build ## each feature once, by the manual, against a process; make directories, kubelet and vm include the tour
+	@$(APT) $(TOUR)
+	$(TAGGED),directories -v -timeout 20m ./test/tour
+
+identities: build ## the manual's OIDC examples with Dex and podman, and keyless signatures beside cosign
+	@$(APT) podman=podman curl=curl jq=jq
+	$(call with,CRANE DEX) DEX_WEB=$$($(GO) list -C test/identities/dex -m -f '{{.Dir}}' github.com/dexidp/dex)/web \
+	$(TAGGED),identities ./test/identities ./appliance/trust
+
+sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make test-all runs 200 seeds
+	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20000)
+
+lifecycle-model: ## all writers of tags with all jobs that delete (SEED, SEEDS); make test-all runs 60 of these 5,000 seeds
+	$(HEAP) $(TEST) -v -run 'TestLifecycle$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),5000)
+
+sync-model: ## random commits, reverts, crashes and emergency actions with synced files (SEED, SEEDS); make test-all runs 100 of these 2,000 seeds
+	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./appliance/declare -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),2000)
+
+streams-model: ## random pushes, oc operations, new owners and outages with image streams (SEED); make unit runs 4 of these 1,000 seeds
+	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./kube/imagestream -args -seed $(or $(SEED),1) -seeds 1000
+
+sites-older: build ## centres and sites of release 1.1.0 with this version, in both directions
+	@test/cluster/release 1.1.0 a6dced86727f74afd94b8ef5899d9453792e83a1 env $(BUILD)
+	$(TAGGED),sites,older -run Older -timeout 10m ./test/sites
+
+drains: build ## drain, update and lose machines of a Kubernetes cluster under pulls and pushes; about 10 minutes
+	@$(APT) $(PODS)
+	$(call with,PLANE COREDNS) $(TAGGED),kubelet,drains $(AS_ROOT_WITH_PATH) -v -timeout 30m -run TestDrains ./test/kubelet
+
+bundles: build ## carry gigabytes over an air gap while everything is killed; wants 15 GB of disk
+	$(TAGGED),bundle -v -timeout 20m ./test/bundle
+
+# The faults for each kind of file, or for the database in make lost-state.
+FAULTS ?= 2000
+
+corruption: build ## flipped bits, lost blocks and read errors in each kind of file (FAULTS, SEED); prints the outcomes
+	@$(APT) $(FUSE)
+	$(TAGGED),crash -v -timeout 0 ./test/corruption -args -faults $(FAULTS) -seed $(or $(SEED),1) -workers 8
+
+lost-state: ## each part of a data directory and each pair as missing, empty and older; then salvages (FAULTS)
+	$(HEAP) $(TEST) -run WithLostState -parallel 3 -timeout 0 ./test/node -args -all-losses
+	$(HEAP) $(TEST) -v -run Salvage -timeout 0 ./meta -args -salvage-faults $(FAULTS)
+
+# FAULT selects the faults whose names contain it. Without SEED, the seed is random.
+CHAOS ?= 1h
+NODES ?= 3
+
+chaos: build ## an hour of chaos (CHAOS) among three nodes (NODES); it tells its SEED, to repeat it
+	@$(APT) $(NETNS)
+	CHAOS=$(CHAOS) SEED=$(SEED) NODES=$(NODES) FAULT='$(FAULT)' $(TAGGED),cluster $(AS_ROOT) -v -run 'TestChaos$$' -timeout 0 ./test/cluster
+
+# LIFE is a pattern for the names of the lives, and YEARS has flags; see test/years/doc.go.
+LIFE ?= .
+
+years: ## eleven years without a visit, in simulated time (LIFE, YEARS); needs user namespaces, and compiles everything again
+	@$(APT) ip=iproute2 unshare=util-linux
+	$(if $(findstring -program,$(YEARS)),,GO=$(GO) test/years/build bin/skerry-years env $(BUILD))
+	$(TAGGED),years -exec $(CURDIR)/test/years/isolate -v -run '$(LIFE)' -parallel 7 -timeout 1h ./test/years \
+	  -args -program $(CURDIR)/bin/skerry-years $(YEARS)
+
+# The release whose package is installed first.
+INSTALLED ?= $(file < test/cluster/upgraded-from)
+
+vm: build ## the package on a virtual machine: upgrade, late and full disks, power cuts; needs root on amd64
+	@$(APT) debootstrap=debootstrap qemu-system-x86_64=qemu-system-x86 ssh=openssh-client $(EXT4) $(TOUR)
+	@rm -rf bin/vm
+	old=$$(mktemp -d) && trap 'rm -rf "$$old"' EXIT && git archive $(INSTALLED) | tar -x -C "$$old" && \
+	(cd "$$old" && $(filter-out GOFIPS140=%,$(DIST)) -out $(CURDIR)/bin/vm/old -version 1.2.3 -arch amd64 packages)
+	$(DIST) -out ../../bin/vm/new -version 1.2.4 -arch amd64 packages
+	image=$$(test/vm/image) && SKERRY_VM=$$image $(TAGGED),vm -v -timeout 1h ./test/vm
