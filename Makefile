@@ -46,14 +46,16 @@ cluster-demo: build ## build, and serve one registry by three nodes on 127.0.0.1
 
 ##@ Develop
 
-quick: tally ## the unit tests of the changed packages (BASE), or of PKG; RUN selects tests, and TAGS adds build tags
-	@packages="$(or $(PKG),$$(test/changed $(BASE)))" && PKG=$$packages bin/tally selected
+quick: tally ## the unit tests of the changed packages (BASE), or of PKG (TAGS=a,b); RUN selects tests
+	@[ -z "$(TAGS)" ] || [ -n "$(PKG)" ] || { echo "TAGS needs PKG, as in: make quick PKG=./test/sites TAGS=sites"; exit 1; }
+	@packages="$(or $(PKG),$$(test/changed $(BASE)))" && PKG=$$packages bin/tally quick-tests
 
-# The stage of make quick. It builds the program, unless grep finds that no test starts it.
-selected: export SKERRY_CONFIG = /dev/null
-selected:
-	@grep -rqsE --include='*.go' 'test/skerry"|"PROGRAM"' $(PKG:/...=); [ $$? -eq 1 ] || $(MAKE) build
-	@$(IN_MEMORY) $(CACHED_TEST) -tags $(GO_TAGS),$(TAGS) -p 4 -parallel 4 \
+# The stage of make quick. Only tests with a tag or with the package test/skerry may start the program.
+quick-tests: export SKERRY_CONFIG = /dev/null
+quick-tests:
+	@imports=$$($(GO) list -buildvcs=false -tags '$(TAGS)' -f '{{.Imports}} {{.TestImports}} {{.XTestImports}}' $(PKG)) && \
+	if [ -n "$(TAGS)" ] || echo "$$imports" | grep -q /test/skerry; then $(MAKE) build; fi
+	@$(IN_MEMORY) $(CACHED_TEST) -tags '$(GO_TAGS),$(TAGS)' -p 4 -parallel 4 \
 	  $(if $(value RUN),-run '$(value RUN)',-skip "$(LONG)") $(PKG)
 
 check: build lint unit ## lint and all unit tests; lint needs micromamba

@@ -41,6 +41,9 @@ func TestQuickSelectsTheChangedPackages(t *testing.T) {
 		{"echo >>meta/root_test.go && echo >>meta/a.go", "", 0, `^not tested: \./meta .* build tag.*\n\./meta\n$`},
 		{"echo >>cluster/a_test.go", "", 1, `build tag.*\nNo changed package`},
 		{"echo >>tool/cmd/a_test.go", "", 1, `another module.*\nNo changed package`},
+		{"echo >LICENSE", "", 0, `^\./test\n$`},
+		{"rm -r untested", "", 1, `\./untested, which is gone`},
+		{"rm -r .git", "", 1, `^Without a git checkout.*\n$`},
 		{"true", "main", 1, `^No file has changed`},
 		{"true", "typo", 1, `cannot list the changes since typo`},
 	} {
