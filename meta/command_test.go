@@ -94,10 +94,11 @@ func everyCommand(t testing.TB) [][]byte {
 	w.everyProjectCommand()
 	w.must(w.DisableName(ctx, "oidc/dex:ann", "alice"))
 	w.swapSecrets(1)
-	w.must(w.RaiseLevel(ctx))
+	w.must(w.RaiseLevel(ctx, 14))
 	w.collectMounts(1)
 	w.must(w.CreateToken(ctx, meta.Token{Name: "replaced", Secret: "s"}, nil))
 	w.must(w.ReplaceToken(ctx, meta.Token{Name: "replaced", Secret: "t", Expires: w.now().Add(grace)}, "s"))
+	w.must(w.RaiseLevel(ctx, 15))
 	w.step(time.Hour)
 	seen := map[string]bool{}
 	for _, c := range w.log {

@@ -38,12 +38,10 @@ func (db *DB) AddStreamChange(c StreamChange) { db.streams.add([]StreamChange{c}
 // Allows says whether a command of a level to come may be proposed.
 func (s *Store) Allows() error { return s.allowed(&commandType{level: Level + 1}, stamp{}) }
 
-// RaiseLevel proposes the commands that only raise the level of the cluster, up to the present level.
-func (s *Store) RaiseLevel(ctx context.Context) error {
-	if err := s.propose(ctx, level14{s.stamp("")}, nil); err != nil {
-		return err
-	}
-	return s.propose(ctx, level15{s.stamp("")}, nil)
+// RaiseLevel proposes the command that only raises the cluster to a level.
+func (s *Store) RaiseLevel(ctx context.Context, level int) error {
+	empty := map[int]commandBody{14: level14{s.stamp("")}, 15: level15{s.stamp("")}}
+	return s.propose(ctx, empty[level], nil)
 }
 
 // Kind says what a command does, for tests that step in before it is applied.
