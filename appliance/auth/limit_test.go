@@ -27,11 +27,12 @@ func (w *world) chosen(name, password string) {
 	w.must(w.store.PutAccount(w.t.Context(), meta.Account{Name: name, Secret: auth.Cheap(password)}))
 }
 
-// guess sends different wrong passwords for an account until the limits refuse them.
+// guess sends different wrong passwords for an account until the limits refuse them. Each address has its own
+// passwords, because a password that is known to be wrong does not count as a guess.
 func (w *world) guess(address, name string) {
 	w.t.Helper()
 	for i := range 3 * auth.AccountFailures {
-		if limited(w.from(address, name, fmt.Sprintf("guess %d", i))) {
+		if limited(w.from(address, name, fmt.Sprintf("guess %d from %s", i, address))) {
 			return
 		}
 	}
