@@ -22,9 +22,9 @@ func TestARetryRestoresOnlyWhatWasRequested(t *testing.T) {
 	w, shopImage := shop(t)
 	stopSyncer := w.run()
 	teamImage := w.push("team/app", "v", "secret")
-	w.awaitStreamTag("team/app", "v", teamImage)
+	w.awaitStreamTag("team/app:v", teamImage)
 	thirdImage := w.push("third/app", "v", "secret")
-	w.awaitStreamTag("third/app", "v", thirdImage)
+	w.awaitStreamTag("third/app:v", thirdImage)
 	w.settled()
 
 	// Users delete all three streams while no Syncer runs.
@@ -41,7 +41,7 @@ func TestARetryRestoresOnlyWhatWasRequested(t *testing.T) {
 
 	// A retry for all projects restores the rest.
 	w.must(imagestream.Retry(t.Context(), w.Store, ""))
-	w.awaitStreamTag("shop/app", "v", shopImage)
+	w.awaitStreamTag("shop/app:v", shopImage)
 }
 
 func TestARestoreIsFoundEvenIfTheWatchIsLate(t *testing.T) {
@@ -51,7 +51,7 @@ func TestARestoreIsFoundEvenIfTheWatchIsLate(t *testing.T) {
 
 	// A push after the backup creates a stream, and raises the marker.
 	teamImage := w.push("team/app", "v", "after the backup")
-	w.awaitStreamTag("team/app", "v", teamImage)
+	w.awaitStreamTag("team/app:v", teamImage)
 	w.awaitCounterAbove(backup)
 
 	// The restore loses that stream, but the watch does not report it.
@@ -64,7 +64,7 @@ func TestARestoreIsFoundEvenIfTheWatchIsLate(t *testing.T) {
 
 	// The next list lacks the stream, and the marker is still behind. So the Syncer creates the stream again.
 	w.dropWatchEvents()
-	w.awaitStreamTag("team/app", "v", teamImage)
+	w.awaitStreamTag("team/app:v", teamImage)
 }
 
 func TestAMarkerThatFails(t *testing.T) {
@@ -91,7 +91,7 @@ func TestAMarkerThatFails(t *testing.T) {
 
 			// The API works again, and has no ConfigMap. That counts as a restore.
 			w.resetMarker()
-			w.awaitStreamTag("shop/app", "v", shopImage)
+			w.awaitStreamTag("shop/app:v", shopImage)
 		})
 	}
 }
@@ -125,5 +125,5 @@ func TestALatePermissionForTheMarkerHidesNoRestore(t *testing.T) {
 
 	// The next list lacks the stream, and there is no marker. So the Syncer creates the stream again.
 	w.dropWatchEvents()
-	w.awaitStreamTag("shop/app", "v", shopImage)
+	w.awaitStreamTag("shop/app:v", shopImage)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
@@ -83,9 +84,10 @@ func (w *world) deleteStreamTag(repo, tag string) { w.tag(repo, tag) }
 func (w *world) holdWatchEvents() { w.show(0) }
 func (w *world) dropWatchEvents() { w.expire() }
 
-// awaitStreamTag waits until d is the only image of a stream's tag.
-func (w *world) awaitStreamTag(repo, tag, d string) {
+// awaitStreamTag waits until d is the only image of a stream's tag, such as shop/app:v.
+func (w *world) awaitStreamTag(name, d string) {
 	w.t.Helper()
+	repo, tag, _ := strings.Cut(name, ":")
 	w.has(repo, tag, d)
 }
 
