@@ -11,9 +11,9 @@ include test/stages.mk test/campaigns.mk test/bench/bench.mk
 # So does cluster, except for lint, which has a low priority.
 stages.test    = unit+sites+crash+conformance
 stages.base    = cluster+lint
-stages.share-1 = race+acme+alerts
+stages.share-1 = race
 stages.share-2 = packaging+storage+console+boot
-stages.share-3 = kube+system+directories kubelet
+stages.share-3 = kube+system+directories+alerts+acme kubelet
 stages.share-4 = clients+all-rounds+powerloss+corruption-slice upgrades
 
 SHARES = share-1 share-2 share-3 share-4
