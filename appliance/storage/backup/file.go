@@ -37,7 +37,7 @@ func SaveArchive(file string, write func(io.Writer) error) (size int64, err erro
 
 // replaceFile replaces a file by the output of write, and returns its size.
 func replaceFile(file string, write func(io.Writer) error) (int64, error) {
-	f, err := os.OpenFile(file+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	f, err := durable.CreatePart(file, 0o600)
 	if err != nil {
 		return 0, err
 	}
