@@ -9,8 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -18,16 +18,14 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/blobstore/durable"
 )
 
 // keepDefault is the number of snapshots that a directory keeps until a backup names another number.
 const keepDefault = 7
 
-// The names below incoming while they are written.
-const (
-	newSnapshot = dirIncoming + "/point"
-	newBlob     = dirIncoming + "/blob"
-)
+// newSnapshot is the name of a snapshot while it is written.
+const newSnapshot = dirIncoming + "/point"
 
 // A Fetch is [Source.WriteChanges], in this process or over the control API.
 type Fetch func(ctx context.Context, have io.Reader, w io.Writer) error
@@ -53,6 +51,10 @@ type snapshotWriter struct {
 	keep   int
 	before []Point
 
+	top    *os.File       // the directory, for batches
+	staged blobList       // the blobs in incoming
+	batch  *durable.Batch // of staged
+
 	// Of the current attempt.
 	head  archiveInfo
 	blobs blobList                 // of the new snapshot; nil until the list has arrived
@@ -63,11 +65,16 @@ type snapshotWriter struct {
 // Add fetches only the blobs that the directory lacks. After an error or a crash, all kept snapshots are as before, and
 // the blobs that have arrived stay for the next backup. Add returns [ErrBusy] if another process uses the directory.
 func (d *Dir) Add(ctx context.Context, fetch Fetch, keep int) (*Added, error) {
-	a := &snapshotWriter{Dir: d, keep: keep}
-	if err := a.begin(); err != nil {
+	top, err := d.root.Open(".")
+	if err != nil {
 		return nil, explain(d.path, err)
 	}
-	err := a.attempt(ctx, fetch)
+	defer top.Close()
+	a := &snapshotWriter{Dir: d, keep: keep, top: top}
+	if err := a.begin(ctx); err != nil {
+		return nil, cmp.Or(ctx.Err(), explain(d.path, err))
+	}
+	err = a.attempt(ctx, fetch)
 	if full(err) && a.blobs != nil && a.prune(ctx) == nil && (a.FreedBytes > 0 || len(a.Removed) > 0) {
 		err = a.attempt(ctx, fetch)
 	}
@@ -106,7 +113,7 @@ func (r *Report) lack(target string) string {
 }
 
 // begin locks the directory, and reads what it has.
-func (s *snapshotWriter) begin() (err error) {
+func (s *snapshotWriter) begin(ctx context.Context) (err error) {
 	if err := s.lock(true); err != nil {
 		return err
 	}
@@ -117,11 +124,13 @@ func (s *snapshotWriter) begin() (err error) {
 		s.keep = cmp.Or(s.keep, p.info.Keep)
 	}
 	s.keep = cmp.Or(s.keep, keepDefault)
-	if err := s.tidy(); err != nil {
+	if s.storedBlobs, err = s.listBlobs(); err != nil {
 		return err
 	}
-	s.storedBlobs, err = s.listBlobs()
-	return err
+	if err := s.resume(ctx); err != nil {
+		return err
+	}
+	return s.tidy()
 }
 
 // tidy removes the files of an interrupted run, and creates the directories that are missing.
@@ -188,6 +197,7 @@ func (s *snapshotWriter) attempt(ctx context.Context, fetch Fetch) error {
 		tail, err = s.receive(ctx, tr)
 		return err
 	})
+	err = cmp.Or(err, s.publishStaged()) // even after an error, for the next backup
 	if err == nil {
 		err = s.commit(ctx, tail)
 	}
@@ -256,36 +266,6 @@ func (s *snapshotWriter) storeFile(name string, content io.Reader) (err error) {
 	return err
 }
 
-// storeBlob stores a blob if it matches its digest. So a file under blobs is complete, whenever the power fails.
-func (s *snapshotWriter) storeBlob(d digest.Digest, size int64, content io.Reader) error {
-	got, err := s.create(newBlob, d.Algorithm(), s.watched(content))
-	if err != nil {
-		return err
-	}
-	if got != d {
-		return s.remove(newBlob)
-	}
-	if err := s.mkdir(path.Dir(blobPath(d))); err != nil {
-		return err
-	}
-	err = s.rename(newBlob, blobPath(d))
-	// Some file servers cannot rename over an existing file. That file is corrupt, or the blob would not have been sent.
-	if (errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrPermission)) && s.remove(blobPath(d)) == nil {
-		err = s.rename(newBlob, blobPath(d))
-	}
-	if err != nil {
-		return err
-	}
-	s.good[d] = size
-	s.NewBlobs++
-	s.NewBytes += size
-	if _, marked := s.damaged[d]; !marked {
-		return nil
-	}
-	delete(s.damaged, d)
-	return s.unmark(d)
-}
-
 // commit completes the new snapshot, and gives it its number.
 func (s *snapshotWriter) commit(ctx context.Context, tail archiveInfo) error {
 	if s.blobs == nil || len(s.good.lacks(s.blobs)) != len(tail.Damaged) {
@@ -310,7 +290,7 @@ func (s *snapshotWriter) commit(ctx context.Context, tail archiveInfo) error {
 	if err := s.storeFile(snapshotSums, &sums); err != nil {
 		return err
 	}
-	if err := s.sync(s.directories()...); err != nil {
+	if err := s.syncDirectories(s.directories()); err != nil {
 		return err
 	}
 	number := 1

@@ -165,20 +165,28 @@ func (d *Dir) mkdir(name string) error {
 
 // create writes a new file and syncs its bytes, but not its name. It returns the digest of the bytes that it wrote.
 func (d *Dir) create(name string, alg digest.Algorithm, content io.Reader) (digest.Digest, error) {
-	sum := alg.Digester()
-	err := d.change("create", name, func() error {
-		f, err := d.root.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-		if err != nil {
-			return err
-		}
-		d.chownToOwner(name)
-		_, err = io.CopyBuffer(io.MultiWriter(f, sum.Hash()), struct{ io.Reader }{content}, d.buffer)
-		if err == nil {
-			err = d.change("sync", name, f.Sync)
-		}
-		return errors.Join(err, f.Close())
+	f, sum, err := d.write(name, alg, content)
+	if err != nil {
+		return "", err
+	}
+	return sum, errors.Join(d.change("sync", name, f.Sync), f.Close())
+}
+
+// write is [Dir.create] without the sync. Unless it fails, the caller must close the file.
+func (d *Dir) write(name string, alg digest.Algorithm, content io.Reader) (f *os.File, _ digest.Digest, err error) {
+	err = d.change("create", name, func() error {
+		f, err = d.root.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+		return err
 	})
-	return sum.Digest(), err
+	if err != nil {
+		return nil, "", err
+	}
+	d.chownToOwner(name)
+	sum := alg.Digester()
+	if _, err := io.CopyBuffer(io.MultiWriter(f, sum.Hash()), struct{ io.Reader }{content}, d.buffer); err != nil {
+		return nil, "", errors.Join(err, f.Close())
+	}
+	return f, sum.Digest(), nil
 }
 
 func (d *Dir) rename(from, to string) error {
@@ -229,8 +237,15 @@ func blobPath(d digest.Digest) string {
 }
 
 // damagedPath returns the name of the file that marks a blob as damaged.
-func damagedPath(d digest.Digest) string {
-	return path.Join(dirDamaged, strings.Replace(d.String(), ":", "-", 1))
+func damagedPath(d digest.Digest) string { return path.Join(dirDamaged, fileNameOf(d)) }
+
+// fileNameOf returns a digest without its colon, which some file systems reject.
+func fileNameOf(d digest.Digest) string { return strings.Replace(d.String(), ":", "-", 1) }
+
+// parseFileName is the inverse of fileNameOf.
+func parseFileName(name string) (d digest.Digest, valid bool) {
+	d = digest.Digest(strings.Replace(name, "-", ":", 1))
+	return d, d.Validate() == nil
 }
 
 // storedBlobs has the blobs in a directory.
@@ -264,7 +279,7 @@ func (d *Dir) listBlobs() (storedBlobs, error) {
 	}
 	marks, err := d.entries(dirDamaged)
 	for _, e := range marks {
-		if blob := digest.Digest(strings.Replace(e.Name(), "-", ":", 1)); blob.Validate() == nil {
+		if blob, valid := parseFileName(e.Name()); valid {
 			s.damaged[blob] = s.good[blob]
 			delete(s.good, blob)
 		}

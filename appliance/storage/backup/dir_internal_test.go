@@ -180,7 +180,7 @@ func TestASecondUserOfTheDirectoryIsRefused(t *testing.T) {
 	s.add(1, "a")
 	var refused []error
 	s.step = func(op, name string) error {
-		if op == "create" && name == newBlob {
+		if op == "create" && strings.HasPrefix(name, stagedPrefix) {
 			d := must(OpenDir(s.path))
 			defer d.Close()
 			_, adding := d.Add(t.Context(), nil, 1)

@@ -92,7 +92,12 @@ func TestAPowerCutDamagesNoPoint(t *testing.T) {
 			return errors.New("killed")
 		}
 		cuts("before "+op+" "+name, 1)
-		p.look(s.path, func(file string) bool { return op == "sync" && file == filepath.Join(s.path, name) })
+		p.look(s.path, func(file string) bool {
+			if op == "sync all" {
+				return strings.HasPrefix(file, filepath.Join(s.path, name))
+			}
+			return op == "sync" && file == filepath.Join(s.path, name)
+		})
 		return nil
 	}
 	_, err := s.try(1, "b", "c")

@@ -116,7 +116,12 @@ func (r *restorer) run(
 		return err
 	}
 	defer func() { err = errors.Join(err, r.blobs.Close()) }()
-	if err := fill(r); err != nil {
+	if local, is := r.blobs.(*blobstore.Store); is {
+		err = local.Fill(func() error { return fill(r) })
+	} else {
+		err = fill(r)
+	}
+	if err != nil {
 		return err
 	}
 	return r.withDB(log, func(db *meta.DB) error { return r.initCluster(ctx, db, log) })

@@ -1,0 +1,144 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/blobstore/durable"
+)
+
+// A file under blobs must be complete whenever the power fails, because later backups trust its name. A sync for each
+// blob would take longer than the copy. So new blobs are staged in incoming, synced together, and then renamed.
+
+// stagedMax is how many blobs are synced together.
+const stagedMax = 128
+
+// stagedPrefix begins the name of a staged blob.
+const stagedPrefix = dirIncoming + "/blob-"
+
+func stagedPath(d digest.Digest) string { return stagedPrefix + fileNameOf(d) }
+
+// storeBlob stages a blob if it matches its digest.
+func (s *snapshotWriter) storeBlob(d digest.Digest, size int64, content io.Reader) error {
+	f, got, err := s.write(stagedPath(d), d.Algorithm(), s.watched(content))
+	if err != nil {
+		return err
+	}
+	if got != d {
+		return cmp.Or(f.Close(), s.remove(stagedPath(d)))
+	}
+	s.stage(d, size, f)
+	s.NewBlobs++
+	s.NewBytes += size
+	if len(s.staged) < stagedMax {
+		return nil
+	}
+	return s.publishStaged()
+}
+
+// stage adds the verified file of a blob to the batch, which closes the file.
+func (s *snapshotWriter) stage(d digest.Digest, size int64, f *os.File) {
+	if len(s.staged) == 0 {
+		s.staged = blobList{}
+		s.batch = durable.NewBatch(s.top)
+	}
+	s.batch.AddFile(f)
+	s.staged[d] = size
+}
+
+// publishStaged syncs the staged blobs, and moves them to their places.
+func (s *snapshotWriter) publishStaged() error {
+	staged := s.staged
+	if len(staged) == 0 {
+		return nil
+	}
+	s.staged = nil
+	if err := s.change("sync all", stagedPrefix, s.batch.Wait); err != nil {
+		return err
+	}
+	for _, d := range slices.Sorted(maps.Keys(staged)) {
+		if err := s.publish(d, staged[d]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// publish moves a synced blob to its place.
+func (s *snapshotWriter) publish(d digest.Digest, size int64) error {
+	if err := s.mkdir(path.Dir(blobPath(d))); err != nil {
+		return err
+	}
+	err := s.rename(stagedPath(d), blobPath(d))
+	// Some file servers cannot rename over an existing file. That file is corrupt, or the blob would not have been sent.
+	occupied := errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrPermission)
+	if occupied && s.remove(blobPath(d)) == nil {
+		err = s.rename(stagedPath(d), blobPath(d))
+	}
+	if err != nil {
+		return err
+	}
+	s.good[d] = size
+	if _, marked := s.damaged[d]; !marked {
+		return nil
+	}
+	delete(s.damaged, d)
+	return s.unmark(d)
+}
+
+// resume publishes the intact blobs that a killed backup has staged. It ignores errors of the disk, because the
+// registry sends the remaining blobs again.
+func (s *snapshotWriter) resume(ctx context.Context) error {
+	left, _ := s.entries(dirIncoming)
+	for _, e := range left {
+		name, staged := strings.CutPrefix(path.Join(dirIncoming, e.Name()), stagedPrefix)
+		if d, valid := parseFileName(name); staged && valid && ctx.Err() == nil {
+			s.stageAgain(d)
+		}
+	}
+	_ = s.publishStaged()
+	return ctx.Err()
+}
+
+// stageAgain stages a file of an earlier backup if it matches its digest.
+func (s *snapshotWriter) stageAgain(d digest.Digest) {
+	f, err := s.root.Open(stagedPath(d))
+	if err != nil {
+		return
+	}
+	v := d.Verifier()
+	size, err := io.Copy(v, s.watched(f))
+	if err != nil || !v.Verified() {
+		_ = f.Close() // only read
+		return
+	}
+	s.stage(d, size, f)
+}
+
+// syncDirectories is [Dir.sync] for hundreds of directories.
+func (s *snapshotWriter) syncDirectories(names []string) error {
+	batch := durable.NewBatch(s.top)
+	for _, name := range names {
+		err := s.change("sync", name, func() error {
+			dir, err := s.root.Open(name)
+			if err == nil {
+				batch.AddDir(dir)
+			}
+			return err
+		})
+		if err != nil {
+			return errors.Join(err, batch.Wait())
+		}
+	}
+	return batch.Wait()
+}

@@ -1,0 +1,71 @@
+package backup
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/opencontainers/go-digest"
+)
+
+func TestBlobsAreSyncedInBatches(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	var blobs []string
+	for i := range 2*stagedMax + 1 {
+		blobs = append(blobs, strconv.Itoa(i))
+	}
+	syncs := 0
+	s.step = func(op, name string) error {
+		if strings.HasPrefix(op, "sync") && strings.HasPrefix(name, stagedPrefix) {
+			syncs++
+		}
+		return nil
+	}
+	if a := s.add(1, blobs...); syncs != 3 || int(a.NewBlobs) != len(blobs) {
+		t.Errorf("%d syncs for %d blobs, want 3", syncs, a.NewBlobs)
+	}
+	intact(t, s.path, "afterwards")
+}
+
+func TestTheNextBackupUsesTheIntactBlobsOfAKilledOne(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	dead := false
+	s.step = func(op, _ string) error {
+		if dead = dead || op == "sync all"; dead {
+			return errors.New("killed")
+		}
+		return nil
+	}
+	_, err := s.try(1, "a", "b", "c")
+	wantError(t, err, "killed")
+	ok(t, os.WriteFile(filepath.Join(s.path, stagedPath(digest.FromString("b"))), []byte{0}, 0o600))
+	s.step = nil
+	if s.add(1, "a", "b", "c"); !slices.Equal(s.sent, []string{"b"}) {
+		t.Errorf("the second backup fetched %v", s.sent)
+	}
+	intact(t, s.path, "afterwards")
+}
+
+func TestNoBlobIsTrustedAfterAFailedSync(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.step = func(op, _ string) error {
+		if op == "sync all" {
+			return syscall.EIO
+		}
+		return nil
+	}
+	_, err := s.try(1, "a", "b")
+	wantError(t, err, syscall.EIO.Error())
+	s.step = nil
+	if s.add(1, "a", "b"); len(s.sent) != 2 {
+		t.Errorf("the second backup fetched only %v", s.sent)
+	}
+}
