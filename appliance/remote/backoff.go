@@ -136,13 +136,18 @@ func (p *backoff) failed(of backoffKeys, e *Error) {
 	p.hosts.Add(q, h)
 }
 
-// answered records that a request was answered, which ends all pauses for it.
+// answered records that a request was answered, which ends the pauses for it. The pause after a 429 stays, because the
+// request was sent before that pause began.
 func (p *backoff) answered(of backoffKeys) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.hosts.Remove(of.host)
-	p.hosts.Remove(of.rate)
-	p.hosts.Remove(of.object)
+	for _, q := range []backoffKey{of.host, of.rate, of.object} {
+		h, known := p.hosts.Get(q)
+		throttled := h.last.Status == http.StatusTooManyRequests && time.Now().Before(h.until)
+		if known && !throttled {
+			p.hosts.Remove(q)
+		}
+	}
 }
 
 // retryAfter returns the pause in the header Retry-After (RFC 9110 §10.2.3), or 0 without such a header.

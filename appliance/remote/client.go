@@ -9,20 +9,16 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/wait"
 )
 
-const (
-	// manifestBytesMax is the size of the largest manifest that is read, as for pushes. manifestMax is the timeout for
-	// reading a manifest.
-	manifestBytesMax = 4 << 20
-	manifestMax      = 30 * time.Second
-)
+// manifestBytesMax is the size of the largest manifest that is read, as for pushes.
+const manifestBytesMax = 4 << 20
 
 // Config holds the dependencies of a [Client]. Transport and Name are required.
 type Config struct {
@@ -54,6 +50,8 @@ type Client struct {
 	backoff   backoff
 	statuses  hostStatuses
 	sessions  lru.Cache[sessionKey, session]
+	logins    wait.Locks[sessionKey]       // held while a job opens the session
+	slots     lru.Cache[string, *slotPool] // by registry
 	passwords lru.Cache[hostLogin, *passwordState]
 	admitted  lru.Cache[string, Login]  // for each repository, the login of the last successful request
 	formats   lru.Cache[string, string] // for each registry, the format of its deltas; "" if it has none
@@ -82,6 +80,7 @@ func New(cfg Config) (*Client, error) {
 		formats: lru.New[string, string](hostsMax), referring: lru.New[string, bool](hostsMax),
 	}
 	c.passwords = lru.New[hostLogin, *passwordState](hostsMax)
+	c.slots = lru.New[string, *slotPool](hostsMax)
 	c.statuses.hosts = lru.New[string, hostStatus](hostsMax)
 	c.backoff.hosts = lru.New[backoffKey, backoffState](hostsMax)
 	return c, nil
@@ -124,8 +123,6 @@ func Parse(repository string) (string, error) {
 func (c *Client) Manifest(
 	ctx context.Context, r Repository, d digest.Digest,
 ) (mediaType string, payload []byte, err error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	if mediaType, payload, err = c.manifest(ctx, r, d.String()); err != nil {
 		return "", nil, err
 	}
@@ -139,11 +136,16 @@ func (c *Client) Manifest(
 func (c *Client) manifest(
 	ctx context.Context, r Repository, reference string,
 ) (mediaType string, payload []byte, err error) {
-	answer, err := c.ask(ctx, r, http.MethodGet, "manifests/"+reference, accepted())
-	if err != nil {
-		return "", nil, err
+	read := func(answer *http.Response) (err error) {
+		mediaType, payload, err = manifestOf(r, answer)
+		return err
 	}
-	defer answer.Body.Close()
+	err = c.askDocument(ctx, r, http.MethodGet, "manifests/"+reference, accepted(), read)
+	return mediaType, payload, err
+}
+
+// manifestOf reads the manifest in a response of r.
+func manifestOf(r Repository, answer *http.Response) (mediaType string, payload []byte, err error) {
 	if mediaType = answer.Header.Get("Content-Type"); strings.HasPrefix(mediaType, schema1) {
 		return "", nil, &Error{From: r.Name, Err: ErrSchema1} // the digest of such a manifest leaves out its signatures
 	}
@@ -229,7 +231,10 @@ type Range struct {
 	Offset, Length int64
 }
 
-// Range opens a part of a blob. It fails unless the registry sends exactly that part. The caller must close the body.
+// ErrNoRange is returned if a registry sends something else than the requested part of a blob.
+var ErrNoRange = errors.New("the response is not the range")
+
+// Range opens a part of a blob, or returns [ErrNoRange]. The caller must close the body.
 func (c *Client) Range(ctx context.Context, r Repository, part Range) (io.ReadCloser, error) {
 	span := fmt.Sprintf("%d-%d", part.Offset, part.Offset+part.Length-1)
 	answer, err := c.ask(ctx, r, http.MethodGet, "blobs/"+part.Digest.String(), http.Header{"Range": {"bytes=" + span}})
@@ -238,26 +243,22 @@ func (c *Client) Range(ctx context.Context, r Repository, part Range) (io.ReadCl
 	}
 	if answer.Header.Get("Content-Range") != fmt.Sprintf("bytes %s/%d", span, part.Size) {
 		_ = answer.Body.Close()
-		return nil, &Error{From: r.Name, Err: fmt.Errorf("the response is not the range %s of %s", span, part.Digest)}
+		return nil, &Error{From: r.Name, Err: fmt.Errorf("%w %s of %s", ErrNoRange, span, part.Digest)}
 	}
 	return answer.Body, nil
 }
 
 // Has reports whether the repository has a blob of that size.
-func (c *Client) Has(ctx context.Context, r Repository, d digest.Digest, size int64) (bool, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
-	has := func(method string) (bool, error) {
-		answer, err := c.ask(ctx, r, method, "blobs/"+d.String(), http.Header{})
-		if err != nil {
-			return false, err
-		}
-		return answer.ContentLength == size, answer.Body.Close()
+func (c *Client) Has(ctx context.Context, r Repository, d digest.Digest, size int64) (has bool, err error) {
+	compare := func(answer *http.Response) error {
+		has = answer.ContentLength == size
+		return nil
 	}
-	if is, err := has(http.MethodHead); !needsGET(err) {
-		return is, err
+	err = c.askDocument(ctx, r, http.MethodHead, "blobs/"+d.String(), http.Header{}, compare)
+	if needsGET(err) {
+		err = c.askDocument(ctx, r, http.MethodGet, "blobs/"+d.String(), http.Header{}, compare)
 	}
-	return has(http.MethodGet)
+	return has, err
 }
 
 // ask tries a request with each matching login, and finally without a login. If a login gets 404, ask does not try

@@ -171,7 +171,19 @@ func (t *Transport) newPool() *pool {
 	late := t.template.Clone()
 	late.DialContext = t.network.dialer(blobs)
 	late.ResponseHeaderTimeout = 0 // see [Transport.download]
+	UseHTTP1(late)
 	return &pool{soon: t.template.Clone(), late: late}
+}
+
+// UseHTTP1 gives each concurrent request of t its own connection. On a long or lossy line, one connection gets only a
+// part of the bandwidth, and HTTP/2 would put all blobs on it. t must not have been used.
+func UseHTTP1(t *http.Transport) {
+	t.Protocols = new(http.Protocols)
+	t.Protocols.SetHTTP1(true)
+	t.TLSNextProto = nil
+	if t.TLSClientConfig != nil {
+		t.TLSClientConfig.NextProtos = nil // a clone inherits the offer of HTTP/2
+	}
 }
 
 // RoundTrip implements [http.RoundTripper].

@@ -12,9 +12,12 @@
 // fails again and again is not requested for a while. A registry that cannot be reached, or whose login fails in that
 // way, gets no requests at all for a while. An [Error] has the length of the pause.
 //
-// The Client repeats a request only with a new token, and a [Transport] only for a blob that does not begin. Callers
-// repeat requests with a [Retry], after the failures that are [Temporary]. [Client.Outage] tells since when a registry
-// fails.
+// A [Job] works on several images at once with [Overlap]. The Client limits the concurrent requests of all jobs to one
+// registry.
+//
+// The Client repeats a request only with a new token or with fewer slots, and a [Transport] only for a blob that does
+// not begin. Callers repeat requests with a [Retry], after the failures that are [Temporary]. [Client.Outage] tells
+// since when a registry fails.
 //
 // Callers must not compare statuses to find out whether an object exists. [Nonexistent], [Missing] and [Absent] do
 // that, and none of them is true for a rejected login.

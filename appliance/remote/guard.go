@@ -16,6 +16,7 @@ var errPlain = errors.New("registry uses plain HTTP; to allow that, mark it as i
 // it redirects to.
 type guardTransport struct {
 	patience *backoff
+	slots    *slotPool
 	host     string // of the registry
 	insecure bool
 	login    Login
@@ -106,6 +107,9 @@ func (g *guardTransport) failed(r *http.Request, q backoffKeys, e *Error) error 
 		return e
 	}
 	g.patience.failed(q, e)
+	if e.Status == http.StatusTooManyRequests {
+		g.slots.throttled(e.RetryAfter)
+	}
 	if r.Response == nil && !e.general && (e.Status == 0 || e.RetryAfter > 0) {
 		g.doubted.Store(true)
 	}

@@ -71,6 +71,9 @@ func (l *Link) Limit(to Limits) {
 	l.bound.Store(to.bound())
 }
 
+// Limited reports whether the link has a rate, a budget or windows.
+func (l *Link) Limited() bool { return l.bound.Load() }
+
 // Refuses returns why nothing may be fetched now, not even for clients: [ErrSpent], [ErrClosed], or nil.
 func (l *Link) Refuses() error {
 	if !l.bound.Load() {

@@ -220,13 +220,18 @@ func (c *Client) list(ctx context.Context, r Repository, what string, take func(
 func (c *Client) page(
 	ctx context.Context, r Repository, what string, take func(text []byte) error,
 ) (next *url.URL, err error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
-	answer, err := c.ask(ctx, r, http.MethodGet, strings.TrimSuffix(what, "?"), accepted())
-	if err != nil {
-		return nil, err
+	read := func(answer *http.Response) (err error) {
+		next, err = readPage(r, what, answer, take)
+		return err
 	}
-	defer answer.Body.Close()
+	err = c.askDocument(ctx, r, http.MethodGet, strings.TrimSuffix(what, "?"), accepted(), read)
+	return next, err
+}
+
+// readPage returns the results of [Client.page] for a response.
+func readPage(
+	r Repository, what string, answer *http.Response, take func(text []byte) error,
+) (next *url.URL, err error) {
 	text, err := readManifest(answer.Body)
 	if err == nil {
 		err = take(text)

@@ -42,17 +42,18 @@ func (c *Client) Resolve(ctx context.Context, r Repository, tag string) (digest.
 // Current is like [Client.Resolve]. If the registry marks its response as stale, Current returns the digest together
 // with [ErrStale].
 func (c *Client) Current(ctx context.Context, r Repository, tag string) (digest.Digest, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
-	answer, err := c.ask(ctx, r, http.MethodHead, "manifests/"+tag, accepted())
+	var head http.Header
+	err := c.askDocument(ctx, r, http.MethodHead, "manifests/"+tag, accepted(), func(answer *http.Response) error {
+		head = answer.Header
+		return nil
+	})
 	switch {
 	case needsGET(err):
 	case err != nil:
 		return "", err
 	default:
-		_ = answer.Body.Close() // the answer to HEAD has no body
-		if d, err := digest.Parse(answer.Header.Get("Docker-Content-Digest")); err == nil {
-			return d, staleError(r, answer.Header)
+		if d, err := digest.Parse(head.Get("Docker-Content-Digest")); err == nil {
+			return d, staleError(r, head)
 		}
 	}
 	_, payload, err := c.manifest(ctx, r, tag)
@@ -68,8 +69,6 @@ func needsGET(err error) bool { return Declined(err) && !Missing(err) }
 
 // Tagged returns the manifest that a tag names. It combines [Client.Resolve] and [Client.Manifest] in one request.
 func (c *Client) Tagged(ctx context.Context, r Repository, tag string) (mediaType string, payload []byte, err error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	return c.manifest(ctx, r, tag)
 }
 

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
@@ -108,16 +110,9 @@ func (c *Client) Listed(ctx context.Context, r Repository, payload []byte) ([]oc
 	if len(m.Manifests) > 0 || m.Config == nil || !manifest.IsImageConfig(m.Config.MediaType) {
 		return m.Manifests, nil
 	}
-	ctx, cancel := limited(ctx)
-	defer cancel()
-	body, _, err := c.Blob(ctx, r, m.Config.Digest, 0, -1)
+	text, err := c.imageConfig(ctx, r, m.Config.Digest)
 	if err != nil {
 		return nil, err
-	}
-	defer body.Close()
-	text, err := io.ReadAll(io.LimitReader(body, manifest.ConfigBytesMax))
-	if err != nil {
-		return nil, &Error{From: r.Name, Err: fmt.Errorf("read configuration %s: %w", m.Config.Digest, err)}
 	}
 	var p ocispec.Platform
 	if manifest.Decode(text, &p) != nil || p.OS == "" || p.Architecture == "" {
@@ -125,4 +120,19 @@ func (c *Client) Listed(ctx context.Context, r Repository, payload []byte) ([]oc
 	}
 	m.Config.Platform = &p
 	return []ocispec.Descriptor{*m.Config}, nil
+}
+
+// imageConfig reads the configuration of an image.
+func (c *Client) imageConfig(ctx context.Context, r Repository, d digest.Digest) (text []byte, err error) {
+	err = c.askDocument(ctx, r, http.MethodGet, "blobs/"+d.String(), http.Header{}, func(answer *http.Response) error {
+		body, _, err := c.blobOf(ctx, answer, 0, -1)
+		if err == nil {
+			text, err = io.ReadAll(io.LimitReader(body, manifest.ConfigBytesMax))
+		}
+		if err != nil {
+			return &Error{From: r.Name, Err: fmt.Errorf("read configuration %s: %w", d, err)}
+		}
+		return nil
+	})
+	return text, err
 }

@@ -125,16 +125,3 @@ func (b transientErrorBody) Read(p []byte) (int, error) {
 	}
 	return n, err
 }
-
-// errLate ends a request that has not been answered within manifestMax.
-var errLate = errors.New("no complete response within " + manifestMax.String())
-
-// limited returns a context for a request for a manifest or a list.
-func limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, manifestMax, errLate)
-}
-
-// abandoned reports whether the caller has ended ctx, which is not the fault of a registry.
-func abandoned(ctx context.Context) bool {
-	return ctx.Err() != nil && !errors.Is(context.Cause(ctx), errLate)
-}

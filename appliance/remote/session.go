@@ -59,11 +59,26 @@ func (c *Client) askAs(ctx context.Context, q request, login Login) (*http.Respo
 			return answer, e
 		}
 	}
-	s, e := c.open(ctx, q, login)
+	s, e := c.replace(ctx, q, login, s)
 	if e != nil {
 		return nil, e
 	}
 	return s.send(ctx, q)
+}
+
+// replace returns a newer session than old, which may be zero. The concurrent requests of jobs share one login.
+func (c *Client) replace(ctx context.Context, q request, login Login, old session) (session, *Error) {
+	if !InJob(ctx) {
+		return c.open(ctx, q, login)
+	}
+	key := sessionKey{q.at.Name(), q.of.Insecure, login}
+	if unlock, locked := c.logins.LockOrWait(ctx, key); locked {
+		defer unlock()
+	}
+	if s, known := c.sessions.Get(key); known && s.guard != old.guard {
+		return s, nil
+	}
+	return c.open(ctx, q, login)
 }
 
 // mayHaveExpired reports whether e may be the answer to an expired token. The library renews a token only after a
@@ -183,6 +198,7 @@ func (c *Client) logIn(ctx context.Context, q request, login Login, scopes ...st
 	}
 	g := &guardTransport{
 		patience: &c.backoff, host: host, insecure: r.Insecure, login: login, via: c.via(), next: next, sent: sent,
+		slots:  c.slotsOf(host),
 		link:   func() *Link { return c.cfg.Link(host) },
 		deltas: func(format string) { c.formats.Add(host, format) },
 		knows:  func(realm string) bool { return r.Logins.maySendLogin(login, host, realm) },

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -54,20 +53,15 @@ func TestAStalledDownloadContinuesOnANewConnection(t *testing.T) {
 	for name, diesAfter := range map[string]time.Duration{
 		"idle": 0, "before the first byte": 500 * time.Millisecond, "in the body": 1500 * time.Millisecond,
 	} {
-		for _, version := range []int{1, 2} {
-			t.Run(fmt.Sprintf("%s, HTTP %d", name, version), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { stall(t, diesAfter, version) })
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { stall(t, diesAfter) })
+		})
 	}
 }
 
-func stall(t *testing.T, diesAfter time.Duration, version int) {
-	var protocols http.Protocols
-	protocols.SetHTTP1(version == 1)
-	protocols.SetUnencryptedHTTP2(version == 2)
+func stall(t *testing.T, diesAfter time.Duration) {
 	f := &forgetful{conns: make(chan net.Conn)}
-	server := &http.Server{Protocols: &protocols, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		for _, part := range []string{"a ", "layer"} {
 			_ = http.NewResponseController(w).Flush()
 			<-time.After(time.Second)
@@ -80,7 +74,7 @@ func stall(t *testing.T, diesAfter time.Duration, version int) {
 	network := NewNetwork()
 	network.dial = f.dial
 	network.Log = slog.New(slog.NewTextHandler(&log, nil))
-	client := &http.Client{Transport: network.Over(&http.Transport{Protocols: &protocols}, "")}
+	client := &http.Client{Transport: network.Over(&http.Transport{}, "")}
 	fetch := func() bool {
 		answer, err := client.Get("http://registry.test/v2/app/blobs/sha256:0")
 		if err != nil {

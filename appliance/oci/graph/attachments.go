@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -53,6 +54,7 @@ func IsAttachmentTag(ctx context.Context, s Source, tag string) (bool, error) {
 type attachmentLookup struct {
 	source  Source
 	subject digest.Digest
+	distant bool // the referrers are listed while the tags are resolved
 
 	found      []Attachment
 	fallback   *Node                // the fallback index, or nil
@@ -61,12 +63,21 @@ type attachmentLookup struct {
 }
 
 func (l *attachmentLookup) run(ctx context.Context, tags []meta.Tag) error {
+	var referrers []ocispec.Descriptor
+	var err error
+	var listing sync.WaitGroup
+	defer listing.Wait()
+	list := func() { referrers, err = l.source.Referrers(ctx, l.subject) }
+	if l.distant {
+		listing.Go(list)
+		list = listing.Wait
+	}
 	for _, tag := range tags {
 		if err := l.resolve(ctx, tag); err != nil {
 			return err
 		}
 	}
-	referrers, err := l.source.Referrers(ctx, l.subject)
+	list()
 	seen := map[digest.Digest]bool{l.subject: true}
 	for _, r := range slices.Concat(referrers, l.listed) {
 		if !seen[r.Digest] && r.Digest.Validate() == nil {

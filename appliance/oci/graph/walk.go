@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -22,7 +23,7 @@ const (
 	ManifestsMax = 10_000
 	// bytesMax limits their total size, because a graph holds them in memory.
 	bytesMax = 64 << 20
-	// lookupsMax is for how many manifests the attachments are looked up at once.
+	// lookupsMax is for how many manifests the attachments are looked up at once, unless Options.Reads is higher.
 	lookupsMax = 4
 	// tagLenMax is the length of the longest tag. The attachment tags of a SHA-512 digest exceed it.
 	tagLenMax = 128
@@ -34,6 +35,8 @@ type Options struct {
 	Platform func(*ocispec.Platform) bool
 	// NoAttachments selects only what a pull needs. It also leaves out attestations.
 	NoAttachments bool
+	// Reads is how many manifests are read at once from a distant source. 0 means one.
+	Reads int
 	// Visit, if not nil, is called with each manifest as soon as it is read, and never concurrently. No call of the source
 	// runs meanwhile. An index comes before its entries. The node describes only the ways to it that are known so far.
 	// [ErrAbsent] turns the manifest into a gap, and other errors end the walk.
@@ -48,10 +51,9 @@ func Walk(ctx context.Context, s Source, root digest.Digest, o Options) (Graph, 
 	for done := 0; done < len(w.order); {
 		level := w.order[done:]
 		done = len(w.order)
-		for _, v := range level {
-			v.err = w.read(ctx, v)
-			if v.err != nil && (v == top || !isGap(v.err)) {
-				return Graph{}, v.err
+		for batch := range slices.Chunk(level, max(o.Reads, 1)) {
+			if err := cmp.Or(w.readAll(ctx, batch), top.err); err != nil {
+				return Graph{}, err
 			}
 		}
 		if err := w.lookUp(ctx, level); err != nil {
@@ -103,7 +105,30 @@ func readNode(ctx context.Context, s Source, d digest.Digest) (Node, error) {
 	}, err
 }
 
-// read reads the manifest of v, and follows its entries.
+// readAll reads manifests concurrently, and visits them in order. If one cannot be read, the others are still visited,
+// so that an import stores them and need not request them again.
+func (w *walker) readAll(ctx context.Context, batch []*vertex) (failed error) {
+	var reading sync.WaitGroup
+	for _, v := range batch[1:] {
+		reading.Go(func() { v.err = w.read(ctx, v) })
+	}
+	batch[0].err = w.read(ctx, batch[0])
+	reading.Wait()
+	for _, v := range batch {
+		if v.err != nil {
+			if !isGap(v.err) {
+				failed = cmp.Or(failed, v.err)
+			}
+			continue
+		}
+		if v.err = w.visit(ctx, v); v.err != nil && !isGap(v.err) {
+			return cmp.Or(failed, v.err)
+		}
+	}
+	return failed
+}
+
+// read reads the manifest of v. It changes only v.
 func (w *walker) read(ctx context.Context, v *vertex) error {
 	switch {
 	case ctx.Err() != nil:
@@ -117,9 +142,14 @@ func (w *walker) read(ctx context.Context, v *vertex) error {
 	if err != nil {
 		return err
 	}
-	w.bytes += n.Size
 	n.Platform = v.Platform
 	v.Descriptor, v.Payload = n.Descriptor, n.Payload
+	return nil
+}
+
+// visit passes a manifest to the caller, and follows its entries.
+func (w *walker) visit(ctx context.Context, v *vertex) error {
+	w.bytes += v.Size
 	parts, err := w.parts(ctx, v.Payload)
 	if err != nil {
 		return err
@@ -158,11 +188,11 @@ func (w *walker) lookUp(ctx context.Context, level []*vertex) error {
 		return nil
 	}
 	present := slices.DeleteFunc(slices.Clone(level), func(v *vertex) bool { return v.err != nil })
-	for batch := range slices.Chunk(present, lookupsMax) {
+	for batch := range slices.Chunk(present, max(w.Reads, lookupsMax)) {
 		lookups := make([]attachmentLookup, len(batch))
 		var g errgroup.Group
 		for i, v := range batch {
-			lookups[i] = attachmentLookup{source: w.source, subject: v.Digest}
+			lookups[i] = attachmentLookup{source: w.source, subject: v.Digest, distant: w.Reads > 1}
 			g.Go(func() error { return lookups[i].run(ctx, meta.AttachedTags(v.Digest)) })
 		}
 		if err := g.Wait(); err != nil {

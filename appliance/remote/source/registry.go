@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"sync"
+	"sync/atomic"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -14,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/wait"
 )
 
 // Client is the part of [remote.Client] that a [Registry] needs.
@@ -34,25 +36,18 @@ type Registry struct {
 	Ask func(ctx context.Context, f func(remote.Repository) error) error
 	// NoTagList requests each tag, without a look at the list of tags. That is cheaper for a single manifest.
 	NoTagList bool
+	// Remember is how many bytes of manifests are kept, so that images with a common manifest request it once. Docker Hub
+	// limits these requests.
+	Remember int
 
-	lists   sync.Map // from the name of a repository to its *tagList
-	hasAPI  sync.Map // from the name of a repository to whether it has the referrers API
-	doubted sync.Map // the tags that are requested even if they are not listed
-}
+	reading wait.Locks[digest.Digest]
+	recent  recentManifests
 
-// Manifest implements [graph.Source].
-func (s *Registry) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
-	err = s.Ask(ctx, func(r remote.Repository) (err error) {
-		mediaType, payload, err = s.Client.Manifest(ctx, r, d)
-		return err
-	})
-	switch {
-	case remote.Missing(err):
-		err = graph.Absent(err)
-	case remote.Blocked(err):
-		err = graph.Blocked(err)
-	}
-	return mediaType, payload, err
+	lists   sync.Map           // from the name of a repository to its *tagList
+	hasAPI  sync.Map           // from the name of a repository to whether it has the referrers API
+	doubted sync.Map           // the tags that are requested even if they are not listed
+	hides   atomic.Bool        // one of these tags exists
+	listing wait.Locks[string] // by the name of a repository
 }
 
 // Resolve implements [graph.Source].

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -28,10 +29,11 @@ var errListed = errors.New("is listed, but cannot be read")
 
 // A tagList has the attachment tags of one repository. It saves four requests for each manifest.
 type tagList struct {
-	mu       sync.Mutex // held during the request, because other callers need the response too
+	long atomic.Bool // it may need several pages
+
+	mu       sync.Mutex // guards the fields below
 	attached map[string]bool
 	expires  time.Time
-	long     bool // it may need several pages
 	unusable bool // it is incomplete, stale or refused
 }
 
@@ -39,9 +41,7 @@ type tagList struct {
 func (s *Registry) Tags(ctx context.Context, r remote.Repository) ([]string, error) {
 	tags, err := s.Client.Tags(ctx, r)
 	l := s.listOf(r)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.long = true
+	l.long.Store(true)
 	l.set(tags, err == nil)
 	return tags, err
 }
@@ -50,10 +50,13 @@ func (s *Registry) Tags(ctx context.Context, r remote.Repository) ([]string, err
 // tags that they have cached. If the tag exists, the list is no longer used.
 func (s *Registry) Doubt(image digest.Digest) { s.doubted.Store(trust.Tag(image), true) }
 
+// HidesTags reports whether a doubted tag exists. Walks that began before may have missed attachments.
+func (s *Registry) HidesTags() bool { return s.hides.Load() }
+
 // resolveAt resolves a tag in one repository. It sends no request for an attachment tag that is not listed.
 func (s *Registry) resolveAt(ctx context.Context, r remote.Repository, tag string) (digest.Digest, error) {
 	l := s.listOf(r)
-	if s.NoTagList || meta.Tag(tag).AttachedTo() == "" || l.mayHave(ctx, s.Client, r, tag) {
+	if s.NoTagList || meta.Tag(tag).AttachedTo() == "" || s.mayHave(ctx, r, tag) {
 		d, err := s.Client.Current(ctx, r, tag)
 		// A cache with an image policy lists the fallback tags of its upstream, but serves their entries only as referrers.
 		if remote.Absent(err) && l.has(tag) && meta.Tag(tag) != graph.FallbackTag(meta.Tag(tag).AttachedTo()) {
@@ -66,9 +69,7 @@ func (s *Registry) resolveAt(ctx context.Context, r remote.Repository, tag strin
 	}
 	d, err := s.Client.Current(ctx, r, tag)
 	if d != "" {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.unusable = true
+		s.hides.Store(true)
 	}
 	return d, err
 }
@@ -80,19 +81,35 @@ func (s *Registry) listOf(r remote.Repository) *tagList {
 }
 
 // mayHave returns false only if a complete and current list lacks the tag.
-func (l *tagList) mayHave(ctx context.Context, c Client, r remote.Repository, tag string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (s *Registry) mayHave(ctx context.Context, r remote.Repository, tag string) bool {
+	if s.HidesTags() {
+		return true
+	}
+	unlock, err := s.listing.Lock(ctx, r.Name) // other callers need the response too
+	if err != nil {
+		return true
+	}
+	defer unlock()
+	l := s.listOf(r)
 	switch {
-	case l.unusable || time.Now().Before(l.expires):
-	case l.long:
-		tags, err := c.Tags(ctx, r)
+	case !l.expired():
+	case l.long.Load():
+		tags, err := s.Client.Tags(ctx, r)
 		l.set(tags, err == nil)
 	default:
-		tags, more, err := c.TagPage(ctx, r)
+		tags, more, err := s.Client.TagPage(ctx, r)
 		l.set(tags, err == nil && !more)
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	return l.unusable || l.attached[tag]
+}
+
+// expired reports whether the list must be requested. An unusable list is not requested again.
+func (l *tagList) expired() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.unusable && !time.Now().Before(l.expires)
 }
 
 // has reports whether the last list had the tag.
@@ -102,8 +119,10 @@ func (l *tagList) has(tag string) bool {
 	return l.attached[tag]
 }
 
-// set replaces the list. The caller must hold mu.
+// set replaces the list.
 func (l *tagList) set(tags []string, complete bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.unusable = !complete
 	l.expires = time.Now().Add(listFor * time.Duration(1+len(tags)/pageTags))
 	l.attached = map[string]bool{}

@@ -1,0 +1,46 @@
+package wait
+
+import (
+	"context"
+	"sync"
+)
+
+// Locks has a lock for each key. A lock may be held during a request, because the wait for it ends with a context. The
+// zero value is ready to use, and is safe for concurrent use.
+type Locks[K comparable] struct {
+	held sync.Map // from K to a chan struct{} that is closed on release
+}
+
+// Lock takes the lock of key. The caller must call unlock, unless Lock returns the error of ctx.
+func (l *Locks[K]) Lock(ctx context.Context, key K) (unlock func(), err error) {
+	for ctx.Err() == nil {
+		if unlock, locked := l.LockOrWait(ctx, key); locked {
+			return unlock, nil
+		}
+	}
+	return nil, ctx.Err()
+}
+
+// LockOrWait takes the lock of key if it is free. Otherwise it waits until the holder unlocks or ctx ends, and returns
+// without the lock.
+func (l *Locks[K]) LockOrWait(ctx context.Context, key K) (unlock func(), locked bool) {
+	found, taken := l.held.LoadOrStore(key, make(chan struct{}))
+	released, _ := found.(chan struct{})
+	if !taken {
+		return func() {
+			l.held.Delete(key)
+			close(released)
+		}, true
+	}
+	_ = Closed(ctx, released) // the caller checks ctx
+	return nil, false
+}
+
+// Closed waits until ch is closed. It returns the error of ctx if that has ended.
+func Closed(ctx context.Context, ch <-chan struct{}) error {
+	select {
+	case <-ch:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
