@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// collectWorkers is how many image references are resolved at once. The workers mostly wait for answers.
-	collectWorkers = 4
+	// rememberBytes is [source.Registry.Remember]. It is large, because a bundle holds its manifests in memory anyway.
+	rememberBytes = 64 << 20
 	// depthMax limits the nesting of indexes.
 	depthMax = graph.DepthMax
 )
@@ -58,10 +58,11 @@ func (r Registries) repository(from, name string) remote.Repository {
 
 // source returns a repository for walks. It repeats requests after temporary failures.
 func (r Registries) source(at remote.Repository) *source.Registry {
-	return &source.Registry{Client: r.Client, Ask: func(ctx context.Context, f func(remote.Repository) error) error {
+	ask := func(ctx context.Context, f func(remote.Repository) error) error {
 		_, err := withRetries(ctx, r, at, func() (struct{}, error) { return struct{}{}, f(at) })
 		return err
-	}}
+	}
+	return &source.Registry{Client: r.Client, Ask: ask, Remember: rememberBytes}
 }
 
 // A bundleCollector reads the manifests for one bundle. It is safe for concurrent use.
@@ -79,6 +80,7 @@ type repoContent struct {
 	notes    []string                 // messages about foreign layers
 	blobs    []ocispec.Descriptor     // in the order in which they are needed
 	failed   error                    // why an image in lacking could not be read; may be nil
+	trusted  *source.Registry         // whose list of tags was used; may be nil
 
 	root    ocispec.Descriptor // the image of a reference to one image; zero if it is left out
 	partial bool               // root lacks a requested platform
@@ -94,16 +96,29 @@ func collectEach(
 ) ([]*repoContent, error) {
 	results := make([]*repoContent, len(wanted))
 	all := &bundleCollector{Registries: from}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(collectWorkers)
-	for i, r := range wanted {
-		g.Go(func() (err error) {
-			results[i], err = all.collectOrLeave(ctx, r, platforms)
-			return err
-		})
+	// The second round is for the images that have trusted a list of tags which has proved incomplete meanwhile.
+	// Otherwise their attachments would depend on the order of the responses.
+	for range 2 {
+		g, ctx := errgroup.WithContext(ctx)
+		g.SetLimit(remote.ImagesMax)
+		for i, r := range wanted {
+			if results[i] != nil && !results[i].misled() {
+				continue
+			}
+			g.Go(func() (err error) {
+				results[i], err = all.collectOrLeave(ctx, r, platforms)
+				return err
+			})
+		}
+		if err := g.Wait(); err != nil {
+			return nil, err
+		}
 	}
-	return results, g.Wait()
+	return results, nil
 }
+
+// misled reports whether attachments may be missing, because their registry does not list them.
+func (c *repoContent) misled() bool { return c.trusted != nil && c.trusted.HidesTags() }
 
 // combine merges the results of collectEach. It fails if no image could be read.
 func combine(results []*repoContent) ([]*repoContent, error) {
@@ -166,6 +181,9 @@ func (b *bundleCollector) collect(ctx context.Context, one reference, platforms 
 	}
 	shared, _ := b.sources.LoadOrStore(at.Name, b.source(at))
 	registry, _ := shared.(*source.Registry)
+	if !registry.HidesTags() {
+		f.trusted = registry
+	}
 	c := repoCollector{
 		repoContent: f, from: b.Registries, at: at, platforms: platforms, source: overlaySource{registry, one.made},
 	}
@@ -206,15 +224,20 @@ func merge(all []*repoContent) (merged []*repoContent) {
 			merged = append(merged, f)
 			continue
 		}
-		for _, m := range f.Manifests {
-			to.add(m, f.payloads[m.Digest])
-		}
-		maps.Copy(to.mirrored, f.mirrored)
-		to.blobs = append(to.blobs, f.blobs...)
-		to.lacking = append(to.lacking, f.lacking...)
-		to.notes = append(to.notes, f.notes...)
+		to.addContent(f)
 	}
 	return merged
+}
+
+// addContent adds the manifests, the blobs and the messages of other.
+func (c *repoContent) addContent(other *repoContent) {
+	for _, m := range other.Manifests {
+		c.add(m, other.payloads[m.Digest])
+	}
+	maps.Copy(c.mirrored, other.mirrored)
+	c.blobs = append(c.blobs, other.blobs...)
+	c.lacking = append(c.lacking, other.lacking...)
+	c.notes = append(c.notes, other.notes...)
 }
 
 // add adds a manifest. If the manifest is already known, add merges its tags.
@@ -251,69 +274,7 @@ func (c *repoCollector) collectReference(ctx context.Context, r reference) error
 		}
 		return c.collectImage(ctx, Manifest{Digest: r.digest, Tags: tags, Remark: r.remark})
 	}
-	tags, err := c.tags(ctx, r.tag)
-	if err != nil {
-		return err
-	}
-	for _, tag := range r.unblocked(tags) {
-		gone, err := c.collectTag(ctx, tag)
-		if err == nil {
-			continue
-		}
-		if !isPattern(r.tag) || ctx.Err() != nil {
-			return err
-		}
-		c.lacking = append(c.lacking, fmt.Sprintf("%s:%s: %v", c.Name, tag, err))
-		if !gone && !errors.Is(err, remote.ErrSchema1) {
-			c.failed = fmt.Errorf("image %s:%s: %w", c.Name, tag, err)
-		}
-	}
-	return nil
-}
-
-// tags returns the tags that a tag or a pattern stands for.
-func (c *repoCollector) tags(ctx context.Context, pattern string) ([]string, error) {
-	if !isPattern(pattern) {
-		return []string{pattern}, nil
-	}
-	all, err := withRetries(ctx, c.from, c.at, func() ([]string, error) { return c.source.Tags(ctx, c.at) })
-	switch {
-	case errors.Is(err, remote.ErrTruncated):
-		c.lacking = append(c.lacking, fmt.Sprintf("other tags of %v", err))
-	case len(all) > 0 && errors.Is(err, remote.ErrStale):
-		c.lacking = append(c.lacking, fmt.Sprintf("new tags of %s: %v", c.Name, remote.ErrStale))
-	case err != nil:
-		return nil, err
-	}
-	var tags []string
-	for _, tag := range matching(pattern, all) {
-		if attached, err := graph.IsAttachmentTag(ctx, c.source, tag); err != nil {
-			return nil, err
-		} else if !attached {
-			tags = append(tags, tag)
-		}
-	}
-	if len(tags) > 0 {
-		return tags, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("it is unknown whether a tag fits: %w", err)
-	}
-	return nil, fmt.Errorf("none of the %d %w", len(all), errNoTagFits)
-}
-
-// collectTag collects the image of a tag. gone means that the tag is absent; some registries list those of deleted
-// images.
-func (c *repoCollector) collectTag(ctx context.Context, tag string) (gone bool, err error) {
-	d, err := withRetries(ctx, c.from, c.at, func() (digest.Digest, error) {
-		return c.from.Client.Current(ctx, c.at, tag)
-	})
-	if d != "" && errors.Is(err, remote.ErrStale) {
-		c.lacking = append(c.lacking, fmt.Sprintf("changes of %s:%s: %v", c.Name, tag, remote.ErrStale))
-	} else if err != nil {
-		return remote.Absent(err), err
-	}
-	return false, c.collectImage(ctx, Manifest{Digest: d, Tags: []string{tag}})
+	return c.collectTags(ctx, r)
 }
 
 // errOtherPlatforms ends the walk of an image that runs on none of the requested platforms.
@@ -330,6 +291,7 @@ func (c *repoCollector) collectImage(ctx context.Context, root Manifest) error {
 	}
 	c.source.Doubt(root.Digest)
 	g, err := graph.Walk(ctx, c.source, root.Digest, graph.Options{
+		Reads:    remote.RequestsMax,
 		Platform: source.Filter(remotePlatforms(c.platforms)),
 		Visit:    func(ctx context.Context, n graph.Node) error { return c.check(ctx, root, n) },
 	})

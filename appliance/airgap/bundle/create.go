@@ -16,6 +16,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sys/unix"
 
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/blobstore/durable"
 )
@@ -96,6 +97,7 @@ func (c Creator) Create(ctx context.Context, dir string, q Request) (Index, erro
 		return Index{}, err
 	}
 	defer unlock()
+	ctx = remote.Job{Waits: c.From.Waits}.Begin(ctx)
 	c.From.Spool.clear()
 	defer c.From.Spool.clear()
 	s, err := c.resume(dir, q)

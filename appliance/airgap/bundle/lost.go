@@ -75,6 +75,11 @@ func (m Manifest) isImage() bool { return !m.Child && !slices.ContainsFunc(m.Tag
 
 // writeRemainder writes the rest of the archive. It leaves out lost blobs, and records them in the state.
 func (w *writer) writeRemainder(ctx context.Context) error {
+	defer func() {
+		if w.ahead != nil {
+			w.ahead.stop()
+		}
+	}()
 	for {
 		err := w.write(ctx, len(w.entries))
 		var lost *lostBlobError

@@ -26,6 +26,14 @@ func (s Spool) path(d digest.Digest) string { return filepath.Join(string(s), d.
 // clear removes all layers. They are not verified, so the next attempt must not reuse them.
 func (s Spool) clear() { _ = os.RemoveAll(string(s)) }
 
+func (s Spool) has(d digest.Digest) bool {
+	if s == "" {
+		return false
+	}
+	_, err := os.Stat(s.path(d))
+	return err == nil
+}
+
 // open returns a layer, or nil if the spool lacks it.
 func (s Spool) open(d digest.Digest) *os.File {
 	if s == "" {
@@ -53,7 +61,10 @@ func (r Registries) streamAndSpool(
 		return r.stream(ctx, from, layer.Digest, layer.Size, 0, into)
 	}
 	file := bufio.NewWriter(f)
-	err := r.stream(ctx, from, layer.Digest, layer.Size, 0, func(p []byte) error {
+	whole := restOf(from, layer.Digest, layer.Size, 0)
+	ahead := r.readAhead(ctx, []blobRange{whole})
+	defer ahead.stop()
+	err := ahead.take(ctx, whole, func(p []byte) error {
 		_, _ = file.Write(p) // Flush returns the error
 		return into(p)
 	})

@@ -13,12 +13,17 @@ import (
 	"slices"
 
 	"github.com/opencontainers/go-digest"
+	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance/remote"
 )
 
 // copyBytes is the size of the buffers for copying.
 const copyBytes = 1 << 20
+
+// writeBackBytes is after how many bytes the disk begins to write. Otherwise the line would be idle while the sync at
+// the end of a part writes gigabytes.
+const writeBackBytes = 8 << 20
 
 // A writer writes the archive that a state describes, and resumes where the archive ends on disk. It reads and verifies
 // the bytes of the incomplete part again, because a power cut may have damaged them. Only one goroutine may use a
@@ -31,6 +36,7 @@ type writer struct {
 	entries  []entry
 	payloads map[digest.Digest][]byte            // the manifests that are in memory
 	sources  map[digest.Digest]remote.Repository // where to fetch each blob; nil until the first fetch
+	ahead    *readAhead                          // nil until the first fetch; writeRemainder stops it
 
 	at    int64     // the offset in the archive of the next byte
 	start int64     // the offset at which the current part begins
@@ -203,6 +209,9 @@ func (w *writer) add(p []byte) error {
 			return w.explainDiskFull(fmt.Errorf("write bundle: %w", err))
 		}
 		w.known = w.at + n
+		if w.known/writeBackBytes > w.at/writeBackBytes {
+			_ = unix.SyncFileRange(int(w.file.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE) // endPart reports errors
+		}
 		if err := w.advance(p[:n]); err != nil {
 			return err
 		}

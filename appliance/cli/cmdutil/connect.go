@@ -20,6 +20,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/tls"
 	"skerry.dev/skerry/tls/certfile"
 )
@@ -83,6 +84,7 @@ func Connect(c *cli.Context) (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	remote.UseHTTP1(transport) // bundles and files have several blobs on their way
 	return &api.Client{
 		HTTP: &http.Client{Transport: warningTransport{transport}},
 		Base: strings.TrimSuffix(c.String("server"), "/"),

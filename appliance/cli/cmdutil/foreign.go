@@ -48,7 +48,7 @@ func Registries(c *cli.Context) (r bundle.Registries, err error) {
 	if r.Logins, err = ReadLogins(c.String("authfile")); err != nil {
 		return r, err
 	}
-	network := remote.NewNetwork()
+	transports := &foreignTransports{network: remote.NewNetwork()}
 	r.Client, err = remote.New(remote.Config{
 		Name: "skerry-bundle", Agent: "skerry/" + build.Version(),
 		Trust: func(host string) string {
@@ -62,17 +62,39 @@ func Registries(c *cli.Context) (r bundle.Registries, err error) {
 			if host == remote.ThisRegistry {
 				return bundle.OrCached{RoundTripper: registryTransport{client}}, nil
 			}
-			t, err := ForeignTransport(host, insecure)
-			if err != nil {
-				return nil, err
-			}
-			if !sent {
-				return network.Over(t, ""), nil
-			}
-			return network.Over(t, host), nil
+			return transports.get(transportKey{host, insecure, sent})
 		},
 	})
 	return r, err
+}
+
+// foreignTransports lets the repositories of a registry share their connections. It is safe for concurrent use.
+type foreignTransports struct {
+	network *remote.Network
+	known   sync.Map // from transportKey to http.RoundTripper
+}
+
+// A transportKey has the arguments of [remote.Config.Transport].
+type transportKey struct {
+	host           string
+	insecure, sent bool
+}
+
+func (f *foreignTransports) get(key transportKey) (http.RoundTripper, error) {
+	found, known := f.known.Load(key)
+	if !known {
+		t, err := ForeignTransport(key.host, key.insecure)
+		if err != nil {
+			return nil, err
+		}
+		redirectedBy := ""
+		if key.sent {
+			redirectedBy = key.host
+		}
+		found, _ = f.known.LoadOrStore(key, f.network.Over(t, redirectedBy))
+	}
+	over, _ := found.(http.RoundTripper)
+	return over, nil
 }
 
 // TrustAdvice returns how a user lets commands trust the CA of the registry called host. See [ForeignCAs].
