@@ -32,9 +32,6 @@ const prefetchMin = 64 << 10
 // prefetchAgain is the pause before the prefetch of an image is tried again, if its link had no bandwidth left.
 const prefetchAgain = 10 * time.Second
 
-// keptMax is how long a download waits until its blob is recorded in the metadata.
-const keptMax = 30 * time.Second
-
 // Blob implements [registry.Origins].
 func (c *Cache) Blob(r *http.Request, repo meta.RepoName, b meta.Blob) (io.ReadSeekCloser, error) {
 	if c.onlyIfCached(r) {
@@ -70,45 +67,6 @@ func (c *Cache) OpenClaimed(ctx context.Context, repo meta.RepoName, d digest.Di
 func (c *Cache) isStored(repo meta.RepoName, d digest.Digest) bool {
 	b, err := c.Meta.Blob(repo, d)
 	return err == nil && !b.Remote
-}
-
-// Download stores a blob of an imported image, unless it is here already. It writes the bytes to progress while they
-// arrive, and returns when the metadata records the blob as stored.
-func (c *Cache) Download(
-	ctx context.Context, repo meta.RepoName, d digest.Digest, use remote.Priority, progress io.Writer,
-) error {
-	rb, here, err := c.claim(ctx, repo, d)
-	if err != nil || here {
-		return err
-	}
-	f, err := c.Blobs.OpenFrom(ctx, rb.Blob, c.source(rb, use))
-	if err != nil {
-		return blame(rb.Origin, err)
-	}
-	_, err = io.Copy(progress, f)
-	if err = errors.Join(err, f.Close()); err != nil {
-		return blame(rb.Origin, err)
-	}
-	return c.waitUntilStored(ctx, repo, d)
-}
-
-// waitUntilStored waits until the metadata records a downloaded blob as stored. It fails if the disk had no room: then
-// a client could read the blob, but nothing was stored.
-func (c *Cache) waitUntilStored(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
-	ctx, cancel := context.WithTimeout(ctx, keptMax)
-	defer cancel()
-	for {
-		changed := c.Meta.Changed()
-		// A shared transfer is recorded only for the repository that began it. claim gives the blob to the others.
-		if _, here, err := c.claim(ctx, repo, d); err != nil || here {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("blob %s was downloaded but not stored; see the log of this node", d)
-		case <-changed:
-		}
-	}
 }
 
 // blame attributes err to the origin of a blob, as a *remote.Error. It returns err unchanged if err names a registry

@@ -68,17 +68,13 @@ func (c *Cache) Refetch(ctx context.Context, repo meta.RepoName, b meta.Blob) er
 	if err != nil {
 		return err
 	}
-	from := c.source(meta.RemoteBlob{Blob: b, Repo: repo, Origin: at}, remote.ForMirror)
+	rb := meta.RemoteBlob{Blob: b, Repo: repo, Origin: at}
+	from := c.source(rb, remote.ForMirror)
 	from.Delta = nil // the lost layer might be offered as its own base
 	if !b.Fetched {
 		from.Kept = func(ctx context.Context) error { return c.Meta.LinkBlob(ctx, repo, b.Digest, b.Size, importer) }
 	}
-	f, err := c.Blobs.OpenFrom(ctx, b, from)
-	if err != nil {
-		return blame(at, err)
-	}
-	_, err = io.Copy(io.Discard, f)
-	return blame(at, errors.Join(err, f.Close()))
+	return c.download(ctx, rb, from, io.Discard)
 }
 
 // centreLogin returns the login of the site if at is the repository of the same name at the centre, and otherwise nil.

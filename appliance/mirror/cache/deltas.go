@@ -24,17 +24,14 @@ const unmeasuredPatience = 30 * time.Second
 
 // delta returns the download of a blob as a delta, or nil if the whole blob must come. See [replicate.Upstream].
 func (c *Cache) delta(ctx context.Context, rb meta.RemoteBlob, urgency int) (replicate.Delta, error) {
-	names := c.mirrors.all(ctx).Of(rb.Origin.Name, false)
-	at := slices.IndexFunc(names, func(name string) bool {
-		return c.Client.MayHaveDeltas(name, delta.Format) && c.Links.bandwidthScarce(hostOf(name))
-	})
-	if at < 0 {
+	from := c.deltaSource(ctx, rb.Origin)
+	if from == "" {
 		return nil, nil
 	}
-	if err := c.Links.later(hostOf(names[0]), urgency); err != nil { // the plan may need the configuration
+	// The plan may need the configuration.
+	if err := c.Links.later(hostOf(c.firstSource(ctx, rb.Origin)), urgency); err != nil {
 		return nil, err
 	}
-	from := hostOf(names[at])
 	return c.Deltas.Plan(ctx, exchange.Wanted{
 		Repo: rb.Repo, Layer: rb.Blob, Sender: from, Near: c.near,
 		Ask: func(ctx context.Context, q remote.DeltaRequest, urgency int) (a remote.DeltaAnswer, err error) {
@@ -50,6 +47,16 @@ func (c *Cache) delta(ctx context.Context, rb meta.RemoteBlob, urgency int) (rep
 		Patience: func() time.Duration { return c.Links.patience(from, rb.Size) },
 		Saved:    func(bytes int64) { c.Links.saved(from, bytes) },
 	}), nil
+}
+
+// deltaSource returns the registry that is worth asking for the deltas of an origin, or "".
+func (c *Cache) deltaSource(ctx context.Context, at meta.Origin) (host string) {
+	for _, name := range c.mirrors.all(ctx).Of(at.Name, false) {
+		if c.Client.MayHaveDeltas(name, delta.Format) && c.Links.bandwidthScarce(hostOf(name)) {
+			return hostOf(name)
+		}
+	}
+	return ""
 }
 
 // near reports whether this node can read a blob without a slow link: the blob is in the bucket, or a node holds it

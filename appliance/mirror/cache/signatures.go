@@ -70,7 +70,13 @@ func (c *Cache) signatures(
 	err = c.Ask(ctx, i.Origin, func(r remote.Repository) error {
 		search := admission.Search{
 			Source: c.graphOf(r, i.Repo), Enough: enough,
-			Blob: func(b ocispec.Descriptor) ([]byte, error) { return c.readSmallBlob(ctx, r, b) },
+			Blob: func(b ocispec.Descriptor) (content []byte, err error) {
+				err = c.Client.WithSlot(ctx, r.Name, func(ctx context.Context) (err error) {
+					content, err = c.readSmallBlob(ctx, r, b)
+					return err
+				})
+				return content, err
+			},
 		}
 		found, err := search.Run(ctx, image.Digest)
 		if len(found) > 0 {
@@ -141,12 +147,13 @@ func (c *Cache) keepSignature(ctx context.Context, image meta.Import, n graph.No
 		if b.Size > keptBlobMax {
 			continue
 		}
-		f, err := c.OpenClaimed(ctx, i.Repo, b.Digest)
-		if err != nil {
-			return err
+		rb, here, err := c.claim(ctx, i.Repo, b.Digest)
+		if err == nil && !here {
+			err = c.Client.WithSlot(ctx, c.firstSource(ctx, rb.Origin), func(ctx context.Context) error {
+				return c.download(ctx, rb, c.source(rb, remote.ForClient), io.Discard) // not behind the layers of a job
+			})
 		}
-		_, err = io.Copy(io.Discard, f)
-		if err := errors.Join(err, f.Close()); err != nil {
+		if err != nil {
 			return err
 		}
 	}

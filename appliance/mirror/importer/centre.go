@@ -30,6 +30,8 @@ type CentreImage struct {
 
 // FromCentre copies an image of the centre into the repository of the same name, with all that belongs to it. It sets
 // only the tags of attachments. If parts cannot be had, it copies the others and returns an error that names them.
+//
+// The caller begins the [remote.Job], and may fetch several images with [remote.Overlap].
 func (im *Importer) FromCentre(ctx context.Context, q CentreRequest, image CentreImage) error {
 	i, err := im.centreTransfer(q, image)
 	if err != nil {
@@ -38,7 +40,7 @@ func (im *Importer) FromCentre(ctx context.Context, q CentreRequest, image Centr
 	if err := i.importImage(ctx, "", image.Digest); err != nil || len(i.report.Lacking) == 0 {
 		return err
 	}
-	return errors.New(strings.TrimPrefix(strings.Join(i.report.Lacking, "; "), i.name+": "))
+	return errors.New(strings.TrimPrefix(strings.Join(i.report.Lacking, "; "), i.at.Name+"@"+image.Digest.String()+": "))
 }
 
 // BlobsAtCentre returns the sizes of all blobs of these images of the centre.
@@ -46,13 +48,16 @@ func (im *Importer) BlobsAtCentre(
 	ctx context.Context, q CentreRequest, images []CentreImage,
 ) (map[digest.Digest]int64, error) {
 	p := &planState{seen: map[string]struct{}{}, blobs: map[digest.Digest]int64{}}
-	for _, image := range images {
+	count := func(ctx context.Context, image CentreImage) error {
 		i, err := im.centreTransfer(q, image)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		i.plan = p
-		if err := i.importImage(ctx, "", image.Digest); err != nil && !lost(err) {
+		return i.importImage(ctx, "", image.Digest)
+	}
+	for _, err := range remote.Overlap(ctx, remote.ImagesMax, images, count) {
+		if err != nil && !lost(err) {
 			return nil, err
 		}
 	}
@@ -64,11 +69,11 @@ func (im *Importer) centreTransfer(q CentreRequest, image CentreImage) (*transfe
 	if err != nil {
 		return nil, err
 	}
-	i := &transfer{
-		Importer: im, repo: image.Repository, at: at, platforms: q.Platforms, use: remote.ForMirror, actor: q.Actor,
-		byRollout: q.ByRollout, narrow: image.Narrow,
-	}
-	i.registry().NoTagList = true // a centre denies it to its sites
+	i := im.transferFrom(at)
+	i.platforms, i.narrow = q.Platforms, image.Narrow
+	i.actor, i.byRollout = q.Actor, q.ByRollout
+	i.use = remote.ForMirror
+	i.from.NoTagList = true // a centre denies it to its sites
 	return i, nil
 }
 

@@ -5,42 +5,32 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
-	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
-	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/auth"
-	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/oci/graph"
-	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
-const (
-	// importBlobs is how many blobs all imports together fetch concurrently from one registry. Mirrors may fetch as many.
-	importBlobs = 5
-	// importEvery is the pause between two progress reports.
-	importEvery = 200 * time.Millisecond
-	// legacyImport is the import mode in which a tag names the image of one platform, and not an index.
-	legacyImport = "Legacy"
-)
+// legacyImport is the import mode in which a tag names the image of one platform, and not an index.
+const legacyImport = "Legacy"
 
 // A transfer copies images of one repository of another registry, with everything that belongs to them: platforms,
 // blobs, referrers and signatures. With a plan it copies nothing, and only counts what it would copy.
 type transfer struct {
 	*Importer
+	runReport
+
+	// These fields do not change while images are on their way.
 	repo      meta.RepoName
 	at        meta.Origin
+	from      *source.Registry
 	platforms []string
 	filter    resource.TagFilter // of an import of more than one tag
 	newest    int                // of a mirror: if not 0, only so many of the highest versions are imported
@@ -48,31 +38,33 @@ type transfer struct {
 	legacy    bool
 	limited   bool // the quotas apply, as to a push
 	use       remote.Priority
-	actor     string                 // who asked for the import; empty for mirrors and plans
-	plan      *planState             // nil if images are copied
-	progress  func(api.ImportReport) // never called concurrently; may be nil
-	last      meta.Manifest          // the last manifest that was read from the origin
-	name      string                 // of the image that is being imported, for the report
-	as        meta.Tag               // its tag here; may be empty
-	cut       string                 // the gap about a list of tags that may lack some; may be empty
-	scheduled bool                   // it is a run of a mirror
-	ofPattern bool                   // it is one of several repositories, so the filter need not match
-	everyTag  bool                   // attachment tags are also copied if their images are not
-	from      *source.Registry       // see [transfer.registry]
-	attached  sync.Map               // the attachment tags that the walks have found
+	actor     string            // who asked for the import; empty for mirrors and plans
+	plan      *planState        // nil if images are copied
+	cut       string            // the gap about a list of tags that may lack some; may be empty
+	scheduled bool              // it is a run of a mirror
+	ofPattern bool              // it is one of several repositories, so the filter need not match
+	everyTag  bool              // attachment tags are also copied if their images are not
+	sample    map[meta.Tag]bool // see [transfer.doubtSample]
 	// narrow, if not nil, wraps the source of each walk.
 	narrow func(graph.Source) graph.Source
 	// selected, if not nil, gets the tags that newest selects, before they are imported.
 	selected func(tags []string) error
-	// downloading, if not nil, is called before the download of an image that does not have its tag yet.
+	// downloading, if not nil, is called before the download of an image that does not have its tag yet. It must be safe
+	// for concurrent use.
 	downloading func(digest.Digest) error
-	// unfinished is the first temporary failure because of which an image of a list was left out. It may be nil.
-	unfinished error
 
-	mu     sync.Mutex // guards the rest
-	report api.ImportReport
-	gaps   []string  // the messages in report.Lacking about lost images and parts, and about stale responses
-	told   time.Time // when progress was last called
+	attached  sync.Map // the attachment tags of the finished images
+	announced sync.Map // the blobs that count for the total of the report
+}
+
+// transferFrom returns a transfer of all platforms into the repository at.Via.
+func (im *Importer) transferFrom(at meta.Origin) *transfer {
+	const rememberBytes = 8 << 20 // two of the largest manifests; older ones are stored already
+	ask := func(ctx context.Context, f func(remote.Repository) error) error { return im.Upstreams.Ask(ctx, at, f) }
+	return &transfer{
+		Importer: im, repo: at.Via, at: at, runReport: runReport{report: api.ImportReport{Images: []api.ImportedImage{}}},
+		from: &source.Registry{Client: im.Client, Ask: ask, Remember: rememberBytes},
+	}
 }
 
 // An imageSelector says which images of a repository to import: a digest, one tag, or all tags for which tags returns
@@ -82,15 +74,6 @@ type imageSelector struct {
 	digest digest.Digest
 	tags   func(string) bool // nil if tag or digest is set
 }
-
-// A downloadLimitKey identifies a limit for concurrent downloads: one per registry and priority.
-type downloadLimitKey struct {
-	host string
-	use  remote.Priority
-}
-
-// countingWriter is an [io.Writer] that counts the bytes written to it as downloaded.
-type countingWriter struct{ i *transfer }
 
 // Import implements [api.ImportOperator].
 func (im *Importer) Import(
@@ -102,13 +85,15 @@ func (im *Importer) Import(
 	}
 	prepare := func(i *transfer) {
 		i.actor = actor
-		i.progress = progress
 		i.plan = counted
 	}
 	if q.IsPattern() {
-		return im.runPattern(ctx, q, prepare)
+		return im.runPattern(remote.Job{}.Begin(ctx), q, prepare, progress)
 	}
-	return im.run(ctx, q, prepare)
+	return im.run(ctx, q, func(i *transfer) {
+		prepare(i)
+		i.progress = progress
+	})
 }
 
 // ImportAsPush is [Importer.Import] for image streams, whose users need not be administrators. It returns a
@@ -130,7 +115,7 @@ func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*
 	}
 	prepare(i)
 	i.report.Also = also
-	err = i.importAll(ctx, from, q.Tag)
+	err = i.importAll(remote.Job{}.Begin(ctx), from, q.Tag)
 	i.logGaps(ctx)
 	return i.report, err
 }
@@ -190,208 +175,8 @@ func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from imageSel
 	if err == nil && q.Tag != "" {
 		_, err = meta.ParseTag(string(q.Tag))
 	}
-	return &transfer{
-		Importer: im, repo: repo, at: meta.Origin{Name: repository, Via: repo}, platforms: q.Platforms,
-		filter: q.Filter, legacy: q.Mode == legacyImport, report: api.ImportReport{Images: []api.ImportedImage{}},
-	}, from, err
-}
-
-// importImage imports one image, and sets the tag to it if as is given. If the image has none of the requested
-// platforms, or is only one part of a directory, image imports nothing and adds that to the report.
-func (i *transfer) importImage(ctx context.Context, as meta.Tag, d digest.Digest) error {
-	i.name, i.as = i.at.Name+"@"+d.String(), as
-	if as != "" {
-		i.name = i.at.Name + ":" + string(as)
-	}
-	if lacks, err := i.lacksPlatforms(ctx, d); lacks || err != nil {
-		return err
-	}
-	if i.legacy {
-		var err error
-		if d, err = i.legacyImage(ctx, d); err != nil {
-			return err
-		}
-	}
-	note := i.describeMove(as, d)
-	var err error
-	if i.plan != nil {
-		err = i.countParts(ctx, d)
-	} else {
-		err = i.importParts(ctx, as, d)
-	}
-	if errors.Is(err, fileset.ErrOnlyPart) {
-		i.reportGap(fmt.Sprintf("%s: %v", i.name, err), err)
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.report.Images = append(i.report.Images, api.ImportedImage{Repository: i.repo, Tag: as, Digest: d})
-	if note != "" {
-		i.report.Notes = append(i.report.Notes, note)
-	}
-	return nil
-}
-
-// describeMove returns a warning if the import of d moves a tag that was pushed here, and otherwise "".
-func (i *transfer) describeMove(tag meta.Tag, d digest.Digest) string {
-	was, err := i.Meta.ResolveTag(i.repo, tag)
-	if err != nil || was.Digest == d || auth.Arrived(was.Actor) {
-		return ""
-	}
-	return fmt.Sprintf("%s:%s was pushed here, and the import moves it to another image; "+
-		"to move it back, run: skerry tag revert %[1]s:%[2]s", i.repo, tag)
-}
-
-// reportGap adds a message to the report. If a stale response is the cause, a mirror tries again soon.
-func (i *transfer) reportGap(message string, cause error) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.gaps = append(i.gaps, message)
-	i.report.Lacking = append(i.report.Lacking, message)
-	if i.unfinished == nil && errors.Is(cause, remote.ErrStale) {
-		i.unfinished = errors.New(message)
-	}
-}
-
-// lacksPlatforms reports whether an image has none of the requested platforms. If so, it adds the platforms that the
-// image has to the report.
-func (i *transfer) lacksPlatforms(ctx context.Context, d digest.Digest) (bool, error) {
-	if len(i.platforms) == 0 {
-		return false, nil
-	}
-	m, err := i.read(ctx, d)
-	if err != nil {
-		return false, err
-	}
-	var images []ocispec.Descriptor
-	err = i.Upstreams.Ask(ctx, i.at, func(r remote.Repository) (err error) {
-		images, err = i.Client.Listed(ctx, r, m.Payload)
-		return err
-	})
-	if err != nil {
-		return false, err
-	}
-	has := remote.Lacks(images, source.ParsePlatforms(i.platforms))
-	if len(has) == 0 {
-		return false, nil
-	}
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.report.Lacking = append(i.report.Lacking, fmt.Sprintf("%s: not for %s; it has %s",
-		i.name, strings.Join(i.platforms, " or "), strings.Join(has, ", ")))
-	return true, nil
-}
-
-// hold records that a user imported the image, so that neither the pruner nor an eviction removes it. A mirrored image
-// needs no record, because the Upstream object demands it. Neither does the image of a rollout.
-func (i *transfer) hold(ctx context.Context, as meta.Tag, d digest.Digest) error {
-	if i.actor == "" || i.byRollout != nil {
-		return nil
-	}
-	return i.Keep(ctx, i.repo, as, d)
-}
-
-// legacyImage returns the image in an index that legacy imports use. This is the image for the first requested platform
-// that the index has, else for the platform of this machine. If d is not an index, single returns d.
-func (i *transfer) legacyImage(ctx context.Context, d digest.Digest) (digest.Digest, error) {
-	children, err := i.children(ctx, d)
-	if err != nil || len(children) == 0 {
-		return d, err
-	}
-	for _, platform := range slices.Concat(i.platforms, []string{"linux/" + runtime.GOARCH, "linux/amd64"}) {
-		for _, c := range children {
-			if source.Platforms([]string{platform})(c.Platform) {
-				return c.Digest, nil
-			}
-		}
-	}
-	return children[0].Digest, nil
-}
-
-// children returns the manifests that a manifest of the origin lists. There are none if it is not an index.
-func (i *transfer) children(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
-	m, err := i.read(ctx, d)
-	if err != nil {
-		return nil, err
-	}
-	return manifest.Stored(m.Payload).Manifests, nil
-}
-
-// read returns a manifest, from the origin if necessary. It keeps the last one, because Docker Hub limits how many
-// manifests a client may read.
-func (i *transfer) read(ctx context.Context, d digest.Digest) (m meta.Manifest, err error) {
-	if i.last.Digest == d {
-		return i.last, nil
-	}
-	if m, err = i.Meta.Manifest(i.repo, d); !meta.Absent(err) {
-		return m, err
-	}
-	m.MediaType, m.Payload, err = i.registry().Manifest(ctx, d)
-	if err == nil {
-		m.Digest = d
-		i.last = m
-	}
-	return m, err
-}
-
-// blobs fetches the blobs that are not here yet, several at a time.
-func (i *transfer) blobs(ctx context.Context, all []ocispec.Descriptor) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(importBlobs)
-	for _, d := range all {
-		b, err := i.Meta.Blob(i.repo, d.Digest)
-		if err != nil {
-			return errors.Join(fmt.Errorf("blob %s: %w", d.Digest, err), g.Wait())
-		}
-		if !b.Remote {
-			continue
-		}
-		i.count(0, b.Size)
-		g.Go(func() error { return i.blob(ctx, b) })
-	}
-	return g.Wait()
-}
-
-// acquire waits until a download from this registry may begin. The caller must call leave afterwards.
-func (i *transfer) acquire(ctx context.Context) (leave func(), err error) {
-	host, _, _ := strings.Cut(i.at.Name, "/")
-	found, _ := i.slots.LoadOrStore(downloadLimitKey{host, i.use}, make(chan struct{}, importBlobs))
-	places, _ := found.(chan struct{})
-	select {
-	case places <- struct{}{}:
-		return func() { <-places }, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-// blob fetches a blob from the origin and stores it.
-func (i *transfer) blob(ctx context.Context, b meta.Blob) error {
-	leave, err := i.acquire(ctx)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	return i.Cache.Download(ctx, i.repo, b.Digest, i.use, countingWriter{i})
-}
-
-// Write implements [io.Writer].
-func (c countingWriter) Write(p []byte) (int, error) {
-	c.i.count(int64(len(p)), 0)
-	return len(p), nil
-}
-
-// count adds to the bytes that came and that are to come, and reports progress from time to time.
-func (i *transfer) count(came, total int64) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.report.Bytes += came
-	i.report.TotalBytes += total
-	if i.progress != nil && time.Since(i.told) > importEvery {
-		i.told = time.Now()
-		i.progress(i.report)
-	}
+	i = im.transferFrom(meta.Origin{Name: repository, Via: repo})
+	i.platforms, i.filter = q.Platforms, q.Filter
+	i.legacy = q.Mode == legacyImport
+	return i, from, err
 }

@@ -2,11 +2,8 @@ package importer_test
 
 import (
 	"errors"
-	"fmt"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
@@ -74,28 +71,6 @@ func TestAnInvalidRequestImportsNothing(t *testing.T) {
 			}
 		}
 		w.wantTags()
-	})
-}
-
-func TestImportsTogetherAskARegistryForFiveBlobsAtOnce(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.store.takes.Store(int64(time.Minute))
-		var imports sync.WaitGroup
-		defer imports.Wait()
-		for _, name := range "abcdefgh" {
-			w.far.image(string(name), string(name), "")
-			imports.Go(func() {
-				q := api.ImportRequest{Source: fmt.Sprintf("%s:%c", source, name)}
-				if _, err := w.importer.Import(w.t.Context(), q, "ann", nil); err != nil {
-					w.t.Error(err)
-				}
-			})
-			w.pass(time.Second)
-		}
-		w.pass(time.Minute)
-		w.wantStored("abcde")
-		w.pass(time.Minute)
-		w.wantStored("abcdefgh")
 	})
 }
 

@@ -4,18 +4,36 @@ import (
 	"context"
 	"sync"
 
+	"github.com/opencontainers/go-digest"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/meta"
 )
 
 // An Importer copies images of other registries into this one: on request, and as the Upstream objects demand.
 type Importer struct {
 	Config
-	slots    sync.Map                          // a chan struct{} by downloadLimitKey; its capacity is the limit
-	listed   lru.Cache[string, referrersState] // by [originSource.key]
-	failures prometheus.Counter
+	storing   wait.Locks[manifestKey]
+	downloads wait.Locks[downloadKey]
+	hiding    sync.Map                          // from a registry to the time.Time at which its list last lacked a tag
+	listed    lru.Cache[string, referrersState] // by [originSource.key]
+	failures  prometheus.Counter
+}
+
+type manifestKey struct {
+	repo   meta.RepoName
+	digest digest.Digest
+}
+
+// A downloadKey has the priority, because an import must not wait for a mirror whose link is closed.
+type downloadKey struct {
+	registry string
+	digest   digest.Digest
+	use      remote.Priority
 }
 
 var (

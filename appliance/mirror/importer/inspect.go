@@ -40,8 +40,7 @@ func (im *Importer) Find(ctx context.Context, image string) (meta.Manifest, erro
 	if err != nil {
 		return meta.Manifest{}, err
 	}
-	i := transfer{Importer: im, at: at}
-	return i.read(ctx, d)
+	return im.transferFrom(at).read(ctx, d)
 }
 
 // resolve returns the repository and the digest of an image.

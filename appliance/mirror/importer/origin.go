@@ -11,7 +11,6 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/graph"
-	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
@@ -50,26 +49,18 @@ type originSource struct {
 	deferred map[digest.Digest]bool // the signatures whose referrers are left to the next run
 }
 
-// registry returns the repository from which the transfer reads.
-func (i *transfer) registry() *source.Registry {
-	if i.from == nil {
-		i.from = &source.Registry{Client: i.Client, Ask: func(ctx context.Context, f func(remote.Repository) error) error {
-			return i.Upstreams.Ask(ctx, i.at, f)
-		}}
-	}
-	return i.from
-}
-
-func (i *transfer) originOf(root digest.Digest) *originSource {
+func (i *imageTransfer) newOrigin() *originSource {
 	o := &originSource{
-		Registry: i.registry(), i: i, local: graph.Stored{DB: i.Meta.DB, Repo: i.repo}, root: root,
+		Registry: i.from, i: i.transfer, local: graph.Stored{DB: i.Meta.DB, Repo: i.repo}, root: i.root,
 		watched: map[digest.Digest]bool{}, deferred: map[digest.Digest]bool{},
 	}
-	o.Doubt(root)
 	o.last, _ = i.listed.Get(o.key())
 	o.thorough = !i.scheduled || time.Since(o.last.at) >= relistEvery
-	m, _, err := i.Meta.StatManifest(i.repo, root)
+	m, _, err := i.Meta.StatManifest(i.repo, i.root)
 	o.young = err != nil || time.Since(m.Pushed) < relistEvery
+	if o.thorough || i.sample == nil || i.sample[i.as] {
+		o.Doubt(i.root)
+	}
 	return o
 }
 
@@ -77,9 +68,6 @@ func (o *originSource) key() string { return fmt.Sprintf("%s@%s %v", o.i.repo, o
 
 // Manifest implements [graph.Source].
 func (o *originSource) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
-	if last := o.i.last; last.Digest == d {
-		return last.MediaType, last.Payload, nil
-	}
 	if mediaType, payload, err = o.local.Manifest(ctx, d); !errors.Is(err, graph.ErrAbsent) {
 		return mediaType, payload, err
 	}

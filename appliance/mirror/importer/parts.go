@@ -19,58 +19,69 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// importParts imports an image with all its parts, and reports the gaps. It stores each manifest on arrival, so that an
-// interrupted run need not request it again. Then come the blobs, the attachment tags, and last the tag as.
-func (i *transfer) importParts(ctx context.Context, as meta.Tag, d digest.Digest) error {
-	if i.tagsFirst(as) {
-		if err := i.setTag(ctx, as, graph.Node{Descriptor: ocispec.Descriptor{Digest: d}}); err != nil {
+// fetchParts stores an image with all its parts. It stores each manifest on arrival, so that an interrupted run need
+// not request it again. Then come the blobs.
+func (i *imageTransfer) fetchParts(ctx context.Context) error {
+	if i.tagsFirst(i.as) && !i.tagPointsTo(i.as, i.root) {
+		if err := remote.AwaitTurn(ctx); err != nil {
+			return err
+		}
+		if err := i.setTag(ctx, i.as, graph.Node{Descriptor: ocispec.Descriptor{Digest: i.root}}); err != nil {
 			return err
 		}
 	}
-	origin := i.originOf(d)
-	var arrived []graph.Node // the root first, and each index before its entries
-	g, err := i.walk(ctx, origin, func(ctx context.Context, n graph.Node) error {
-		origin.arrived(n)
-		err := i.storeNode(ctx, as, n, origin.thorough)
-		if err == nil {
-			arrived = append(arrived, n)
-		}
-		return gapIfRejected(n, err)
-	})
-	if err != nil {
+	if err := i.walk(ctx, i.storeArrival); err != nil {
 		return err
 	}
-	if i.downloading != nil && !i.tagPointsTo(as, d) {
-		if err := i.downloading(d); err != nil {
+	if i.downloading != nil && !i.tagPointsTo(i.as, i.root) {
+		if err := i.downloading(i.root); err != nil {
 			return err
 		}
 	}
-	if err := i.fetchBlobs(ctx, &g); err != nil {
-		return err
-	}
-	if err := i.restore(ctx, as, arrived); err != nil {
-		return err
-	}
-	if err := i.tagAttachments(ctx, &g); err != nil {
-		return err
-	}
-	if err := i.setTag(ctx, as, arrived[0]); err != nil {
-		return err
-	}
-	if err := i.fetchBlobs(ctx, &g); err != nil { // blobs may have been evicted while no tag protected them
-		return err
-	}
-	origin.finished(g)
-	i.Cache.NoteAttachments(ctx, i.repo, g)
-	i.reportGaps(g)
-	return i.hold(ctx, as, d)
+	return i.fetchBlobs(ctx)
 }
 
-// walk returns the graph of an image for the requested platforms. It fails if the origin has none of its images.
-func (i *transfer) walk(
-	ctx context.Context, from *originSource, visit func(context.Context, graph.Node) error,
-) (graph.Graph, error) {
-	var s graph.Source = from
+// storeArrival stores a manifest of the walk. The images of a run arrive in the order of their tags, because that
+// order decides between tags of the same millisecond.
+func (i *imageTransfer) storeArrival(ctx context.Context, n graph.Node) error {
+	return remote.InOrder(ctx, func() error {
+		unlock, err := i.storing.Lock(ctx, manifestKey{i.repo, n.Digest}) // another image may have the same part
+		if err != nil {
+			return err
+		}
+		defer unlock()
+		i.origin.arrived(n)
+		if err := i.storeNode(ctx, i.as, n, i.origin.thorough); err != nil {
+			return gapIfRejected(n, err)
+		}
+		i.arrived = append(i.arrived, n)
+		return nil
+	})
+}
+
+// tagParts sets the attachment tags of a fetched image, and then its own tag.
+func (i *imageTransfer) tagParts(ctx context.Context) error {
+	if err := i.restore(ctx, i.as, i.arrived); err != nil {
+		return err
+	}
+	if err := i.tagAttachments(ctx, &i.graph); err != nil {
+		return err
+	}
+	if err := i.setTag(ctx, i.as, i.arrived[0]); err != nil {
+		return err
+	}
+	if err := i.fetchBlobs(ctx); err != nil { // blobs may have been evicted while no tag protected them
+		return err
+	}
+	i.origin.finished(i.graph)
+	i.Cache.NoteAttachments(ctx, i.repo, i.graph)
+	return i.hold(ctx, i.as, i.root)
+}
+
+// walk reads the graph of the image for the requested platforms. It fails if the origin has none of its images.
+func (i *imageTransfer) walk(ctx context.Context, visit func(context.Context, graph.Node) error) error {
+	i.origin = i.newOrigin()
+	var s graph.Source = i.origin
 	if i.narrow != nil {
 		s = i.narrow(s)
 	}
@@ -82,21 +93,22 @@ func (i *transfer) walk(
 		}
 		return visit(ctx, n)
 	}
-	g, err := graph.Walk(ctx, s, from.root, graph.Options{Platform: source.Platforms(i.platforms), Visit: checked})
+	g, err := graph.Walk(ctx, s, i.root, graph.Options{
+		Platform: source.Platforms(i.platforms), Reads: remote.RequestsMax, Visit: checked,
+	})
 	if err != nil {
-		return g, err
+		return err
 	}
 	for _, n := range slices.Concat(g.Nodes, g.Fallbacks) {
-		for _, tag := range n.Tags {
-			i.attached.Store(tag, true)
-		}
+		i.attachmentTags = append(i.attachmentTags, n.Tags...)
 	}
-	return g, g.Hollow()
+	i.graph = g
+	return g.Hollow()
 }
 
 // tagsFirst reports whether the tag is set before the walk. A copy within this registry is one step, and an immutable
 // tag must fail before anything is downloaded.
-func (i *transfer) tagsFirst(as meta.Tag) bool {
+func (i *imageTransfer) tagsFirst(as meta.Tag) bool {
 	if host, _, _ := strings.Cut(i.at.Name, "/"); i.byRollout == nil && i.Objects.Ours(host) {
 		return true
 	}
@@ -105,7 +117,7 @@ func (i *transfer) tagsFirst(as meta.Tag) bool {
 }
 
 // restore stores the manifests again that were pruned during a long download, while no tag protected them.
-func (i *transfer) restore(ctx context.Context, as meta.Tag, nodes []graph.Node) error {
+func (i *imageTransfer) restore(ctx context.Context, as meta.Tag, nodes []graph.Node) error {
 	for _, n := range nodes {
 		_, _, err := i.Meta.StatManifest(i.repo, n.Digest)
 		if meta.Absent(err) {
@@ -120,7 +132,7 @@ func (i *transfer) restore(ctx context.Context, as meta.Tag, nodes []graph.Node)
 
 // storeNode stores a manifest of the image that is to get the tag as. The image policy judges the root with that tag,
 // even if the manifest is here already.
-func (i *transfer) storeNode(ctx context.Context, as meta.Tag, n graph.Node, thorough bool) error {
+func (i *imageTransfer) storeNode(ctx context.Context, as meta.Tag, n graph.Node, thorough bool) error {
 	switch {
 	case n.Parent != "":
 		return i.storePart(ctx, n, thorough)
@@ -131,7 +143,7 @@ func (i *transfer) storeNode(ctx context.Context, as meta.Tag, n graph.Node, tho
 }
 
 // storePart stores an entry or an attachment. An existing attachment tag moves only after the new blobs have arrived.
-func (i *transfer) storePart(ctx context.Context, n graph.Node, thorough bool) error {
+func (i *imageTransfer) storePart(ctx context.Context, n graph.Node, thorough bool) error {
 	if _, _, err := i.Meta.StatManifest(i.repo, n.Digest); err == nil {
 		return i.amend(ctx, n, thorough)
 	}
@@ -147,7 +159,7 @@ func (i *transfer) storePart(ctx context.Context, n graph.Node, thorough bool) e
 
 // amend stores a manifest again if its record may lack a blob. Version 1.1 recorded neither foreign layers nor the
 // configuration of a BuildKit cache.
-func (i *transfer) amend(ctx context.Context, n graph.Node, thorough bool) error {
+func (i *imageTransfer) amend(ctx context.Context, n graph.Node, thorough bool) error {
 	unlinked := slices.ContainsFunc(n.Blobs, func(b ocispec.Descriptor) bool {
 		_, err := i.Meta.Blob(i.repo, b.Digest)
 		return meta.Absent(err)
@@ -159,7 +171,7 @@ func (i *transfer) amend(ctx context.Context, n graph.Node, thorough bool) error
 }
 
 // store imports a manifest without its blobs. w has only the options that differ between the calls.
-func (i *transfer) store(ctx context.Context, n graph.Node, w cache.Wanted) error {
+func (i *imageTransfer) store(ctx context.Context, n graph.Node, w cache.Wanted) error {
 	w.Repo, w.Digest = i.repo, n.Digest
 	w.Actor, w.Limited = i.actor, i.limited
 	w.Named, w.Again = w.Tag, true
@@ -167,28 +179,8 @@ func (i *transfer) store(ctx context.Context, n graph.Node, w cache.Wanted) erro
 	return i.Cache.ImportWanted(ctx, w, i.at)
 }
 
-// fetchBlobs downloads the blobs of a graph. A part with a blob that the origin has lost becomes a gap.
-func (i *transfer) fetchBlobs(ctx context.Context, g *graph.Graph) error {
-	for _, n := range slices.Clone(g.Nodes) {
-		blobs := slices.Clone(n.Blobs)
-		for _, b := range n.Optional { // these are linked if the origin has them
-			if _, err := i.Meta.Blob(i.repo, b.Digest); meta.Absent(err) {
-				g.MarkAbsent(n, b, graph.ErrAbsent)
-			} else {
-				blobs = append(blobs, b)
-			}
-		}
-		if err := i.blobs(ctx, blobs); lost(err) && n.Parent != "" || remote.Blocked(err) && n.Attached {
-			g.Remove(n, err)
-		} else if err != nil {
-			return err
-		}
-	}
-	return g.Hollow()
-}
-
 // tagAttachments sets the attachment tags of a graph. A tag that is rejected here becomes a gap.
-func (i *transfer) tagAttachments(ctx context.Context, g *graph.Graph) error {
+func (i *imageTransfer) tagAttachments(ctx context.Context, g *graph.Graph) error {
 	for _, n := range g.Nodes {
 		for _, name := range n.Tags {
 			err := i.setTag(ctx, i.mayAttach(meta.Tag(name)), n)
@@ -206,7 +198,7 @@ func (i *transfer) tagAttachments(ctx context.Context, g *graph.Graph) error {
 }
 
 // setTag points a tag to a manifest. It does nothing for an empty tag.
-func (i *transfer) setTag(ctx context.Context, tag meta.Tag, n graph.Node) error {
+func (i *imageTransfer) setTag(ctx context.Context, tag meta.Tag, n graph.Node) error {
 	if tag == "" || i.tagPointsTo(tag, n.Digest) {
 		return nil
 	}
@@ -214,12 +206,12 @@ func (i *transfer) setTag(ctx context.Context, tag meta.Tag, n graph.Node) error
 }
 
 // tagPointsTo reports whether a tag points to d here.
-func (i *transfer) tagPointsTo(tag meta.Tag, d digest.Digest) bool {
+func (i *imageTransfer) tagPointsTo(tag meta.Tag, d digest.Digest) bool {
 	now, err := i.Meta.ResolveTag(i.repo, tag)
 	return err == nil && now.Digest == d
 }
 
-func (i *transfer) hasTag(tag meta.Tag) bool {
+func (i *imageTransfer) hasTag(tag meta.Tag) bool {
 	_, err := i.Meta.ResolveTag(i.repo, tag)
 	return err == nil
 }
@@ -235,14 +227,4 @@ func gapIfRejected(n graph.Node, err error) error {
 		return graph.Absent(err)
 	}
 	return err
-}
-
-// reportGaps adds what the current image lacks to the report.
-func (i *transfer) reportGaps(g graph.Graph) {
-	for _, gap := range g.Gaps {
-		i.reportGap(gap.Describe(i.name), gap.Err)
-	}
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.report.Notes = append(i.report.Notes, g.Notes(i.name)...)
 }

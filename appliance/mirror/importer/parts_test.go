@@ -176,6 +176,7 @@ func TestSignaturesComeFromAProxyThatDoesNotListThem(t *testing.T) {
 func TestALongRunListsTheTagsAgain(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.store.takes.Store(int64(5 * time.Minute))
+		w.numbered(remote.ImagesMax)
 		w.far.image("1", "a", "")
 		w.far.image("2", "b", "")
 		w.node.set(hourly(""))

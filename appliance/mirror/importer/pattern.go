@@ -15,6 +15,9 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
+// repositoriesMax is how many repositories of one registry are imported or mirrored at once.
+const repositoriesMax = remote.RequestsMax
+
 // A pattern selects repositories in the catalog of a registry, and gives them their names here.
 type pattern struct {
 	host string
@@ -71,7 +74,7 @@ func (p pattern) request(q api.ImportRequest, name string) api.ImportRequest {
 
 // runPattern is [Importer.run] for all repositories that match the source of q.
 func (im *Importer) runPattern(
-	ctx context.Context, q api.ImportRequest, prepare func(*transfer),
+	ctx context.Context, q api.ImportRequest, prepare func(*transfer), progress func(api.ImportReport),
 ) (api.ImportReport, error) {
 	sum := api.ImportReport{Images: []api.ImportedImage{}}
 	p, err := parsePattern(q)
@@ -86,15 +89,42 @@ func (im *Importer) runPattern(
 	if err != nil {
 		return sum, err
 	}
-	for _, name := range names {
-		if err := im.addRepository(ctx, p.request(q, name), prepare, &sum); err != nil {
-			return sum, err
+	requests := make([]api.ImportRequest, len(names))
+	for n, name := range names {
+		requests[n] = p.request(q, name)
+	}
+	run := &runReport{report: sum, progress: progress}
+	err = im.importRepositories(ctx, requests, prepare, run)
+	if err == nil && len(run.report.Lacking) == 0 {
+		run.report.Lacking = unmatchedTags(q, run.report.Images)
+	}
+	return run.report, err
+}
+
+// importRepositories imports several repositories at once, and adds their results to sum in the order of the requests.
+func (im *Importer) importRepositories(
+	ctx context.Context, requests []api.ImportRequest, prepare func(*transfer), sum *runReport,
+) (failed error) {
+	type result struct {
+		found findings
+		err   error
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	one := func(ctx context.Context, q api.ImportRequest) (r result) {
+		if r.err = ctx.Err(); r.err == nil {
+			r.found, r.err = im.importRepository(ctx, q, prepare, sum)
+		}
+		return r
+	}
+	for _, r := range remote.Overlap(ctx, repositoriesMax, requests, one) {
+		sum.add(&r.found) // also after a failure, because later repositories may have got images
+		if failed == nil && r.err != nil {
+			failed = r.err
+			stop()
 		}
 	}
-	if len(sum.Lacking) == 0 {
-		sum.Lacking = unmatchedTags(q, sum.Images)
-	}
-	return sum, nil
+	return failed
 }
 
 // unmatchedTags returns a message for each tag pattern of q that has selected none of the images.
@@ -164,37 +194,31 @@ func (im *Importer) matching(
 	return names, nil
 }
 
-// addRepository imports one repository of a pattern, and adds the result to sum. It returns an error only if the other
-// repositories would also fail.
-func (im *Importer) addRepository(
-	ctx context.Context, q api.ImportRequest, prepare func(*transfer), sum *api.ImportReport,
-) error {
+// importRepository imports one repository of a pattern, and counts its bytes in sum. It returns an error only if the
+// other repositories would also fail.
+func (im *Importer) importRepository(
+	ctx context.Context, q api.ImportRequest, prepare func(*transfer), sum *runReport,
+) (findings, error) {
 	i, from, err := im.newTransfer(q)
 	if err != nil {
-		sum.Lacking = append(sum.Lacking, fmt.Sprintf("%s: %v", q.Source, err))
-		return nil
+		return findings{lacking: []string{fmt.Sprintf("%s: %v", q.Source, err)}}, nil
 	}
 	prepare(i)
+	i.sum = sum
 	i.ofPattern = true
 	i.everyTag = selectsAllTags(q.Filter) && len(q.Platforms) == 0 && !i.legacy
-	i.report.Bytes = sum.Bytes // the progress is that of all repositories
-	i.report.TotalBytes = sum.TotalBytes
 	err = i.importAll(ctx, from, "")
 	i.logGaps(ctx)
-	complete := err == nil && len(i.report.Lacking) == 0
-	if complete && selectsAllTags(q.Filter) && !slices.ContainsFunc(i.report.Images, isImage) {
-		sum.Lacking = append(sum.Lacking, q.Source+": no image has a tag, and untagged images cannot be listed; "+
+	found := findings{images: i.report.Images, lacking: i.report.Lacking, notes: i.report.Notes}
+	complete := err == nil && len(found.lacking) == 0
+	if complete && selectsAllTags(q.Filter) && !slices.ContainsFunc(found.images, isImage) {
+		found.lacking = append(found.lacking, q.Source+": no image has a tag, and untagged images cannot be listed; "+
 			"import them by digest, or use a bundle for releases and operators")
 	}
-
-	sum.Bytes = i.report.Bytes
-	sum.TotalBytes = i.report.TotalBytes
-	sum.Images = append(sum.Images, i.report.Images...)
-	sum.Lacking = append(sum.Lacking, i.report.Lacking...)
-	sum.Notes = append(sum.Notes, i.report.Notes...)
-	if ctx.Err() == nil && (ofOneImage(err) || remote.Rejected(err) || errors.Is(err, remote.ErrBlocked)) {
-		sum.Lacking = append(sum.Lacking, err.Error())
-		return nil
+	ofRepository := ofOneImage(err) || remote.Rejected(err) || errors.Is(err, remote.ErrBlocked)
+	if ctx.Err() == nil && ofRepository {
+		found.lacking = append(found.lacking, err.Error())
+		return found, nil
 	}
-	return err
+	return found, err
 }

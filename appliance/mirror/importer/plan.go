@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -21,10 +23,13 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A planState is shared by transfers that copy nothing, and only count what they would copy. One goroutine uses it.
+// A planState is shared by transfers that copy nothing, and only count what they would copy. It is safe for
+// concurrent use.
 type planState struct {
+	disk atomic.Int64 // bytes of blobs that no disk here has
+
+	mu   sync.Mutex          // guards the rest while transfers run
 	seen map[string]struct{} // what was counted already, by place and digest
-	disk int64               // bytes of blobs that no disk here has
 	// blobs, if not nil, gets the sizes of all blobs, even of those that are here.
 	blobs map[digest.Digest]int64
 }
@@ -44,22 +49,36 @@ type planJob struct {
 
 // markCounted reports whether d has not been counted for place yet, and marks it as counted.
 func (p *planState) markCounted(place string, d digest.Digest) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	key := place + "@" + string(d)
 	_, seen := p.seen[key]
 	p.seen[key] = struct{}{}
 	return !seen
 }
 
-// countParts counts the manifests and blobs of an image that would have to be fetched.
-func (i *transfer) countParts(ctx context.Context, d digest.Digest) error {
-	if !i.plan.markCounted(fmt.Sprint(i.repo, i.platforms), d) {
+func (p *planState) addSizes(blobs []ocispec.Descriptor) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.blobs != nil {
+		for _, b := range blobs {
+			p.blobs[b.Digest] = b.Size
+		}
+	}
+}
+
+// countParts counts the manifests and blobs of the image that would have to be fetched. Of several tags of one image,
+// the first gets the gaps.
+func (i *imageTransfer) countParts(ctx context.Context) error {
+	var first bool
+	err := remote.InOrder(ctx, func() error {
+		first = i.plan.markCounted(fmt.Sprint(i.repo, i.platforms), i.root)
 		return nil
+	})
+	if !first {
+		return err
 	}
-	g, err := i.walk(ctx, i.originOf(d), i.countPart)
-	if err == nil {
-		i.reportGaps(g)
-	}
-	return err
+	return i.walk(ctx, i.countPart)
 }
 
 // countPart counts one manifest with its blobs.
@@ -78,17 +97,13 @@ func (i *transfer) countPart(ctx context.Context, n graph.Node) error {
 	}
 	blobs := slices.Clone(n.Blobs)
 	for _, b := range n.Optional {
-		if err := i.registry().StatBlob(ctx, b); err == nil {
+		if err := i.from.StatBlob(ctx, b); err == nil {
 			blobs = append(blobs, b)
 		} else if !errors.Is(err, graph.ErrAbsent) {
 			return err
 		}
 	}
-	if i.plan.blobs != nil {
-		for _, b := range blobs {
-			i.plan.blobs[b.Digest] = b.Size
-		}
-	}
+	i.plan.addSizes(blobs)
 	return i.countMissingBlobs(blobs)
 }
 
@@ -120,7 +135,7 @@ func (i *transfer) countMissingBlobs(all []ocispec.Descriptor) error {
 			return err
 		}
 		if held := len(copies) > 0 && len(copies[0].Holders) > 0; !held && i.plan.markCounted("", d) {
-			i.plan.disk += blob.Size
+			i.plan.disk.Add(blob.Size)
 		}
 	}
 	return nil
@@ -141,15 +156,13 @@ func (im *Importer) PlanMirror(
 	zone := im.mirroring()
 	for _, u := range ups {
 		tell := func(r api.ImportReport) {
-			progress(api.MirrorPlan{
-				Images: all.Images + u.Images + len(r.Images), Bytes: all.Bytes + u.Bytes + r.TotalBytes,
-			})
+			progress(api.MirrorPlan{Images: all.Images + len(r.Images), Bytes: all.Bytes + r.TotalBytes})
 		}
 		if err := u.countDownloads(ctx, p, tell); err != nil {
 			return all, err
 		}
 		takes, ok := im.estimateDuration(u, zone)
-		// The upstreams are mirrored one after another, but while one is closed or spent, the others go on.
+		// The upstreams may share one line, but while one is closed or spent, the others go on.
 		total.Whole = max(total.Whole, takes.Whole)
 		total.Busy = total.Busy + takes.Busy
 		known = known && ok
@@ -160,7 +173,7 @@ func (im *Importer) PlanMirror(
 	if known {
 		all.Seconds = seconds(max(total.Whole, total.Busy, zone.transferTime(all.Bytes)))
 	}
-	if need, free, onDisks := im.Room(p.disk); onDisks {
+	if need, free, onDisks := im.Room(p.disk.Load()); onDisks {
 		all.Disk, all.DiskFree = &need, &free
 	}
 	return all, nil
@@ -169,25 +182,29 @@ func (im *Importer) PlanMirror(
 // countDownloads counts what is to be copied from the upstream. It collects other errors in u, and returns only that of
 // ctx.
 func (u *plannedUpstream) countDownloads(ctx context.Context, p *planState, tell func(api.ImportReport)) error {
-	before := p.disk
-	for _, j := range u.jobs {
-		j.i.plan, j.i.progress = p, tell
-		err := j.i.importAll(ctx, j.from, "")
+	before := p.disk.Load()
+	sum := &runReport{progress: tell}
+	count := func(ctx context.Context, j planJob) error {
+		j.i.plan, j.i.sum = p, sum
+		return j.i.importAll(ctx, j.from, "")
+	}
+	for j, err := range remote.Overlap(remote.Job{}.Begin(ctx), repositoriesMax, u.jobs, count) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err != nil {
 			u.Errors = append(u.Errors, err.Error())
 		}
+		sum.add(&findings{images: j.i.report.Images})
 		if j.from.tags == nil || len(j.i.report.Images) == 0 {
 			u.Errors = append(u.Errors, j.i.report.Lacking...)
 		} else if j.i.cut != "" {
 			u.Errors = append(u.Errors, j.i.cut)
 		}
-		u.Images = u.Images + len(j.i.report.Images)
-		u.Bytes = u.Bytes + j.i.report.TotalBytes
 	}
-	u.NewBytes = p.disk - before
+	u.Images = len(sum.report.Images)
+	u.Bytes = sum.report.TotalBytes
+	u.NewBytes = p.disk.Load() - before
 	return nil
 }
 
@@ -240,9 +257,8 @@ func (im *Importer) plannedMirrors(u resource.Upstream) *plannedUpstream {
 			continue
 		}
 		repo := meta.RepoName(u.Name + "/" + m.Repository)
-		i := &transfer{
-			Importer: im, repo: repo, at: meta.Origin{Name: at, Via: repo}, platforms: m.Platforms, newest: m.Newest,
-		}
+		i := im.transferFrom(meta.Origin{Name: at, Via: repo})
+		i.platforms, i.newest = m.Platforms, m.Newest
 		p.jobs = append(p.jobs, planJob{i, imageSelector{tags: m.Tags}})
 	}
 	return p

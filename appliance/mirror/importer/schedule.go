@@ -1,17 +1,12 @@
 package importer
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
+	"sync"
 	"time"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance/remote"
-	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -37,50 +32,122 @@ type mirrorKey struct {
 	position int // among the entries for this repository
 }
 
+// A schedule starts the mirrors that are due. Each upstream has its own limit, so a slow one delays no other. It is
+// safe for concurrent use.
+type schedule struct {
+	*Importer
+	runs sync.WaitGroup
+
+	mu      sync.Mutex // guards the rest
+	turns   map[mirrorKey]nextRun
+	running map[string][]meta.RepoName // by upstream
+}
+
+// A dueMirror is an entry of spec.mirror that must run.
+type dueMirror struct {
+	mirrorKey
+	resource.Mirror
+}
+
 // mirrorLoop updates the mirrored repositories that are due, until ctx ends.
 func (im *Importer) mirrorLoop(ctx context.Context) error {
-	turns := map[mirrorKey]nextRun{}
+	s := &schedule{Importer: im, turns: map[mirrorKey]nextRun{}, running: map[string][]meta.RepoName{}}
+	defer s.runs.Wait()
 	generation := im.Meta.ResourceGeneration()
 	pacer := wait.NewPacer(mirrorLook, im.Meta.Changed)
 	var idle bool
 	for ok := wait.For(ctx, mirrorLook); ok; ok = pacer.Next(ctx, idle) {
 		idle = true
-		generation = im.retryAfterChange(turns, generation)
+		generation = s.retryAfterChange(generation)
 		for name, u := range im.Objects.Effective().Upstreams.All() {
-			seen := map[meta.RepoName]int{}
-			for _, m := range u.Mirror {
+			if len(u.Mirror) > 0 {
 				idle = false
-				repo := meta.RepoName(name + "/" + m.Repository)
-				key := mirrorKey{repo, seen[repo]}
-				seen[repo]++
-				next := turns[key]
-				due := next.settings != m.Settings || time.Now().After(next.at)
-				if due && !u.Offline && im.Links.Wait(repo, remote.ForMirror) == 0 {
-					pause, failed := im.mirror(ctx, repo, m)
-					turns[key] = nextRun{m.Settings, time.Now().Add(pause), failed}
-				}
+				s.startDue(ctx, name)
 			}
 		}
 	}
 	return nil
 }
 
+// startDue starts as many due mirrors of an upstream as may run. The entries for one repository run one after the
+// other. On a link with limits, all do, so that each gets complete as early as possible.
+func (s *schedule) startDue(ctx context.Context, upstream string) {
+	u, exists := s.Objects.Effective().Upstreams.Get(upstream)
+	if !exists || u.Offline || ctx.Err() != nil {
+		return
+	}
+	limit := repositoriesMax
+	if shared, _ := s.Links.OfHost(u.Registry); shared.Link != nil || s.mirroring().object != "" {
+		limit = 1
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range s.dueLocked(upstream, u.Mirror) {
+		running := s.running[upstream]
+		if len(running) < limit && !slices.Contains(running, m.repo) && s.Links.Wait(m.repo, remote.ForMirror) == 0 {
+			s.running[upstream] = append(running, m.repo)
+			s.runs.Go(func() { s.run(ctx, upstream, m) })
+		}
+	}
+}
+
+// dueLocked returns the mirrors that are due. Those that have waited longest come first, so that none starves.
+func (s *schedule) dueLocked(upstream string, mirrors []resource.Mirror) (due []dueMirror) {
+	seen := map[meta.RepoName]int{}
+	for _, m := range mirrors {
+		repo := meta.RepoName(upstream + "/" + m.Repository)
+		key := mirrorKey{repo, seen[repo]}
+		seen[repo]++
+		if s.turns[key].settings != m.Settings {
+			delete(s.turns, key)
+		}
+		if time.Now().After(s.turns[key].at) {
+			due = append(due, dueMirror{key, m})
+		}
+	}
+	slices.SortStableFunc(due, func(a, b dueMirror) int {
+		return s.turns[a.mirrorKey].at.Compare(s.turns[b.mirrorKey].at)
+	})
+	return due
+}
+
+// run updates a mirror, and starts the next one of its upstream.
+func (s *schedule) run(ctx context.Context, upstream string, m dueMirror) {
+	generation := s.Meta.ResourceGeneration()
+	pause, failed := s.mirror(ctx, m.repo, m.Mirror)
+	s.mu.Lock()
+	if failed && s.connectionsChanged(generation) {
+		pause = min(pause, mirrorLook)
+	}
+	s.turns[m.mirrorKey] = nextRun{m.Settings, time.Now().Add(pause), failed}
+	s.running[upstream] = slices.DeleteFunc(s.running[upstream], func(repo meta.RepoName) bool { return repo == m.repo })
+	s.mu.Unlock()
+	s.startDue(ctx, upstream)
+}
+
 // retryAfterChange shortens the pause of failed mirrors if an object that may repair them has changed since a
 // generation. It returns the present generation.
-func (im *Importer) retryAfterChange(turns map[mirrorKey]nextRun, since uint64) uint64 {
-	generation := im.Meta.ResourceGeneration()
-	changed, _ := im.Meta.ResourcesChangedSince(since) // if they are unknown, the pause stays
-	if !slices.ContainsFunc(changed, affectsConnections) {
+func (s *schedule) retryAfterChange(since uint64) uint64 {
+	generation := s.Meta.ResourceGeneration()
+	if !s.connectionsChanged(since) {
 		return generation
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	soon := time.Now().Add(mirrorLook) // a stored object is not in force at once
-	for key, next := range turns {
+	for key, next := range s.turns {
 		if next.failed && next.at.After(soon) {
 			next.at = soon
-			turns[key] = next
+			s.turns[key] = next
 		}
 	}
 	return generation
+}
+
+// connectionsChanged reports whether an object that affects connections is known to have changed since a generation.
+func (s *schedule) connectionsChanged(since uint64) bool {
+	changed, _ := s.Meta.ResourcesChangedSince(since)
+	return slices.ContainsFunc(changed, affectsConnections)
 }
 
 // affectsConnections reports whether an object may have the address, the CA or the credentials of an upstream.
@@ -89,70 +156,4 @@ func affectsConnections(k meta.ResourceKey) bool {
 		resource.UpstreamKind, resource.ImageKind, resource.ConfigKind, resource.SecretKind, resource.ConfigMapKind,
 		resource.DigestMirrorKind, resource.TagMirrorKind,
 	}, k.Kind)
-}
-
-// mirror copies the new images of a mirrored repository, and returns the pause until its next update.
-func (im *Importer) mirror(
-	asked context.Context, repo meta.RepoName, m resource.Mirror,
-) (_ time.Duration, failed bool) {
-	ctx, stop := context.WithCancel(asked)
-	defer stop()
-	go im.whileOpen(ctx, stop, repo) // ends with ctx
-	at, is := im.Cache.UpstreamOf(repo)
-	if !is {
-		return m.Every, false
-	}
-	i := &transfer{
-		Importer: im, repo: repo, at: meta.Origin{Name: at, Via: repo}, platforms: m.Platforms, use: remote.ForMirror,
-		newest: m.Newest, scheduled: true,
-	}
-	mirrors := keep.Mirrors{Meta: im.Meta, Effective: im.Objects.Effective}
-	i.downloading = func(d digest.Digest) error { return mirrors.BeginDownload(ctx, repo, m, d) }
-	if m.Newest > 0 {
-		i.selected = func(tags []string) error { return mirrors.Record(ctx, repo, m, tags) }
-	}
-	err := i.importTags(ctx, m.Tags)
-	if err == nil && i.unfinished == nil {
-		err = mirrors.EndDownloads(ctx, repo, m)
-	}
-	if ctx.Err() != nil || errors.Is(err, meta.ErrUnavailable) { // another node may lead now
-		return mirrorLook, false
-	}
-	if r := i.report; err == nil && len(r.Images) == 0 && len(r.Lacking) > 0 {
-		err = fmt.Errorf("none of the %d tags can be copied; the first error is: %s", len(r.Lacking), r.Lacking[0])
-	}
-	err = cmp.Or(err, i.unfinished)
-	im.Cache.NoteMirror(ctx, repo, cmp.Or(err, i.incomplete()))
-	if err != nil {
-		im.failures.Inc()
-		im.Log.WarnContext(ctx, "mirror not updated", "repo", repo, "err", err)
-		return min(m.Every, mirrorAgain), true
-	}
-	if left := i.report.Lacking; len(left) > 0 {
-		im.Log.WarnContext(ctx, "images left out of mirror", "repo", repo, "count", len(left), "first", left[0])
-	}
-	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(i.report.Images), "bytes", i.report.Bytes)
-	return m.Every, false
-}
-
-// incomplete returns an error that names the first gap of the run, or nil.
-func (i *transfer) incomplete() error {
-	switch n := len(i.gaps); n {
-	case 0:
-		return nil
-	case 1:
-		return fmt.Errorf("a part is missing: %s", i.gaps[0])
-	default:
-		return fmt.Errorf("%d parts are missing; the first is %s", n, i.gaps[0])
-	}
-}
-
-// whileOpen calls stop if the link to the upstream of repo is closed to mirrors for long, so that other mirrors need
-// not wait. The downloaded part of a blob is kept.
-func (im *Importer) whileOpen(ctx context.Context, stop context.CancelFunc, repo meta.RepoName) {
-	for wait.For(ctx, mirrorLook) {
-		if im.Links.Wait(repo, remote.ForMirror) > mirrorLook {
-			stop()
-		}
-	}
 }

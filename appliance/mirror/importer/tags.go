@@ -21,10 +21,12 @@ import (
 func (i *transfer) importTags(ctx context.Context, fits func(string) bool) error {
 	var names []string
 	err := i.Upstreams.AskNames(ctx, i.at, func(r remote.Repository) (err error) {
-		names, err = i.registry().Tags(ctx, r)
+		names, err = i.from.Tags(ctx, r)
 		if len(names) > 0 && remote.Partial(err) {
 			i.cut = fmt.Sprintf("other tags of %v", err)
-			i.reportGap(i.cut, err)
+			var found findings
+			found.addGap(i.cut, err)
+			i.add(&found)
 			return nil
 		}
 		return err
@@ -47,13 +49,24 @@ func (i *transfer) importTags(ctx context.Context, fits func(string) bool) error
 			return err
 		}
 	}
-	// Attachment tags come last, so that the walks of their images have found them.
-	slices.SortStableFunc(names, func(a, b string) int {
-		return cmp.Compare(len(meta.Tag(a).AttachedTo()), len(meta.Tag(b).AttachedTo()))
-	})
+	return i.importList(ctx, slices.DeleteFunc(names, func(name string) bool { return !fits(name) }))
+}
+
+// importList imports the images of listed tags. Attachment tags come last, so that the walks of their images have found
+// them.
+func (i *transfer) importList(ctx context.Context, names []string) error {
+	var images, attachments []string
 	for _, name := range names {
-		if _, done := i.attached.Load(name); !done && fits(name) {
-			if err := i.oneOf(ctx, name); err != nil {
+		if meta.Tag(name).AttachedTo() == "" {
+			images = append(images, name)
+		} else {
+			attachments = append(attachments, name)
+		}
+	}
+	i.sample = i.doubtSample(images)
+	for _, list := range [][]string{images, attachments} {
+		for name, t := range remote.Overlap(ctx, remote.ImagesMax, list, i.fetchListed) {
+			if err := i.finishListed(ctx, name, t); err != nil {
 				return err
 			}
 		}
@@ -80,36 +93,69 @@ func (i *transfer) reportUnmatchedPatterns(names []string) {
 	}
 }
 
-// oneOf imports the image of a tag from a list. If the image cannot be had, it only adds that to the report, so that
-// the others come. Registries list tags whose images were deleted.
-func (i *transfer) oneOf(ctx context.Context, name string) error {
-	var d digest.Digest
-	as, err := meta.ParseTag(name)
-	gone := err != nil
-	if err == nil && !i.everyTag {
-		var attached bool
-		if attached, err = graph.IsAttachmentTag(ctx, i.registry(), name); attached {
-			return nil
-		}
+// A listedTag is the result of fetchListed.
+type listedTag struct {
+	*imageTransfer
+	trusted bool // the fetch began while the list of tags was trusted
+	gone    bool // the tag is invalid or absent; registries list tags whose images were deleted
+	err     error
+}
+
+// fetchListed fetches the image of a tag from a list, unless the tag only travels with another image.
+func (i *transfer) fetchListed(ctx context.Context, name string) listedTag {
+	t := listedTag{imageTransfer: &imageTransfer{transfer: i}, trusted: !i.from.HidesTags()}
+	if t.as, t.err = meta.ParseTag(name); t.err != nil {
+		t.gone = true
+		return t
 	}
+	_, attached := i.attached.Load(name)
+	if !attached && !i.everyTag {
+		attached, t.err = graph.IsAttachmentTag(ctx, i.from, name)
+	}
+	if attached || t.err != nil {
+		return t
+	}
+	d, err := i.resolveTag(ctx, name, &t.found)
+	if err != nil {
+		t.gone, t.err = remote.Absent(err), err
+		return t
+	}
+	t.err = t.fetch(ctx, d)
+	return t
+}
+
+// finishListed finishes the image of a tag from a list. If the image cannot be had, it only adds that to the report, so
+// that the others come.
+func (i *transfer) finishListed(ctx context.Context, name string, t listedTag) error {
+	if _, attached := i.attached.Load(name); attached {
+		return ctx.Err()
+	}
+	misled := t.trusted && i.from.HidesTags() // the walk may have missed attachments
+	if misled && t.err == nil && i.plan == nil {
+		t = i.fetchListed(ctx, name)
+	}
+	for _, tag := range t.attachmentTags {
+		i.attached.Store(tag, true)
+	}
+	defer i.add(&t.found)
+	err := t.err
 	if err == nil {
-		d, err = i.resolveTag(ctx, name)
-		gone = remote.Absent(err)
+		err = t.finish(ctx)
 	}
-	if err == nil {
-		err = i.importImage(ctx, as, d)
+	if ctx.Err() != nil {
+		return cmp.Or(err, ctx.Err())
 	}
-	if ctx.Err() != nil || !gone && !ofOneImage(err) {
+	if !t.gone && !ofOneImage(err) {
 		return err
 	}
 	message := fmt.Sprintf("%s:%s: %v", i.at.Name, name, err)
 	if lost(err) || errors.Is(err, graph.ErrAbsent) {
-		i.reportGap(message, err)
+		t.found.addGap(message, err)
 	} else {
-		i.report.Lacking = append(i.report.Lacking, message)
+		t.found.lacking = append(t.found.lacking, message)
 	}
-	if i.unfinished == nil && remote.Temporary(err) {
-		i.unfinished = fmt.Errorf("tag %s: %w", name, err)
+	if t.found.unfinished == nil && remote.Temporary(err) {
+		t.found.unfinished = fmt.Errorf("tag %s: %w", name, err)
 	}
 	return nil
 }
@@ -128,7 +174,9 @@ func lost(err error) bool {
 
 // importTag imports the image that a tag names, and sets the tag as to it, or the same tag if as is empty.
 func (i *transfer) importTag(ctx context.Context, name string, as meta.Tag) error {
-	d, err := i.resolveTag(ctx, name)
+	var found findings
+	d, err := i.resolveTag(ctx, name, &found)
+	i.add(&found)
 	if err != nil {
 		return err
 	}
@@ -138,12 +186,12 @@ func (i *transfer) importTag(ctx context.Context, name string, as meta.Tag) erro
 	return i.importImage(ctx, as, d)
 }
 
-// resolveTag resolves the tag of an image. It uses a stale response, but reports it.
-func (i *transfer) resolveTag(ctx context.Context, name string) (d digest.Digest, err error) {
+// resolveTag resolves the tag of an image. It uses a stale response, but adds that to found.
+func (i *transfer) resolveTag(ctx context.Context, name string, found *findings) (d digest.Digest, err error) {
 	err = i.Upstreams.AskNames(ctx, i.at, func(r remote.Repository) (err error) {
 		d, err = i.Client.Current(ctx, r, name)
 		if d != "" && errors.Is(err, remote.ErrStale) {
-			i.reportGap(fmt.Sprintf("changes of tag %s of %v", name, err), err)
+			found.addGap(fmt.Sprintf("changes of tag %s of %v", name, err), err)
 			return nil
 		}
 		return err

@@ -118,8 +118,9 @@ type registry struct {
 	catalog   []string // all these repositories have the same content
 	// gets counts the requests for manifests, and lookups all others.
 	gets, lookups atomic.Int64
-	listError     error // comes with each list of referrers
-	unlisted      bool  // the list of tags has no attachment tags
+	listError     error                             // comes with each list of referrers
+	unlisted      bool                              // the list of tags has no attachment tags
+	delay         func(digest.Digest) time.Duration // of a manifest; may be nil
 }
 
 var errMissing = &remote.Error{From: source, Status: http.StatusNotFound}
@@ -198,7 +199,10 @@ func (g *registry) Current(_ context.Context, _ remote.Repository, tag string) (
 	return g.tags[tag], nil
 }
 
-func (g *registry) Manifest(_ context.Context, _ remote.Repository, d digest.Digest) (string, []byte, error) {
+func (g *registry) Manifest(ctx context.Context, _ remote.Repository, d digest.Digest) (string, []byte, error) {
+	if g.delay != nil {
+		wait.For(ctx, g.delay(d))
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.gets.Add(1)
@@ -251,9 +255,27 @@ func (u upstreams) AskNames(ctx context.Context, at meta.Origin, f func(remote.R
 // A store implements [importer.Cache].
 type store struct {
 	meta    *meta.Store
-	takes   atomic.Int64 // the duration of a download
-	failure atomic.Bool  // the last update of the mirror has failed
-	blocked sync.Map     // the digests of the blobs that get 412
+	takes   atomic.Int64                      // the duration of a download
+	failure atomic.Bool                       // the last update of the mirror has failed
+	blocked sync.Map                          // the digests of the blobs that get 412
+	inOrder bool                              // each blob waits for the turn of its image
+	delay   func(digest.Digest) time.Duration // replaces takes; may be nil
+
+	mu             sync.Mutex // guards the rest
+	stored, tagged []meta.Tag // the tags of images, in the order of their manifests and in their own
+}
+
+func (s *store) WaitsForTurn(context.Context, meta.Origin, int64) bool { return s.inOrder }
+
+func (s *store) record(w cache.Wanted) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if w.Later != "" {
+		s.stored = append(s.stored, w.Later)
+	}
+	if w.Tag != "" && w.Tag.AttachedTo() == "" {
+		s.tagged = append(s.tagged, w.Tag)
+	}
 }
 
 func (*store) AtCentre(meta.RepoName) (meta.Origin, error) { return meta.Origin{}, meta.ErrNotFound }
@@ -268,6 +290,7 @@ func (s *store) NoteMirror(_ context.Context, _ meta.RepoName, err error) {
 }
 
 func (s *store) ImportWanted(ctx context.Context, w cache.Wanted, all ...meta.Origin) error {
+	s.record(w)
 	payload := w.Read.Payload
 	parsed, err := manifest.Parse("", payload)
 	if err != nil {
@@ -290,7 +313,11 @@ func (s *store) Download(
 	if _, is := s.blocked.Load(d); is {
 		return errBlocked
 	}
-	if !wait.For(ctx, time.Duration(s.takes.Load())) {
+	takes := time.Duration(s.takes.Load())
+	if s.delay != nil {
+		takes = s.delay(d)
+	}
+	if !wait.For(ctx, takes) {
 		return ctx.Err()
 	}
 	if _, err := io.WriteString(progress, strings.Repeat("x", blobSize)); err != nil {

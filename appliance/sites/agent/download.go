@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -19,9 +20,10 @@ const triesMax = 3
 type downloader struct {
 	mu       sync.Mutex // guards all fields; never held while a download is awaited
 	cancel   context.CancelFunc
-	done     chan struct{} // closed when the download has ended; nil if none was started since the last stop
-	names    []string      // the rollouts of the download
-	failed   bool          // a download has ended without all its images
+	done     chan struct{}      // closed when the download has ended; nil if none was started since the last stop
+	names    []string           // the rollouts of the download
+	failed   bool               // a download has ended without all its images
+	queue    map[sites.Ref]bool // the images of the download that have no result yet
 	failures map[sites.Ref]downloadFailure
 	full     map[string]diskShortage // by keyOf
 }
@@ -78,6 +80,22 @@ func (d *downloader) failure(ref sites.Ref) string {
 		return f.text
 	}
 	return ""
+}
+
+func (d *downloader) setQueue(images []sites.Image) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.queue = make(map[sites.Ref]bool, len(images))
+	for _, i := range images {
+		d.queue[i.Ref()] = true
+	}
+}
+
+// queued returns the images of the running download that have no result yet.
+func (d *downloader) queued() map[sites.Ref]bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return maps.Clone(d.queue)
 }
 
 func (d *downloader) shortage(key string) string {
@@ -153,14 +171,17 @@ func (d *downloader) tries(j *rolloutJob) int {
 	return least
 }
 
-// download fetches images one after the other, and reports whether all have come.
+// download fetches images, several at once, and reports whether all have come.
 func (a *Agent) download(ctx context.Context, j *rolloutJob, images []sites.Image, platforms []string) (ok bool) {
+	ctx = remote.Job{Background: true}.Begin(ctx)
 	if !a.room(ctx, j, images, platforms) {
 		return false
 	}
 	ok, inRow := true, 0
-	for _, i := range images {
-		err := a.fetch(ctx, j, i, platforms)
+	a.downloads.setQueue(images)
+	defer a.downloads.setQueue(nil)
+	fetch := func(ctx context.Context, i sites.Image) error { return a.fetch(ctx, j, i, platforms) }
+	for i, err := range remote.Overlap(ctx, remote.ImagesMax, images, fetch) {
 		if ctx.Err() != nil {
 			return false
 		}
@@ -195,6 +216,7 @@ func (a *Agent) fetch(ctx context.Context, j *rolloutJob, i sites.Image, platfor
 func (d *downloader) record(ref sites.Ref, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	delete(d.queue, ref)
 	switch tries := d.failures[ref].tries; {
 	case err == nil:
 		delete(d.failures, ref)

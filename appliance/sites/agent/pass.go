@@ -244,6 +244,8 @@ func (p *reconcilePass) mayAbandon(j *rolloutJob) bool {
 // pending is true if a complete image did not get its tag, or if an image cannot be checked.
 func (p *reconcilePass) survey(ctx context.Context, j *rolloutJob) (moves []meta.TagMove, pending bool) {
 	counted := map[sites.Ref]bool{}
+	queued := p.downloads.queued()
+	awaited := map[meta.RepoName]bool{} // the repositories with an earlier image on its way
 	for n, i := range j.images {
 		if p.withdrawn[i.Ref()] {
 			continue
@@ -255,7 +257,8 @@ func (p *reconcilePass) survey(ctx context.Context, j *rolloutJob) (moves []meta
 			pending = true
 			continue
 		}
-		if s.Lacks == "" {
+		early := queued[i.Ref()] && awaited[i.Repository] // its tag must wait, because retention uses the order of tags
+		if s.Lacks == "" && !early {
 			p.reportGaps(j, i, s)
 			move, ok := p.tag(ctx, j, i, s.Nodes)
 			moves = append(moves, move...)
@@ -263,6 +266,7 @@ func (p *reconcilePass) survey(ctx context.Context, j *rolloutJob) (moves []meta
 			continue
 		}
 		j.report.Missing.Add(n)
+		awaited[i.Repository] = awaited[i.Repository] || queued[i.Ref()]
 		if counted[i.Ref()] {
 			continue
 		}

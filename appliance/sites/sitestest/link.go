@@ -96,6 +96,7 @@ func (l *centreLink) get(
 	if err != nil {
 		return nil, err
 	}
+	wait.For(ctx, time.Duration(crc32.ChecksumIEEE([]byte(r.URL.Path)))%latency) // a fixed order for concurrent requests
 	r.Header.Set("Authorization", "Bearer "+l.login.Load().Secret)
 	err = l.request(ctx, func(c *Centre) error {
 		_, err := c.Authorizer(nil).Authorize(nil, r, registry.Access{Repo: repo, Action: registry.Pull})
@@ -128,7 +129,6 @@ func (l *centreLink) Fetch(ctx context.Context, i sites.Image, platforms []strin
 }
 
 func (l *centreLink) download(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
-	wait.For(ctx, time.Duration(crc32.ChecksumIEEE([]byte(d)))%latency) // gives concurrent downloads a fixed order
 	content, err := l.get(ctx, repo, "blobs", d)
 	if err != nil {
 		return err
@@ -183,6 +183,9 @@ func (importerDeps) Listed(_ context.Context, _ remote.Repository, payload []byt
 func (importerDeps) AtCentre(repo meta.RepoName) (meta.Origin, error) {
 	return meta.Origin{Name: centreHost + "/" + string(repo), Via: repo}, nil
 }
+
+// WaitsForTurn implements [importer.Cache]. The simulated layers are small.
+func (importerDeps) WaitsForTurn(context.Context, meta.Origin, int64) bool { return false }
 
 // NoteAttachments implements [importer.Cache]. The simulated sites have no caches.
 func (importerDeps) NoteAttachments(context.Context, meta.RepoName, graph.Graph) {}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/opencontainers/go-digest"
 
@@ -13,17 +14,25 @@ import (
 	"skerry.dev/skerry/meta/record"
 )
 
-// downloadKind has the digest of the image that a mirror is downloading. The image gets its tag only at the end, which
-// can be days later on a slow link. The records are named like those of selectionKind.
+// downloadKind has the digests of the images that a mirror is downloading, one on each line. An image gets its tag only
+// at the end, which can be days later on a slow link. The records are named like those of selectionKind. Release 1.4.0
+// takes several lines for one unknown digest, and replaces them when it continues the download.
 const downloadKind record.Kind[record.Text] = "MirrorDownload"
 
-// BeginDownload protects an image from eviction, until the mirror begins another download or calls EndDownloads.
-func (m Mirrors) BeginDownload(ctx context.Context, repo meta.RepoName, mirror resource.Mirror, d digest.Digest) error {
+// BeginDownload protects images from eviction, until the mirror calls it with others or calls EndDownloads.
+func (m Mirrors) BeginDownload(
+	ctx context.Context, repo meta.RepoName, mirror resource.Mirror, images ...digest.Digest,
+) error {
+	lines := make([]string, len(images))
+	for n, d := range images {
+		lines[n] = d.String()
+	}
+	text := strings.Join(lines, "\n")
 	was, err := downloadKind.Get(m.Meta.DB, string(repo), recordName(mirror))
-	if err == nil && digest.Digest(was) == d {
+	if err == nil && string(was) == text {
 		return nil
 	}
-	return downloadKind.Put(ctx, m.Meta, string(repo), recordName(mirror), record.Text(d))
+	return downloadKind.Put(ctx, m.Meta, string(repo), recordName(mirror), record.Text(text))
 }
 
 // EndDownloads deletes the record of BeginDownload, and the records of mirrors that no longer exist.
@@ -42,8 +51,11 @@ func (m Mirrors) images() (meta.InUse, error) {
 	}
 	set := imageSet{}
 	for _, r := range downloads {
-		if m.exists(r.Namespace, r.Name) {
-			set[image{meta.RepoName(r.Namespace), digest.Digest(r.Doc)}] = true
+		if !m.exists(r.Namespace, r.Name) {
+			continue
+		}
+		for d := range strings.FieldsSeq(string(r.Doc)) {
+			set[image{meta.RepoName(r.Namespace), digest.Digest(d)}] = true
 		}
 	}
 	return set, m.eachRepository(func(repo meta.RepoName, tags map[meta.Tag]meta.LastPush) error {

@@ -57,7 +57,7 @@ func TestEvictionFromAMirroredRepository(t *testing.T) {
 	add("replaced", "3.0.0", auth.ActorImport)
 	add("selected", "3.0.0", auth.ActorImport)
 	add("downloading", "", auth.ActorImport)
-	must(l.Mirrors.BeginDownload(t.Context(), repo, mirror, digest.FromString("downloading")))
+	must(l.Mirrors.BeginDownload(t.Context(), repo, mirror, digest.FromString("other"), digest.FromString("downloading")))
 	want(true, "tagged by a user", "added by a user", "selected", "downloading")
 	want(false, "old", "replaced")
 	must(l.Mirrors.EndDownloads(t.Context(), repo, mirror))

@@ -39,6 +39,7 @@ const (
 	poolClient slotPool = iota
 	poolPush
 	poolQuiet
+	poolJob // has no limit; see Upstream.OfJob
 	pools
 )
 
@@ -201,6 +202,9 @@ func (t *transferQueue) next() (*transfer, slotPool) {
 		if e := t.waiting[b].Front(); e != nil && t.free[l] > 0 {
 			tr := e.Value.(*transfer)
 			t.removeLocked(tr)
+			if tr.from != nil && tr.from.OfJob {
+				l = poolJob
+			}
 			t.free[l]--
 			tr.pool = l
 			return tr, l

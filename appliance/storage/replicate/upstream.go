@@ -36,6 +36,8 @@ type Upstream struct {
 	Recorded func() bool
 	// Urgency is 0 if a client waits for the blob, and higher for less urgent transfers.
 	Urgency int
+	// OfJob means that the caller limits how many such transfers run. They do not count against those of clients.
+	OfJob bool
 	// Retried means that the caller asks again later, so that the transfer may end if the blob may not come yet.
 	Retried bool
 }

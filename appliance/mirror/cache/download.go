@@ -1,0 +1,90 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/mirror/delta/exchange"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/storage/replicate"
+	"skerry.dev/skerry/meta"
+)
+
+// keptMax is how long a download waits until its blob is recorded in the metadata.
+const keptMax = 30 * time.Second
+
+// Download stores a blob of an imported image, unless it is here already. It writes the bytes to progress while they
+// arrive, and returns when the metadata records the blob as stored.
+func (c *Cache) Download(
+	ctx context.Context, repo meta.RepoName, d digest.Digest, use remote.Priority, progress io.Writer,
+) error {
+	rb, here, err := c.claim(ctx, repo, d)
+	if err != nil || here {
+		return err
+	}
+	if err := c.download(ctx, rb, c.source(rb, use), progress); err != nil {
+		return err
+	}
+	return c.waitUntilStored(ctx, repo, d)
+}
+
+// download reads a blob from its origin to the end. A job takes its slot before the transfer exists, because a pull
+// that joins the transfer must not wait for a slot.
+func (c *Cache) download(ctx context.Context, rb meta.RemoteBlob, from *replicate.Upstream, progress io.Writer) error {
+	from.OfJob = remote.InJob(ctx)
+	return c.Client.WithDownloadSlot(ctx, c.firstSource(ctx, rb.Origin), func(ctx context.Context) error {
+		f, err := c.Blobs.OpenFrom(ctx, rb.Blob, from)
+		if err != nil {
+			return blame(rb.Origin, err)
+		}
+		_, err = io.Copy(progress, f)
+		return blame(rb.Origin, errors.Join(err, f.Close()))
+	})
+}
+
+// firstSource returns the repository that is asked first for the blobs of an origin: a mirror, or the origin itself.
+func (c *Cache) firstSource(ctx context.Context, at meta.Origin) string {
+	for _, name := range c.mirrors.all(ctx).Of(at.Name, false) {
+		if !c.Objects.Ours(hostOf(name)) {
+			return name
+		}
+	}
+	return at.Name
+}
+
+// WaitsForTurn reports whether a job must finish its earlier images before it downloads a blob of this size. On a link
+// with limits, concurrent layers would only delay the first image, or use up the budget without completing any. And a
+// delta needs the layers of the earlier images.
+func (c *Cache) WaitsForTurn(ctx context.Context, at meta.Origin, size int64) bool {
+	if size < exchange.LayerMin {
+		return false
+	}
+	if c.Deltas != nil && c.deltaSource(ctx, at) != "" {
+		return true
+	}
+	return c.Inbound.Limited() || c.Links.measure(hostOf(c.firstSource(ctx, at))).Limited()
+}
+
+// waitUntilStored waits until the metadata records a downloaded blob as stored. It fails if the disk had no room: then
+// a client could read the blob, but nothing was stored.
+func (c *Cache) waitUntilStored(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
+	ctx, cancel := context.WithTimeout(ctx, keptMax)
+	defer cancel()
+	for {
+		changed := c.Meta.Changed()
+		// A shared transfer is recorded only for the repository that began it. claim gives the blob to the others.
+		if _, here, err := c.claim(ctx, repo, d); err != nil || here {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("blob %s was downloaded but not stored; see the log of this node", d)
+		case <-changed:
+		}
+	}
+}

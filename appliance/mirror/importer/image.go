@@ -1,0 +1,183 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/remote/source"
+	"skerry.dev/skerry/meta"
+)
+
+// An imageTransfer is one image of a transfer. It has two phases. fetch does all that takes long, for several images at
+// once. finish sets the tag, for one image after the other, because retention and rollouts use the order of tags.
+type imageTransfer struct {
+	*transfer
+	name  string   // for the report
+	as    meta.Tag // its tag here; may be empty
+	found findings
+
+	// The results of fetch.
+	root    digest.Digest // empty if the image is left out
+	note    string        // see describeMove
+	origin  *originSource
+	graph   graph.Graph
+	arrived []graph.Node // the root first, and each index before its entries
+
+	attachmentTags []string // that the walk has found
+}
+
+// importImage imports one image, and sets the tag to it if as is given.
+func (i *transfer) importImage(ctx context.Context, as meta.Tag, d digest.Digest) error {
+	image := &imageTransfer{transfer: i, as: as}
+	defer i.add(&image.found)
+	if err := image.fetch(ctx, d); err != nil {
+		return err
+	}
+	return image.finish(ctx)
+}
+
+// fetch stores the manifests and blobs of an image. If the image has none of the requested platforms, or is only one
+// part of a directory, fetch stores nothing and adds that to the findings.
+func (i *imageTransfer) fetch(ctx context.Context, d digest.Digest) (err error) {
+	i.name = i.at.Name + "@" + d.String()
+	if i.as != "" {
+		i.name = i.at.Name + ":" + string(i.as)
+	}
+	if lacks, err := i.lacksPlatforms(ctx, d); lacks || err != nil {
+		return err
+	}
+	if i.legacy {
+		if d, err = i.legacyImage(ctx, d); err != nil {
+			return err
+		}
+	}
+	i.root = d
+	i.note = i.describeMove(i.as, d)
+	if i.plan != nil {
+		err = i.countParts(ctx)
+	} else {
+		err = i.fetchParts(ctx)
+	}
+	if errors.Is(err, fileset.ErrOnlyPart) {
+		i.found.addGap(fmt.Sprintf("%s: %v", i.name, err), err)
+		i.root = ""
+		return nil
+	}
+	return err
+}
+
+// finish tags a fetched image, and adds it to the findings.
+func (i *imageTransfer) finish(ctx context.Context) error {
+	if i.root == "" {
+		return nil
+	}
+	if i.plan == nil {
+		if err := i.tagParts(ctx); err != nil {
+			return err
+		}
+	}
+	for _, gap := range i.graph.Gaps {
+		i.found.addGap(gap.Describe(i.name), gap.Err)
+	}
+	i.found.images = []api.ImportedImage{{Repository: i.repo, Tag: i.as, Digest: i.root}}
+	i.found.notes = i.graph.Notes(i.name)
+	if i.note != "" {
+		i.found.notes = append(i.found.notes, i.note)
+	}
+	return nil
+}
+
+// describeMove returns a warning if the import of d moves a tag that was pushed here, and otherwise "".
+func (i *imageTransfer) describeMove(tag meta.Tag, d digest.Digest) string {
+	was, err := i.Meta.ResolveTag(i.repo, tag)
+	if err != nil || was.Digest == d || auth.Arrived(was.Actor) {
+		return ""
+	}
+	return fmt.Sprintf("%s:%s was pushed here, and the import moves it to another image; "+
+		"to move it back, run: skerry tag revert %[1]s:%[2]s", i.repo, tag)
+}
+
+// lacksPlatforms reports whether an image has none of the requested platforms. If so, it adds the platforms that the
+// image has to the report.
+func (i *imageTransfer) lacksPlatforms(ctx context.Context, d digest.Digest) (bool, error) {
+	if len(i.platforms) == 0 {
+		return false, nil
+	}
+	m, err := i.read(ctx, d)
+	if err != nil {
+		return false, err
+	}
+	var images []ocispec.Descriptor
+	err = i.Upstreams.Ask(ctx, i.at, func(r remote.Repository) (err error) {
+		images, err = i.Client.Listed(ctx, r, m.Payload)
+		return err
+	})
+	if err != nil {
+		return false, err
+	}
+	has := remote.Lacks(images, source.ParsePlatforms(i.platforms))
+	if len(has) == 0 {
+		return false, nil
+	}
+	i.found.lacking = append(i.found.lacking, fmt.Sprintf("%s: not for %s; it has %s",
+		i.name, strings.Join(i.platforms, " or "), strings.Join(has, ", ")))
+	return true, nil
+}
+
+// hold records that a user imported the image, so that neither the pruner nor an eviction removes it. A mirrored image
+// needs no record, because the Upstream object demands it. Neither does the image of a rollout.
+func (i *imageTransfer) hold(ctx context.Context, as meta.Tag, d digest.Digest) error {
+	if i.actor == "" || i.byRollout != nil {
+		return nil
+	}
+	return i.Keep(ctx, i.repo, as, d)
+}
+
+// legacyImage returns the image in an index that legacy imports use. This is the image for the first requested platform
+// that the index has, else for the platform of this machine. If d is not an index, legacyImage returns d.
+func (i *imageTransfer) legacyImage(ctx context.Context, d digest.Digest) (digest.Digest, error) {
+	children, err := i.children(ctx, d)
+	if err != nil || len(children) == 0 {
+		return d, err
+	}
+	for _, platform := range slices.Concat(i.platforms, []string{"linux/" + runtime.GOARCH, "linux/amd64"}) {
+		for _, c := range children {
+			if source.Platforms([]string{platform})(c.Platform) {
+				return c.Digest, nil
+			}
+		}
+	}
+	return children[0].Digest, nil
+}
+
+// children returns the manifests that a manifest of the origin lists. There are none if it is not an index.
+func (i *imageTransfer) children(ctx context.Context, d digest.Digest) ([]ocispec.Descriptor, error) {
+	m, err := i.read(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	return manifest.Stored(m.Payload).Manifests, nil
+}
+
+// read returns a manifest, from the origin if necessary.
+func (i *transfer) read(ctx context.Context, d digest.Digest) (m meta.Manifest, err error) {
+	if m, err = i.Meta.Manifest(i.repo, d); !meta.Absent(err) {
+		return m, err
+	}
+	m.Digest = d
+	m.MediaType, m.Payload, err = i.from.Manifest(ctx, d)
+	return m, err
+}

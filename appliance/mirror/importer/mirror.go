@@ -1,0 +1,105 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// mirror copies the new images of a mirrored repository, and returns the pause until its next update.
+func (im *Importer) mirror(
+	asked context.Context, repo meta.RepoName, m resource.Mirror,
+) (_ time.Duration, failed bool) {
+	ctx, stop := context.WithCancel(remote.Job{Background: true}.Begin(asked))
+	defer stop()
+	go im.whileOpen(ctx, stop, repo) // ends with ctx
+	at, is := im.Cache.UpstreamOf(repo)
+	if !is {
+		return m.Every, false
+	}
+	i := im.transferFrom(meta.Origin{Name: at, Via: repo})
+	i.platforms, i.newest = m.Platforms, m.Newest
+	i.use = remote.ForMirror
+	i.scheduled = true
+	mirrors := keep.Mirrors{Meta: im.Meta, Effective: im.Objects.Effective}
+	i.downloading = protectDownloads(ctx, mirrors, repo, m)
+	if m.Newest > 0 {
+		i.selected = func(tags []string) error { return mirrors.Record(ctx, repo, m, tags) }
+	}
+	err := i.importTags(ctx, m.Tags)
+	if err == nil && i.unfinished == nil {
+		err = mirrors.EndDownloads(ctx, repo, m)
+	}
+	if ctx.Err() != nil || errors.Is(err, meta.ErrUnavailable) { // another node may lead now
+		return mirrorLook, false
+	}
+	if i.noteHiddenTags() {
+		return 0, false
+	}
+	if r := i.report; err == nil && len(r.Images) == 0 && len(r.Lacking) > 0 {
+		err = fmt.Errorf("none of the %d tags can be copied; the first error is: %s", len(r.Lacking), r.Lacking[0])
+	}
+	err = cmp.Or(err, i.unfinished)
+	im.Cache.NoteMirror(ctx, repo, cmp.Or(err, i.incomplete()))
+	if err != nil {
+		im.failures.Inc()
+		im.Log.WarnContext(ctx, "mirror not updated", "repo", repo, "err", err)
+		return min(m.Every, mirrorAgain), true
+	}
+	if left := i.report.Lacking; len(left) > 0 {
+		im.Log.WarnContext(ctx, "images left out of mirror", "repo", repo, "count", len(left), "first", left[0])
+	}
+	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(i.report.Images), "bytes", i.report.Bytes)
+	return m.Every, false
+}
+
+// protectDownloads returns [transfer.downloading] for a mirror. It records the images that have begun last. While one
+// image is on its way, fewer than [remote.ImagesMax] earlier and as many later ones can begin.
+func protectDownloads(
+	ctx context.Context, mirrors keep.Mirrors, repo meta.RepoName, m resource.Mirror,
+) func(digest.Digest) error {
+	var recording wait.Locks[meta.RepoName] // guards begun
+	var begun []digest.Digest
+	return func(d digest.Digest) error {
+		unlock, err := recording.Lock(ctx, repo)
+		if err != nil {
+			return err
+		}
+		defer unlock()
+		begun = append(begun, d)
+		begun = begun[max(len(begun)-2*remote.ImagesMax, 0):]
+		return mirrors.BeginDownload(ctx, repo, m, begun...)
+	}
+}
+
+// incomplete returns an error that names the first gap of the run, or nil.
+func (i *transfer) incomplete() error {
+	switch n := len(i.gaps); n {
+	case 0:
+		return nil
+	case 1:
+		return fmt.Errorf("a part is missing: %s", i.gaps[0])
+	default:
+		return fmt.Errorf("%d parts are missing; the first is %s", n, i.gaps[0])
+	}
+}
+
+// whileOpen calls stop if the link to the upstream of repo is closed to mirrors for long, so that other mirrors need
+// not wait. The downloaded part of a blob is kept.
+func (im *Importer) whileOpen(ctx context.Context, stop context.CancelFunc, repo meta.RepoName) {
+	for wait.For(ctx, mirrorLook) {
+		if im.Links.Wait(repo, remote.ForMirror) > mirrorLook {
+			stop()
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package importer
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/remote"
+)
+
+// progressEvery is the pause between two progress reports.
+const progressEvery = 200 * time.Millisecond
+
+// findings are the lines that one image or one list adds to a report. They wait until all earlier ones are added, so a
+// report has the same order at any concurrency.
+type findings struct {
+	images         []api.ImportedImage
+	lacking, notes []string
+	gaps           []string // as in [runReport]
+	unfinished     error    // as in [runReport]
+}
+
+// addGap adds a message about something that is lost or stale. After a stale response, a mirror tries again soon.
+func (f *findings) addGap(message string, cause error) {
+	f.gaps = append(f.gaps, message)
+	f.lacking = append(f.lacking, message)
+	if f.unfinished == nil && errors.Is(cause, remote.ErrStale) {
+		f.unfinished = errors.New(message)
+	}
+}
+
+// A runReport is the report of a transfer, or of all transfers of a pattern. Its methods are safe for concurrent use.
+type runReport struct {
+	progress func(api.ImportReport) // never called concurrently; may be nil
+	sum      *runReport             // of the pattern; it counts the bytes too, and may be nil
+
+	mu     sync.Mutex // guards the rest while images are on their way
+	report api.ImportReport
+	gaps   []string  // the messages in report.Lacking about lost images and parts, and about stale responses
+	told   time.Time // when progress was last called
+	// unfinished is the first temporary failure because of which an image of a list was left out. It may be nil.
+	unfinished error
+}
+
+func (r *runReport) add(f *findings) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Images = append(r.report.Images, f.images...)
+	r.report.Lacking = append(r.report.Lacking, f.lacking...)
+	r.report.Notes = append(r.report.Notes, f.notes...)
+	r.gaps = append(r.gaps, f.gaps...)
+	if r.unfinished == nil {
+		r.unfinished = f.unfinished
+	}
+}
+
+// count adds to the bytes that came and that are to come, and reports progress from time to time.
+func (r *runReport) count(came, total int64) {
+	if r.sum != nil {
+		r.sum.count(came, total)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Bytes += came
+	r.report.TotalBytes += total
+	if r.progress != nil && time.Since(r.told) > progressEvery {
+		r.told = time.Now()
+		r.progress(r.report)
+	}
+}
+
+// countingWriter is an [io.Writer] that counts the bytes written to it as downloaded.
+type countingWriter struct{ to *runReport }
+
+// Write implements [io.Writer].
+func (c countingWriter) Write(p []byte) (int, error) {
+	c.to.count(int64(len(p)), 0)
+	return len(p), nil
+}
