@@ -26,6 +26,10 @@ bench-cache: build ## images of another registry: pulled through Skerry and dist
 	@$(APT) $(CLIENTS)
 	$(GO) run -buildvcs=false ./test/bench -cache $(BENCH)
 
+bench-distance: build ## bundles, imports, mirrors and sites over a long line, beside oc, crane and skopeo (ROWS='create/skerry')
+	@$(APT) skopeo=skopeo strace=strace /usr/bin/time=time
+	$(call with,CRANE OC) $(TAGGED),bench -run '^$$' -bench 'Distance/$(ROWS)' -benchtime 1x -timeout 2h ./test/bench
+
 # The pairs of test/bench/delta-pairs, and their compressors.
 PAIRS       ?= postgresql typescript maven debian traefik-stripped traefik
 COMPRESSORS ?= go6,go1,gzip,klauspost,zstd

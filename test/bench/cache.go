@@ -140,7 +140,7 @@ func (b *cacheBench) round(
 		return err
 	}
 	for i, way := range cacheWays {
-		line, err := newLine(strings.TrimPrefix(far.client.base, "http://"), rate, delay)
+		line, err := newLine(strings.TrimPrefix(far.client.base, "http://"), Distance{Delay: delay, Rate: rate})
 		if err != nil {
 			return err
 		}

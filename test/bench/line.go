@@ -8,13 +8,18 @@ import (
 	"time"
 )
 
-// A Line is between a cache and its upstream: it counts what comes, and may be slow. Its
-// goroutines end with their connections, which close ends.
+// A Distance describes a line. It has neither losses nor a slow start.
+type Distance struct {
+	Delay          time.Duration // of a round trip
+	Rate           int64         // of all responses, in bytes per second; 0 means no limit
+	ConnectionRate int64         // of one connection, as on a lossy line; 0 means no limit
+}
+
+// A Line relays connections over a [Distance], and counts the bytes of the responses. Its goroutines end with close.
 type Line struct {
+	Distance
 	listener net.Listener
 	to       string
-	rate     int64         // bytes a second; 0: as fast as it goes
-	delay    time.Duration // there and back
 	came     atomic.Int64
 
 	mu    sync.Mutex // guards both
@@ -22,12 +27,12 @@ type Line struct {
 	free  time.Time // when the next byte may pass: all connections share the line
 }
 
-func newLine(to string, rate int64, delay time.Duration) (*Line, error) {
+func newLine(to string, d Distance) (*Line, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	line := &Line{listener: l, to: to, rate: rate, delay: delay}
+	line := &Line{listener: l, to: to, Distance: d}
 	go line.serve()
 	return line, nil
 }
@@ -58,6 +63,7 @@ func (l *Line) serve() {
 		l.conns = append(l.conns, near, far)
 		l.mu.Unlock()
 		go func() { // what is asked takes half of the delay, what is answered the other half
+			<-time.After(l.Delay) // the handshake of TCP
 			l.carry(far, near, false)
 			_ = far.(*net.TCPConn).CloseWrite() //nolint:forcetypeassert // it was dialled as that
 		}()
@@ -77,11 +83,14 @@ type delayedChunk struct {
 // window is how many pieces are on their way: enough for the rate and the delay that are measured.
 const window = 256
 
+// bookAhead is how early a connection reserves the line. It makes up for late timers.
+const bookAhead = 50 * time.Millisecond
+
 // counted is how many bytes pass a line without bounds between two looks at how many came.
 const counted = 64 << 10
 
 func (l *Line) carry(to io.Writer, from io.Reader, answers bool) {
-	if l.rate == 0 && l.delay == 0 {
+	if l.Distance == (Distance{}) {
 		for err := error(nil); err == nil; { // who waits for the rest sees the end
 			var n int64
 			n, err = io.CopyN(to, from, counted)
@@ -94,14 +103,17 @@ func (l *Line) carry(to io.Writer, from io.Reader, answers bool) {
 	way := make(chan delayedChunk, window)
 	go func() {
 		defer close(way)
+		var free time.Time // of this connection
 		for {
 			b := make([]byte, 16<<10)
 			n, err := from.Read(b)
 			if n > 0 {
+				passed := time.Now()
 				if answers {
-					l.came.Add(int64(n))
+					passed = l.pass(n, &free)
 				}
-				way <- delayedChunk{b[:n], l.pass(n, answers).Add(l.delay / 2)}
+				way <- delayedChunk{b[:n], passed.Add(l.Delay / 2)}
+				<-time.After(time.Until(passed) - bookAhead)
 			}
 			if err != nil {
 				return
@@ -114,16 +126,25 @@ func (l *Line) carry(to io.Writer, from io.Reader, answers bool) {
 	}
 }
 
-// pass returns when n bytes have passed the line.
-func (l *Line) pass(n int, answers bool) time.Time {
-	if !answers || l.rate == 0 {
-		return time.Now()
-	}
+// pass counts n bytes of a response, and returns when they have passed the line and their connection.
+func (l *Line) pass(n int, connectionFree *time.Time) time.Time {
+	l.came.Add(int64(n))
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now := time.Now(); l.free.Before(now) {
-		l.free = now
+	book(&l.free, n, l.Rate)
+	book(connectionFree, n, l.ConnectionRate)
+	if connectionFree.After(l.free) {
+		return *connectionFree
 	}
-	l.free = l.free.Add(time.Duration(int64(n) * int64(time.Second) / l.rate))
 	return l.free
+}
+
+// book advances free by the time that n bytes take.
+func book(free *time.Time, n int, rate int64) {
+	if now := time.Now(); free.Before(now) {
+		*free = now
+	}
+	if rate > 0 {
+		*free = free.Add(time.Duration(int64(n) * int64(time.Second) / rate))
+	}
 }
