@@ -129,7 +129,11 @@ func (s *streamLayer) Dial(named hraft.ServerAddress, timeout time.Duration) (ne
 	// hashicorp/raft passes a timeout instead of a context.
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	return s.dial(ctx, to)
+	c, err := s.dial(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return &outgoingConn{Conn: c}, nil
 }
 
 // A nodeAddr is the address of a node, which other nodes resolve.

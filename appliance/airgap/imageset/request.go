@@ -18,10 +18,11 @@ import (
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/wait"
 )
 
 const (
-	// requestTimeout limits one whole request to a service.
+	// requestTimeout is how long a request to a service may make no progress.
 	requestTimeout = 5 * time.Minute
 	// redirectsMax is the limit of Go's client, and so of Helm.
 	redirectsMax = 10
@@ -82,8 +83,8 @@ func broken(err error) bool {
 }
 
 func (u Updates) getOnce(ctx context.Context, q request) ([]byte, http.Header, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
+	ctx, stall := wait.WithStallLimit(ctx, requestTimeout)
+	defer stall.Stop()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, q.at.String(), nil)
 	if err != nil {
 		return nil, nil, err
@@ -101,7 +102,7 @@ func (u Updates) getOnce(ctx context.Context, q request) ([]byte, http.Header, e
 		return nil, nil, errors.Unwrap(err) // the outer error repeats the URL
 	}
 	defer answer.Body.Close()
-	text, err := plain.ReadAll(answer.Body, "its answer", q.limit)
+	text, err := plain.ReadAll(stall.Reader(answer.Body), "its answer", q.limit)
 	if answer.StatusCode != http.StatusOK {
 		password, _ := q.at.User.Password()
 		return nil, answer.Header, &statusError{answer.StatusCode, remote.Hide(string(text), password)}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/tls"
 )
 
@@ -61,9 +63,10 @@ func newClient(t http.RoundTripper, l Login) *client {
 
 // do sends a request, with body as JSON unless it is nil, and returns the answer. If the centre refuses the request,
 // the error wraps an [*api.Failure]. If the site refuses the certificate of the centre, it wraps [tls.ErrCertificate].
+// limit is how long the request may make no progress.
 func (c *client) do(ctx context.Context, path string, body any, limit time.Duration) (answer []byte, err error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
+	ctx, stall := wait.WithStallLimit(ctx, limit)
+	defer stall.Stop()
 	method, doc := http.MethodGet, []byte(nil)
 	if body != nil {
 		if doc, err = json.Marshal(body); err != nil {
@@ -74,6 +77,9 @@ func (c *client) do(ctx context.Context, path string, body any, limit time.Durat
 	req, err := http.NewRequestWithContext(ctx, method, c.login.URL+path, bytes.NewReader(doc))
 	if err != nil {
 		return nil, err
+	}
+	if body != nil {
+		req.Body = io.NopCloser(stall.Reader(req.Body))
 	}
 	if _, joins := body.(sites.Join); !joins && c.login.Secret != "" {
 		req.Header.Set("Authorization", "Bearer "+c.login.Secret)
@@ -88,7 +94,8 @@ func (c *client) do(ctx context.Context, path string, body any, limit time.Durat
 		return nil, fmt.Errorf("the centre does not respond: %w", err)
 	}
 	defer resp.Body.Close()
-	if answer, err = plain.ReadAll(resp.Body, "the response of the centre", sites.RecordBytesMax); err != nil {
+	answer, err = plain.ReadAll(stall.Reader(resp.Body), "the response of the centre", sites.RecordBytesMax)
+	if err != nil {
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusOK {
