@@ -16,8 +16,8 @@ const (
 	// aheadBytes is the default size of the pieces that are sent while an upload arrives. About as much is left to send
 	// after the last byte, so it is the smallest size that S3 accepts.
 	aheadBytes = 5 << 20
-	// aheadMax is how many uploads are sent while they arrive. Each needs memory for a piece. All others are sent after
-	// their last byte.
+	// aheadMax is how many uploads are sent while they arrive. With GCS, each needs memory for a piece. All others
+	// are sent after their last byte.
 	aheadMax = 32
 	// aheadRest is how long the pieces of an upload are kept while no request adds bytes.
 	aheadRest = time.Minute
@@ -34,6 +34,7 @@ type pieceSender struct {
 	store *Store
 	ctx   context.Context //nolint:containedctx // context of the request that began the upload, without its end
 	path  string          // path of the finished blob; "" if it is unknown
+	sizes partSizes
 
 	// Owned by the caller.
 	due  int64       // the next piece is sent when so many bytes have arrived
@@ -41,7 +42,6 @@ type pieceSender struct {
 
 	mu        sync.Mutex       // held while a piece is sent; guards the fields below
 	multipart *multipartUpload // nil if nothing was sent
-	sent      int64            // bytes sent in multipart
 	slow      bool             // the last piece took longer than briskMax
 	tries     int              // number of failures
 }
@@ -49,7 +49,10 @@ type pieceSender struct {
 // send implements [blobstore.Config.Send].
 func (s *Store) send(ctx context.Context, d digest.Digest) blobstore.Sender {
 	path, _ := blobPath(d) // "" if there is no digest
-	return &pieceSender{store: s, ctx: context.WithoutCancel(ctx), path: path, due: wholeBytes + 1}
+	return &pieceSender{
+		store: s, ctx: context.WithoutCancel(ctx), path: path, due: wholeBytes + 1,
+		sizes: growingParts(s.cfg.aheadBytes(), s.pieces.ChunksMax),
+	}
 }
 
 // Reached implements [blobstore.Sender].
@@ -59,20 +62,25 @@ func (s *pieceSender) Reached(from io.ReaderAt, size int64) {
 		return
 	}
 	s.mu.Lock() // waits until the previous piece is sent
-	piece := s.store.cfg.aheadBytes()
+	var sent, parts int64
+	if s.multipart != nil {
+		sent, parts = s.multipart.bytes, s.multipart.parts
+	}
+	piece := s.sizes(parts)
 	most := s.store.pieces.ChunksMax
-	if s.tries == aheadTries || most > 0 && s.sent+piece > (most-1)*piece {
+	outOfParts := most > 0 && parts == most
+	if s.tries == aheadTries || outOfParts {
 		s.abortLocked(nil)
 		s.due = math.MaxInt64
 		s.mu.Unlock()
 		return
 	}
-	if size-s.sent < piece || !s.beginLocked() {
+	if size-sent < piece || !s.beginLocked() {
 		s.due = size + piece
 		s.mu.Unlock()
 		return
 	}
-	s.due = s.sent + 2*piece
+	s.due = sent + piece + s.sizes(parts+1)
 	if s.slow {
 		defer s.mu.Unlock()
 		s.pieceLocked(from, piece)
@@ -96,7 +104,7 @@ func (s *pieceSender) beginLocked() bool {
 	}
 	err := s.store.checkOwnership(s.ctx)
 	if err == nil {
-		s.multipart, err = s.store.begin(s.ctx, s.store.pieces, s.path)
+		s.multipart, err = s.store.begin(s.ctx, s.store.pieces, s.path, s.sizes)
 	}
 	if err != nil {
 		<-s.store.ahead
@@ -108,11 +116,10 @@ func (s *pieceSender) beginLocked() bool {
 
 func (s *pieceSender) pieceLocked(from io.ReaderAt, size int64) {
 	begun := time.Now()
-	if err := s.multipart.send(io.NewSectionReader(from, s.sent, size)); err != nil {
+	if err := s.multipart.send(from, s.multipart.bytes+size); err != nil {
 		s.abortLocked(err)
 		return
 	}
-	s.sent += size
 	s.slow = time.Since(begun) > briskMax
 }
 
@@ -129,7 +136,7 @@ func (s *pieceSender) finish(path string, from io.ReaderAt, size int64) bool {
 		s.abortLocked(nil)
 		return false
 	}
-	err := s.multipart.send(io.NewSectionReader(from, s.sent, size-s.sent))
+	err := s.multipart.send(from, size)
 	if err == nil {
 		err = s.multipart.finish(path)
 	}
@@ -155,7 +162,7 @@ func (s *pieceSender) abortLocked(why error) {
 }
 
 func (s *pieceSender) endLocked() {
-	s.multipart, s.sent = nil, 0
+	s.multipart = nil
 	<-s.store.ahead
 }
 

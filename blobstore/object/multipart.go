@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
 	"github.com/distribution/distribution/v3/registry/storage/driver"
 	"github.com/google/uuid"
@@ -18,6 +19,9 @@ type multipartUpload struct {
 	ctx      context.Context //nolint:containedctx // context of the requests; it ends if the object store stalls
 	progress *progressTimer
 	writer   driver.FileWriter
+	sizes    partSizes
+	parts    int64            // how many a [backend.PartWriter] has sent
+	bytes    int64            // how many were sent
 	to       string           // name under which the blob is sent
 	whole    bool             // the complete blob is visible under the name to
 	done     func(clean bool) // ends the record in pending; nil if there is none
@@ -25,8 +29,10 @@ type multipartUpload struct {
 
 // begin begins to send a blob that will have the name path. It uses another name first in two cases: the object store
 // shows incomplete blobs, or path is "" because it is not known yet.
-func (s *Store) begin(asked context.Context, through backend.Client, path string) (_ *multipartUpload, err error) {
-	p := &multipartUpload{store: s, asked: asked, to: path}
+func (s *Store) begin(
+	asked context.Context, through backend.Client, path string, sizes partSizes,
+) (_ *multipartUpload, err error) {
+	p := &multipartUpload{store: s, asked: asked, to: path, sizes: sizes}
 	if path == "" || !through.Atomic {
 		p.to = uploadsDir + "/" + uuid.NewString()
 	}
@@ -46,9 +52,34 @@ func (s *Store) begin(asked context.Context, through backend.Client, path string
 	return p, nil
 }
 
-// send adds all bytes of r. After each piece that the object store accepts, the timeout begins again.
-func (u *multipartUpload) send(r io.Reader) error {
+var errTooManyParts = errors.New("the blob has more parts than the object store accepts")
+
+// send adds the bytes of from up to the offset end, which must be the end of a part or of the blob. The timeout begins
+// again whenever the object store accepts bytes.
+func (u *multipartUpload) send(from io.ReaderAt, end int64) error {
 	defer u.progress.suspend()
+	w, inParts := u.writer.(backend.PartWriter)
+	if !inParts {
+		return u.stream(io.NewSectionReader(from, u.bytes, end-u.bytes))
+	}
+	watched := progressReader{from, u.progress, u.store.cfg.StallTimeout}
+	for u.bytes < end {
+		if u.parts == u.store.backend.ChunksMax {
+			return errTooManyParts
+		}
+		size := min(u.sizes(u.parts), end-u.bytes)
+		u.progress.step(u.store.cfg.StallTimeout)
+		if err := w.WritePart(io.NewSectionReader(watched, u.bytes, size)); err != nil {
+			return u.store.explain(u.asked, err)
+		}
+		u.parts++
+		u.bytes += size
+	}
+	return nil
+}
+
+// stream adds all bytes of r through a writer that makes the parts itself.
+func (u *multipartUpload) stream(r io.Reader) error {
 	buf := u.store.buffers.Get().(*buffer)
 	defer u.store.buffers.Put(buf)
 	for {
@@ -58,6 +89,7 @@ func (u *multipartUpload) send(r io.Reader) error {
 			if _, err := u.writer.Write(buf[:n]); err != nil {
 				return u.store.explain(u.asked, err)
 			}
+			u.bytes += int64(n)
 		}
 		if errors.Is(rerr, io.EOF) {
 			return nil
@@ -68,16 +100,21 @@ func (u *multipartUpload) send(r io.Reader) error {
 	}
 }
 
+// assembleBytes is how many bytes a store must assemble within Config.FinishTimeout. Stores report no progress of that.
+const assembleBytes = 16 << 30
+
 // finish makes the blob visible as path. After an error, the caller must call abort.
 func (u *multipartUpload) finish(path string) error {
-	u.progress.step(u.store.cfg.FinishTimeout)
+	limit := u.store.cfg.FinishTimeout * time.Duration(1+u.bytes/assembleBytes)
+	u.progress.step(limit)
 	if err := u.writer.Commit(u.ctx); err != nil {
 		return u.store.explain(u.asked, err)
 	}
 	u.whole = true
 	if u.to != path {
-		u.progress.step(u.store.cfg.FinishTimeout)
-		if err := u.store.backend.Move(u.ctx, u.to, path); err != nil {
+		advanced := func() { u.progress.step(limit) }
+		advanced()
+		if err := u.store.backend.Move(backend.WithProgress(u.ctx, advanced), u.to, path); err != nil {
 			return u.store.explain(u.asked, err)
 		}
 	}

@@ -21,8 +21,8 @@ type Config struct {
 	backend.Settings
 
 	// RequestTimeout limits small requests and the beginning of large ones; 0 means 15 s. StallTimeout limits the time
-	// between two pieces of a large one; 0 means 1 min. FinishTimeout limits the time to assemble or copy a blob; 0
-	// means 5 min.
+	// between two pieces of a large one; 0 means 1 min. FinishTimeout limits the time to assemble 16 GiB of a blob,
+	// and a pause while the store copies them; 0 means 5 min.
 	RequestTimeout, StallTimeout, FinishTimeout time.Duration
 
 	// Others, if not nil, locks a blob in the other processes that share the bucket. If nil, this must be the only

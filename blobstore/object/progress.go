@@ -2,6 +2,7 @@ package object
 
 import (
 	"context"
+	"io"
 	"time"
 )
 
@@ -27,4 +28,17 @@ func (p *progressTimer) suspend() { p.timer.Stop() }
 func (p *progressTimer) end() {
 	p.timer.Stop()
 	p.cancel(context.Canceled)
+}
+
+// A progressReader starts a timeout again at each read.
+type progressReader struct {
+	from   io.ReaderAt
+	timer  *progressTimer
+	within time.Duration
+}
+
+// ReadAt implements [io.ReaderAt].
+func (r progressReader) ReadAt(p []byte, off int64) (int, error) {
+	r.timer.step(r.within)
+	return r.from.ReadAt(p, off)
 }

@@ -25,10 +25,6 @@ func (s *Store) publishRest(
 	if err != nil {
 		return nil, err
 	}
-	if most := s.backend.ChunksMax; most > 0 && size > most*s.cfg.ChunkBytes() {
-		return nil, s.errorWithReason(blobstore.ErrRefused, fmt.Sprintf(
-			"%d bytes are more than %d chunks of %d bytes; set a larger storage-chunk-mib", size, most, s.cfg.ChunkBytes()))
-	}
 	defer s.metrics.observe("put", &err)()
 	if err := s.checkOwnership(ctx); err != nil {
 		return nil, s.vanished(err)
@@ -88,7 +84,7 @@ var retries = [...]time.Duration{50 * time.Millisecond, 500 * time.Millisecond}
 // put sends a blob and then checks that the object store has all of it under its name.
 func (s *Store) put(ctx context.Context, path string, from io.ReaderAt, size int64, a *pieceSender) error {
 	if a == nil || !a.finish(path, from, size) { //nolint:contextcheck // uses the context of the first request
-		if err := s.putAll(ctx, path, io.NewSectionReader(from, 0, size), size); err != nil {
+		if err := s.putAll(ctx, path, from, size); err != nil {
 			return err
 		}
 	}
@@ -104,7 +100,7 @@ func (s *Store) put(ctx context.Context, path string, from io.ReaderAt, size int
 }
 
 // putAll sends the whole blob.
-func (s *Store) putAll(ctx context.Context, path string, r io.Reader, size int64) error {
+func (s *Store) putAll(ctx context.Context, path string, from io.ReaderAt, size int64) error {
 	select {
 	case s.puts <- struct{}{}:
 	case <-ctx.Done():
@@ -112,13 +108,13 @@ func (s *Store) putAll(ctx context.Context, path string, r io.Reader, size int64
 	}
 	defer func() { <-s.puts }()
 	if size <= wholeBytes {
-		return s.putWhole(ctx, path, r, size)
+		return s.putWhole(ctx, path, io.NewSectionReader(from, 0, size), size)
 	}
-	p, err := s.begin(ctx, s.backend, path)
+	p, err := s.begin(ctx, s.backend, path, equalParts(s.cfg.ChunkBytes(), s.backend.ChunksMax, size))
 	if err != nil {
 		return err
 	}
-	if err = p.send(r); err == nil {
+	if err = p.send(from, size); err == nil {
 		err = p.finish(path)
 	}
 	if err != nil {

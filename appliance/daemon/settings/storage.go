@@ -65,8 +65,8 @@ func storageSettings(s *config.Storage) setting.Table {
 		},
 		{
 			Key: "storage-chunk-mib", Value: setting.Number(&s.ChunkMiB), Default: "10", Rare: true,
-			Meaning: "upload large blobs in parts of `MIB` MiB (while a blob arrives, the default is 5); up to 40 parts " +
-				"are in memory at a time",
+			Meaning: "upload large blobs in parts of at least `MIB` MiB (while a blob arrives, the default is 5); " +
+				"with gcs, up to 40 parts are in memory at a time",
 		},
 		{
 			Key: "storage-disable-redirect", Value: setting.OnOff(&s.DisableRedirect), Live: true,

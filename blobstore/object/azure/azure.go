@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
@@ -21,13 +20,6 @@ import (
 	azuredriver "github.com/distribution/distribution/v3/registry/storage/driver/azure"
 
 	"skerry.dev/skerry/blobstore/object/backend"
-)
-
-// Azure gives a blob its name by copying it within the account. The driver asks until the copy is complete, after
-// 100, 200, 300 … ms.
-const (
-	copyPolls = 70 // four minutes
-	copyPause = "100ms"
 )
 
 func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
@@ -49,7 +41,7 @@ func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
 	all := map[string]any{
 		"container": cfg.Bucket, "rootdirectory": cfg.Root(),
 		"accountname": cfg.Account, "accountkey": cfg.Key, "credentials": credentials,
-		"serviceurl": cfg.Endpoint, "max_retries": copyPolls, "retry_delay": copyPause,
+		"serviceurl": cfg.Endpoint,
 	}
 	if cfg.Realm != "" {
 		all["realm"] = cfg.Realm
@@ -68,9 +60,9 @@ func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
 	}
 	a := azureContainer{
 		StorageDriver: d, client: account.client.NewContainerClient(cfg.Bucket), signer: account,
-		root: cfg.Root(), chunkBytes: cfg.ChunkBytes(),
+		root: cfg.Root(),
 	}
-	return backend.Client{StorageDriver: a, Status: status}, nil
+	return backend.Client{StorageDriver: a, Status: status, ChunksMax: blocksMax}, nil
 }
 
 // An azureContainer replaces some methods of the driver. The driver does not recognise the directories of accounts
@@ -78,10 +70,9 @@ func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
 // it reports some refusals as missing blobs, or only as text.
 type azureContainer struct {
 	driver.StorageDriver
-	client     *container.Client
-	signer     *signer
-	root       string // "", or the prefix with a leading slash
-	chunkBytes int64
+	client *container.Client
+	signer *signer
+	root   string // "", or the prefix with a leading slash
 }
 
 // name returns the name of the object at path in the container.
@@ -109,20 +100,6 @@ func (a azureContainer) PutContent(ctx context.Context, path string, content []b
 	var wrapped driver.Error
 	if errors.As(err, &wrapped) && errors.Unwrap(wrapped.Detail) == nil {
 		if _, why := a.Stat(ctx, path); why != nil && !backend.Missing(why) {
-			return why
-		}
-	}
-	return err
-}
-
-// Move implements [driver.StorageDriver]. The driver takes a source that Azure may not read for a missing one. It does
-// so with a missing container, too.
-func (a azureContainer) Move(ctx context.Context, from, to string) error {
-	var last *http.Response
-	err := a.StorageDriver.Move(policy.WithCaptureResponse(ctx, &last), from, to)
-	if backend.Missing(err) && last != nil {
-		why := runtime.NewResponseError(last)
-		if last.StatusCode != http.StatusNotFound || bloberror.HasCode(why, bloberror.ContainerNotFound) {
 			return why
 		}
 	}
@@ -181,7 +158,7 @@ func (a azureContainer) Writer(ctx context.Context, path string, more bool) (dri
 	if more {
 		return nil, errors.ErrUnsupported
 	}
-	return &blockWriter{ctx: ctx, to: a.client.NewBlockBlobClient(a.name(path)), buf: make([]byte, 0, a.chunkBytes)}, nil
+	return &blockWriter{ctx: ctx, to: a.client.NewBlockBlobClient(a.name(path))}, nil
 }
 
 func status(err error) (code int, text string) {

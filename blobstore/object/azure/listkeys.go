@@ -50,7 +50,7 @@ func openWithListedKey(cfg backend.Settings) (backend.Client, error) {
 		return backend.Client{}, fmt.Errorf("tenant %q: %w", id.Tenant, err)
 	}
 	cfg.Identity = backend.Identity{}
-	return backend.Client{Status: status, StorageDriver: &listKeysDriver{
+	return backend.Client{Status: status, ChunksMax: blocksMax, StorageDriver: &listKeysDriver{
 		Failing: backend.Failing{Err: errors.ErrUnsupported}, cfg: cfg,
 		manager: runtime.NewPipeline("skerry", "v1", runtime.PipelineOptions{
 			PerRetry: []policy.Policy{runtime.NewBearerTokenPolicy(login, []string{manager + "/.default"}, nil)},

@@ -47,7 +47,8 @@ type Client struct {
 	Atomic bool
 	// Abort deletes all unfinished uploads to path. It is nil if the store deletes those of a killed process itself.
 	Abort func(ctx context.Context, path string) error
-	// ChunksMax is the largest number of chunks in a blob; 0 means no limit.
+	// ChunksMax is the largest number of chunks in a blob; 0 means no limit. With a limit, each writer must be a
+	// [PartWriter].
 	ChunksMax int64
 }
 

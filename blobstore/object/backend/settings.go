@@ -37,8 +37,8 @@ type Settings struct {
 	// Encrypt asks S3 to encrypt the blobs (encrypt). KMSKey is the ID of the key (keyID); it is optional.
 	Encrypt bool
 	KMSKey  string
-	// ChunkMiB is the size of one request for a large blob (chunkSizeMiB). Each blob that is being sent needs as much
-	// memory. 0 means 5 while the blob arrives, and 10 afterwards.
+	// ChunkMiB is the size of one request for a large blob (chunkSizeMiB). Requests are larger if the blob would have
+	// too many parts. With GCS, each blob that is being sent needs as much memory. 0 means 10.
 	ChunkMiB int
 	// DisableRedirect sends all bytes through the registry, for clients that cannot reach the object store
 	// (spec.disableRedirect). Drivers ignore it.

@@ -133,7 +133,9 @@ func fileInfo(path string, o *storage.ObjectAttrs) driver.FileInfo {
 
 // Move implements [driver.StorageDriver].
 func (g gcsBucket) Move(ctx context.Context, from, to string) error {
-	if _, err := g.object(to).CopierFrom(g.object(from)).Run(ctx); err != nil {
+	copier := g.object(to).CopierFrom(g.object(from))
+	copier.ProgressFunc = func(_, _ uint64) { backend.ReportProgress(ctx) }
+	if _, err := copier.Run(ctx); err != nil {
 		return g.notFound(ctx, from, err)
 	}
 	if err := g.Delete(ctx, from); !backend.Missing(err) {

@@ -33,8 +33,7 @@ type bucket struct {
 	backend.Failing // for methods that a Store never calls
 	client          *s3.Client
 	name            *string
-	root            string // "", or the prefix with a leading slash
-	chunkBytes      int
+	root            string                     // "", or the prefix with a leading slash
 	encryption      types.ServerSideEncryption // "" leaves it to the bucket
 	kmsKey          *string                    // nil without KMS
 }
@@ -72,6 +71,16 @@ func contentMD5(body []byte) *string {
 	var sum [md5.Size]byte
 	checksums.Run(func() { sum = md5.Sum(body) }) //nolint:gosec // see the import
 	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
+}
+
+// partMD5 is contentMD5 for a body that is not in memory.
+func partMD5(body io.Reader) (header *string, err error) {
+	checksums.Run(func() {
+		sum := md5.New() //nolint:gosec // see the import
+		_, err = io.Copy(sum, body)
+		header = aws.String(base64.StdEncoding.EncodeToString(sum.Sum(nil)))
+	})
+	return header, err
 }
 
 // Reader implements [driver.StorageDriver].

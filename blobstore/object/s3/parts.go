@@ -1,10 +1,10 @@
 package s3
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/url"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -86,43 +86,36 @@ func (b bucket) Writer(ctx context.Context, path string, more bool) (driver.File
 	if err != nil {
 		return nil, err
 	}
-	return &writer{upload: u, ctx: ctx, buf: make([]byte, 0, b.chunkBytes)}, nil
+	return &writer{upload: u, ctx: ctx}, nil
 }
 
-// A writer sends an upload in parts of one size. Some services accept another size only for the last part.
+// A writer sends an upload in parts.
 type writer struct {
 	*upload
 	ctx  context.Context //nolint:containedctx // Write has no context; this one ends with the writer
-	buf  []byte          // bytes that are not sent yet; the capacity is the size of a part
 	size int64
 }
 
-// Write implements [io.Writer].
-func (w *writer) Write(p []byte) (n int, err error) {
-	for n < len(p) && err == nil {
-		part := p[n:min(len(p), n+cap(w.buf)-len(w.buf))]
-		w.buf = append(w.buf, part...)
-		n += len(part)
-		if len(w.buf) == cap(w.buf) {
-			err = w.send(w.ctx)
-		}
-	}
-	w.size += int64(n)
-	return n, err
-}
+var _ backend.PartWriter = (*writer)(nil)
 
-// send sends the buffer as the next part.
-func (w *writer) send(ctx context.Context) error {
+// Write always fails, because the caller must use WritePart.
+func (*writer) Write([]byte) (int, error) { return 0, errors.ErrUnsupported }
+
+// WritePart implements [backend.PartWriter].
+func (w *writer) WritePart(part *io.SectionReader) error {
+	sum, err := partMD5(io.NewSectionReader(part, 0, part.Size()))
+	if err != nil {
+		return fmt.Errorf("read upload: %w", err)
+	}
 	number := partNumber(len(w.parts))
-	o, err := w.client.UploadPart(ctx, &s3.UploadPartInput{
-		Bucket: w.name, Key: w.to, UploadId: w.id, PartNumber: number,
-		Body: bytes.NewReader(w.buf), ContentMD5: contentMD5(w.buf),
+	o, err := w.client.UploadPart(w.ctx, &s3.UploadPartInput{
+		Bucket: w.name, Key: w.to, UploadId: w.id, PartNumber: number, Body: part, ContentMD5: sum,
 	})
 	if err != nil {
 		return err
 	}
 	w.parts = append(w.parts, types.CompletedPart{PartNumber: number, ETag: o.ETag})
-	w.buf = w.buf[:0]
+	w.size += part.Size()
 	return nil
 }
 
@@ -135,14 +128,7 @@ func (w *writer) Size() int64 { return w.size }
 func (w *writer) Close() error { return w.Cancel(w.ctx) }
 
 // Commit creates the object. After an error, the caller must call Cancel.
-func (w *writer) Commit(ctx context.Context) error {
-	if len(w.buf) > 0 || len(w.parts) == 0 {
-		if err := w.send(ctx); err != nil {
-			return err
-		}
-	}
-	return w.complete(ctx)
-}
+func (w *writer) Commit(ctx context.Context) error { return w.complete(ctx) }
 
 // Move implements [driver.StorageDriver]. S3 cannot rename, so Move copies the object within the bucket.
 func (b bucket) Move(ctx context.Context, from, to string) error {
@@ -203,5 +189,6 @@ func (u *upload) copyRange(ctx context.Context, i int, source *string, first, la
 		return errors.New("the response to the copy of a part has no result")
 	}
 	u.parts[i] = types.CompletedPart{PartNumber: partNumber(i), ETag: o.CopyPartResult.ETag}
+	backend.ReportProgress(ctx)
 	return nil
 }

@@ -48,7 +48,7 @@ func open(ctx context.Context, cfg backend.Settings) (backend.Client, error) {
 	checksums.Note()
 	b := bucket{
 		Failing: backend.Failing{Err: errors.ErrUnsupported},
-		name:    &cfg.Bucket, root: cfg.Root(), chunkBytes: int(cfg.ChunkBytes()),
+		name:    &cfg.Bucket, root: cfg.Root(),
 		client: s3.New(s3.Options{HTTPClient: client.Freeze(), Credentials: login, Retryer: retryer()},
 			placeOf(cfg), compatible),
 	}

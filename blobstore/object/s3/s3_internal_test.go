@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"skerry.dev/skerry/blobstore/object/backend"
@@ -142,11 +143,14 @@ func TestRequestsHaveTheSettingsAndNothingOfAWSAlone(t *testing.T) {
 	must(err)
 	w, err := c.Writer(t.Context(), "/x", false)
 	must(err)
-	_, err = w.Write(bytes.Repeat([]byte("x"), 1<<20+1))
-	must(err)
+	must(w.(backend.PartWriter).WritePart(io.NewSectionReader(bytes.NewReader(make([]byte, 1<<20)), 1, 1<<19)))
 	must(w.Commit(t.Context()))
 	must(c.Move(t.Context(), "/1000", "/x"))
-	must(c.Move(t.Context(), "/100000000", "/x"))
+	var steps atomic.Int64
+	must(c.Move(backend.WithProgress(t.Context(), func() { steps.Add(1) }), "/100000000", "/x"))
+	if steps.Load() != 3 {
+		t.Errorf("a copy of 3 parts reported progress %d times", steps.Load())
+	}
 	service.mu.Lock()
 	defer service.mu.Unlock()
 	if service.copied != 100_000_000 {
