@@ -19,6 +19,7 @@ func (a *Appliance) peerHandler() *http.Server {
 	return peer.Server(a.cfg.Traces.Handler(peer.Handler(peer.Config{
 		Agreement: a.cluster.Node, Confirm: a.cluster.Confirm, Status: a.peerStatus, Public: a.forwardedHandler(),
 		Blob: a.storage.LocalBlob, RequestFetch: a.storage.Fetch, Accept: a.storage.Accept,
+		Progress: a.storage.CopyProgress, Relays: a.storage.Relays(),
 		LockBlob: a.storage.LockBlob, Snapshot: a.cluster.SendSnapshot,
 		Renew: a.meta.RenewTouched, Sweep: a.gc.SweepSoon, Release: a.gc.Release,
 		InUse: a.kubernetes.AnswerInUse, Pulled: a.cache.Evictor.LastPulls, Sites: a.sites.AnswerNode,

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -104,6 +105,13 @@ func (c registryCluster) ConfirmRead(ctx context.Context) (stale bool, err error
 	return c.a.cluster.ConfirmRead(ctx)
 }
 
+// Receiving implements [registry.Cluster].
+func (c registryCluster) Receiving(u *blobstore.Upload, d digest.Digest, size int64) {
+	if c.a.storage.Copies != nil {
+		c.a.storage.Copies.Receiving(u, d, size)
+	}
+}
+
 // Linked implements [registry.Cluster].
 func (c registryCluster) Linked(d digest.Digest, _ int64) {
 	if c.a.storage.Copies != nil {
@@ -118,11 +126,16 @@ func (c registryCluster) Unsettled(pin *blobstore.Pin, link func(context.Context
 
 // Spread implements [registry.Cluster]. It does not call ReadIndex first, because put fails if this node lacks an
 // entry.
-func (c registryCluster) Spread(ctx context.Context, blobs []digest.Digest, put func() error) error {
+func (c registryCluster) Spread(
+	ctx context.Context, blobs []digest.Digest, limit time.Duration, put func() error,
+) error {
 	if c.a.cluster.SingleNode() || c.a.storage.Copies == nil {
 		return put()
 	}
-	degraded, err := c.a.storage.Copies.Admit(ctx, blobs, put)
+	degraded, err := c.a.storage.Copies.Admit(ctx, blobs, limit, put)
+	if copying, is := errors.AsType[*replicate.CopyingError](err); is {
+		return &registry.CopyingError{Done: copying.Done, Total: copying.Total}
+	}
 	if errors.Is(err, replicate.ErrCopies) {
 		return fmt.Errorf("%w: %w", registry.ErrCopies, err)
 	}

@@ -1,12 +1,34 @@
 package blobstore
 
 import (
+	"context"
 	"fmt"
 	"os"
 
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sys/unix"
 )
+
+// An Observer learns how an upload grows and ends. The goroutine that holds the upload calls its methods. An abandoned
+// upload ends without a call, so an idle Observer must hold no resources.
+type Observer interface {
+	// Grown is called after each write. It may block to slow the writer down. It must not keep u.
+	Grown(u *Upload)
+	// Committed is called when the upload is durable on this disk as the blob d.
+	Committed(ctx context.Context, d digest.Digest)
+	// Cancelled is called when the upload is deleted.
+	Cancelled()
+}
+
+// Observe sets the upload's observer, unless it has one. The observer is kept between requests, but not over a restart.
+func (u *Upload) Observe(o Observer) {
+	if u.held && u.state.observer == nil {
+		u.state.observer = o
+	}
+}
+
+// Algorithm returns the algorithm that is computed while bytes arrive.
+func (u *Upload) Algorithm() digest.Algorithm { return u.state.alg }
 
 // Follow opens the file of the upload again for reading. The caller may read only bytes that Write has accepted; data
 // after them is undefined. The caller must close the file. It stays readable after Commit and Cancel.

@@ -39,6 +39,8 @@ type uploadSession struct {
 	end    int64     // the file may extend to here, because of allocated space or a failed write
 	sender Sender    // nil if the bytes are not forwarded before Commit
 
+	observer Observer // may be nil; owned like the fields above
+
 	held bool          // guarded by sessionTable.mu
 	idle *list.Element // guarded by sessionTable.mu; nil if held
 }

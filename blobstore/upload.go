@@ -120,6 +120,9 @@ func (u *Upload) Write(p []byte) (int, error) {
 	if st.sender != nil {
 		st.sender.Reached(st.file, st.hashed)
 	}
+	if st.observer != nil {
+		st.observer.Grown(u)
+	}
 	return n, nil
 }
 
@@ -187,7 +190,7 @@ type onlyReader struct{ io.Reader }
 // still exists and is in use. After other errors it is gone. Close, Cancel and Size may be called in both cases. If d
 // has another algorithm than the computed hash, the bytes are read once more.
 //
-// ctx limits only a [Publisher]. Writing to this disk is never interrupted.
+// ctx limits only a [Publisher] and an [Observer]. Writing to this disk is never interrupted.
 func (u *Upload) Commit(ctx context.Context, d digest.Digest) (*Pin, error) {
 	b, err := parseDigest(d)
 	if err != nil {
@@ -223,6 +226,9 @@ func (u *Upload) commit(ctx context.Context, b blobName) (*Pin, error) {
 	u.store.metrics.committed.Inc()
 	u.store.sessions.forget(st)
 	_ = st.file.Close() // the file is synced, so an error does not matter
+	if st.observer != nil {
+		st.observer.Committed(ctx, b.digest())
+	}
 	return pin, nil
 }
 
@@ -283,6 +289,9 @@ func (u *Upload) Cancel() error {
 		return nil
 	}
 	u.store.metrics.cancelled.Inc()
+	if u.state.observer != nil {
+		u.state.observer.Cancelled()
+	}
 	if err := u.drop(); err != nil {
 		return fmt.Errorf("cancel upload: %w", err)
 	}

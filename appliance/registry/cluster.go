@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -20,6 +21,9 @@ type Cluster interface {
 	// ConfirmRead is Confirm for pulls (I5). If no leader can confirm them, it reports that reads may be stale. It returns
 	// an error if there is a leader, but this node does not catch up in time.
 	ConfirmRead(ctx context.Context) (stale bool, err error)
+	// Receiving is called before bytes are added to u, so that another node can copy a large upload while it grows. d is
+	// the expected digest, or "". size is the size of u with these bytes, or -1 if it is unknown.
+	Receiving(u *blobstore.Upload, d digest.Digest, size int64)
 	// Linked is called with a blob that was pushed to this node and is in the metadata. Now it can be copied to other
 	// nodes. It must not block.
 	Linked(d digest.Digest, size int64)
@@ -27,9 +31,10 @@ type Cluster interface {
 	// keeps the blob until the result is known.
 	Unsettled(pin *blobstore.Pin, link func(context.Context) error)
 	// Spread calls put, which stores a manifest, when its blobs have the copies that the policy demands. Then it checks
-	// the copies again, with everything that was committed before. It returns [ErrCopies] if there are too few copies in
-	// time. Blobs without metadata are ignored.
-	Spread(ctx context.Context, blobs []digest.Digest, put func() error) error
+	// the copies again, with everything that was committed before. It returns [ErrCopies] if the copies stall. If limit
+	// is not 0, and they still advance after that time, it returns a [*CopyingError].
+	// Blobs without metadata are ignored.
+	Spread(ctx context.Context, blobs []digest.Digest, limit time.Duration, put func() error) error
 	// Forward forwards a request to the node that Node names, and returns the answer to the client. If there is no such
 	// node, or it cannot be reached, Forward returns [meta.ErrNotFound], and the client must start the upload again.
 	Forward(w http.ResponseWriter, r *http.Request, node string) error
@@ -116,6 +121,13 @@ func (n *namespace) confirmedBlob(
 	return n.meta.Blob(repo, d)
 }
 
+// announceUpload lets another node copy an upload while it grows; see [Cluster.Receiving].
+func (n *namespace) announceUpload(u *blobstore.Upload, d digest.Digest, size int64) {
+	if n.cluster != nil {
+		n.cluster.Receiving(u, d, size)
+	}
+}
+
 // announceBlob lets the other nodes copy a blob that was pushed here.
 func (n *namespace) announceBlob(d digest.Digest, size int64) {
 	if n.cluster != nil {
@@ -124,11 +136,13 @@ func (n *namespace) announceBlob(d digest.Digest, size int64) {
 }
 
 // putWhenReplicated calls put, which stores a manifest, when the blobs of the manifest have their copies.
-func (n *namespace) putWhenReplicated(ctx context.Context, blobs []digest.Digest, put func() error) error {
+func (n *namespace) putWhenReplicated(
+	ctx context.Context, blobs []digest.Digest, limit time.Duration, put func() error,
+) error {
 	if n.cluster == nil || len(blobs) == 0 {
 		return put()
 	}
-	return n.cluster.Spread(ctx, blobs, put)
+	return n.cluster.Spread(ctx, blobs, limit, put)
 }
 
 // uploadName returns the ID by which clients know an upload of this node.

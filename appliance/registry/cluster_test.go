@@ -24,6 +24,7 @@ type others struct {
 	confirm func() error
 	behind  error // the error of ConfirmRead
 	spread  func(blobs []digest.Digest) error
+	limit   time.Duration // of the last Spread
 	linked  []digest.Digest
 	passed  []string // node, method and path of what was forwarded
 	pins    []*blobstore.Pin
@@ -53,7 +54,12 @@ func (o *others) Linked(d digest.Digest, _ int64) {
 	o.linked = append(o.linked, d)
 }
 
-func (o *others) Spread(_ context.Context, blobs []digest.Digest, put func() error) error {
+func (*others) Receiving(*blobstore.Upload, digest.Digest, int64) {}
+
+func (o *others) Spread(_ context.Context, blobs []digest.Digest, limit time.Duration, put func() error) error {
+	o.mu.Lock()
+	o.limit = limit
+	o.mu.Unlock()
 	if o.spread != nil {
 		if err := o.spread(blobs); err != nil {
 			return err
@@ -209,13 +215,34 @@ func TestAManifestWaitsForItsCopies(t *testing.T) {
 		asked = len(blobs)
 		return registry.ErrCopies
 	}
-	w.do("PUT", "/v2/team/app/manifests/v1", m, typed).want(503, "UNAVAILABLE").wantHead("Retry-After", "2")
+	w.do("PUT", "/v2/team/app/manifests/v1", m, typed).want(503, "UNAVAILABLE").wantHead("Retry-After", "2").
+		wantHead("Skerry-Copied", "stalled")
 	if asked != 2 {
 		t.Errorf("it asked for copies of %d blobs", asked)
 	}
 	w.do("HEAD", "/v2/team/app/manifests/v1", nil).want(404)
 	o.spread = nil
 	w.do("PUT", "/v2/team/app/manifests/v1", m, typed).want(201)
+}
+
+func TestOnlyClientsThatRepeatAManifestGetItsProgress(t *testing.T) {
+	o := &others{spread: func([]digest.Digest) error { return &registry.CopyingError{Done: 10, Total: 30} }}
+	w := withOthers(t, o)
+	m := w.image("team/app", "v1")
+	for header, want := range map[string]time.Duration{
+		"User-Agent: skopeo/1.18":       0,
+		"User-Agent: containerd/v2.3.0": 20 * time.Second,
+		"User-Agent: buildkit/v0.20":    20 * time.Second,
+		"Prefer: respond-async, wait=5": 5 * time.Second,
+		"Prefer: wait=0":                time.Second,
+		"Prefer: wait=-1":               0,
+	} {
+		key, value, _ := strings.Cut(header, ": ")
+		w.do("PUT", "/v2/team/app/manifests/v1", m, typed, head{key, value}).want(503).wantHead("Skerry-Copied", "10/30")
+		if o.limit != want {
+			t.Errorf("%s: the limit is %v, want %v", header, o.limit, want)
+		}
+	}
 }
 
 func TestAnUploadIsForwardedToItsNode(t *testing.T) {

@@ -293,6 +293,9 @@ func adviseRetry(head http.Header, f *httpError, err error) {
 	if f.status == http.StatusServiceUnavailable {
 		head["Retry-After"] = []string{retryAfter}
 	}
+	if errors.Is(err, ErrCopies) {
+		head.Set(headCopied, copiedValue(err))
+	}
 	if wait := patienceOf(err); wait > 0 {
 		head["Retry-After"] = []string{strconv.Itoa(wait)}
 	}
@@ -333,7 +336,9 @@ func (l *logLimiter) loggedRecently() bool {
 // logError logs a request that was refused. Only faults of this registry are above debug level.
 func (h *frontHandler) logError(r *http.Request, f *httpError) {
 	level := slog.LevelDebug
+	_, copying := errors.AsType[*CopyingError](f)
 	switch {
+	case copying: // the cluster is healthy, and the client repeats the request
 	case f.status == http.StatusInternalServerError:
 		level = slog.LevelError
 	case f.status > http.StatusInternalServerError && (!errors.Is(f, meta.ErrUnavailable) || !h.disagree.loggedRecently()):

@@ -103,7 +103,7 @@ func (h *frontHandler) putManifest(w http.ResponseWriter, r *http.Request, t tar
 	if t.tag == "" && t.digest == "" {
 		return tagInvalid(t.ref)
 	}
-	p := manifestPush{mediaType: r.Header.Get("Content-Type")}
+	p := manifestPush{mediaType: r.Header.Get("Content-Type"), waitLimit: copyWaitLimit(r.Header)}
 	asked, err := tagParams(r.URL)
 	if err != nil {
 		return err

@@ -62,6 +62,7 @@ type manifestPush struct {
 	payload   []byte
 	tags      []meta.Tag
 	was       *digest.Digest // see [meta.PutManifest]
+	waitLimit time.Duration  // see [copyWaitLimit]
 }
 
 // push stores a manifest and sets its tags, with one command in the log. The command checks that everything referenced
@@ -79,7 +80,8 @@ func (r repository) push(ctx context.Context, p manifestPush) (Manifest, error) 
 	if err := r.classifyReferences(ctx, m, &c); err != nil {
 		return m, err
 	}
-	err = r.putWhenReplicated(ctx, c.Blobs, func() error { return tagChanged(r.meta.PutManifest(ctx, c)) })
+	put := func() error { return tagChanged(r.meta.PutManifest(ctx, c)) }
+	err = r.putWhenReplicated(ctx, c.Blobs, p.waitLimit, put)
 	if errors.Is(err, ErrCopies) {
 		err = r.orClaimed(c.Blobs, err)
 	}

@@ -48,6 +48,7 @@ func (h *frontHandler) stageUpload(
 			return errors.Join(err, u.Cancel())
 		}
 	}
+	h.announceUpload(u, d, size)     // the requests with the bytes do not name the digest
 	defer func() { _ = u.Close() }() // the upload stays
 	h.uploadHeaders(w.Header(), repo.name, u.ID(), u.Size())
 	w.Header()[headOffset] = []string{strconv.FormatInt(u.Size(), 10)}

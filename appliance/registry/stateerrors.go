@@ -103,11 +103,7 @@ func translateCluster(err error) *httpError {
 			message: auth.Sentence(err), cause: err,
 		}
 	case errors.Is(err, ErrCopies):
-		return &httpError{
-			status: http.StatusServiceUnavailable, code: codeUnavailable,
-			message: "other nodes do not have enough copies of the manifest's blobs yet; push the manifest again",
-			cause:   err,
-		}
+		return tooFewCopies(err)
 	case errors.Is(err, meta.ErrNode), errors.Is(err, meta.ErrLevel):
 		return notOfTheCluster(err)
 	case errors.Is(err, meta.ErrUnavailable):

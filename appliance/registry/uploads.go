@@ -375,6 +375,11 @@ func (h *frontHandler) receive(w http.ResponseWriter, r *http.Request, u *blobst
 	}
 	d, _ := parseDigest(r.URL.Query().Get("digest")) // empty unless this is the last request of the upload
 	u.Send(r.Context(), d)
+	size := int64(-1)
+	if r.ContentLength > 0 {
+		size = u.Size() + r.ContentLength
+	}
+	h.announceUpload(u, d, size)
 	n, err := u.ReadFrom(newDeadlineBody(w, r))
 	h.metrics.blobReceived.Add(float64(n))
 	if err != nil {

@@ -70,7 +70,7 @@ func (s *Store) Accept(
 	if s.Copies == nil {
 		return nil, nil
 	}
-	if n, err := s.Meta.Node(from); err == nil && s.Cluster.OtherZone(n) {
+	if s.inOtherZone(from) {
 		link := &s.Cluster.Inbound
 		if link.Wait(remote.ForPush) > 0 {
 			return nil, nil

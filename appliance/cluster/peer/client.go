@@ -160,14 +160,20 @@ func (c *Client) ask(req *http.Request, to Node, most int64) (http.Header, []byt
 		return nil, nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, most+1))
+	b, err := readResponse(resp.Body, to, most)
+	return resp.Header, b, err
+}
+
+// readResponse reads a body of at most so many bytes.
+func readResponse(body io.Reader, from Node, most int64) ([]byte, error) {
+	b, err := io.ReadAll(io.LimitReader(body, most+1))
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: read response: %w", to.Server, err)
+		return nil, fmt.Errorf("%s: read response: %w", from.Server, err)
 	}
 	if int64(len(b)) > most {
-		return nil, nil, fmt.Errorf("%s: %w: more than %d bytes", to.Server, ErrAnswer, most)
+		return nil, fmt.Errorf("%s: %w: more than %d bytes", from.Server, ErrAnswer, most)
 	}
-	return resp.Header, b, nil
+	return b, nil
 }
 
 // withDefaultTimeout adds a timeout to a context without a deadline.

@@ -44,6 +44,12 @@ type Config struct {
 	// Accept stores small blobs that another node sends. It returns those that are durable on this disk.
 	Accept func(ctx context.Context, from string, blobs map[digest.Digest][]byte) ([]digest.Digest, error)
 
+	// Progress returns how the copies of blobs advance on this node. The digests are not validated. It may be nil.
+	Progress func(digests []digest.Digest) Progress
+
+	// Relays may be nil.
+	Relays Relays
+
 	// Renew renews the leases of the blobs that clients of this node count on.
 	Renew func(ctx context.Context) error
 
@@ -238,6 +244,10 @@ func (h *handler) route(path string) (call func(http.ResponseWriter, *http.Reque
 		call, method = h.requestFetch, http.MethodPost
 	case path == pathCopies:
 		call, method = h.acceptCopies, http.MethodPost
+	case path == pathProgress && h.cfg.Progress != nil:
+		call, method = h.progress, http.MethodPost
+	case path == pathRelay, path == pathRelayOpen, path == pathRelayEnd:
+		call, method = h.relay, http.MethodPost
 	case path == pathRenew:
 		call, method = h.renew, http.MethodPost
 	case path == pathSweep:

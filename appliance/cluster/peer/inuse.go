@@ -2,8 +2,6 @@ package peer
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"time"
 )
@@ -36,36 +34,15 @@ type InUseQuestion struct {
 
 // InUse asks a node, which should be the leader, which images are in use.
 func (c *Client) InUse(ctx context.Context, to Node, q InUseQuestion) (u InUse, err error) {
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
-	b, err := json.Marshal(q)
-	if err != nil {
-		return u, fmt.Errorf("%w: encode request: %w", ErrNotSent, err)
-	}
-	req, err := request(ctx, http.MethodPost, to, pathInUse, b)
-	if err != nil {
-		return u, err
-	}
-	markIdempotent(req)
-	_, b, err = c.ask(req, to, inUseMax)
-	if err != nil {
-		return u, err
-	}
-	if err := json.Unmarshal(b, &u); err != nil {
-		return u, fmt.Errorf("%s: %w: images in use: %w", to.Server, ErrAnswer, err)
-	}
-	return u, nil
+	err = c.askJSON(ctx, to, pathInUse, q, &u, inUseMax)
+	return u, err
 }
 
 // inUse answers with the images in use.
 func (h *handler) inUse(w http.ResponseWriter, r *http.Request) error {
-	b, err := readBody(w, r, smallMax)
-	if err != nil {
-		return err
-	}
 	var q InUseQuestion
-	if err := json.Unmarshal(b, &q); err != nil {
-		return fmt.Errorf("%w: %w", ErrRequest, err)
+	if err := readJSON(w, r, &q, smallMax); err != nil {
+		return err
 	}
 	u, err := h.cfg.InUse(q)
 	if err != nil {

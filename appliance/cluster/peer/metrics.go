@@ -22,6 +22,7 @@ func callNames() map[string]string {
 	return map[string]string{
 		pathCommands: "command", pathReadIndex: "read-index", pathStatus: "status", pathBlobs: "blob", pathWant: "want",
 		pathCopies: "copies", pathConfirm: "confirm", pathSnapshot: "snapshot",
+		pathProgress: "progress", pathRelay: "relay", pathRelayOpen: "relay", pathRelayEnd: "relay",
 		pathRenew: "renew", pathSweep: "sweep", pathRelease: "release", pathPublic + "/": "client", pathJoin: "join",
 	}
 }

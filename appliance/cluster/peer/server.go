@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 )
@@ -98,10 +99,17 @@ type pacedWriter struct {
 	rc *http.ResponseController
 }
 
-// Write implements io.Writer.
-func (p *pacedWriter) Write(b []byte) (int, error) {
-	_ = p.rc.SetWriteDeadline(time.Now().Add(stallMax))
-	return p.ResponseWriter.Write(b)
+// Write implements io.Writer. Each piece of a large body gets its own deadline.
+func (p *pacedWriter) Write(b []byte) (written int, err error) {
+	for piece := range slices.Chunk(b, bulkBytes) {
+		_ = p.rc.SetWriteDeadline(time.Now().Add(stallMax))
+		n, err := p.ResponseWriter.Write(piece)
+		written += n
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
 }
 
 // Flush implements http.Flusher.

@@ -180,7 +180,10 @@ func newNode(tb testing.TB, dir, server string, change ...func(*peer.Config)) *n
 	n.joins = &joins{node: n, invitations: map[string]peer.Invitation{}, members: map[string]peer.Member{}}
 	n.cfg = peer.Config{
 		Agreement: n, CommandMax: 1 << 20, Blob: n.blob, RequestFetch: n.want, Accept: n.accept,
-		Member: n.member,
+		Member: n.member, Relays: new(relays),
+		Progress: func(ds []digest.Digest) peer.Progress {
+			return peer.Progress{Received: map[digest.Digest]int64{ds[0]: int64(len(ds))}}
+		},
 		Errors: sentinels(), Log: log,
 		Status: func(context.Context) peer.Status {
 			return peer.Status{Server: server, Term: 3, LastContact: time.Second}

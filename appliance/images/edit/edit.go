@@ -183,7 +183,7 @@ func (e *Editor) ask(r *http.Request, q registryRequest) (*responseRecorder, err
 	own.ContentLength = int64(len(q.body))
 	own.TransferEncoding = nil
 	for _, name := range []string{
-		"Accept", "Accept-Encoding", "Content-Type", "Content-Length", "Range", "If-Match", "If-None-Match",
+		"Accept", "Accept-Encoding", "Content-Type", "Content-Length", "Range", "If-Match", "If-None-Match", "Prefer",
 	} {
 		own.Header.Del(name)
 	}

@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -41,22 +42,29 @@ func (r *Replicator) Serve(ctx context.Context, d digest.Digest) (io.ReadSeekClo
 	if err != nil {
 		return nil, err
 	}
-	return &outgoingBlob{f, r, d, 0}, nil
+	return &outgoingBlob{ReadSeekCloser: f, r: r, d: d}, nil
 }
 
 // outgoingBlob is a blob that another node is reading.
 type outgoingBlob struct {
 	io.ReadSeekCloser
-	r    *Replicator
-	d    digest.Digest
-	sent int64
+	r     *Replicator
+	d     digest.Digest
+	start int64 // the offset of the first sent byte
+	sent  int64
+}
+
+// Seek implements io.Seeker.
+func (b *outgoingBlob) Seek(offset int64, whence int) (_ int64, err error) {
+	b.start, err = b.ReadSeekCloser.Seek(offset, whence)
+	return b.start, err
 }
 
 // Read implements io.Reader.
 func (b *outgoingBlob) Read(p []byte) (int, error) {
 	n, err := b.ReadSeekCloser.Read(p)
 	if b.sent += int64(n); b.sent >= sendsMin {
-		b.r.sends.note(b.d)
+		b.r.sends.put(b.d, b.start+b.sent)
 	}
 	return n, err
 }
@@ -65,22 +73,30 @@ func (b *outgoingBlob) Read(p []byte) (int, error) {
 // survives the loss of a disk (I1). It asks the nodes that lack a copy to fetch it. If this is the only node, it
 // returns at once.
 //
-// If the copies take too long, or are impossible with the current nodes, the result depends on the policy. If a
+// Wait waits for the copies that the policy demands for as long as they advance.
+//
+// If the copies stall, or are impossible with the current nodes, the result depends on the policy. If a
 // constraint refuses the push, Wait returns [ErrCopies]. Otherwise degraded is true: the push is accepted with fewer
 // copies or zones, and the repair completes them. A blob that no node holds always gives [ErrCopies]. Blobs without
 // metadata are ignored.
 func (r *Replicator) Wait(ctx context.Context, ds []digest.Digest) (degraded bool, err error) {
-	return r.waitSince(ctx, time.Now(), ds)
+	return r.waitSince(ctx, time.Now(), 0, ds)
 }
 
-// waitSince is like Wait, for a push whose client has been waiting since begun.
-func (r *Replicator) waitSince(ctx context.Context, begun time.Time, ds []digest.Digest) (degraded bool, err error) {
+// waitSince is like Wait, for a push whose client has been waiting since begun. See Admit for limit.
+func (r *Replicator) waitSince(
+	ctx context.Context, begun time.Time, limit time.Duration, ds []digest.Digest,
+) (degraded bool, err error) {
 	if r.alone() {
 		return false, nil
 	}
 	r.scans.clusterFormed()
-	b := barrier{Replicator: r, missing: slices.Compact(slices.Sorted(slices.Values(ds)))}
-	defer func() { r.metrics.waited(begun, degraded, err) }()
+	b := barrier{Replicator: r, begun: begun, limit: limit, missing: slices.Compact(slices.Sorted(slices.Values(ds)))}
+	defer func() {
+		if _, copying := errors.AsType[*CopyingError](err); !copying { // otherwise the client continues the wait
+			r.metrics.waited(begun, degraded, err)
+		}
+	}()
 	for {
 		// Before the look, so that no change is missed in between.
 		changed := r.cfg.Meta.Changed()
@@ -94,12 +110,9 @@ func (r *Replicator) waitSince(ctx context.Context, begun time.Time, ds []digest
 			b.refreshed = true
 			continue
 		}
-		left := time.Until(begun.Add(r.cfg.Patience))
-		if !verdict.refused {
-			left = time.Until(begun.Add(r.cfg.SoftPatience))
-		}
-		if left <= 0 || verdict.hopeless || verdict.blocked {
-			return !verdict.refused, verdict.err
+		left, err := b.timeLeft(verdict)
+		if left <= 0 {
+			return !verdict.refused, err
 		}
 		again := time.NewTimer(min(left, lookEvery))
 		select {
@@ -114,14 +127,36 @@ func (r *Replicator) waitSince(ctx context.Context, begun time.Time, ds []digest
 	}
 }
 
+// timeLeft returns how much longer the barrier may wait, and its error after that time.
+func (b *barrier) timeLeft(verdict copyCheck) (time.Duration, error) {
+	waited := time.Since(b.begun)
+	// A node lists a copy for Config.Stall after its last bytes, which by default is the other half of the patience.
+	untilStalled := b.cfg.Patience/2 - time.Since(b.progress.advancedAt)
+	switch {
+	case verdict.hopeless, verdict.blocked:
+		return 0, verdict.err
+	case !verdict.refused:
+		return b.cfg.SoftPatience - waited, nil
+	case untilStalled <= 0:
+		return b.cfg.Patience - waited, verdict.err
+	case b.limit > 0:
+		return b.limit - waited, &CopyingError{Done: verdict.done, Total: verdict.total}
+	}
+	return untilStalled, verdict.err
+}
+
 // Admit calls put, which stores a manifest, after [Replicator.Wait] has returned for its blobs. Then it checks the
 // copies again. Before put, this node may have had an old view of the copies; with the manifest it has everything that
 // was committed before. If the policy refuses the copies now, Admit waits again, but all in all no longer than one Wait
 // may take. After an error, the manifest may be stored all the same. That is harmless, because the push was not
 // acknowledged.
-func (r *Replicator) Admit(ctx context.Context, ds []digest.Digest, put func() error) (degraded bool, err error) {
+//
+// If limit is not 0, and the copies still advance after that time, Admit returns a [*CopyingError].
+func (r *Replicator) Admit(
+	ctx context.Context, ds []digest.Digest, limit time.Duration, put func() error,
+) (degraded bool, err error) {
 	begun := time.Now()
-	if degraded, err = r.waitSince(ctx, begun, ds); err != nil {
+	if degraded, err = r.waitSince(ctx, begun, limit, ds); err != nil {
 		return false, err
 	}
 	if err := put(); err != nil {
@@ -130,7 +165,7 @@ func (r *Replicator) Admit(ctx context.Context, ds []digest.Digest, put func() e
 	if refused, err := r.refuses(ds); err != nil || !refused {
 		return degraded, err
 	}
-	return r.waitSince(ctx, begun, ds)
+	return r.waitSince(ctx, begun, limit, ds)
 }
 
 // refuses reports whether the policy refuses a manifest with these blobs, as far as this node knows.
@@ -156,6 +191,9 @@ func (r *Replicator) refuses(ds []digest.Digest) (bool, error) {
 // A barrier is the state of one waiting manifest.
 type barrier struct {
 	*Replicator
+	begun     time.Time
+	limit     time.Duration // see [Replicator.Admit]
+	progress  copyProgress
 	missing   []digest.Digest // the blobs that lack copies, as far as this node knows
 	asked     map[fetchRequest]time.Time
 	confirmed bool // whether this node has everything that was acknowledged before
@@ -175,6 +213,8 @@ type copyCheck struct {
 	hopeless bool  // the missing copies are impossible with the current nodes
 	blocked  bool  // refused, and only a node that is down could change that
 	err      error // [ErrCopies], if refused
+
+	done, total int64 // bytes of the blobs that lack copies
 }
 
 // checkCopies checks the copies, and asks other nodes for the missing ones.
@@ -194,10 +234,24 @@ func (b *barrier) checkCopies(ctx context.Context) (copyCheck, error) {
 	b.arrived.addToHolders(copies)
 	v := b.currentView()
 	short := slices.DeleteFunc(copies, func(c meta.BlobCopies) bool { return !v.underReplicated(c) && len(c.Holders) > 0 })
+	if b.asked != nil && len(short) < len(b.missing) { // small blobs arrive between two polls
+		b.progress.advancedAt = time.Now()
+	}
+	if b.pollDue(short) {
+		b.poll(ctx, v, short)
+	}
+	return b.requestCopies(v, short), nil
+}
+
+// requestCopies applies the policy to the blobs that lack copies, and asks other nodes for these copies.
+func (b *barrier) requestCopies(view clusterView, short []meta.BlobCopies) copyCheck {
 	b.missing = b.missing[:0]
 	out := copyCheck{complete: len(short) == 0, hopeless: true}
 	for _, c := range short {
 		b.missing = append(b.missing, c.Digest)
+		out.done += b.progress.done[c.Digest]
+		out.total += c.Size
+		v := b.progress.withReceivers(view, c.Digest)
 		refused, hopeless := v.checkPolicy(c)
 		if refused && out.err == nil {
 			hosts, zones := spread(v.counted(c.Holders))
@@ -207,14 +261,16 @@ func (b *barrier) checkCopies(ctx context.Context) (copyCheck, error) {
 		// A refusal that no node can lift ends the wait. Otherwise it makes sense to wait as long as any blob can still get
 		// more copies.
 		if refused && hopeless {
-			return copyCheck{refused: true, hopeless: true, err: out.err}, nil
+			return copyCheck{refused: true, hopeless: true, err: out.err}
 		}
 		out.refused = out.refused || refused
 		out.blocked = out.blocked || b.blocked(v, c)
 		out.hopeless = out.hopeless && hopeless
-		b.askAgain(v, c)
+		if !b.enoughUnderway(v, c) {
+			b.askAgain(v, c)
+		}
 	}
-	return out, nil
+	return out
 }
 
 // blocked reports whether the policy refuses c until a node that is down takes a copy.

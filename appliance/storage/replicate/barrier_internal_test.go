@@ -24,3 +24,15 @@ func TestALargeCopyHasTime(t *testing.T) {
 		t.Errorf("another node is asked after %v, which leaves no time for it", got)
 	}
 }
+
+func TestAFailedSendWakesNoPush(t *testing.T) {
+	var arrived unrecordedCopies
+	arrived.init()
+	changed := arrived.changed()
+	arrived.add(2, nil)
+	select {
+	case <-changed:
+		t.Error("the push wakes up, although no copy has arrived")
+	default:
+	}
+}

@@ -34,6 +34,9 @@ var (
 // begin returns the upload of a transfer. If the blob was rebuilt from a delta, the upload is complete. If the upstream
 // has answered with the blob instead, first is that answer, and the caller must close it.
 func (r *Replicator) begin(ctx context.Context, tr *transfer) (u *blobstore.Upload, first *blobBody, err error) {
+	if u = r.takeHeadStart(ctx, tr); u != nil {
+		return u, nil, nil
+	}
 	u, err = r.stage(tr)
 	if err != nil || tr.from == nil || tr.from.Delta == nil || u.Size() > 0 {
 		return u, nil, err

@@ -7,6 +7,8 @@
 // A small blob comes with the hint that it is missing, so nothing is left to fetch. Its sender counts the copy as soon
 // as the other node has it durably. So a push waits for no entry of the log about its copies.
 //
+// A large upload is relayed to a second node while it arrives, so its transfer has little left to fetch.
+//
 //	push ─▶ Linked ─▶ hint ─▶ Hint ────┐
 //	PUT manifest ─▶ Wait ─▶ hint ──────┤
 //	nodes changed, every hour ─▶ scan ─┤
@@ -30,5 +32,5 @@
 // The package does not know how nodes communicate ([Peers]), nor how their state is found ([Condition]). If there is
 // only one node, the package does nothing: no entry in the log, no timer, no goroutine that wakes up.
 //
-// The decisions behind it are in ADR 23.
+// The decisions behind it are in ADR 23 and ADR 177.
 package replicate

@@ -77,6 +77,12 @@ func (r *Replicator) fetch(ctx context.Context, tr *transfer) {
 	if err != nil {
 		r.transfers.forget(tr) // before end, so that a reader that starts again does not find this transfer
 	}
+	if err == nil && tr.from == nil && tr.copies.Size >= sendsMin {
+		r.finished.put(d, tr.copies.Size)
+	}
+	if isLocalDiskError(err) {
+		r.unkept.note(d)
+	}
 	tr.end(err)
 	switch {
 	case errors.Is(err, errHere):
@@ -147,13 +153,8 @@ func (r *Replicator) receive(ctx context.Context, tr *transfer) (*blobstore.Pin,
 	if err != nil {
 		return nil, err
 	}
-	if err := u.Check(c.Digest); err != nil && !errors.Is(err, blobstore.ErrDigest) {
-		return nil, fmt.Errorf("%w: %w", errUnkept, err)
-	} else if err != nil && tr.from != nil {
-		return nil, fmt.Errorf("%w: from %s: %w", errWrong, tr.from.Name, err)
-	} else if err != nil {
-		r.blame(ctx, from, c.Digest, err)
-		return nil, fmt.Errorf("%w: %w", errWrong, err)
+	if err := r.verify(ctx, tr, u, from); err != nil {
+		return nil, err
 	}
 	tr.verified()
 	// A crash before Commit leaves an upload that is purged some day. A crash afterwards leaves a blob without a record,
@@ -163,6 +164,24 @@ func (r *Replicator) receive(ctx context.Context, tr *transfer) (*blobstore.Pin,
 		return nil, fmt.Errorf("%w: %w", errUnkept, err)
 	}
 	return pin, nil
+}
+
+// verify compares the complete upload of a transfer with its digest. from has the nodes that sent bytes.
+func (r *Replicator) verify(ctx context.Context, tr *transfer, u *blobstore.Upload, from []meta.Node) error {
+	err := u.Check(tr.copies.Digest)
+	switch {
+	case err == nil:
+		return nil
+	case !errors.Is(err, blobstore.ErrDigest):
+		return fmt.Errorf("%w: %w", errUnkept, err)
+	case tr.from != nil:
+		return fmt.Errorf("%w: from %s: %w", errWrong, tr.from.Name, err)
+	case tr.relayed: // a power cut here may have changed the relayed bytes, so no node is blamed
+		r.log.WarnContext(ctx, "relayed upload is corrupt", "digest", tr.copies.Digest, "err", err)
+	default:
+		r.blame(ctx, from, tr.copies.Digest, err)
+	}
+	return fmt.Errorf("%w: %w", errWrong, err)
 }
 
 // isLocalDiskError reports whether a transfer ended because of this disk.
@@ -377,6 +396,9 @@ func (t *transfer) fill(p []byte, from io.Reader) (n int, err error) {
 		var got int
 		got, err = from.Read(p[n:])
 		n += got
+		if got > 0 {
+			t.advance(t.received.Load() + int64(got))
+		}
 	}
 	return n, err
 }

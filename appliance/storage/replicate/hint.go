@@ -160,6 +160,9 @@ func (r *Replicator) spread(ctx context.Context) {
 	}
 	v := r.currentView()
 	for _, c := range copies {
+		if r.enoughUnderway(v, c) {
+			continue
+		}
 		nodes := v.lacking(c, r.health.slow)
 		if len(nodes) == 0 {
 			nodes = v.lacking(c, r.health.failed)

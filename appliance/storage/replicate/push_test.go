@@ -287,7 +287,7 @@ func TestAManifestIsAdmittedByWhatIsTrueAfterIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		known := 0
-		degraded, err := late.Admit(t.Context(), []digest.Digest{d}, func() error {
+		degraded, err := late.Admit(t.Context(), []digest.Digest{d}, 0, func() error {
 			known = len(c.holders(d))
 			late.catchUp()
 			return nil
@@ -318,7 +318,7 @@ func TestAManifestThatWaitsTwiceHasTheTimeOfOne(t *testing.T) {
 			}
 		})
 		begun := time.Now()
-		_, err := c.nodes[0].Admit(t.Context(), []digest.Digest{d}, func() error {
+		_, err := c.nodes[0].Admit(t.Context(), []digest.Digest{d}, 0, func() error {
 			<-time.After(cfg.Patience * 3 / 4)
 			if _, err := c.nodes[1].bytes.Remove(t.Context(), d, func() (bool, error) { return false, nil }); err != nil {
 				return err
@@ -339,7 +339,7 @@ func TestAManifestThatIsRefusedIsNotMadeKnown(t *testing.T) {
 		c := newCluster(t, cfg, "a", "b")
 		c.cut(true)
 		d := c.nodes[0].push(content(1, 5000))
-		_, err := c.nodes[0].Admit(t.Context(), []digest.Digest{d}, func() error {
+		_, err := c.nodes[0].Admit(t.Context(), []digest.Digest{d}, 0, func() error {
 			t.Error("made known with one copy of two")
 			return nil
 		})

@@ -8,7 +8,6 @@ import (
 	"iter"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -31,6 +30,15 @@ type Peers interface {
 	RequestFetch(ctx context.Context, node meta.Node, digests []digest.Digest) error
 	// SendBlobs sends small blobs to node. It returns those that are durable there. The node calls [Replicator.Accept].
 	SendBlobs(ctx context.Context, node meta.Node, blobs map[digest.Digest][]byte) (stored []digest.Digest, err error)
+	// Progress returns the result of [Replicator.Progress] at node. If the node's version is too old, the error wraps
+	// [errors.ErrUnsupported].
+	Progress(ctx context.Context, node meta.Node, digests []digest.Digest) (Progress, error)
+	// OpenRelay creates or finds an upload at node. id is "" at first. The node calls [Replicator.OpenRelay].
+	OpenRelay(ctx context.Context, node meta.Node, id string, alg digest.Algorithm) (_ string, size int64, err error)
+	// Relay appends body to that upload. It must fail if the node stops reading. The node calls [Replicator.AcceptRelay].
+	Relay(ctx context.Context, node meta.Node, id string, offset int64, body io.Reader) error
+	// EndRelay sends the digest of that upload, or "" to delete the upload. The node calls [Replicator.EndRelay].
+	EndRelay(ctx context.Context, node meta.Node, id string, d digest.Digest) error
 }
 
 // Meta is the part of [meta.Store] that a Replicator uses. Reads are local.
@@ -112,8 +120,8 @@ type Config struct {
 	Transfers int
 	// Rate limits repairs and moves, in bytes per second. 0 means no limit.
 	Rate int64
-	// Patience is how long the manifest of a push waits for copies that the policy demands. SoftPatience is how long it
-	// waits for copies that the policy prefers. 0 means 20 s and 5 s.
+	// Patience is how long the manifest of a push waits for copies that the policy demands, unless they advance.
+	// SoftPatience is how long it waits for copies that the policy prefers. 0 means 20 s and 5 s.
 	Patience, SoftPatience time.Duration
 	// Hedge is the time without an answer after which another holder is asked as well. Four times Hedge is the pause in
 	// the middle of a blob after which another holder takes over. Stall is how long a transfer may make no progress if
@@ -188,7 +196,13 @@ type Replicator struct {
 	arrived     unrecordedCopies
 	scans       scanScheduler
 	groupsCache groupsCache
-	sends       recentEvents[digest.Digest] // large blobs that other nodes are reading from this disk
+	relays      relayJobs
+
+	sends      recentValues[digest.Digest, int64]  // up to where other nodes have read large blobs from this disk
+	headStarts recentValues[digest.Digest, string] // the IDs of relayed uploads that wait for their transfers
+	finished   recentValues[digest.Digest, int64]  // the sizes of large copies that may not be recorded yet
+	underway   recentEvents[fetchRequest]          // copies that advance at a good speed
+	unkept     recentEvents[digest.Digest]         // copies that this disk failed to store
 }
 
 // New returns a Replicator. It does nothing by itself until [Replicator.Run] is called.
@@ -205,7 +219,12 @@ func New(cfg Config) (*Replicator, error) {
 	r.announced.init()
 	r.arrived.init()
 	r.scans.init()
-	r.sends = newRecentEvents[digest.Digest](sendsMax)
+	r.relays.init()
+	r.sends = newRecentValues[digest.Digest, int64](sendsMax)
+	r.headStarts = newRecentValues[digest.Digest, string](sendsMax)
+	r.finished = newRecentValues[digest.Digest, int64](sendsMax)
+	r.underway = newRecentEvents[fetchRequest](sendsMax)
+	r.unkept = newRecentEvents[digest.Digest](sendsMax)
 	return r, nil
 }
 
@@ -214,7 +233,7 @@ func New(cfg Config) (*Replicator, error) {
 func (r *Replicator) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, job := range []func(context.Context){
-		r.fetchLoop, r.announceLoop, r.sendLoop, r.receiveLoop, r.scanLoop, r.unreadableLoop,
+		r.fetchLoop, r.announceLoop, r.sendLoop, r.receiveLoop, r.scanLoop, r.unreadableLoop, r.relays.loop,
 	} {
 		group.Go(func() error {
 			job(ctx)
@@ -243,41 +262,4 @@ func (s signal) clear() {
 	case <-s:
 	default:
 	}
-}
-
-// recentEvents records when events happened. It is safe for concurrent use. When it is full, it forgets the oldest
-// event.
-type recentEvents[K comparable] struct {
-	mu  sync.Mutex
-	max int
-	at  map[K]time.Time // guarded by mu
-}
-
-func newRecentEvents[K comparable](limit int) recentEvents[K] {
-	return recentEvents[K]{max: limit, at: make(map[K]time.Time)}
-}
-
-// note records that k happened now.
-func (c *recentEvents[K]) note(k K) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, known := c.at[k]; !known && len(c.at) >= c.max {
-		var oldest K
-		first := true
-		for key, at := range c.at {
-			if first || at.Before(c.at[oldest]) {
-				oldest, first = key, false
-			}
-		}
-		delete(c.at, oldest)
-	}
-	c.at[k] = time.Now()
-}
-
-// since reports whether k happened within the last d.
-func (c *recentEvents[K]) since(k K, d time.Duration) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	at, known := c.at[k]
-	return known && time.Since(at) < d
 }

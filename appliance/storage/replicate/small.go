@@ -113,13 +113,16 @@ type unrecordedCopies struct {
 	mu          sync.Mutex
 	now, before map[digest.Digest][]meta.NodeID // before is at least as old as begun
 	begun       time.Time                       // when now was empty
-	more        chan struct{}                   // closed by the next call of add
+	more        chan struct{}                   // closed when the next copy is added
 }
 
 func (u *unrecordedCopies) init() { u.more = make(chan struct{}) }
 
 // add records that node n has stored ds.
 func (u *unrecordedCopies) add(n meta.NodeID, ds []digest.Digest) {
+	if len(ds) == 0 {
+		return // a waiting push would only repeat the send that has just failed
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if time.Since(u.begun) >= arrivedFor {
@@ -134,7 +137,7 @@ func (u *unrecordedCopies) add(n meta.NodeID, ds []digest.Digest) {
 	u.more = make(chan struct{})
 }
 
-// changed returns a channel that is closed by the next call of add.
+// changed returns a channel that is closed when the next copy is added.
 func (u *unrecordedCopies) changed() <-chan struct{} {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -148,9 +151,7 @@ func (u *unrecordedCopies) addToHolders(copies []meta.BlobCopies) {
 	for i := range copies {
 		c := &copies[i]
 		for _, n := range slices.Concat(u.now[c.Digest], u.before[c.Digest]) {
-			if !slices.Contains(c.Holders, n) {
-				c.Holders = append(slices.Clip(c.Holders), n)
-			}
+			*c = withHolder(*c, n)
 		}
 	}
 }

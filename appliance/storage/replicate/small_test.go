@@ -21,7 +21,7 @@ func TestSmallBlobsCountBeforeTheyAreRecorded(t *testing.T) {
 		}
 		refuse(errors.New("no leader"))
 		ds := []digest.Digest{c.nodes[0].push(content(1, 64<<10)), c.nodes[0].push(content(2, 1))}
-		if degraded, err := c.nodes[0].Admit(t.Context(), ds, func() error { return nil }); err != nil || degraded {
+		if degraded, err := c.nodes[0].Admit(t.Context(), ds, 0, func() error { return nil }); err != nil || degraded {
 			t.Fatalf("degraded %t, %v", degraded, err)
 		}
 		for _, d := range ds {

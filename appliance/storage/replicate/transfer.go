@@ -32,6 +32,12 @@ type transfer struct {
 
 	pushed atomic.Pointer[time.Time] // when a push last wanted it; nil if none did
 
+	relayed bool // whether the first bytes came from a relay; only the fetching goroutine uses it
+
+	created    time.Time
+	received   atomic.Int64 // bytes, including those that readers may not have yet
+	advancedAt atomic.Int64 // when the last bytes came, as the time since created
+
 	tail tailBuffer // only of a transfer from an upstream
 
 	// Guarded by transferQueue.mu.
@@ -50,13 +56,17 @@ type transfer struct {
 
 func newTransfer(c meta.BlobCopies, from *Upstream) *transfer {
 	t := &transfer{copies: c, from: from, users: 1, awaited: make(chan struct{}), changed: make(chan struct{})}
+	t.created = time.Now()
 	t.least.Store(math.MaxInt64) // nobody wants it yet
 	return t
 }
 
-// pushWaits is the default of [Config.Patience], which is how long a push waits for its copies. Since version 2.3,
+// pushWaits is the default of [Config.Patience], which is how long a push waits for stalled copies. Since 2.3,
 // containerd gives up on a request after 30 s without an answer, but repeats a request that was answered with 503.
 const pushWaits = 20 * time.Second
+
+// pushUrgency is the urgency of bytes for which a push waits.
+const pushUrgency = 1
 
 // wantedBy records that the transfer is wanted with class c. The caller must hold transferQueue.mu.
 func (t *transfer) wantedBy(c priorityClass, from *Upstream) {
@@ -73,11 +83,11 @@ func (t *transfer) wantedBy(c priorityClass, from *Upstream) {
 }
 
 // urgency returns the lowest urgency of all who want the transfer. While a push may be waiting for it, this is at most
-// 1.
+// pushUrgency.
 func (t *transfer) urgency() int {
 	least := int(t.least.Load())
 	if at := t.pushed.Load(); at != nil && time.Since(*at) < pushWaits {
-		return min(least, 1)
+		return min(least, pushUrgency)
 	}
 	return least
 }
@@ -105,6 +115,17 @@ func (t *transfer) begin(file io.ReaderAt, closeFile func() error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.file, t.close = file, closeFile
+}
+
+// advance records that the transfer has just received bytes, and now has size of them.
+func (t *transfer) advance(size int64) {
+	t.advancedAt.Store(int64(time.Since(t.created)))
+	t.received.Store(size)
+}
+
+// advancedWithin reports whether the transfer has received bytes within the last d.
+func (t *transfer) advancedWithin(d time.Duration) bool {
+	return t.received.Load() > 0 && time.Since(t.created)-time.Duration(t.advancedAt.Load()) < d
 }
 
 // grow records how many bytes have arrived.

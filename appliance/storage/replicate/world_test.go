@@ -51,15 +51,16 @@ type node struct {
 	dir   string
 	stop  func()
 
-	mu     sync.Mutex
-	cond   replicate.Condition // as others see it
-	policy replicate.Policy
-	serve  func(ctx context.Context, d digest.Digest, f io.ReadSeekCloser, size int64) (io.ReadCloser, int64, error)
-	down   bool
-	old    bool // it has a version that only fetches
-	modest bool // it takes itself for one whose copies do not count
-	lag    [][]byte
-	lagged bool
+	mu      sync.Mutex
+	cond    replicate.Condition // as others see it
+	policy  replicate.Policy
+	serve   func(ctx context.Context, d digest.Digest, f io.ReadSeekCloser, size int64) (io.ReadCloser, int64, error)
+	down    bool
+	old     bool // it has a version that only fetches
+	modest  bool // it takes itself for one whose copies do not count
+	lag     [][]byte
+	lagged  bool
+	relayed func(ctx context.Context, body io.Reader) io.Reader // the link over which it receives uploads; may be nil
 }
 
 // timing has the default timeouts, but retries sooner than eventually gives up.
@@ -124,7 +125,7 @@ func (n *node) openBytes() {
 
 func (n *node) replicator(cfg replicate.Config) *replicate.Replicator {
 	n.c.t.Helper()
-	cfg.Meta, cfg.Peers = n.meta, n
+	cfg.Meta, cfg.Peers = n.meta, peers{n}
 	if cfg.Bytes == nil {
 		cfg.Bytes = n.bytes
 	}
@@ -332,7 +333,6 @@ func (n *node) RequestFetch(_ context.Context, at meta.Node, ds []digest.Digest)
 	down := other.down
 	other.mu.Unlock()
 	if down {
-		<-time.After(time.Millisecond) // as on a network; otherwise a waiting push retries, and fake time never passes
 		return errDown
 	}
 	return other.Hint(ds)
@@ -353,6 +353,60 @@ func (n *node) SendBlobs(
 		n.c.count(d, 1)
 	}
 	return other.Accept(ctx, blobs), nil
+}
+
+// reach returns a node for a request that older versions do not have.
+func (n *node) reach(at meta.Node) (*node, error) {
+	other := n.c.nodes[at.ID-1]
+	other.mu.Lock()
+	defer other.mu.Unlock()
+	switch {
+	case other.down:
+		return nil, errDown
+	case other.old:
+		return nil, errors.ErrUnsupported
+	}
+	return other, nil
+}
+
+// peers adds the requests that have the names of a Replicator's methods.
+type peers struct{ *node }
+
+func (p peers) Progress(_ context.Context, at meta.Node, ds []digest.Digest) (replicate.Progress, error) {
+	other, err := p.reach(at)
+	if err != nil {
+		return replicate.Progress{}, err
+	}
+	return other.Progress(ds), nil
+}
+
+func (p peers) OpenRelay(_ context.Context, at meta.Node, id string, alg digest.Algorithm) (string, int64, error) {
+	other, err := p.reach(at)
+	if err != nil {
+		return "", 0, err
+	}
+	return other.OpenRelay(id, alg)
+}
+
+func (p peers) Relay(ctx context.Context, at meta.Node, id string, offset int64, body io.Reader) error {
+	other, err := p.reach(at)
+	if err != nil {
+		return err
+	}
+	other.set(func() {
+		if other.relayed != nil {
+			body = other.relayed(ctx, body)
+		}
+	})
+	return other.AcceptRelay(ctx, id, offset, body)
+}
+
+func (p peers) EndRelay(ctx context.Context, at meta.Node, id string, d digest.Digest) error {
+	other, err := p.reach(at)
+	if err != nil {
+		return err
+	}
+	return other.EndRelay(ctx, id, d)
 }
 
 // count counts requests for a blob.
