@@ -96,8 +96,10 @@ func uploadFiles(c *cli.Context) error {
 	defer chosen.Close()
 	read := cmdutil.NewMeter(c, "read")
 	sent := cmdutil.NewMeter(c, "upload")
+	to := cmdutil.BundleTarget(client)
+	to.Waits = sent.ShowWait
 	report, err := files.Uploader{
-		To: cmdutil.BundleTarget(client), Repository: repo, Tag: tag, Replace: c.Bool("replace"), Reading: read.Show,
+		To: to, Repository: repo, Tag: tag, Replace: c.Bool("replace"), Reading: read.Show,
 		Sending: sent.Show,
 	}.Upload(c.Context, chosen)
 	read.End()

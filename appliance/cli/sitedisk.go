@@ -236,8 +236,9 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 			answer, err := client.CentreDisk(ctx, api.CentreDiskRequest{Blobs: sizes})
 			return answer.Full, err
 		}
-		loaded, failed = d.Load(c.Context, bundle.Loader{To: cmdutil.BundleTarget(client), Progress: m.Show}, room,
-			got.Missing)
+		to := cmdutil.BundleTarget(client)
+		to.Waits = m.ShowWait
+		loaded, failed = d.Load(c.Context, bundle.Loader{To: to, Progress: m.Show}, room, got.Missing)
 		m.End()
 		q = (api.CentreDiskRequest{})
 		if failed != nil {

@@ -105,7 +105,7 @@ func checkName(repository, tag string) error {
 }
 
 // reportDamaged reports an image as damaged. It reports nothing for a child without tags, because the entry of its
-// index names the child. The caller must hold mu while other goroutines run.
+// index names the child. No other goroutine may run.
 func (j *loadJob) reportDamaged(repository string, m Manifest, why string) {
 	for _, name := range m.names(repository) {
 		if i, is := j.flawed[name]; is {
@@ -129,7 +129,7 @@ func (j *loadJob) reposNeeding(d digest.Digest) (repos []*repoLoad) {
 }
 
 // markDependentsDamaged marks the manifests that wait for the blob d as damaged, because the blob cannot be loaded.
-func (j *loadJob) markDependentsDamaged(ctx context.Context, d digest.Digest, why string) error {
+func (j *loadJob) markDependentsDamaged(d digest.Digest, why string) {
 	for _, s := range j.wanted[d] {
 		j.mu.Lock()
 		for _, w := range s.waiting[d] {
@@ -137,70 +137,62 @@ func (j *loadJob) markDependentsDamaged(ctx context.Context, d digest.Digest, wh
 		}
 		delete(s.waiting, d)
 		j.mu.Unlock()
-		if err := j.pushReadyManifests(ctx, s, "", kept); err != nil {
-			return err
-		}
+		j.pushReadyManifests(s, "", kept)
 	}
-	return nil
 }
 
-// pushOrReport pushes a manifest, or reports it if it is damaged. The caller must hold mu.
-func (j *loadJob) pushOrReport(ctx context.Context, s *repoLoad, w *pendingManifest) error {
+// pushOrReport pushes a manifest, or reports it if it is damaged.
+func (p *loadStep) pushOrReport(ctx context.Context) error {
+	s, w := p.repo, &p.manifest
 	lacks := ""
 	if w.why == "" && len(w.lists) > 0 {
 		var err error
-		if lacks, err = j.checkChildren(ctx, s, w); err != nil {
+		if lacks, err = p.checkChildren(ctx, s, w); err != nil {
 			return err
 		}
 	}
 	if w.why == "" {
-		err := j.repeatIfRaced(func() error { return j.put(ctx, s.name, w) })
+		err := p.repeatIfRaced(func() error { return p.put(ctx, s.name, w) })
 		if err == nil {
-			err = j.noteReferrer(s, w)
+			err = p.noteReferrer()
 		}
 		var refused *RefusedError
 		var source damagedSourceError
 		switch {
 		case errors.As(err, &source):
 			w.why = source.Error()
-		case j.To.rejects(err):
-			j.reject(s, w, err)
+		case p.To.rejects(err):
+			p.reject(s, w, err)
 		case errors.As(err, &refused) && refused.Status == http.StatusBadRequest:
 			w.why = refused.Error()
 		case err != nil:
 			return err
 		case lacks != "":
-			j.reportDamaged(s.name, w.Manifest, lacks)
+			p.damage = lacks
 		}
 	}
-	if w.why == "" {
-		return nil
-	}
-	s.bad[w.Digest] = w.why
-	if !slices.ContainsFunc(s.queue, func(image *pendingManifest) bool {
-		return image.Digest == w.attachedTo && image.why != ""
-	}) {
-		j.reportDamaged(s.name, w.Manifest, w.why) // for an attachment of a damaged image, only the image is reported
+	if w.why != "" && !p.quiet {
+		p.damage = w.why
 	}
 	return nil
 }
 
 // checkChildren checks the children of an index. It returns a message that names the damaged children, or "". If no
-// image is left, it marks the index itself as damaged. The caller must hold mu.
-func (j *loadJob) checkChildren(ctx context.Context, s *repoLoad, w *pendingManifest) (lacks string, err error) {
+// image is left, it marks the index itself as damaged.
+func (p *loadStep) checkChildren(ctx context.Context, s *repoLoad, w *pendingManifest) (lacks string, err error) {
 	var bad []string
 	some := false
 	for _, d := range w.lists {
 		if w.unfetched[d.Digest] {
 			continue
 		}
-		if why := s.bad[d.Digest]; why != "" {
+		if why := p.whyBad(d.Digest); why != "" {
 			bad = append(bad, part(d)+": "+why)
 			continue
 		}
 		there := s.present[d.Digest]
 		if !there && !some {
-			if there, err = j.To.mayHave(ctx, s.name, d.Digest); err != nil {
+			if there, err = p.To.mayHave(ctx, s.name, d.Digest); err != nil {
 				return "", err
 			}
 		}
@@ -235,9 +227,7 @@ func (j *loadJob) linkBaseBlobs(ctx context.Context) error {
 		return err
 	}
 	for _, d := range missing {
-		if err := j.markDependentsDamaged(ctx, d, j.whyMissing(d)); err != nil {
-			return err
-		}
+		j.markDependentsDamaged(d, j.whyMissing(d))
 	}
 	return nil
 }

@@ -26,15 +26,15 @@ func keepTag(d digest.Digest) string {
 const keepTagNote = "manifests without a tag are tagged digest-sha256-*. The registry's retention must always retain " +
 	"these tags, and must not count them; see skerry manual air-gaps#load-into-another-registry"
 
-// useKeepTag returns the [keepTag] of a manifest, and adds its note to the report. The caller must hold mu.
-func (j *loadJob) useKeepTag(d digest.Digest) string {
-	if j.To.foreign != nil && !slices.Contains(j.report.Notes, keepTagNote) {
-		j.report.Notes = append(j.report.Notes, keepTagNote)
+// useKeepTag returns the [keepTag] of a manifest, and adds its note to the report.
+func (p *loadStep) useKeepTag(d digest.Digest) string {
+	if p.To.foreign != nil {
+		p.result.Notes = append(p.result.Notes, keepTagNote)
 	}
 	return keepTag(d)
 }
 
-// withoutFallbackTags frees the fallback tags for [loadJob.listReferrers]. It drops the source's own lists of
+// withoutFallbackTags frees the fallback tags for [loadStep.listReferrers]. It drops the source's own lists of
 // referrers, which would replace those of the registry, and the tags that oc-mirror makes from digests.
 func withoutFallbackTags(all []parsedManifest) []parsedManifest {
 	subjects := map[digest.Digest]digest.Digest{}
@@ -67,12 +67,12 @@ func (t Target) rejects(err error) bool {
 	return t.foreign != nil && errors.As(err, &refused) && refused.Status != http.StatusUnauthorized
 }
 
-// reject reports a manifest that the registry has rejected. The caller must hold mu.
-func (j *loadJob) reject(s *repoLoad, w *pendingManifest, err error) {
+// reject reports a manifest that the registry has rejected.
+func (p *loadStep) reject(s *repoLoad, w *pendingManifest, err error) {
 	why := err.Error()
 	var lacking []string
 	for _, child := range w.lists {
-		if !s.present[child.Digest] || s.bad[child.Digest] != "" {
+		if !s.present[child.Digest] || p.whyBad(child.Digest) != "" {
 			lacking = append(lacking, part(child))
 		}
 	}
@@ -80,7 +80,7 @@ func (j *loadJob) reject(s *repoLoad, w *pendingManifest, err error) {
 		why = fmt.Sprintf("the registry requires all platforms of an index, and %s: create the bundle again with all "+
 			"platforms, without --platform (%v)", without(lacking), err)
 	}
-	j.report.Rejected = append(j.report.Rejected, Refusal{Name: w.name(s.name), Why: why})
+	p.result.Rejected = append(p.result.Rejected, Refusal{Name: w.name(s.name), Why: why})
 }
 
 // repoWithBlob returns a repository of the registry that has a blob, or "". No other goroutine may run.

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,12 +80,24 @@ func (l Loader) Load(ctx context.Context, from Source) (LoadReport, error) {
 	if err := o.plan(ctx); err != nil {
 		return LoadReport{}, err
 	}
-	if err := o.linkBaseBlobs(ctx); err != nil {
+	// A failed manifest stops the blobs. After a failed blob, the images that are complete still get their manifests.
+	steps, running := errgroup.WithContext(ctx)
+	steps.SetLimit(stepsMax)
+	o.background = func(step func(context.Context) error) { steps.Go(func() error { return step(running) }) }
+	if err := o.linkBaseBlobs(running); err != nil { // no step has started
 		return LoadReport{}, err
 	}
-	err := o.run(ctx)
+	err := o.run(running)
+	stopped := running.Err() != nil
+	if failed := steps.Wait(); stopped || err == nil {
+		err = cmp.Or(failed, err, ctx.Err())
+	}
+	recall := &loadStep{loadJob: o}
 	if err == nil {
-		err = o.setRecalledTags(ctx)
+		err = recall.setRecalledTags(ctx)
+	}
+	for _, step := range append(o.steps, recall) {
+		o.addResult(step)
 	}
 	o.report.Partial = o.partialIndexes()
 	return o.report, registryFull(err, o.total.Load()-o.done.Load())
@@ -102,8 +115,12 @@ type loadJob struct {
 	unmarked    []string                      // the repositories of the source that need a marker; see [markerTag]
 	done, total atomic.Int64                  // bytes
 
-	mu     sync.Mutex // held while manifests are pushed
-	report LoadReport // guarded by mu
+	slots      requestSlots
+	background func(step func(context.Context) error) // runs a step in a goroutine for which Load waits
+
+	mu     sync.Mutex  // steps never take it
+	steps  []*loadStep // in the order of their starts; guarded by mu
+	report LoadReport  // guarded by mu
 }
 
 func newLoadJob(l Loader, from Source) *loadJob {
@@ -116,6 +133,7 @@ func newLoadJob(l Loader, from Source) *loadJob {
 	}
 	return &loadJob{
 		Loader: l, from: from, offered: offered, wanted: map[digest.Digest][]*repoLoad{}, flawed: map[string]int{},
+		slots: make(requestSlots, LoadRequests),
 	}
 }
 
@@ -125,9 +143,11 @@ type repoLoad struct {
 	queue   []*pendingManifest                   // in the order of pushing; guarded by loadJob.mu
 	waiting map[digest.Digest][]*pendingManifest // the manifests that wait for each blob; guarded by loadJob.mu
 	present map[digest.Digest]bool               // the manifests that the source has for this repository
-	bad     map[digest.Digest]string             // why each damaged manifest is not loaded; guarded by loadJob.mu
-	// referrers has the loaded referrers of each subject that a foreign registry must still list; guarded by loadJob.mu.
-	referrers map[digest.Digest][]ocispec.Descriptor
+	bad     map[digest.Digest]string             // why each unreadable manifest is not queued
+
+	// stepsOf has the started steps by their manifests' digests, tags and subjects; guarded by loadJob.mu.
+	stepsOf  map[string][]*loadStep
+	lastStep *loadStep // guarded by loadJob.mu
 }
 
 // A pendingManifest is a manifest that has not been pushed yet. missingBlobs counts the blobs for which it still waits.
@@ -160,8 +180,8 @@ func (j *loadJob) plan(ctx context.Context) error {
 	for _, r := range j.from.Repositories() {
 		s := &repoLoad{
 			name: j.Into(r.Name), waiting: map[digest.Digest][]*pendingManifest{},
-			referrers: map[digest.Digest][]ocispec.Descriptor{},
-			present:   map[digest.Digest]bool{}, bad: map[digest.Digest]string{},
+			stepsOf: map[string][]*loadStep{},
+			present: map[digest.Digest]bool{}, bad: map[digest.Digest]string{},
 		}
 		j.repos = append(j.repos, s)
 		all := j.read(s, r)
@@ -209,7 +229,7 @@ func (j *loadJob) run(ctx context.Context) error {
 		return err
 	}
 	g, each := errgroup.WithContext(ctx)
-	g.SetLimit(j.from.Streams())
+	g.SetLimit(min(j.from.Streams(), LoadRequests/2)) // the other slots let steps finish while blobs wait in startStep
 	for _, b := range j.from.Blobs() {
 		if j.wanted[b.Digest] != nil && each.Err() == nil {
 			g.Go(func() error { return j.loadBlob(each, b) })
@@ -219,9 +239,7 @@ func (j *loadJob) run(ctx context.Context) error {
 		return err
 	}
 	for _, s := range j.repos { // push the manifests that did not wait for any blob
-		if err := j.pushReadyManifests(ctx, s, "", kept); err != nil {
-			return err
-		}
+		j.pushReadyManifests(s, "", kept)
 	}
 	return nil
 }
@@ -229,6 +247,8 @@ func (j *loadJob) run(ctx context.Context) error {
 // loadBlob loads a blob into all repositories that need it. It sends the blob to the first, and links it into the
 // others.
 func (j *loadJob) loadBlob(ctx context.Context, b Blob) error {
+	j.slots.take()
+	defer j.slots.free()
 	repos := j.reposNeeding(b.Digest)
 	if len(repos) == 0 {
 		j.Progress(j.done.Add(b.Size), j.total.Load())
@@ -238,17 +258,16 @@ func (j *loadJob) loadBlob(ctx context.Context, b Blob) error {
 		if err == nil && i == 0 {
 			err = j.send(ctx, s, b, is != absent)
 			if why := flaw(ctx, err); why != "" {
-				return j.markDependentsDamaged(ctx, b.Digest, why)
+				j.markDependentsDamaged(b.Digest, why)
+				return nil
 			}
 		} else if err == nil && is == absent {
 			err = j.link(ctx, s, repos[0], b)
 		}
-		if err == nil {
-			err = j.pushReadyManifests(ctx, s, b.Digest, is)
-		}
 		if err != nil {
 			return err
 		}
+		j.pushReadyManifests(s, b.Digest, is)
 	}
 	return nil
 }
@@ -386,24 +405,6 @@ func (r progressReader) Read(p []byte) (int, error) {
 		r.err = err
 	}
 	return n, err
-}
-
-// pushReadyManifests records that a repository has the blob d, which may be "". Then it pushes the manifests at the
-// front of the queue that wait for no more blobs.
-func (j *loadJob) pushReadyManifests(ctx context.Context, s *repoLoad, d digest.Digest, was blobPresence) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	s.markPresent(d, was)
-	for len(s.queue) > 0 && s.queue[0].missingBlobs <= 0 {
-		if err := j.pushOrReport(ctx, s, s.queue[0]); err != nil {
-			return err
-		}
-		s.queue = s.queue[1:]
-	}
-	if len(s.queue) > 0 {
-		return nil
-	}
-	return j.listReferrers(ctx, s)
 }
 
 // markPresent records that the repository has the blob d. was is the presence of the blob before the load. The caller

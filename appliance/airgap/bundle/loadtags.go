@@ -26,10 +26,10 @@ type tagUpdate struct {
 }
 
 // tagsToSet returns the tags of m that do not point to m yet. It leaves out the tags that a newer bundle has set, and
-// reports them as kept. The caller must hold mu.
-func (j *loadJob) tagsToSet(ctx context.Context, repository string, m Manifest) (all []tagUpdate, err error) {
+// reports them as kept.
+func (p *loadStep) tagsToSet(ctx context.Context, repository string, m Manifest) (all []tagUpdate, err error) {
 	for _, tag := range m.Tags {
-		named, err := j.To.tagIfKnown(ctx, repository, tag)
+		named, err := p.To.tagIfKnown(ctx, repository, tag)
 		if err != nil {
 			return nil, err
 		}
@@ -38,14 +38,14 @@ func (j *loadJob) tagsToSet(ctx context.Context, repository string, m Manifest) 
 		}
 		later := false
 		if named != "" {
-			if later, err = j.To.loadedLater(ctx, repository, tag, j.from.Made()); err != nil {
+			if later, err = p.To.loadedLater(ctx, repository, tag, p.from.Made()); err != nil {
 				return nil, err
 			}
 		}
 		if !later {
-			all = j.addTag(all, tag, named)
-		} else if name := repository + ":" + tag; !slices.Contains(j.report.Kept, name) {
-			j.report.Kept = append(j.report.Kept, name)
+			all = p.addTag(all, tag, named)
+		} else {
+			p.result.Kept = append(p.result.Kept, repository+":"+tag)
 		}
 	}
 	return all, nil
@@ -79,82 +79,86 @@ func (j *loadJob) repeatIfRaced(set func() error) (err error) {
 }
 
 // put pushes a manifest with the tags that must be set. It does nothing if the registry already has the manifest and
-// its tags, unless w.push is set. The caller must hold mu.
-func (j *loadJob) put(ctx context.Context, repository string, w *pendingManifest) error {
+// its tags, unless w.push is set.
+func (p *loadStep) put(ctx context.Context, repository string, w *pendingManifest) error {
 	m := w.Manifest
-	if j.To.foreign != nil && len(m.Tags) == 0 { // even a child, because a collector may not follow indexes
-		m.Tags = []string{j.useKeepTag(m.Digest)}
+	if p.To.foreign != nil && len(m.Tags) == 0 { // even a child, because a collector may not follow indexes
+		m.Tags = []string{p.useKeepTag(m.Digest)}
 	}
-	tags, err := j.tagsToSet(ctx, repository, m)
+	tags, err := p.tagsToSet(ctx, repository, m)
 	if err != nil {
 		return err
 	}
-	if len(tags) == 0 && j.To.foreign != nil {
+	if len(tags) == 0 && p.To.foreign != nil {
 		return nil
 	}
 	if len(tags) == 0 && !w.push {
-		if there, err := j.To.has(ctx, repository, m.Digest); there || err != nil {
+		if there, err := p.To.has(ctx, repository, m.Digest); there || err != nil {
 			return err
 		}
 	}
-	payload, err := j.from.Document(m.Digest)
-	if err != nil {
-		return damagedSourceError{err}
+	if p.unread != nil {
+		return damagedSourceError{p.unread}
+	}
+	if len(tags) > 0 && slices.ContainsFunc(w.Tags, func(tag string) bool { return !isAttached(tag) }) {
+		if err := p.awaitTurn(ctx); err != nil {
+			return err
+		}
 	}
 	if len(tags) == 0 {
 		tags = []tagUpdate{{}}
 	}
-	if j.To.foreign != nil { // Skerry checks this itself
-		tags = j.unlessPart(repository, m, payload, tags)
+	if p.To.foreign != nil { // Skerry checks this itself
+		tags = p.unlessPart(repository, m, p.payload, tags)
 	}
 	for _, t := range tags {
-		if err := j.pushWithTags(ctx, repository, m, payload, t); err != nil {
+		if err := p.pushWithTags(ctx, repository, m, p.payload, t); err != nil {
 			return err
 		}
 	}
-	j.report.Manifests++
+	p.result.Manifests++
 	return nil
 }
 
 // unlessPart returns tags, unless they would let a part of a directory pass for the directory. Then it reports them as
-// untagged, and returns the tag that only keeps the manifest. The caller must hold mu.
-func (j *loadJob) unlessPart(repository string, m Manifest, payload []byte, tags []tagUpdate) []tagUpdate {
+// untagged, and returns the tag that only keeps the manifest.
+func (p *loadStep) unlessPart(repository string, m Manifest, payload []byte, tags []tagUpdate) []tagUpdate {
 	why := fileset.CheckTags(m.Digest, payload, m.Tags...)
 	if why == nil {
 		return tags
 	}
 	for _, tag := range m.Tags {
 		if fileset.HasName(m.Digest, tag) {
-			j.report.Untagged = append(j.report.Untagged, Refusal{Name: repository + ":" + tag, Why: why.Error()})
+			p.result.Untagged = append(p.result.Untagged, Refusal{Name: repository + ":" + tag, Why: why.Error()})
 		}
 	}
-	return []tagUpdate{{tags: []string{j.useKeepTag(m.Digest)}}}
+	return []tagUpdate{{tags: []string{p.useKeepTag(m.Digest)}}}
 }
 
 // pushWithTags pushes a manifest with tags. If the registry forbids a tag, it pushes the manifest without this tag and
-// reports it as untagged. The caller must hold mu.
-func (j *loadJob) pushWithTags(ctx context.Context, repository string, m Manifest, payload []byte, t tagUpdate) error {
+// reports it as untagged.
+func (p *loadStep) pushWithTags(ctx context.Context, repository string, m Manifest, payload []byte, t tagUpdate) error {
 	tags := t.tags
-	err := j.To.put(ctx, repository, m, payload, t, j.from.Made())
+	err := p.To.put(ctx, repository, m, payload, t, p.from.Made())
 	var refused *RefusedError
 	switch {
 	case err == nil:
-		j.report.Tags += len(tags)
+		p.result.Tags += len(tags)
 		return nil
-	case len(tags) == 0 || !errors.As(err, &refused) || refused.Status != http.StatusForbidden && !j.To.rejects(err):
+	case len(tags) == 0 || !errors.As(err, &refused) || refused.Status != http.StatusForbidden && !p.To.rejects(err):
 		return err
 	case len(tags) > 1: // the registry may allow some of the tags
 		for i := range tags {
 			t.tags = tags[i : i+1]
-			if err := j.pushWithTags(ctx, repository, m, payload, t); err != nil {
+			if err := p.pushWithTags(ctx, repository, m, payload, t); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	if j.To.put(ctx, repository, m, payload, tagUpdate{}, j.from.Made()) != nil {
+	if p.To.put(ctx, repository, m, payload, tagUpdate{}, p.from.Made()) != nil {
 		return err // the registry refuses the manifest, not only the tag
 	}
-	j.report.Untagged = append(j.report.Untagged, Refusal{Name: repository + ":" + tags[0], Why: refused.Words})
+	p.result.Untagged = append(p.result.Untagged, Refusal{Name: repository + ":" + tags[0], Why: refused.Words})
 	return nil
 }

@@ -75,8 +75,10 @@ func collision(name, earlier, into string) error {
 }
 
 // pushMarkers pushes the missing markers. They go before the images, so that an interrupted load is also protected.
-// No other goroutine may run.
+// No blob may be loading.
 func (j *loadJob) pushMarkers(ctx context.Context) error {
+	j.slots.take()
+	defer j.slots.free()
 	for _, repository := range j.unmarked {
 		into := j.Into(repository)
 		layer, config, payload := markerOf(path.Join(j.Prefix, repository))

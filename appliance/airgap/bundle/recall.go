@@ -28,16 +28,14 @@ func (j *loadJob) recalled() []Named {
 }
 
 // setRecalledTags sets the recalled tags of the source on the images that the registry already has.
-func (j *loadJob) setRecalledTags(ctx context.Context) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for _, n := range j.recalled() {
-		into := j.Into(n.Repository)
-		if j.To.foreign != nil && n.Tag == string(graph.FallbackTag(n.Digest)) { // see withoutFallbackTags
-			n.Tag = j.useKeepTag(n.Digest)
+func (p *loadStep) setRecalledTags(ctx context.Context) error {
+	for _, n := range p.recalled() {
+		into := p.Into(n.Repository)
+		if p.To.foreign != nil && n.Tag == string(graph.FallbackTag(n.Digest)) { // see withoutFallbackTags
+			n.Tag = p.useKeepTag(n.Digest)
 		}
-		if err := j.repeatIfRaced(func() error { return j.tag(ctx, n, into) }); j.To.rejects(err) {
-			j.report.Rejected = append(j.report.Rejected, Refusal{Name: into + ":" + n.Tag, Why: err.Error()})
+		if err := p.repeatIfRaced(func() error { return p.tag(ctx, n, into) }); p.To.rejects(err) {
+			p.result.Rejected = append(p.result.Rejected, Refusal{Name: into + ":" + n.Tag, Why: err.Error()})
 		} else if err != nil {
 			return err
 		}
@@ -46,41 +44,41 @@ func (j *loadJob) setRecalledTags(ctx context.Context) error {
 }
 
 // tag adds a tag to an image in the registry, if Admit allows it. If the registry lacks the image, tag reports it as
-// lacking. The caller must hold mu.
-func (j *loadJob) tag(ctx context.Context, n Named, into string) error {
-	tags, err := j.tagsToSet(ctx, into, Manifest{Digest: n.Digest, Tags: []string{n.Tag}})
+// lacking.
+func (p *loadStep) tag(ctx context.Context, n Named, into string) error {
+	tags, err := p.tagsToSet(ctx, into, Manifest{Digest: n.Digest, Tags: []string{n.Tag}})
 	if err != nil || len(tags) == 0 {
 		return err
 	}
-	payload, mediaType, err := j.To.read(ctx, into, "manifests/"+n.Digest.String())
+	payload, mediaType, err := p.To.read(ctx, into, "manifests/"+n.Digest.String())
 	if err != nil {
 		return err
 	}
 	if payload == nil {
-		j.report.Lacking = append(j.report.Lacking, into+":"+n.Tag)
+		p.result.Lacking = append(p.result.Lacking, into+":"+n.Tag)
 		return nil
 	}
-	if in, err := j.admitsNewTag(ctx, n, into); err != nil || !in {
+	if in, err := p.admitsNewTag(ctx, n, into); err != nil || !in {
 		return err
 	}
-	return j.pushWithTags(ctx, into, Manifest{Digest: n.Digest, MediaType: mediaType}, payload, tags[0])
+	return p.pushWithTags(ctx, into, Manifest{Digest: n.Digest, MediaType: mediaType}, payload, tags[0])
 }
 
 // admitsNewTag reports whether Admit allows a new tag for an image that the registry already has. It takes the
-// signatures from the registry. The caller must hold mu.
-func (j *loadJob) admitsNewTag(ctx context.Context, n Named, into string) (bool, error) {
-	if j.Admit == nil {
+// signatures from the registry.
+func (p *loadStep) admitsNewTag(ctx context.Context, n Named, into string) (bool, error) {
+	if p.Admit == nil {
 		return true, nil
 	}
 	from := Repository{Name: n.Repository, From: n.From}
 	a := Arrival{Repository: from.origin(), Tag: n.Tag, Digest: n.Digest, Into: into}
 	var err error
-	if a.Signatures, err = j.To.signatures(ctx, into, n.Digest); err != nil {
+	if a.Signatures, err = p.To.signatures(ctx, into, n.Digest); err != nil {
 		return false, err
 	}
-	why, err := j.Admit(ctx, a)
+	why, err := p.Admit(ctx, a)
 	if err == nil && why != "" {
-		j.report.Refused = append(j.report.Refused, Refusal{Name: into + ":" + n.Tag, Why: why})
+		p.result.Refused = append(p.result.Refused, Refusal{Name: into + ":" + n.Tag, Why: why})
 	}
 	return why == "", err
 }

@@ -15,36 +15,44 @@ import (
 	"skerry.dev/skerry/appliance/oci/manifest"
 )
 
-// noteReferrer remembers a loaded manifest for listReferrers, if it has a subject. The caller must hold mu.
-func (j *loadJob) noteReferrer(s *repoLoad, w *pendingManifest) error {
-	if j.To.foreign == nil || w.subject == "" {
+// noteReferrer remembers a loaded manifest for listReferrers, if it has a subject.
+func (p *loadStep) noteReferrer() error {
+	w := p.manifest
+	if p.To.foreign == nil || w.subject == "" {
 		return nil
 	}
-	payload, err := j.from.Document(w.Digest)
-	if err != nil {
-		return damagedSourceError{err}
+	if p.unread != nil {
+		return damagedSourceError{p.unread}
 	}
-	m := manifest.Stored(payload)
-	s.referrers[w.subject] = append(s.referrers[w.subject], ocispec.Descriptor{
-		MediaType: w.MediaType, Digest: w.Digest, Size: int64(len(payload)),
+	m := manifest.Stored(p.payload)
+	p.referrer = &ocispec.Descriptor{
+		MediaType: w.MediaType, Digest: w.Digest, Size: int64(len(p.payload)),
 		ArtifactType: referencesOf(m).artifact, Annotations: m.Annotations,
-	})
+	}
 	return nil
 }
 
-// listReferrers makes the loaded referrers of a repository visible to clients. The caller must hold mu.
-func (j *loadJob) listReferrers(ctx context.Context, s *repoLoad) error {
-	for _, subject := range slices.Sorted(maps.Keys(s.referrers)) {
-		err := j.To.addReferrers(ctx, s.name, subject, s.referrers[subject])
-		if j.To.rejects(err) || errors.Is(err, errTagTaken) {
-			j.report.Rejected = append(j.report.Rejected, Refusal{
-				Name: s.name + ":" + string(graph.FallbackTag(subject)),
+// listReferrers makes the loaded referrers of a repository visible to clients.
+func (p *loadStep) listReferrers(ctx context.Context) error {
+	if err := p.awaitTurn(ctx); err != nil {
+		return err
+	}
+	referrers := map[digest.Digest][]ocispec.Descriptor{}
+	for step := p.previous; step != nil; step = step.previous {
+		if subject := step.manifest.subject; step.referrer != nil {
+			referrers[subject] = slices.Insert(referrers[subject], 0, *step.referrer)
+		}
+	}
+	for _, subject := range slices.Sorted(maps.Keys(referrers)) {
+		err := p.To.addReferrers(ctx, p.repo.name, subject, referrers[subject])
+		if p.To.rejects(err) || errors.Is(err, errTagTaken) {
+			p.result.Rejected = append(p.result.Rejected, Refusal{
+				Name: p.repo.name + ":" + string(graph.FallbackTag(subject)),
 				Why:  "clients cannot find the signatures and other referrers that this tag must list: " + err.Error(),
 			})
 		} else if err != nil {
 			return err
 		}
-		delete(s.referrers, subject)
 	}
 	return nil
 }

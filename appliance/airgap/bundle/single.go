@@ -1,7 +1,6 @@
 package bundle
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -133,14 +132,5 @@ func (t Target) pushManifest(
 	if manifest.Skim(payload).IsIndex() {
 		head.Set("Content-Type", ocispec.MediaTypeImageIndex)
 	}
-	answer, err := t.do(
-		ctx, http.MethodPut, repository, "manifests/"+reference, bytes.NewReader(payload), int64(len(payload)), head)
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusCreated {
-		return nil, refusal(fmt.Sprintf("push manifest %s to %s", reference, repository), answer)
-	}
-	return answer.Header, nil
+	return t.putManifest(ctx, repository, reference, payload, head)
 }

@@ -1,7 +1,6 @@
 package bundle
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,6 +31,8 @@ type Target struct {
 	// Changer returns the recorded author and reason of the last change of a tag. If it is nil, an older bundle may move a
 	// tag that a newer bundle has set.
 	Changer func(ctx context.Context, repository, tag string) (string, error)
+	// Waits, if not nil, is called while a manifest waits for a cluster's copies. It must be safe for concurrent use.
+	Waits func(why error, pause time.Duration)
 
 	foreign *foreignRegistry // replaces HTTP for a registry of any vendor; see [Registries.Target]
 	why     string           // if not empty, the [auth.HeaderWhy] of all requests, because quotas also apply to uploads
@@ -218,9 +219,9 @@ func (t Target) put(
 	if t.foreign != nil {
 		return t.putEach(ctx, repository, m, payload, tags)
 	}
-	what := "manifests/" + m.Digest.String()
+	reference := m.Digest.String()
 	if len(tags) > 0 {
-		what += "?" + url.Values{"tag": tags}.Encode()
+		reference += "?" + url.Values{"tag": tags}.Encode()
 	}
 	head := http.Header{"Content-Type": {m.MediaType}}
 	if set.conditional {
@@ -231,15 +232,8 @@ func (t Target) put(
 	} else {
 		head[auth.HeaderWhy] = []string{auth.WhyLoad}
 	}
-	answer, err := t.do(ctx, http.MethodPut, repository, what, bytes.NewReader(payload), int64(len(payload)), head)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusCreated {
-		return refusal(fmt.Sprintf("push manifest %s to %s", m.Digest, repository), answer)
-	}
-	return nil
+	_, err := t.putManifest(ctx, repository, reference, payload, head)
+	return err
 }
 
 func (t Target) do(

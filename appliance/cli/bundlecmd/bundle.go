@@ -242,6 +242,7 @@ func loader(c *cli.Context, m *cmdutil.Meter, dry bool) (l bundle.Loader, err er
 		return l, err
 	}
 	l = bundle.Loader{To: cmdutil.BundleTarget(client), Prefix: c.String("to")}
+	l.To.Waits = m.ShowWait
 	s, err := client.Status(c.Context)
 	if cmdutil.IsForbidden(err) {
 		return l, nil

@@ -16,6 +16,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
@@ -215,7 +216,9 @@ func ConnectSocket(data string) *api.Client {
 		}
 		return conn, err
 	}
-	transport := &http.Transport{DialContext: dial, ExpectContinueTimeout: time.Second}
+	transport := &http.Transport{
+		DialContext: dial, ExpectContinueTimeout: time.Second, MaxIdleConnsPerHost: bundle.LoadRequests,
+	}
 	return &api.Client{HTTP: &http.Client{Transport: warningTransport{transport}}, Base: LocalBase}
 }
 
