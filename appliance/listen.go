@@ -46,8 +46,9 @@ func (a *Appliance) publicHandler() http.Handler {
 		Off: a.cfg.ConsoleOff, CA: a.CA() != nil, Log: a.log, Operator: a.operator(), Catalog: a.catalog,
 		Authority: a.access.Authority, View: a.access.Views, Pushable: a.server.Pushable,
 		Changeable: a.server.UnderLeader, Control: a.server.Audited(control), Now: a.cluster.Clock.Latest,
-		Cluster: registryCluster{a}, Jobs: a.jobs, Live: &a.live, Activities: a.kubernetes.MarkingFormer(a.access.Activities),
-		HasSites: a.sites.IsCentre, UpstreamOf: a.cache.UpstreamOf, Scans: a.scans,
+		Cluster: a.storage.RegistryCluster(), Jobs: a.jobs, Live: &a.live,
+		Activities: a.kubernetes.MarkingFormer(a.access.Activities),
+		HasSites:   a.sites.IsCentre, UpstreamOf: a.cache.UpstreamOf, Scans: a.scans,
 	}, http.HandlerFunc(a.server.ServeProbe))
 	files := a.files()
 	graph := a.server.Limited(a.updates)

@@ -3,14 +3,8 @@ package appliance
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"net/http"
-	"time"
 
-	"github.com/opencontainers/go-digest"
-
-	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/images/webhook"
 	"skerry.dev/skerry/appliance/images/whole"
 	kubeapi "skerry.dev/skerry/appliance/kubernetes/api"
@@ -19,8 +13,6 @@ import (
 	"skerry.dev/skerry/appliance/mirror/importer"
 	"skerry.dev/skerry/appliance/process"
 	"skerry.dev/skerry/appliance/registry"
-	"skerry.dev/skerry/appliance/storage/replicate"
-	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
 )
@@ -43,7 +35,7 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 		Blobs:      a.storage.Bytes(),
 		Redirect:   a.storage.Redirect(),
 		Compare:    a.storage.Comparer.Compare,
-		Cluster:    registryCluster{a},
+		Cluster:    a.storage.RegistryCluster(),
 		Origins:    a.cache,
 		Deltas:     a.sender,
 		Auth:       a.sites.AsCentre.Authorizer(a.access.Registry()),
@@ -90,67 +82,6 @@ func (a *Appliance) openMirror(secret []byte) (err error) {
 		Cache: a.cache, Links: a.cache.Links, Keep: a.gc.KeepImported, Room: a.storage.Room,
 	})
 	return nil
-}
-
-// registryCluster gives package registry access to the other nodes.
-type registryCluster struct{ a *Appliance }
-
-var _ registry.Cluster = registryCluster{}
-
-// Confirm implements [registry.Cluster].
-func (c registryCluster) Confirm(ctx context.Context) error { return c.a.cluster.Confirm(ctx) }
-
-// ConfirmRead implements [registry.Cluster].
-func (c registryCluster) ConfirmRead(ctx context.Context) (stale bool, err error) {
-	return c.a.cluster.ConfirmRead(ctx)
-}
-
-// Receiving implements [registry.Cluster].
-func (c registryCluster) Receiving(u *blobstore.Upload, d digest.Digest, size int64) {
-	if c.a.storage.Copies != nil {
-		c.a.storage.Copies.Receiving(u, d, size)
-	}
-}
-
-// Linked implements [registry.Cluster].
-func (c registryCluster) Linked(d digest.Digest, _ int64) {
-	if c.a.storage.Copies != nil {
-		c.a.storage.Copies.Linked(d)
-	}
-}
-
-// Unsettled implements [registry.Cluster].
-func (c registryCluster) Unsettled(pin *blobstore.Pin, link func(context.Context) error) {
-	c.a.storage.Pending.Add(pin, link)
-}
-
-// Spread implements [registry.Cluster]. It does not call ReadIndex first, because put fails if this node lacks an
-// entry.
-func (c registryCluster) Spread(
-	ctx context.Context, blobs []digest.Digest, limit time.Duration, put func() error,
-) error {
-	if c.a.cluster.SingleNode() || c.a.storage.Copies == nil {
-		return put()
-	}
-	degraded, err := c.a.storage.Copies.Admit(ctx, blobs, limit, put)
-	if copying, is := errors.AsType[*replicate.CopyingError](err); is {
-		return &registry.CopyingError{Done: copying.Done, Total: copying.Total}
-	}
-	if errors.Is(err, replicate.ErrCopies) {
-		return fmt.Errorf("%w: %w", registry.ErrCopies, err)
-	}
-	if degraded {
-		c.a.log.WarnContext(ctx, "push accepted with fewer copies than configured", "blobs", len(blobs))
-	}
-	return err
-}
-
-// Node implements [registry.Cluster].
-func (c registryCluster) Node() string { return cluster.UploadNode(c.a.cluster.Self()) }
-
-// Forward implements [registry.Cluster].
-func (c registryCluster) Forward(w http.ResponseWriter, r *http.Request, node string) error {
-	return c.a.cluster.Forward(w, r, node)
 }
 
 // openDeltas opens the two ends of deltas: for the registries that pull from this one, and for its upstreams.

@@ -43,7 +43,8 @@ func (r relays) OpenRelay(from, id string, alg digest.Algorithm) (string, int64,
 
 // AcceptRelay implements [peer.Relays].
 func (r relays) AcceptRelay(ctx context.Context, from, id string, offset int64, body io.ReadCloser) error {
-	if link := &r.store.Cluster.Inbound; r.store.inOtherZone(from) {
+	if r.store.inOtherZone(from) {
+		link := &r.store.Cluster.Inbound
 		body = link.Pace(link.Count(io.NopCloser(body)))
 		defer body.Close()
 	}

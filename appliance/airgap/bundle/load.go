@@ -89,7 +89,8 @@ func (l Loader) Load(ctx context.Context, from Source) (LoadReport, error) {
 	}
 	err := o.run(running)
 	stopped := running.Err() != nil
-	if failed := steps.Wait(); stopped || err == nil {
+	failed := steps.Wait()
+	if stopped || err == nil {
 		err = cmp.Or(failed, err, ctx.Err())
 	}
 	recall := &loadStep{loadJob: o}

@@ -39,7 +39,8 @@ func (p *loadStep) listReferrers(ctx context.Context) error {
 	}
 	referrers := map[digest.Digest][]ocispec.Descriptor{}
 	for step := p.previous; step != nil; step = step.previous {
-		if subject := step.manifest.subject; step.referrer != nil {
+		if step.referrer != nil {
+			subject := step.manifest.subject
 			referrers[subject] = slices.Insert(referrers[subject], 0, *step.referrer)
 		}
 	}

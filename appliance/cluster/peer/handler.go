@@ -230,54 +230,60 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request, id identity) erro
 
 // route returns the function and the HTTP method for a path. The function is nil if the path is unknown.
 func (h *handler) route(path string) (call func(http.ResponseWriter, *http.Request) error, method string) {
-	method = http.MethodGet
+	switch {
+	case path == pathStatus:
+		return h.status, http.MethodGet
+	case strings.HasPrefix(path, pathBlobs):
+		return h.blob, http.MethodGet
+	}
+	return h.postRoute(path), http.MethodPost
+}
+
+// postRoute returns the function for the path of a POST, or nil.
+func (h *handler) postRoute(path string) (call func(http.ResponseWriter, *http.Request) error) {
 	switch {
 	case path == pathCommands:
-		call, method = h.command, http.MethodPost
+		call = h.command
 	case path == pathReadIndex:
-		call, method = h.readIndex, http.MethodPost
+		call = h.readIndex
 	case path == pathConfirm:
-		call, method = h.confirm, http.MethodPost
-	case path == pathStatus:
-		call = h.status
+		call = h.confirm
 	case path == pathWant:
-		call, method = h.requestFetch, http.MethodPost
+		call = h.requestFetch
 	case path == pathCopies:
-		call, method = h.acceptCopies, http.MethodPost
+		call = h.acceptCopies
 	case path == pathProgress && h.cfg.Progress != nil:
-		call, method = h.progress, http.MethodPost
+		call = h.progress
 	case path == pathRelay, path == pathRelayOpen, path == pathRelayEnd:
-		call, method = h.relay, http.MethodPost
+		call = h.relay
 	case path == pathRenew:
-		call, method = h.renew, http.MethodPost
+		call = h.renew
 	case path == pathSweep:
-		call, method = h.sweep, http.MethodPost
+		call = h.sweep
 	case path == pathRelease:
-		call, method = h.release, http.MethodPost
+		call = h.release
 	case path == pathYield:
-		call, method = h.lockBlob, http.MethodPost
+		call = h.lockBlob
 	case path == pathInUse:
-		call, method = h.inUse, http.MethodPost
+		call = h.inUse
 	case path == pathSites:
-		call, method = h.sites, http.MethodPost
+		call = h.sites
 	case path == pathScans:
-		call, method = h.scans, http.MethodPost
+		call = h.scans
 	case path == pathPulled:
-		call, method = h.pullTimes, http.MethodPost
+		call = h.pullTimes
 	case path == pathDiagnose:
-		call, method = h.diagnose, http.MethodPost
+		call = h.diagnose
 	case path == pathSnapshot:
-		call, method = h.snapshot, http.MethodPost
+		call = h.snapshot
 	case path == pathTry:
-		call, method = h.dialBack, http.MethodPost
+		call = h.dialBack
 	case path == pathJoin:
-		call, method = h.join, http.MethodPost
+		call = h.join
 	case path == pathHello:
-		call, method = h.hello, http.MethodPost
-	case strings.HasPrefix(path, pathBlobs):
-		call = h.blob
+		call = h.hello
 	}
-	return call, method
+	return call
 }
 
 // readBody reads a body of at most so many bytes. It returns an error if the body is incomplete, because the request
