@@ -35,6 +35,7 @@
 //	process/     limited processes for hostile input
 //	oci/         the parsers of all ways in     manifest · naming · payload · fileset · graph · olm · layer · sqlite
 //	                                            ocitest
+//	outbound/    dead connections and addresses, proxies
 //	fips/        the FIPS mode, its exceptions  fipstest
 //	trace/ · plain/ · wait/ · lru/ · build/     spans, text as people write it, pauses, small caches, the version
 //	                                            in plain: human · screen · in build: licenses
@@ -44,7 +45,7 @@
 // the foundations blobstore, meta, raft and tls. If a part needs a higher one at run time, it gets a function.
 //
 // A few small packages are below all of that, so kube and the foundations may import them, too: those of the last row,
-// fips, api/outcome, and the parsers manifest, naming and fileset. They import only each other.
+// outbound, fips, api/outcome, and the parsers manifest, naming and fileset. They import only each other.
 // test/ladder_test.go holds the order, and checks that this map is complete. The tests of this package are in
 // test/node.
 //

@@ -25,7 +25,7 @@ var wings = []string{
 	"status", "server", "diagnose", "keys", "declare", "harbor", "scans", "sites", "files", "nodeconfig", "airgap",
 	"openshift", "mirror", "kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "process", "oci",
-	"fips", "trace", "plain", "wait", "lru", "build", "lazy",
+	"outbound", "fips", "trace", "plain", "wait", "lru", "build", "lazy",
 }
 
 // everywhere is what any package of ours may import. These packages import only each other.
@@ -33,7 +33,7 @@ var everywhere = []string{
 	"appliance/api/outcome", "appliance/build", "appliance/lru", "appliance/oci/fileset", "appliance/oci/manifest",
 	"appliance/oci/naming", "appliance/plain", "appliance/trace", "appliance/wait", "blobstore/durable",
 	"blobstore/stall", "test/crash/point", "tls/certfile", "appliance/plain/human", "appliance/plain/screen",
-	"appliance/fips", "appliance/lazy", "appliance/api/problem", "appliance/oci/ocitest",
+	"appliance/fips", "appliance/lazy", "appliance/api/problem", "appliance/oci/ocitest", "appliance/outbound",
 }
 
 // ladder says which packages of ours a package may import. Each package outside appliance needs a row. A package inside
@@ -162,6 +162,7 @@ var doors = map[string][]string{
 	"github.com/knqyf263/":                   {"appliance/scans/match"},
 	module + "/appliance/scans/worker":       {""}, // it links Trivy
 	"github.com/chromedp/":                   {"test/console"},
+	"github.com/compose-spec/":               {"appliance/airgap/imageset"},
 	"github.com/coreos/go-oidc/":             {"appliance/auth"},
 	"github.com/go-asn1-ber/":                {"appliance/auth/ldap"},
 	"github.com/go-ldap/":                    {"appliance/auth/ldap"},

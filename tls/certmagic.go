@@ -12,6 +12,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/caddyserver/certmagic"
@@ -80,6 +81,10 @@ type acmeClient struct {
 	with   acmeCredentials
 	log    *slog.Logger
 	now    func() time.Time
+
+	// unanswered is set if a request has failed without a verdict of the server. certmagic's transport is private and
+	// sends no HTTP/2 pings, so only a new client gets rid of a dead connection.
+	unanswered atomic.Bool
 }
 
 // issuer returns the settings for certmagic. Challenges are answered at the address listener, on which another

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"sync"
 
+	"skerry.dev/skerry/appliance/outbound"
 	"skerry.dev/skerry/tls/certfile"
 )
 
@@ -20,6 +21,7 @@ func HTTPTransport(caPEM []byte) (*http.Transport, error) {
 		return nil, errors.New("http.DefaultTransport is not an *http.Transport")
 	}
 	t = t.Clone()
+	outbound.Configure(t)
 	t.TLSClientConfig = &cryptotls.Config{MinVersion: cryptotls.VersionTLS12}
 	t.ForceAttemptHTTP2 = true
 	t.MaxIdleConnsPerHost = 32 // over HTTP/1.1, each of several transfers at once has its own connection

@@ -48,12 +48,15 @@ func (a *acmeSource) run(ctx context.Context) {
 	}
 }
 
-// connect reads the files for the server, and replaces the client if they have changed. On an error the old client
-// stays.
+// connect reads the files for the server, and replaces the client if they have changed, or if its connection may be
+// dead. On an error the old client stays.
 func (a *acmeSource) connect() error {
 	with, err := a.cfg.credentials()
-	if old := a.client.Load(); err != nil || old != nil && old.with == with {
+	if err != nil {
 		return err
+	}
+	if old := a.client.Load(); old != nil && old.with == with && !old.unanswered.Load() {
+		return nil
 	}
 	g, err := newACMEClient(a, a.listener(), with)
 	if err != nil {
@@ -153,6 +156,7 @@ func (a *acmeSource) obtain(ctx context.Context, g *acmeClient, n *acmeName) err
 	defer cancel()
 	c, err := g.obtain(ctx, n.name)
 	if err != nil {
+		g.unanswered.Store(!errors.As(err, new(acme.Problem)))
 		return advise(err)
 	}
 	leaf := c.cert.Leaf

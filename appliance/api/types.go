@@ -94,6 +94,8 @@ type Status struct {
 	Partial bool `json:"partial,omitempty"`
 	// Behind is set while this node refuses pulls by tag, because it applies the changes of the leader too late.
 	Behind bool `json:"behind,omitempty"`
+	// Proxies has the outgoing proxies of this node without their credentials, by the names of their variables.
+	Proxies map[string]string `json:"proxies,omitempty"`
 	// Cluster is absent on a single node.
 	Cluster *ClusterStatus `json:"cluster,omitempty"`
 	// Kubernetes is absent without a Kubernetes cluster.
@@ -407,6 +409,8 @@ type Failure struct {
 	Message    string `json:"message"`
 	Reason     string `json:"reason"`
 	Code       int    `json:"code"`
+
+	unsupported bool
 }
 
 // Error implements error.

@@ -8,6 +8,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/imageset/chart"
 	_ "skerry.dev/skerry/appliance/cli/early" // runs the delta worker
+	"skerry.dev/skerry/appliance/outbound"
 )
 
 // Main runs the command line of this process, and returns its exit code. The first SIGTERM or interrupt cancels the
@@ -16,6 +17,7 @@ func Main() int {
 	if len(os.Args) == 2 && os.Args[1] == chart.Command {
 		return chart.Main(os.Stdin, os.Stdout)
 	}
+	outbound.ConfigureProcess()
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	signals := make(chan os.Signal, 2)

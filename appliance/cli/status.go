@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -90,9 +92,7 @@ func statusRows(w io.Writer, s api.Status, verdict health.Verdict, wide bool) {
 	if s.Policy != nil && s.Policy.Error == "" {
 		cmdutil.Row(w, "Image policy", "in force")
 	}
-	upstreamRows(w, s.Upstreams)
-	zoneRows(w, s.Zones)
-	ldapRows(w, s.LDAP)
+	connectionRows(w, s)
 	deltaRow(w, s.Deltas)
 	contentRows(w, s)
 	scansRow(w, s.Scans)
@@ -276,4 +276,14 @@ func versionCommand() *cli.Command {
 			})
 		},
 	}
+}
+
+// connectionRows shows the outgoing connections.
+func connectionRows(w io.Writer, s api.Status) {
+	for _, variable := range slices.Sorted(maps.Keys(s.Proxies)) {
+		cmdutil.Row(w, "Proxy", s.Proxies[variable], variable)
+	}
+	upstreamRows(w, s.Upstreams)
+	zoneRows(w, s.Zones)
+	ldapRows(w, s.LDAP)
 }

@@ -21,7 +21,10 @@ type blockage struct {
 	redirected bool
 }
 
-var errIntercepted = errors.New("the response is not from a registry")
+var (
+	errIntercepted = errors.New("the response is not from a registry")
+	errPortal      = errors.New("the response is not a manifest; a captive portal or a proxy may require a login")
+)
 
 // isWebPage reports whether a response is HTML without the headers of a registry.
 func isWebPage(h http.Header) bool {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -38,7 +39,7 @@ type Config struct {
 	// Name identifies this registry in the header Via. It lets the registry recognize its own requests if another registry
 	// sends them back, see [Client.Returned]. Package auth knows the names in use, and takes all others for proxies.
 	Name string
-	// Trust returns the advice how to trust the CA of the registry called host. If nil, errors have no such advice.
+	// Trust returns the advice how to trust the CA of the registry called host, or "". If nil, errors have no advice.
 	Trust func(host string) string
 	// Agent is the program's name and version.
 	Agent string
@@ -155,6 +156,9 @@ func manifestOf(r Repository, answer *http.Response) (mediaType string, payload 
 	d, err := digest.Parse(answer.Header.Get("Docker-Content-Digest"))
 	if err == nil && d.Algorithm().FromBytes(payload) != d {
 		return "", nil, &Error{From: r.Name, Err: fmt.Errorf("manifest does not match the digest %s in the response", d)}
+	}
+	if err != nil && !json.Valid(payload) {
+		return "", nil, &Error{From: r.Name, Err: errPortal, intercepted: true}
 	}
 	return mediaType, payload, nil
 }
@@ -323,7 +327,9 @@ func (c *Client) recordResult(ctx context.Context, q request, login Login, respo
 // note records the result of a request for [Client.Outage]. If the CA is unknown, it first adds the remedy to e.
 func (c *Client) note(q request, login Login, e *Error) {
 	if e != nil && c.cfg.Trust != nil && errors.As(e, new(x509.UnknownAuthorityError)) {
-		e.Err = fmt.Errorf("%w; %s", e.Err, c.cfg.Trust(Called(q.at.RegistryStr())))
+		if remedy := c.cfg.Trust(Called(q.at.RegistryStr())); remedy != "" {
+			e.Err = fmt.Errorf("%w; %s", e.Err, remedy)
+		}
 	}
 	c.statuses.record(q, login, e)
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/outbound"
 )
 
 const (
@@ -54,7 +55,10 @@ type Network struct {
 
 // NewNetwork returns a Network without connections.
 func NewNetwork() *Network {
-	return &Network{slog.New(slog.DiscardHandler), lru.New[string, addressScope](hostsMax), (*net.Dialer).DialContext}
+	dial := func(d *net.Dialer, ctx context.Context, network, address string) (net.Conn, error) {
+		return outbound.Dial(ctx, d, network, address)
+	}
+	return &Network{slog.New(slog.DiscardHandler), lru.New[string, addressScope](hostsMax), dial}
 }
 
 // of returns the scope of the address by which a registry was last reached. If the address is unknown, for example
@@ -202,7 +206,7 @@ func (t *Transport) RoundTrip(r *http.Request) (answer *http.Response, err error
 		answer, err = t.send(t.pool.Load(), to)
 	}
 	if err != nil {
-		return nil, err
+		return nil, outbound.ExplainProxy(to.URL, err)
 	}
 	answer.Request = r
 	return answer, nil

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+
+	"skerry.dev/skerry/appliance/outbound"
 )
 
 // ErrOurs is returned if the repository belongs to this registry, which cannot be its own upstream.
@@ -67,9 +69,12 @@ func (e *Error) Error() string {
 	if e.By != "" {
 		text += fmt.Sprintf(" redirects to %.300s, which", e.By)
 	}
-	if e.Status != 0 {
+	switch {
+	case e.Status != 0:
 		text += fmt.Sprintf(" returned %d %s", e.Status, http.StatusText(e.Status))
-	} else {
+	case errors.As(e.Err, new(*outbound.ProxyError)):
+		text += " was not reached"
+	default:
 		text += " did not respond as a registry"
 	}
 	if e.Err != nil {

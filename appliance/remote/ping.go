@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"skerry.dev/skerry/appliance/outbound"
 )
 
 // These errors of [Client.Ping] have a remedy in the settings for the registry.
@@ -46,6 +48,8 @@ func (c *Client) Ping(ctx context.Context, r Repository) error {
 		return nil
 	case isRegistry && denied && !errors.As(e, new(*withheldError)):
 		return fmt.Errorf("%w: %w", ErrLogin, e)
+	case errors.As(e, new(*outbound.ProxyError)): // no setting for the registry helps
+		return e
 	case errors.As(e, new(x509.UnknownAuthorityError)):
 		return fmt.Errorf("%s: %w", r.Name, ErrUnknownCA)
 	case strings.Contains(e.Error(), "does not look like a TLS handshake"):

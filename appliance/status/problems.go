@@ -54,7 +54,7 @@ func (p *Parts) slowProblems() []problem.Problem {
 	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.GC.Problems(),
 		p.checkpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
 		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.Access.IssuerProblems(), p.upgradeSteps(),
-		p.declaredProblems(), p.KeyProblems(), p.clientCAProblems(),
+		p.declaredProblems(), p.KeyProblems(), p.clientCAProblems(), proxyProblems(),
 		setup.Setup{Objects: p.Objects}.Problems())
 }
 

@@ -130,6 +130,7 @@ func (p *Parts) addServices(ctx context.Context, s *api.Status) {
 	s.Policy = p.Policy.Status()
 	s.Clock = p.Cluster.Clock.Status().Text
 	s.Backup = p.Backups.Status()
+	s.Proxies = proxies()
 	s.FIPS = p.fipsStatus()
 	s.Upstreams = p.Cache.UpstreamStatus()
 	s.Zones = p.Cache.ZoneStatus()

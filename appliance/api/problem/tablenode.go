@@ -43,6 +43,10 @@ var (
 	ReloadFailed = row("ReloadFailed", Warning, General,
 		"The settings are not in use, and the next start can fail.",
 		"Correct the file, and run `skerry reload`. Do not restart before that succeeds.", Local)
+	ProxyInvalid = row("ProxyInvalid", Warning, General,
+		"A proxy variable is invalid.",
+		"Correct the [variable](configuration.md#use-an-outgoing-http-proxy), and restart the node. Until then, the "+
+			"node ignores it.", Local)
 	NoFileDescriptors = row("NoFileDescriptors", Critical, General,
 		"No file descriptors are free.",
 		"Raise `LimitNOFILE` or `fs.file-max`, or find the client that keeps connections open with `ss -tn`.",

@@ -12,11 +12,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/config/foreign"
 	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/appliance/outbound"
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -46,7 +48,7 @@ type Sources struct {
 // an error, Load returns the part of the configuration that it could read.
 func Load(from Sources) (*Configuration, error) {
 	conf, err := resolve(from)
-	conf.Resolved.Warnings = append(conf.Resolved.Warnings, conf.Values.OIDC.Warnings()...)
+	conf.Resolved.Warnings = slices.Concat(conf.Resolved.Warnings, conf.Values.OIDC.Warnings(), outbound.ProxyWarnings())
 	return conf, conf.conflicts(conf.doubts(err), conf.Values.Conflicts())
 }
 

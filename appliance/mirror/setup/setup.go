@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/appliance/outbound"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -151,7 +152,7 @@ func (s Setup) test(ctx context.Context, q api.UpstreamSetup, host string) (pass
 	defer cancel()
 	switch err := s.Ping(ctx, r, ca); {
 	case err != nil && ctx.Err() != nil:
-		return "", fmt.Errorf("%s did not respond within %v", host, testMax)
+		return "", outbound.WithIgnoredProxies(fmt.Errorf("%s did not respond within %v", host, testMax))
 	case err != nil:
 		return "", err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/outbound"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/wait"
@@ -91,7 +92,7 @@ func (c *client) do(ctx context.Context, path string, body any, limit time.Durat
 		if err := tls.Explain(err, c.login.Host(), remedy); errors.Is(err, tls.ErrCertificate) {
 			return nil, fmt.Errorf("the %w", err)
 		}
-		return nil, fmt.Errorf("the centre does not respond: %w", err)
+		return nil, fmt.Errorf("the centre does not respond: %w", outbound.ExplainProxy(req.URL, err))
 	}
 	defer resp.Body.Close()
 	answer, err = plain.ReadAll(stall.Reader(resp.Body), "the response of the centre", sites.RecordBytesMax)

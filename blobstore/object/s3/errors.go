@@ -13,6 +13,8 @@ import (
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/distribution/distribution/v3/registry/storage/driver"
+
+	"skerry.dev/skerry/appliance/outbound"
 )
 
 // statusOf returns the HTTP status of the answer in err, or 0 if there is none.
@@ -56,13 +58,29 @@ func status(err error) (code int, text string) {
 		if answer.ErrorCode() == "RequestTimeout" { // S3 sends it with 400, but another attempt may help
 			code = http.StatusRequestTimeout
 		}
-		return code, text
+		return code, text + regionAdvice(err)
 	case code >= http.StatusMultipleChoices: // for example a page of a proxy
-		return code, fmt.Sprintf("%s (%d)", http.StatusText(code), code)
+		return code, fmt.Sprintf("%s (%d)", http.StatusText(code), code) + regionAdvice(err)
 	case errors.As(err, &send):
+		if target, err := url.Parse(send.URL); err == nil {
+			return 0, outbound.ExplainProxy(target, send).Error()
+		}
 		return 0, send.Error()
 	}
 	return 0, err.Error()
+}
+
+// regionAdvice names the region of the bucket if a request went to another one. Otherwise it returns "".
+func regionAdvice(err error) string {
+	response, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	if !ok || statusOf(err) > http.StatusBadRequest { // a denial in the right region also has the header
+		return ""
+	}
+	region := response.Response.Header.Get("X-Amz-Bucket-Region")
+	if region == "" {
+		return ""
+	}
+	return fmt.Sprintf("; the bucket is in the region %.64s, so storage-region must have that value", region)
 }
 
 // loginStatus is status for a failure to get credentials.

@@ -17,6 +17,7 @@ import (
 	"github.com/aws/smithy-go/logging"
 
 	"skerry.dev/skerry/appliance/fips"
+	"skerry.dev/skerry/appliance/outbound"
 	"skerry.dev/skerry/blobstore/object/backend"
 )
 
@@ -45,7 +46,7 @@ func credentialsOf(ctx context.Context, cfg backend.Settings) (aws.CredentialsPr
 		o.Region = cfg.Region
 		o.DefaultRegion = "aws-global"
 		o.Logger = logging.Nop{}
-		o.HTTPClient = awshttp.NewBuildableClient().WithTimeout(loginTimeout)
+		o.HTTPClient = awshttp.NewBuildableClient().WithTransportOptions(outbound.Configure).WithTimeout(loginTimeout)
 		o.CredentialsCacheOptions = renew(renewOthers)
 		if role.Name != "" {
 			o.Credentials = aws.AnonymousCredentials{}

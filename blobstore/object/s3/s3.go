@@ -21,6 +21,7 @@ import (
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"skerry.dev/skerry/appliance/outbound"
 	"skerry.dev/skerry/blobstore/object/backend"
 	"skerry.dev/skerry/tls/certfile"
 )
@@ -152,7 +153,7 @@ func httpClient(cfg backend.Settings) (*awshttp.BuildableClient, error) {
 			return nil, errors.New("read certificates: the trusted CA has no certificate in the format PEM")
 		}
 	}
-	return awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
+	return awshttp.NewBuildableClient().WithTransportOptions(outbound.Configure, func(t *http.Transport) {
 		t.TLSClientConfig.RootCAs = pool
 		t.DisableCompression = true
 	}), nil
