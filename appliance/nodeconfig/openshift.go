@@ -4,7 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
-	"strings"
+
+	"skerry.dev/skerry/appliance/oci/naming"
 )
 
 // An object is a Kubernetes API object.
@@ -71,13 +72,13 @@ func (s Site) openshift() Plan {
 	return p
 }
 
-// trustedCA returns the ConfigMap with the CA certificate for each endpoint. OpenShift wants the keys as host..port.
+// trustedCA returns the ConfigMap with the CA certificate for each endpoint.
 func (s Site) trustedCA() object {
 	o := newObject("v1", "ConfigMap", "openshift-config", "skerry-ca")
 	o.Data = map[string]string{}
 	for _, e := range s.Endpoints {
 		if !e.Plain {
-			o.Data[strings.Replace(e.Host, ":", "..", 1)] = string(s.CA)
+			o.Data[naming.CAKey(e.Host)] = string(s.CA)
 		}
 	}
 	return o

@@ -173,7 +173,18 @@ func (f File) Shared() bool {
 const Mark = "# Written by skerry node-config.\n"
 
 // Plan returns the configuration that makes a runtime pull through the site. It panics if the runtime is unknown.
+// The site must have passed [Site.Check].
 func (s Site) Plan(r Runtime) Plan {
+	var notes []string
+	if r.rejectsIPv6() {
+		s, notes = s.withoutIPv6Registries()
+	}
+	p := s.planFor(r)
+	p.Notes = append(p.Notes, notes...)
+	return p
+}
+
+func (s Site) planFor(r Runtime) Plan {
 	switch r {
 	case Containerd:
 		return s.containerd()

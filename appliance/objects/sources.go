@@ -99,7 +99,7 @@ func (o *Objects) ForeignCA(host string) ([]byte, error) {
 	}
 	var ca []byte
 	for _, key := range slices.Sorted(maps.Keys(data)) {
-		if text := data[key]; len(text) > 0 && naming.SameHost(strings.Replace(key, "..", ":", 1), host) {
+		if text := data[key]; len(text) > 0 && naming.IsCAKeyOf(key, host) {
 			ca = append(append(ca, text...), '\n')
 		}
 	}

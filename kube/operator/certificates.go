@@ -3,10 +3,10 @@ package operator
 import (
 	"context"
 	"maps"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -86,7 +86,7 @@ func (s observedState) names() []string {
 }
 
 // keyOf returns the key for a host.
-func keyOf(host string) string { return strings.Replace(host, ":", "..", 1) }
+func keyOf(host string) string { return naming.CAKey(host) }
 
 // configMap returns a ConfigMap with exactly this data. If data is nil, the ConfigMap keeps the data that others have
 // set.

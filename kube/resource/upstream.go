@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -172,6 +173,15 @@ func upstreamMistakes(o *UpstreamObject, p *problems) {
 	}
 }
 
+// isIPv6Address reports whether s is an IPv6 address in brackets, with or without a port.
+func isIPv6Address(s string) bool {
+	if strings.HasSuffix(s, "]") {
+		s += ":443"
+	}
+	at, err := netip.ParseAddrPort(s)
+	return err == nil && at.Addr().Is6() && at.Addr().Zone() == "" && at.Port() > 0
+}
+
 func validateUpstream(o *UpstreamObject, p *problems) {
 	if len(validation.IsDNS1123Subdomain(o.Name)) > 0 {
 		return // Document.identity has reported the name
@@ -179,7 +189,7 @@ func validateUpstream(o *UpstreamObject, p *problems) {
 	if !strings.Contains(o.Name, ".") && o.Spec.Registry == "" {
 		p.add("spec.registry", "is needed: %q is not the name of a host", o.Name)
 	}
-	if o.Spec.Registry != "" && !isAddress(o.Spec.Registry) {
+	if o.Spec.Registry != "" && !isAddress(o.Spec.Registry) && !isIPv6Address(o.Spec.Registry) {
 		p.add("spec.registry", "%q: expected hostname[:port]", o.Spec.Registry)
 	}
 	if o.Spec.FreshFor != nil && o.Spec.FreshFor.Duration < 0 {

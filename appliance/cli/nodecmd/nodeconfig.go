@@ -1,6 +1,7 @@
 package nodecmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -83,7 +84,7 @@ func nodeConfig(c *cli.Context) error {
 	if err := addHere(c, client, &site); err != nil {
 		return err
 	}
-	if err := hostsAlone(site); err != nil {
+	if err := cmp.Or(hostsAlone(site), site.Check(runtimes...)); err != nil {
 		return err
 	}
 	if slices.Contains(runtimes, nodeconfig.K0s) {

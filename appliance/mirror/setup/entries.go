@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/naming"
@@ -46,10 +45,10 @@ func (s Setup) edits(q api.UpstreamSetup, t Target) (all []edit, err error) {
 
 func setCA(configMap, host, ca string) edit {
 	return edit{resource.ConfigMapKind, configMap, func(o object) error {
-		ofHost := func(key string, _ any) bool { return naming.SameHost(strings.Replace(key, "..", ":", 1), host) }
+		ofHost := func(key string, _ any) bool { return naming.IsCAKeyOf(key, host) }
 		maps.DeleteFunc(o.part("data"), ofHost)
 		maps.DeleteFunc(o.part("binaryData"), ofHost)
-		o.part("data")[strings.Replace(host, ":", "..", 1)] = ca
+		o.part("data")[naming.CAKey(host)] = ca
 		return nil
 	}}
 }

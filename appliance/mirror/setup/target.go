@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -47,7 +48,7 @@ func ParseTarget(name, registry string) (Target, error) {
 		return t, fmt.Errorf("upstream %q: an upstream is an entire registry; run skerry upstream create %s", address, host)
 	case registry != "":
 		return t, nil
-	case strings.HasPrefix(host, "["):
+	case naming.IsIPv6(host):
 		return t, fmt.Errorf("upstream %q: an IPv6 address cannot start the name of a repository; "+
 			"run skerry upstream create NAME --registry '%s'", name, host)
 	}

@@ -41,7 +41,7 @@ func (k *readinessCheck) checkSettings(ctx context.Context) {
 			"registry, add that name to the setting names", listFirstNames(c.unmirrored), applyNodeConfig)
 	}
 	for _, host := range c.hosts {
-		trusted := c.ProxyCA + "\n" + c.MachineCA + "\n" + c.RegistryCAs[strings.Replace(host, ":", "..", 1)]
+		trusted := c.ProxyCA + "\n" + c.MachineCA + "\n" + c.RegistryCAs[naming.CAKey(host)]
 		if name, _ := naming.Split(host); !strings.HasSuffix(name, ".svc") && !k.trusts(trusted, host) {
 			k.addProblem("the machines do not trust the CA of %s: %s", host, applyNodeConfig)
 		}
