@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-jose/go-jose/v4"
-
 	"skerry.dev/skerry/appliance/auth"
 )
 
@@ -50,39 +48,6 @@ func (w *world) begin() (answer *http.Request, sealed string) {
 		"state": {at.Query().Get("state")}, "code": {"code for " + at.Query().Get("code_challenge")},
 	}.Encode()
 	return answer, sealed
-}
-
-func TestSignInAsksAnIssuerForTheScopesThatItHas(t *testing.T) {
-	for want, supported := range map[string][]string{
-		"openid profile email": nil, "openid email groups": {"groups", "email", "phone"}, "openid": {"openid"},
-	} {
-		i := &issuer{t: t, signers: map[string]jose.Signer{}}
-		i.rotate("one", jose.ES256)
-		i.Server = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/keys" {
-				i.ServeHTTP(w, r)
-				return
-			}
-			i.asked.Add(1)
-			at := "https://" + r.Host
-			found := map[string]any{
-				"issuer": at, "jwks_uri": at + "/keys", "authorization_endpoint": at + "/a", "token_endpoint": at + "/t",
-			}
-			if supported != nil {
-				found["scopes_supported"] = supported
-			}
-			_ = json.NewEncoder(w).Encode(found)
-		}))
-		t.Cleanup(i.Close)
-		w := i.trusting(true)
-		address, _, err := w.BeginSignIn(t.Context(), "oidc", "https://"+host+"/back", "/there")
-		w.must(err)
-		at, err := url.Parse(address)
-		w.must(err)
-		if got := at.Query().Get("scope"); got != want {
-			t.Errorf("an issuer with the scopes %q is asked for %q, want %q", supported, got, want)
-		}
-	}
 }
 
 func TestSignInWithOpenShift(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
 	"skerry.dev/skerry/appliance/plain"
@@ -124,20 +123,4 @@ func (o *OIDC) client(ctx context.Context) (c OAuthClient, err error) {
 		c.Secret = plain.Secret(secret)
 	}
 	return c, nil
-}
-
-// scopesOf returns the scopes to request from an issuer, for the claims that may name the user and the groups. It
-// returns only openid and supported scopes, because some issuers refuse unknown ones. An issuer need not list
-// its scopes. Then it supports those that OpenID Connect defines.
-func scopesOf(supported []string) []string {
-	if len(supported) == 0 {
-		supported = []string{"profile", "email"}
-	}
-	scopes := []string{oidc.ScopeOpenID}
-	for _, scope := range []string{"profile", "email", "groups"} {
-		if slices.Contains(supported, scope) {
-			scopes = append(scopes, scope)
-		}
-	}
-	return scopes
 }

@@ -218,7 +218,8 @@ func (o *OIDC) fetchKeys(ctx context.Context) (*issuerKeys, error) {
 	if err == nil {
 		at := provider.Endpoint()
 		keys.browser = OAuthClient{
-			ID: o.cfg.Audience, AuthURL: at.AuthURL, TokenURL: at.TokenURL, Scopes: scopesOf(found.Scopes), HTTP: o.cfg.Client,
+			ID: o.cfg.Audience, AuthURL: at.AuthURL, TokenURL: at.TokenURL, HTTP: o.cfg.Client,
+			Scopes: o.cfg.scopes(found.Scopes),
 		}
 	}
 	return keys, err

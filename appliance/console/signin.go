@@ -33,8 +33,13 @@ func (pr *pageRequest) signInAt(server string) error {
 	if c, err := pr.r.Cookie(cookieAttempt); err == nil {
 		kept = c.Value
 	}
-	pr.setAttempt("", -1)
 	session, to, err := pr.Authority.FinishSignIn(pr.r, server, kept)
+	if retry, ok := errors.AsType[*auth.RetryError](err); ok {
+		pr.setAttempt(retry.Sealed, attemptSeconds)
+		pr.redirect(retry.Address)
+		return nil
+	}
+	pr.setAttempt("", -1)
 	p := signInPage{To: safeRedirectPath(to)}
 	switch {
 	case errors.Is(err, auth.ErrAttempt):
@@ -42,6 +47,9 @@ func (pr *pageRequest) signInAt(server string) error {
 	case errors.Is(err, auth.ErrRefused):
 		pr.Log.WarnContext(pr.r.Context(), "sign-in rejected by the other server", "server", server, "err", err)
 		p.Error = "You were not signed in there, or you have no access to this registry."
+	case errors.Is(err, auth.ErrScopes):
+		pr.Log.WarnContext(pr.r.Context(), "sign-in rejected by the other server", "server", server, "err", err)
+		p.Error = "The issuer does not let this registry request the scope openid. Ask an administrator."
 	case errors.Is(err, auth.ErrTooLong):
 		p.Error = "Too many of your groups have roles, so the session does not fit into a browser. Ask an administrator."
 	case err != nil:
