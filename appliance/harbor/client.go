@@ -17,13 +17,14 @@ import (
 
 const (
 	apiPath          = "/api/v2.0/"
-	pageSize         = "100" // the largest that Harbor accepts
+	pageSize         = 100 // the largest that Harbor accepts
 	requestTimeout   = time.Minute
 	responseBytesMax = 32 << 20
 	entriesMax       = 1_000_000 // of one list
 )
 
 var (
+	errBadRequest   = errors.New("400 Bad Request")
 	errNotFound     = errors.New("404 Not Found")
 	errUnauthorized = errors.New("401 Unauthorized")
 	errForbidden    = errors.New("access is denied")
@@ -81,6 +82,10 @@ func statusError(r *http.Response) error {
 	switch r.StatusCode {
 	case http.StatusOK:
 		return nil
+	case http.StatusBadRequest:
+		return errBadRequest
+	case http.StatusInternalServerError:
+		return errInternal
 	case http.StatusNotFound:
 		return errNotFound
 	case http.StatusUnauthorized:
@@ -94,41 +99,56 @@ func statusError(r *http.Response) error {
 	return fmt.Errorf("%d %s; check Harbor, and try again", r.StatusCode, http.StatusText(r.StatusCode))
 }
 
-// list reads all pages. It fails unless the distinct entries add up to the total that each page announces.
+// list reads all pages. If entries may be missing, it keeps the others, and returns a [*countError].
 func list[T any](ctx context.Context, c Client, path, filter string, into *[]T) error {
-	query := url.Values{"page_size": {pageSize}}
+	query := url.Values{"page_size": {strconv.Itoa(pageSize)}}
 	if filter != "" {
 		query.Set("q", filter)
 	}
 	seen := map[entryKey]bool{}
 	total := 0
-	for query != nil {
+	for pages := 1; query != nil; pages++ {
 		p, err := c.readPage(ctx, path+"?"+query.Encode())
 		if err != nil {
 			return err
 		}
-		if len(seen) == 0 {
+		if pages == 1 {
 			total = p.total
 		}
-		for _, text := range p.entries {
-			var key entryKey
-			var entry T
-			if json.Unmarshal(text, &key) != nil || json.Unmarshal(text, &entry) != nil {
-				return fmt.Errorf("the list %s: %w", path, errFormat)
-			}
-			seen[key] = true
-			*into = append(*into, entry)
+		if err := decodeEntries(p, seen, into); err != nil {
+			return fmt.Errorf("the list %s: %w", path, err)
 		}
-		if p.total != total || len(seen) != len(*into) || len(seen) > total {
+		if p.total != total || len(seen) != len(*into) || len(seen) > entriesMax {
 			return fmt.Errorf("the list %s has changed while it was read; try again", path)
 		}
-		if len(p.entries) == 0 {
+		if len(p.entries) == 0 && pages*pageSize >= total { // Harbor can filter out an entire page
 			break
 		}
 		query = p.next
 	}
-	if len(seen) < total {
-		return fmt.Errorf("the list %s is incomplete: Harbor has sent %d of %d entries; try again", path, len(seen), total)
+	return checkCount(path, len(seen), total)
+}
+
+// decodeEntries appends the entries of a page to into, and adds their keys to seen.
+func decodeEntries[T any](p page, seen map[entryKey]bool, into *[]T) error {
+	for _, text := range p.entries {
+		var key entryKey
+		var entry T
+		if json.Unmarshal(text, &key) != nil || json.Unmarshal(text, &entry) != nil {
+			return errFormat
+		}
+		seen[key] = true
+		*into = append(*into, entry)
+	}
+	return nil
+}
+
+// checkCount returns a [*countError] if a list may lack entries. Harbor computes its links from the total. So if the
+// total is too low, a full last page may hide further pages.
+func checkCount(path string, sent, total int) error {
+	mayHidePages := sent > total && sent%pageSize == 0
+	if sent < total || mayHidePages {
+		return &countError{path, sent, total}
 	}
 	return nil
 }

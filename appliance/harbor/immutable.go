@@ -61,7 +61,9 @@ func (t *translator) writeTagRules(p project) {
 		rules, exact := tagRulesFor(p.Name, repositories, tags)
 		all = append(all, rules...)
 		if !exact {
-			t.stricter("immutability rule of %s for %s: more tags are protected", p.Name, r.describe())
+			t.stricter("immutability rule of %s for %s: more tags are protected: %s",
+				p.Name, r.describe(), describeTagRules(rules))
+			t.warnOfLostExceptions(p, tags)
 		} else if known {
 			t.Exact++
 		}
@@ -74,6 +76,36 @@ func (t *translator) writeTagRules(p project) {
 		t.tagRules++
 		t.object(accessGroup, "TagRule", "", spec...)
 	}
+}
+
+// describeTagRules names the tags that rules make immutable.
+func describeTagRules(rules []meta.TagRule) string {
+	var all []string
+	for _, r := range rules {
+		text := r.Repositories + ":" + r.Tags
+		if r.Except != "" {
+			text += " except " + r.Except
+		}
+		all = append(all, text)
+	}
+	return strings.Join(all, ", ")
+}
+
+// warnOfLostExceptions names the tags that a selector excludes, but that become immutable. Pipelines move such tags.
+func (t *translator) warnOfLostExceptions(p project, tags selector) {
+	_, except, exact := protectedTags(tags)
+	if tags.Decoration != tagExcludes || exact {
+		return
+	}
+	lost := expandBraces(tags.Pattern)
+	if lost == nil {
+		lost = []string{tags.Pattern}
+	}
+	lost = slices.DeleteFunc(lost, func(pattern string) bool {
+		return slices.Equal(convertPattern(pattern).globs, []string{except})
+	})
+	t.warn(fmt.Sprintf("of Harbor's exceptions %q in %s, the tags %q become immutable, because a TagRule has only one "+
+		"simple exception; if pipelines move these tags, narrow the rule, for example to v*", tags.Pattern, p.Name, lost))
 }
 
 // tagRulesFor returns rules that protect at least the selected tags.

@@ -14,6 +14,7 @@ type Installation struct {
 	endpoints    []endpoint
 	quotas       []quota
 	replications []named
+	unread       unreadSettings
 }
 
 // These are values of auth_mode.
@@ -52,7 +53,7 @@ type project struct {
 	retention *retentionPolicy
 	webhooks  []named
 	untagged  []string // REPOSITORY@DIGEST
-	unlisted  bool     // untagged may be incomplete
+	unread    unreadSettings
 }
 
 func (p project) isProxy() bool { return p.EndpointID > 0 }

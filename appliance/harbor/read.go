@@ -9,17 +9,19 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+
+	"skerry.dev/skerry/appliance/lazy"
 )
 
 // requestsMax is the number of concurrent requests. Harbor hashes the password for each one.
 const requestsMax = 4
 
-// Read returns all settings, or an error. It requires a system administrator.
+// Read returns the settings, and notes those that Harbor cannot deliver. It requires a system administrator.
 func (c Client) Read(ctx context.Context) (*Installation, error) {
 	if err := c.checkLogin(ctx); err != nil {
 		return nil, err
 	}
-	h := &Installation{host: c.Host}
+	h := &Installation{host: c.Host, unread: unreadSettings{}}
 	if err := c.readSystem(ctx, h); err != nil {
 		return nil, err
 	}
@@ -81,61 +83,82 @@ func (c Client) readSystem(ctx context.Context, h *Installation) error {
 	if _, err := c.get(ctx, "configurations", &h.config); err != nil {
 		return err
 	}
-	if _, err := c.get(ctx, "system/CVEAllowlist", &h.allowlist); err != nil {
+	if err := list(ctx, c, "projects", "", &h.projects); err != nil {
 		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(requestsMax)
-	g.Go(func() error { return list(ctx, c, "projects", "", &h.projects) })
-	g.Go(func() error { return list(ctx, c, "users", "", &h.users) })
-	g.Go(func() error { return list(ctx, c, "usergroups", "", &h.groups) })
-	g.Go(func() error { return list(ctx, c, "robots", "", &h.robots) })
-	g.Go(func() error { return list(ctx, c, "registries", "", &h.endpoints) })
-	g.Go(func() error { return list(ctx, c, "quotas", "", &h.quotas) })
-	g.Go(func() error { return list(ctx, c, "replication/policies", "", &h.replications) })
-	return g.Wait()
+	if err := list(ctx, c, "quotas", "", &h.quotas); errors.As(err, new(*countError)) {
+		h.unread[quotasSetting] = err
+	} else if err != nil { // no project could get roles
+		return err
+	}
+	return h.unread.readAll([]settingReader{
+		{"CVE allowlist", func() error { return c.getObject(ctx, "system/CVEAllowlist", &h.allowlist) }},
+		{"users", func() error { return c.readUsers(ctx, h) }},
+		{"groups", func() error { return list(ctx, c, "usergroups", "", &h.groups) }},
+		{"robots", func() error { return list(ctx, c, "robots", "", &h.robots) }},
+		{"upstreams", func() error { return list(ctx, c, "registries", "", &h.endpoints) }},
+		{"replication rules", func() error { return list(ctx, c, "replication/policies", "", &h.replications) }},
+	})
 }
 
-func (c Client) readProject(ctx context.Context, p *project) error {
-	path := fmt.Sprintf("projects/%d/", p.ID)
-	if err := list(ctx, c, path+"members", "", &p.members); err != nil {
+func (c Client) getObject(ctx context.Context, path string, into any) error {
+	_, err := c.get(ctx, path, into)
+	return err
+}
+
+// countsAdmin matches the versions of Harbor that count the built-in administrator, but do not list that user.
+var countsAdmin = lazy.Regexp(`^v?2\.[3-5]\.`)
+
+func (c Client) readUsers(ctx context.Context, h *Installation) error {
+	err := list(ctx, c, "users", "", &h.users)
+	if count, ok := errors.AsType[*countError](err); !ok || count.sent != count.total-1 {
 		return err
 	}
-	if err := list(ctx, c, "robots", fmt.Sprintf("Level=project,ProjectID=%d", p.ID), &p.robots); err != nil {
-		return err
+	var info struct {
+		Version string `json:"harbor_version"`
 	}
-	if err := list(ctx, c, path+"immutabletagrules", "", &p.immutable); err != nil {
-		return err
-	}
-	if err := list(ctx, c, path+"webhook/policies", "", &p.webhooks); err != nil {
-		return err
-	}
-	if id := p.Metadata["retention_id"]; id != "" {
-		if _, err := c.get(ctx, "retentions/"+url.PathEscape(id), &p.retention); err != nil {
-			return err
-		}
-	}
-	if p.isProxy() || p.Repositories == 0 || !isNamespace(p.Name) {
-		return nil
-	}
-	err := c.readUntagged(ctx, p)
-	if errors.Is(err, errNotFound) { // a repository was deleted meanwhile, which changes no object
-		p.unlisted = true
+	if c.getObject(ctx, "systeminfo", &info) == nil && countsAdmin().MatchString(info.Version) {
 		return nil
 	}
 	return err
 }
 
+func (c Client) readProject(ctx context.Context, p *project) error {
+	path := fmt.Sprintf("projects/%d/", p.ID)
+	ownRobots := fmt.Sprintf("Level=project,ProjectID=%d", p.ID)
+	p.unread = unreadSettings{}
+	err := p.unread.readAll([]settingReader{
+		{"members", func() error { return list(ctx, c, path+"members", "", &p.members) }},
+		{"robots", func() error { return list(ctx, c, "robots", ownRobots, &p.robots) }},
+		{immutabilitySetting, func() error { return list(ctx, c, path+"immutabletagrules", "", &p.immutable) }},
+		{"webhooks", func() error { return list(ctx, c, path+"webhook/policies", "", &p.webhooks) }},
+		{retentionSetting, func() error { return c.readRetention(ctx, p) }},
+	})
+	if err != nil || p.isProxy() || p.Repositories == 0 || !isNamespace(p.Name) {
+		return err
+	}
+	return c.readUntagged(ctx, p)
+}
+
+func (c Client) readRetention(ctx context.Context, p *project) error {
+	id := p.Metadata["retention_id"]
+	if id == "" {
+		return nil
+	}
+	return c.getObject(ctx, "retentions/"+url.PathEscape(id), &p.retention)
+}
+
 func (c Client) readUntagged(ctx context.Context, p *project) error {
 	path := "projects/" + p.Name + "/repositories"
 	var repositories []named
-	if err := list(ctx, c, path, "", &repositories); err != nil {
+	if err := p.unread.note("untagged images", list(ctx, c, path, "", &repositories)); err != nil {
 		return err
 	}
 	for _, r := range repositories {
 		name := url.PathEscape(url.PathEscape(strings.TrimPrefix(r.Name, p.Name+"/"))) // Harbor decodes it twice
 		var artifacts []struct{ Digest string }
-		if err := list(ctx, c, path+"/"+name+"/artifacts", "tags=nil", &artifacts); err != nil {
+		err := list(ctx, c, path+"/"+name+"/artifacts", "tags=nil", &artifacts)
+		if err := p.unread.note("untagged images in "+r.Name, err); err != nil {
 			return err
 		}
 		for _, a := range artifacts {

@@ -89,11 +89,10 @@ func TestADoubtfulResponseIsAnError(t *testing.T) {
 		{want: "not Harbor", changes: `"systeminfo": {}`},
 		{want: "redirects", path: "systeminfo", status: 302, header: "Location", value: "https://other.example"},
 		{want: "10 of 13", path: "projects", status: 200, header: "Link"},
-		{want: "1 of 2", path: "projects/2/immutabletagrules", status: 200, header: "X-Total-Count", value: "2"},
 		{want: "may be incomplete", path: "users", status: 200, header: "X-Total-Count"},
 		{want: "has changed", path: "projects", status: 200, header: "Link", value: `</?page=1>; rel="next"`},
 		{want: "has changed", changes: `"quotas": [{"id": 1}, {"id": 1}]`},
-		{want: "404", path: "projects/2/immutabletagrules", status: 404},
+		{want: "500", path: "quotas", status: 500},
 		{want: "503", path: "projects/legacy/repositories", status: 503},
 	} {
 		m := recorded(t, c.changes)

@@ -11,7 +11,7 @@ import (
 const daysMax = 36_500
 
 func (t *translator) writeRetention(p project) {
-	if p.retention == nil {
+	if p.retention == nil || p.unread[retentionSetting] != nil {
 		return
 	}
 	rules := enabledRules(p.retention.Rules)
@@ -56,7 +56,7 @@ func whyNoRetention(p project, rules []rule) string {
 			return "only rules that keep all repositories and tags for some days mean the same in Skerry"
 		}
 	}
-	if len(enabledRules(p.immutable)) > 0 {
+	if len(enabledRules(p.immutable)) > 0 || p.unread[immutabilitySetting] != nil {
 		return "an immutable tag keeps all tags of its image in Harbor, but not in Skerry"
 	}
 	return ""

@@ -61,6 +61,7 @@ func (t *translator) writeToken(r robot, name string) {
 // grantRobot gives a token the roles of its robot. A robot for all projects gets roles only on the present ones.
 func (t *translator) grantRobot(r robot, token string, ofProject bool, projects []project) {
 	lost := r.untranslated()
+	var listable []string
 	for _, p := range projects {
 		roles, complete := r.rolesOn(p, ofProject)
 		for _, role := range roles {
@@ -71,11 +72,20 @@ func (t *translator) grantRobot(r robot, token string, ofProject bool, projects 
 		if !complete {
 			lost = append(lost, "some access to "+p.Name)
 		}
+		hasRole := len(roles) > 0 && t.withheld[p.Name] == ""
+		if hasRole && !r.allows(p, "list") && !p.enabled("public") {
+			listable = append(listable, p.Name)
+		}
+	}
+	if len(listable) > 0 {
+		t.widensListing = true
+		t.comment("wider: the token can list the repositories of %s, which robot %q could not",
+			strings.Join(listable, ", "), r.Name)
 	}
 	slices.Sort(lost)
 	if len(lost) > 0 {
 		t.stricter("robot %q loses %s", r.Name, strings.Join(slices.Compact(lost), ", "))
-	} else {
+	} else if len(listable) == 0 {
 		t.Exact++
 	}
 }

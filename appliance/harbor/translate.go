@@ -32,7 +32,8 @@ type translator struct {
 	tokens   map[string]bool      // the names that are taken
 	bindings map[binding][]string // the namespaces of each binding
 
-	objects, tagRules, quotas int // how many were written
+	objects, tagRules, quotas int  // how many were written
+	widensListing             bool // a token can list repositories that its robot could not
 }
 
 // Translate returns the objects for an installation. The order of Harbor's lists does not affect the result.
@@ -49,7 +50,7 @@ func Translate(h *Installation, o Options) *Result {
 			continue
 		}
 		t.projects = append(t.projects, p)
-		t.withheld[p.Name] = cmp.Or(pullRestriction(p), t.proxyRestriction(p))
+		t.withheld[p.Name] = cmp.Or(pullRestriction(p), t.proxyRestriction(p), t.unreadRestriction(p))
 	}
 	t.writeSystem()
 	for _, p := range t.projects {
@@ -58,6 +59,9 @@ func Translate(h *Installation, o Options) *Result {
 	t.writeBindings()
 	t.heading("Summary")
 	t.warnOfLimits()
+	if t.widensListing {
+		t.warn("a token can list the repositories that it can pull, unlike a robot in Harbor; see the comments with wider:")
+	}
 	t.comment("%s", t.Summary())
 	t.writeImports()
 	return &t.Result
@@ -92,6 +96,7 @@ func (t *translator) writeSystem() {
 	}
 	t.omitNamed("replication", t.harbor.replications, "create a mirror or a site")
 	t.omitAllowlist(t.harbor.allowlist)
+	t.omitUnread("the system", t.harbor.unread)
 	t.writeUsers()
 	t.writeRobots(t.harbor.robots, "", t.projects)
 }
@@ -105,9 +110,7 @@ func (t *translator) writeProject(p project) {
 	t.omitNamed("webhook", p.webhooks, "Skerry sends other payloads")
 	t.omitAllowlist(p.Allowlist)
 	t.omitMetadata(p)
-	if p.unlisted {
-		t.omit("untagged images of %s: Harbor has not listed all of them; export again", p.Name)
-	}
+	t.omitUnread(p.Name, p.unread)
 	t.writeUpstream(p)
 	t.writeQuota(p)
 	t.writeRobots(p.robots, p.Name, []project{p})
