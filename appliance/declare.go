@@ -21,6 +21,7 @@ func (a *Appliance) openDeclare() {
 		},
 	})
 	a.access.Overriding = a.syncer.Overriding
+	a.access.Revoking = a.syncer.Revoking
 	a.access.InSet = a.syncer.Manages
 	a.access.RoleWarnings = setup.Setup{Objects: a.objects}.RoleWarnings
 	a.directory = declare.NewDirectory(a.syncer, &a.live)

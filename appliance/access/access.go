@@ -41,6 +41,8 @@ type Config struct {
 	SiteTokens func() ([]api.UnusedSiteToken, error)
 	// Overriding is called before a user or a token is deleted, is edited, or gets a new secret. It may be nil.
 	Overriding func(context.Context, meta.Grantee)
+	// Revoking is called after Overriding, unless the secret stays in force. It may be nil.
+	Revoking func(context.Context, meta.Grantee)
 	// RoleWarnings returns the warnings about a role that was granted or revoked. It may be nil.
 	RoleWarnings func(meta.Binding) []string
 	// InSet reports whether a user or a token is a member of a set. It must be set before the first request.

@@ -92,7 +92,7 @@ func (o accountOperator) SetPassword(
 	if err != nil {
 		return "", err
 	}
-	o.access.overriding(ctx, meta.SubjectUser, name)
+	o.access.revoking(ctx, meta.SubjectUser, name)
 	if err := o.setSecret(ctx, name, hash, actor); err != nil {
 		return "", err
 	}
@@ -215,7 +215,7 @@ func (o accountOperator) checkNewToken(name, actor string) error {
 
 // DeleteToken implements api.AccessOperator.
 func (o accountOperator) DeleteToken(ctx context.Context, name, actor string) error {
-	o.access.overriding(ctx, meta.SubjectToken, name)
+	o.access.revoking(ctx, meta.SubjectToken, name)
 	if err := o.access.Meta.DeleteToken(ctx, name, actor); err != nil {
 		return err
 	}

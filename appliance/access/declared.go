@@ -143,6 +143,13 @@ func (a *Control) overriding(ctx context.Context, kind meta.SubjectKind, name st
 	}
 }
 
+func (a *Control) revoking(ctx context.Context, kind meta.SubjectKind, name string) {
+	a.overriding(ctx, kind, name)
+	if a.Revoking != nil {
+		a.Revoking(ctx, meta.Grantee{Kind: kind, Name: name})
+	}
+}
+
 // A Recorder writes the audit record for one change of a request that makes several.
 type Recorder func(ctx context.Context, ended outcome.Outcome)
 

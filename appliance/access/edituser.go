@@ -111,7 +111,7 @@ func (o accountOperator) deleteAccount(ctx context.Context, name, actor string) 
 	if err := o.checkOtherAdmin(name); err != nil {
 		return err
 	}
-	o.access.overriding(ctx, meta.SubjectUser, name)
+	o.access.revoking(ctx, meta.SubjectUser, name)
 	err := o.access.Meta.DeleteAccount(ctx, name, actor)
 	if errors.Is(err, meta.ErrConflict) {
 		return lastAdmin(name)

@@ -55,7 +55,7 @@ func (o accountOperator) RenewToken(ctx context.Context, name, actor string) (se
 	roles := slices.DeleteFunc(all.Bindings, func(b meta.Binding) bool {
 		return b.Kind != meta.SubjectToken || b.Subject != name
 	})
-	o.access.overriding(ctx, meta.SubjectToken, name)
+	o.access.revoking(ctx, meta.SubjectToken, name)
 	if err := o.replaceToken(ctx, renewed, roles); err != nil {
 		return "", err
 	}

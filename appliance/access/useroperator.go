@@ -165,7 +165,7 @@ func (o userOperator) DeleteToken(ctx context.Context, name, actor string) error
 	if !slices.ContainsFunc(tokens, named(name)) {
 		return fmt.Errorf("delete token %.255q: %w", name, meta.ErrNotFound)
 	}
-	o.all.access.overriding(ctx, meta.SubjectToken, name)
+	o.all.access.revoking(ctx, meta.SubjectToken, name)
 	return o.all.access.Meta.DeleteToken(ctx, name, actor) // the user may not see what the token has created
 }
 

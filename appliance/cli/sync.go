@@ -36,7 +36,7 @@ func setFlags() []cli.Flag {
 		&cli.StringFlag{Name: "set", Usage: "sync the objects as the set `NAME`, and keep emergency changes"},
 		&cli.BoolFlag{Name: "prune", Usage: "delete the members of the set that the files no longer have"},
 		pruneKindFlag(),
-		&cli.BoolFlag{Name: "reset", Usage: "end emergency changes, such as a pause or a deleted token"},
+		&cli.BoolFlag{Name: "reset", Usage: "end emergency changes to these objects, and restore revoked secrets"},
 		&cli.BoolFlag{Name: "adopt", Usage: "move objects from other sets into this set, and keep their emergency changes"},
 	)
 }

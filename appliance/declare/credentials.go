@@ -54,6 +54,9 @@ func (r *syncRun) planUser(ctx context.Context, s *planStep, spec resource.UserS
 	}
 	r.state.admins[s.name] = isUsableAdmin(next, *cmp.Or(s.after, &setMember{}))
 	s.change = func(ctx context.Context) error {
+		if err := r.allowAgain(ctx, s.key(), next.Secret); err != nil {
+			return err
+		}
 		notes, err := r.Access.Declared().PutUser(ctx, was, next, r.actor)
 		s.Warnings = append(s.Warnings, notes...)
 		return err
@@ -72,7 +75,7 @@ func (r *syncRun) completeNewUser(s *planStep, spec resource.UserSpec, next *met
 		return nil
 	case s.refused != nil:
 		_, next.Secret = auth.NewSecret()
-		s.after.Placeholder = fingerprint(next.Secret) // only a record causes a refusal
+		s.after.Placeholder = fingerprint(next.Secret) // see needsHashToReturn
 		s.Warnings = append(s.Warnings, "it has no password; change spec.passwordHash, or run skerry user passwd")
 		return nil
 	case spec.PasswordHash == resource.Hidden:
@@ -94,13 +97,12 @@ func (r *syncRun) disabledAfter(s *planStep, was meta.Account, file *bool) bool 
 	stored := auth.Disabled(was) || m.Disabled
 	byHand := stored && m.Applied[fieldDisabled] == ""
 	m.Disabled = false // the account takes over this state
-	if r.Set == "" {
-		return r.disabledWithoutSet(s, stored, byHand, file)
-	}
 	switch {
 	case byHand && r.Reset && (file == nil || !*file):
 		s.Warnings = append(s.Warnings, "--reset enables this user, who was disabled by hand")
 		return false
+	case r.Set == "":
+		return r.disabledWithoutSet(s, stored, byHand, file)
 	case file == nil:
 		if m.Applied[fieldDisabled] != "" {
 			m.updateFingerprint(fieldDisabled, unmanaged)
@@ -167,7 +169,7 @@ func (r *syncRun) planToken(s *planStep, spec resource.TokenSpec) (err error) {
 	}
 	roles := r.rolesToKeep(s)
 	s.change = func(ctx context.Context) error {
-		if err := r.allowAgain(ctx, next.Secret); err != nil {
+		if err := r.allowAgain(ctx, s.key(), next.Secret); err != nil {
 			return err
 		}
 		return r.Access.Declared().PutToken(ctx, was, next, roles)

@@ -15,6 +15,7 @@ import (
 
 func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, memberKind)
+	recordtest.Frozen(t, revocationsKind)
 	recordtest.Frozen(t, voteKind)
 	recordtest.Frozen(t, syncedKind)
 	recordtest.Frozen(t, joinRecordKind)

@@ -84,8 +84,8 @@ func CheckRequest(q api.SyncRequest) error {
 	switch {
 	case q.Set != "" && !setName().MatchString(q.Set):
 		return fmt.Errorf("--set %.100q: expected up to 63 lower case letters, digits, - and dots", q.Set)
-	case q.Set == "" && (q.Prune || q.Reset):
-		return errors.New("--prune and --reset need --set NAME")
+	case q.Set == "" && q.Prune:
+		return errors.New("--prune needs --set NAME")
 	case q.Set == "" && q.Adopt:
 		return errors.New("--adopt needs --set NAME")
 	case q.Set != "" && q.Delete:

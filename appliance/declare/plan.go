@@ -55,6 +55,9 @@ func (r *syncRun) plan(ctx context.Context, items []item) (steps []*planStep, er
 	if r.Delete {
 		return r.planRemovals(ctx, items)
 	}
+	if err := r.state.readRevocations(r.Meta.DB); err != nil {
+		return nil, err
+	}
 	r.index(items)
 	var mistakes []error
 	for _, i := range items {

@@ -62,6 +62,7 @@ func newTestRegistry(t *testing.T) *testRegistry {
 		SharedCredentials: func() []string { return nil },
 	}), live)
 	control.Overriding = g.Overriding
+	control.Revoking = g.Revoking
 	g.must(store.PutAccount(t.Context(), meta.Account{Name: "admin", Secret: "x$1", Admin: true}))
 	return g
 }

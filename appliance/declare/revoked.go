@@ -18,7 +18,8 @@ import (
 //
 // A revocation is detected by a comparison. The record of a set member has the fingerprint of the last hash from a
 // file. If the stored hash differs, a command has revoked the file's hash; see revokedNow. The next hash from a file
-// overwrites that fingerprint, so rememberRevoked first copies it to the list Revoked.
+// overwrites that fingerprint, so rememberRevoked first copies it to the list Revoked. For hashes that no sync has
+// seen, see revocationsKind.
 
 // revokedMax limits the revoked hashes that a record keeps.
 const revokedMax = 64
@@ -51,23 +52,31 @@ func (m setMember) declaresSecret(name string) bool {
 // rememberRevoked adds the result of revokedNow to Revoked. A plan must call it before it replaces the stored hash.
 func (m *setMember) rememberRevoked(field, stored string) {
 	for _, last := range m.revokedNow(field, stored) {
-		if !slices.Contains(m.Revoked, last) {
-			m.Revoked = append(m.Revoked, last)
-			excess := max(0, len(m.Revoked)-revokedMax)
-			m.Revoked = m.Revoked[excess:] // the oldest are first
-		}
+		m.Revoked = appendRevoked(m.Revoked, last)
 	}
 	m.Unsynced = ""
 }
 
-func (m *setMember) forgetRevoked(sum string) {
-	m.Revoked = slices.DeleteFunc(m.Revoked, func(other string) bool { return other == sum })
+// appendRevoked adds a fingerprint to a list that lacks it, and drops the oldest ones beyond revokedMax.
+func appendRevoked(sums []string, sum string) []string {
+	if !slices.Contains(sums, sum) {
+		sums = append(sums, sum)
+	}
+	return sums[max(0, len(sums)-revokedMax):]
+}
+
+func (m *setMember) forgetRevoked(sum string) { m.Revoked = without(m.Revoked, sum) }
+
+// without returns a copy of sums that lacks sum.
+func without(sums []string, sum string) []string {
+	return slices.DeleteFunc(slices.Clone(sums), func(other string) bool { return other == sum })
 }
 
 // revokedOf returns the fingerprints of all revoked hashes of a user or a token.
 func (st *storedState) revokedOf(k itemKey) []string {
-	m := st.members[k]
-	return append(m.revokedNow(hashField(k.kind), st.hashOf(k)), m.Revoked...)
+	m, stored := st.members[k], st.hashOf(k)
+	noted := without(st.revocations[k], fingerprint(stored))
+	return slices.Concat(m.revokedNow(hashField(k.kind), stored), m.Revoked, noted)
 }
 
 // indexRevoked notes the revoked secrets of a token, which hold under any name. It ignores other kinds.
@@ -85,7 +94,7 @@ func (st *storedState) isDeletedByHand(k itemKey) bool {
 	return st.members[k].Applied[hashField(k.kind)] != "" && st.hashOf(k) == ""
 }
 
-// checkNotRevoked returns an error if a hash was in a file before, and was revoked by hand (I16).
+// checkNotRevoked returns an error if a hash was revoked by hand (I16).
 func (st *storedState) checkNotRevoked(k itemKey, hash string) error {
 	if hash == "" || hash == st.hashOf(k) { // the stored hash stays
 		return nil
@@ -137,7 +146,11 @@ func (r *syncRun) hashFor(s *planStep, file string) string {
 		}
 		m.rememberRevoked(field, stored)
 		m.forgetRevoked(sum)
-		m.updateFingerprint(field, cmp.Or(sum, unmanaged))
+		if isSync {
+			m.updateFingerprint(field, cmp.Or(sum, unmanaged))
+		} else { // as in row 6
+			m.Unsynced = sum
+		}
 		return file
 	case file == "": // row 2
 	case isSync && sum == m.Applied[field]: // row 3
@@ -149,9 +162,7 @@ func (r *syncRun) hashFor(s *planStep, file string) string {
 	case revoked: // row 5
 		s.refused = refusal
 		s.Overrides = []string{revokedByHand}
-		if field == fieldSecret && stored == "" { // only a user can exist without a hash
-			absent = true
-		}
+		absent = absent || r.state.needsHashToReturn(s.key())
 	case !isSync: // row 6
 		m.rememberRevoked(field, stored)
 		m.Unsynced = sum
@@ -169,6 +180,13 @@ func (r *syncRun) hashFor(s *planStep, file string) string {
 	return stored
 }
 
+// needsHashToReturn reports whether a user or a token does not exist, and must not be created without its hash. Only
+// a user who was in a set can return without a password, because pruning is no revocation.
+func (st *storedState) needsHashToReturn(k itemKey) bool {
+	wasSyncedUser := k.kind == resource.UserKind && st.members[k].Name != ""
+	return st.hashOf(k) == "" && !wasSyncedUser
+}
+
 // hasReplacedPlaceholder reports whether a user who has returned without a password has got one by hand. That password
 // then overrides the file, as it did before the user was pruned.
 func (m setMember) hasReplacedPlaceholder(stored string) bool {
@@ -177,14 +195,25 @@ func (m setMember) hasReplacedPlaceholder(stored string) bool {
 	return gotPlaceholder && hasOtherPassword
 }
 
-// allowAgain removes a secret that --reset restores from the records of the token's earlier names.
-func (r *syncRun) allowAgain(ctx context.Context, hash string) error {
-	sum := fingerprint(hash)
-	if !r.Reset || r.state.revoked[sum] == "" {
+// allowAgain removes a hash that --reset restores from the records of a user, or from those of all tokens, because a
+// token may have had other names.
+func (r *syncRun) allowAgain(ctx context.Context, restored itemKey, hash string) error {
+	if !r.Reset {
 		return nil
 	}
+	sum := fingerprint(hash)
+	for k, sums := range r.state.revocations {
+		concerned := k == restored || k.kind == resource.TokenKind
+		if !concerned || !slices.Contains(sums, sum) {
+			continue
+		}
+		r.state.revocations[k] = without(sums, sum)
+		if err := r.storeRevocations(ctx, k, r.state.revocations[k]); err != nil {
+			return err
+		}
+	}
 	for k, last := range r.state.members {
-		if slices.Contains(last.Revoked, sum) {
+		if k.kind == resource.TokenKind && slices.Contains(last.Revoked, sum) {
 			m := last.clone()
 			m.forgetRevoked(sum)
 			if err := r.storeMember(ctx, k, m); err != nil {

@@ -22,6 +22,8 @@ type storedState struct {
 	roles    map[resource.Subject][]meta.Binding
 	disabled []string // names without an account
 
+	revocations map[itemKey][]string // see readRevocations
+
 	// A plan fills these.
 	holders map[string]string         // the token that has a hash, or gets it
 	revoked map[string]string         // the token that had a revoked hash, by its fingerprint
@@ -35,7 +37,7 @@ func newStoredState() *storedState {
 	return &storedState{
 		accounts: map[string]meta.Account{}, tokens: map[string]meta.Token{}, bindings: map[string]meta.Binding{},
 		teams: map[string]api.Team{}, rules: map[string]meta.TagRule{}, roles: map[resource.Subject][]meta.Binding{},
-		members: map[itemKey]setMember{}, revoked: map[string]string{},
+		members: map[itemKey]setMember{}, revoked: map[string]string{}, revocations: map[itemKey][]string{},
 	}
 }
 
@@ -85,7 +87,7 @@ func (st *storedState) add(all meta.Access) {
 	}
 }
 
-// refresh reads a user or a token again, with its record. It ignores other kinds.
+// refresh reads a user or a token again, with its records. It ignores other kinds.
 func (st *storedState) refresh(db *meta.DB, k itemKey) error {
 	switch k.kind {
 	case resource.UserKind:
@@ -102,7 +104,11 @@ func (st *storedState) refresh(db *meta.DB, k itemKey) error {
 		return err
 	}
 	st.add(all)
-	st.members[k] = m
+	var noted revocations
+	if err := revocationsKind.Load(db, k.kind, fingerprint(k.name), &noted); err != nil {
+		return err
+	}
+	st.members[k], st.revocations[k] = m, noted.Fingerprints
 	st.settle(k)
 	st.indexRevoked(k)
 	return nil

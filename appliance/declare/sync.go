@@ -176,10 +176,20 @@ func (r *syncRun) write(ctx context.Context, steps []*planStep) error {
 	if !r.DryRun && slices.ContainsFunc(steps, func(s *planStep) bool { return affectsCaches(s.kind.Name) }) {
 		outcome.Warn(ctx, r.SharedCredentials()...)
 	}
-	if len(refused) > 0 {
-		return fmt.Errorf("%w: %w:\n%w", api.ErrInvalid, errRevoked, joinLimited(refused))
+	return r.revokedError(refused)
+}
+
+// revokedError returns errRevoked with the refusals, or nil if there are none. It does not advise --reset for a set,
+// where that flag would end all emergency actions.
+func (r *syncRun) revokedError(refused []error) error {
+	if len(refused) == 0 {
+		return nil
 	}
-	return nil
+	err := fmt.Errorf("%w: %w:\n%w", api.ErrInvalid, errRevoked, joinLimited(refused))
+	if r.Set != "" {
+		return err
+	}
+	return fmt.Errorf("%w\nTo restore one on purpose, run skerry apply --reset with a file of only that object", err)
 }
 
 // affectsCaches reports whether objects of a kind can change the credentials or the readers of a cache.
