@@ -12,6 +12,7 @@ import (
 	"net/url"
 
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/outbound"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -30,6 +31,8 @@ type Client struct {
 	// User and Password are the credentials. If User is empty, Password is sent as a bearer token. If both are empty, no
 	// credentials are sent.
 	User, Password string
+	// Version is that of the calling program. If it is set, errors name it and the registry's where they may matter.
+	Version string
 }
 
 // Authorize adds the credentials of the client to a request.
@@ -222,7 +225,7 @@ func (c *Client) stream(ctx context.Context, path string, in any, each func(even
 		}
 		outcome.Warn(ctx, e.Warnings...)
 		if e.Failure != nil {
-			return e.Failure
+			return c.explainVersion(ctx, e.Failure)
 		}
 		if e.Done {
 			return nil
@@ -252,7 +255,7 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 		return nil, fmt.Errorf("%s://%s returned %.300s; check that this is the address of a Skerry registry",
 			req.URL.Scheme, req.URL.Host, resp.Status)
 	}
-	return nil, f
+	return nil, c.explainVersion(ctx, f)
 }
 
 // unreachableError returns the error for a server that did not respond. The error names the address of the server, but
@@ -263,12 +266,17 @@ func unreachableError(at *url.URL, err error) error {
 		err = call.Err
 	}
 	server := at.Scheme + "://" + at.Host
-	if untrusted := new(x509.UnknownAuthorityError); errors.As(err, untrusted) {
-		return fmt.Errorf("the certificate of %s is not trusted: get its CA certificate with "+
-			"skerry trust --server %s --print > ca.crt, and name it with --ca ca.crt: %w", server, plain.Command(server), err)
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		return UntrustedError(server, err)
 	}
 	if server == Socket {
 		return err
 	}
-	return fmt.Errorf("%s cannot be reached: %w", server, err)
+	return fmt.Errorf("%s cannot be reached: %w", server, outbound.ExplainProxy(at, err))
+}
+
+// UntrustedError adds the remedy to the error about the unknown CA of the registry at the URL server.
+func UntrustedError(server string, err error) error {
+	return fmt.Errorf("the certificate of %s is not trusted: get its CA certificate with "+
+		"skerry trust --server %s --print > ca.crt, and name it with --ca ca.crt: %w", server, plain.Command(server), err)
 }

@@ -29,7 +29,7 @@ var (
 	ErrConflict = errors.New("conflict")
 
 	errBadRequest      = errors.New("bad request")
-	errNoSuchOperation = errors.New("the registry does not support this operation; use the skerry program of its version")
+	errNoSuchOperation = errors.New("the registry does not support " + unknownOperationSuffix)
 	// errSplitName is not a 404, which commands would report as a missing token or user.
 	errSplitName = fmt.Errorf("%w: the slash in the name must arrive as %%2F, but a proxy seems to decode it; "+
 		"let the proxy pass the path unchanged, or run the command on a node", ErrInvalid)

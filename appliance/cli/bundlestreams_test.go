@@ -256,7 +256,7 @@ func TestStreamsLoadExplainsMisuse(t *testing.T) {
 	}
 	m.run(load+"second", 2, "needs DIR")
 	m.run(load+m.proxy("tcp", nil), 1, "no image streams")
-	for route, want := range map[string]string{"/unknown": "too old", "": "Kubernetes"} {
+	for route, want := range map[string]string{"/unknown": "does not support --streams", "": "Kubernetes"} {
 		m.run(load+m.proxy("tcp", func(r *http.Request) int {
 			r.URL.Path = strings.Replace(r.URL.Path, "/images", route, 1)
 			return 0

@@ -20,7 +20,7 @@ func gcNow(c *cli.Context, client *api.Client) error {
 		return err
 	}
 	if !r.Now { // an older registry ignores the unknown field
-		return errors.New("the registry is older than this program and does not support --now: upgrade it first")
+		return client.UnsupportedError(c.Context, "--now")
 	}
 	if c.Bool("dry-run") {
 		return showFreed(c, r)

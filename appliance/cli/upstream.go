@@ -89,11 +89,8 @@ func upstreamCreate(c *cli.Context) error {
 	if err != nil {
 		return cmdutil.Usage(err)
 	}
-	if err := setUpUpstream(c, q); !cmdutil.IsNotFound(err) {
+	if err := setUpUpstream(c, q); !cmdutil.IsUnsupported(err) || changesConnection(c) {
 		return err
-	}
-	if changesConnection(c) {
-		return errors.New("the registry is too old to store credentials, a CA or plain HTTP with this command; upgrade it")
 	}
 	_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: the registry is too old to test the connection, or to apply http://")
 	return createNamed(c, "upstream", t.Name, func(*cli.Context, string) (map[string]any, error) {

@@ -105,8 +105,8 @@ func importUser(c *cli.Context, client *api.Client, u *importedUser) error {
 	var f *api.Failure
 	switch {
 	case !errors.As(err, &f):
-	case strings.Contains(err.Error(), `unknown field "passwordHash"`):
-		return errors.New("the registry is too old to import users; upgrade it")
+	case f.Unsupported():
+		return err
 	case f.Code == http.StatusConflict:
 		u.Reason = "the user exists and keeps the current password; to replace it, run skerry user delete first"
 		return nil

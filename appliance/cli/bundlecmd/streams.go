@@ -86,7 +86,7 @@ func streamsToLoad(c *cli.Context) (streams []bundle.Stream, err error) {
 	var f *api.Failure
 	switch {
 	case errors.As(err, &f) && f.Code == http.StatusNotFound:
-		return nil, errors.New("the registry is too old for --streams: upgrade all its nodes to 1.3.0 or later")
+		return nil, client.UnsupportedError(c.Context, "--streams")
 	case cmdutil.IsForbidden(err):
 		return nil, fmt.Errorf("--streams needs an administrator: %w", err)
 	case err != nil:

@@ -18,6 +18,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/build"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain"
@@ -89,7 +90,7 @@ func Connect(c *cli.Context) (*api.Client, error) {
 	return &api.Client{
 		HTTP: &http.Client{Transport: warningTransport{transport}},
 		Base: strings.TrimSuffix(c.String("server"), "/"),
-		User: name, Password: password,
+		User: name, Password: password, Version: build.Version(),
 	}, nil
 }
 
@@ -219,7 +220,8 @@ func ConnectSocket(data string) *api.Client {
 	transport := &http.Transport{
 		DialContext: dial, ExpectContinueTimeout: time.Second, MaxIdleConnsPerHost: bundle.LoadRequests,
 	}
-	return &api.Client{HTTP: &http.Client{Transport: warningTransport{transport}}, Base: LocalBase}
+	client := &http.Client{Transport: warningTransport{transport}}
+	return &api.Client{HTTP: client, Base: LocalBase, Version: build.Version()}
 }
 
 // ServerCAFlag replaces --ca in a command that uses --ca for another server.

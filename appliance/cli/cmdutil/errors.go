@@ -21,10 +21,16 @@ func Usage(err error) error { return UsageError{err} }
 // Usagef formats a [UsageError].
 func Usagef(format string, args ...any) error { return UsageError{fmt.Errorf(format, args...)} }
 
-// IsNotFound reports whether the registry responded with HTTP 404.
+// IsNotFound reports whether the registry knows the operation, and responded with HTTP 404.
 func IsNotFound(err error) bool {
 	var f *api.Failure
-	return errors.As(err, &f) && f.Code == http.StatusNotFound
+	return errors.As(err, &f) && f.Code == http.StatusNotFound && !f.Unsupported()
+}
+
+// IsUnsupported reports whether the registry is too old for a request.
+func IsUnsupported(err error) bool {
+	var f *api.Failure
+	return errors.As(err, &f) && f.Unsupported()
 }
 
 // IsForbidden reports whether the registry refused a call because the account lacks the permission.

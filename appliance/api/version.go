@@ -1,0 +1,74 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"skerry.dev/skerry/appliance/lazy"
+)
+
+// A command can meet a registry of another release, as in CI or during a rolling upgrade. Released registries have no
+// code for "too old", so this file recognizes their messages.
+const (
+	unknownFieldPrefix     = "bad request: json: unknown field "
+	unknownOperationSuffix = "this operation; use the skerry program of its version"
+	unknownKindMessage     = "the server could not find the requested resource"
+)
+
+// versionTimeout limits the requests for the version of a registry.
+const versionTimeout = 10 * time.Second
+
+// releaseNumber matches a version without its build metadata.
+var releaseNumber = lazy.Regexp(`^\d+\.\d+\.\d+`)
+
+// Unsupported reports whether the registry does not know the operation, or a field of the request.
+func (f *Failure) Unsupported() bool { return f.unsupported }
+
+// explainVersion adds both versions to a failure that a difference between them can cause.
+func (c *Client) explainVersion(ctx context.Context, f *Failure) *Failure {
+	if c.Version == "" {
+		return f
+	}
+	field, unknownField := strings.CutPrefix(f.Message, unknownFieldPrefix)
+	switch {
+	case unknownField:
+		f.unsupported = true
+		f.Message = c.UnsupportedError(ctx, "the option "+field).Error()
+	case strings.HasSuffix(f.Message, unknownOperationSuffix):
+		f.unsupported = true
+		f.Message = c.UnsupportedError(ctx, "this operation").Error()
+	case f.Code == http.StatusBadRequest, f.Message == unknownKindMessage: // a later release may accept the request
+		own := releaseNumber().FindString(c.Version)
+		if other := c.serverRelease(ctx); other != "" && other != own {
+			f.Message += fmt.Sprintf("\nThe registry has version %s, and this command has version %s.", other, own)
+		}
+	}
+	return f
+}
+
+// UnsupportedError returns the error for a feature that the registry lacks. It names both versions.
+func (c *Client) UnsupportedError(ctx context.Context, feature string) error {
+	return fmt.Errorf("the registry (version %s) does not support %s of this command (version %s); "+
+		"upgrade the registry, or use the skerry program of its version",
+		cmp.Or(c.serverRelease(ctx), Unmeasured), feature, releaseNumber().FindString(c.Version))
+}
+
+// serverRelease returns the release of the registry, or "". Only administrators can read the status, so it first tries
+// the version in the Kubernetes API.
+func (c *Client) serverRelease(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
+	defer cancel()
+	quiet := *c
+	quiet.Version = "" // its failures must not lead here again
+	info, _ := fetch[struct{ GitVersion string }](ctx, &quiet, http.MethodGet, "/version", nil)
+	_, version, found := strings.Cut(info.GitVersion, "+skerry-")
+	if !found {
+		status, _ := quiet.Status(ctx) // after an error, the version is empty
+		version = status.Version
+	}
+	return releaseNumber().FindString(version)
+}
