@@ -79,6 +79,7 @@ func serving(ts *testscript.TestScript, _ bool, args []string) {
 		"--disk-soft", "100", "--disk-high", "100", "--disk-critical", "100", // the test must pass on a full disk, too
 	}, args[1:]...)
 	cmd := exec.Command(bin, flags...)
+	cmd.Env = append(os.Environ(), "HTTPS_PROXY="+ts.Getenv("HTTPS_PROXY"), "HTTP_PROXY="+ts.Getenv("HTTP_PROXY"))
 	cmd.Stderr = f
 	ts.Check(cmd.Start())
 	ts.Defer(func() {

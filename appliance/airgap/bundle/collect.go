@@ -34,6 +34,8 @@ const (
 type Registries struct {
 	// Client must reach this registry under the host [remote.ThisRegistry].
 	Client *remote.Client
+	// Standalone is set if the user has no registry, so that only other registries can be read.
+	Standalone bool
 	// Logins holds the credentials for other registries.
 	Logins remote.Keyring
 	// Insecure lists the hosts that may use plain HTTP or an unverified certificate.
@@ -165,6 +167,7 @@ func (b *bundleCollector) collectOrLeave(
 
 // collect reads the manifests for one reference.
 func (b *bundleCollector) collect(ctx context.Context, one reference, platforms []Platform) (*repoContent, error) {
+	one, unusable := b.origin(one)
 	if len(platforms) == 0 {
 		platforms = one.platforms
 	}
@@ -174,6 +177,9 @@ func (b *bundleCollector) collect(ctx context.Context, one reference, platforms 
 	f := &repoContent{
 		Repository: Repository{Name: one.name, From: one.from},
 		payloads:   map[digest.Digest][]byte{}, mirrored: map[digest.Digest]Place{},
+	}
+	if unusable != nil {
+		return f, unusable
 	}
 	at, err := b.locateListed(ctx, one)
 	if err != nil {

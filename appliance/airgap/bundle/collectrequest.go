@@ -32,6 +32,9 @@ func (r reference) key() referenceKey { return referenceKey{r.text, r.digest, r.
 // collectRepositories returns the repositories of the bundle, and sets the parts of the state that come from the list.
 func (s *state) collectRepositories(ctx context.Context, from Registries, named Wanted) (_ []*repoContent, err error) {
 	v := requestCollector{from: from, request: s.Request, known: map[referenceKey]*repoContent{}}
+	if err := v.expandPatterns(ctx, &named); err != nil {
+		return nil, err
+	}
 	if err := v.read(ctx, named); err != nil {
 		return nil, err
 	}

@@ -82,6 +82,7 @@ func (w Wanted) reference(image string) (r reference, err error) {
 		if err != nil {
 			return r, err
 		}
+		there.platforms = r.platforms
 		r.or = &there
 	}
 	return r, nil

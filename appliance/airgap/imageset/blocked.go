@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/meta"
 )
 
 // blocklist has the images that a file leaves out. The zero value blocks nothing.
@@ -28,6 +29,9 @@ type cleanName struct {
 
 func parseName(text string) (n cleanName, err error) {
 	n.repository, n.tag, n.digest, err = remote.Cut(text)
+	if local := strings.TrimPrefix(n.repository, "/"); isShortName(local) { // both spellings name one repository here
+		n.repository = local
+	}
 	n.repository = naming.Name(n.repository)
 	return n, err
 }
@@ -86,22 +90,29 @@ func (b *blocklist) covers(image string) bool {
 }
 
 // unused returns the entries that block none of the images. An entry with a tag counts as used if its repository is
-// listed with a tag pattern, because the pattern may match that tag.
+// listed with a tag pattern, because the pattern may match that tag. So does an entry that matches a pattern for
+// repositories.
 func (b *blocklist) unused(images []string) (entries []string) {
 	if len(b.names) == 0 {
 		return nil
 	}
 	used := map[cleanName]bool{}
 	patterns := map[string]bool{}
+	var globs []string
 	for _, image := range images {
 		n, _ := parseName(image) // the bundle reports an invalid name
 		for _, entry := range n.blockers() {
 			used[entry] = true
 		}
 		patterns[n.repository] = patterns[n.repository] || strings.ContainsAny(n.tag, "*?[")
+		if strings.Contains(n.repository, "*") {
+			globs = append(globs, n.repository)
+		}
 	}
 	for n, at := range b.names {
-		if !used[n] && (n.tag == "" || !patterns[n.repository]) {
+		inTagPattern := n.tag != "" && patterns[n.repository]
+		inGlob := slices.ContainsFunc(globs, func(glob string) bool { return meta.MatchGlob(glob, n.repository) })
+		if !used[n] && !inTagPattern && !inGlob {
 			entries = append(entries, b.entries[at])
 		}
 	}

@@ -55,7 +55,7 @@ func TestTheImagesOfAChartAreThoseOfItsTemplates(t *testing.T) {
 			t.Errorf("%s: %+v, %v; want %s", entry, s, err, want)
 		}
 	}
-	f, err := imageset.Open("stack-1.0.0.tgz")
+	f, err := imageset.Open("stack-1.0.0.tgz", os.LookupEnv)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,12 +22,12 @@ func HasFiles(path string) bool {
 	return err == nil && (info.IsDir() || isPacked(path))
 }
 
-// Open returns the File for a chart, or for a directory of manifests.
-func Open(path string) (*File, error) {
+// Open returns the File for a chart, or for a directory of manifests and Compose files.
+func Open(path string, env Env) (*File, error) {
 	if isChart(path) || isPacked(path) {
 		return &File{chart: &chartSpec{Name: filepath.Base(path), Path: path}}, nil
 	}
-	d := dirCollector{left: folderBytesMax}
+	d := dirCollector{left: folderBytesMax, env: env}
 	// The separator makes the walk enter a symbolic link to a directory.
 	if err := filepath.WalkDir(path+string(filepath.Separator), d.visit); err != nil {
 		return nil, err
@@ -46,6 +46,7 @@ func isChart(dir string) bool {
 type dirCollector struct {
 	imageCollector
 	left int // bytes
+	env  Env
 }
 
 func (d *dirCollector) visit(name string, e fs.DirEntry, err error) error {
@@ -99,6 +100,10 @@ func (d *dirCollector) readFile(name string) error {
 	switch {
 	case strings.HasPrefix(filepath.Base(name), "kustomization."):
 		return kustomizeError(bytes.Contains(text, []byte("helmCharts")))
+	case isCompose(name, text) && !isValues(name, text):
+		if err := d.readCompose(name, text, d.env); err != nil { // another tool may have written the file
+			d.notes = append(d.notes, name+": "+err.Error())
+		}
 	case bytes.Contains(text, []byte("apiVersion")), isManifests(text):
 		d.name = name
 		return d.read(text)

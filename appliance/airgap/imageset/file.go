@@ -31,6 +31,7 @@ type File struct {
 
 	images    []string
 	hub       bool // see [bundle.Wanted.Hub]
+	compose   bool
 	notes     []string
 	charts    []namedChart
 	blocked   blocklist
@@ -69,12 +70,34 @@ func Parse(text []byte) (*File, error) {
 	if err == nil {
 		return f, nil
 	}
-	message := err.Error() // it may quote the file
-	for _, found := range urlCredentials().FindAllStringSubmatch(message, -1) {
-		message = strings.ReplaceAll(message, found[1], "(hidden)@")
+	if message := hideCredentials(err.Error()); message != err.Error() { // it may quote the file
 		err = errors.New(message)
 	}
 	return f, err
+}
+
+// ParseFile is like [Parse] for the text of the file at path, which may also be a Compose file.
+func ParseFile(path string, text []byte, env Env) (f *File, err error) {
+	if text = plain.Text(text); isCompose(path, text) {
+		var ic imageCollector
+		err = ic.readCompose(path, text, env)
+		ic.noteOverrides(path)
+		f = ic.file()
+		f.compose = true
+	} else {
+		f, err = Parse(text)
+	}
+	if err != nil && isValues(path, text) {
+		return nil, errValues
+	}
+	return f, err
+}
+
+func hideCredentials(text string) string {
+	for _, found := range urlCredentials().FindAllStringSubmatch(text, -1) {
+		text = strings.ReplaceAll(text, found[1], "(hidden)@")
+	}
+	return text
 }
 
 // urlCredentials matches the user and the password of a URL.

@@ -91,7 +91,7 @@ func TestADirectoryOfManifestsIsAListOfImages(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dir := range []string{"site", ".link", "."} {
-		f, err := imageset.Open(dir)
+		f, err := imageset.Open(dir, os.LookupEnv)
 		if err != nil || !imageset.HasFiles(dir) {
 			t.Fatal(dir, err)
 		}
@@ -101,7 +101,8 @@ func TestADirectoryOfManifestsIsAListOfImages(t *testing.T) {
 		}
 	}
 	write(t, "site/kustomization.yaml", "images: [{name: r.test/a, newTag: '2'}]")
-	if _, err := imageset.Open("site"); err == nil || !strings.Contains(err.Error(), "kustomization.yaml: a kustomi") {
+	if _, err := imageset.Open("site", os.LookupEnv); err == nil ||
+		!strings.Contains(err.Error(), "kustomization.yaml: a kustomi") {
 		t.Errorf("with a kustomization: %v", err)
 	}
 }

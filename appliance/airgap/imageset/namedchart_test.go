@@ -2,6 +2,7 @@ package imageset_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -169,7 +170,7 @@ func TestChartsInADirectoryAreNotOverlooked(t *testing.T) {
 	for _, name := range []string{"d/Chart.yaml", "e.tgz", "helmfile.yaml.gotmpl", "helmfile.yaml"} {
 		write(t, name, "releases:\n{{ range .apps }}\n- chart: a/b\n")
 	}
-	f, err := imageset.Open(".")
+	f, err := imageset.Open(".", os.LookupEnv)
 	if err != nil {
 		t.Fatal(err)
 	}

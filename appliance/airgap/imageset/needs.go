@@ -58,7 +58,12 @@ func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, 
 	n.Problems = append(n.Problems, s.leftCharts()...)
 	seen := map[string]bool{}
 	for _, image := range s.Images {
-		if !seen[image] && !f.blocked.covers(image) {
+		switch {
+		case seen[image], f.blocked.covers(image):
+		case bundle.IsRepositoryPattern(image):
+			n.Problems = append(n.Problems, image+": only its source knows the repositories of this pattern; "+
+				"name them, or run skerry bundle diff")
+		default:
 			needed := f.Needed(image, s.Platforms[image])
 			needed.NeededBy = by[image]
 			n.Images = append(n.Images, needed)

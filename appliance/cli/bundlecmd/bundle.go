@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
@@ -46,13 +47,14 @@ func bundleCreateCommand() *cli.Command {
 			"example 'v1.*'. Without REGISTRY, or with a slash before the name, the image comes from this\n" +
 			"registry:\n" +
 			"   skerry bundle create /media/disk quay.io/team/app:v1 team/tool:latest /docker.io/library/debian:12\n" +
+			"REPOSITORY may be a pattern, for example 'ops/*'. Without a tag, it takes all tags.\n" +
 			"The command uses the credentials of podman and docker. After an interruption, run it again to\n" +
 			"continue.",
 		Flags: append(cmdutil.ConnectFlags(
 			&cli.StringFlag{
 				Name: "file", Aliases: []string{"f"},
 				Usage: "add the images in `FILE`: one image per line, a YAML list, Kubernetes manifests or their " +
-					"directory, a Helm chart, or a configuration of oc-mirror",
+					"directory, a Compose file, a Helm chart, or a configuration of oc-mirror",
 			},
 			&cli.StringFlag{
 				Name: "split", Value: humanize.IBytes(bundle.PartSizeDefault),
@@ -208,14 +210,14 @@ func platformFlag(c *cli.Context, ofFile []bundle.Platform) (all []bundle.Platfo
 // imageFile reads --file. By mark, an interrupted bundle recognizes the same file.
 func imageFile(c *cli.Context, name string) (file *imageset.File, mark string, err error) {
 	if imageset.HasFiles(name) {
-		file, err = imageset.Open(name)
+		file, err = imageset.Open(name, os.LookupEnv)
 		return file, name, err
 	}
 	text, err := cmdutil.ReadFile(c, name)
 	if err != nil {
 		return nil, "", err
 	}
-	if file, err = imageset.Parse(text); err != nil {
+	if file, err = imageset.ParseFile(name, text, os.LookupEnv); err != nil {
 		return nil, "", fmt.Errorf("%s: %w", name, err)
 	}
 	mark, err = file.Mark(text)

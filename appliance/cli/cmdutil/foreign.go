@@ -2,6 +2,8 @@ package cmdutil
 
 import (
 	"context"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -43,7 +45,7 @@ func Registries(c *cli.Context) (r bundle.Registries, err error) {
 	if err != nil {
 		return r, err
 	}
-	r = bundle.Registries{Insecure: c.StringSlice("insecure")}
+	r = bundle.Registries{Insecure: c.StringSlice("insecure"), Standalone: isStandalone(c)}
 	r.Mirrors = configuredMirrors()
 	if r.Logins, err = ReadLogins(c.String("authfile")); err != nil {
 		return r, err
@@ -55,8 +57,7 @@ func Registries(c *cli.Context) (r bundle.Registries, err error) {
 			if host != remote.ThisRegistry {
 				return TrustAdvice(host)
 			}
-			return "get the CA certificate with skerry trust --server " + plain.Command(client.Base) +
-				" --print > ca.crt, and name it with --ca ca.crt"
+			return "" // registryTransport adds the remedy
 		},
 		Transport: func(host string, insecure, sent bool) (http.RoundTripper, error) {
 			if host == remote.ThisRegistry {
@@ -116,6 +117,9 @@ func (t registryTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	to.URL.Scheme, to.URL.Host, to.Host = base.Scheme, base.Host, base.Host
 	t.client.Authorize(to)
 	answer, err := t.client.HTTP.Transport.RoundTrip(to)
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		return nil, api.UntrustedError(t.client.Base, err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 
+	"github.com/urfave/cli/v2"
+
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/config/service"
 	"skerry.dev/skerry/appliance/daemon/settings"
@@ -40,6 +42,20 @@ func notRunning(data string, running []string) error {
 		advice += "\nA registry is running on this machine; to use it, add: " + plain.Command("--data", dir)
 	}
 	return fmt.Errorf("%w on %s%s", ErrNotRunning, data, advice)
+}
+
+// isStandalone reports whether the user has no registry: none is configured, and none was ever started here. A registry
+// that is only down does not count. The context must be in use already.
+func isStandalone(c *cli.Context) bool {
+	if c.String("server") != "" || c.IsSet("data") {
+		return false
+	}
+	data, err := DataDir(c)
+	if err != nil {
+		return false
+	}
+	data = Absolute(data)
+	return datadir.Unused(data) && datadir.Mounts{Notes: settings.MountNotes()}.Check(data) == nil
 }
 
 // serviceState returns a further line for [notRunning] if systemd tries to start the service, or has given up.

@@ -1,0 +1,184 @@
+package imageset
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/distribution/reference"
+	yamlv3 "go.yaml.in/yaml/v3"
+
+	"skerry.dev/skerry/appliance/lazy"
+	"skerry.dev/skerry/appliance/plain"
+)
+
+// This file reads Compose files (ADR 191). It decodes only the fields that select images, so a password that is not set
+// on this machine, or a field of a later Compose, does no harm.
+
+var (
+	// composeWord matches a word that each Compose file has.
+	composeWord = lazy.Regexp(`(services|include)["']?\s*:`)
+	// composeKey matches the top-level keys of the specification.
+	composeKey = lazy.Regexp(`^(version|name|include|services|networks|volumes|secrets|configs|models|x-.*)$`)
+)
+
+// isCompose reports whether a file is a Compose file. Helm values and CI pipelines also have services, so other
+// top-level keys are accepted only if the name of the file leaves no doubt.
+func isCompose(name string, text []byte) bool {
+	var doc map[string]yamlv3.Node
+	if !composeWord().Match(text) || plain.CheckYAML(text) != nil || yamlv3.Unmarshal(text, &doc) != nil {
+		return false
+	}
+	for key := range doc {
+		if !composeKey().MatchString(key) && !strings.Contains(filepath.Base(name), "compose") {
+			return false
+		}
+	}
+	services := doc["services"].Kind
+	return services == yamlv3.MappingNode || services == yamlv3.AliasNode || doc["include"].Kind == yamlv3.SequenceNode
+}
+
+// A composeService has the fields of a service by their names.
+type composeService map[string]yamlv3.Node
+
+// A composeProject is the content of a Compose file.
+type composeProject struct {
+	Name     string
+	Include  []any
+	Services map[string]composeService
+}
+
+// decodeCompose merges the documents of a file. A later field of a service replaces an earlier one.
+func decodeCompose(text []byte) (composeProject, error) {
+	project := composeProject{Services: map[string]composeService{}}
+	for decoder := yamlv3.NewDecoder(bytes.NewReader(text)); ; {
+		doc := composeProject{Name: project.Name}
+		if err := decoder.Decode(&doc); errors.Is(err, io.EOF) {
+			return project, nil
+		} else if err != nil {
+			return project, fmt.Errorf("it is not a valid Compose file: %w", err)
+		}
+		project.Name = doc.Name
+		project.Include = append(project.Include, doc.Include...)
+		for name, fields := range doc.Services {
+			merged := composeService{}
+			maps.Copy(merged, project.Services[name])
+			maps.Copy(merged, fields)
+			maps.DeleteFunc(merged, func(_ string, value yamlv3.Node) bool { return value.Tag == "!reset" })
+			project.Services[name] = merged
+		}
+	}
+}
+
+func (s composeService) has(key string) bool {
+	_, has := s[key]
+	return has
+}
+
+// decode reads a field, if the service has it. expected describes the type of into.
+func (s composeService) decode(key, expected string, into any) error {
+	if value, has := s[key]; has && value.Decode(into) != nil {
+		return fmt.Errorf("line %d: %s must be %s", value.Line, key, expected)
+	}
+	return nil
+}
+
+// mergeAdvice is the remedy for the parts of a project that are in other files.
+const mergeAdvice = "give the output of docker compose config instead"
+
+// readCompose adds the images of the Compose file at path.
+func (ic *imageCollector) readCompose(path string, text []byte, env Env) error {
+	project, err := decodeCompose(text)
+	if err != nil {
+		return err
+	}
+	if env, err = env.forProject(filepath.Dir(path), project.Name); err != nil {
+		return err
+	}
+	for _, entry := range project.Include {
+		if paths := dig(entry, "path"); paths != nil {
+			entry = paths
+		}
+		ic.object = fmt.Sprintf("include %.300s", hideCredentials(fmt.Sprint(entry)))
+		ic.note("its services are not read; " + mergeAdvice)
+	}
+	for _, name := range slices.Sorted(maps.Keys(project.Services)) {
+		ic.object = fmt.Sprintf("service %.300s", name)
+		if err := ic.addService(project.Services[name], env); err != nil {
+			return fmt.Errorf("%s: %w", ic.object, err)
+		}
+	}
+	return nil
+}
+
+func (ic *imageCollector) addService(s composeService, env Env) error {
+	var (
+		image    string
+		profiles []string
+		hooks    []struct{ Image string }
+		volumes  []any
+	)
+	err := errors.Join(s.decode("image", "a string", &image), s.decode("profiles", "a list", &profiles),
+		s.decode("pre_start", "a list of hooks", &hooks), s.decode("volumes", "a list", &volumes))
+	if err != nil {
+		return err
+	}
+	switch {
+	case len(profiles) > 0 && !slices.ContainsFunc(profiles, env.enablesProfile):
+		ic.note(fmt.Sprintf("its profile is not active; to take it, set COMPOSE_PROFILES=%.100s", profiles[0]))
+		return nil
+	case image != "":
+		err = ic.addServiceImage(image, env)
+	case s.has("extends"):
+		ic.note("extends is not followed; " + mergeAdvice)
+	case s.has("build"):
+		ic.note("it has only build; push the built image, and name it in the field image")
+	default:
+		ic.note("it has no image")
+	}
+	for _, hook := range hooks {
+		if hook.Image != "" {
+			err = errors.Join(err, ic.addServiceImage(hook.Image, env))
+		}
+	}
+	for _, volume := range volumes {
+		if field(volume, "type") == "image" { // the source may also be a service, so Compose does not list it
+			ic.note(fmt.Sprintf("the volume %.300q; if it is the name of an image, add it", field(volume, "source")))
+		}
+	}
+	return err
+}
+
+func (ic *imageCollector) addServiceImage(written string, env Env) error {
+	image, unset, err := env.interpolate(written)
+	if err != nil {
+		return err
+	}
+	switch _, invalid := reference.Parse(image); {
+	case unset != "":
+		ic.note(fmt.Sprintf("%.300q needs the variable %s; set it in the environment or in .env", written, unset))
+	case invalid == nil:
+		ic.images = append(ic.images, qualifiedName(image))
+	case image != written:
+		ic.note(fmt.Sprintf("%.300q gives the invalid name %.300q; check its variables", written, image))
+	default:
+		return fmt.Errorf("%.300q is not the name of an image", image)
+	}
+	return nil
+}
+
+// noteOverrides names the files beside path that docker compose merges into it by default.
+func (ic *imageCollector) noteOverrides(path string) {
+	for _, suffix := range []string{".override.yaml", ".override.yml"} {
+		ic.object = strings.TrimSuffix(path, filepath.Ext(path)) + suffix
+		if _, err := os.Stat(ic.object); err == nil {
+			ic.note("it can change the images; " + mergeAdvice)
+		}
+	}
+}

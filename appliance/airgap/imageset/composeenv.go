@@ -1,0 +1,100 @@
+package imageset
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/compose-spec/compose-go/v2/dotenv"
+	"github.com/compose-spec/compose-go/v2/template"
+
+	"skerry.dev/skerry/appliance/lazy"
+	"skerry.dev/skerry/appliance/plain"
+)
+
+// Env looks up the variables of a Compose file, as [os.LookupEnv] does.
+type Env func(name string) (value string, set bool)
+
+var (
+	// bareVariable matches an escaped dollar sign, or a variable without a default.
+	bareVariable = lazy.Regexp(`\$(\$|[A-Za-z_]\w*|\{\w+\})`)
+	// notInProjectName matches the characters that Compose removes from the name of a project.
+	notInProjectName = lazy.Regexp(`[^a-z0-9_-]`)
+	lineNumber       = lazy.Regexp(`^line \d+`)
+)
+
+// forProject adds the variables of the file .env in dir, and the name of the project. Those of env take precedence.
+func (env Env) forProject(dir, project string) (Env, error) {
+	path := filepath.Join(dir, ".env")
+	text, err := plain.ReadFile(path)
+	isAbsent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EISDIR) // Python users have such a directory
+	if err != nil && !isAbsent {
+		return nil, err
+	}
+	values, err := dotenv.ParseWithLookup(bytes.NewReader(text), dotenv.LookupFn(env))
+	if err != nil { // its text may quote a password
+		return nil, fmt.Errorf("%s: %s is invalid: expected NAME=VALUE; check its quotes and variables",
+			path, cmp.Or(lineNumber().FindString(err.Error()), "a line"))
+	}
+	env = env.withDefaults(values)
+	if project == "" {
+		if dir, err = filepath.Abs(dir); err != nil {
+			return nil, err
+		}
+		project = filepath.Base(dir)
+	}
+	if name, _, _ := env.interpolate(project); name != "" { // otherwise an image that needs the name is reported
+		name = strings.TrimLeft(notInProjectName().ReplaceAllString(strings.ToLower(name), ""), "_-")
+		env = env.withDefaults(map[string]string{"COMPOSE_PROJECT_NAME": name})
+	}
+	return env, nil
+}
+
+func (env Env) withDefaults(defaults map[string]string) Env {
+	return func(name string) (string, bool) {
+		if value, set := env(name); set {
+			return value, true
+		}
+		value, set := defaults[name]
+		return value, set
+	}
+}
+
+// interpolate replaces the variables in text. If one has neither a value nor a default, it returns only that name.
+// Compose would insert nothing, and ${REGISTRY}team/app would become a stranger's image at Docker Hub. So interpolate
+// first turns each $NAME into ${NAME?}, which requires a value.
+func (env Env) interpolate(text string) (result, unset string, err error) {
+	strict := bareVariable().ReplaceAllStringFunc(text, func(variable string) string {
+		if variable == "$$" {
+			return variable
+		}
+		return "${" + strings.Trim(variable, "${}") + "?}"
+	})
+	result, err = template.Substitute(strict, template.Mapping(env))
+	if missing, ok := errors.AsType[*template.MissingRequiredError](err); ok {
+		return "", missing.Variable, nil
+	}
+	if err != nil {
+		return "", "", fmt.Errorf("%.300q has an invalid variable: write ${NAME} or ${NAME:-DEFAULT}", text)
+	}
+	return result, "", nil
+}
+
+// enablesProfile reports whether COMPOSE_PROFILES selects a profile of a service.
+func (env Env) enablesProfile(written string) bool {
+	profile, unset, err := env.interpolate(written)
+	isKnown := unset == "" && err == nil
+	active, _ := env("COMPOSE_PROFILES")
+	for name := range strings.SplitSeq(active, ",") {
+		name = strings.TrimSpace(name)
+		if named := isKnown && name == profile; named || name == "*" {
+			return true
+		}
+	}
+	return false
+}
