@@ -28,6 +28,16 @@ func (db *DB) Stats() (st Stats, err error) {
 	return st, err
 }
 
+// LastID returns a number that rises with each new blob and manifest. Deletions do not lower it.
+func (db *DB) LastID() (last uint64, err error) {
+	err = db.view(func(tx *txn) error {
+		s, err := getState(tx)
+		last = s.LastID
+		return err
+	})
+	return last, err
+}
+
 // freeBytes returns how many bytes of the file can be reused for new pages.
 func (db *DB) freeBytes() int64 {
 	if h := db.current.Load(); h != nil {

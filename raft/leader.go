@@ -2,6 +2,7 @@ package raft
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -20,7 +21,12 @@ type leaderTracker struct {
 	now     Leadership
 	term    uint64 // term in which this node became ready to lead; 0 if it does not lead
 	changed chan struct{}
+
+	start atomic.Pointer[termStart] // of the last term in which this node became ready; needs no lock
 }
+
+// A termStart has the first index of a term.
+type termStart struct{ term, index uint64 }
 
 func newLeader() *leaderTracker {
 	return &leaderTracker{now: Leadership{Since: time.Now()}, changed: make(chan struct{})}
@@ -56,6 +62,16 @@ func (l *leaderTracker) readyIn(term uint64) bool {
 
 // Leadership returns who leads, and a channel that is closed when this changes.
 func (n *Node) Leadership() (now Leadership, changed <-chan struct{}) { return n.leader.state() }
+
+// Term returns the present term. If this node leads and is ready, all entries of earlier terms are below first, and no
+// command of this term is. Otherwise first is 0.
+func (n *Node) Term() (term, first uint64) {
+	term = n.raft.CurrentTerm()
+	if start := n.leader.start.Load(); start != nil && start.term == term && n.leader.readyIn(term) {
+		return term, start.index
+	}
+	return term, 0
+}
 
 // watch follows changes of the leader. It also helps a single node to recover after its disk was full, and runs
 // autopilot on a leader. It begins in Start and ends in Close.
@@ -147,7 +163,14 @@ func (n *Node) noteLeader() {
 	}
 	n.leader.set(to, 0)
 	done := make(chan error, 1)
-	go func() { done <- untilClosed(n.raft.Barrier(0), n.closing).Error() }() // ends with the barrier or the node
+	go func() { // ends with the barrier or the node
+		barrier := n.raft.Barrier(0)
+		err := untilClosed(barrier, n.closing).Error()
+		if entry, is := barrier.(hraft.IndexFuture); is && err == nil {
+			n.leader.start.Store(&termStart{term, entry.Index() - 1}) // each term begins with an empty entry
+		}
+		done <- err
+	}()
 	select {
 	case err := <-done:
 		// Only a barrier of the same term proves that.

@@ -217,3 +217,18 @@ func TestALeaderWhoseBarrierWasRefusedTriesAgain(t *testing.T) {
 		eventually(t, "it leads again", func() bool { return n.Status().Leading })
 	})
 }
+
+func TestATermBeginsRightAfterTheEntriesOfTheLastOne(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		h := newHome(t)
+		n, _ := h.ready(t)
+		propose(t, n, "last")
+		before := n.Status()
+		closeNode(t, n)
+		n, _ = h.ready(t)
+		propose(t, n, "next")
+		if term, first := n.Term(); term <= before.Term || first != before.AppliedIndex+1 {
+			t.Errorf("term %d begins at %d, after term %d has reached %d", term, first, before.Term, before.AppliedIndex)
+		}
+	})
+}

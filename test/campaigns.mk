@@ -48,6 +48,9 @@ lifecycle-model: ## all writers of tags with all jobs that delete (SEED, SEEDS);
 sync-model: ## random commits, reverts, crashes and emergency actions with synced files (SEED, SEEDS); make test-all runs 100 of these 2,000 seeds
 	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./appliance/declare -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),2000)
 
+clones-model: ## random clones, crashes, restores and lost requests with a bucket and backups (SEED, SEEDS); make test-all runs 200 of these 2,000 seeds
+	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./appliance/cluster/history -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),2000)
+
 streams-model: ## random pushes, oc operations, new owners and outages with image streams (SEED); make unit runs 4 of these 1,000 seeds
 	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./kube/imagestream -args -seed $(or $(SEED),1) -seeds 1000
 

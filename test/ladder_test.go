@@ -45,7 +45,8 @@ var ladder = map[string][]string{
 	"appliance/auth/ldap":         {"tls"},                    // the protocol, without accounts
 	"appliance/cluster/bootstrap": {"appliance/cluster/peer"}, // the decision is a function, without a network
 	"appliance/cluster/clock":     {"meta"},
-	"appliance/cluster/peer":      {}, // plain arguments, joined in appliance
+	"appliance/cluster/history":   {"blobstore"},
+	"appliance/cluster/peer":      {"appliance/cluster/history"}, // plain arguments, joined in appliance
 	"appliance/config/datadir":    {},
 	"appliance/config/setting":    {}, // it knows no setting by name
 	"appliance/console": { // it does nothing that the control API cannot do
