@@ -293,7 +293,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 		Server: a.cluster.Server, Alone: a.cluster.Peers == nil, Log: a.log, Dir: a.dir, Meta: a.meta,
 		Clock: a.cluster.Clock, Raft: a.cluster.Node, Nodes: a.cluster, Peers: a.cluster.Peers, ClusterID: a.cluster.ID,
 		AcceptClock: a.cluster.AcceptClock, CheckLocation: a.storage.CheckLocation, ScaledDown: a.cluster.ScaledDown,
-		Warn: a.kube.WarnPod, Drain: a.server.RefuseNew,
+		Warn: a.kube.WarnPod, Drain: a.server.RefuseNew, Claim: a.claim,
 	})
 	a.catalog = a.newCatalog()
 	a.scans = a.newScans()
@@ -415,6 +415,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	})
 	g.Go(func() error { return a.servePeers(serving) })
 	g.Go(func() error { return a.storage.Copies.Run(serving) })
+	g.Go(func() error { return a.storage.MarkBucket(serving) })
 	g.Go(func() error { return a.cache.Run(ctx) })
 	g.Go(func() error { return a.sender.Run(ctx) })
 	g.Go(func() error { return a.meta.Run(serving) })

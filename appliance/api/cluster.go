@@ -23,6 +23,8 @@ type ClusterOperator interface {
 	Digest(ctx context.Context) (MetaDigest, error)
 	// AcceptClock makes the registry accept the present time of the clocks of its nodes.
 	AcceptClock(ctx context.Context, actor string) error
+	// Claim lets the registry replace its copies: in the bucket, in backup directories and among its peers.
+	Claim(ctx context.Context) error
 
 	// Invite creates a token with which nodes can join until the time ends.
 	Invite(ctx context.Context, ends time.Time, actor string) (token string, err error)
@@ -85,6 +87,7 @@ type MetaDigest struct {
 
 const (
 	acceptClockPath = Prefix + "/clock/accept"
+	claimPath       = Prefix + "/cluster/claim"
 	digestPath      = Prefix + "/cluster/digest"
 	membersPath     = Prefix + "/cluster/members"
 	invitationsPath = Prefix + "/cluster/tokens"
@@ -114,6 +117,10 @@ func (h *handler) clusterRoutes() []route {
 			answer(func(r *http.Request, actor string, _ noBody) (noBody, error) {
 				return noBody{}, h.Operator.AcceptClock(r.Context(), actor)
 			})),
+		h.forAdmins("POST "+claimPath, "Let this registry replace its copies",
+			answer(func(r *http.Request, _ string, _ noBody) (noBody, error) {
+				return noBody{}, h.Operator.Claim(r.Context())
+			})),
 		h.forAdmins("GET "+invitationsPath, "List the join tokens",
 			answer(func(r *http.Request, _ string, _ noBody) ([]Invitation, error) {
 				return h.Operator.Invitations(r.Context())
@@ -131,6 +138,11 @@ func (h *handler) clusterRoutes() []route {
 				return noBody{}, h.Operator.RevokeInvitation(r.Context(), r.PathValue("id"), actor)
 			})),
 	}
+}
+
+// Claim is [ClusterOperator.Claim].
+func (c *Client) Claim(ctx context.Context) error {
+	return c.call(ctx, http.MethodPost, claimPath, nil, nil)
 }
 
 // AcceptClock is [ClusterOperator.AcceptClock].

@@ -96,6 +96,8 @@ type SiteStatus struct {
 	Problem     string            `json:"problem,omitempty"`
 	// Exposed is set while the site trusts a key that the centre has replaced after a compromise.
 	Exposed bool `json:"exposed,omitempty"`
+	// SharedKeys is set in lists if the centre or another site has the same CA.
+	SharedKeys bool `json:"sharedKeys,omitempty"`
 	// Notes name the images that stay at the site although the centre has removed them, each with the reason.
 	Notes []string `json:"notes,omitempty"`
 	// Rollouts is absent in lists.
@@ -262,6 +264,8 @@ type SitesSummary struct {
 	Degraded []RolloutStatus `json:"degraded,omitempty"`
 	Warned   []RolloutStatus `json:"warned,omitempty"`  // the rollouts with a warning
 	Unknown  string          `json:"unknown,omitempty"` // why the other fields may lack a problem
+
+	SharedKeys []string `json:"sharedKeys,omitempty"` // the sites with [SiteStatus.SharedKeys]
 
 	// These are numbers of sites.
 	Total      int `json:"total,omitempty"`

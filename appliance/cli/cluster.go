@@ -80,6 +80,7 @@ func clusterCommand() *cli.Command {
 					},
 				), Action: clusterChange("NODE", clusterRemove), BashComplete: completeNames(nodes),
 			},
+			clusterClaimCommand(),
 			clusterRecoverCommand(),
 		},
 	}

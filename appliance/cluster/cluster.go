@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/cluster/spare"
 	"skerry.dev/skerry/appliance/config"
@@ -67,6 +68,9 @@ type Cluster struct {
 	standing raft.Standing   // the state of the log; set if Offline
 	atStart  raft.Leadership // as of the start of Node
 	Meta     *meta.Store     // reads db, and sends changes to Node
+
+	History     *history.Recorder // set with Meta; nil if Offline
+	rivalClaims atomic.Uint64     // the highest [history.History.Claims] among the peers
 
 	Opened    atomic.Bool             // set by the caller when the whole node is open
 	following atomic.Bool             // Meta is set
@@ -147,6 +151,7 @@ func (c *Cluster) Open(ctx context.Context) (err error) {
 func (c *Cluster) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.duplicateLoop(ctx) })
+	g.Go(func() error { return c.historyLoop(ctx) })
 	g.Go(func() error { return c.splitCheckLoop(ctx) })
 	g.Go(func() error { return c.pollLoop(ctx) })
 	g.Go(func() error { return c.addressLoop(ctx) })

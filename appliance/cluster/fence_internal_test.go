@@ -40,11 +40,11 @@ func TestARemovedPodGetsNoClients(t *testing.T) {
 	s.record("b")
 	c := &Cluster{Config: s.Config, db: s.db, Server: s.Server}
 	c.Kube, c.Settings.Peers.SecretName = new(kube.Cluster), "skerry-cluster"
-	if r := c.checkSplit(peer.Origin{}, nil); r.yields != nil {
+	if r := c.checkSplit(peer.Hello{}, nil); r.yields != nil {
 		t.Errorf("a member yields: %v", r.yields)
 	}
 	c.noteRemoval(t.Context(), "b")
-	yields, text := c.checkSplit(peer.Origin{}, nil).yields, c.RemovalProblems()[0].Text
+	yields, text := c.checkSplit(peer.Hello{}, nil).yields, c.RemovalProblems()[0].Text
 	if !errors.Is(yields, ErrNotMember) || !strings.Contains(text, "pvc data-skerry-0") {
 		t.Errorf("a removed pod: %v, %q; want a refusal, and the commands for a new volume", yields, text)
 	}

@@ -96,7 +96,10 @@ func dialBound(address string) peer.Dial {
 // Hello answers a node that looks for its cluster. It returns an error until this node is registered, because an answer
 // without a cluster ID would mean that this node has no data. It returns [ErrNotMember] if this node was removed.
 func (c *Cluster) Hello(context.Context) (peer.Hello, error) {
-	h := peer.Hello{Server: c.Server, Name: c.Settings.Node, Cluster: c.ID(), Origin: c.origin()}
+	h, err := c.ownHello()
+	if err != nil {
+		return h, err
+	}
 	if h.Cluster == "" {
 		return h, errors.New("this node is not registered yet")
 	}

@@ -19,6 +19,12 @@ type helloResponse struct {
 	asked   time.Time
 }
 
+// ownHello describes this node.
+func (c *Cluster) ownHello() (peer.Hello, error) {
+	past, err := c.History.Read()
+	return peer.Hello{Server: c.Server, Name: c.Settings.Node, Cluster: c.ID(), Origin: c.origin(), History: past}, err
+}
+
 // sendHellos returns the answers of the peers in the settings. It reuses the earlier answers that still hold.
 func (c *Cluster) sendHellos(ctx context.Context, earlier []helloResponse) []helloResponse {
 	addresses := slices.Compact(slices.Sorted(slices.Values(c.configured(ctx))))
@@ -50,11 +56,12 @@ func (c *Cluster) sendHello(ctx context.Context, address string) (peer.Hello, er
 // stillHolds reports whether an answer came from a process of this registry that still runs. After a restart or a move
 // of that node, the next poll fails or needs a new connection.
 func (c *Cluster) stillHolds(m helloResponse) bool {
-	if time.Since(m.asked) >= meetEvery || m.Origin.Differs(c.origin()) {
+	own, err := c.ownHello()
+	if err != nil || time.Since(m.asked) >= meetEvery || m.Differs(own) {
 		return false
 	}
-	if m.Server == c.Server {
-		return true
+	if m.Server == c.Server { // a clone has this ID too, but not the run that began after its disk was copied
+		return m.History.Current && m.History.Last() == own.History.Last()
 	}
 	seen := c.statusOf(m.Server)
 	return seen.cause == nil && time.Since(seen.At) < seenWithin && c.routes.lastDial(m.Server).Before(m.asked)

@@ -17,6 +17,7 @@ func TestAPeerIsAskedAgainUnlessItStayedConnected(t *testing.T) {
 	}{
 		{"no change", func(*helloResponse, *NodeStatus) {}, true},
 		{"another registry", func(m *helloResponse, _ *NodeStatus) { m.Origin.Server = "other.disk" }, false},
+		{"a clone without a run", func(m *helloResponse, _ *NodeStatus) { m.Server = s.Server }, false},
 		{"no member", func(m *helloResponse, _ *NodeStatus) { m.Server = "other.disk" }, false},
 		{"a failed poll", func(_ *helloResponse, seen *NodeStatus) { seen.cause = &unreachableCause{} }, false},
 		{"no poll", func(_ *helloResponse, seen *NodeStatus) { seen.At = time.Time{} }, false},

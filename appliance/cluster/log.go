@@ -91,6 +91,7 @@ func (c *Cluster) startLog(ctx context.Context) (err error) {
 		Grace: c.Settings.Grace, Self: c.Self, Now: c.Clock.Now, Place: c.Location,
 		Spread: c.Spread,
 	})
+	c.History = c.newRecorder(c.Meta)
 	c.following.Store(true)
 	if damage := c.Node.Damage(); damage != nil {
 		return c.checkServable(damage)

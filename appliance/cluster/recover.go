@@ -157,6 +157,9 @@ func (c *Cluster) removeOtherNodes(ctx context.Context) (err error) {
 	if err := store.EndEpoch(ctx, c.standing.LastTime); err != nil { // sites may know of changes that are lost
 		return fmt.Errorf("end the epoch: %w", err)
 	}
+	if err := c.newRecorder(store).Claim(ctx, 0); err != nil { // the bucket and the backups may know of them too
+		return err
+	}
 	for _, n := range c.Others() {
 		err := store.SetNodeState(ctx, n.ID, meta.NodeGone, recoverActor)
 		if err != nil && !errors.Is(err, meta.ErrNode) { // gone already

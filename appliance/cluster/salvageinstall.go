@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/blobstore/durable"
 	"skerry.dev/skerry/meta"
@@ -140,7 +141,7 @@ func Refound(dir *datadir.Dir, db *meta.DB, index uint64, position []byte, log *
 	}
 	// Indexes are the resource versions of objects, and clients remember versions that are newer than db. The random part
 	// keeps two restores of one backup apart.
-	skip := RestoreSkip + uint64(rand.Uint32()) //nolint:gosec // not a secret
+	skip := history.RestoreSkip + uint64(rand.Uint32()) //nolint:gosec // not a secret
 	position, err = raft.Seed(raft.SeedConfig{Dir: logDir, NodeID: id, Log: log, Skip: skip}, position)
 	if err != nil {
 		return err

@@ -10,16 +10,14 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/wait"
 )
 
 // The peers of a node may belong to another registry, for example after a restore beside the old disks. Clients of one
-// address would then get different tags in turn. So each node asks its peers for their origin. Of two registries one
-// yields: it is not ready, and runs no jobs of a leader. It deletes nothing (ADR 71).
-
-// RestoreSkip is the least number of indexes that the log of a restored registry leaves out. No other log gets so far.
-const RestoreSkip = 1 << 40
+// address would then get different tags in turn. So each node asks its peers for their origin and their history. Of two
+// registries one yields: it is not ready, and runs no jobs of a leader. It deletes nothing (ADR 71, ADR 186).
 
 // foreignMemory is how long a silent node of another registry counts. It covers a restart of that node.
 const foreignMemory = 2 * time.Minute
@@ -30,12 +28,6 @@ var (
 	errYields    = errors.New("the peers of this node belong to another registry, which serves the clients; " +
 		"skerry status names the remedy")
 )
-
-// A foreignPeer is a peer that belongs to another registry.
-type foreignPeer struct {
-	origin peer.Origin
-	seen   time.Time
-}
 
 // A splitCheck is the result of a look at the peers. It is immutable.
 type splitCheck struct {
@@ -63,7 +55,7 @@ func (c *Cluster) origin() peer.Origin {
 		return peer.Origin{}
 	}
 	index, _ := c.db.Position()
-	return peer.Origin{Server: nodes[0].Server, Time: nodes[0].Joined, Restored: index >= RestoreSkip}
+	return peer.Origin{Server: nodes[0].Server, Time: nodes[0].Joined, Restored: index >= history.RestoreSkip}
 }
 
 // splitCheckLoop looks for nodes of other registries among the peers until ctx ends.
@@ -72,18 +64,22 @@ func (c *Cluster) splitCheckLoop(ctx context.Context) error {
 		c.setSplitCheck(ctx, splitCheck{})
 		return nil
 	}
-	foreign := map[string]foreignPeer{} // by name
-	var hellos []helloResponse
+	var hellos, foreign []helloResponse
 	for next := true; next; next = wait.Tick(ctx, pollEvery) {
 		hellos = c.sendHellos(ctx, hellos)
-		own := c.origin()
-		maps.DeleteFunc(foreign, func(name string, r foreignPeer) bool {
-			return time.Since(r.seen) > foreignMemory ||
-				slices.ContainsFunc(hellos, func(h helloResponse) bool { return h.Name == name })
-		})
+		own, err := c.ownHello()
+		if err != nil { // the last result stands, and the status reports the metadata
+			continue
+		}
+		foreign = slices.DeleteFunc(foreign, func(earlier helloResponse) bool { return c.outdated(earlier, hellos) })
 		for _, h := range hellos {
-			if h.Origin.Differs(own) {
-				foreign[h.Name] = foreignPeer{h.Origin, time.Now()}
+			switch {
+			case h.Differs(own):
+				foreign = append(foreign, h)
+				c.rivalClaims.Store(max(c.rivalClaims.Load(), h.History.Claims()))
+			case h.Server == own.Server && !own.History.Contains(h.History):
+				// A clone is ahead of this idle node, and takes it for its own past. A new run shows the fork to both.
+				_ = c.History.Renew(ctx) // the next round tries again
 			}
 		}
 		c.setSplitCheck(ctx, c.checkSplit(own, foreign))
@@ -91,8 +87,16 @@ func (c *Cluster) splitCheckLoop(ctx context.Context) error {
 	return nil
 }
 
+// outdated reports whether the response of a foreign peer is too old, or the peer has responded again.
+func (c *Cluster) outdated(earlier helloResponse, now []helloResponse) bool {
+	return time.Since(earlier.asked) > foreignMemory || slices.ContainsFunc(now, func(h helloResponse) bool {
+		moved := h.Name == earlier.Name && h.Name != c.Settings.Node
+		return moved || h.address == earlier.address
+	})
+}
+
 // checkSplit decides whether this node yields.
-func (c *Cluster) checkSplit(own peer.Origin, foreign map[string]foreignPeer) (r splitCheck) {
+func (c *Cluster) checkSplit(own peer.Hello, foreign []helloResponse) (r splitCheck) {
 	if _, ok := c.pod(); ok && c.rejectedAsRemoved() { // after a recovery, the old nodes can even have a majority
 		return splitCheck{yields: ErrNotMember}
 	}
@@ -100,21 +104,15 @@ func (c *Cluster) checkSplit(own peer.Origin, foreign map[string]foreignPeer) (r
 		return r
 	}
 	best := own
-	origins := map[string]peer.Origin{c.Settings.Node: own}
-	for name, other := range foreign {
-		origins[name] = other.origin
-		if other.origin.Precedes(best) {
-			best = other.origin
+	for _, other := range foreign {
+		if other.Differs(best) && other.Precedes(best) {
+			best = other.Hello
 		}
 	}
-	for _, n := range c.Others() {
-		if _, taken := origins[n.Name]; !taken {
-			origins[n.Name] = own
-		}
-	}
+	nodes := c.byName(own, foreign)
 	var serving, yielding []string
-	for _, name := range slices.Sorted(maps.Keys(origins)) {
-		if origins[name].Differs(best) {
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		if nodes[name].Differs(best) {
 			yielding = append(yielding, name)
 		} else {
 			serving = append(serving, name)
@@ -123,11 +121,33 @@ func (c *Cluster) checkSplit(own peer.Origin, foreign map[string]foreignPeer) (r
 	if own.Differs(best) {
 		r.yields = errYields
 	}
-	r.problem = problem.TwoRegistries.New(fmt.Sprintf(
+	text := fmt.Sprintf(
 		"The nodes belong to different registries. The one on %s (%s) serves the clients. The one on %s is not ready, "+
 			"and may have images that the first one lacks. %s. To keep it instead, do that with %[1]s",
-		strings.Join(serving, ", "), best, strings.Join(yielding, ", "), c.wipeRemedy(yielding...)))
+		strings.Join(serving, ", "), best.Origin, strings.Join(yielding, ", "), c.wipeRemedy(yielding...))
+	if slices.ContainsFunc(foreign, func(h helloResponse) bool { return !h.Origin.Differs(own.Origin) }) {
+		text += ". They began as one registry, for example on a machine that was cloned"
+	}
+	r.problem = problem.TwoRegistries.New(text)
 	return r
+}
+
+// byName returns the nodes of all registries. If clones have kept their name, it adds their addresses.
+func (c *Cluster) byName(own peer.Hello, foreign []helloResponse) map[string]peer.Hello {
+	nodes := map[string]peer.Hello{own.Name: own}
+	for _, other := range foreign {
+		name := other.Name
+		if namesake, taken := nodes[name]; taken && other.Differs(namesake) {
+			name += " at " + other.address
+		}
+		nodes[name] = other.Hello
+	}
+	for _, n := range c.Others() {
+		if _, taken := nodes[n.Name]; !taken {
+			nodes[n.Name] = own
+		}
+	}
+	return nodes
 }
 
 // wipeRemedy returns the remedy for nodes that must give up their data.

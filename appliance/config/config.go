@@ -153,6 +153,9 @@ type Config struct {
 	// HealthTime is how long the condition Degraded must stay the same before webhooks learn of it. Nodes that restart,
 	// or a new leader, change it for a moment. Default 15 s.
 	HealthTime time.Duration
+	// MarkEvery is the interval at which the leader compares the marks in a bucket. All copies of a registry must have the
+	// same. Default 30 s.
+	MarkEvery time.Duration
 	// Election is how long a node waits for its leader, and a leader for a majority, before it gives up. Default 500 ms.
 	Election time.Duration
 	// LogSnapshotEntries is the number of entries after which the metadata log is truncated. LogTrailingEntries is the
@@ -219,6 +222,7 @@ func Defaults() Config {
 		DiskCritical: 95,
 		DrainTimeout: 30 * time.Second,
 		SettleTime:   time.Second,
+		MarkEvery:    30 * time.Second,
 		HealthTime:   15 * time.Second,
 		Storage:      Storage{Kind: StorageLocal},
 	}
@@ -245,6 +249,7 @@ func (c Config) WithDefaults() (Config, error) {
 	c.DiskCritical = cmp.Or(c.DiskCritical, d.DiskCritical)
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, d.DrainTimeout)
 	c.SettleTime = cmp.Or(c.SettleTime, d.SettleTime)
+	c.MarkEvery = cmp.Or(c.MarkEvery, d.MarkEvery)
 	c.HealthTime = cmp.Or(c.HealthTime, d.HealthTime)
 	c.Storage.Kind = cmp.Or(c.Storage.Kind, d.Storage.Kind)
 	if c.Node == "" {

@@ -55,7 +55,7 @@ func (p *Parts) slowProblems() []problem.Problem {
 		p.checkpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
 		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.Access.IssuerProblems(), p.upgradeSteps(),
 		p.declaredProblems(), p.KeyProblems(), p.clientCAProblems(), proxyProblems(),
-		setup.Setup{Objects: p.Objects}.Problems())
+		p.Storage.ForkProblems(), p.Backups.ForkProblems(), setup.Setup{Objects: p.Objects}.Problems())
 }
 
 func (p *Parts) declaredProblems() []problem.Problem {

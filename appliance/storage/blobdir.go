@@ -247,11 +247,14 @@ func (s *Store) justRestored(disk datadir.Disk) bool {
 }
 
 // compareBlobsLocked reports a disk that is the right one, but lacks most of its blobs. If repair is true, it also lets
-// the replicator fetch them.
+// the replicator fetch any missing blob.
 func (s *Store) compareBlobsLocked(repair bool) {
 	found, err := s.sample()
 	if err != nil { // the last result stands, and the next check reports an error of the disk
 		return
+	}
+	if repair && found.present < found.expected {
+		s.reconcile()
 	}
 	if !found.mostMissing() {
 		s.dirState.failure.Store(nil)
@@ -264,9 +267,6 @@ func (s *Store) compareBlobsLocked(repair bool) {
 	p := new(problem.BlobsMissing.New(fmt.Sprintf("most blobs of this node are missing in %s: %s", s.blobsDir(), remedy)))
 	if s.dirState.failure.Swap(p) == nil {
 		s.Log.Error("most blobs are missing", "dir", s.blobsDir(), "checked", found.expected, "found", found.present)
-	}
-	if repair {
-		s.reconcile()
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/wait"
 )
 
@@ -46,6 +47,9 @@ func (s *Store) claimBucket(ctx context.Context) error {
 		return err
 	}
 	s.Bucket.Claim(owner, s.Cluster.Member == nil)
+	if !s.Offline {
+		s.guard = &history.Guard{Recorder: s.Cluster.History, Bucket: s.Bucket, Every: s.Settings.MarkEvery}
+	}
 	return nil
 }
 

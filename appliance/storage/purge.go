@@ -21,7 +21,7 @@ func (s *Store) purgeLoop(ctx context.Context) error {
 		}
 		n, bytes, err := s.Blobs.PurgeUploads(ctx, s.Cluster.Clock.FileBefore(s.Live.Now().UploadTTL))
 		s.purged(ctx, "abandoned uploads", n, bytes, err)
-		if !s.MaintainsBlobs() {
+		if !s.MaintainsBlobs() || s.AwaitRemoval(ctx) != nil {
 			continue
 		}
 		// Corrupt blobs stay in quarantine for one scrub period.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/cluster"
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/objects"
@@ -56,7 +57,8 @@ type Store struct {
 	Copies   *replicate.Replicator // nil if Offline
 	Comparer *blobComparer         // nil if Offline
 
-	checked chan struct{} // closed when the first check of the bucket has ended
+	guard   *history.Guard // of Bucket; nil without one, or if Offline
+	checked chan struct{}  // closed when the first check of the bucket has ended
 
 	credentials [2]string // see credentialFiles; as of New
 
@@ -129,6 +131,8 @@ func (s *Store) Run(ctx context.Context) error {
 	g.Go(func() error { return s.purgeLoop(ctx) })
 	if s.Bucket != nil {
 		g.Go(func() error { return s.reachLoop(ctx) })
+	} else {
+		g.Go(func() error { return s.replicaLoop(ctx) })
 	}
 	if !s.Location.BySettings && !s.Dir.ReadOnly() {
 		g.Go(func() error { return s.moveLoop(ctx) })

@@ -16,6 +16,7 @@ const (
 	blobsDir      = "/blobs"
 	uploadsDir    = "/uploads"
 	quarantineDir = "/quarantine"
+	marksDir      = "/marks"
 	ownerFile     = "/skerry.json"
 )
 

@@ -73,6 +73,9 @@ func (s *fakeS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodPut:
 		s.objects[key], _ = io.ReadAll(r.Body)
 		w.Header().Set("ETag", `"x"`)
+	case r.Method == http.MethodDelete:
+		delete(s.objects, key)
+		w.WriteHeader(http.StatusNoContent)
 	case !ok:
 		fail(http.StatusNotFound, "NoSuchKey")
 	default:

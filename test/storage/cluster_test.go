@@ -298,7 +298,7 @@ func (all nodes) pushWhatIsCollected(t *testing.T, p *place) {
 
 // deletes tells whether a request takes blobs out of the bucket.
 func deletes(r *http.Request) bool {
-	return r.Method == http.MethodDelete && !r.URL.Query().Has("uploadId")
+	return r.Method == http.MethodDelete && !r.URL.Query().Has("uploadId") && !strings.Contains(r.URL.Path, "/marks/")
 }
 
 // collect waits until nothing but so many blobs is left, and each of the others was

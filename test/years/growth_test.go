@@ -68,8 +68,8 @@ func (n *node) measure() {
 	}
 }
 
-// measureRecords adds the bytes of each bucket of the database. It omits the activities and the dead letters, which
-// have a fixed limit that a life may not reach.
+// measureRecords adds the bytes of each bucket of the database. It omits the activities, the dead letters and the runs,
+// which have a fixed limit that a life may not reach.
 func (n *node) measureRecords(s sample) {
 	t := n.w.t
 	must(t, syscall.Kill(n.PID(), syscall.SIGSTOP)) // for a consistent copy
@@ -87,7 +87,8 @@ func (n *node) measureRecords(s sample) {
 	must(t, db.View(func(tx *bbolt.Tx) error {
 		return tx.ForEach(func(name []byte, bucket *bbolt.Bucket) error {
 			return bucket.ForEach(func(key, value []byte) error {
-				if !bytes.HasPrefix(key, []byte("activity/")) && !bytes.HasPrefix(key, []byte("WebhookState")) {
+				begins := func(prefix string) bool { return bytes.HasPrefix(key, []byte(prefix)) }
+				if !slices.ContainsFunc([]string{"activity/", "WebhookState", "history/run/"}, begins) {
 					s[bucketPrefix+string(name)] += int64(len(key) + len(value))
 				}
 				return nil

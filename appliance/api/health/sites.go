@@ -2,6 +2,8 @@ package health
 
 import (
 	"cmp"
+	"fmt"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
@@ -38,6 +40,9 @@ func sites(s *api.SitesSummary) (all []problem.Problem) {
 	if s.Duplicated > 0 {
 		all = append(all, problem.SitesDuplicated.New("Run: skerry site list --state DuplicateLogin"))
 	}
+	if len(s.SharedKeys) > 0 {
+		all = append(all, sharedKeys(s.SharedKeys))
+	}
 	if 10*s.LongAway > s.Total {
 		all = append(all, problem.SitesAway.New("Run: skerry site list --state Away"))
 	}
@@ -46,4 +51,15 @@ func sites(s *api.SitesSummary) (all []problem.Problem) {
 			Titled(many(s.Failed, "site has", "sites have")+" failed."))
 	}
 	return all
+}
+
+// sharedKeys returns the problem of sites that come from one machine image.
+func sharedKeys(sites []string) problem.Problem {
+	const namesMax = 10
+	names := strings.Join(sites[:min(len(sites), namesMax)], ", ")
+	if len(sites) > namesMax {
+		names += fmt.Sprintf(" and %d more", len(sites)-namesMax)
+	}
+	return problem.SharedKeys.New("These sites have the CA of another registry: " + names +
+		". At each one, set new passwords, and run: skerry key rotate --compromised")
 }

@@ -49,6 +49,10 @@ var (
 		"Back up a node that is not ready, because it may have images that the other registry lacks. "+
 			"Then give the nodes that are not ready empty data directories, as the message says. See [Two "+
 			"registries](kubernetes-operate.md#two-registries-in-one-statefulset).", Degrades)
+	RegistryForked = row("RegistryForked", Warning, Cluster,
+		"A copy of this registry has used its bucket or its backup directory.",
+		"Pulls and pushes continue. Stop all copies but one, and run `skerry cluster claim` on that one. See [A "+
+			"registry was cloned or reverted](cluster-repair.md#a-registry-was-cloned-or-reverted).", Local)
 	AddressUnreachable = row("AddressUnreachable", Warning, Cluster,
 		"Other nodes cannot reach this node.",
 		"Correct `--advertise`, or open the port in the firewall.", Degrades)

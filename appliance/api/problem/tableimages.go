@@ -77,6 +77,10 @@ var (
 	SitesDuplicated = row("SitesDuplicated", Warning, Sites,
 		"Two registries use the credentials of one site.",
 		"Run `skerry site token --replace NAME`, and join one of the two registries again.")
+	SharedKeys = row("SharedKeys", Warning, Sites,
+		"Several registries have the same keys.",
+		"They come from one machine image, so a thief of one can access all. At each listed site, run `skerry key "+
+			"rotate --compromised`, and set new passwords. [Correct the template](install.md#prepare-a-vm-template).")
 	SitesFailed = row("SitesFailed", Warning, Sites,
 		"Some sites have failed.",
 		"Run `skerry site list`. Its first rows have the causes. If a site trusts a compromised or unknown key, "+

@@ -118,6 +118,9 @@ func addSnapshot(c *cli.Context, client *api.Client, to encryption.Recipients, n
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: the directory still has %s with keys in clear text; "+
 			"use a new disk for backups that leave the site\n", cmdutil.Count(n, "earlier snapshot"))
 	}
+	if added.Forked != "" {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning:", added.Forked)
+	}
 	err = reportMissingBlobs(c, &added.Report)
 	if added.NotFreed != "" {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, added.NotFreed)

@@ -71,7 +71,7 @@ func members(sights []ProbeResult) (addresses []string, trouble string) {
 	for _, s := range sights {
 		switch {
 		case s.Err != nil || s.Hello.Cluster == "":
-		case first.Address == "" || first.Hello.Cluster == s.Hello.Cluster && !first.Hello.Origin.Differs(s.Hello.Origin):
+		case first.Address == "" || first.Hello.Cluster == s.Hello.Cluster && !first.Hello.Differs(s.Hello):
 			first, addresses = s, append(addresses, s.Address)
 		default:
 			return nil, fmt.Sprintf("%s (%s) and %s (%s) are of different clusters: take those of one out of peers, or "+

@@ -31,6 +31,8 @@ type Config struct {
 
 	// ClusterID returns the ID that all nodes of this cluster share.
 	ClusterID func() string
+	// Claim lets the registry replace its copies.
+	Claim func(ctx context.Context) error
 	// AcceptClock makes the time of the machines the time of the cluster.
 	AcceptClock func(ctx context.Context, actor string) error
 	// CheckLocation returns an error if a node that has its blobs at this location must not join.

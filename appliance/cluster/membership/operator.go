@@ -100,6 +100,9 @@ func (o operator) AcceptClock(ctx context.Context, actor string) error {
 	return o.Config.AcceptClock(ctx, actor)
 }
 
+// Claim implements [api.ClusterOperator].
+func (o operator) Claim(ctx context.Context) error { return o.Config.Claim(ctx) }
+
 // Invite implements [api.ClusterOperator].
 func (o operator) Invite(ctx context.Context, ends time.Time, actor string) (string, error) {
 	if o.Alone {

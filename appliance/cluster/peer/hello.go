@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+
+	"skerry.dev/skerry/appliance/cluster/history"
 )
 
 // A Hello describes a node to others that know the cluster secret. If the node has no cluster yet, Hello also has what
@@ -14,10 +16,25 @@ type Hello struct {
 	Name    string `json:"name"`
 	Cluster string `json:"cluster,omitempty"` // the cluster ID; empty if the node has no cluster and no data
 	Origin  Origin `json:"origin,omitzero"`   // zero if the node has no cluster, or an older version
+	// History tells the registry from its clones, which have the same Origin.
+	History history.History `json:"history,omitzero"`
 
 	Witness bool     `json:"witness,omitempty"` // whether the node is a witness, which cannot found a cluster
 	Expect  int      `json:"expect,omitempty"`  // how many nodes it waits for
 	Sees    []string `json:"sees,omitempty"`    // all servers that it sees, sorted; empty while one cannot be asked
+}
+
+// Differs reports whether two nodes are known to be of different registries.
+func (h Hello) Differs(other Hello) bool {
+	return h.Origin.Differs(other.Origin) || h.History.Forked(other.History)
+}
+
+// Precedes reports whether the registry of h serves the clients if it meets the different registry of other.
+func (h Hello) Precedes(other Hello) bool {
+	if h.Origin.Differs(other.Origin) {
+		return h.Origin.Precedes(other.Origin)
+	}
+	return h.History.Precedes(other.History)
 }
 
 // hello answers a node that knows the cluster secret.

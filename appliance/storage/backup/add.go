@@ -18,6 +18,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/blobstore/durable"
 )
 
@@ -39,6 +40,8 @@ type Added struct {
 	FreedBytes int64 `json:"freedBytes"` // of blobs
 	// NotFreed is why the old snapshots are still there, with the remedy.
 	NotFreed string `json:"notFreed,omitempty"`
+	// Forked is a warning if the directory has snapshots of a copy of the registry.
+	Forked string `json:"forked,omitempty"`
 	// Unencrypted has the earlier snapshots in clear text, if the new snapshot is encrypted.
 	Unencrypted []int `json:"unencryptedPoints,omitempty"`
 }
@@ -59,6 +62,9 @@ type snapshotWriter struct {
 	head  archiveInfo
 	blobs blobList                 // of the new snapshot; nil until the list has arrived
 	sums  map[string]digest.Digest // of the files of the new snapshot
+
+	next     history.Snapshot // the place of the new snapshot
+	ofCopies []int            // the snapshots that other histories need
 }
 
 // Add adds a snapshot, and then removes all but the last keep snapshots. 0 means the number that the last backup used.
@@ -84,6 +90,9 @@ func (d *Dir) Add(ctx context.Context, fetch Fetch, keep int) (*Added, error) {
 	if err := a.prune(ctx); err != nil {
 		a.NotFreed = "old snapshots are not removed: " + explain(d.path, err).Error()
 	}
+	if len(a.ofCopies) > 0 {
+		a.Forked = forkWarning(d.path)
+	}
 	a.Unencrypted = a.unencryptedSnapshots()
 	return &a.Added, nil
 }
@@ -95,7 +104,7 @@ func (a *Added) Note(target string, seconds float64, err error) api.BackupNote {
 		n.Error = err.Error()
 		return n
 	}
-	n.Index, n.Error, n.Warning = a.Index, a.lack(target), a.NotFreed
+	n.Index, n.Error, n.Warning = a.Index, a.lack(target), cmp.Or(a.Forked, a.NotFreed)
 	return n
 }
 
@@ -120,10 +129,6 @@ func (s *snapshotWriter) begin(ctx context.Context) (err error) {
 	if s.before, err = s.snapshots(); err != nil {
 		return err
 	}
-	for _, p := range slices.Backward(s.before) {
-		s.keep = cmp.Or(s.keep, p.info.Keep)
-	}
-	s.keep = cmp.Or(s.keep, keepDefault)
 	if s.storedBlobs, err = s.listBlobs(); err != nil {
 		return err
 	}
@@ -213,7 +218,7 @@ func (s *snapshotWriter) receive(ctx context.Context, tr *tar.Reader) (tail arch
 		return tail, err
 	}
 	for _, p := range s.before {
-		if !p.of(s.head.StorageOwner) {
+		if !p.of(s.head) {
 			return tail, fmt.Errorf("it has the backups of another registry, last of the node %s: use another directory; "+
 				"if this registry has lost its data, run skerry restore", s.before[len(s.before)-1].Node)
 		}
@@ -221,6 +226,10 @@ func (s *snapshotWriter) receive(ctx context.Context, tr *tar.Reader) (tail arch
 	if err := s.keepEncrypted(); err != nil {
 		return tail, err
 	}
+	earlier := lineages(s.before)
+	s.next = earlier.Next(s.head.History)
+	s.ofCopies = earlier.OfCopies(s.next)
+	s.keep = cmp.Or(s.keep, s.lastKeep())
 	s.blobs, s.sums = nil, map[string]digest.Digest{}
 	return readMembers(ctx, tr, func(h *tar.Header) error {
 		if h.Name == snapshotList {
@@ -237,9 +246,24 @@ func (s *snapshotWriter) receive(ctx context.Context, tr *tar.Reader) (tail arch
 	})
 }
 
-// of reports whether the registry with this ID may have made the snapshot.
-func (p Point) of(registry string) bool {
-	return p.info.StorageOwner == "" || p.info.StorageOwner == registry
+// lastKeep returns the number of snapshots that the last backup has kept. The backup of another history can raise
+// that number, but cannot lower it.
+func (s *snapshotWriter) lastKeep() (keep int) {
+	for _, p := range slices.Backward(s.before) {
+		keep = max(keep, p.info.Keep)
+		if p.info.Keep != 0 && !s.head.History.Forked(p.info.History) {
+			break
+		}
+	}
+	return cmp.Or(keep, keepDefault)
+}
+
+// of reports whether the registry that has sent head, or a copy of it, may have made the snapshot. A machine that was
+// cloned before its first backup has another ID, but shares a run.
+func (p Point) of(head archiveInfo) bool {
+	shared := func(r history.Run) bool { return slices.Contains(head.History.Runs, r) }
+	owner := p.info.StorageOwner
+	return owner == "" || owner == head.StorageOwner || slices.ContainsFunc(p.info.History.Runs, shared)
 }
 
 // storeList stores the list of the blobs. It reads the list before it writes, because [snapshotWriter.prune] needs the
@@ -276,6 +300,7 @@ func (s *snapshotWriter) commit(ctx context.Context, tail archiveInfo) error {
 		return err
 	}
 	tail.Keep = s.keep
+	tail.Lineage = s.next.Lineage
 	info, err := json.MarshalIndent(tail, "", "  ")
 	if err != nil {
 		return err
@@ -293,10 +318,7 @@ func (s *snapshotWriter) commit(ctx context.Context, tail archiveInfo) error {
 	if err := s.syncDirectories(s.directories()); err != nil {
 		return err
 	}
-	number := 1
-	if n := len(s.before); n > 0 {
-		number = s.before[n-1].Number + 1
-	}
+	number := s.next.Number
 	// A crash before this rename leaves no new snapshot. Afterwards the snapshot is there with all its blobs, or not at
 	// all.
 	if err := s.rename(newSnapshot, snapshotPath(number)); err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/storage"
 	"skerry.dev/skerry/appliance/trust/encryption"
@@ -64,6 +65,8 @@ type archiveInfo struct {
 	Keep         int  `json:"keep,omitempty"`
 	// Recipients are the public keys to which the database and the files of the CA are encrypted.
 	Recipients []string `json:"recipients,omitempty"`
+	// Lineage tells the snapshots of a registry from those of its copies. Archives have none.
+	history.Lineage
 
 	Blobs   int64           `json:"blobs,omitempty"`
 	Bytes   int64           `json:"bytes,omitempty"`
@@ -163,9 +166,15 @@ func (s Source) WriteChanges(ctx context.Context, have io.Reader, w io.Writer) e
 // write writes an archive if skip is nil, and the data of a snapshot otherwise.
 func (s Source) write(ctx context.Context, w io.Writer, skip blobList) error {
 	defer s.Storage.PauseRemoving()()
-	s.Cluster.CatchUpBriefly(ctx)
+	past, err := s.Cluster.PresentHistory(ctx)
+	if err != nil {
+		return err
+	}
 	info := archiveInfo{Format: archiveFormat, Version: s.Version, Node: s.Node, Created: s.Cluster.Clock.Now().UTC()}
-	info.ClockInDoubt = skip != nil && s.Cluster.Clock.Doubt() != nil
+	if skip != nil {
+		info.ClockInDoubt = s.Cluster.Clock.Doubt() != nil
+		info.History = past
+	}
 	owner, err := s.Storage.StorageOwner(ctx) // before the snapshot, so that the snapshot includes the owner
 	if err != nil && s.Storage.Bucket != nil {
 		return err

@@ -47,7 +47,8 @@ func (s *snapshotWriter) prune(ctx context.Context) error {
 }
 
 // planPrune returns the snapshots to remove, the oldest first, and the blobs that stay. Beside the last snapshots, it
-// keeps the last one that was complete when it was made, and the last one whose blobs are all there now.
+// keeps the last one that was complete when it was made, and the last one whose blobs are all there now. It also
+// keeps those of the registry's copies (I18).
 func (s *snapshotWriter) planPrune(ctx context.Context) (old []int, needed blobList, err error) {
 	snapshots, err := s.snapshots()
 	if err != nil {
@@ -56,7 +57,8 @@ func (s *snapshotWriter) planPrune(ctx context.Context) (old []int, needed blobL
 	needed = maps.Clone(s.blobs)
 	slices.Reverse(snapshots)
 	var hasComplete, hasWhole bool
-	for i, p := range snapshots {
+	own := 0
+	for _, p := range snapshots {
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
 		}
@@ -68,11 +70,16 @@ func (s *snapshotWriter) planPrune(ctx context.Context) (old []int, needed blobL
 			return nil, nil, fmt.Errorf("snapshot %d is corrupt: check the disk, and run %s: %w", p.Number,
 				plain.Command("rm", "-r", filepath.Join(s.path, snapshotPath(p.Number))), err)
 		}
+		if slices.Contains(s.ofCopies, p.Number) {
+			maps.Copy(needed, blobs)
+			continue
+		}
+		own++
 		complete := !hasComplete && len(p.info.needed(p.info.Damaged)) == 0
 		whole := !hasWhole && len(s.good.lacks(blobs)) == 0
 		hasComplete = hasComplete || complete
 		hasWhole = hasWhole || whole
-		if i < s.keep || complete || whole {
+		if own <= s.keep || complete || whole {
 			maps.Copy(needed, blobs)
 		} else {
 			old = append(old, p.Number)

@@ -16,6 +16,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/meta"
 )
@@ -50,7 +51,7 @@ type Keeper struct {
 	saving sync.Mutex // held from a change of the history until it is on the disk
 
 	mu            sync.Mutex // guards the rest; never held across I/O
-	history       history
+	history       results
 	scheduleState scheduleState
 }
 
@@ -61,6 +62,7 @@ type keeperDeps struct {
 	now      func() time.Time
 	doubt    func() error
 	registry func(context.Context) (string, error)
+	past     func() (history.History, error)
 	fetch    Fetch
 	share    func(ctx context.Context, name string, value []byte) error
 	shared   func(name string) ([]byte, error)
@@ -69,8 +71,8 @@ type keeperDeps struct {
 	sharedNames func(prefix string) ([]string, error)
 }
 
-// A history has the results of the last backups of a node.
-type history struct {
+// results is the history of the last backups of a node.
+type results struct {
 	Last        backupRecord `json:"last"`
 	Scheduled   dirStatus    `json:"scheduled"` // of backup-dir, also if a command made the backup
 	Command     dirStatus    `json:"command"`   // of another directory
@@ -85,6 +87,7 @@ type dirStatus struct {
 	Last    backupRecord `json:"last,omitzero"`
 	Failure string       `json:"failure,omitempty"`
 	Warning string       `json:"warning,omitempty"`
+	Fork    fork         `json:"fork,omitzero"`
 }
 
 // A backupRecord describes a good backup. The zero value means none.
@@ -103,6 +106,7 @@ func NewKeeper(cfg Config) *Keeper {
 	k := newKeeper(cfg, keeperDeps{
 		now: cfg.Cluster.Clock.Now, doubt: cfg.Cluster.Clock.Doubt, registry: cfg.Storage.StorageOwner,
 		share: cfg.Meta.PutSecret, shared: cfg.Meta.Secret, sharedNames: cfg.Meta.Secrets, others: cfg.Cluster.Others,
+		past: cfg.Cluster.History.Read,
 	})
 	k.cfg.recipients = k.recipients
 	k.node.fetch = k.BackupChanges
@@ -152,7 +156,11 @@ func (k *Keeper) note(ctx context.Context, n api.BackupNote, scheduled bool) {
 		Time: k.now().Add(-took), InDoubt: k.node.doubt() != nil, Index: n.Index, Node: k.cfg.Node, Target: n.Target,
 		began: time.Now().Add(-took),
 	}
-	k.change(ctx, func(h *history) {
+	found := k.forkIn(n)
+	if found.Warning != "" {
+		n.Warning = ""
+	}
+	k.change(ctx, func(h *results) {
 		o := &h.Command
 		if scheduled {
 			o = &h.Scheduled
@@ -165,8 +173,10 @@ func (k *Keeper) note(ctx context.Context, n api.BackupNote, scheduled bool) {
 		o.Failure = fmt.Sprintf("%.*s", noteBytesMax, n.Error)
 		o.Warning = fmt.Sprintf("%.*s", noteBytesMax, n.Warning)
 		if n.Error != "" {
+			o.Fork = cmp.Or(found, o.Fork)
 			return
 		}
+		o.Fork = found
 		h.Last, o.Last = made, made
 		if n.Directory && !slices.Contains(h.Directories, n.Target) {
 			h.Directories = append([]string{n.Target}, h.Directories[:min(len(h.Directories), directoriesMax-1)]...)
@@ -176,7 +186,7 @@ func (k *Keeper) note(ctx context.Context, n api.BackupNote, scheduled bool) {
 
 // change changes the history, saves it, and tells the other nodes of a new backup. It only logs errors, because the
 // backup is good even if the disk of the registry is full or the majority is gone.
-func (k *Keeper) change(ctx context.Context, do func(*history)) {
+func (k *Keeper) change(ctx context.Context, do func(*results)) {
 	k.saving.Lock()
 	defer k.saving.Unlock()
 	k.mu.Lock()
@@ -232,7 +242,7 @@ func (k *Keeper) redate(ctx context.Context) {
 		return
 	}
 	now := k.now()
-	k.change(ctx, func(h *history) {
+	k.change(ctx, func(h *results) {
 		for _, r := range []*backupRecord{&h.Last, &h.Scheduled.Last} {
 			if at := now.Add(-time.Since(r.began)); !r.began.IsZero() && (r.InDoubt || at.Sub(r.Time).Abs() > clockSlack) {
 				r.Time, r.InDoubt = at, false

@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/meta"
@@ -66,6 +67,11 @@ func (b *box) restart() {
 			return b.wrong
 		},
 		registry: func(context.Context) (string, error) { return b.id, nil },
+		past: func() (history.History, error) {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			return b.past, nil
+		},
 		fetch: func(ctx context.Context, have io.Reader, w io.Writer) error {
 			b.mu.Lock()
 			b.backups++

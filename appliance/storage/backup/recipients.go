@@ -92,7 +92,7 @@ func (k *Keeper) shareRecipients(ctx context.Context, settings config.Backup) er
 	}
 	own := settings.Keys()
 	if len(own) > 0 {
-		k.change(ctx, func(h *history) { h.HadRecipients = true })
+		k.change(ctx, func(h *results) { h.HadRecipients = true })
 	}
 	if err := k.shareAs(ctx, k.cfg.Node, own); err != nil {
 		return err
@@ -109,7 +109,7 @@ func (k *Keeper) shareRecipients(ctx context.Context, settings config.Backup) er
 			return err
 		}
 	}
-	k.change(ctx, func(h *history) { h.HadRecipients = len(own) > 0 })
+	k.change(ctx, func(h *results) { h.HadRecipients = len(own) > 0 })
 	return nil
 }
 

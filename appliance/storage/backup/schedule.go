@@ -57,6 +57,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 		k.publish(r)
 		k.redate(ctx)
+		k.ForgetClaimedForks(ctx)
 		waited := k.cfg.Live.Wait(ctx, func(c config.Config) time.Duration {
 			if !c.Backup.Equal(r.settings) {
 				return 0
@@ -85,7 +86,7 @@ func (k *Keeper) runDue(ctx context.Context, r *scheduleState) {
 	retry, err := k.scheduled(ctx, r.settings)
 	r.running, r.busy = false, errors.Is(err, ErrBusy)
 	if r.busy && r.missing { // the directory is back, and another node may need hours for the backup
-		k.change(ctx, func(h *history) { h.Scheduled.Failure = "" })
+		k.change(ctx, func(h *results) { h.Scheduled.Failure = "" })
 	}
 	r.missing = retry == lookAgain && !r.busy
 	if err == nil {
@@ -152,6 +153,9 @@ func (k *Keeper) adopt(ctx context.Context, d *Dir, b config.Backup) bool {
 	if registry, err := k.node.registry(ctx); err != nil || registry != p.info.StorageOwner {
 		return false
 	}
+	if !k.continuesAlone(snapshots) {
+		return false
+	}
 	if to, err := k.recipients(); err != nil || !slices.Equal(to.Names(), p.Recipients) {
 		return false
 	}
@@ -162,7 +166,7 @@ func (k *Keeper) adopt(ctx context.Context, d *Dir, b config.Backup) bool {
 	}
 	report := p.info.report()
 	report.Point = p.Number
-	k.change(ctx, func(h *history) {
+	k.change(ctx, func(h *results) {
 		o := &h.Scheduled
 		if o.Dir != d.path {
 			*o = dirStatus{Dir: d.path}

@@ -220,12 +220,16 @@ func (d *Dir) listThem() string {
 	return "run " + plain.Command("skerry", "backup", "list", d.path) + ", and choose a snapshot with --point"
 }
 
-// Restore is [Restore] for a snapshot. The number 0 means the newest snapshot.
+// Restore is [Restore] for a snapshot. The number 0 means the newest snapshot, and is an error if copies of the
+// registry have used the directory.
 func (d *Dir) Restore(
 	ctx context.Context, number int, data string, to config.Storage, log *slog.Logger, identities ...encryption.Identity,
 ) (*Report, error) {
 	snapshots, err := d.choose(number)
 	if err != nil {
+		return nil, err
+	}
+	if err := d.checkOneHistory(snapshots); err != nil {
 		return nil, err
 	}
 	p := snapshots[len(snapshots)-1]

@@ -52,14 +52,14 @@ func (k *Keeper) Status() *api.BackupStatus {
 		s.Recipients = to.Names()
 		s.UnencryptedOn = k.olderNodes()
 	}
-	for _, p := range k.Problems() {
+	for _, p := range append(k.Problems(), k.ForkProblems()...) {
 		s.Problems = append(s.Problems, p.Text)
 	}
 	return s
 }
 
 // state returns copies of the history and the schedule state. The history has no results of an earlier backup-dir.
-func (k *Keeper) state() (history, scheduleState) {
+func (k *Keeper) state() (results, scheduleState) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	h, r := k.history, k.scheduleState

@@ -17,6 +17,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/trust/encryption"
 )
 
@@ -56,6 +57,7 @@ type site struct {
 	db   []byte
 
 	id      string
+	past    history.History
 	blobs   []string
 	bad     string // a blob that the registry cannot read
 	garbled string // a blob that changes on its way
@@ -79,6 +81,7 @@ func newSite(t *testing.T) *site {
 func (s *site) fetch(_ context.Context, have io.Reader, w io.Writer) error {
 	s.index, s.sent = s.index+1, nil
 	info := archiveInfo{Format: 1, Node: "n1", Created: s.now(), Index: s.index, StorageOwner: s.id, ClockInDoubt: s.doubt}
+	info.History = s.past
 	skip, ar := must(parseList(have)), &archiver{tw: tar.NewWriter(w)}
 	var list []byte
 	for _, b := range s.blobs {

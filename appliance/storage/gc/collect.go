@@ -89,6 +89,9 @@ func (g *Collector) collectHere(ctx context.Context, c meta.Collect) (report met
 	g.metrics.waitingBytes.Set(float64(report.WaitingBytes))
 	g.Log.InfoContext(ctx, "garbage collected", "blobs", report.Blobs, "bytes", report.Bytes,
 		"manifests", report.Manifests, "kept", report.Kept, "waiting", report.Waiting)
+	if err := g.awaitBucket(ctx); err != nil {
+		return report, err
+	}
 	g.SweepElsewhere(ctx)
 	if err = g.Sweep(ctx); errors.Is(err, storage.ErrNotLocked) { // the decision stands; a later sweep removes the bytes
 		g.Log.WarnContext(ctx, "garbage not removed from the bucket yet", "err", err)

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/usage"
@@ -44,6 +45,7 @@ func (g *Collector) storeResult(r *taskResult, job objects.Job) {
 func (r *taskResult) record(dryRun bool, err *error) {
 	ignored := []error{
 		context.Canceled, api.ErrInvalid, usage.ErrUnknown, meta.ErrUnavailable, meta.ErrSuspended, errElsewhere,
+		history.ErrForked,
 	}
 	if dryRun || slices.ContainsFunc(ignored, func(kind error) bool { return errors.Is(*err, kind) }) {
 		return

@@ -137,7 +137,7 @@ func (g *Collector) approveOrphans(ctx context.Context, after digest.Digest) map
 		g.Log.WarnContext(ctx, "keeping unknown blobs, because the metadata has no blob at all", "blobs", len(orphans))
 		return nil
 	}
-	if err := g.Meta.ApproveDeletion(ctx); err != nil {
+	if err := cmp.Or(g.Storage.AwaitRemoval(ctx), g.Meta.ApproveDeletion(ctx)); err != nil {
 		g.Log.WarnContext(ctx, "keeping unknown blobs", "blobs", len(orphans), "err", err)
 		return nil
 	}
@@ -152,6 +152,9 @@ func (g *Collector) young(b blobstore.Info) bool {
 // removeOrphan removes a blob that the metadata does not know, if it is old enough and no backup runs.
 func (g *Collector) removeOrphan(ctx context.Context, b blobstore.Info, report *api.ScrubReport) error {
 	if g.young(b) || g.Meta.Integrity().Suspended != nil || g.caughtUp(ctx) != nil {
+		return nil
+	}
+	if g.Storage.ApproveRemoval(ctx) != nil { // again, because a scrub takes days
 		return nil
 	}
 	done, may := g.Storage.MayRemove()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/storage"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
@@ -39,7 +40,8 @@ func (g *Collector) sweepLoop(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			g.Log.WarnContext(ctx, "sweep failed", "err", err)
 			pause = sweepAgain
-			if errors.Is(err, storage.ErrNotLocked) || errors.Is(err, meta.ErrSuspended) || g.goesOn(ctx, err) {
+			suspended := errors.Is(err, meta.ErrSuspended) || errors.Is(err, history.ErrForked)
+			if errors.Is(err, storage.ErrNotLocked) || suspended || g.goesOn(ctx, err) {
 				pause = sweepEvery // these take longer than seconds
 			}
 		}
@@ -101,6 +103,11 @@ func (g *Collector) sweep(ctx context.Context) (left bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("sweep: %w", err)
 	}
+	return g.removeTrash(ctx, approved)
+}
+
+// removeTrash removes the approved blobs in batches. It reports whether blobs are left for a later sweep.
+func (g *Collector) removeTrash(ctx context.Context, approved []uint64) (left bool, err error) {
 	var after uint64
 	var failed error // of the first blob that could not be removed
 	for {
@@ -109,6 +116,9 @@ func (g *Collector) sweep(ctx context.Context) (left bool, err error) {
 			return left, errors.Join(failed, err)
 		}
 		after = items[len(items)-1].ID
+		if err := g.Storage.ApproveRemoval(ctx); err != nil {
+			return postponed(err)
+		}
 		gone, err := g.unlink(ctx, items, approved)
 		left = left || len(gone) < len(items)
 		if err != nil && g.goesOn(ctx, err) {
@@ -122,6 +132,31 @@ func (g *Collector) sweep(ctx context.Context) (left bool, err error) {
 			return left, fmt.Errorf("sweep: %w", err)
 		}
 	}
+}
+
+// postponed returns the result of a sweep that got no approval for the bucket.
+func postponed(cause error) (left bool, err error) {
+	if errors.Is(cause, history.ErrWaiting) || errors.Is(cause, history.ErrFollower) {
+		return true, nil
+	}
+	return false, cause
+}
+
+// awaitBucket waits until the trash can be removed from a bucket, so that a collection has freed its space when it
+// returns. On any node, it returns an error if a copy of the registry has used the bucket.
+func (g *Collector) awaitBucket(ctx context.Context) error {
+	trash, err := g.Meta.Trash(g.Meta.Self(), 0, 1)
+	if err != nil {
+		return err
+	}
+	approve := g.Storage.ApproveRemoval
+	if len(trash) > 0 {
+		approve = g.Storage.AwaitRemoval
+	}
+	if err := approve(ctx); errors.Is(err, history.ErrForked) {
+		return err
+	}
+	return nil // the sweep meets any other error again, if it has something to remove
 }
 
 // approveTrash returns the sorted IDs of the trash that may be removed. Blobs that the last sweep has left need no new

@@ -29,6 +29,7 @@ reload
 status
 cluster members
 cluster digest
+cluster claim
 cluster token create
 cluster token list
 1 cluster token delete none => none
