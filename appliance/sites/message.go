@@ -107,6 +107,8 @@ type Report struct {
 	ChecksFiles bool `json:"checksFiles,omitempty"`
 	// CentreKey is the [KeyHash.ID] of the key that the site trusts. Release 1.2 sends none, and knows no handovers.
 	CentreKey string `json:"centreKey,omitempty"`
+	// OwnCA is the fingerprint of the site's own CA, if it has one. Release 1.4.0 sends none.
+	OwnCA string `json:"ownCA,omitempty"`
 
 	CanFetch     bool   `json:"canFetch,omitempty"`
 	ToComeBytes  int64  `json:"toComeBytes,omitempty"`
@@ -167,7 +169,7 @@ func (r *Report) Rollout(name string) RolloutReport {
 
 // Trim cuts the lists and the texts of a report to their limits, and drops invalid withdrawals.
 func (r *Report) Trim() {
-	cut(wordBytesMax, &r.Epoch, &r.Seen, &r.Follows, &r.Run, (*string)(&r.State), &r.Version, &r.CentreKey)
+	cut(wordBytesMax, &r.Epoch, &r.Seen, &r.Follows, &r.Run, (*string)(&r.State), &r.Version, &r.CentreKey, &r.OwnCA)
 	cut(textBytesMax, &r.Problem)
 	r.Notes = texts(r.Notes)
 	r.Kept.LocalTags = texts(r.Kept.LocalTags)

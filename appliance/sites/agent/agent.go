@@ -31,7 +31,7 @@ const (
 	passShare = 5
 )
 
-// Config has what an [Agent] needs. All fields but the last two are required.
+// Config has what an [Agent] needs. All fields but the last three are required.
 type Config struct {
 	Meta    *meta.Store
 	Log     *slog.Logger
@@ -52,6 +52,8 @@ type Config struct {
 
 	// Pinned returns the images that this registry has pinned for its own sites, or nil. Only a withdrawal removes them.
 	Pinned func() (meta.InUse, error)
+	// Fingerprint, if not nil, returns the fingerprint of the registry's own CA, or "".
+	Fingerprint func() string
 	// Clock, if not nil, is the clock for the certificate of the centre.
 	Clock tls.RegistryClock
 	// Transport, if not nil, replaces the network for the requests of a joined site.

@@ -56,6 +56,9 @@ func (p *reconcilePass) finish(unwritable, failed error) {
 	}
 	r.Upgraded = p.l.State != "" && p.l.Epoch == "" && !r.Held
 	r.ChecksFiles = true
+	if p.Fingerprint != nil {
+		r.OwnCA = p.Fingerprint()
+	}
 	r.CentreKey = p.login.CentreKey.ID()
 	use, _ := p.Meta.DiskUse() // only a hint; the status reports unreadable metadata
 	p.kept.ReclaimableBytes = use.Deleted

@@ -75,7 +75,14 @@ func write(file string, content []byte) error {
 	if err := durable.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
-	return durable.WriteFile(file, content, 0o644)
+	f, err := durable.CreatePart(file, 0o644) // two commands can use one disk
+	if err != nil {
+		return err
+	}
+	if _, err := f.Write(content); err != nil {
+		return durable.Discard(f, err)
+	}
+	return durable.Commit(f, file)
 }
 
 // ReadSigned reads a message with its signature. A missing signature counts as a wrong one.

@@ -48,6 +48,10 @@ type contact struct {
 	saved time.Time // when the page was last marked for saving
 	twice time.Time // when an earlier run came back
 
+	// These fields are not saved either. They reveal copies of a machine.
+	awaited []awaitedRun
+	caSince time.Time // when this leader first got a report with this CA
+
 	overtaken bool // the response to the report had another state, which the site may have taken; not saved
 }
 

@@ -118,15 +118,12 @@ func (l *leaderState) recordContact(s *site, next *contact) (urgent bool) {
 	next.heard = time.Now()
 	delete(l.refused, s.name)
 	if before != nil && before.Login == next.Login {
-		next.Runs = before.Runs
-		next.twice = before.twice
 		next.saved = before.saved
-		if run := next.Report.Run; run != before.Report.Run {
-			if run != "" && slices.Contains(before.Runs, run) {
-				next.twice = next.heard
-			}
-			next.Runs = append([]string{before.Report.Run}, before.Runs[:min(len(before.Runs), runsKept-1)]...)
-		}
+		next.followRuns(before, s.awayTimeout())
+	}
+	next.caSince = next.Seen
+	if before != nil && !before.caSince.IsZero() && before.Report.OwnCA == next.Report.OwnCA {
+		next.caSince = before.caSince
 	}
 	if before == nil || time.Since(next.saved) > seenEvery || !same(before.Report, next.Report) {
 		l.dirty[page], next.saved = true, next.heard

@@ -170,7 +170,9 @@ func (c *Centre) Sites(ctx context.Context, q api.SitesQuery) ([]api.SiteStatus,
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(t.rows(all, matches, nil), func(row api.SiteStatus) bool { return !asked(row.State) }), nil
+	rows := t.rows(all, matches, nil)
+	c.markSharedKeys(rows, all)
+	return slices.DeleteFunc(rows, func(row api.SiteStatus) bool { return !asked(row.State) }), nil
 }
 
 // Site is [api.SitesOperator.Site].

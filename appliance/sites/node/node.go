@@ -85,7 +85,7 @@ func New(cfg Config) *Sites {
 	})
 	s.AsSite = agent.New(agent.Config{
 		Meta: cfg.Meta, Log: cfg.Log, Version: build.Version(), Now: cfg.Cluster.Clock.Now,
-		Line: centreLink{s}, Disk: agentDisk{s}, Clock: cfg.Cluster.Clock,
+		Line: centreLink{s}, Disk: agentDisk{s}, Clock: cfg.Cluster.Clock, Fingerprint: s.AsCentre.Fingerprint,
 		Confirm: func(ctx context.Context) error {
 			_, err := s.term(ctx)
 			return err

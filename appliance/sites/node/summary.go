@@ -56,6 +56,9 @@ func (s *Sites) Summary(ctx context.Context) *api.SitesSummary {
 func countSites(sum *api.SitesSummary, rows []api.SiteStatus, now time.Time) {
 	sum.Total = len(rows)
 	for _, row := range rows {
+		if row.SharedKeys {
+			sum.SharedKeys = append(sum.SharedKeys, row.Name)
+		}
 		switch {
 		case row.State == api.StateFailed:
 			sum.Failed++
