@@ -24,7 +24,7 @@
 //	access/      who may do what, the audit     admission · directory
 //	storage/     blobs on disks or in a bucket  replicate · gc · keep · backup
 //	objects/     the configuration that all nodes share
-//	cluster/     the other nodes, and the log   peer · bootstrap · membership · clock · spare
+//	cluster/     the other nodes, and the log   peer · bootstrap · membership · clock · spare · history
 //	config/      the settings of one node       setting · datadir · service · foreign
 //
 //	api/         the protocol for operators     outcome · problem · health
