@@ -293,7 +293,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 		Server: a.cluster.Server, Alone: a.cluster.Peers == nil, Log: a.log, Dir: a.dir, Meta: a.meta,
 		Clock: a.cluster.Clock, Raft: a.cluster.Node, Nodes: a.cluster, Peers: a.cluster.Peers, ClusterID: a.cluster.ID,
 		AcceptClock: a.cluster.AcceptClock, CheckLocation: a.storage.CheckLocation, ScaledDown: a.cluster.ScaledDown,
-		Warn: a.kube.WarnPod, Drain: a.server.RefuseNew, Claim: a.claim,
+		Warn: a.kube.WarnPod, Drain: a.server.RefuseNew, Claim: a.backups.Claim,
 	})
 	a.catalog = a.newCatalog()
 	a.scans = a.newScans()

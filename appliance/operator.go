@@ -117,14 +117,3 @@ func (o operator) SetTagRules(ctx context.Context, was string, rules []meta.TagR
 	}
 	return nil
 }
-
-// claim lets this registry replace its copies, and ends the warnings of this node without delay.
-func (a *Appliance) claim(ctx context.Context) error {
-	if err := a.cluster.Claim(ctx); err != nil {
-		return err
-	}
-	a.backups.ForgetClaimedForks(ctx)
-	_ = a.storage.ApproveRemoval(ctx) // replaces the marks; after an error, the next check does
-	a.gc.SweepSoon()
-	return nil
-}

@@ -23,31 +23,7 @@ func clusterCommand() *cli.Command {
 				Name: "members", Usage: "list the nodes", ArgsUsage: " ",
 				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: clusterMembers,
 			},
-			{
-				Name: "token", Usage: "manage the tokens that let nodes join",
-				Subcommands: []*cli.Command{
-					{
-						Name: "create", Usage: "create a join token and print it", ArgsUsage: " ",
-						Description: "Keep the token secret: until it expires, a node can join with it and read all data. To join a\n" +
-							"node:\n" +
-							"   skerry serve --data DIR --join ADDRESS --token TOKEN",
-						Flags: cmdutil.ConnectFlags(
-							&cli.StringFlag{
-								Name: "expires", Value: "1h", Usage: "let the token expire after this `TIME`, for example 30m, 1h or 2d",
-							},
-							&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "print only the token"},
-						), Action: clusterInvite,
-					},
-					{
-						Name: "list", Usage: "list the join tokens", ArgsUsage: " ",
-						Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: clusterInvitations,
-					},
-					{
-						Name: "delete", Usage: "revoke join tokens", ArgsUsage: "ID…",
-						Flags: cmdutil.ConnectFlags(), Action: clusterRevoke,
-					},
-				},
-			},
+			clusterTokenCommand(),
 			{
 				Name: "secret", Usage: "create a cluster secret and print it", ArgsUsage: " ",
 				Description: "Nodes with the same cluster-secret and the same peers in skerry.yaml form a cluster without\n" +
@@ -82,6 +58,34 @@ func clusterCommand() *cli.Command {
 			},
 			clusterClaimCommand(),
 			clusterRecoverCommand(),
+		},
+	}
+}
+
+func clusterTokenCommand() *cli.Command {
+	return &cli.Command{
+		Name: "token", Usage: "manage the tokens that let nodes join",
+		Subcommands: []*cli.Command{
+			{
+				Name: "create", Usage: "create a join token and print it", ArgsUsage: " ",
+				Description: "Keep the token secret: until it expires, a node can join with it and read all data. To join a\n" +
+					"node:\n" +
+					"   skerry serve --data DIR --join ADDRESS --token TOKEN",
+				Flags: cmdutil.ConnectFlags(
+					&cli.StringFlag{
+						Name: "expires", Value: "1h", Usage: "let the token expire after this `TIME`, for example 30m, 1h or 2d",
+					},
+					&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "print only the token"},
+				), Action: clusterInvite,
+			},
+			{
+				Name: "list", Usage: "list the join tokens", ArgsUsage: " ",
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: clusterInvitations,
+			},
+			{
+				Name: "delete", Usage: "revoke join tokens", ArgsUsage: "ID…",
+				Flags: cmdutil.ConnectFlags(), Action: clusterRevoke,
+			},
 		},
 	}
 }

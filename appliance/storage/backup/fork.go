@@ -69,8 +69,18 @@ func (k *Keeper) forkIn(n api.BackupNote) fork {
 	return fork{forkWarning(n.Target), past.Claims()}
 }
 
-// ForgetClaimedForks ends the warnings that are older than the last claim.
-func (k *Keeper) ForgetClaimedForks(ctx context.Context) {
+// Claim lets this registry replace its copies, and ends the warnings of this node without delay.
+func (k *Keeper) Claim(ctx context.Context) error {
+	if err := k.cfg.Cluster.Claim(ctx); err != nil {
+		return err
+	}
+	k.forgetClaimedForks(ctx)
+	_ = k.cfg.Storage.ApproveRemoval(ctx) // replaces the marks in a bucket; after an error, the next check does
+	return nil
+}
+
+// forgetClaimedForks ends the warnings that are older than the last claim.
+func (k *Keeper) forgetClaimedForks(ctx context.Context) {
 	if k.ForkProblems() == nil {
 		return
 	}

@@ -57,7 +57,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 		k.publish(r)
 		k.redate(ctx)
-		k.ForgetClaimedForks(ctx)
+		k.forgetClaimedForks(ctx)
 		waited := k.cfg.Live.Wait(ctx, func(c config.Config) time.Duration {
 			if !c.Backup.Equal(r.settings) {
 				return 0
