@@ -26,9 +26,9 @@ type Copy struct {
 	ByTag      bool // clusters also pull its images by their tags
 }
 
-// ReleaseSource returns the vendor's repository for one in which oc-mirror stores releases, and "" for all others.
-func ReleaseSource(repository string) string {
-	sources := map[string]string{"openshift/release-images": vendorReleases, "openshift/release": vendorComponents}
+// ReleaseSources returns the vendor's repositories for one in which oc-mirror stores releases, and nil for all others.
+func ReleaseSources(repository string) []string {
+	sources := map[string][]string{"openshift/release-images": {vendorReleases}, "openshift/release": vendorComponents()}
 	return sources[repository]
 }
 

@@ -15,11 +15,13 @@ type Release struct {
 	Signatures [][]byte // its GPG signatures
 }
 
-// The vendor's repositories for the release images of OpenShift, and for their components.
-const (
-	vendorReleases   = "quay.io/openshift-release-dev/ocp-release"
-	vendorComponents = "quay.io/openshift-release-dev/ocp-v4.0-art-dev"
-)
+// vendorReleases is the vendor's repository for the release images of OpenShift.
+const vendorReleases = "quay.io/openshift-release-dev/ocp-release"
+
+// vendorComponents returns the vendor's repositories for the components of releases, one for each major version.
+func vendorComponents() []string {
+	return []string{"quay.io/openshift-release-dev/ocp-v4.0-art-dev", "quay.io/openshift-release-dev/ocp-v5.0-art-dev"}
+}
 
 // published returns the repository of the release images whose components are in a repository, or "" if it is unknown.
 // A release image does not contain its own name.
@@ -108,14 +110,14 @@ func (s Site) releaseRules() (digests, tags []mirrorRule) {
 func (s Site) installConfig() Plan {
 	s.Endpoints = Near("", s.Endpoints)
 	places := s.releasePlaces()
-	if len(places) == 0 && len(s.below(vendorReleases)) > 0 { // a cache can fetch them, or a bundle can bring them
-		places = map[string][]string{vendorReleases: nil, vendorComponents: nil}
+	// A cache can fetch the vendor's repositories, or a bundle can bring them.
+	expected := append(vendorComponents(), vendorReleases)
+	for _, r := range s.Releases { // a cache has the release image before it has any component
+		expected = slices.AppendSeq(expected, maps.Keys(r.Components))
 	}
-	for _, r := range s.Releases {
-		for source := range r.Components { // a cache has the release image before it has any component
-			if len(s.below(source)) > 0 && places[source] == nil {
-				places[source] = nil
-			}
+	for _, source := range expected {
+		if len(s.below(source)) > 0 && places[source] == nil {
+			places[source] = nil
 		}
 	}
 	var fields struct {

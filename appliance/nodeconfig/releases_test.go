@@ -2,12 +2,16 @@ package nodeconfig_test
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"skerry.dev/skerry/appliance/nodeconfig"
 )
 
-const components = "quay.io/openshift-release-dev/ocp-v4.0-art-dev"
+const (
+	components  = "quay.io/openshift-release-dev/ocp-v4.0-art-dev"
+	components5 = "quay.io/openshift-release-dev/ocp-v5.0-art-dev"
+)
 
 func release(repository string, places ...string) []nodeconfig.Release {
 	return []nodeconfig.Release{{Repository: repository, Components: map[string][]string{components: places}}}
@@ -47,12 +51,14 @@ func TestReleasesInReachChangeNoMirrorSet(t *testing.T) {
 	}
 }
 
-func TestInstallConfigNamesBothRepositoriesOfACache(t *testing.T) {
-	for _, releases := range [][]nodeconfig.Release{nil, release("quay.io/openshift-release-dev/ocp-release")} {
+func TestInstallConfigNamesOpenShift4And5ForACache(t *testing.T) {
+	const images = "quay.io/openshift-release-dev/ocp-release"
+	only5 := []nodeconfig.Release{{Repository: images, Components: map[string][]string{components5: {components5}}}}
+	for _, releases := range [][]nodeconfig.Release{nil, release(images), only5} {
 		site := threeNodes()
 		site.Releases = releases
 		got := describe(site.Plan(nodeconfig.InstallConfig))
-		if bytes.Count(got, []byte("- a.example:5000/quay.io/openshift-release-dev/ocp-")) != 2 {
+		if bytes.Count(got, []byte("- a.example:5000/quay.io/openshift-release-dev/ocp-")) != 3 {
 			t.Errorf("with the releases %v:\n%s", releases, got)
 		}
 	}
@@ -68,5 +74,11 @@ func TestCatalogsOfOldVersionsGetNoClusterCatalog(t *testing.T) {
 		if got := bytes.Contains(describe(site.Plan(nodeconfig.OpenShift)), []byte("ClusterCatalog")); got != want {
 			t.Errorf("%s: a ClusterCatalog is printed: %t", tag, got)
 		}
+	}
+}
+
+func TestTheComponentsInAnArchiveCanBeOfOpenShift4Or5(t *testing.T) {
+	if got := nodeconfig.ReleaseSources("openshift/release"); !slices.Equal(got, []string{components, components5}) {
+		t.Errorf("the sources are %q", got)
 	}
 }

@@ -2,7 +2,6 @@ package bundlecmd
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -54,11 +53,16 @@ func collectMirrorSets(l bundle.Loader, from bundle.Source) *mirrorSetCollector 
 	}
 	var unknown []string
 	for _, r := range from.Repositories() {
-		source := cmp.Or(r.Upstream(), nodeconfig.ReleaseSource(r.Name))
+		sources := nodeconfig.ReleaseSources(r.Name)
+		if r.Upstream() != "" {
+			sources = []string{r.Upstream()}
+		}
 		into := l.Into(r.Name)
-		if source != "" {
+		for _, source := range sources {
 			byTag := slices.ContainsFunc(r.Manifests, func(m bundle.Manifest) bool { return len(imageTags(m)) > 0 })
 			s.Copies = append(s.Copies, nodeconfig.Copy{Source: source, Repository: into, ByTag: byTag})
+		}
+		if len(sources) > 0 {
 			continue
 		}
 		unknown = append(unknown, into)
