@@ -36,6 +36,18 @@ func (o *Objects) lastReadings() (all map[string]lookupResult, err error) {
 	return all, err
 }
 
+// ErrNotCopied means that the registry lacks an object, and that it is unknown whether the Kubernetes cluster has it.
+var ErrNotCopied = errors.New("it cannot be read from the Kubernetes cluster")
+
+// lookupFailed reports whether the leader's last search for an object has failed, or its result is unreadable.
+func (o *Objects) lookupFailed(r resource.Reference) bool {
+	if o.Kubernetes == nil {
+		return false
+	}
+	last, err := o.lastReadings()
+	return err != nil || last[r.String()].Problem != ""
+}
+
 // FollowReferences copies all Secrets and ConfigMaps that are in use from the Kubernetes cluster, and returns their
 // states. incoming are the references of the cluster's objects, which may not be stored yet. Only the leader calls it.
 func (o *Objects) FollowReferences(

@@ -9,8 +9,12 @@ import (
 )
 
 // Secret returns the data of a Secret. It returns [meta.ErrNotFound] if there is none with this name.
+// That error also wraps [ErrNotCopied] if the Kubernetes cluster may have the Secret.
 func (o *Objects) Secret(name string) (map[string][]byte, error) {
 	r, err := o.Meta.Resource(resource.SecretKind, resource.SecretNamespace, name)
+	if errors.Is(err, meta.ErrNotFound) && o.lookupFailed(resource.Reference{Kind: resource.SecretKind, Name: name}) {
+		return nil, fmt.Errorf("%w: %w", err, ErrNotCopied)
+	}
 	if err != nil {
 		return nil, err
 	}

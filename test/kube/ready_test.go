@@ -153,6 +153,9 @@ func (s *site) readySettings() {
 		"spec": {"additionalTrustedCA": {"name": "skerry-ca"}}}`)
 	s.pullSecret(s.User, "wrong")
 	s.ready(3, nil, `!machines do not trust`, `Cluster Version Operator does not trust`, `the credentials for .* fail`)
+	s.plane.Kubectl("patch", "secret/pull-secret", "--namespace", "openshift-config", "--patch",
+		`{"stringData": {".dockerconfigjson": "{\"auths\": 1}"}}`)
+	s.ready(3, nil, `pull-secret in openshift-config is invalid`, `!has no credentials`)
 
 	s.plane.Kubectl("create", "configmap", "bundle", "--namespace", "openshift-config", "--from-file",
 		"ca-bundle.crt="+s.CA)

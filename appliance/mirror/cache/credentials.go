@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -60,22 +61,36 @@ func (c *Cache) repository(ctx context.Context, at meta.Origin) remote.Repositor
 		return remote.Repository{Name: at.Name, Insecure: at.Insecure, Logins: logins, Foreign: true}
 	}
 	logins, current := c.credentials.streams.of(ctx, askStreamMax, at.Via)
-	if _, isCache := c.cached(at.Via); !current && !isCache { // a cache must not depend on the cluster
+	_, isCache := c.cached(at.Via)
+	if !current && !isCache { // a cache must not depend on the cluster
 		logins = logins.WithUnread()
 	}
-	return remote.Repository{Name: at.Name, Insecure: insecure, Logins: slices.Concat(logins, c.credentials.global(ctx))}
+	logins = slices.Concat(logins, c.credentials.global(isCache))
+	return remote.Repository{Name: at.Name, Insecure: insecure, Logins: logins}
 }
 
-// global returns the logins for all repositories.
-func (l credentials) global(ctx context.Context) remote.Keyring {
-	own, err := l.cfg.Objects.Secret(resource.PullSecret)
-	if err != nil {
-		if !errors.Is(err, meta.ErrNotFound) {
-			l.cfg.Log.WarnContext(ctx, "pull secret not read", "secret", resource.PullSecret, "err", err)
-		}
-		return nil
+// errSeeStatus replaces the details of a broken pull secret, because any client can get the error.
+var errSeeStatus = errors.New("skerry status shows the cause")
+
+// global returns the logins for all repositories. If their Secret is unreadable, an upstream's rejection proves
+// nothing, and becomes [remote.ErrUnread] (I15). In two cases the rejection remains, and only names the Secret: one
+// invalid entry must not affect all upstreams, and a cache must not depend on the cluster.
+func (l credentials) global(isCache bool) remote.Keyring {
+	const name = "Secret " + resource.PullSecret
+	var logins remote.Keyring
+	data, err := l.cfg.Objects.Secret(resource.PullSecret)
+	if err == nil {
+		logins, err = remote.ReadKeyring(data)
 	}
-	return readLogins(ctx, l.cfg.Log, "Secret "+resource.PullSecret, own)
+	switch notCopied := errors.Is(err, objects.ErrNotCopied); {
+	case err == nil:
+		return logins.In(name)
+	case errors.Is(err, meta.ErrNotFound) && !notCopied:
+		return nil
+	case len(logins) > 0, notCopied && isCache:
+		return append(logins.In(name), remote.Unreadable(name, errSeeStatus)...)
+	}
+	return logins.WithUnread()
 }
 
 // PullSecretProblems returns a problem if the credentials for all upstreams cannot be read.

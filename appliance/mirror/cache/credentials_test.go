@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -119,4 +120,34 @@ func TestAnUncheckedPullSecretIsNoDenial(t *testing.T) {
 			w.t.Errorf("got %v, want ErrUnavailable", err)
 		}
 	})
+}
+
+func TestAnUnreadableGlobalPullSecretDoesNotCountAsNone(t *testing.T) {
+	notCopied := secretResult{err: errors.Join(meta.ErrNotFound, objects.ErrNotCopied)}
+	oneInvalid := secretResult{text: `{"auths": {"up.test": 1, "other.test": {"auth": "dTpw"}}}`}
+	for name, c := range map[string]struct {
+		secret   secretResult
+		via      meta.RepoName
+		rejected bool
+		text     string
+	}{
+		"corrupt":                {secretResult{err: meta.ErrDamaged}, "other/app", false, "global pull secret"},
+		"invalid":                {secretResult{text: "{"}, "other/app", false, "global pull secret"},
+		"not copied":             {notCopied, "other/app", false, "global pull secret"},
+		"not copied, in a cache": {notCopied, "up/org/app", true, resource.PullSecret + " cannot be read"},
+		"one invalid entry":      {oneInvalid, "other/app", true, resource.PullSecret + " cannot be read"},
+	} {
+		inWorld(t, resource.Upstream{}, func(w *world) {
+			w.objects.pullSecret.Store(&c.secret)
+			w.must(w.importVia(c.via, "up.test/org/app")) // a public image
+		})
+		inWorld(t, resource.Upstream{}, func(w *world) {
+			w.objects.pullSecret.Store(&c.secret)
+			w.far.anonymous.Store(http.StatusUnauthorized)
+			err := w.importVia(c.via, "up.test/org/app")
+			if err == nil || remote.Rejected(err) != c.rejected || !strings.Contains(err.Error(), c.text) {
+				w.t.Errorf("%s: got %v, want %q; as a rejection: %t", name, err, c.text, c.rejected)
+			}
+		})
+	}
 }

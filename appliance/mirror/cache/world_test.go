@@ -279,7 +279,20 @@ func (g *fakeRegistry) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // config implements [cache.Objects].
 type config struct {
-	now atomic.Pointer[objects.Effective]
+	now        atomic.Pointer[objects.Effective]
+	pullSecret atomic.Pointer[secretResult] // nil if there is none
+}
+
+type secretResult struct {
+	text string
+	err  error
+}
+
+func (c *config) Secret(string) (map[string][]byte, error) {
+	if s := c.pullSecret.Load(); s != nil {
+		return map[string][]byte{".dockerconfigjson": []byte(s.text)}, s.err
+	}
+	return nil, meta.ErrNotFound
 }
 
 func (c *config) set(up resource.Upstream) {
@@ -287,12 +300,11 @@ func (c *config) set(up resource.Upstream) {
 	c.now.Store(&objects.Effective{Upstreams: objects.Upstreams{}.With(up.Name, up)})
 }
 
-func (c *config) Effective() *objects.Effective          { return c.now.Load() }
-func (*config) ZoneLink(string) *resource.Link           { return nil }
-func (*config) Sources() resource.Sources                { return resource.Sources{} }
-func (*config) Ours(host string) bool                    { return host == "own.test" }
-func (*config) Secret(string) (map[string][]byte, error) { return nil, meta.ErrNotFound }
-func (*config) ForeignCA(string) ([]byte, error)         { return nil, nil }
+func (c *config) Effective() *objects.Effective  { return c.now.Load() }
+func (*config) ZoneLink(string) *resource.Link   { return nil }
+func (*config) Sources() resource.Sources        { return resource.Sources{} }
+func (*config) Ours(host string) bool            { return host == "own.test" }
+func (*config) ForeignCA(string) ([]byte, error) { return nil, nil }
 
 // nodes implements [cache.Nodes], [cache.Leadership] and [cache.Zones], for the first node, which leads.
 type nodes struct {

@@ -108,7 +108,11 @@ func (k *readinessCheck) trusts(certificates, host string) bool {
 // checkLogin checks that the machines may pull from repositories with the pull secret of the cluster.
 func (k *readinessCheck) checkLogin(ctx context.Context, host string, repos []meta.RepoName) {
 	const secret = "secret/pull-secret in openshift-config"
-	keys, _ := remote.ReadKeyring(map[string][]byte{".dockerconfigjson": k.cluster.PullSecret}) // then it has no login
+	keys, err := remote.ReadKeyring(map[string][]byte{".dockerconfigjson": k.cluster.PullSecret})
+	if err != nil {
+		k.addProblem("%s is invalid: %v; correct it", secret, err)
+		return
+	}
 	principals := map[remote.Login]*auth.Principal{}
 	var denied []meta.RepoName
 	for _, repo := range repos {
