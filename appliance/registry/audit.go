@@ -70,13 +70,21 @@ func audited(r *http.Request, t target) bool {
 // An auditWriter is a response writer that collects the data of an [Event].
 type auditWriter struct {
 	http.ResponseWriter
-	status int
-	caller Caller
-	size   int64
-	source meta.RepoName
-	tags   []string // of a manifest that is deleted
-	why    string
-	passed bool // whether the request was forwarded to another node, which records it
+	status  int
+	caller  Caller
+	size    int64
+	source  meta.RepoName
+	tags    []string // of a manifest that is deleted
+	why     string
+	passed  bool // whether the request was forwarded to another node, which records it
+	omitted bool // whether the request succeeded without any effect
+}
+
+// omitEvent prevents the event of a request that had no effect. It does nothing if w is not an auditWriter.
+func omitEvent(w http.ResponseWriter) {
+	if seen, ok := w.(*auditWriter); ok {
+		seen.omitted = true
+	}
 }
 
 // addDetails adds the size of the pushed content to the event, and the repository that a blob was mounted from. It does

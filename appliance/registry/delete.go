@@ -12,12 +12,39 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// deleteManifest deletes a tag, or a manifest with all its tags and its parts.
-func (h *frontHandler) deleteManifest(w http.ResponseWriter, r *http.Request, t target) error {
-	actor, err := h.allowDelete(w, r, t.repo)
+// openshiftPruner is the service account of OpenShift's nightly pruning job.
+const openshiftPruner = "system:serviceaccount:openshift-image-registry:pruner"
+
+// serveDelete deletes a manifest, a tag or a blob. It ignores writeState, because deletes must be possible on a full
+// disk.
+//
+// A request of OpenShift's pruning job succeeds, but deletes nothing (ADR 181). The job's rules delete images that pods
+// run, and a failed job degrades the cluster. The registry's own pruner frees the space instead.
+func (h *frontHandler) serveDelete(w http.ResponseWriter, r *http.Request, t target) error {
+	actor, err := h.allow(w, r, Access{t.repo, Delete})
 	if err != nil {
 		return err
 	}
+	if actor == openshiftPruner {
+		h.log.DebugContext(r.Context(), "delete of OpenShift's pruner ignored", "repo", t.repo, "digest", t.digest)
+		omitEvent(w)
+		w.Header()["Content-Length"] = valueZero
+		w.WriteHeader(http.StatusAccepted)
+		return nil
+	}
+	if err := h.checkNotReadOnly(); err != nil {
+		return err
+	}
+	if t.kind == kindManifest {
+		return h.deleteManifest(w, r, t, actor)
+	}
+	delete(w.Header(), headVersion) // App adds this header itself
+	h.app.ServeHTTP(w, r.WithContext(withGrant(r.Context(), grant{actor: actor})))
+	return nil
+}
+
+// deleteManifest deletes a tag, or a manifest with all its tags and its parts.
+func (h *frontHandler) deleteManifest(w http.ResponseWriter, r *http.Request, t target, actor string) (err error) {
 	repo := h.repository(t.repo, actor)
 	switch {
 	case t.digest != "":

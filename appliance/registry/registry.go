@@ -283,7 +283,7 @@ func (h *frontHandler) respond(w http.ResponseWriter, r *http.Request, t target,
 	if h.audit != nil && err == nil && (audited(r, t) || h.auditPulls && pullsManifest(r, t)) {
 		seen := &auditWriter{ResponseWriter: w}
 		defer func() {
-			if e := seen.event(r, t); !e.begins() && !seen.passed {
+			if e := seen.event(r, t); !e.begins() && !seen.passed && !seen.omitted {
 				h.audit(r, e)
 			}
 		}()
@@ -313,8 +313,8 @@ func (h *frontHandler) serve(w http.ResponseWriter, r *http.Request, t target) e
 		return h.getManifest(w, r, t)
 	case t.kind == kindManifest && r.Method == http.MethodPut:
 		return h.putManifest(w, r, t)
-	case t.kind == kindManifest && r.Method == http.MethodDelete:
-		return h.deleteManifest(w, r, t)
+	case t.isContent() && r.Method == http.MethodDelete:
+		return h.serveDelete(w, r, t)
 	case t.kind == kindBlob && r.Method == http.MethodGet:
 		return h.getBlob(w, r, t)
 	case t.kind == kindBlob && r.Method == http.MethodHead:
@@ -341,17 +341,11 @@ func (h *frontHandler) serve(w http.ResponseWriter, r *http.Request, t target) e
 	return h.serveRest(w, r, t)
 }
 
-// serveRest lets distribution delete blobs. It answers 405 for methods that a route does not support.
+// isContent reports whether the target is a manifest or a blob.
+func (t target) isContent() bool { return t.kind == kindManifest || t.kind == kindBlob }
+
+// serveRest answers 405 for methods that a route does not support.
 func (h *frontHandler) serveRest(w http.ResponseWriter, r *http.Request, t target) error {
-	if t.kind == kindBlob && r.Method == http.MethodDelete {
-		actor, err := h.allowDelete(w, r, t.repo)
-		if err != nil {
-			return err
-		}
-		delete(w.Header(), headVersion) // App adds this header itself
-		h.app.ServeHTTP(w, r.WithContext(withGrant(r.Context(), grant{actor: actor})))
-		return nil
-	}
 	if t.repo != "" {
 		if _, err := h.allow(w, r, Access{t.repo, Pull}); err != nil {
 			return err
@@ -449,15 +443,4 @@ func (h *frontHandler) checkNotReadOnly() error {
 		message: "the registry is read-only: pulls work, but pushes and deletes do not until an administrator turns " +
 			"read-only mode off",
 	}
-}
-
-// allowDelete is allow for a delete. It ignores writeState, because deletes must be possible on a full disk.
-func (h *frontHandler) allowDelete(
-	w http.ResponseWriter, r *http.Request, repo meta.RepoName,
-) (actor string, err error) {
-	actor, err = h.allow(w, r, Access{repo, Delete})
-	if err != nil {
-		return "", err
-	}
-	return actor, h.checkNotReadOnly()
 }
