@@ -39,6 +39,10 @@ identities: build ## the manual's OIDC examples with Dex and podman, and keyless
 	$(call with,CRANE DEX) DEX_WEB=$$($(GO) list -C test/identities/dex -m -f '{{.Dir}}' github.com/dexidp/dex)/web \
 	$(TAGGED),identities ./test/identities ./appliance/trust
 
+swift: build ## blobs in OpenStack Swift, through its S3 interface and with Keystone's credentials
+	@$(APT) skopeo=skopeo keystone-manage=python3-keystone /usr/lib/python3/dist-packages/swift=python3-swift
+	$(TAGGED),storage -v -run 'ImageLives|ReachTells|PiecesOfAKilled|HasOneOwner' -parallel 1 -timeout 20m ./test/storage -args -swift
+
 sites-model: ## random changes and faults at a centre and three sites, in fake time (SEED, SEEDS); make test-all runs 200 seeds
 	$(HEAP) $(TEST) -v -run 'TestModel$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20000)
 

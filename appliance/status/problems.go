@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/mirror/setup"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -55,7 +56,17 @@ func (p *Parts) slowProblems() []problem.Problem {
 		p.checkpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
 		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.Access.IssuerProblems(), p.upgradeSteps(),
 		p.declaredProblems(), p.KeyProblems(), p.clientCAProblems(), proxyProblems(),
-		p.Storage.ForkProblems(), p.Backups.ForkProblems(), setup.Setup{Objects: p.Objects}.Problems())
+		p.Storage.ForkProblems(), p.Backups.ForkProblems(),
+		shareProblems(datadir.FileSystemOf(p.Dir.Origin)), setup.Setup{Objects: p.Objects}.Problems())
+}
+
+// shareProblems warns of a data directory on a network file system (ADR 182).
+func shareProblems(data datadir.FileSystem) []problem.Problem {
+	if data.Share() == "" {
+		return nil
+	}
+	return problem.DataOnFileShare.If("The data directory is on " + data.Share() +
+		", where an outage can corrupt the metadata. Move it to a local disk or a block volume.")
 }
 
 func (p *Parts) declaredProblems() []problem.Problem {

@@ -4,7 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/config/datadir"
 )
 
 func TestAProblemIsListedOnce(t *testing.T) {
@@ -26,5 +29,19 @@ func TestAProblemIsListedOnce(t *testing.T) {
 		if strings.Join(got, " ") != want {
 			t.Errorf("got %v, want %s", got, want)
 		}
+	}
+}
+
+func TestDataOnAFileShareWarnsButDoesNotDegrade(t *testing.T) {
+	for kind, name := range map[datadir.FileSystem]string{
+		unix.NFS_SUPER_MAGIC: "NFS", unix.CIFS_SUPER_MAGIC: "SMB", unix.SMB2_SUPER_MAGIC: "SMB",
+	} {
+		got := shareProblems(kind)
+		if len(got) != 1 || got[0].Level != problem.Warning || got[0].Line != "" || !strings.Contains(got[0].Text, name) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+	if got := shareProblems(unix.XFS_SUPER_MAGIC); got != nil {
+		t.Errorf("XFS: %+v", got)
 	}
 }

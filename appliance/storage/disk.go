@@ -37,8 +37,11 @@ func (s *Store) openDisk() error {
 	return nil
 }
 
-// warnEphemeral logs a warning if the data directory does not survive a restart of the machine or the container.
-func (s *Store) warnEphemeral() {
+// warnFileSystem logs a warning if the data directory is on a file system that can lose data.
+func (s *Store) warnFileSystem() {
+	if kind := datadir.FileSystemOf(s.Dir.Origin).Share(); kind != "" {
+		s.Log.Warn("the data directory is on a network file system", "data", s.Dir.Origin, "filesystem", kind)
+	}
 	if kind := datadir.Volatile(s.Dir.Origin); kind != "" {
 		s.Log.Warn("the data directory is not persistent, all data is lost when the machine or the container stops",
 			"data", s.Dir.Origin, "filesystem", kind)

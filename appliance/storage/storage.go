@@ -95,7 +95,7 @@ func New(cfg Config) (*Store, error) {
 	s.pacer.mounted = make(chan struct{}, 1)
 	s.notes.machine = thisMachine()
 	s.dirWatch.Changed = s.logStall
-	s.warnEphemeral()
+	s.warnFileSystem()
 	return s, s.openDisk()
 }
 

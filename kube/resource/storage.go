@@ -57,7 +57,8 @@ func storageOf(spec storageSpec) Storage {
 			k.read(&s, spec)
 		}
 		if k.driver == "" {
-			s.Missing = []string{"a storage driver for " + k.name + ": spec.storage.s3 works with its S3 interface"}
+			s.Missing = []string{"a storage driver for " + k.name + ": spec.storage.s3 works with its S3 interface; " +
+				"for volumes, replace spec.storage." + strings.ToLower(k.name) + " with pvc: {}"}
 		}
 		s.Encrypted = k.encrypts || s.Settings.Encrypt
 		break
@@ -110,6 +111,9 @@ func (s Storage) With(secret map[string][]byte) Storage {
 	}
 	missing := "Secret " + StorageSecret + " with " +
 		strings.Join(kind.keys[0].lacking(secret), " and ")
+	if kind.keysFrom != "" {
+		missing += " (copy them from " + kind.keysFrom + ")"
+	}
 	if kind.cloud != nil && kind.keys[0].lacking(secret) != nil { // the keys of the administrator come first
 		found, lacks := kind.cloud(secret, &s.Settings)
 		if found {

@@ -18,6 +18,8 @@ type storageKind struct {
 	driver backend.Kind // "" if there is none
 
 	keys []secretKeys // the alternatives for the credentials; messages name the first
+	// keysFrom is where an administrator finds credentials that OpenShift has created, but Skerry does not read.
+	keysFrom string
 	// cloud reads the credentials of the [CloudSecret] that are no pair of keys; see readAzureIdentity.
 	cloud func(secret map[string][]byte, to *backend.Settings) (found bool, lacks []string)
 
@@ -49,6 +51,7 @@ func storageKinds(spec storageSpec) []storageKind {
 		{
 			name: "IBMCOS", given: spec.IBMCOS != nil, driver: "s3", endpoint: true, encrypts: true,
 			exists: "IBMCOS Bucket Exists", keys: []secretKeys{s3Keys},
+			keysFrom: "the key credentials of OpenShift's Secret image-registry-private-configuration",
 			validate: validateIBMCOS, read: readIBMCOS, write: writeIBMCOS,
 		},
 		{name: "PVC", given: spec.PVC != nil, driver: backend.Local},

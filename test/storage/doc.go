@@ -3,5 +3,5 @@
 // fake-gcs-server does, Azure as Azurite does. They run on the loopback
 // interface, from programs that servers/go.mod, azurite/package-lock.json and
 // tools.mk pin and packaging/tools installs; PATH must lead to them. See make
-// storage.
+// storage. make swift runs some of the tests with Debian's OpenStack Swift.
 package storage

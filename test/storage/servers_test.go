@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -134,7 +135,7 @@ type shared struct {
 	stop    func()
 }
 
-var azuriteShared, seaweedFS shared
+var azuriteShared, seaweedFS, swift shared
 
 // begin starts the server for the first test that needs it. run gets a directory for its files, and returns how to end
 // it.
@@ -173,8 +174,13 @@ func azurite(t *testing.T) (url, ca string) {
 }
 
 func TestMain(m *testing.M) {
+	flag.Parse()
+	if *onlySwift {
+		places = []store{{"swift", openSwift}}
+		placesTLS, more = places, nil
+	}
 	code := m.Run()
-	for _, s := range []*shared{&azuriteShared, &seaweedFS} {
+	for _, s := range []*shared{&azuriteShared, &seaweedFS, &swift} {
 		if s.stop != nil {
 			s.stop()
 		}

@@ -19,9 +19,10 @@ import (
 // alone, because promoted images and their layers have no links in repositories/.
 type Volume struct{ dir string }
 
-// OpenVolume opens the directory that contains docker/registry/v2, or one of these three directories.
+// OpenVolume opens the directory that contains docker/registry/v2, or one of these three directories. In a copy of a
+// Swift container, they are below files.
 func OpenVolume(dir string) (Volume, error) {
-	for _, below := range []string{"docker/registry/v2", "registry/v2", "v2", ""} {
+	for _, below := range []string{"docker/registry/v2", "files/docker/registry/v2", "registry/v2", "v2", ""} {
 		v := Volume{filepath.Join(dir, below)}
 		entries, err := os.ReadDir(filepath.Join(v.dir, "blobs/sha256"))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {

@@ -60,6 +60,11 @@ var (
 	DataEphemeral = row("DataEphemeral", Critical, Disk,
 		"All data is lost when the machine or the container stops.",
 		"Put the data directory on a disk or a persistent volume.", Local)
+	DataOnFileShare = row("DataOnFileShare", Warning, Disk,
+		"The data directory is on a network file system.",
+		"On NFS or SMB, an outage can corrupt the metadata. [Move the data](storage.md#move-the-data-to-its-own-disk) "+
+			"to a local disk. In Kubernetes, [make a backup](kubernetes-operate.md#make-a-backup), and restore it to "+
+			"block or local volumes.", Local)
 	BucketWritesFail = row("BucketWritesFail", Critical, Disk,
 		"The object store does not accept new layers.",
 		"The bucket serves reads, but rejected this node's last blob. Correct the write permission or the quota. "+
