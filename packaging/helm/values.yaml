@@ -63,6 +63,10 @@ ingress:
     nginx.ingress.kubernetes.io/proxy-body-size: "0"
     nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
 
+# The egress rules of the registry's NetworkPolicy. The rule {} allows everything. Your own rules must include the API
+# server. The chart adds the other nodes and DNS (see skerry manual kubernetes-install#restrict-egress).
+egress: [{}]
+
 # A DaemonSet that keeps the registry's address and CA current on each machine. It also keeps Skerry's image in use.
 machines:
   enabled: false

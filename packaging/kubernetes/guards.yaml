@@ -115,7 +115,8 @@ subjects:
     namespace: skerry
 ---
 # Clients and nodes come to one port, from wherever they are. What goes out goes to other nodes, the API server,
-# upstream registries and object stores; it is named because a namespace may deny the rest.
+# upstream registries and object stores; it is named because a namespace may deny the rest. Policies only add
+# permissions, so no other policy can restrict this egress. The component ./egress does.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -23,6 +23,8 @@ func chartValues(t *testing.T, packaging string) {
 		{"machines.enabled=true", "serviceAccountName: images-machines"},
 		{"triggers={team,*}", `"*" is not a valid namespace`},
 		{"triggers=team", "array"},
+		{"egress=null", "egress:\n  - {}"},
+		{"egress[0].port=443", "not allowed"},
 		{"fips=true", "value: fips140=on"},
 		{"service.clusterIP=10.96.0.50", "clusterIP: 10.96.0.50"},
 		{"service.nodePort=30500", "also set service.type"},

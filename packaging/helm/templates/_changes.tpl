@@ -73,6 +73,15 @@ After helm upgrade --reuse-values, a value that the earlier chart did not have i
 {{- $_ := set .object.data "skerry.yaml" (toYaml (merge (deepCopy .values.settings) $file)) -}}
 {{- end -}}
 
+{{- define "skerry.NetworkPolicy" -}}
+{{- $rules := .values.egress | default (list dict) -}}
+{{- $allowsAll := has dict $rules -}}
+{{- if and (eq .object.metadata.name "skerry") (not $allowsAll) -}}
+{{- $needed := (fromYaml (.files.Get "base/egress/policy.yaml")).spec.egress -}}
+{{- $_ := set .object.spec "egress" (concat $needed $rules) -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "skerry.DaemonSet" -}}
 {{- include "skerry.image" . -}}
 {{- include "skerry.priority" . -}}

@@ -1,6 +1,6 @@
 {{- /* The objects of packaging/kubernetes, in the namespace of the release, with what the values change. */ -}}
 {{- $here := .Release.Namespace -}}
-{{- $changed := list "StatefulSet" "Service" "ConfigMap" "DaemonSet" -}}
+{{- $changed := list "StatefulSet" "Service" "ConfigMap" "DaemonSet" "NetworkPolicy" -}}
 {{- $assignsUsers := .Capabilities.APIVersions.Has "security.openshift.io/v1" -}}
 {{- $hasStreams := include "skerry.otherStreams" . -}}
 {{- $without := list -}}
@@ -29,7 +29,7 @@
 {{- include "skerry.triggerBindings" (dict "object" $object "values" $.Values) -}}
 {{- else if and $object.kind (ne $object.kind "Namespace") (not $exists) -}}
 {{- if has $object.kind $changed -}}
-{{- include (print "skerry." $object.kind) (dict "object" $object "values" $.Values "assignsUsers" $assignsUsers "apis" $.Capabilities.APIVersions) -}}
+{{- include (print "skerry." $object.kind) (dict "object" $object "values" $.Values "assignsUsers" $assignsUsers "apis" $.Capabilities.APIVersions "files" $.Files) -}}
 {{- end }}
 ---
 {{ toYaml $object }}
