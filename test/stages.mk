@@ -112,7 +112,7 @@ upgrades: build ## clusters with two versions; the older one is UPGRADE_FROM, or
 
 kube: build ## users, roles and objects of a real Kubernetes API server, and what happens without it
 	@$(APT) $(CLIENTS)
-	$(call with,PLANE STANDINS CRANE OC) $(TAGGED),kube $(AS_ROOT_WITH_PATH) -timeout 15m -parallel 4 ./test/kube
+	$(call with,PLANE STANDINS CRANE OC) $(TAGGED),kube $(AS_ROOT_WITH_PATH) -timeout 25m -parallel 4 ./test/kube
 
 kubelet: build ## the StatefulSet under a real kubelet, with containerd, kube-proxy and CoreDNS: good days and bad days
 	@$(APT) $(PODS) $(TOUR)

@@ -85,12 +85,13 @@ func (t configTarget) Note(ctx context.Context, came resource.Kubernetes) error 
 	}
 	have, err := objects.ClusterObjectsKind.Stored(t.i.Meta.DB, "", resource.SingleName)
 	none := errors.Is(err, meta.ErrNotFound)
+	empty := len(came.Kinds) == 0 && len(came.Hazards) == 0
 	switch {
 	case err != nil && !none:
 		return err
-	case len(came.Kinds) == 0 && none, bytes.Equal(have.Doc, next):
+	case empty && none, bytes.Equal(have.Doc, next):
 		return nil
-	case len(came.Kinds) == 0:
+	case empty:
 		return objects.ClusterObjectsKind.Delete(ctx, t.i.Meta, "", resource.SingleName)
 	}
 	return notStored(objects.ClusterObjectsKind.Put(ctx, t.i.Meta, "", resource.SingleName, came))

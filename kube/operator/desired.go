@@ -26,6 +26,7 @@ type observedState struct {
 	ended     bool                         // whether the status in the cluster says that the registry is removed
 	claimed   bool                         // whether the Config has registryNote
 	version   string                       // the resource version of the Config
+	shared    bool                         // whether OpenShift's operator runs, and so distributes the certificates
 	openshift bool
 	mode      string // of imports
 	nodeCA    *resource.NodeCA
@@ -99,9 +100,11 @@ func (s observedState) state() resource.State { return resource.State(s.spec.Man
 
 // desired decides what must be changed. It uses no client and no clock.
 func (s observedState) desired() (w desiredState) {
-	w.trust = s.certificates()
+	if !s.shared {
+		w.trust = s.certificates()
+		w.came.NodeCA = s.nodeCA
+	}
 	w.came.Mode = s.mode
-	w.came.NodeCA = s.nodeCA
 	w.follow = map[string]any{}
 	if !s.claimed {
 		w.follow["metadata"] = annotated(map[string]string{registryNote: s.home})

@@ -13,6 +13,8 @@
 // The leader runs the rounds. While there is no leader, [ReportLeaderless] lets one of the other nodes write the health
 // of the registry into the status.
 //
+// If OpenShift's operator runs too, the two share the objects. shared.go says when, and which of them writes what.
+//
 // Package resource knows what the objects mean and what their status says, because that is the same with and without a
 // cluster.
 package operator

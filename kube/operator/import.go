@@ -36,10 +36,7 @@ func (r importResult) kinds() (names []string) {
 // importObjects imports the objects of the cluster. It imports referenced objects first, so that no object is in force
 // without them.
 func (o *Operator) importObjects(ctx context.Context, set *statefulSet) (b importResult, err error) {
-	b = importResult{
-		objects: map[string]*unstructured.Unstructured{},
-		invalid: map[string]string{}, unknown: map[string][]string{},
-	}
+	b = importResult{objects: map[string]*unstructured.Unstructured{}, unknown: map[string][]string{}}
 	docs := map[string][]byte{}
 	var named []resource.Reference
 	for _, k := range resource.Kinds() {
@@ -53,7 +50,11 @@ func (o *Operator) importObjects(ctx context.Context, set *statefulSet) (b impor
 		if object == nil {
 			continue
 		}
-		doc, unknown, err := known(object)
+		own, err := o.ownCopy(ctx, object)
+		if err != nil {
+			return b, err
+		}
+		doc, unknown, err := known(own)
 		if err != nil {
 			return b, err
 		}
@@ -67,16 +68,23 @@ func (o *Operator) importObjects(ctx context.Context, set *statefulSet) (b impor
 	if err := o.importReferences(ctx, &b, named); err != nil {
 		return b, err
 	}
+	b.invalid, err = o.store(ctx, docs)
+	return b, err
+}
+
+// store gives the documents to the registry, and returns what is wrong with them. Both maps are by kind.
+func (o *Operator) store(ctx context.Context, docs map[string][]byte) (invalid map[string]string, err error) {
+	invalid = map[string]string{}
 	for _, kind := range slices.Sorted(maps.Keys(docs)) {
 		wrong, err := o.cfg.Registry.Take(ctx, docs[kind])
 		if err != nil {
-			return b, err
+			return nil, err
 		}
 		if wrong != "" {
-			b.invalid[kind] = wrong
+			invalid[kind] = wrong
 		}
 	}
-	return b, nil
+	return invalid, nil
 }
 
 // importReferences lets the registry copy its Secrets and ConfigMaps. named are those of the cluster's objects.
@@ -94,6 +102,9 @@ func (o *Operator) importReferences(ctx context.Context, b *importResult, named 
 // single returns the single object of a kind. If there is none, it creates the object from the settings that are in
 // force here. It returns nil if the cluster does not have the kind.
 func (o *Operator) single(ctx context.Context, k resource.Kind, set *statefulSet) (*unstructured.Unstructured, error) {
+	if o.shared { // OpenShift's operator creates and finalizes the objects
+		return o.get(ctx, kindOf(k), "", resource.SingleName)
+	}
 	all := o.objects(kindOf(k), "")
 	have, err := all.Get(ctx, resource.SingleName, metav1.GetOptions{})
 	switch {

@@ -36,7 +36,7 @@ type leaderlessReporter struct {
 	question string // the value of questionNote in the last round
 	waited   int    // the number of rounds since that value appeared
 	quiet    int    // the number of rounds until the next question
-	status   any    // the status as this node left it in the last round; nil if this node is not the writer
+	status   any    // ownPart as this node left it in the last round; nil if this node is not the writer
 	warnIn   int    // the number of rounds until the event is repeated
 }
 
@@ -72,7 +72,12 @@ func (r *leaderlessReporter) round(ctx context.Context) error {
 	if err != nil || config == nil {
 		return err
 	}
-	if r.status != nil && !reflect.DeepEqual(r.status, config.Object["status"]) { // another node writes now
+	return r.step(ctx, config)
+}
+
+// step is a round with a Config that is for this registry.
+func (r *leaderlessReporter) step(ctx context.Context, config *unstructured.Unstructured) (err error) {
+	if r.status != nil && !reflect.DeepEqual(r.status, r.ownPart(config)) { // another node writes now
 		*r = leaderlessReporter{Operator: r.Operator, quiet: quietRounds}
 	}
 	if r.status == nil {
@@ -87,8 +92,8 @@ func (r *leaderlessReporter) round(ctx context.Context) error {
 	if now == nil {
 		return err
 	}
-	changed := !reflect.DeepEqual(r.status, now.Object["status"])
-	r.status = now.Object["status"]
+	changed := !reflect.DeepEqual(r.status, r.ownPart(now))
+	r.status = r.ownPart(now)
 	if r.warnIn--; changed || r.warnIn <= 0 {
 		if err := r.warn(ctx, config); err != nil {
 			r.warnIn = 0
@@ -97,6 +102,14 @@ func (r *leaderlessReporter) round(ctx context.Context) error {
 		r.warnIn = warnRounds
 	}
 	return err
+}
+
+// ownPart returns the part of a Config's status that only the registry's nodes write.
+func (o *Operator) ownPart(config *unstructured.Unstructured) any {
+	if o.shared {
+		return ownConditionOf(config)
+	}
+	return config.Object["status"]
 }
 
 // ask sets questionNote if that is due. It reports whether a question, of any node, has had no answer for long enough.
@@ -164,20 +177,31 @@ func (r *leaderlessReporter) warn(ctx context.Context, about *unstructured.Unstr
 		}
 		about = set
 	}
+	condition := "Degraded"
+	if r.shared {
+		condition = ownCondition
+	}
 	return r.cfg.Cluster.Warn(ctx, kube.Event{
 		APIVersion: about.GetAPIVersion(), Kind: about.GetKind(), UID: string(about.GetUID()),
 		Object: kube.Name{Namespace: about.GetNamespace(), Name: about.GetName()}, Reason: "NoQuorum",
 		Message: "The registry has no leader: pushes are rejected, and changes of the Config are not applied. " +
-			"The condition Degraded of the Config names the nodes that do not respond",
+			"The condition " + condition + " of the Config names the nodes that do not respond",
 	})
 }
 
 // tellHealth writes the parts of the status that need no change of the registry's metadata: the conditions Available
 // and Degraded, and readyReplicas. The rest stays, because this node has not applied the newest Config. If the Config
-// has that status afterwards, tellHealth returns it, also with an error.
+// has that status afterwards, tellHealth returns it, also with an error. A shared Config gets only ownCondition.
 func (o *Operator) tellHealth(
 	ctx context.Context, config *unstructured.Unstructured,
 ) (*unstructured.Unstructured, error) {
+	if o.shared {
+		h, err := o.health(o.hazards(ctx, config))
+		if err != nil {
+			return nil, err
+		}
+		return o.replaceStatus(ctx, config, h.statusOf(config, time.Now()))
+	}
 	own, conditions, err := o.ownStatus(resource.ConfigKind)
 	if err != nil {
 		return nil, err
@@ -189,12 +213,9 @@ func (o *Operator) tellHealth(
 	if set != nil {
 		own["readyReplicas"] = int64(set.Status.ReadyReplicas)
 	}
-	now := config.DeepCopy()
-	now.Object["status"] = withHealth(config, own)
-	if !reflect.DeepEqual(now.Object, config.Object) {
-		if now, err = o.objects(configs(), "").UpdateStatus(ctx, now, metav1.UpdateOptions{}); err != nil {
-			return nil, fmt.Errorf("write status of %s: %w", config.GetKind(), err)
-		}
+	now, err := o.replaceStatus(ctx, config, withHealth(config, own))
+	if err != nil {
+		return nil, err
 	}
 	s := observedState{openshift: o.cfg.Cluster.Serves(configGroup)}
 	if !s.openshift {
@@ -206,6 +227,22 @@ func (o *Operator) tellHealth(
 	}
 	version, _ := own["version"].(string)
 	return now, o.sumUp(ctx, versions(s.release, version), conditions, pruner)
+}
+
+// replaceStatus gives a Config a status, and returns the result. It fails with a conflict if the Config has changed.
+func (o *Operator) replaceStatus(
+	ctx context.Context, config *unstructured.Unstructured, status map[string]any,
+) (*unstructured.Unstructured, error) {
+	next := config.DeepCopy()
+	next.Object["status"] = status
+	if reflect.DeepEqual(next.Object, config.Object) {
+		return config, nil
+	}
+	now, err := o.objects(configs(), "").UpdateStatus(ctx, next, metav1.UpdateOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("write status of %s: %w", config.GetKind(), err)
+	}
+	return now, nil
 }
 
 // withHealth returns the status of a Config with the health from the status own.
@@ -230,7 +267,8 @@ func withHealth(config *unstructured.Unstructured, own map[string]any) map[strin
 }
 
 // typeOf returns the type of a condition.
-func typeOf(condition any) any {
+func typeOf(condition any) string {
 	fields, _ := condition.(map[string]any)
-	return fields["type"]
+	name, _ := fields["type"].(string)
+	return name
 }

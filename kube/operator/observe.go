@@ -51,7 +51,7 @@ func (o *Operator) ownSet(ctx context.Context) (*statefulSet, error) {
 // observe reads everything that a decision depends on.
 func (o *Operator) observe(ctx context.Context, set *statefulSet, in importResult) (s observedState, err error) {
 	s = observedState{
-		set: set, data: o.cfg.Data, home: o.cfg.Cluster.Home(),
+		set: set, data: o.cfg.Data, home: o.cfg.Cluster.Home(), shared: o.shared,
 		openshift: o.cfg.Cluster.Serves(configGroup), ca: string(o.cfg.Registry.CA()),
 	}
 	if s.spec, err = o.inForce(); err != nil {

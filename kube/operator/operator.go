@@ -65,6 +65,7 @@ type Operator struct {
 	last    *object                  // the last step of a removal, until it is done
 	written map[string]writtenStatus // by kind
 
+	shared        bool   // whether the round shares the Config with OpenShift's operator
 	outdated      bool   // whether something changed during the round
 	followed      bool   // whether the round has called Follow of the Registry
 	prunerWarning string // why the CronJob does not follow the ImagePruner, or empty
@@ -138,7 +139,7 @@ func (o *Operator) applyConfig(ctx context.Context) (*unstructured.Unstructured,
 	defer cancel()
 	config, err := o.checkManaged(ctx)
 	if err != nil {
-		return nil, o.leaveAlone(ctx, err)
+		return nil, o.leaveAlone(ctx, config, err)
 	}
 	if config, err = o.answer(ctx, config); err != nil {
 		o.outdated = apierrors.IsConflict(err)
@@ -166,7 +167,7 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	}
 	config := in.objects[resource.ConfigKind]
 	if config == nil {
-		return nil, o.leaveAlone(ctx, notManagedError("it has no Config"))
+		return nil, o.leaveAlone(ctx, nil, notManagedError("it has no Config"))
 	}
 	s, err := o.observe(ctx, set, in)
 	if err != nil {
@@ -182,10 +183,18 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	w.came.Invalid = in.invalid
 	w.came.Unknown = in.unknown
 	w.came.PrunerJob = o.prunerWarning
+	if o.shared {
+		w.came.Hazards = o.hazards(ctx, config)
+	}
 	if err := o.cfg.Registry.Note(ctx, w.came); err != nil {
 		return config, err
 	}
-	if err := o.writeStatuses(ctx, in, s.release); err != nil {
+	if o.shared {
+		err = o.writeCondition(ctx, config, w.came.Hazards)
+	} else {
+		err = o.writeStatuses(ctx, in, s.release)
+	}
+	if err != nil {
 		return config, err
 	}
 	if err := o.finishRemoval(ctx, s, w.last); err != nil || w.came.Trouble == "" {
@@ -195,12 +204,16 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 }
 
 // leaveAlone puts the registry's own objects back into force, if it is certain that the cluster's objects are not for
-// this registry.
-func (o *Operator) leaveAlone(ctx context.Context, why error) error {
+// this registry. config may be nil.
+func (o *Operator) leaveAlone(ctx context.Context, config *unstructured.Unstructured, why error) error {
 	if back := notManagedError(""); !errors.As(why, &back) {
 		return why
 	}
-	return errors.Join(why, o.cfg.Registry.Note(ctx, resource.Kubernetes{}), o.publishCA(ctx))
+	var came resource.Kubernetes
+	if errors.Is(why, errContested) {
+		came.Hazards = append([]string{why.Error()}, o.hazards(ctx, config)...)
+	}
+	return errors.Join(why, o.cfg.Registry.Note(ctx, came), o.publishCA(ctx))
 }
 
 // finishRemoval does the last step of a removal, which stops all pods, including this one.
@@ -223,7 +236,7 @@ func (o *Operator) finishRemoval(ctx context.Context, s observedState, last *obj
 }
 
 // checkManaged returns the cluster's Config, or nil if there is none yet. It returns a [notManagedError] if the Config
-// is not for this registry, and another error while that is unknown.
+// is not for this registry, and another error while that is unknown. It sets o.shared.
 func (o *Operator) checkManaged(ctx context.Context) (*unstructured.Unstructured, error) {
 	k, _ := resource.KindOf(resource.ConfigKind)
 	switch c := o.cfg.Cluster; {
@@ -246,16 +259,8 @@ func (o *Operator) checkManaged(ctx context.Context) (*unstructured.Unstructured
 		return nil, notManagedError(fmt.Sprintf("they are for the registry in namespace %s (annotation %s)",
 			whose, registryNote))
 	}
-	const other = "cluster-image-registry-operator"
-	found, err := o.get(ctx, deployments(), resource.SecretNamespace, other)
-	if err != nil || found == nil {
-		return config, err
-	}
-	if n, _, _ := unstructured.NestedInt64(found.Object, "spec", "replicas"); n > 0 {
-		return nil, notManagedError(fmt.Sprintf("they are for OpenShift's own registry while deployment %s/%s runs",
-			resource.SecretNamespace, other))
-	}
-	return config, nil
+	o.shared, err = o.checkShared(ctx, config)
+	return config, err
 }
 
 // wait returns after the pause, or when the Config has changed or has a question of another node.

@@ -15,13 +15,18 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
-// prunerJob is the CronJob of packaging/openshift, which prunes Images and the history of image streams.
+// prunerJob is the CronJob of packaging/openshift/override, which prunes Images and the history of image streams.
 const prunerJob = "image-pruner"
+
+// prunerRemedy restores the CronJob and the permission to change it. A sync with pruning deletes both if an
+// installation from before version 1.5 lacks the component.
+const prunerRemedy = "apply packaging/openshift again, with the component packaging/openshift/override"
 
 // followPruner makes the CronJob follow the ImagePruner. It resumes the CronJob only if the ImagePruner is in force. A
 // failure is a problem in the status. It changes no condition, because updates of OpenShift wait for those.
 func (o *Operator) followPruner(ctx context.Context, pruner *unstructured.Unstructured, inForce bool) {
-	if pruner == nil || o.cfg.Cluster.Home() != resource.SecretNamespace { // other installations have no such CronJob
+	ownsJob := o.cfg.Cluster.Home() == resource.SecretNamespace && !o.shared
+	if pruner == nil || !ownsJob {
 		o.prunerWarning = ""
 		return
 	}
@@ -36,7 +41,7 @@ func (o *Operator) followPruner(ctx context.Context, pruner *unstructured.Unstru
 		return
 	}
 	if apierrors.IsForbidden(err) {
-		err = fmt.Errorf("%w; apply packaging/openshift again", err)
+		err = fmt.Errorf("%w; %s", err, prunerRemedy)
 	}
 	if warning := err.Error(); warning != o.prunerWarning && ctx.Err() == nil {
 		o.prunerWarning = warning
@@ -45,12 +50,16 @@ func (o *Operator) followPruner(ctx context.Context, pruner *unstructured.Unstru
 }
 
 // updateJob raises the numbers of the CronJob and sets spec.suspend, in one request. It suspends a job whose numbers it
-// cannot verify. It skips a CronJob without our label, because OpenShift's own has the same name and deletes images
-// that pods run.
+// cannot verify. It skips a CronJob without our label, because OpenShift's own has the same name.
 func (o *Operator) updateJob(ctx context.Context, pruner *unstructured.Unstructured, suspend, inForce bool) error {
 	job, err := o.get(ctx, cronJobs(), resource.SecretNamespace, prunerJob)
-	if err != nil || job == nil || job.GetLabels()["app.kubernetes.io/part-of"] != "skerry" {
+	switch {
+	case err != nil:
 		return err
+	case job == nil:
+		return fmt.Errorf("the CronJob %s is missing, so the history of image streams grows; %s", prunerJob, prunerRemedy)
+	case job.GetLabels()["app.kubernetes.io/part-of"] != "skerry":
+		return nil
 	}
 	path := []string{"spec", "jobTemplate", "spec", "template", "spec", "containers"}
 	before, _, _ := unstructured.NestedSlice(job.Object, path...)

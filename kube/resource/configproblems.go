@@ -135,7 +135,8 @@ func (f ConfigFacts) storageProblems() []problem.Problem {
 
 // problems returns what the leader could not take from the Kubernetes cluster, or do there.
 func (k Kubernetes) problems() []problem.Problem {
-	all := slices.Concat(problem.ConfigNotApplied.If(k.Failed), problem.PrunerJobDiffers.If(k.PrunerJob))
+	all := slices.Concat(problem.ConfigNotApplied.If(k.Failed), problem.PrunerJobDiffers.If(k.PrunerJob),
+		problem.OperatorConflict.If(strings.Join(k.Hazards, "\n")))
 	for _, name := range []string{ConfigKind, PrunerKind} { // the facts have the problem of image.config
 		if wrong := k.Invalid[name]; wrong != "" {
 			kind, _ := KindOf(name)

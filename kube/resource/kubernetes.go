@@ -37,6 +37,8 @@ type Kubernetes struct {
 	NoService string `json:"noService,omitempty"`
 	// PrunerJob is why the pruner's CronJob does not follow the ImagePruner.
 	PrunerJob string `json:"prunerJob,omitempty"`
+	// Hazards are the ways in which OpenShift's running operator can damage the registry. They can be set without Kinds.
+	Hazards []string `json:"hazards,omitempty"`
 }
 
 // A NodeCA is the state of the DaemonSet node-ca, which installs trusted CAs on the machines of an OpenShift cluster.

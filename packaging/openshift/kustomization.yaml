@@ -2,7 +2,8 @@
 #
 #   kubectl apply -k packaging/openshift
 #
-# Before that its operator must let go: see skerry manual openshift.
+# First set the Config to Unmanaged: see skerry manual openshift. If an override stops OpenShift's registry operator,
+# add the component ./override.
 #
 # A kustomization over this one must not have a top-level namespace field, because two Roles of trust.yaml belong in
 # other namespaces. The Roles share one name, so kustomize fails with "ID conflict" instead of moving them.
@@ -11,7 +12,7 @@ kind: Kustomization
 resources:
   - registry
   - trust.yaml
-  - pruner.yaml
+  - guard.yaml
 patches:
   # trust.yaml is for a Skerry beside the cluster; here it is for the pods, and for nobody else.
   - target: {kind: RoleBinding, name: "skerry:trust"}

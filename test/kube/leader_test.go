@@ -31,25 +31,7 @@ func TestStreamsOutliveTheirLeaders(t *testing.T) {
 		n.Restart()
 		nodes = append(nodes, n)
 	}
-	leader := func() (found *skerry.Server) {
-		for _, n := range nodes {
-			out, err := s.run(program, "cluster", "members", "--data", n.Options.Data, "--output", "json")
-			var members []struct{ Here, Leader, Voter bool }
-			if err != nil || json.Unmarshal([]byte(out), &members) != nil {
-				return nil
-			}
-			for _, m := range members {
-				if !m.Voter {
-					return nil
-				}
-				if m.Here && m.Leader {
-					found = n
-				}
-			}
-		}
-		return found
-	}
-	s.becomes(t, "three nodes vote", func() bool { return leader() != nil })
+	s.becomes(t, "three nodes vote", func() bool { return leaderOf(nodes) != nil })
 
 	var want []string
 	push := func(times int) {
@@ -59,15 +41,35 @@ func TestStreamsOutliveTheirLeaders(t *testing.T) {
 	}
 	for range 3 {
 		push(10)
-		dead := leader()
+		dead := leaderOf(nodes)
 		dead.Kill()
 		push(10)
 		dead.Restart()
-		s.becomes(t, "three nodes vote again", func() bool { return leader() != nil })
+		s.becomes(t, "three nodes vote again", func() bool { return leaderOf(nodes) != nil })
 	}
 	s.becomes(t, "the stream has every push, once, in its order", func() bool {
 		return slices.Equal(s.history("team", "app", "live"), want)
 	})
+}
+
+// leaderOf returns the leader, or nil unless all nodes vote.
+func leaderOf(nodes []*skerry.Server) (found *skerry.Server) {
+	for _, n := range nodes {
+		out, code := n.Run("cluster", "members", "--data", n.Options.Data, "--output", "json")
+		var members []struct{ Here, Leader, Voter bool }
+		if code != 0 || json.Unmarshal([]byte(out), &members) != nil {
+			return nil
+		}
+		for _, m := range members {
+			if !m.Voter {
+				return nil
+			}
+			if m.Here && m.Leader {
+				found = n
+			}
+		}
+	}
+	return found
 }
 
 // pushSomewhere pushes an image to team/app:live, by whichever node takes it.

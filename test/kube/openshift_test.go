@@ -249,6 +249,7 @@ func TestTheCronJobIsSuspendedWithTheImagePruner(t *testing.T) {
 	o.Apply(`{"apiVersion": "imageregistry.operator.openshift.io/v1", "kind": "ImagePruner",
 		"metadata": {"name": "cluster"}, "spec": {"suspend": true}}`)
 	o.Kubectl("apply", "--kustomize", "../../packaging/openshift")
+	o.Kubectl("apply", "--kustomize", "../../packaging/openshift/override")
 	is := func(when, want string) {
 		t.Helper()
 		if got := o.get(job, ".spec.suspend", home); got != want {
@@ -292,7 +293,7 @@ func TestTheCronJobIsSuspendedWithTheImagePruner(t *testing.T) {
 	if strings.Contains(s.Log(), warning) {
 		t.Error("the log warns although the registry has the permission")
 	}
-	o.Kubectl("delete", "rolebinding/skerry:pruner", home)
+	o.Kubectl("delete", "rolebinding/skerry:pruner", "rolebinding/skerry:guard", home)
 	for range 3 {
 		change(`{"suspend": false}`)
 	}
@@ -301,13 +302,19 @@ func TestTheCronJobIsSuspendedWithTheImagePruner(t *testing.T) {
 	}
 	s.reports("PrunerJobDiffers", "apply packaging/openshift again")
 
-	o.Kubectl("apply", "--filename", "../../packaging/openshift/pruner.yaml")
+	o.Kubectl("apply", "--filename", "../../packaging/openshift/override/pruner.yaml")
 	o.Kubectl("patch", job, home, "--type", "json", "--patch", `[{"op": "add", "path": "/spec/suspend", "value": false},
 		{"op": "add", "path": "/spec/jobTemplate/spec/template/spec/containers/0/args", "value": ["prune.sh"]}]`)
 	change(`{"suspend": false}`)
 	s.reports("PrunerJobDiffers", "without a script")
 	is("with a script", "true")
-	o.Kubectl("apply", "--filename", "../../packaging/openshift/pruner.yaml")
+	o.Kubectl("apply", "--filename", "../../packaging/openshift/override/pruner.yaml")
 	change(`{"suspend": false}`)
 	s.reports("PrunerJobDiffers", "")
+
+	// A GitOps tool syncs the manifests without the component, and prunes.
+	o.Kubectl("apply", "--kustomize", "../../packaging/openshift")
+	o.Kubectl("delete", "--kustomize", "../../packaging/openshift/override")
+	change(`{"suspend": false}`)
+	s.reports("PrunerJobDiffers", "the CronJob image-pruner is missing")
 }

@@ -41,8 +41,8 @@ func inOverlay(t *testing.T, file, kind string, object any) {
 func TestPrunerOfOpenShiftMayReachTheAPIServer(t *testing.T) {
 	var job batchv1.CronJob
 	var policy networkingv1.NetworkPolicy
-	inOverlay(t, "pruner.yaml", "CronJob", &job)
-	inOverlay(t, "pruner.yaml", "NetworkPolicy", &policy)
+	inOverlay(t, "override/pruner.yaml", "CronJob", &job)
+	inOverlay(t, "override/pruner.yaml", "NetworkPolicy", &policy)
 	pod, selector := job.Spec.JobTemplate.Spec.Template.Labels, policy.Spec.PodSelector.MatchLabels
 	if pod["app"] != "image-pruner" || len(selector) != 1 || selector["app"] != pod["app"] ||
 		policy.Namespace != job.Namespace {

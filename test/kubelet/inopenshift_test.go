@@ -33,6 +33,7 @@ func inOpenShift(t *testing.T, m *machine.Machine) {
 		mkdir openshift
 		cat >openshift/kustomization.yaml <<-END
 			resources: [../packaging/openshift]
+			components: [../packaging/openshift/override]
 			patches:
 			  - target: {kind: StatefulSet}
 			    patch: |-

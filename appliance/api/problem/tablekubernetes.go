@@ -33,8 +33,12 @@ var (
 			"restart. Without `get images`, a repeated push does not restore a pruned `Image`.", Local)
 	PrunerJobDiffers = row("PrunerJobDiffers", Warning, Kubernetes,
 		"The CronJob image-pruner does not follow the ImagePruner.",
-		"[Correct the CronJob](openshift.md#pruning), or apply your manifests again if a permission is missing. "+
-			"While the CronJob is suspended, the history of image streams grows.")
+		"[Correct the CronJob](openshift.md#installations-with-the-override). If the CronJob or a permission is "+
+			"missing, add the component `packaging/openshift/override`. Meanwhile, the history of image streams grows.")
+	OperatorConflict = row("OperatorConflict", Warning, Kubernetes,
+		"OpenShift's registry operator can damage this registry.",
+		"Repeat the [three steps of the installation](openshift.md#replace-the-integrated-registry). Until then, "+
+			"do not delete the `Config` or set it to `Removed`, because the operator can then empty the bucket.")
 	TriggersFail = row("TriggersFail", Warning, Kubernetes,
 		"Workloads are not updated to new images of their tags.",
 		"If Skerry cannot list workloads, apply `packaging/kubernetes/access.yaml`. If the message names an "+

@@ -1,6 +1,5 @@
-# OpenShift's own pruner, in the place of the one that its operator leaves behind: for Images and the
-# history in ImageStreams alone. That one would also delete in the registry, by rules of its own, what
-# pods run; what the registry keeps, it decides itself. The service account and its rights are there.
+# This CronJob replaces the one that OpenShift's stopped operator no longer updates. It prunes only Images and the
+# history of image streams. OpenShift provides its service account and permissions.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -22,19 +22,31 @@ type admissionObject struct {
 // HoldPolicyGap returns why no admission policy enforces [HoldLabel], or "" if one does. It ignores the names of
 // policies, because they depend on the installation, and each policy applies to all namespaces.
 func (c *Cluster) HoldPolicyGap(ctx context.Context) (string, error) {
+	isHold := func(r metav1.LabelSelectorRequirement) bool { return r.Key == HoldLabel }
+	return c.policyGap(ctx, "for holds", func(p admissionObject) bool {
+		return slices.ContainsFunc(p.Spec.MatchConstraints.ObjectSelector.MatchExpressions, isHold)
+	})
+}
+
+// PolicyGap returns why one of Skerry's admission policies is not enforced, or "" if it is.
+func (c *Cluster) PolicyGap(ctx context.Context, name string) (string, error) {
+	return c.policyGap(ctx, name, func(p admissionObject) bool { return p.Metadata.Name == name })
+}
+
+// policyGap returns why no matching policy is enforced, or "" if one is. title describes the policy in that text.
+func (c *Cluster) policyGap(ctx context.Context, title string, matches func(admissionObject) bool) (string, error) {
 	policies, err := c.admissionObjects(ctx, "validatingadmissionpolicies")
 	if err != nil {
 		return "", err
 	}
 	var names []string
-	isHold := func(r metav1.LabelSelectorRequirement) bool { return r.Key == HoldLabel }
 	for _, p := range policies {
-		if slices.ContainsFunc(p.Spec.MatchConstraints.ObjectSelector.MatchExpressions, isHold) {
+		if matches(p) {
 			names = append(names, p.Metadata.Name)
 		}
 	}
 	if len(names) == 0 {
-		return "the ValidatingAdmissionPolicy for holds is missing", nil
+		return "the ValidatingAdmissionPolicy " + title + " is missing", nil
 	}
 	bindings, err := c.admissionObjects(ctx, "validatingadmissionpolicybindings")
 	if err != nil {
