@@ -1,10 +1,11 @@
 package centre_test
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/sites/sitestest"
@@ -14,36 +15,24 @@ import (
 
 func TestASiteFetchesImagesTogetherAndTagsThemInOrder(t *testing.T) {
 	sitestest.Run(t, func(w *sitestest.World) {
-		tags := []meta.Tag{"a", "b", "c", "d", "e"}
+		image := func(tag meta.Tag) ocitest.Image { return ocitest.NewImage(string(tag), []byte(tag)) }
+		tags := []meta.Tag{"a", "b", "c"}
 		for _, tag := range tags {
-			layers := [][]byte{[]byte(tag)}
-			for n := 0; n < map[meta.Tag]int{"a": 30, "c": 80}[tag]; n++ { // the others overtake these
-				layers = append(layers, fmt.Append(nil, n))
-			}
-			w.Must(w.Centre.Push("app", ocitest.NewImage(string(tag), layers...), tag))
+			w.Must(w.Centre.Push("app", image(tag), tag))
 		}
 		w.Centre.EditRollout("all", func(spec *resource.RolloutSpec) {
 			spec.Images = []resource.RolloutImages{{Repository: "app"}}
 		})
 		w.Pass(time.Second)
 		ship := w.NewSite("ship", nil)
+		ship.Slow.Store(new(digest.FromString("b")))
 		ship.Join(false)
-		ship.Messages.Store(sitestest.Plenty)
-		last := ocitest.NewImage("e", []byte("e")).Digest
-		var got []meta.Tag
-		overtaken := false
-		for step := 0; step < 5000 && len(got) < len(tags); step++ {
-			w.Pass(time.Millisecond)
-			got, _, _ = ship.Meta.Tags("app", "", 10) // a missing repository has no tags
-			if !slices.Equal(got, tags[:len(got)]) {
-				w.T.Fatalf("the site has the tags %v", got)
+		for _, want := range [][]meta.Tag{tags[:1], tags} {
+			w.Pass(40 * time.Second)
+			w.Must(ship.Pull("app", image("c").Digest))
+			if got, _, err := ship.Meta.Tags("app", "", 10); !slices.Equal(got, want) {
+				w.T.Errorf("the site has the tags %v (%v), want %v", got, err, want)
 			}
-			if len(got) < 3 && ship.Pull("app", last) == nil {
-				overtaken = true
-			}
-		}
-		if len(got) < len(tags) || !overtaken {
-			w.T.Errorf("the site has the tags %v; overtaken: %t", got, overtaken)
 		}
 	})
 }

@@ -129,6 +129,9 @@ func (l *centreLink) Fetch(ctx context.Context, i sites.Image, platforms []strin
 }
 
 func (l *centreLink) download(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
+	if slow := l.Slow.Load(); slow != nil && *slow == d {
+		wait.For(ctx, time.Minute)
+	}
 	content, err := l.get(ctx, repo, "blobs", d)
 	if err != nil {
 		return err

@@ -23,6 +23,8 @@ type Site struct {
 	Name  string
 	// Messages is how many more requests and responses the link carries.
 	Messages atomic.Int64
+	// Slow, if not nil, is a blob whose download takes a minute.
+	Slow atomic.Pointer[digest.Digest]
 	// Pods has the images that pods use, or nil.
 	Pods atomic.Pointer[sites.Set]
 
