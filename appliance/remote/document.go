@@ -6,14 +6,12 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"skerry.dev/skerry/appliance/wait"
 )
 
-// A document is a manifest, a configuration or a page of a list. Each documentStep bytes of it must arrive within
-// documentStall. So a large document can cross a thin line, but a registry cannot hold a request with single bytes.
-const (
-	documentStall = 30 * time.Second
-	documentStep  = 16 << 10
-)
+// documentStall is how long a manifest, a configuration or a page of a list may make no progress.
+const documentStall = 30 * time.Second
 
 // errLate ends the request for a document that stalls.
 var errLate = errors.New("no complete response within " + documentStall.String())
@@ -24,36 +22,16 @@ func (c *Client) askDocument(
 	ctx context.Context, r Repository, method, what string, head http.Header, read func(*http.Response) error,
 ) error {
 	return c.WithSlot(ctx, r.Name, func(ctx context.Context) error {
-		ctx, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		stalled := time.AfterFunc(documentStall, func() { cancel(errLate) })
-		defer stalled.Stop()
+		ctx, stall := wait.WithStallCause(ctx, documentStall, errLate)
+		defer stall.Stop()
 		answer, err := c.ask(ctx, r, method, what, head)
 		if err != nil {
 			return err
 		}
 		defer answer.Body.Close()
-		answer.Body = &documentBody{ReadCloser: answer.Body, stalled: stalled}
+		answer.Body = io.NopCloser(stall.Reader(answer.Body))
 		return read(answer)
 	})
-}
-
-// A documentBody restarts the timer of its request after each documentStep.
-type documentBody struct {
-	io.ReadCloser
-	stalled *time.Timer
-	read    int // since the last restart
-}
-
-// Read implements [io.Reader].
-func (b *documentBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	b.read += n
-	if b.read >= documentStep {
-		b.read = 0
-		b.stalled.Reset(documentStall)
-	}
-	return n, err
 }
 
 // limited returns a context for a probe, whose response is not read.

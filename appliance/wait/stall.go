@@ -19,8 +19,13 @@ type StallLimit struct {
 // WithStallLimit returns a context that ends if no [StallLimit.Reader] makes progress within limit. Its cause is then
 // [context.DeadlineExceeded]. The caller must call Stop.
 func WithStallLimit(ctx context.Context, limit time.Duration) (context.Context, *StallLimit) {
+	return WithStallCause(ctx, limit, context.DeadlineExceeded)
+}
+
+// WithStallCause is [WithStallLimit] with another cause.
+func WithStallCause(ctx context.Context, limit time.Duration, cause error) (context.Context, *StallLimit) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	return ctx, &StallLimit{limit, time.AfterFunc(limit, func() { cancel(context.DeadlineExceeded) }), cancel}
+	return ctx, &StallLimit{limit, time.AfterFunc(limit, func() { cancel(cause) }), cancel}
 }
 
 // Reader returns a reader of r whose progress restarts the timeout.

@@ -15,7 +15,7 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// keptMax is how long a download waits until its blob is recorded in the metadata.
+// keptMax is how long a download waits until its stored blob is recorded in the metadata.
 const keptMax = 30 * time.Second
 
 // Download stores a blob of an imported image, unless it is here already. It writes the bytes to progress while they
@@ -33,18 +33,22 @@ func (c *Cache) Download(
 	return c.waitUntilStored(ctx, repo, d)
 }
 
-// download reads a blob from its origin to the end. A job takes its slot before the transfer exists, because a pull
-// that joins the transfer must not wait for a slot.
+// download fetches a blob, and waits for its file. A job takes its slot before the transfer exists, because a pull that
+// joins the transfer must not wait for a slot.
 func (c *Cache) download(ctx context.Context, rb meta.RemoteBlob, from *replicate.Upstream, progress io.Writer) error {
 	from.OfJob = remote.InJob(ctx)
-	return c.Client.WithDownloadSlot(ctx, c.firstSource(ctx, rb.Origin), func(ctx context.Context) error {
-		f, err := c.Blobs.OpenFrom(ctx, rb.Blob, from)
-		if err != nil {
+	var f io.ReadCloser
+	err := c.Client.WithDownloadSlot(ctx, c.firstSource(ctx, rb.Origin), func(ctx context.Context) (err error) {
+		if f, err = c.Blobs.OpenFrom(ctx, rb.Blob, from); err != nil {
 			return blame(rb.Origin, err)
 		}
 		_, err = io.Copy(progress, f)
 		return blame(rb.Origin, errors.Join(err, f.Close()))
 	})
+	if err != nil {
+		return err
+	}
+	return replicate.AwaitPublished(ctx, f)
 }
 
 // firstSource returns the repository that is asked first for the blobs of an origin: a mirror, or the origin itself.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -25,7 +24,6 @@ import (
 	"skerry.dev/skerry/appliance/sites/centre"
 	"skerry.dev/skerry/appliance/storage"
 	"skerry.dev/skerry/appliance/storage/gc"
-	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/tls"
@@ -194,22 +192,15 @@ func (l centreLink) Fetch(ctx context.Context, i sites.Image, platforms []string
 	return cmp.Or(failed, err)
 }
 
-// refetch replaces a lost blob. It waits for the file, which is published shortly after its last byte has arrived.
+// refetch replaces a lost blob.
 func (l centreLink) refetch(ctx context.Context, repo meta.RepoName, b meta.Blob) error {
-	const publishMax, lookEvery = 30 * time.Second, 50 * time.Millisecond
 	if err := l.Later().Cache.Refetch(ctx, repo, b); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, publishMax)
-	defer cancel()
-	for {
-		if here, err := l.Storage.Has(ctx, b.Digest); here || err != nil {
-			return err
-		}
-		if !wait.For(ctx, lookEvery) {
-			return fmt.Errorf("blob %s was downloaded but not stored; see the log of the site", b.Digest)
-		}
+	if here, err := l.Storage.Has(ctx, b.Digest); here || err != nil {
+		return err
 	}
+	return fmt.Errorf("blob %s was downloaded but not stored; see the log of the site", b.Digest)
 }
 
 // Blobs implements [agent.Line].

@@ -70,6 +70,7 @@ func (r *Replicator) fetchLoop(ctx context.Context) {
 func (r *Replicator) fetch(ctx context.Context, tr *transfer) {
 	d := tr.copies.Digest
 	pin, err := r.receive(ctx, tr)
+	close(tr.published)
 	if err == nil && tr.from != nil {
 		r.keep(ctx, tr, pin)
 		r.transfers.forget(tr)

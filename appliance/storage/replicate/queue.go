@@ -188,6 +188,7 @@ func (t *transferQueue) removeLocked(tr *transfer) {
 func (t *transferQueue) dropLocked(tr *transfer, err error) {
 	t.removeLocked(tr)
 	delete(t.all, tr.key())
+	close(tr.published)
 	tr.end(err)
 	tr.leave()
 }

@@ -28,7 +28,8 @@ type transfer struct {
 	pool   slotPool        // in which it runs
 	least  atomic.Int64    // the lowest urgency of all who want it, except pushes
 
-	awaited chan struct{} // closed when least becomes 0
+	published chan struct{} // closed when the blob is published, or the attempt has failed
+	awaited   chan struct{} // closed when least becomes 0
 
 	pushed atomic.Pointer[time.Time] // when a push last wanted it; nil if none did
 
@@ -57,6 +58,7 @@ type transfer struct {
 func newTransfer(c meta.BlobCopies, from *Upstream) *transfer {
 	t := &transfer{copies: c, from: from, users: 1, awaited: make(chan struct{}), changed: make(chan struct{})}
 	t.created = time.Now()
+	t.published = make(chan struct{})
 	t.least.Store(math.MaxInt64) // nobody wants it yet
 	return t
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -69,6 +70,15 @@ const (
 // transfer.
 func (s *Store) OpenFrom(ctx context.Context, b meta.Blob, from *Upstream) (io.ReadSeekCloser, error) {
 	return s.r.openAway(ctx, unheld(b), from, 0)
+}
+
+// AwaitPublished waits until the blob that f has read to its end is on the disk or in the bucket, or until that has
+// failed. For a large blob, this takes long after the last byte. f is from [Store.OpenFrom], and may be closed.
+func AwaitPublished(ctx context.Context, f io.Reader) error {
+	if r, is := f.(*transferReader); is && r.other == nil {
+		return wait.Closed(ctx, r.tr.published)
+	}
+	return nil
 }
 
 // Fetch queues the transfer of a blob from an upstream, with the lowest urgency.
