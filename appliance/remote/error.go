@@ -137,6 +137,12 @@ func Rejected(err error) bool {
 		e.Status >= http.StatusBadRequest && e.Status < http.StatusInternalServerError
 }
 
+// Throttled reports whether a registry has responded with 429.
+func Throttled(err error) bool {
+	e, is := errors.AsType[*Error](err)
+	return is && e.Status == http.StatusTooManyRequests
+}
+
 // A priorityError is an Error that ranks above others. If plain HTTP is allowed, both schemes are tried. Then a failed
 // connection with TLS says least, because the registry may have no TLS.
 type priorityError struct{ err *Error }

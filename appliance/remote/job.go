@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"strings"
 	"time"
 
@@ -64,9 +63,8 @@ func (c *Client) withSlot(
 		}
 		err := request(context.WithValue(ctx, slotKey{}, s))
 		reduced := pool.release(s)
-		e, is := errors.AsType[*Error](err)
-		throttled := is && e.Status == http.StatusTooManyRequests
-		if !throttled || !reduced || e.RetryAfter > pauseMax {
+		e, _ := errors.AsType[*Error](err)
+		if !Throttled(err) || !reduced || e.RetryAfter > pauseMax {
 			return err
 		}
 		if job.Waits != nil {

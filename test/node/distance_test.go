@@ -2,8 +2,11 @@ package node_test
 
 import (
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +16,9 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/line"
 )
 
 func TestAnImportOfARegistryOverlapsItsRequests(t *testing.T) {
@@ -45,4 +51,40 @@ func TestAnImportOfARegistryOverlapsItsRequests(t *testing.T) {
 			t.Errorf("limit %d: %+v, want each manifest and the base layer once", limit, c)
 		}
 	}
+}
+
+// The upstream admits one download, and the layer of the mirror never ends.
+func TestAMirrorGivesItsConnectionToAPull(t *testing.T) {
+	t.Parallel()
+	far := new(ocitest.Origin)
+	endless, wanted := ocitest.Noise("model", 500_000), ocitest.Config("{}")
+	far.Add("lab/model", "1", ocitest.New(endless))
+	far.Add("team/app", "1", ocitest.New(wanted))
+	var busy atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case strings.HasSuffix(r.URL.Path, endless.Digest.String()):
+			busy.Store(true)
+			defer busy.Store(false)
+			for chunk := range slices.Chunk(endless.Content, 100) {
+				_, _ = w.Write(chunk) // the context ends with the connection
+				if http.NewResponseController(w).Flush() != nil || !wait.For(r.Context(), 20*time.Millisecond) {
+					return
+				}
+			}
+		case busy.Load() && strings.Contains(r.URL.Path, "/blobs/"):
+			w.WriteHeader(http.StatusTooManyRequests)
+		default:
+			far.ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(server.Close)
+	near := start(t, appliance.Config{Data: t.TempDir()})
+	objects := line.Cache(server.Listener.Addr().String(), "mirror: [{repository: lab/model}]")
+	for doc := range strings.SplitSeq(objects, "---\n") {
+		near.apply(doc)
+	}
+	await.Within(time.Minute).Until(t, "the mirror downloads", busy.Load)
+	near.want(http.StatusOK, http.MethodGet, "/v2/far/team/app/manifests/1", "", nil)
+	near.want(http.StatusOK, http.MethodGet, "/v2/far/team/app/blobs/"+wanted.Digest.String(), "", nil)
 }

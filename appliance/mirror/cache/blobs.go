@@ -173,9 +173,10 @@ func (c *Cache) fetch(
 		}
 		got, err := get(r)
 		if err != nil || got == nil {
+			c.Links.noteFailure(host, urgency, err)
 			return err
 		}
-		body = c.Inbound.Count(got)
+		body = c.Inbound.Count(yieldingBody{got, c.Links, host, urgency})
 		if link := c.Links.To(host); link != nil { // the client counts its bytes
 			body = link.Pace(body)
 		} else {

@@ -61,17 +61,30 @@ func (c *Cache) firstSource(ctx context.Context, at meta.Origin) string {
 	return at.Name
 }
 
-// WaitsForTurn reports whether a job must finish its earlier images before it downloads a blob of this size. On a link
-// with limits, concurrent layers would only delay the first image, or use up the budget without completing any. And a
-// delta needs the layers of the earlier images.
-func (c *Cache) WaitsForTurn(ctx context.Context, at meta.Origin, size int64) bool {
-	if size < exchange.LayerMin {
-		return false
+// An Order says which earlier images of a job must be here before the download of a blob begins.
+type Order int
+
+const (
+	// Unordered is for small blobs, and for links without limits.
+	Unordered Order = iota
+	// AfterRepository is for a layer that may come as a delta, which needs an older layer of its repository.
+	AfterRepository
+	// AfterAll is for a layer on a link with limits. Concurrent layers would only delay the first image, or use up the
+	// budget without completing any.
+	AfterAll
+)
+
+// OrderOf returns the order for a blob of this size.
+func (c *Cache) OrderOf(ctx context.Context, at meta.Origin, size int64) Order {
+	switch {
+	case size < exchange.LayerMin:
+		return Unordered
+	case c.Inbound.Limited(), c.Links.measure(hostOf(c.firstSource(ctx, at))).Limited():
+		return AfterAll
+	case c.Deltas != nil && c.deltaSource(ctx, at) != "":
+		return AfterRepository
 	}
-	if c.Deltas != nil && c.deltaSource(ctx, at) != "" {
-		return true
-	}
-	return c.Inbound.Limited() || c.Links.measure(hostOf(c.firstSource(ctx, at))).Limited()
+	return Unordered
 }
 
 // waitUntilStored waits until the metadata records a downloaded blob as stored. It fails if the disk had no room: then

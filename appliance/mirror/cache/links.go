@@ -22,6 +22,7 @@ type Links struct {
 	cfg        *Config
 	zoneWaits  atomic.Bool                     // whether copies wait for the link into the zone to open
 	unnamed    lru.Cache[string, *remote.Link] // by host, for the registries without an Upstream object
+	throttled  lru.Cache[string, time.Time]    // by host: when the download of a client last got a 429
 	savedBytes *prometheus.CounterVec
 
 	mu     sync.Mutex
@@ -46,6 +47,7 @@ func newLinks(cfg *Config) *Links {
 		Help: "Bytes that did not have to come from an upstream to this node, because layers came as deltas.",
 	}, []string{"upstream"})
 	l.unnamed = lru.New[string, *remote.Link](unnamedMax)
+	l.throttled = lru.New[string, time.Time](unnamedMax)
 	return l
 }
 
@@ -193,7 +195,7 @@ func (l *Links) Wait(repo meta.RepoName, use remote.Priority) time.Duration {
 
 // later returns a [*replicate.LaterError] if nothing may come from a registry now with that urgency.
 func (l *Links) later(host string, urgency int) error {
-	wait := l.cfg.Inbound.Wait(remote.Priority(urgency))
+	wait := max(l.cfg.Inbound.Wait(remote.Priority(urgency)), l.givingWay(host, urgency))
 	if link := l.To(host); link != nil {
 		wait = max(wait, link.Wait(remote.Priority(urgency)))
 	}

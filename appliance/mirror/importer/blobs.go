@@ -9,8 +9,10 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sync/errgroup"
 
+	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
 )
 
@@ -60,7 +62,7 @@ func (i *imageTransfer) linkedBlobs(n graph.Node) []ocispec.Descriptor {
 }
 
 // blobs fetches the blobs that are not here yet, several at a time.
-func (i *transfer) blobs(ctx context.Context, all []ocispec.Descriptor) error {
+func (i *imageTransfer) blobs(ctx context.Context, all []ocispec.Descriptor) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(remote.RequestsMax)
 	for _, d := range all {
@@ -81,11 +83,9 @@ func (i *transfer) blobs(ctx context.Context, all []ocispec.Descriptor) error {
 
 // blob fetches a blob from the origin and stores it. A layer that several images share comes once, also for several
 // repositories: the others wait, and then find it here.
-func (i *transfer) blob(ctx context.Context, b meta.Blob) error {
-	if i.Cache.WaitsForTurn(ctx, i.at, b.Size) {
-		if err := remote.AwaitTurn(ctx); err != nil {
-			return err
-		}
+func (i *imageTransfer) blob(ctx context.Context, b meta.Blob) error {
+	if err := i.awaitEarlier(ctx, i.Cache.OrderOf(ctx, i.at, b.Size)); err != nil {
+		return err
 	}
 	unlock, err := i.downloads.Lock(ctx, downloadKey{i.at.Registry(), b.Digest, i.use})
 	if err != nil {
@@ -96,4 +96,20 @@ func (i *transfer) blob(ctx context.Context, b meta.Blob) error {
 		return nil
 	}
 	return i.Cache.Download(ctx, i.repo, b.Digest, i.use, countingWriter{&i.runReport})
+}
+
+// awaitEarlier waits for the images that must come first.
+func (i *imageTransfer) awaitEarlier(ctx context.Context, order cache.Order) error {
+	switch order {
+	case cache.Unordered:
+	case cache.AfterAll:
+		return remote.AwaitTurn(ctx)
+	case cache.AfterRepository:
+		for _, fetched := range i.earlier {
+			if err := wait.Closed(ctx, fetched); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

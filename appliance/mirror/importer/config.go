@@ -73,7 +73,7 @@ type Cache interface {
 	UpstreamOf(repo meta.RepoName) (name string, cached bool)
 	ImportWanted(ctx context.Context, w cache.Wanted, all ...meta.Origin) error
 	Download(ctx context.Context, repo meta.RepoName, d digest.Digest, use remote.Priority, progress io.Writer) error
-	WaitsForTurn(ctx context.Context, at meta.Origin, size int64) bool
+	OrderOf(ctx context.Context, at meta.Origin, size int64) cache.Order
 	NoteMirror(ctx context.Context, repo meta.RepoName, failed error)
 	NoteAttachments(ctx context.Context, repo meta.RepoName, g graph.Graph)
 }

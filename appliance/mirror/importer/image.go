@@ -29,6 +29,9 @@ type imageTransfer struct {
 	as    meta.Tag // its tag here; may be empty
 	found findings
 
+	fetched chan struct{}   // closed at the end of fetchParts
+	earlier []chan struct{} // fetched of the earlier images of the repository
+
 	// The results of fetch.
 	root    digest.Digest // empty if the image is left out
 	note    string        // see describeMove

@@ -19,6 +19,7 @@ type Importer struct {
 	Config
 	storing   wait.Locks[manifestKey]
 	downloads wait.Locks[downloadKey]
+	fetches   runningFetches
 	hiding    sync.Map                          // from a registry to the time.Time at which its list last lacked a tag
 	listed    lru.Cache[string, referrersState] // by [originSource.key]
 	failures  prometheus.Counter

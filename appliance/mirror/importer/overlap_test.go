@@ -13,6 +13,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -85,11 +86,12 @@ func TestConcurrentImagesKeepTheirOrder(t *testing.T) {
 	}
 }
 
-func TestLargeLayersOverlapOnlyWithoutLimits(t *testing.T) {
-	for inOrder, rounds := range map[bool]time.Duration{false: 1, true: 5} {
+func TestLargeLayersOverlapOnlyWithoutLimitsAndDeltas(t *testing.T) {
+	want := map[cache.Order]time.Duration{cache.Unordered: 1, cache.AfterRepository: 5, cache.AfterAll: 5}
+	for order, rounds := range want {
 		inWorld(t, func(w *world) {
 			w.numbered(5)
-			w.store.inOrder = inOrder
+			w.store.order = order
 			w.store.takes.Store(int64(time.Minute))
 			began := time.Now()
 			if w.importAllTags(); time.Since(began) != rounds*time.Minute {

@@ -22,6 +22,8 @@ import (
 // fetchParts stores an image with all its parts. It stores each manifest on arrival, so that an interrupted run need
 // not request it again. Then come the blobs.
 func (i *imageTransfer) fetchParts(ctx context.Context) error {
+	i.fetched = make(chan struct{})
+	defer i.fetches.end(fetchKey{i.repo, i.use}, i.fetched)
 	if i.tagsFirst(i.as) && !i.tagPointsTo(i.as, i.root) {
 		if err := remote.AwaitTurn(ctx); err != nil {
 			return err
@@ -45,6 +47,9 @@ func (i *imageTransfer) fetchParts(ctx context.Context) error {
 // order decides between tags of the same millisecond.
 func (i *imageTransfer) storeArrival(ctx context.Context, n graph.Node) error {
 	return remote.InOrder(ctx, func() error {
+		if n.Parent == "" {
+			i.earlier = i.fetches.begin(fetchKey{i.repo, i.use}, i.fetched)
+		}
 		unlock, err := i.storing.Lock(ctx, manifestKey{i.repo, n.Digest}) // another image may have the same part
 		if err != nil {
 			return err

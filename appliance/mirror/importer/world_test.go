@@ -258,14 +258,14 @@ type store struct {
 	takes   atomic.Int64                      // the duration of a download
 	failure atomic.Bool                       // the last update of the mirror has failed
 	blocked sync.Map                          // the digests of the blobs that get 412
-	inOrder bool                              // each blob waits for the turn of its image
+	order   cache.Order                       // of all blobs
 	delay   func(digest.Digest) time.Duration // replaces takes; may be nil
 
 	mu             sync.Mutex // guards the rest
 	stored, tagged []meta.Tag // the tags of images, in the order of their manifests and in their own
 }
 
-func (s *store) WaitsForTurn(context.Context, meta.Origin, int64) bool { return s.inOrder }
+func (s *store) OrderOf(context.Context, meta.Origin, int64) cache.Order { return s.order }
 
 func (s *store) record(w cache.Wanted) {
 	s.mu.Lock()

@@ -187,8 +187,8 @@ func (importerDeps) AtCentre(repo meta.RepoName) (meta.Origin, error) {
 	return meta.Origin{Name: centreHost + "/" + string(repo), Via: repo}, nil
 }
 
-// WaitsForTurn implements [importer.Cache]. The simulated layers are small.
-func (importerDeps) WaitsForTurn(context.Context, meta.Origin, int64) bool { return false }
+// OrderOf implements [importer.Cache]. The simulated layers are small.
+func (importerDeps) OrderOf(context.Context, meta.Origin, int64) cache.Order { return cache.Unordered }
 
 // NoteAttachments implements [importer.Cache]. The simulated sites have no caches.
 func (importerDeps) NoteAttachments(context.Context, meta.RepoName, graph.Graph) {}
