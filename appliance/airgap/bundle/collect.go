@@ -256,6 +256,7 @@ func (c *repoContent) add(m Manifest, payload []byte) {
 	}
 	have := &c.Manifests[i]
 	have.Child = have.Child && m.Child
+	have.Pinned = have.Pinned || m.Pinned
 	for _, tag := range m.Tags {
 		if !slices.Contains(have.Tags, tag) {
 			have.Tags = append(have.Tags, tag)

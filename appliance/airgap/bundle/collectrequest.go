@@ -15,6 +15,7 @@ type requestCollector struct {
 	known   map[referenceKey]*repoContent
 
 	// The results for the current list.
+	wanted []reference
 	all    []*repoContent
 	listed map[string]*repoContent // by the names in the list
 	made   madeImages
@@ -54,6 +55,7 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 	}
 	s.Lacking = named.Lacking
 	s.made = v.made.content
+	v.settlePins(ctx)
 	return combine(v.all)
 }
 
@@ -82,6 +84,7 @@ func (c *requestCollector) read(ctx context.Context, named Wanted) error {
 	for i, r := range fresh {
 		c.known[r.key()] = results[i]
 	}
+	c.wanted = wanted
 	c.all = nil
 	c.listed = map[string]*repoContent{}
 	c.made = made

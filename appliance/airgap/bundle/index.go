@@ -63,6 +63,7 @@ type Manifest struct {
 	MediaType string        `json:"mediaType"`
 	Tags      []string      `json:"tags,omitempty"`
 	Child     bool          `json:"child,omitempty"`  // it is included only because an index lists it
+	Pinned    bool          `json:"pinned,omitempty"` // it was named by its digest
 	Remark    string        `json:"remark,omitempty"` // see [Made]
 	// Optional lists the foreign layers, and other blobs that a registry does not require, which the source had.
 	Optional []digest.Digest `json:"optional,omitempty"`

@@ -21,6 +21,8 @@ type Loader struct {
 	To Target
 	// Admit returns the reason why an image is refused, or "" if the image is allowed. If nil, all images are allowed.
 	Admit func(context.Context, Arrival) (refused string, err error)
+	// Hold, if not nil, keeps images from the registry's pruner. It returns [errors.ErrUnsupported] for an old registry.
+	Hold func(ctx context.Context, repository string, images []digest.Digest) error
 	// Prefix, if not empty, is put before each repository name, followed by a slash.
 	Prefix string
 	// MaxDepth limits the elements of a repository name, including the prefix. Further slashes become hyphens, as in
@@ -99,6 +101,9 @@ func (l Loader) Load(ctx context.Context, from Source) (LoadReport, error) {
 	}
 	for _, step := range append(o.steps, recall) {
 		o.addResult(step)
+	}
+	if err == nil {
+		err = o.holdPins(ctx)
 	}
 	o.report.Partial = o.partialIndexes()
 	return o.report, registryFull(err, o.total.Load()-o.done.Load())

@@ -37,6 +37,7 @@ type transfer struct {
 	byRollout func(string) bool  // see [CentreRequest]; nil unless the image is for a rollout
 	legacy    bool
 	limited   bool // the quotas apply, as to a push
+	pinned    bool // the user has named the digest
 	use       remote.Priority
 	actor     string            // who asked for the import; empty for mirrors and plans
 	plan      *planState        // nil if images are copied
@@ -114,6 +115,7 @@ func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*
 		return api.ImportReport{}, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
 	prepare(i)
+	i.pinned = from.digest != "" && !i.limited // the revisions of an image stream are pruned as in OpenShift
 	i.report.Also = also
 	err = i.importAll(remote.Job{}.Begin(ctx), from, q.Tag)
 	i.logGaps(ctx)

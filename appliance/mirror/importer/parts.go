@@ -80,6 +80,9 @@ func (i *imageTransfer) tagParts(ctx context.Context) error {
 	}
 	i.origin.finished(i.graph)
 	i.Cache.NoteAttachments(ctx, i.repo, i.graph)
+	if i.pinned { // a tag beside the digest changes nothing
+		return i.hold(ctx, "", i.root)
+	}
 	return i.hold(ctx, i.as, i.root)
 }
 
