@@ -67,3 +67,17 @@ func indexesOf(tx *txn, r repoID, packed []byte) (indexes []id) {
 	}
 	return indexes
 }
+
+// Referenced returns those of the blobs that a manifest refers to. Deleted manifests do not count.
+func (db *DB) Referenced(blobs []digest.Digest) (referenced []digest.Digest, err error) {
+	err = db.withIDs(func(s *usageSums) error {
+		return db.view(func(tx *txn) error {
+			referenced = slices.DeleteFunc(slices.Clone(blobs), func(d digest.Digest) bool {
+				page, at := s.pages.at(knownBlob(tx, d), false)
+				return page.count[at] == 0
+			})
+			return nil
+		})
+	})
+	return referenced, err
+}

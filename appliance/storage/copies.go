@@ -27,7 +27,7 @@ func (s *Store) openCopies() (err error) {
 	s.Copies, err = replicate.New(replicate.Config{
 		Meta: s.Meta, Bytes: s.Blobs, Peers: blobPeers{s.Cluster}, Self: s.Cluster.Self, Log: s.Log,
 		Policy: s.CopyPolicy, Condition: s.condition, Refresh: s.Cluster.Refresh, Confirm: s.Cluster.Node.ReadIndex,
-		Upstream: s.lostUpstream, Doubted: s.Comparer.startComparison, Needed: s.Needed,
+		Upstream: s.lostUpstream, Doubted: s.Comparer.startComparison, Needed: s.referenced,
 		Shared: s.Bucket != nil || s.Cluster.Peers == nil,
 	})
 	return err
@@ -193,4 +193,12 @@ func (s *Store) condition(id meta.NodeID) replicate.Condition {
 		c.Away = c.Away || time.Since(seen.At) > s.Settings.RepairAfter
 	}
 	return c
+}
+
+// referenced returns ds without the blobs that certainly no image needs. Unlike [Store.Needed], it takes long lists.
+func (s *Store) referenced(ds []digest.Digest) []digest.Digest {
+	if needed, err := s.Meta.Referenced(ds); err == nil {
+		return needed
+	}
+	return ds
 }

@@ -141,6 +141,30 @@ func TestALostBlobCountsOnlyWhileItIsNeeded(t *testing.T) {
 	})
 }
 
+func TestManyUnreachableBlobsCountOnlyWhileTheyAreNeeded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, timing(), "a", "b")
+		holder, last := c.nodes[0], c.nodes[1]
+		holder.stop()
+		last.stop()
+		for n := range 120 {
+			holder.pushQuietly(content(1, 100+n))
+		}
+		holder.set(func() { holder.cond.Away, holder.down = true, true })
+		var needed atomic.Int64 // how many of the blobs
+		cfg := timing()
+		cfg.Needed = func(ds []digest.Digest) []digest.Digest { return ds[:needed.Load()] }
+		last.start(cfg)
+		for _, want := range []int{0, 1} {
+			needed.Store(int64(want))
+			<-time.After(time.Minute)
+			if r := last.Report(); r.Cut != want {
+				t.Errorf("%d blobs are needed: %+v", want, r)
+			}
+		}
+	})
+}
+
 // After skerry cluster recover, only one node is left.
 func TestTheLastNodeKnowsWhichBlobsTheOthersHad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -30,9 +30,9 @@ type Report struct {
 	Blobs   int       // all blobs of the registry
 	Held    int       // blobs on this node
 	Short   int       // blobs with too few copies, or in too few zones
-	Late    int       // those of Short that are older than a push takes, except lost blobs that no image needs
+	Late    int       // those of Short that are older than a push takes, except unavailable blobs that no image needs
 	Lost    int       // needed blobs that no node holds; only a push or a backup restores them
-	Cut     int       // blobs whose holders have all been unreachable for long
+	Cut     int       // needed blobs whose holders have all been unreachable for long
 	Fetch   int       // blobs that this node must fetch
 	Surplus int       // blobs that this node need not hold
 	Dropped int       // those of Surplus that it has dropped
@@ -264,8 +264,8 @@ const drainPause = 100 * time.Millisecond
 // reports whether the nodes have been unchanged for a while.
 func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err error) {
 	r.scans.begin()
-	var few []digest.Digest
-	var drops, unheld []meta.BlobCopies
+	var few, lost []digest.Digest
+	var drops []meta.BlobCopies
 	for after := uint64(0); ; {
 		page, err := r.cfg.Meta.CopiesAfter(after, scanPage)
 		if err != nil {
@@ -279,22 +279,20 @@ func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err 
 		}
 		after = page[len(page)-1].ID
 		v := r.currentView()
-		rest := make([]meta.BlobCopies, 0, len(page))
+		page = r.skipUnneeded(v, page, &report)
 		for _, c := range page {
-			if len(c.Holders) == 0 && !c.Elsewhere && len(unheld) < fewMax {
-				unheld = append(unheld, c)
-			} else {
-				rest = append(rest, c)
+			if len(c.Holders) == 0 && !c.Elsewhere && len(lost) < fewMax {
+				lost = append(lost, c.Digest)
 			}
 		}
-		surplus, lacking := r.considerPage(v, rest, &report)
+		surplus, lacking := r.considerPage(v, page, &report)
 		few = append(few, lacking[:min(len(lacking), fewMax-len(few))]...)
 		drops = r.appendDroppable(ctx, drops, v, surplus, steady)
 	}
 	if err := r.dropSurplus(ctx, drops, &report); err != nil {
 		return report, err
 	}
-	lost := r.considerUnheld(unheld, &report)
+	few = slices.DeleteFunc(few, func(d digest.Digest) bool { return slices.Contains(lost, d) })
 	few = slices.Concat(lost, few[:min(len(few), fewMax-len(lost))])
 	report.At = time.Now()
 	r.metrics.scanned(report)
@@ -306,23 +304,25 @@ func (r *Replicator) scan(ctx context.Context, steady bool) (report Report, err 
 	return report, nil
 }
 
-// considerUnheld checks blobs that no node holds, and returns those that an image may need. The others raise no alarm.
+// skipUnneeded returns a page without the blobs that no reachable node holds and no image needs. These raise no alarm.
 // They still count as Short, so that the next scan comes soon and notices an undeleted image.
-func (r *Replicator) considerUnheld(unheld []meta.BlobCopies, report *Report) (lost []digest.Digest) {
-	for _, c := range unheld {
-		lost = append(lost, c.Digest)
-	}
-	lost = r.cfg.Needed(lost)
-	v := r.currentView()
-	for _, c := range unheld {
-		if slices.Contains(lost, c.Digest) {
-			r.checkBlob(v, c, report)
-			continue
+func (r *Replicator) skipUnneeded(v clusterView, page []meta.BlobCopies, report *Report) []meta.BlobCopies {
+	var unavailable []digest.Digest
+	for _, c := range page {
+		if !c.Elsewhere && r.holdersUnreachable(v, c) { // which is also true without holders
+			unavailable = append(unavailable, c.Digest)
 		}
-		report.Blobs++
-		report.Short++
 	}
-	return lost
+	if len(unavailable) == 0 {
+		return page
+	}
+	needed := r.cfg.Needed(unavailable)
+	rest := slices.DeleteFunc(page, func(c meta.BlobCopies) bool {
+		return slices.Contains(unavailable, c.Digest) && !slices.Contains(needed, c.Digest)
+	})
+	report.Blobs += len(page) - len(rest)
+	report.Short += len(page) - len(rest)
+	return rest
 }
 
 // considerPage checks some blobs. It returns those that this node holds without need, and those that lack copies.
