@@ -19,7 +19,8 @@ type Evictable struct {
 	Used   time.Time // last pull of the blob, or of an image that has it; without a pull, when the blob became known
 	From   []Origin  // where the repositories have it from, each for one of them
 
-	Holders []NodeID
+	Holders   []NodeID
+	Protected bool // it belongs to an image with an immutable tag
 }
 
 // Evictables configures [Store.Evictable].
@@ -38,15 +39,18 @@ type Evictables struct {
 
 func (e Evictables) skips(b Evictable) bool { return e.Skip != nil && e.Skip(b) }
 
-// Evictable returns blobs that can be fetched again, sorted by their last use. It leaves out blobs that a client of
-// this node has learned of, because the client may push a manifest that refers to them. It reads every blob, and
-// every manifest of the repositories with content from other registries.
+// Evictable returns blobs that can be fetched again, sorted by their last use, but the protected ones last. It leaves
+// out blobs that a client of this node has learned of, because the client may push a manifest that refers to them. It
+// reads every blob, and every manifest of the repositories with content from other registries.
 func (s *Store) Evictable(ctx context.Context, e Evictables) (all []Evictable, err error) {
 	run := evictionScan{Evictables: e, now: s.now().UnixMilli(), asked: map[originKey]bool{}, repos: map[repoID]RepoName{}}
 	if err = s.view(func(tx *txn) error { return run.find(ctx, tx) }); err != nil {
 		return nil, fmt.Errorf("list blobs that can be fetched again: %w", err)
 	}
 	used, err := s.usedBlobs(ctx, run.repos, e.InUse)
+	if err == nil {
+		run.protected, err = s.protectedBlobs(ctx, run.repos)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("list blobs that can be fetched again: %w", err)
 	}
@@ -54,22 +58,8 @@ func (s *Store) Evictable(ctx context.Context, e Evictables) (all []Evictable, e
 		if err := run.setLastPulls(ctx, tx); err != nil {
 			return err
 		}
-		for _, i := range run.oldest() {
-			if len(all) >= e.Most {
-				return nil
-			}
-			if used[i] {
-				continue
-			}
-			b, still, err := run.evictable(tx, i)
-			if err != nil {
-				return err
-			}
-			if still && !s.touched.has(b.Digest) && !e.skips(b) {
-				all = append(all, b)
-			}
-		}
-		return nil
+		all, err = run.list(tx, used, s.touched.has)
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list blobs that can be fetched again: %w", err)
@@ -84,6 +74,8 @@ type evictionScan struct {
 	asked map[originKey]bool // cached results of May
 	repos map[repoID]RepoName
 	used  map[id]int64 // last use of each blob that may be evicted
+
+	protected map[id]bool
 }
 
 // An originKey identifies an origin by its position in a repository's list.
@@ -210,13 +202,41 @@ func (e *evictionScan) pulled(packed []byte) int64 {
 	return 0
 }
 
-// oldest returns the blobs that may be evicted, least recently used ones first.
+// list returns the first blobs to evict, without those that are in use or touched.
+func (e *evictionScan) list(tx *txn, inUse map[id]bool, touched func(digest.Digest) bool) (all []Evictable, err error) {
+	for _, i := range e.oldest() {
+		if len(all) >= e.Most {
+			break
+		}
+		if inUse[i] {
+			continue
+		}
+		b, still, err := e.evictable(tx, i)
+		if err != nil {
+			return nil, err
+		}
+		if still && !touched(b.Digest) && !e.skips(b) {
+			all = append(all, b)
+		}
+	}
+	return all, nil
+}
+
+// oldest returns the blobs that may be evicted, least recently used ones first, and protected ones last.
 func (e *evictionScan) oldest() []id {
 	all := make([]id, 0, len(e.used))
 	for i := range e.used {
 		all = append(all, i)
 	}
-	slices.SortFunc(all, func(a, b id) int { return cmp.Or(cmp.Compare(e.used[a], e.used[b]), cmp.Compare(a, b)) })
+	slices.SortFunc(all, func(a, b id) int {
+		switch {
+		case e.protected[a] == e.protected[b]:
+			return cmp.Or(cmp.Compare(e.used[a], e.used[b]), cmp.Compare(a, b))
+		case e.protected[a]:
+			return 1
+		}
+		return -1
+	})
 	return all
 }
 
@@ -232,7 +252,7 @@ func (e *evictionScan) evictable(tx *txn, i id) (b Evictable, still bool, err er
 	}
 	b = Evictable{
 		ID: uint64(i), Digest: unpackDigest(rec.packed), Size: rec.size, Used: time.UnixMilli(e.used[i]),
-		Holders: rec.holders,
+		Holders: rec.holders, Protected: e.protected[i],
 	}
 	for _, key := range from {
 		rec, err := getRepo(tx, key.repo)
@@ -248,6 +268,26 @@ func (e *evictionScan) evictable(tx *txn, i id) (b Evictable, still bool, err er
 		}
 	}
 	return b, true, nil
+}
+
+// protectedBlobs returns the blobs in these repositories that belong to images with an immutable tag.
+func (s *Store) protectedBlobs(ctx context.Context, repos map[repoID]RepoName) (map[id]bool, error) {
+	rules, err := s.TagRules()
+	if err != nil || len(rules) == 0 {
+		return nil, err
+	}
+	return s.usedBlobs(ctx, repos, protectedTags(rules))
+}
+
+// protectedTags is the [InUse] of the tags that rules make immutable.
+type protectedTags []TagRule
+
+// Manifest implements [InUse].
+func (protectedTags) Manifest(RepoName, digest.Digest) bool { return false }
+
+// Tag implements [InUse].
+func (p protectedTags) Tag(repo RepoName, t Tag) bool {
+	return slices.ContainsFunc(p, func(r TagRule) bool { return r.Protects(repo, t) })
 }
 
 // usedBlobs returns the blobs in these repositories that belong to images in use, as u reports.

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 // pullFour pulls the images a to d, one in five minutes.
@@ -150,4 +151,22 @@ func TestTheStatusNamesTheLastCopies(t *testing.T) {
 		}
 		w.wantStored("abcd")
 	})
+}
+
+func TestProtectedImagesAreEvictedLast(t *testing.T) {
+	for protected, want := range map[string]string{"a b": "ab", "*": "cd"} {
+		inWorld(t, resource.Upstream{}, func(w *world) {
+			w.pullFour()
+			var rules []meta.TagRule
+			for tag := range strings.FieldsSeq(protected) {
+				rules = append(rules, meta.TagRule{Repositories: "*", Tags: tag})
+			}
+			w.must(w.meta.SetTagRules(w.t.Context(), rules, ""))
+			w.read("c") // so these two must wait for a minute
+			w.read("d")
+			w.fill()
+			w.pass(10 * time.Minute)
+			w.wantStored(want)
+		})
+	}
 }

@@ -46,10 +46,6 @@ func (e *evictionRun) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		young := e.evictor.cfg.Now().Add(-evictYoung)
-		if at := slices.IndexFunc(all, func(b meta.Evictable) bool { return b.Used.After(young) }); at >= 0 {
-			all = all[:at]
-		}
 		if err := e.evictPage(ctx, all); err != nil {
 			return err
 		}
@@ -70,14 +66,25 @@ func (e *evictionRun) candidates(ctx context.Context) ([]meta.Evictable, error) 
 	return e.evictor.cfg.Meta.Evictable(ctx, meta.Evictables{
 		Nodes: slices.Collect(maps.Keys(e.rooms)), Most: evictPage,
 		May: e.evictable, Pulled: e.evictor.pulls.last, InUse: used,
-		Skip: func(b meta.Evictable) bool {
-			_, last := e.lastCopies[b.ID]
-			if last {
-				e.lastCopyBytes += b.Size
-			}
-			return last
-		},
+		Skip: e.newSkip(),
 	})
+}
+
+// newSkip returns the function that skips blobs in one listing. A blob that was just pulled must wait. A protected blob
+// stays if the blobs before it are enough, including those that wait.
+func (e *evictionRun) newSkip() func(meta.Evictable) bool {
+	young := e.evictor.cfg.Now().Add(-evictYoung)
+	rooms := maps.Clone(e.rooms)
+	return func(b meta.Evictable) bool {
+		if _, last := e.lastCopies[b.ID]; last {
+			e.lastCopyBytes += b.Size
+			return true
+		}
+		if needed := makeRoom(rooms, b); b.Protected && !needed {
+			return true
+		}
+		return b.Used.After(young)
+	}
 }
 
 // evictPage evicts candidates in batches, until there is enough room. One scan of the metadata approves all of them.
