@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// pullsKind is the kind of the records with events for pulls that no queue has yet. The namespace of a record is the
-	// UID of the webhook.
+	// pullsKind is the kind of the records with events for pulls and moves that no queue has yet. The namespace of a
+	// record is the UID of the webhook.
 	pullsKind record.Kind[[]event] = "WebhookPulls"
 
 	pullsEvery    = 2 * time.Second
@@ -90,13 +90,18 @@ func (b *pullBuffer) store(ctx context.Context, m *meta.Store, uid string) error
 		for i, e := range events {
 			events[i] = e.withManifestInfo(m)
 		}
-		name := pageName(time.Now().UnixNano()) + "-" + events[0].ID // other nodes may write at the same time
-		if err := pullsKind.Put(ctx, m, uid, name, events); err != nil {
+		if err := storeEvents(ctx, m, uid, events); err != nil {
 			return err
 		}
 		b.drop(uid, len(events))
 	}
 	return nil
+}
+
+// storeEvents writes one record, from which the leader takes the events.
+func storeEvents(ctx context.Context, m *meta.Store, uid string, events []event) error {
+	name := pageName(time.Now().UnixNano()) + "-" + events[0].ID // other nodes may write at the same time
+	return pullsKind.Put(ctx, m, uid, name, events)
 }
 
 // Pulled notes that a client pulls an image, by a tag or, if tag is empty, by its digest. It uses memory only, and does

@@ -176,12 +176,13 @@ func (q *queue) readChanges(hook resource.Webhook) error {
 // collect appends the events of changes that the webhook wants and that are not read yet. changes must be in order.
 func (q *queue) collect(hook resource.Webhook, changes []meta.TagChange) {
 	for _, c := range changes {
-		id := idOf(c)
+		id, alias := idOf(c), q.aliasOf(c)
 		at := c.Time.UnixMilli()
 		if q.size >= queueMax {
 			return
 		}
-		if at < q.time || at == q.time && q.seen[id] {
+		seen := q.seen[id] || q.seen[alias]
+		if readAtPosition := at == q.time && seen; at < q.time || readAtPosition {
 			continue
 		}
 		if e := eventOf(c); hook.Wants(e.Kind, e.Repo) {
@@ -191,8 +192,18 @@ func (q *queue) collect(hook resource.Webhook, changes []meta.TagChange) {
 			q.time = at
 			clear(q.seen)
 		}
-		q.seen[id] = true
+		q.seen[id], q.seen[alias] = true, true
 	}
+}
+
+// aliasOf returns an id of a change that outlasts a rename of its repository. Otherwise the change would be read again
+// under the new name. Aliases sort behind the ids, so that seenMax drops them first.
+func (q *queue) aliasOf(c meta.TagChange) string {
+	number, err := q.meta.RepositoryNumber(c.Repo)
+	if err != nil {
+		return idOf(c)
+	}
+	return fmt.Sprintf("~%d:%s %d", number, c.Tag, c.Generation)
 }
 
 // first returns the oldest event. It returns false if the queue is empty.
