@@ -22,7 +22,7 @@
 //	kubernetes/  the cluster around Skerry      api
 //	images/      what the registry holds        catalog · edit · newest · whole · webhook
 //	access/      who may do what, the audit     admission · directory
-//	storage/     blobs on disks or in a bucket  replicate · gc · keep · backup
+//	storage/     blobs on disks or in a bucket  replicate · gc · keep · ruleruns · backup
 //	objects/     the configuration that all nodes share
 //	cluster/     the other nodes, and the log   peer · bootstrap · membership · clock · spare · history
 //	config/      the settings of one node       setting · datadir · service · foreign

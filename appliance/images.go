@@ -29,6 +29,10 @@ func (a *Appliance) editor() *edit.Editor {
 		DraftRules: a.objects.DraftRetentionRules,
 		Retained:   func(ctx context.Context, err error) { a.gc.Retained(ctx, err) },
 		Warned:     func(warning string) { a.gc.RetentionWarned(warning) },
-		Rules:      a.objects.RetentionRules, Stream: a.kubernetes.CreateStream, Cache: a.cache,
+		Rules:      a.objects.RetentionRules, Stream: a.kubernetes.CreateStream, Cache: a.cache, Imports: a.gc,
+		Move: edit.MoveConfig{
+			UpstreamOf: a.cache.UpstreamOf, InProject: a.kubernetes.InProject, MayTag: a.policy.MayTagFrom,
+			Moved: a.webhooks.Moved,
+		},
 	})
 }

@@ -47,6 +47,7 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 		ReadOnly:   a.objects.ReadOnly,
 		WriteState: a.storage.TakesWrites,
 		Changeable: func() error { return a.server.UnderLeader() },
+		Missed:     a.access.ExplainMiss,
 		MayTag:     a.policy.MayTag,
 		Streams:    a.kubernetes.Pushes(),
 		InUse:      a.keep.FromDeletion,

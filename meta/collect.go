@@ -42,6 +42,10 @@ type CollectReport struct {
 	WaitingBytes int64         `json:"waitingBytes"`
 	Mark         time.Duration `json:"markNanoseconds"`
 
+	// Restorable counts those blobs of Kept that only deleted manifests refer to.
+	Restorable      int64 `json:"restorable,omitempty"`
+	RestorableBytes int64 `json:"restorableBytes,omitempty"`
+
 	// Links counts the blobs that a repository has lost, although they stay for other repositories.
 	Links int64 `json:"links,omitempty"`
 	// WaitingLinks counts such links that stay for now: for running pushes, or because of LinksAwaitUpgrade.
@@ -95,6 +99,7 @@ type gcRun struct {
 	started int64 // when Collect was called
 
 	marked   bitmap
+	live     bitmap          // marked by manifests that are not deleted
 	pushing  map[repoID]bool // the repositories in want.Pushing
 	only     map[id]bool     // with want.Early, the blobs that may be removed
 	garbage  []garbageBlob
@@ -343,6 +348,7 @@ func (gr *gcRun) decide(ctx context.Context, tx *txn, now int64) error {
 	if err := gr.markManifests(ctx, tx); err != nil {
 		return err
 	}
+	gr.live = slices.Clone(gr.marked)
 	if err := gr.markTombstones(tx, now); err != nil {
 		return err
 	}
@@ -411,14 +417,13 @@ func (gr *gcRun) markTombstones(tx *txn, now int64) error {
 
 // sortBlobs decides for each blob whether it stays, waits, gets a new lease or is removed.
 func (gr *gcRun) sortBlobs(ctx context.Context, tx *txn, now int64) error {
-	s := gr.store
 	n := 0
 	for k, v := range under(bucket(tx, bucketBlobs), nil) {
 		if n++; n%4096 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
 		i, ok := parseID(k)
-		if ok && gr.marked.has(i) {
+		if ok && gr.live.has(i) {
 			gr.report.Kept++
 			continue
 		}
@@ -426,23 +431,38 @@ func (gr *gcRun) sortBlobs(ctx context.Context, tx *txn, now int64) error {
 		if err != nil || !ok {
 			return fmt.Errorf("blob %x: %w", k, ErrCorrupt)
 		}
-		touched := gr.clientMayRelyOn(tx, i, rec)
-		if touched && rec.lease < now+s.graceNow().Milliseconds()/2 {
-			gr.renew = append(gr.renew, uint64(i))
+		if gr.marked.has(i) {
+			gr.report.countRestorable(rec)
+			continue
 		}
-		switch {
-		case touched || rec.lease > now && !gr.want.Now || uint64(i) > gr.begun.Ceiling || gr.exemptFromEarly(i):
-			gr.report.Waiting++
-			gr.report.WaitingBytes += rec.size
-		case gr.report.DryRun && gr.want.On != 0 && !slices.Contains(rec.holders, gr.want.On):
-		case gr.report.DryRun:
-			gr.report.Blobs++
-			gr.report.Bytes += rec.size
-		default:
-			gr.garbage = append(gr.garbage, garbageBlob{uint64(i), bytes.Clone(rec.packed)})
-		}
+		gr.sortUnmarked(tx, i, rec, now)
 	}
 	return nil
+}
+
+func (r *CollectReport) countRestorable(rec blobRecord) {
+	r.Kept++
+	r.Restorable++
+	r.RestorableBytes += rec.size
+}
+
+// sortUnmarked decides about a blob that no manifest refers to.
+func (gr *gcRun) sortUnmarked(tx *txn, i id, rec blobRecord, now int64) {
+	touched := gr.clientMayRelyOn(tx, i, rec)
+	if touched && rec.lease < now+gr.store.graceNow().Milliseconds()/2 {
+		gr.renew = append(gr.renew, uint64(i))
+	}
+	switch {
+	case touched || rec.lease > now && !gr.want.Now || uint64(i) > gr.begun.Ceiling || gr.exemptFromEarly(i):
+		gr.report.Waiting++
+		gr.report.WaitingBytes += rec.size
+	case gr.report.DryRun && gr.want.On != 0 && !slices.Contains(rec.holders, gr.want.On):
+	case gr.report.DryRun:
+		gr.report.Blobs++
+		gr.report.Bytes += rec.size
+	default:
+		gr.garbage = append(gr.garbage, garbageBlob{uint64(i), bytes.Clone(rec.packed)})
+	}
 }
 
 // A bitmap has one bit for each id up to its ceiling.

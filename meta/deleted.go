@@ -113,10 +113,7 @@ func (s *Store) deletedTags(repo RepoName, manifests []Deleted) (all []Deleted, 
 			if err != nil {
 				return err
 			}
-			d := Deleted{
-				Repo: repo, Tag: t, Digest: unpackDigest(last.Digest), Tags: []Tag{t}, Time: time.UnixMilli(last.Time),
-				Until: time.UnixMilli(until.time()), Actor: last.Actor, Reason: reasonDelete,
-			}
+			d := last.deletionOf(repo, t, until.time())
 			m, deleted := by[d.Digest]
 			_, v, there := findManifest(tx, r, last.Digest)
 			switch {
@@ -192,7 +189,7 @@ type deleteTag struct {
 // read. DeleteTag returns [ErrNotFound] if there is no such tag, [ErrRepositoryUnknown] if there is no such
 // repository, and [*ImmutableError] if a rule protects the tag.
 func (s *Store) DeleteTag(ctx context.Context, repo RepoName, tag Tag, actor string) error {
-	c := deleteTag{s.stamp(actor), string(repo), string(tag)}
+	c := deleteTag{s.deletionStamp(ctx, actor), string(repo), string(tag)}
 	if err := s.propose(ctx, c, nil); err != nil {
 		return fmt.Errorf("delete tag %s:%s: %w", repo, tag, err)
 	}
@@ -268,7 +265,7 @@ func (s *Store) DeleteManifest(ctx context.Context, repo RepoName, d digest.Dige
 	if err != nil {
 		return err
 	}
-	c := deleteManifest{s.stamp(actor), string(repo), packed}
+	c := deleteManifest{s.deletionStamp(ctx, actor), string(repo), packed}
 	if err := s.proposeTagChange(ctx, typeOf(c), c); err != nil {
 		return fmt.Errorf("delete manifest %s in %s: %w", d, repo, err)
 	}

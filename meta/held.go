@@ -146,7 +146,7 @@ func (s *Store) DeleteLoose(
 	for len(all) > 0 {
 		chunk := all[:min(len(all), batch)]
 		all = all[len(chunk):]
-		c := pruneManifests{stamp: s.stamp(actor), Repo: string(repo)}
+		c := pruneManifests{stamp: s.deletionStamp(ctx, actor), Repo: string(repo)}
 		for _, m := range chunk {
 			packed, err := appendDigest(nil, m.Digest)
 			if err != nil {

@@ -17,10 +17,15 @@ type ImageUse struct {
 	Pushed time.Time
 	Bytes  int64 // of the blobs of the image and of all images that it lists, each once
 	Pulls  Pulls // as in [DB.ImagePulls]
+
+	// ImagePulled is the last pull of a tag's image by any name. It is read with the pulls.
+	ImagePulled time.Time
+	// Attached is set if the tag is one of the [AttachedTags] of another image of the repository.
+	Attached bool
 }
 
 // Wanted says which facts of an [ImageUse] are read. Those that are not wanted are zero.
-type Wanted struct{ Bytes, Pulls bool }
+type Wanted struct{ Bytes, Pulls, Attached bool }
 
 // EachTag calls f for the tags that follow last, sorted as in [DB.Tags], until f returns false. f must not take long.
 // If bytes are wanted, EachTag reads all manifests of the repository first. It returns [ErrRepositoryUnknown] if there
@@ -45,6 +50,9 @@ func (db *DB) EachTag(repo RepoName, last string, want Wanted, f func(ImageUse) 
 		}
 		for tag, v := range following(bucket(tx, bucketTags), keyRepo(r), []byte(last)) {
 			u, err := tagUse(tag, v, facts, pulls, parts)
+			if err == nil {
+				err = u.addImage(tx, r, unpackTagID(v), want)
+			}
 			if err != nil {
 				return err
 			}
@@ -71,6 +79,21 @@ func tagUse(tag, v []byte, facts []imageDetails, pulls *forwardCursor, parts par
 	byTag, err := pulls.pulls(tag)
 	u.Pulls = byTag.with(byDigest).atLeast(parts[i]).pulls()
 	return u, err
+}
+
+// addImage adds the wanted facts about image i, which has the tag.
+func (u *ImageUse) addImage(tx *txn, r repoID, i id, want Wanted) error {
+	if want.Attached && u.Tag.AttachedTo() != "" {
+		packed, _ := appendDigest(nil, u.Tag.AttachedTo()) // AttachedTo has checked the digest
+		other, _, found := findManifest(tx, r, packed)
+		u.Attached = found && other != i
+	}
+	if !want.Pulls {
+		return nil
+	}
+	rec, err := getPulls(tx, keyPulled(r, pullManifest, i))
+	u.ImagePulled = rec.pulls().Last
+	return err
 }
 
 // EachUntagged calls f for the images of a repository that have no tag and that no other image there needs.
@@ -189,7 +212,7 @@ func (s *usageSums) imageBytes(tx *txn, r repoID, v []byte) (sum int64, err erro
 	var buf [32]id
 	refs, err := unpackRefs(v, buf[:0])
 	if len(refs) == 0 && err == nil { // an index, or an artifact without content
-		return s.bytesBelow(tx, r, v, map[id]bool{})
+		return bytesBelow(tx, r, v, s.size, map[id]bool{})
 	}
 	for _, i := range refs {
 		sum += s.size(i)
@@ -197,8 +220,8 @@ func (s *usageSums) imageBytes(tx *txn, r repoID, v []byte) (sum int64, err erro
 	return sum, err
 }
 
-// bytesBelow is imageBytes without what was seen before.
-func (s *usageSums) bytesBelow(tx *txn, r repoID, v []byte, seen map[id]bool) (sum int64, err error) {
+// bytesBelow is imageBytes without what was seen before. size returns the size of a blob.
+func bytesBelow(tx *txn, r repoID, v []byte, size func(id) int64, seen map[id]bool) (sum int64, err error) {
 	rec, err := unpackManifest(v)
 	if err != nil {
 		return 0, err
@@ -206,7 +229,7 @@ func (s *usageSums) bytesBelow(tx *txn, r repoID, v []byte, seen map[id]bool) (s
 	for _, i := range rec.refs {
 		if !seen[i] {
 			seen[i] = true
-			sum += s.size(i)
+			sum += size(i)
 		}
 	}
 	for _, child := range rec.children {
@@ -215,7 +238,7 @@ func (s *usageSums) bytesBelow(tx *txn, r repoID, v []byte, seen map[id]bool) (s
 			continue
 		}
 		seen[i] = true
-		more, err := s.bytesBelow(tx, r, v, seen)
+		more, err := bytesBelow(tx, r, v, size, seen)
 		if err != nil {
 			return 0, err
 		}

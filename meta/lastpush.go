@@ -18,6 +18,7 @@ type LastPush struct {
 	Moved    time.Time // when the tag got this image, or was restored
 	Image    uint64    // greater for an image that the registry got later
 	Restored bool      // the tag was undeleted, and has not moved since
+	Changed  bool      // the tag has more than one generation, so its history may have another image
 }
 
 // LastPushes returns the last push of every tag in a repository. It returns [ErrRepositoryUnknown] if the repository
@@ -75,7 +76,7 @@ func lastPush(tx *txn, r repoID, t Tag) (LastPush, error) {
 	last, err := lastEvent(tx, r, t)
 	return LastPush{
 		Digest: unpackDigest(last.Digest), Time: pushed, Perhaps: pushed, Moved: time.UnixMilli(last.Time),
-		Actor: rec.actor, Image: uint64(rec.id), Restored: last.Change == changeUndelete,
+		Actor: rec.actor, Image: uint64(rec.id), Restored: last.Change == changeUndelete, Changed: rec.generation > 1,
 	}, err
 }
 

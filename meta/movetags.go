@@ -38,7 +38,7 @@ const movesMax = 20_000
 // It returns [ErrConflict] if a tag does not have the expected manifest, and [ErrNotFound] if a new manifest is
 // missing. It returns [*ImmutableError] if a rule protects a tag, and [ErrName] for an invalid or repeated name.
 func (s *Store) MoveTags(ctx context.Context, moves []TagMove, actor string) (err error) {
-	c := moveTags{stamp: s.stamp(actor), Moves: make([]tagMove, len(moves))}
+	c := moveTags{stamp: s.deletionStamp(ctx, actor), Moves: make([]tagMove, len(moves))}
 	for n, m := range moves {
 		c.Moves[n] = tagMove{Repo: string(m.Repo), Tag: string(m.Tag)}
 		if m.Was != "" && err == nil {

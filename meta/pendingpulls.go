@@ -146,6 +146,13 @@ func (s *Store) Run(ctx context.Context) error {
 	}
 }
 
+// SavePulls writes the pulls that this node has noted, without waiting for [Store.Run] to do so.
+func (s *Store) SavePulls(ctx context.Context) {
+	if !s.pulls.empty() {
+		s.tryPulls(ctx, pullsTimeout)
+	}
+}
+
 // tryPulls writes the noted pulls if they may be counted. If it fails, the next call tries again.
 func (s *Store) tryPulls(ctx context.Context, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)

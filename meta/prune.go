@@ -51,6 +51,10 @@ type PrunedItem struct {
 	Digest digest.Digest `json:"digest"`
 	Size   int64         `json:"size"` // of the manifest; 0 if it does not exist any more
 	Why    string        `json:"why"`
+	// Part is set for a manifest that is deleted with its image, such as a platform or a signature.
+	Part bool `json:"part,omitempty"`
+	// ImageBytes is the size of a deleted image's blobs, for all platforms. It is 0 for parts and revisions.
+	ImageBytes int64 `json:"imageBytes,omitempty"`
 }
 
 // Prune applies retention to every repository, in the order of their names.
@@ -76,7 +80,7 @@ func (s *Store) Prune(ctx context.Context, p Prune) (PruneReport, error) {
 			c.addTo(&report)
 		}
 		if p.At.IsZero() {
-			report.FreedBytes, err = s.freedByPruning(report.Manifests)
+			report.FreedBytes, err = s.FreedByPruning(report.Manifests)
 		}
 		return report, err
 	}
@@ -91,7 +95,8 @@ func (s *Store) Prune(ctx context.Context, p Prune) (PruneReport, error) {
 	return report, nil
 }
 
-func (s *Store) freedByPruning(manifests []PrunedItem) (int64, error) {
+// FreedByPruning returns what garbage collection would free after the deletion of these manifests.
+func (s *Store) FreedByPruning(manifests []PrunedItem) (int64, error) {
 	gone := map[RepoName][]digest.Digest{}
 	for _, m := range manifests {
 		gone[m.Repo] = append(gone[m.Repo], m.Digest)
@@ -160,7 +165,11 @@ func (s *Store) decidePrune(ctx context.Context, p Prune, name RepoName, report 
 	if p.KeepYoungerThan == 0 && clock.Last.After(now) {
 		now = clock.Last
 	}
-	return view.decide(p, inUse, clock.Before(now, p.KeepYoungerThan)), nil
+	d = view.decide(p, inUse, clock.Before(now, p.KeepYoungerThan))
+	if len(d.manifests) == 0 || !p.At.IsZero() { // a forecast shows no sizes
+		return d, nil
+	}
+	return d, s.measurePruned(name, d.manifests)
 }
 
 func (p prunePlan) addTo(report *PruneReport) {
@@ -222,7 +231,7 @@ func (s *Store) pruneManifests(
 	for len(all) > 0 {
 		chunk := all[:min(len(all), batch)]
 		all = all[len(chunk):]
-		c := pruneManifests{stamp: s.stamp(p.Actor), Repo: string(name)}
+		c := pruneManifests{stamp: s.deletionStamp(ctx, p.Actor), Repo: string(name)}
 		for _, m := range chunk {
 			c.Manifests = append(c.Manifests, prunableManifest{m.packed, m.put})
 		}

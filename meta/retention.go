@@ -266,7 +266,8 @@ func (sh *repoView) unkeptManifests() (all []prunedManifest) {
 	for len(ready) > 0 { // digests cannot form a cycle, so every manifest becomes ready
 		m := ready[0]
 		ready = ready[1:]
-		all = append(all, sh.pruned(m))
+		_, follows := waits[string(m.packed)]
+		all = append(all, sh.pruned(m, follows))
 		for _, f := range followers[string(m.packed)] {
 			if waits[string(f.packed)]--; waits[string(f.packed)] == 0 {
 				ready = append(ready, f)
@@ -276,9 +277,9 @@ func (sh *repoView) unkeptManifests() (all []prunedManifest) {
 	return slices.Clip(all)
 }
 
-func (sh *repoView) pruned(m *manifestView) prunedManifest {
+func (sh *repoView) pruned(m *manifestView, part bool) prunedManifest {
 	return prunedManifest{m.packed, m.put, PrunedItem{
-		Repo: sh.name, Digest: unpackDigest(m.packed), Size: m.size,
+		Repo: sh.name, Digest: unpackDigest(m.packed), Size: m.size, Part: part,
 		Why: "in no tag's history, old and not in use",
 	}}
 }

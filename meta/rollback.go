@@ -73,8 +73,17 @@ func (s *Store) rollback() (r Rollback, older uint16, err error) {
 	return r, older, nil
 }
 
-// Upgraded reports whether an older release has run the registry.
-func (db *DB) Upgraded() (bool, error) {
+// UpgradedFromBelow reports whether the nodes lacked a level before their last upgrade.
+func (db *DB) UpgradedFromBelow(level uint16) (bool, error) {
+	if upgraded, err := db.upgraded(); err != nil || !upgraded {
+		return false, err
+	}
+	older, err := db.upgradedFrom()
+	return older < level, err
+}
+
+// upgraded reports whether an older release has run the registry.
+func (db *DB) upgraded() (bool, error) {
 	_, err := db.Secret(upgradedFromSecret)
 	if errors.Is(err, ErrNotFound) {
 		return false, nil
@@ -98,6 +107,9 @@ func (db *DB) upgradedFrom() (uint16, error) {
 // noteUpgrade records that a node had an older level until now. The time for going back then begins again.
 func (s *Store) noteUpgrade(ctx context.Context, from uint16) error {
 	if err := s.saveExactPushes(ctx, from); err != nil {
+		return err
+	}
+	if err := s.saveLeftRelease13(ctx, from); err != nil {
 		return err
 	}
 	if err := s.DeleteSecret(ctx, upgradedSecret); err != nil && !errors.Is(err, ErrNotFound) {

@@ -65,15 +65,9 @@ func (s *Store) isFinal(t *commandType) (bool, error) {
 	return err == nil && s.allowed(t, nil) == nil && (known || begun && !s.now().Before(end)), err
 }
 
-// LastUpgrade returns since when all nodes have had this release. known is false until that time is recorded.
-func (s *Store) LastUpgrade() (at time.Time, known bool) {
-	end, begun := s.goBackEnd()
-	return end.Add(-goBackTime), begun && s.allowed(&commandType{level: Level}, nil) == nil
-}
-
 // knownBeforeUpgrade reports whether the nodes had a level before their last upgrade. Without a record, it is false.
 func (db *DB) knownBeforeUpgrade(level uint16) (bool, error) {
-	if upgraded, err := db.Upgraded(); err != nil || !upgraded {
+	if upgraded, err := db.upgraded(); err != nil || !upgraded {
 		return false, err
 	}
 	older, err := db.upgradedFrom()

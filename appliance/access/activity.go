@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -24,7 +26,7 @@ import (
 const (
 	activityName  = "activity/"
 	activitySlots = 20
-	refusalSlots  = 5        // for each of the two logs of refusals
+	refusalSlots  = 5        // for each log of refusals
 	activitySlot  = 100      // activities of a slot
 	activityBytes = 60 << 10 // of a slot; the metadata takes at most 64 KiB
 	activityEvery = time.Minute
@@ -58,7 +60,7 @@ func (a *auditLog) initActivities(now func() time.Time) {
 }
 
 func (a *auditLog) activityLogs() []*activityLog {
-	return []*activityLog{&a.recent, &a.denied, &a.unidentified}
+	return []*activityLog{&a.recent, &a.denied, &a.unidentified, &a.missed}
 }
 
 // add adds an activity, and sets its time.
@@ -135,20 +137,25 @@ func isPart(e registry.Event) bool {
 
 // Activities returns the last activities of all nodes, the newest first. Those of other nodes are up to a minute late.
 func (a *Control) Activities() ([]api.Activity, error) {
+	return a.activitiesIn(a.Audit.activityLogs()...)
+}
+
+// activitiesIn is [Control.Activities] for some logs, and for the same logs of the other nodes.
+func (a *Control) activitiesIn(logs ...*activityLog) ([]api.Activity, error) {
 	names, err := a.Meta.Secrets(activityName)
 	if err != nil {
 		return nil, err
 	}
 	var all []api.Activity
 	own := map[string]bool{}
-	for _, l := range a.Audit.activityLogs() {
+	for _, l := range logs {
 		l.mu.Lock()
 		all = slices.Concat(all, l.saved, l.waiting, l.added)
 		own[a.slotName(l.slot)] = true
 		l.mu.Unlock()
 	}
 	for _, name := range names {
-		if own[name] {
+		if own[name] || !slices.ContainsFunc(logs, func(l *activityLog) bool { return l.hasSlot(name) }) {
 			continue
 		}
 		slot, err := a.readSlot(name)
@@ -159,6 +166,12 @@ func (a *Control) Activities() ([]api.Activity, error) {
 	}
 	slices.SortStableFunc(all, func(a, b api.Activity) int { return b.Time.Compare(a.Time) })
 	return all, nil
+}
+
+// hasSlot reports whether the slot of any node is in the range of the log.
+func (l *activityLog) hasSlot(name string) bool {
+	slot, err := strconv.Atoi(path.Base(name))
+	return err == nil && slot >= l.first && slot < l.first+l.slots
 }
 
 func (a *Control) slotName(slot int) string {

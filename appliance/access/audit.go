@@ -48,6 +48,7 @@ type auditLog struct {
 
 	recent               activityLog
 	denied, unidentified activityLog // the refusals of clients with and without a login
+	missed               activityLog // the pulls of images that a rule has deleted
 	budgets              [classCount]refusalBudget
 }
 

@@ -51,6 +51,8 @@ func nameObject(ctx context.Context, message any) {
 		o.Object += ": " + m.summary()
 	case *UndeleteRequest:
 		o.Object = string(m.Repository) + either(m.Tag != "", ":"+string(m.Tag), "@"+string(m.Digest))
+	case *MoveRequest:
+		o.Object, o.DryRun = m.Source+" to "+m.Target, m.DryRun
 	case *ImportRequest:
 		o.Object = withoutUserInfo(m.Source)
 	case *AdoptRequest:

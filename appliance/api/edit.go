@@ -2,7 +2,9 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -34,6 +36,10 @@ type EditOperator interface {
 	CopyImage(r *http.Request, q CopyRequest) (CopiedImage, error)
 	// RevertTag points a tag at an earlier image from its history.
 	RevertTag(r *http.Request, q RevertRequest) (CopiedImage, error)
+	// MoveRepository renames a repository. The caller must be an administrator.
+	MoveRepository(r *http.Request, q MoveRequest, actor string) (MovedRepository, error)
+	// HoldImages keeps images from the pruner, like images that were imported by digest. It skips unknown images.
+	HoldImages(r *http.Request, q HoldRequest) error
 	// CreateStream creates the image stream of a repository in the Kubernetes cluster of the registry. It returns
 	// [ErrInvalid] if there is no such cluster, or if the cluster does not accept the stream.
 	CreateStream(r *http.Request, repo meta.RepoName, q StreamRequest) error
@@ -43,6 +49,21 @@ type EditOperator interface {
 type ImagesRequest struct {
 	Images []string `json:"images"`
 	DryRun bool     `json:"dryRun,omitempty"`
+	// OlderThan and NotPulled limit a deletion to the tags that Before and Idle of a [Filter] select. 0 sets no limit.
+	OlderThan time.Duration `json:"olderThanNanoseconds,omitempty"`
+	NotPulled time.Duration `json:"notPulledNanoseconds,omitempty"`
+}
+
+// ByAge reports whether the request has a filter by age.
+func (q ImagesRequest) ByAge() bool { return q.OlderThan != 0 || q.NotPulled != 0 }
+
+// HoldMax is the largest number of digests in a [HoldRequest].
+const HoldMax = 200
+
+// HoldRequest names images of one repository.
+type HoldRequest struct {
+	Repository string          `json:"repository"`
+	Digests    []digest.Digest `json:"digests"`
 }
 
 // ImagesReport is the result of a change of several images. While the change runs, only Done and Total are set.
@@ -107,6 +128,7 @@ const (
 	imagesUndeletePath = Prefix + "/images/undelete"
 	imagesCopyPath     = Prefix + "/images/copy"
 	imagesRevertPath   = Prefix + "/images/revert"
+	imagesHoldPath     = Prefix + "/images/hold"
 )
 
 func (h *handler) editRoutes() []route {
@@ -138,6 +160,11 @@ func (h *handler) editRoutes() []route {
 			answer(func(r *http.Request, _ string, q RevertRequest) (CopiedImage, error) {
 				return h.Operator.RevertTag(r, q)
 			})),
+		h.forUsers("POST "+imagesHoldPath, "Keep images from the pruner",
+			answer(func(r *http.Request, _ string, q HoldRequest) (noBody, error) {
+				return noBody{}, h.Operator.HoldImages(r, q)
+			})),
+		h.moveRoute(),
 	}
 }
 
@@ -173,4 +200,20 @@ func (c *Client) CopyImage(ctx context.Context, q CopyRequest) (CopiedImage, err
 // RevertTag is [EditOperator.RevertTag].
 func (c *Client) RevertTag(ctx context.Context, q RevertRequest) (CopiedImage, error) {
 	return fetch[CopiedImage](ctx, c, http.MethodPost, imagesRevertPath, q)
+}
+
+// HoldImages is [EditOperator.HoldImages] for any number of images. It returns [errors.ErrUnsupported] if the registry
+// is older than release 1.5, or if the user may not push.
+func (c *Client) HoldImages(ctx context.Context, repository string, images []digest.Digest) error {
+	for some := range slices.Chunk(images, HoldMax) {
+		err := c.call(ctx, http.MethodPost, imagesHoldPath, HoldRequest{repository, some}, nil)
+		unknownRoute := []int{http.StatusNotFound, http.StatusForbidden} // for administrators, and for other users
+		if f, is := errors.AsType[*Failure](err); is && slices.Contains(unknownRoute, f.Code) {
+			return errors.ErrUnsupported
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -77,7 +77,7 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 		"GET /disk": "viewers", "GET /openapi": "viewers", "POST /ready": "viewers", "GET /scan": "viewers",
 		"POST /images/delete": "users", "POST /images/undelete": "users", "POST /images/copy": "users",
 		"POST /images/revert": "users", "GET /deleted": "users", "POST /kubernetes/streams": "users",
-		"GET /whoami":                "users",
+		"GET /whoami": "users", "POST /images/hold": "users",
 		"PUT /users/{name}/password": "delegates", "GET /teams": "delegates", "PUT /teams/{name}": "delegates",
 		"GET /tokens": "delegates", "POST /tokens/{name}": "delegates", "PUT /tokens/{name}/secret": "delegates",
 		"DELETE /tokens/{name}": "delegates", "GET /grants": "delegates", "POST /grants": "delegates",

@@ -30,6 +30,8 @@ type RetentionReport struct {
 	Images []RetainedTag `json:"images"`
 	// Deleted counts the deleted tags. After a dry run, it counts the tags that a real run would delete.
 	Deleted int `json:"deleted"`
+	// Spared counts the tags that stay only until the upgrade is confirmed.
+	Spared int `json:"spared,omitempty"`
 	// FreedBytes become free at the first garbage collection after Until. Before that, the tags can be restored.
 	FreedBytes int64     `json:"freedBytes"`
 	Until      time.Time `json:"until,omitzero"`

@@ -23,8 +23,8 @@ func commandGroups() []commandGroup {
 	return []commandGroup{
 		{"Run the registry", []*cli.Command{serveCommand(), statusCommand(), configCommand(), reloadCommand()}},
 		{"Work with images", []*cli.Command{
-			lsCommand(), repoCommand(), showCommand(), tagCommand(), copyCommand(), rmCommand(), deletedCommand(),
-			undeleteCommand(),
+			lsCommand(), repoCommand(), showCommand(), tagCommand(), copyCommand(), mvCommand(), rmCommand(),
+			deletedCommand(), undeleteCommand(),
 		}},
 		{"Find vulnerabilities", []*cli.Command{scanCommand(), scannerCommand()}},
 		{"Work with files", []*cli.Command{uploadCommand(), downloadCommand()}},

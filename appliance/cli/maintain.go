@@ -62,13 +62,17 @@ func gc(c *cli.Context) error {
 		}
 		cmdutil.Row(w, verb, cmdutil.Count(r.Blobs, "blob"), human.Size(r.Bytes))
 		cmdutil.Row(w, "", cmdutil.Count(r.Manifests, "manifest"))
-		cmdutil.Row(w, "Within the grace period", cmdutil.Count(r.Waiting, "blob"), human.Size(r.WaitingBytes))
-		cmdutil.Row(w, "In use", cmdutil.Count(r.Kept, "blob"))
+		waiting, bytes := r.Waiting+r.Restorable, r.WaitingBytes+r.RestorableBytes
+		cmdutil.Row(w, "Within the grace period", cmdutil.Count(waiting, "blob"), human.Size(bytes))
+		cmdutil.Row(w, "In use", cmdutil.Count(r.Kept-r.Restorable, "blob"))
 		if r.InUse > 0 {
 			cmdutil.Row(w, "Deleted, but in use", cmdutil.Count(r.InUse, "manifest"), "skerry undelete restores them")
 		}
 		if r.Unsure != "" {
 			cmdutil.Row(w, "Deleted manifests are kept", r.Unsure)
+		}
+		if r.Restorable > 0 {
+			cmdutil.Row(w, "skerry gc --now frees the space of deleted images immediately. They cannot be restored then.")
 		}
 	})
 }

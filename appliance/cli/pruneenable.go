@@ -73,13 +73,28 @@ func confirmPruner(c *cli.Context) error {
 	return nil
 }
 
-// prunedRows prints the result of the pruner.
+// prunedRows prints the result of the pruner, with one row for each deleted image.
 func prunedRows(w io.Writer, r meta.PruneReport) {
+	name := func(i meta.PrunedItem) string { return string(i.Repo) + "@" + i.Digest.String() }
+	formerTags := map[string]meta.Tag{}
+	for _, i := range r.Revisions {
+		formerTags[name(i)] = i.Tag
+	}
 	cmdutil.Row(w, "REPOSITORY", "TAG", "DIGEST", "SIZE", "WHY")
-	for _, items := range [][]meta.PrunedItem{r.Revisions, r.Manifests} {
-		for _, i := range items {
-			cmdutil.Row(w, i.Repo, i.Tag, i.Digest, human.Size(i.Size), i.Why)
+	parts := 0
+	for _, i := range r.Manifests {
+		if i.Part {
+			parts++
+			continue
 		}
+		size, why := human.Size(i.ImageBytes), "it has no tag, is old, and is not in use"
+		if i.ImageBytes == 0 { // an older server sends none
+			size = "-"
+		}
+		if formerTags[name(i)] != "" {
+			why = "the tag has enough newer images, and this one is old and not in use"
+		}
+		cmdutil.Row(w, i.Repo, formerTags[name(i)], i.Digest, size, why)
 	}
 	verb := "deleted"
 	if r.DryRun {
@@ -87,6 +102,9 @@ func prunedRows(w io.Writer, r meta.PruneReport) {
 	}
 	cmdutil.Row(w, verb+" "+cmdutil.Count(len(r.Revisions), "tag revision")+" and "+
 		cmdutil.Count(len(r.Manifests), "manifest"))
+	if parts > 0 {
+		cmdutil.Row(w, "this includes "+cmdutil.Count(parts, "part")+" of images, such as platforms and signatures")
+	}
 	if r.FreedBytes > 0 {
 		cmdutil.Row(w, "garbage collection would then free "+human.Size(r.FreedBytes))
 	}

@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -26,10 +28,19 @@ func rmCommand() *cli.Command {
 		Name:    "rm",
 		Aliases: []string{"rmi"},
 		Usage:   "delete images",
+		Flags: []cli.Flag{
+			&cli.StringFlag{
+				Name: "older-than", Usage: "delete only tags that were last pushed longer ago than `TIME`, for example 90d",
+			},
+			&cli.StringFlag{
+				Name: "not-pulled", Usage: "delete only tags that were neither pulled nor pushed for `TIME`, for example 90d",
+			},
+		},
 		Description: "An image is a tag, a digest or a repository. In patterns, * matches any characters and ? one\n" +
 			"character:\n" +
 			"   skerry rm team/app:1.0\n" +
-			"   skerry rm 'team/app:build-*' 'team/old/*'\n\n" +
+			"   skerry rm 'team/app:build-*' 'team/old/*'\n" +
+			"   skerry rm team/app --older-than 90d --dry-run\n\n" +
 			"If other tags point to the image, only the tag is deleted. Otherwise the image is deleted with its\n" +
 			"signatures and the images for all platforms. Protected tags are kept, as are images that the\n" +
 			"Kubernetes cluster uses or that a rollout sends to sites. The command lists them and exits with 1.\n\n" +
@@ -77,17 +88,17 @@ func imagesCommand(
 	) (api.ImagesReport, error),
 ) *cli.Command {
 	command.ArgsUsage = "IMAGE…"
-	command.Flags = cmdutil.ConnectFlags(cmdutil.OutputFlag(), dryRunFlag())
+	command.Flags = cmdutil.ConnectFlags(append(command.Flags, cmdutil.OutputFlag(), dryRunFlag())...)
 	command.BashComplete = completeImages(repositoriesAndTags)
 	command.Action = func(c *cli.Context) error {
-		if c.NArg() == 0 {
-			return cmdutil.Usagef("%s needs at least one image, for example team/app:1.0, got none", c.Command.FullName())
+		q, err := imagesRequest(c)
+		if err != nil {
+			return err
 		}
 		client, err := cmdutil.Connect(c)
 		if err != nil {
 			return err
 		}
-		q := api.ImagesRequest{Images: c.Args().Slice(), DryRun: c.Bool("dry-run")}
 		for i, name := range q.Images {
 			if q.Images[i], err = whole(c.Context, client, name); err != nil {
 				return err
@@ -100,10 +111,31 @@ func imagesCommand(
 		err = cmdutil.Show(c, r, func(w io.Writer) {
 			changedRows(w, r, verb)
 			freedRows(w, r, q.Images)
+			if q.ByAge() && len(r.Images)+len(r.Refused) == 0 {
+				cmdutil.Row(w, "No tag is old enough.")
+			}
 		})
 		return errors.Join(err, refusal(r, verb+"d"))
 	}
 	return &command
+}
+
+// imagesRequest reads the arguments and the flags. An empty age is an error, because an unset variable in a script
+// would otherwise delete an entire repository.
+func imagesRequest(c *cli.Context) (q api.ImagesRequest, err error) {
+	if c.NArg() == 0 {
+		return q, cmdutil.Usagef("%s needs at least one image, for example team/app:1.0, got none", c.Command.FullName())
+	}
+	q = api.ImagesRequest{Images: c.Args().Slice(), DryRun: c.Bool("dry-run")}
+	for flag, age := range map[string]*time.Duration{"older-than": &q.OlderThan, "not-pulled": &q.NotPulled} {
+		if !c.IsSet(flag) {
+			continue
+		}
+		if *age, err = cmdutil.AgeFlag(c, flag); err != nil || *age == 0 {
+			return q, cmp.Or(err, cmdutil.Usagef("--%s: must be longer than 0", flag))
+		}
+	}
+	return q, nil
 }
 
 // changedRows lists images that were deleted or restored.

@@ -118,6 +118,8 @@ type Config struct {
 	ReadOnly bool
 	// Grace is how long deleted and unreferenced content is kept. Default 24 h.
 	Grace time.Duration
+	// GraceSet is true if the operator has set Grace, even to its default.
+	GraceSet bool
 	// CollectEvery is the pause between garbage collections. Default 24 h.
 	CollectEvery time.Duration
 	// CollectFirst is the pause before the first collection after a start. It is shorter, because some nodes are switched

@@ -199,6 +199,7 @@ func freedReport(r api.CollectReport) (out jobReport) {
 	add(r.Now || r.Manifests > 0, lost, many(r.Manifests, "deleted image or platform", "deleted images and platforms"))
 	add(r.Uploads > 0, "Interrupted uploads", humanize.Comma(int64(r.Uploads)))
 	add(r.Waiting > 0, "Kept for now", many(r.Waiting, "layer", "layers")+", "+human.Size(r.WaitingBytes))
+	add(r.Restorable > 0, "Kept for deleted images", human.Size(r.RestorableBytes))
 	add(r.InUse > 0, "Deleted, but in use", many(r.InUse, "image", "images"))
 	add(r.Unsure != "", "Deleted images are kept", r.Unsure)
 	add(r.BackupRuns, "A backup is running", "This node frees its space when the backup ends.")

@@ -26,10 +26,13 @@ func previewPruner(ctx context.Context, c *api.Client, _ func(jobReport)) (out j
 		{Name: "Rules", Text: plan.Rules.Keeps() + " The preview includes young images, which a later run deletes."},
 		{Name: "Risk", Text: api.UntaggedRisk},
 	}
-	out.Columns = []string{"Image"}
+	out.Columns = []string{"Image", "Size"}
 	for _, m := range r.Manifests {
+		if m.Part {
+			continue
+		}
 		name := string(m.Repo) + "@" + m.Digest.String()
-		out.add(reportRow{imagesRoot + name, name, nil})
+		out.add(reportRow{imagesRoot + name, name, []string{human.Size(m.ImageBytes)}})
 	}
 	if !plan.Rules.Active {
 		path := diskRoot + "?rules=" + url.QueryEscape(prunerRulesKey(plan.Rules))

@@ -47,6 +47,21 @@ func (i *Integration) BlockedProjects() ([]string, error) {
 	return i.owners.Blocked()
 }
 
+// InProject reports whether the namespace of a repository is, or has been, a project of OpenShift.
+func (i *Integration) InProject(ctx context.Context, repo meta.RepoName) (bool, error) {
+	if i.kube == nil || i.kube.Lacks(kube.StreamsGroup) || !kube.IsNamespaceName(repo.Namespace()) {
+		return false, nil
+	}
+	if recorded, err := i.owners.Recorded(repo.Namespace()); err != nil || recorded {
+		return recorded, err
+	}
+	exists, err := i.owners.Verify(ctx, repo)
+	if owner.IsLocked(err) {
+		return true, nil
+	}
+	return exists, unasked(err)
+}
+
 func formerProject(e owner.Estate) api.FormerProject {
 	return api.FormerProject{
 		Namespace: e.Namespace, UID: e.UID, Locked: len(e.Locked), Retired: len(e.Retired), Blocks: e.Blocks,

@@ -47,15 +47,15 @@ func (o *Objects) RetentionUpgrade() (RetentionUpgrade, error) {
 	if err != nil || u.Time.IsZero() {
 		return u, err
 	}
-	// An earlier release may have run since the record was written: on another node, or after a rollback.
-	last, known := o.Meta.LastUpgrade()
+	// Release 1.3 may have run since the record was written: on another node, or after a rollback.
+	last, known, err := o.Meta.LeftRelease13()
 	if !known {
 		last = o.latestTime()
 	}
 	if last.After(u.Time) {
 		u.Time = last
 	}
-	return u, nil
+	return u, err
 }
 
 // latestTime returns the present, or the time of the last change if the clock is behind it.
@@ -116,7 +116,7 @@ func (o *Objects) RecordRetentionUpgrade(ctx context.Context) error {
 		return err
 	}
 	if !u.Time.IsZero() {
-		_ = o.Meta.UpgradeFinal(ctx, meta.Level) // records the time for LastUpgrade; until then, all imports are spared
+		_ = o.Meta.UpgradeFinal(ctx, meta.Level) // records the time for LeftRelease13; until then, all imports are spared
 	}
 	return retentionUpgradeKind.Put(ctx, o.Meta, "", resource.SingleName, u)
 }
@@ -132,17 +132,18 @@ func (o *Objects) recordEarlierPolicies(ctx context.Context) {
 	}
 }
 
-// AnnounceRetentionUpgrade lets the status name the confirmation, because a run has spared tags.
-func (o *Objects) AnnounceRetentionUpgrade(ctx context.Context) error {
+// AnnounceRetentionUpgrade records whether a run has spared tags, so that the status must name the confirmation.
+func (o *Objects) AnnounceRetentionUpgrade(ctx context.Context, spares bool) error {
 	stored, err := retentionUpgradeKind.Stored(o.Meta.DB, "", resource.SingleName)
 	if err != nil {
 		return err
 	}
 	u, err := retentionUpgradeKind.Decode(stored)
-	if err != nil || u.Announced || u.Time.IsZero() {
+	confirmed := u.Time.IsZero() && !u.Stopped
+	if err != nil || confirmed || u.Announced == spares {
 		return err
 	}
-	u.Announced = true
+	u.Announced = spares
 	return retentionUpgradeKind.Replace(ctx, o.Meta, stored, u)
 }
 
@@ -153,7 +154,7 @@ func (o *Objects) ConfirmRetentionUpgrade(ctx context.Context) error {
 	return retentionUpgradeKind.Put(ctx, o.Meta, "", resource.SingleName, RetentionUpgrade{})
 }
 
-// RetentionUpgradeProblems returns a problem while deletions wait for the confirmation.
+// RetentionUpgradeProblems returns a problem while deletions are likely to wait for the confirmation.
 func (o *Objects) RetentionUpgradeProblems() ([]problem.Problem, error) {
 	if rules, _ := o.RetentionRules(); len(rules) == 0 { // an error is the problem RetentionFails
 		return nil, nil

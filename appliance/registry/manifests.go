@@ -22,7 +22,7 @@ func (h *frontHandler) getManifest(w http.ResponseWriter, r *http.Request, t tar
 	}
 	m, size, err := h.lookUp(w, r, t, r.Method == http.MethodHead)
 	if err != nil {
-		return err
+		return h.explainMiss(r, t, actor, err)
 	}
 	h.notifyPulled(t.repo, m.Digest)
 	if pulls(r) {

@@ -25,9 +25,11 @@ func pullsManifest(r *http.Request, t target) bool {
 	return t.kind == kindManifest && r.Method == http.MethodGet && !isOwn(r)
 }
 
-// pulls reports whether a request for a manifest is the pull of a client. HEAD only asks for a digest. Programs that
-// load or compare images send only-if-cached, because they ask what the registry has.
-func pulls(r *http.Request) bool {
-	return r.Method == http.MethodGet && !isOwn(r) &&
-		!slices.Contains(r.Header["Cache-Control"], "only-if-cached")
+// pulls reports whether a request for a manifest is the pull of a client. HEAD only asks for a digest.
+func pulls(r *http.Request) bool { return r.Method == http.MethodGet && !onlyChecks(r) }
+
+// onlyChecks reports whether a request only asks what the registry has. Programs that load or compare images send
+// only-if-cached.
+func onlyChecks(r *http.Request) bool {
+	return isOwn(r) || slices.Contains(r.Header["Cache-Control"], "only-if-cached")
 }

@@ -145,6 +145,8 @@ type Config struct {
 	WriteState func() error
 	// Changeable returns an error if no majority of the nodes answers. If that lasts, no upload begins. It may be nil.
 	Changeable func() error
+	// Missed returns why a manifest is unknown, for the client, or "". It may be nil, and is called concurrently.
+	Missed func(*http.Request, Miss) string
 	// MayTag returns an error if a pushed manifest must not have these tags. If nil, it may have all.
 	MayTag func(r *http.Request, repo meta.RepoName, tags []meta.Tag, d digest.Digest, payload []byte) error
 	// Streams is nil without a Kubernetes cluster.
@@ -170,6 +172,7 @@ type frontHandler struct {
 	readOnly        func() bool
 	writeState      func() error
 	majority        func() error
+	missed          func(*http.Request, Miss) string
 	mayTag          func(*http.Request, meta.RepoName, []meta.Tag, digest.Digest, []byte) error
 	streams         Streams
 	inUse           func(context.Context) (meta.InUse, error)
@@ -217,6 +220,7 @@ func Handler(ctx context.Context, cfg Config) (http.Handler, error) {
 		readOnly:        cfg.ReadOnly,
 		writeState:      cfg.WriteState,
 		majority:        cfg.Changeable,
+		missed:          cfg.Missed,
 		mayTag:          cfg.MayTag,
 		streams:         cfg.Streams,
 		inUse:           cfg.InUse,

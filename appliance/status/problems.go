@@ -1,6 +1,7 @@
 package status
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -51,11 +52,11 @@ func modeProblems(s api.Status) []problem.Problem {
 }
 
 // slowProblems returns the problems that may need the disk, or that no condition depends on.
-func (p *Parts) slowProblems() []problem.Problem {
+func (p *Parts) slowProblems(ctx context.Context) []problem.Problem {
 	return slices.Concat(p.Backups.RecipientProblems(), p.Access.TokenProblems(), p.GC.Problems(),
 		p.checkpointProblems(), p.Objects.QuotaProblems(), p.Kubernetes.StreamProblems(), p.logRepairs(),
-		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.Access.IssuerProblems(), p.upgradeSteps(),
-		p.declaredProblems(), p.KeyProblems(), p.clientCAProblems(), proxyProblems(),
+		p.Cache.PullSecretProblems(), p.Objects.ScanRolloutProblems(), p.Access.IssuerProblems(), p.upgradeSteps(ctx),
+		p.declaredProblems(), p.KeyProblems(), p.clientCAProblems(), proxyProblems(), p.Access.MissedProblems(),
 		p.Storage.ForkProblems(), p.Backups.ForkProblems(),
 		shareProblems(datadir.FileSystemOf(p.Dir.Origin)), setup.Setup{Objects: p.Objects}.Problems())
 }

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -18,11 +19,11 @@ const (
 	projectsMax    = 5    // how many projects a problem names
 )
 
-// upgradeSteps returns the open steps of the upgrade checklists that no other problem names. It reads only local data.
-func (p *Parts) upgradeSteps() []problem.Problem {
+// upgradeSteps returns the open steps of the upgrade checklists that no other problem names.
+func (p *Parts) upgradeSteps(ctx context.Context) []problem.Problem {
 	rollouts, err := unorderedRollouts(p.Meta)
 	projects, projectsErr := p.Kubernetes.BlockedProjects()
-	retention, retentionErr := p.Objects.RetentionUpgradeProblems()
+	retention, retentionErr := p.GC.UnconfirmedProblems(ctx)
 	all := slices.Concat(publicIssuer(p.Settings.OIDC.Issuer), olderNodes(p.Meta.Nodes(), p.Cluster.Server),
 		lockedRepositories(projects), rollouts, retention)
 	if err := errors.Join(err, projectsErr, retentionErr); err != nil {
@@ -68,10 +69,10 @@ func lockedRepositories(projects []string) []problem.Problem {
 		"Run skerry kube status, and then skerry kube adopt.")
 }
 
-// unorderedRollouts returns a problem for each rollout that selects the newest versions without an order. In a new
-// registry, that is a choice and not an open step.
+// unorderedRollouts returns a problem for each rollout that selects the newest versions without an order. That is an
+// open step only after the upgrade from a release without orders, and otherwise a choice.
 func unorderedRollouts(store *meta.Store) (all []problem.Problem, err error) {
-	if upgraded, err := store.Upgraded(); err != nil || !upgraded {
+	if upgraded, err := store.UpgradedFromBelow(meta.OrderedRollouts.About().Level); err != nil || !upgraded {
 		return nil, err
 	}
 	rollback, err := store.Rollback()

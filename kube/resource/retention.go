@@ -97,6 +97,7 @@ type RetentionRule struct {
 	Name    string   // for people, such as "builds, rule 1"
 	Repos   []string // patterns
 	Tag     func(string) bool
+	Filter  TagFilter     // the source of Tag
 	Newest  int           // 0 means that the rule has no such condition
 	Within  time.Duration // 0 means that the rule has no such condition
 	Pulled  time.Duration // 0 means that the rule has no such condition
@@ -132,6 +133,7 @@ func ReadRetention(doc []byte) (rules []RetentionRule, err error) {
 	var b naming.Budget
 	for i, spec := range o.Spec.Rules {
 		r := RetentionRule{Name: fmt.Sprintf("%s, rule %d", o.Name, i+1), Repos: spec.Repositories, Suspend: o.Spec.Suspend}
+		r.Filter = spec.TagFilter
 		if r.Tag, err = spec.compile(&b); err != nil {
 			return nil, fmt.Errorf("read stored %s %s: %w", RetentionKind, r.Name, err)
 		}

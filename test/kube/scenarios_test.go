@@ -187,6 +187,7 @@ func (r *replacement) nextOwner() {
 	r.prints("status", 0, "RepositoriesLocked")
 	r.prints("kube adopt --all --dry-run", 0, "would be adopted")
 	r.prints("kube adopt unseen", 0, "adopted")
+	r.prints("mv unseen/app no-project/app", 1, "belongs to an OpenShift project")
 	r.gets(tokens["unseen"], "unseen/no/stream/manifests/v", http.StatusOK, "")
 	r.becomes(r.t, "the stream gets the old tag", func() bool { return len(r.history("unseen", "app", "v")) == 1 })
 	r.gets(tokens["seen"], "seen/app/manifests/"+d, http.StatusNotFound, "")

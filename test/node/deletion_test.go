@@ -242,8 +242,8 @@ func TestRetentionKeepsTheTagThatWasPushedLast(t *testing.T) {
 		time.Sleep(2 * time.Millisecond) //nolint:forbidigo // times of pushes are in milliseconds
 	}
 	n.apply(retentionHead + `  - {repositories: ["*"], tags: ["build-*"], keep: {mostRecentlyPushedCount: 1}}`)
-	if got := fmt.Sprint(retentionTags(n.retain(false), false)); got != "[team/app:build-1]" {
-		t.Errorf("%s stay, want the last push", got)
+	if got := fmt.Sprint(retentionTags(n.retain(false), false)); got != "[team/app:build-1 team/app:build-2]" {
+		t.Errorf("%s stay, want the last push and the newest image", got)
 	}
 }
 

@@ -52,6 +52,7 @@ func (n *node) controlRequests(image digest.Digest) (all []apiRequest) {
 		},
 		"/ready": {`{"locate":true,"images":[{"name":"vault/app:1"},{"name":"vault/app:*"},{"name":"q.io/vault/app:1"},` +
 			`{"name":"vault/app@` + image.String() + `"}]}`},
+		"/images/hold":   {`{"repository":"vault/app","digests":["` + image.String() + `"]}`},
 		"/images/revert": {`{"image":"vault/app:1"}`},
 	}
 	const about = "repository=vault/app&reference=1&tag=1&expires=never&role=registry-viewer&kind=Token&subject=vault/ci"

@@ -26,6 +26,11 @@ const pushesKey = "pushes"
 // push by digest, because an image must be here before it can be signed. It also allows all local pushes, because the
 // local client asks the policy itself before it pushes. The policy applies to local copies and new tags.
 func (p *Policy) MayTag(r *http.Request, repo meta.RepoName, tags []meta.Tag, d digest.Digest, text []byte) error {
+	return p.MayTagFrom(r, repo, repo, tags, meta.Manifest{Digest: d, Payload: text})
+}
+
+// MayTagFrom is [Policy.MayTag] for an image whose signatures are still in the repository from.
+func (p *Policy) MayTagFrom(r *http.Request, from, repo meta.RepoName, tags []meta.Tag, m meta.Manifest) error {
 	data, err := p.Objects.ConfigMap(resource.ImagePolicy)
 	if errors.Is(err, meta.ErrNotFound) || err == nil && !forPushes(data) ||
 		auth.IsLocal(r) && !auth.IsEdit(r) {
@@ -38,16 +43,16 @@ func (p *Policy) MayTag(r *http.Request, repo meta.RepoName, tags []meta.Tag, d 
 	if err := p.Cluster.Confirm(ctx); err != nil { // the signature may have been pushed to another node
 		return err
 	}
-	image := trust.Image{Repository: "localhost/" + string(repo), Digest: d, Origin: naming.Origin(string(repo))}
+	image := trust.Image{Repository: "localhost/" + string(repo), Digest: m.Digest, Origin: naming.Origin(string(repo))}
 	if name, cached := p.Upstream(repo); cached {
 		image.Repository = name
 	}
 	for _, tag := range tags {
-		if trust.Attached(string(tag), text) {
+		if trust.Attached(string(tag), m.Payload) {
 			continue
 		}
 		image.Tag = string(tag)
-		_, err := p.Admit(image, func() ([]trust.Signature, error) { return p.signatures(ctx, repo, d) })
+		_, err := p.Admit(image, func() ([]trust.Signature, error) { return p.signatures(ctx, from, m.Digest) })
 		var no *trust.RefusedError
 		if errors.As(err, &no) && no.Unsigned {
 			no.Reason += "; push it by its digest, sign it there, and then give it the tag"

@@ -120,6 +120,9 @@ var (
 		"Retention needs a confirmation after the upgrade.",
 		"Check the result of `skerry prune --retention --confirm-upgrade --dry-run`. Then repeat the command "+
 			"without `--dry-run`.")
+	DeletedImagesPulled = row("DeletedImagesPulled", Note, Disk,
+		"Clients ask for images that a rule has deleted.",
+		"If the images are needed, restore them with `skerry undelete` before the deadline, and correct the rule.")
 	RuleNamesNamespace = row("RuleNamesNamespace", Warning, Disk,
 		"A rule names a namespace, but does not apply to it.",
 		"Replace `team` with `team/*` in the rule. Only roles take a bare name for a namespace.")

@@ -243,7 +243,7 @@ func loader(c *cli.Context, m *cmdutil.Meter, dry bool) (l bundle.Loader, err er
 	if err != nil {
 		return l, err
 	}
-	l = bundle.Loader{To: cmdutil.BundleTarget(client), Prefix: c.String("to")}
+	l = bundle.Loader{To: cmdutil.BundleTarget(client), Prefix: c.String("to"), Hold: client.HoldImages}
 	l.To.Waits = m.ShowWait
 	s, err := client.Status(c.Context)
 	if cmdutil.IsForbidden(err) {

@@ -79,6 +79,7 @@ func resolve(from Sources) (*Configuration, error) {
 		Name: name, Content: content, Flags: from.Flags,
 		Environ: os.Environ(), Others: from.OtherVariables,
 	})
+	conf.Values.GraceSet = conf.Resolved.Origins["grace"].Source != setting.Default
 	if err == nil && sharesDiskWithKubelet(conf.Values.Data) {
 		conf.stayBelowKubelet()
 	}

@@ -176,7 +176,8 @@ func contentSettings(c *config.Config) setting.Table {
 		},
 		{
 			Key: "grace", Value: setting.Period(&c.Grace), Live: true,
-			Meaning: "keep deleted content for `DURATION`, so that it can be undeleted",
+			Meaning: "keep deleted content for `DURATION`, so that it can be undeleted; if not set, scheduled " +
+				"deletions get 96h while the disks have space",
 		},
 		{
 			Key: "collect-every", Value: setting.Period(&c.CollectEvery), Live: true,

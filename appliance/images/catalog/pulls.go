@@ -14,13 +14,13 @@ func (c *Catalog) uncounted() bool {
 	return err != nil || since.IsZero()
 }
 
-// idle returns the test for items of a list of what was neither pushed nor pulled for some time. If the registry has
-// not counted pulls for so long, no item passes.
-func (c *Catalog) idle(f api.Filter) (func(pushed time.Time, p meta.Pulls) bool, error) {
+// idleTest returns the test for items of a list of what was neither pushed nor pulled for some time. If the registry
+// has not counted pulls for so long, no item passes.
+func idleTest(db *meta.DB, f api.Filter) (func(pushed time.Time, p meta.Pulls) bool, error) {
 	if f.Idle.IsZero() {
 		return func(time.Time, meta.Pulls) bool { return true }, nil
 	}
-	since, err := c.Meta.PullsCounted()
+	since, err := db.PullsCounted()
 	known := !since.IsZero() && since.Before(f.Idle)
 	return func(pushed time.Time, p meta.Pulls) bool {
 		return known && pushed.Before(f.Idle) && p.Last.Before(f.Idle)

@@ -46,7 +46,7 @@ func (c *Catalog) addRepositories(
 		}
 		defer done()
 	}
-	idle, err := c.idle(q.Filter)
+	idle, err := idleTest(c.Meta.DB, q.Filter)
 	if err != nil {
 		return err
 	}

@@ -198,13 +198,12 @@ func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *pageBuilder
 		}
 		defer done()
 	}
-	idle, err := c.idle(q.Filter)
+	age, err := newAgeFilter(c.Meta.DB, q.Filter)
 	if err != nil {
 		return err
 	}
 	add := func(u meta.ImageUse) {
-		if (q.Larger == 0 || u.Bytes > q.Larger) && (q.Before.IsZero() || u.Pushed.Before(q.Before)) &&
-			idle(u.Pushed, u.Pulls) {
+		if large := q.Larger == 0 || u.Bytes > q.Larger; large && age.passes(u) {
 			name := cmp.Or(string(u.Tag), u.Digest.String())
 			p.add(rankOf(q.Sort, name, u.Bytes, u.Pushed), listedImage{u.Tag, u.Digest, u.Pushed})
 		}
@@ -212,7 +211,8 @@ func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *pageBuilder
 	if q.Untagged {
 		return c.Meta.EachUntagged(q.Repository, add)
 	}
-	want := meta.Wanted{Bytes: q.Sort == api.BySize || q.Larger > 0, Pulls: !q.Idle.IsZero()}
+	want := age.want
+	want.Bytes = q.Sort == api.BySize || q.Larger > 0
 	return c.Meta.EachTag(q.Repository, startAfter(q.Filter, p.after, ""), want, func(u meta.ImageUse) bool {
 		hidden := q.HideAttached && isAttached(u.Tag)
 		if !hidden && (q.Match == "" || meta.MatchGlob(q.Match, string(u.Tag))) {

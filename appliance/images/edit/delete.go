@@ -30,10 +30,13 @@ func (e *Editor) DeleteImages(
 	if err == nil {
 		err = e.ready(r.Context(), q.DryRun)
 	}
+	if err == nil {
+		err = e.checkAges(r.Context(), q, all)
+	}
 	if err != nil {
 		return report, err
 	}
-	plans, err := e.plan(r, all, &report)
+	plans, err := e.plan(r, q, all, &report)
 	if err != nil {
 		return report, err
 	}
@@ -60,7 +63,7 @@ func (e *Editor) DeleteImages(
 
 // plan decides what goes, without changing anything.
 func (e *Editor) plan(
-	r *http.Request, all []*imageSelector, report *api.ImagesReport,
+	r *http.Request, q api.ImagesRequest, all []*imageSelector, report *api.ImagesReport,
 ) (plans []*deletion.Plan, err error) {
 	used, err := e.Keep.FromDeletion(r.Context())
 	if err != nil {
@@ -84,6 +87,10 @@ func (e *Editor) plan(
 	}
 	for _, name := range names {
 		held, err := e.Meta.HeldManifests(name, false)
+		var chosen deletion.Choice
+		if err == nil {
+			chosen, err = e.limitByAge(choice(all, name), name, q)
+		}
 		if meta.Absent(err) {
 			continue
 		}
@@ -91,7 +98,7 @@ func (e *Editor) plan(
 			return nil, err
 		}
 		p := deletion.NewPlan(name, held, rules, used, keepers...)
-		p.Decide(choice(all, name))
+		p.Decide(chosen)
 		for _, refused := range p.Refused {
 			report.Refused = append(report.Refused, api.RefusedImage{Image: refused.Image, Reason: refused.Err.Error()})
 		}

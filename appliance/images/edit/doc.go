@@ -1,4 +1,4 @@
-// Package edit deletes, restores, tags and copies images for people: many at once, by name or by pattern.
+// Package edit deletes, restores, tags, copies and moves images for people: many at once, by name or by pattern.
 //
 //	plan     names → repositories → tags and manifests; package deletion decides what goes
 //	delete   one DELETE for each image, then the parts that no image needs any more, in pages

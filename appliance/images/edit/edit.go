@@ -58,6 +58,9 @@ type Config struct {
 	Stream func(ctx context.Context, repo meta.RepoName, q api.StreamRequest) error
 	// ReadOnly reports whether nothing may be changed now.
 	ReadOnly func() bool
+
+	Imports Imports
+	Move    MoveConfig
 }
 
 // Cache fetches from upstreams. Package cache implements it.

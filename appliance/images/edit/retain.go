@@ -17,8 +17,8 @@ import (
 	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/plain/human"
-	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/registry/deletion"
+	"skerry.dev/skerry/appliance/storage/ruleruns"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -75,6 +75,7 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	if err := e.Meta.ApproveDeletion(r.Context()); err != nil {
 		return report, err
 	}
+	defer run.save(r.Context(), ruleruns.Begin(e.Meta, actor), &report)
 	for _, name := range changing {
 		if err := run.deleteTags(r.Context(), name, &report); err != nil {
 			return report, fmt.Errorf("retention stopped after %d deleted tags: %w", report.Deleted, err)
@@ -169,23 +170,42 @@ func (n *retentionRun) plan(ctx context.Context, name meta.RepoName) (*deletion.
 		return nil, nil, err
 	}
 	pushes, err := n.Meta.LastPushes(name)
+	var held []meta.HeldManifest
 	if err == nil {
-		var held []meta.HeldManifest
-		if held, err = n.Meta.HeldManifests(name, false); err == nil {
-			p := deletion.NewPlan(name, held, protected, used)
-			var all []api.RetainedTag
-			if all, err = n.applyRules(ctx, p, pushes); err == nil {
-				err = errors.Join(keepNamed(all, "UpdateGraph", n.Keep.GraphData), keepNamed(all, "Scanner", n.Keep.ScanDatabase))
-			}
-			if err == nil {
-				return p, decide(p, all, rollouts), nil
-			}
-		}
+		held, err = n.Meta.HeldManifests(name, false)
+	}
+	p := deletion.NewPlan(name, held, protected, used)
+	var all []api.RetainedTag
+	if err == nil {
+		all, err = n.decideRepository(ctx, p, pushes, rollouts)
 	}
 	if meta.Absent(err) { // the repository was removed meanwhile
-		err = nil
+		return nil, nil, nil
 	}
-	return nil, nil, err
+	return p, all, err
+}
+
+// decideRepository judges each tag by its rule, and then reviews the deletions image by image.
+func (n *retentionRun) decideRepository(
+	ctx context.Context, p *deletion.Plan, pushes map[meta.Tag]meta.LastPush, rollouts meta.InUse,
+) ([]api.RetainedTag, error) {
+	all, results, err := n.applyRules(ctx, p, pushes)
+	if err == nil {
+		err = errors.Join(keepNamed(all, "UpdateGraph", n.Keep.GraphData), keepNamed(all, "Scanner", n.Keep.ScanDatabase))
+	}
+	if err != nil {
+		return nil, err
+	}
+	due := decide(p, all, rollouts)
+	changed, err := n.review(p, pushes, results)
+	if changed {
+		p.Reset()
+		due = decide(p, all, rollouts)
+	}
+	if n.chosen[p.Repo] == nil {
+		n.chosen[p.Repo] = due
+	}
+	return all, err
 }
 
 // keepNamed keeps the tags of the image that the object of a kind needs.
@@ -208,34 +228,34 @@ type candidate struct {
 	pulled time.Time // zero if there was none, or if the rule does not ask
 }
 
-// applyRules applies the rules to the tags of a repository.
+// applyRules applies the rules to the tags of a repository. The decisions of the results are parts of all.
 func (n *retentionRun) applyRules(
 	ctx context.Context, p *deletion.Plan, pushes map[meta.Tag]meta.LastPush,
-) (all []api.RetainedTag, err error) {
+) (all []api.RetainedTag, results []ruleResult, err error) {
 	by, err := n.candidates(p, pushes)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	mirrored, err := n.Keep.Mirrors.Selected(p.Repo, maps.Keys(pushes))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	// The time is read after the tags, so that no tag looks older if the time is set back in between.
 	n.now, n.clock, n.wrong = n.Now(), n.Meta.Clock(), n.ClockWrong()
+	all = make([]api.RetainedTag, 0, len(pushes)) // it must never grow, because the results point into it
 	for at, tags := range by {
-		kept, err := n.amongNewest(ctx, tags, n.rules[at].Newest)
+		counted, err := n.amongNewest(ctx, tags, n.rules[at].Newest)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
+		kept := maps.Clone(counted)
 		for t := range mirrored {
 			kept[t] = "a mirror selects the tag; to keep fewer, set newest in spec.mirror of the upstream"
 		}
 		all = append(all, n.apply(n.rules[at], tags, kept)...)
+		results = append(results, ruleResult{n.rules[at], tags, all[len(all)-len(tags):], counted})
 	}
-	if n.chosen[p.Repo] == nil {
-		n.chosen[p.Repo] = deletedTags(all)
-	}
-	return all, nil
+	return all, results, nil
 }
 
 // candidates returns the tags of a repository for each rule.
@@ -272,7 +292,7 @@ func (n *retentionRun) apply(
 ) []api.RetainedTag {
 	within := max(rule.Within, rule.Pulled)
 	all := make([]api.RetainedTag, len(tags))
-	young := func(t time.Time, age time.Duration) bool { return age > 0 && t.After(n.clock.Before(n.now, age)) }
+	whyDeleted := deletionReason(rule)
 	for i, c := range tags {
 		switch {
 		case rule.KeepsAll():
@@ -283,32 +303,32 @@ func (n *retentionRun) apply(
 			c.Reason = kept[c.Tag]
 		case within > 0 && n.wrong != nil:
 			c.Reason = n.wrong.Error()
-		case young(c.push.Time, rule.Within):
+		case n.young(c.push.Time, rule.Within):
 			c.Reason = "pushed within " + human.Duration(rule.Within)
-		case young(c.push.Time, rule.Pulled):
+		case n.young(c.push.Time, rule.Pulled):
 			c.Reason = "pushed within " + human.Duration(rule.Pulled)
-		case young(c.image, within):
+		case n.young(c.image, within):
 			c.Reason = "its image was pushed again within " + human.Duration(within)
-		case young(c.pulled, rule.Pulled):
+		case n.young(c.pulled, rule.Pulled):
 			c.Reason = "pulled within " + human.Duration(rule.Pulled)
 		case rule.Pulled > 0 && n.since.IsZero():
 			c.Reason = "the registry does not count pulls yet"
-		case young(n.since, rule.Pulled):
+		case n.young(n.since, rule.Pulled):
 			c.Reason = fmt.Sprintf("pulls are counted since %s, not for %s yet",
 				n.since.UTC().Format(time.DateOnly), human.Duration(rule.Pulled))
 		case rule.Suspend && n.q.Scheduled:
 			c.Reason = "the policy is suspended"
-		case n.upgrade.Spares(rule, c.push):
-			c.Reason = unconfirmed
-			n.spared++
-		case n.chosen[c.Repository] != nil && !n.chosen[c.Repository][c.Tag]:
-			c.Reason = "the tag was not due when this run began"
 		default:
-			c.Delete, c.Reason = true, deletionReason(rule)
+			c.Delete, c.Reason = true, whyDeleted
 		}
 		all[i] = c.RetainedTag
 	}
 	return all
+}
+
+// young reports whether t is less than age ago. Nothing is young for the age 0.
+func (n *retentionRun) young(t time.Time, age time.Duration) bool {
+	return age > 0 && t.After(n.clock.Before(n.now, age))
 }
 
 // deletionReason returns the reason for a deletion.
@@ -326,9 +346,9 @@ func deletionReason(r resource.RetentionRule) string {
 	return strings.Join(all, ", ")
 }
 
-// decide plans the deletion of tags. It returns the decisions with those tags that must stay for another reason.
-// rollouts may be nil.
-func decide(p *deletion.Plan, all []api.RetainedTag, rollouts meta.InUse) []api.RetainedTag {
+// decide plans the deletion of tags. It changes the decisions about tags that must stay for another reason, and
+// returns the tags that were due. rollouts may be nil.
+func decide(p *deletion.Plan, all []api.RetainedTag, rollouts meta.InUse) map[meta.Tag]bool {
 	goes := deletedTags(all)
 	p.Decide(deletion.Choice{Tag: func(t meta.Tag) (chosen, exactly bool) { return goes[t], false }})
 	refused := make(map[string]error, len(p.Refused))
@@ -347,61 +367,5 @@ func decide(p *deletion.Plan, all []api.RetainedTag, rollouts meta.InUse) []api.
 			t.Reason = "a rollout names the image"
 		}
 	}
-	return all
-}
-
-// deleteTags deletes tags of one repository. It decides again, because images may be pushed or started meanwhile.
-func (n *retentionRun) deleteTags(ctx context.Context, name meta.RepoName, report *api.RetentionReport) error {
-	p, all, err := n.plan(ctx, name)
-	if err != nil || p == nil {
-		return err
-	}
-	waiting := map[meta.Tag]*api.RetainedTag{} // the tags that are to go, until they have
-	for i := range all {
-		if all[i].Delete {
-			waiting[all[i].Tag] = &all[i]
-		}
-	}
-	run := deletion.Run{
-		Meta: n.Meta, Actor: n.actor, Done: func(did deletion.Result) { n.recordDeleted(name, did, waiting) },
-	}
-	err = run.Do(ctx, p)
-	for _, t := range waiting {
-		if t.Delete {
-			t.Delete = false
-			t.Reason = "retention stopped before the tag was deleted"
-		}
-	}
-	report.Images = append(report.Images, all...)
-	report.Deleted += count(all)
-	return err
-}
-
-// recordDeleted records what was deleted, and takes it out of waiting. The other tags of the image stay, with the
-// error.
-func (n *retentionRun) recordDeleted(repo meta.RepoName, did deletion.Result, waiting map[meta.Tag]*api.RetainedTag) {
-	rule := "retention" // for a part that goes with its image
-	for _, t := range did.Removed {
-		if decision := waiting[t]; decision != nil {
-			rule = decision.Rule
-		}
-		delete(waiting, t)
-		if !did.Gone {
-			n.audit(api.ChangedImage{Repository: repo, Tags: []meta.Tag{t}}, rule)
-		}
-	}
-	if did.Gone {
-		n.audit(api.ChangedImage{Repository: repo, Digest: did.Digest, Tags: did.Tags}, rule)
-	}
-	for _, t := range did.Remove {
-		if decision := waiting[t]; decision != nil && did.Err != nil {
-			decision.Delete = false
-			decision.Reason = reason(did.Err)
-		}
-	}
-}
-
-// audit writes a deletion into the audit log, with the rule that demanded it.
-func (n *retentionRun) audit(i api.ChangedImage, rule string) {
-	n.record(n.r, registry.Delete, registry.Caller{Name: n.actor, How: rule}, i, nil)
+	return goes
 }

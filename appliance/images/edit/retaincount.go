@@ -16,8 +16,7 @@ import (
 // amongNewest returns the tags of one repository that a count keeps, each with the reason. These are the last written
 // tags, the last pushed tags, and the newest of the arrived tags (ADR 162). It sorts tags, the last written first.
 func (n *retentionRun) amongNewest(ctx context.Context, tags []candidate, count int) (map[meta.Tag]string, error) {
-	arrival := func(c candidate) bool { return auth.Arrived(c.push.Actor) && !c.push.Restored }
-	if count == 0 || !slices.ContainsFunc(tags, arrival) {
+	if count == 0 || !slices.ContainsFunc(tags, candidate.arrived) {
 		return lastWritten(tags, count, fmt.Sprintf("among the newest %d", count)), nil
 	}
 	reasons := lastWritten(tags, count, fmt.Sprintf("among the last %d that were imported or pushed", count))
@@ -25,7 +24,7 @@ func (n *retentionRun) amongNewest(ctx context.Context, tags []candidate, count 
 	var arrived []newest.Tag
 	for _, c := range tags {
 		switch {
-		case !arrival(c):
+		case !c.arrived():
 			pushed = append(pushed, c)
 		case c.isSignature():
 			reasons[c.Tag] = "an imported signature whose image may be in another repository"
@@ -71,5 +70,20 @@ func firstBy(tags []candidate, count int, by func(meta.LastPush) time.Time) (fir
 	}
 	return first
 }
+
+// lastReceived returns the positions of the count pushed tags whose images the registry got last. A copy within the
+// registry writes a new tag, but keeps this order. tags must have the last written first.
+func lastReceived(tags []candidate, count int) []int {
+	var pushed []int
+	for at, c := range tags {
+		if !c.arrived() && !c.push.Restored && !c.isSignature() {
+			pushed = append(pushed, at)
+		}
+	}
+	slices.SortFunc(pushed, func(a, b int) int { return cmp.Or(cmp.Compare(tags[b].push.Image, tags[a].push.Image), a-b) })
+	return pushed[:min(count, len(pushed))]
+}
+
+func (c candidate) arrived() bool { return auth.Arrived(c.push.Actor) && !c.push.Restored }
 
 func (c candidate) isSignature() bool { return c.Tag.About(c.Digest) != "" }

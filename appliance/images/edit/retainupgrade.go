@@ -16,7 +16,7 @@ const unconfirmed = "spared since the upgrade, until skerry prune --retention --
 // Upgrade stores which deletions wait for a confirmation. [objects.Objects] implements it.
 type Upgrade interface {
 	RetentionUpgrade() (objects.RetentionUpgrade, error)
-	AnnounceRetentionUpgrade(ctx context.Context) error
+	AnnounceRetentionUpgrade(ctx context.Context, spares bool) error
 	ConfirmRetentionUpgrade(ctx context.Context) error
 }
 
@@ -32,10 +32,12 @@ func (n *retentionRun) firstDecision(
 	if names, err = n.dryRun(ctx, report); err != nil {
 		return nil, err
 	}
-	if n.q.Draft == "" && n.Warned != nil {
+	if forStatus := n.q.DryRun && n.q.Scheduled; !forStatus && n.q.Draft == "" && n.Warned != nil {
 		n.Warned(report.Warning)
 	}
-	if n.spared > 0 {
+	report.Spared = n.spared
+	spares := n.spared > 0
+	if spares {
 		report.Warning = strings.TrimSpace(fmt.Sprintf("Tags that are spared since the upgrade: %d. %s %s",
 			n.spared, objects.ConfirmUpgradeAdvice, report.Warning))
 	}
@@ -43,9 +45,9 @@ func (n *retentionRun) firstDecision(
 	case n.q.DryRun || n.Upgrade == nil:
 	case n.q.ConfirmUpgrade:
 		return names, n.Upgrade.ConfirmRetentionUpgrade(ctx)
-	case n.spared > 0 && !n.upgrade.Announced:
-		if err := n.Upgrade.AnnounceRetentionUpgrade(ctx); err != nil { // the next run tries again
-			n.Log.WarnContext(ctx, "cannot record that retention needs a confirmation", "err", err)
+	case spares != n.upgrade.Announced:
+		if err := n.Upgrade.AnnounceRetentionUpgrade(ctx, spares); err != nil { // the next run tries again
+			n.Log.WarnContext(ctx, "cannot record whether retention needs a confirmation", "err", err)
 		}
 	}
 	return names, nil

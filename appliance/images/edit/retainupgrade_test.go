@@ -59,5 +59,10 @@ func TestCountsSpareWhatAnEarlierReleaseHasImported(t *testing.T) {
 		r.wantReasons(want)
 		run(meta.Level)
 		r.wantReasons(want)
+
+		run(14, "b-6", "b-7")
+		run(meta.Level) // an upgrade from 1.4 spares neither more nor less
+		want["b-5"], want["b-6"], want["b-7"] = "spared", "not", "highest"
+		r.wantReasons(want)
 	})
 }

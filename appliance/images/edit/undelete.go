@@ -21,6 +21,9 @@ func (e *Editor) UndeleteImages(
 ) (report api.ImagesReport, err error) {
 	report.DryRun = q.DryRun
 	all, err := parseAll(q.Images)
+	if q.ByAge() {
+		err = fmt.Errorf("%w: an age is only for a deletion", api.ErrInvalid)
+	}
 	if err == nil {
 		err = e.ready(r.Context(), q.DryRun)
 	}

@@ -11,8 +11,9 @@ import (
 const (
 	// hashMin is the number of consecutive hexadecimal digits that may be a commit. So the numbers in a series are
 	// shorter than this.
-	hashMin = 7
-	digits  = "0123456789"
+	hashMin   = 7
+	digits    = "0123456789"
+	hexDigits = digits + "abcdefABCDEF"
 	// versions is the name of the series of all versions.
 	versions = "versions"
 )
@@ -73,7 +74,7 @@ func hasHash(tag string) bool {
 	run := 0
 	for _, c := range tag {
 		run++
-		if !strings.ContainsRune(digits+"abcdefABCDEF", c) {
+		if !strings.ContainsRune(hexDigits, c) {
 			run = 0
 		}
 		if run == hashMin {

@@ -94,7 +94,7 @@ func NewPlan(
 func (p *Plan) Attached(i *Item, t meta.Tag) bool { return p.by[t.About(i.Digest)] != nil }
 
 // Decide marks what goes, and refuses what must stay. A manifest that is deleted already takes along what belongs to
-// it. Decide must be called once.
+// it. Decide must be called once, or after [Plan.Reset].
 func (p *Plan) Decide(c Choice) {
 	for _, i := range p.Items {
 		if i.Deleted {
@@ -108,6 +108,14 @@ func (p *Plan) Decide(c Choice) {
 	for p.spareNeededParts() {
 	}
 	for p.addDependents() {
+	}
+}
+
+// Reset undoes [Plan.Decide].
+func (p *Plan) Reset() {
+	p.Refused = nil
+	for _, i := range p.Items {
+		*i = Item{HeldManifest: i.HeldManifest, parents: i.parents, subject: i.subject}
 	}
 }
 
@@ -268,6 +276,9 @@ func (p *Plan) Gone() (all []digest.Digest) {
 	}
 	return all
 }
+
+// Deletes reports whether manifest d goes.
+func (p *Plan) Deletes(d digest.Digest) bool { return p.by[d] != nil && p.by[d].Gone }
 
 // Follows reports whether an item goes only because another one goes.
 func (i *Item) Follows() bool { return len(i.Remove) == 0 && !i.named && len(i.parentImages()) > 0 }

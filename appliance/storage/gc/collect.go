@@ -8,6 +8,7 @@ import (
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage"
+	"skerry.dev/skerry/appliance/storage/ruleruns"
 	"skerry.dev/skerry/meta"
 )
 
@@ -93,11 +94,19 @@ func (g *Collector) collectHere(ctx context.Context, c meta.Collect) (report met
 		return report, err
 	}
 	g.SweepElsewhere(ctx)
+	defer g.forgetRecords(ctx)                                    // after the sweep has freed space for these writes
 	if err = g.Sweep(ctx); errors.Is(err, storage.ErrNotLocked) { // the decision stands; a later sweep removes the bytes
 		g.Log.WarnContext(ctx, "garbage not removed from the bucket yet", "err", err)
 		err = nil
 	}
 	return report, err
+}
+
+// forgetRecords removes the records about images that can no longer be restored. The next collection repeats a failure.
+func (g *Collector) forgetRecords(ctx context.Context) {
+	if err := errors.Join(g.forgetImported(ctx), ruleruns.Forget(ctx, g.Meta, g.Cluster.Clock.Now())); err != nil {
+		g.Log.WarnContext(ctx, "cannot remove the records of deleted images", "err", err)
+	}
 }
 
 // SweepElsewhere lets the other nodes remove collected blobs now. A node that cannot be reached does so by itself,

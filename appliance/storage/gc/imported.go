@@ -13,7 +13,7 @@ import (
 )
 
 // heldKind is the kind of the records of images that a user has imported. The namespace is the repository, the name is
-// the digest, and the content is the tag that the image was imported with, or empty.
+// the digest, and the content is the tag that the image was imported with, or empty if its digest was named.
 //
 // The record of a manifest also names the actor who brought it first. That is enough for images from bundles, and for
 // images that earlier versions imported. It is not enough for an image that a cache had before a user imported it.
@@ -39,6 +39,30 @@ func (g *Collector) KeepImported(ctx context.Context, repo meta.RepoName, tag me
 	return err
 }
 
+// MoveImported calls move, and lets the records of a repository follow it. They are copied first, so that no crash
+// leaves a moved image without its record. They are copied again, because forgetImported may have run in between.
+func (g *Collector) MoveImported(ctx context.Context, from, to meta.RepoName, move func() error) error {
+	stored, err := g.Meta.ResourcesIn(string(heldKind), string(from))
+	if err != nil {
+		return err
+	}
+	copyAll := func() error {
+		for _, r := range stored {
+			if err := g.KeepImported(ctx, to, meta.Tag(r.Doc), digest.Digest(r.Name)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if err := copyAll(); err != nil {
+		return err
+	}
+	if err := move(); err != nil {
+		return err
+	}
+	return copyAll()
+}
+
 // IsImportActor reports whether the actor of a change is a bundle, or an import that a user asked for.
 func IsImportActor(actor string) bool {
 	_, why, _ := strings.Cut(actor, ": ")
@@ -55,8 +79,8 @@ func (g *Collector) Imported() (Imported, error) {
 	return h, err
 }
 
-// loose reports whether the pruner must keep a manifest that no tag names, because it was imported by its digest. The
-// revisions of a tag are always subject to the rules for tags.
+// loose reports whether the pruner must keep a manifest that no tag names, because it was imported by its digest.
+// Other revisions of a tag are subject to the rules for tags.
 func (h Imported) loose(m meta.Loose) bool {
 	tag, is := h.all[string(m.Repo)+"@"+m.Digest.String()]
 	return is && tag == "" || !is && m.Alone && IsImportActor(m.Actor)

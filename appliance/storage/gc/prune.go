@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/appliance/storage/ruleruns"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
@@ -107,13 +108,22 @@ func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string)
 		return meta.PruneReport{}, err
 	}
 	rules.Actor = actor
+	begun := ruleruns.Begin(g.Meta, actor)
 	if q.Held {
 		report, err = g.pruneHeld(ctx, rules)
 	} else {
 		report, err = g.pruneOnce(ctx, rules, keep.Search{})
 	}
+	if err == nil && len(report.Problems) == 0 {
+		err = g.pruneAttachments(ctx, rules, &report)
+	}
 	if q.DryRun {
 		return report, err
+	}
+	if len(report.Manifests) > 0 {
+		if err := begun.Save(ctx, g.Meta); err != nil {
+			g.Log.WarnContext(ctx, "cannot record that the pruner has deleted images", "err", err)
+		}
 	}
 	summary := fmt.Sprintf("deleted %d tag revisions and %d manifests", len(report.Revisions), len(report.Manifests))
 	g.metrics.prunedRevisions.Add(float64(len(report.Revisions)))

@@ -58,7 +58,7 @@ func (g *Collector) runIfDue(ctx context.Context, job *scheduledJob) error {
 	missed := !onTime && due(p, since, now)
 	starts := onTime || missed && last.CatchesUp() && g.untilCatchUp() == 0
 	if starts {
-		if job.postponed = job.run(ctx, job.postponed); !job.postponed {
+		if job.postponed = job.run(g.withScheduledGrace(ctx), job.postponed); !job.postponed {
 			job.ended = now
 		}
 	}

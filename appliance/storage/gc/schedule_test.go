@@ -351,3 +351,15 @@ func TestRandomDowntimesAgreeWithAModel(t *testing.T) {
 		})
 	}
 }
+
+func TestScheduledRunsPassTheirGraceToEachDeletion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := startNode(t)
+		n.gc.Live.Set(config.Config{Grace: 4 * day}) // the store has one day
+		n.after(3*day, outcome{untagged: true, oldTag: true})
+		deleted, err := n.store.Deleted(repo)
+		if len(deleted) != 2 {
+			t.Errorf("after two days, %v can be restored: %v", deleted, err)
+		}
+	})
+}

@@ -10,7 +10,7 @@
 //
 // Components are the images that an OpenShift release or an operator catalog in this registry lists. The database of
 // the Scanner is kept like the graph data. Retention and eviction also keep the tags of [Mirrors.Selected]. The pruner
-// deletes no tags.
+// deletes no tags, except the attached tags of the images that it deletes.
 //
 // If a source fails, the result is an error, and never a shorter list. A nil [meta.InUse] names no image.
 //

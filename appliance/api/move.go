@@ -1,0 +1,40 @@
+package api
+
+import (
+	"context"
+	"net/http"
+
+	"skerry.dev/skerry/meta"
+)
+
+const movePath = Prefix + "/repositories/move"
+
+// MoveRequest asks to rename a repository.
+type MoveRequest struct {
+	Source string `json:"source"`
+	Target string `json:"target"`
+	DryRun bool   `json:"dryRun,omitempty"`
+}
+
+// A MovedRepository is a repository that was renamed.
+type MovedRepository struct {
+	DryRun bool          `json:"dryRun,omitempty"`
+	Source meta.RepoName `json:"source"`
+	Target meta.RepoName `json:"target"`
+	Tags   int           `json:"tags"`
+	// OldName has the roles, rules and other objects that apply to Source, but not to Target. NewName has the opposite.
+	OldName []string `json:"oldName"`
+	NewName []string `json:"newName"`
+}
+
+func (h *handler) moveRoute() route {
+	return h.forAdmins("POST "+movePath, "Rename a repository",
+		answer(func(r *http.Request, actor string, q MoveRequest) (MovedRepository, error) {
+			return h.Operator.MoveRepository(r, q, actor)
+		}))
+}
+
+// MoveRepository is [EditOperator.MoveRepository].
+func (c *Client) MoveRepository(ctx context.Context, q MoveRequest) (MovedRepository, error) {
+	return fetch[MovedRepository](ctx, c, http.MethodPost, movePath, q)
+}

@@ -1,0 +1,73 @@
+package edit
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/images/catalog"
+	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/appliance/registry/deletion"
+	"skerry.dev/skerry/meta"
+)
+
+// checkAges returns an error if a deletion has ages that cannot be applied.
+func (e *Editor) checkAges(ctx context.Context, q api.ImagesRequest, all []*imageSelector) error {
+	if !q.ByAge() {
+		return nil
+	}
+	if q.OlderThan < 0 || q.NotPulled < 0 {
+		return fmt.Errorf("%w: an age must be longer than 0", api.ErrInvalid)
+	}
+	for _, s := range all {
+		if s.digest != "" {
+			return fmt.Errorf("%w: image %s: an age selects tags; name a repository or tags", api.ErrInvalid, s.text)
+		}
+	}
+	if err := e.ClockWrong(); err != nil {
+		return fmt.Errorf("%w: nothing was deleted: %w", api.ErrConflict, err)
+	}
+	if q.NotPulled == 0 {
+		return nil
+	}
+	e.Meta.SavePulls(ctx)
+	since, err := e.Meta.PullsCounted()
+	if since.IsZero() || !since.Before(e.ageFilter(q).Idle) {
+		outcome.Warn(ctx, "no tag is selected until the registry has counted pulls for "+human.Duration(q.NotPulled))
+	}
+	return err
+}
+
+// ageFilter converts the ages of a request into times. Jumps of the clock do not count (I13).
+func (e *Editor) ageFilter(q api.ImagesRequest) (f api.Filter) {
+	now, clock := e.Now(), e.Meta.Clock()
+	if q.OlderThan > 0 {
+		f.Before = clock.Before(now, q.OlderThan)
+	}
+	if q.NotPulled > 0 {
+		f.Idle = clock.Before(now, q.NotPulled)
+	}
+	return f
+}
+
+// limitByAge reduces a choice to the tags that are old enough. These count as chosen by a pattern. The caller must have
+// read the manifests already, so that a tag that is pushed in between is young.
+func (e *Editor) limitByAge(named deletion.Choice, repo meta.RepoName, q api.ImagesRequest) (deletion.Choice, error) {
+	if !q.ByAge() {
+		return named, nil
+	}
+	old, err := catalog.TagsByAge(e.Meta.DB, repo, e.ageFilter(q))
+	return deletion.Choice{
+		Manifest: func(d digest.Digest) (chosen, exactly bool) {
+			named.Manifest(d) // notes that the repository exists, even without a tag
+			return false, false
+		},
+		Tag: func(t meta.Tag) (chosen, exactly bool) {
+			chosen, _ = named.Tag(t)
+			return chosen && old[t], false
+		},
+	}, err
+}

@@ -1,0 +1,55 @@
+package edit
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/errgroup"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/meta"
+)
+
+// holdsAtOnce is how many records share a write to the log.
+const holdsAtOnce = 16
+
+// Imports has the records of imported images. Package gc implements it.
+type Imports interface {
+	// KeepImported records an import. Without a tag, the pruner keeps the image.
+	KeepImported(ctx context.Context, repo meta.RepoName, tag meta.Tag, d digest.Digest) error
+	// MoveImported calls move, and lets the records follow the repository.
+	MoveImported(ctx context.Context, from, to meta.RepoName, move func() error) error
+}
+
+// HoldImages implements [api.EditOperator]. It needs no more than a push, because a tag would also keep the image.
+func (e *Editor) HoldImages(r *http.Request, q api.HoldRequest) error {
+	repo, err := meta.ParseRepoName(q.Repository)
+	if err != nil {
+		return err
+	}
+	if len(q.Digests) > api.HoldMax {
+		return fmt.Errorf("%w: name at most %d images", api.ErrInvalid, api.HoldMax)
+	}
+	if _, err := e.allow(r, repo, registry.Pull, registry.Push); err != nil {
+		return err
+	}
+	if err := e.ready(r.Context(), false); err != nil {
+		return err
+	}
+	holding, ctx := errgroup.WithContext(r.Context())
+	holding.SetLimit(holdsAtOnce)
+	for _, d := range q.Digests {
+		holding.Go(func() error {
+			if _, _, err := e.Meta.StatManifest(repo, d); meta.Absent(err) {
+				return nil
+			} else if err != nil {
+				return err
+			}
+			return e.Imports.KeepImported(ctx, repo, "", d)
+		})
+	}
+	return holding.Wait()
+}

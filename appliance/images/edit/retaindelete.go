@@ -1,0 +1,86 @@
+package edit
+
+import (
+	"context"
+	"slices"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/registry/deletion"
+	"skerry.dev/skerry/appliance/storage/ruleruns"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// deleteTags deletes tags of one repository. It decides again, because images may be pushed or started meanwhile.
+func (n *retentionRun) deleteTags(ctx context.Context, name meta.RepoName, report *api.RetentionReport) error {
+	p, all, err := n.plan(ctx, name)
+	if err != nil || p == nil {
+		return err
+	}
+	waiting := map[meta.Tag]*api.RetainedTag{} // the tags that are to go, until they have
+	for i := range all {
+		if all[i].Delete {
+			waiting[all[i].Tag] = &all[i]
+		}
+	}
+	run := deletion.Run{
+		Meta: n.Meta, Actor: n.actor, Done: func(did deletion.Result) { n.recordDeleted(name, did, waiting) },
+	}
+	err = run.Do(ctx, p)
+	for _, t := range waiting {
+		if t.Delete {
+			t.Delete = false
+			t.Reason = "retention stopped before the tag was deleted"
+		}
+	}
+	report.Images = append(report.Images, all...)
+	report.Deleted += count(all)
+	return err
+}
+
+// recordDeleted records what was deleted, and takes it out of waiting. The other tags of the image stay, with the
+// error.
+func (n *retentionRun) recordDeleted(repo meta.RepoName, did deletion.Result, waiting map[meta.Tag]*api.RetainedTag) {
+	rule := "retention" // for a part that goes with its image
+	for _, t := range did.Removed {
+		if decision := waiting[t]; decision != nil {
+			rule = decision.Rule
+		}
+		delete(waiting, t)
+		if !did.Gone {
+			n.audit(api.ChangedImage{Repository: repo, Tags: []meta.Tag{t}}, rule)
+		}
+	}
+	if did.Gone {
+		n.audit(api.ChangedImage{Repository: repo, Digest: did.Digest, Tags: did.Tags}, rule)
+	}
+	for _, t := range did.Remove {
+		if decision := waiting[t]; decision != nil && did.Err != nil {
+			decision.Delete = false
+			decision.Reason = reason(did.Err)
+		}
+	}
+}
+
+// audit writes a deletion into the audit log, with the rule that demanded it.
+func (n *retentionRun) audit(i api.ChangedImage, rule string) {
+	n.record(n.r, registry.Delete, registry.Caller{Name: n.actor, How: rule}, i, nil)
+}
+
+// save records the rules that have deleted tags, for the clients that miss these tags.
+func (n *retentionRun) save(ctx context.Context, run ruleruns.Run, report *api.RetentionReport) {
+	deleting := map[string]bool{}
+	for _, t := range report.Images {
+		if t.Delete {
+			deleting[t.Rule] = true
+		}
+	}
+	rules := slices.DeleteFunc(slices.Clone(n.rules), func(r resource.RetentionRule) bool { return !deleting[r.Name] })
+	if len(rules) == 0 {
+		return
+	}
+	if err := run.Save(ctx, n.Meta, rules...); err != nil {
+		n.Log.WarnContext(ctx, "cannot record which rules have deleted tags", "err", err)
+	}
+}

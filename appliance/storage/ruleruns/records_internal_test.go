@@ -1,0 +1,11 @@
+package ruleruns
+
+import (
+	"testing"
+
+	"skerry.dev/skerry/meta/record/recordtest"
+)
+
+func TestRecordsAreFrozen(t *testing.T) {
+	recordtest.Frozen(t, runKind)
+}
