@@ -32,6 +32,8 @@ import (
 //  7. Complete images that stay keep their parts and signatures. After a collection, a repository has no other blobs.
 //  8. Without new input, downloads and deletions stop.
 //  9. An undisturbed run equals its preview.
+//
+// lifecyclelaws_test.go checks the laws of ADR 183, with floating tags, pins and copies.
 func TestLifecycle(t *testing.T) {
 	suite[action]{target: "lifecycle-model", draw: drawActions, play: playActions}.run(t, rounds.Of[uint64](12, 60))
 }
@@ -49,6 +51,11 @@ func TestRareLifecycles(t *testing.T) {
 			for _, image := range []int{4, 5, 0, 1, 4, 5} {
 				l.changeUpstream(step{image: image})
 			}
+		},
+		"a signed image is pruned": func(l *lifecycle, s step) {
+			l.push(s)
+			l.sign(s)
+			l.deleteOrUndelete(s)
 		},
 		"a pod uses a cached image": func(l *lifecycle, s step) {
 			l.pullThrough(s)
@@ -200,7 +207,11 @@ type place struct {
 	count     int // of the retention rule; 0 without one
 	immutable map[meta.Tag]bool
 	arrived   map[sites.Name]bool // the last write of the tag was not a push
+	pinned    map[sites.Ref]bool  // imported by their digests
 	now       inventory
+
+	pulled   fact      // the last pull
+	pulledAt time.Time // zero unless the rule counts pulls
 
 	upgraded time.Time // zero unless an upgrade waits for its confirmation
 	confirms bool      // the next run of retention confirms it
@@ -210,7 +221,7 @@ func newPlace(name string, r *sitestest.Registry, pods *atomic.Pointer[sites.Set
 	pods.Store(new(sites.Set))
 	return &place{
 		Jobs: r.NewJobs(pods, keep), name: name, pods: pods,
-		immutable: map[meta.Tag]bool{}, arrived: map[sites.Name]bool{},
+		immutable: map[meta.Tag]bool{}, arrived: map[sites.Name]bool{}, pinned: map[sites.Ref]bool{},
 	}
 }
 
@@ -233,8 +244,10 @@ func (l *lifecycle) at(s step) *place {
 
 // named returns the build whose own tag this is, or a build without a series.
 func (l *lifecycle) named(tag meta.Tag) build {
-	if at := slices.IndexFunc(l.builds, func(b build) bool { return b.tag == tag }); at >= 0 {
-		return l.builds[at]
+	for _, all := range [][]build{l.builds, floating} {
+		if at := slices.IndexFunc(all, func(b build) bool { return b.tag == tag }); at >= 0 {
+			return all[at]
+		}
 	}
 	return build{}
 }

@@ -43,13 +43,15 @@ func (l *lifecycle) facts(p *place) (all []fact) {
 		}
 		all = append(all, f)
 	}
-	slices.SortFunc(all, func(a, b fact) int { return cmp.Compare(a.name.Tag, b.name.Tag) })
+	slices.SortFunc(all, func(a, b fact) int {
+		return cmp.Or(cmp.Compare(a.name.Tag, b.name.Tag), cmp.Compare(a.name.Repository, b.name.Repository))
+	})
 	return all
 }
 
 // A standing has the numbers of tags that are ahead of a tag, by each measure.
 type standing struct {
-	truly, written, pushed, clearly int
+	truly, written, pushed, clearly, received int
 }
 
 func (f fact) standingAmong(all []fact) standing {
@@ -63,19 +65,24 @@ func (f fact) standingAmong(all []fact) standing {
 	}
 	// This is the order of release 1.2.0. It ranks by both times, and keeps the first tags of each ranking.
 	later := func(counts func(fact) bool) int {
-		tie := func(o fact) int {
-			a, b := o.name.Tag, f.name.Tag
-			return cmp.Or(o.Moved.Compare(f.Moved), cmp.Compare(o.Image, f.Image), len(a)-len(b), cmp.Compare(a, b))
-		}
-		return min(ahead(func(o fact) bool { return counts(o) && cmp.Or(o.Time.Compare(f.Time), tie(o)) > 0 }),
-			ahead(func(o fact) bool { return counts(o) && cmp.Or(o.Perhaps.Compare(f.Perhaps), tie(o)) > 0 }))
+		return min(ahead(func(o fact) bool { return counts(o) && cmp.Or(o.Time.Compare(f.Time), o.breakTie(f)) > 0 }),
+			ahead(func(o fact) bool { return counts(o) && cmp.Or(o.Perhaps.Compare(f.Perhaps), o.breakTie(f)) > 0 }))
 	}
 	return standing{
 		truly:   ahead(func(o fact) bool { return o.position > f.position }),
 		written: later(func(fact) bool { return true }),
 		pushed:  later(func(o fact) bool { return !o.arrived }),
 		clearly: ahead(func(o fact) bool { return o.arrived && o.displaces(f) }),
+		received: ahead(func(o fact) bool {
+			return !o.arrived && cmp.Or(cmp.Compare(o.Image, f.Image), o.Time.Compare(f.Time), o.breakTie(f)) > 0
+		}),
 	}
+}
+
+// breakTie is positive if f counts as later than another tag with the same time.
+func (f fact) breakTie(other fact) int {
+	a, b := f.name.Tag, other.name.Tag
+	return cmp.Or(f.Moved.Compare(other.Moved), cmp.Compare(f.Image, other.Image), len(a)-len(b), cmp.Compare(a, b))
 }
 
 // displaces reports whether f is clearly newer than another arrived tag.
@@ -128,18 +135,20 @@ func (l *lifecycle) retain(p *place) {
 func (l *lifecycle) checkDecisions(p *place, before inventory, facts []fact) {
 	used, err := p.Keep.FromCollection(l.T.Context())
 	l.Must(err)
+	laws := l.lawsFor(p, facts)
+	unruled := map[sites.Name]fact{}
 	for _, f := range facts {
 		s := f.standingAmong(facts)
-		needed := p.count == 0 || p.immutable[f.name.Tag] || l.mirrored(before, f.name) ||
+		needed := p.count == 0 || p.immutable[f.name.Tag] || l.mirrored(before, f.name) || l.isYoung(p, before, f) ||
 			used.Manifest(f.name.Repository, f.Digest) || used.Tag(f.name.Repository, f.name.Tag)
 		spared := f.arrived && f.Moved.Before(p.upgraded)
 		switch _, stays := p.now.tags[f.name]; {
 		case spared && !stays:
 			l.violate("property 3: retention has deleted %s before the upgrade was confirmed", f.name)
 		case spared:
-		case stays && (needed || s.written < p.count || f.among(p.count, s)):
+		case stays && (needed || laws[f.name] != "" || s.written < p.count || f.among(p.count, s)):
 		case stays:
-			l.violate("property 3: no rule keeps %s, but it stays", f.name)
+			unruled[f.name] = f
 		case s.truly == 0 && f.among(1, s):
 			l.violate("property 1: retention has deleted the current release %s", f.name)
 		case s.written < p.count:
@@ -148,6 +157,14 @@ func (l *lifecycle) checkDecisions(p *place, before inventory, facts []fact) {
 			l.violate("property 4: retention has deleted %s, one of the last pushes", f.name)
 		case p.count == 0 || f.among(p.count, s):
 			l.violate("property 6: retention has deleted %s against its rule", f.name)
+		case laws[f.name] != "":
+			l.violate(laws[f.name]+": retention has deleted %s", f.name)
+		}
+	}
+	previous := l.checkPrevious(p, before, unruled)
+	for _, f := range unruled {
+		if !previous[f.image()] {
+			l.violate("property 3: no rule keeps %s, but it stays", f.name)
 		}
 	}
 }

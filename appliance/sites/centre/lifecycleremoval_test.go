@@ -111,6 +111,9 @@ func (l *lifecycle) checkManifest(p *place, c cause, before inventory, ref sites
 	if p.now.has(ref) && (p.now.complete[ref] || !before.complete[ref]) {
 		return
 	}
+	if !p.now.has(ref) {
+		l.checkRemoved(p, c, ref)
+	}
 	image := before.owner(ref)
 	tags := before.manifests[image].Tags
 	mirrored := slices.ContainsFunc(tags, func(t meta.Tag) bool {

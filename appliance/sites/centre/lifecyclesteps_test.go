@@ -40,6 +40,10 @@ var lifecycleOperations = []struct {
 	{(*lifecycle).deleteOrUndelete, 2, false},
 	{(*lifecycle).protect, 2, false},
 	{(*lifecycle).runPod, 1, false},
+	{(*lifecycle).release, 2, false},
+	{(*lifecycle).copyAll, 1, false},
+	{(*lifecycle).importPin, 2, false},
+	{(*lifecycle).pull, 1, false},
 }
 
 func (l *lifecycle) request() *http.Request {
@@ -81,6 +85,7 @@ func (l *lifecycle) sign(s step) {
 	}
 	l.logf("centre: attach %.13s %.13s to %s", attachment.Digest, tags, b.tag)
 	l.observe(l.centre, byPush, func() { l.Must(l.centre.Push(ownRepo, attachment, tags...)) })
+	l.checkAgeFilter(l.centre)
 }
 
 func (l *lifecycle) publish(b build) {
@@ -180,8 +185,11 @@ func (l *lifecycle) setCount(p *place, count int) {
 	l.logf("%s: keep the newest %d", p.name, count)
 	p.count = count
 	l.Must(p.GC.Objects.RecordRetentionUpgrade(l.T.Context())) // as skerry apply does
-	p.Apply(resource.RetentionKind,
-		fmt.Sprintf(`{"rules":[{"repositories":["*"],"tags":["*"],"keep":{"mostRecentlyPushedCount":%d}}]}`, count))
+	keep := fmt.Sprintf(`"mostRecentlyPushedCount":%d`, count)
+	if !p.pulledAt.IsZero() {
+		keep += fmt.Sprintf(`,"pulledWithin":%q`, pulledWithin)
+	}
+	p.Apply(resource.RetentionKind, `{"rules":[{"repositories":["*"],"tags":["*"],"keep":{`+keep+`}}]}`)
 }
 
 func (l *lifecycle) applyRollout(s step) {
