@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -71,6 +72,15 @@ func (c *Client) withSlot(
 			job.Waits(err, e.RetryAfter)
 		}
 	}
+}
+
+// HasBackgroundJob reports whether a background job holds a slot of the registry of a repository.
+func (c *Client) HasBackgroundJob(repository string) bool {
+	host, _, _ := strings.Cut(repository, "/")
+	p := c.slotsOf(host)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc(p.held, func(s *slot) bool { return s.job.Background })
 }
 
 // slotsOf returns the slots of the registry called host.

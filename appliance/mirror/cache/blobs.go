@@ -166,7 +166,7 @@ func (c *Cache) source(rb meta.RemoteBlob, use remote.Priority) *replicate.Upstr
 func (c *Cache) fetch(
 	ctx context.Context, at meta.Origin, urgency int, get func(remote.Repository) (io.ReadCloser, error),
 ) (body io.ReadCloser, err error) {
-	err = c.Ask(ctx, at, func(r remote.Repository) error {
+	err = c.askPastJobs(ctx, at, urgency, func(r remote.Repository) error {
 		host := hostOf(r.Name)
 		if err := c.Links.later(host, urgency); err != nil {
 			return err
