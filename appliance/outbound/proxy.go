@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// ProxyAdvice is the remedy for an invalid URL of a proxy.
+const ProxyAdvice = "use http://USER:PASSWORD@HOST:PORT, and percent-encode special characters, such as %23 for #"
+
 // A Proxy is an environment variable that names a proxy.
 type Proxy struct {
 	Variable string
@@ -23,7 +26,7 @@ func Proxies() (all []Proxy) {
 			if value == "" {
 				continue
 			}
-			p := Proxy{variable, proxyAddress(value)}
+			p := Proxy{variable, ProxyAddress(value)}
 			all = append(all, p)
 			if p.Address != "" {
 				break
@@ -33,8 +36,8 @@ func Proxies() (all []Proxy) {
 	return all
 }
 
-// proxyAddress returns the [Proxy.Address] for the value of a variable.
-func proxyAddress(value string) string {
+// ProxyAddress returns the [Proxy.Address] for the value of a variable.
+func ProxyAddress(value string) string {
 	if !strings.Contains(value, "://") {
 		value = "http://" + value
 	}
@@ -63,8 +66,7 @@ func invalidVariables() (names []string) {
 // ProxyWarnings describes each invalid variable. It quotes no part of a value, because any part can be the password.
 func ProxyWarnings() (all []string) {
 	for _, name := range invalidVariables() {
-		all = append(all, name+" is not a valid URL, and is ignored: use http://USER:PASSWORD@HOST:PORT, "+
-			"and percent-encode special characters, such as %23 for #")
+		all = append(all, name+" is not a valid URL, and is ignored: "+ProxyAdvice)
 	}
 	return all
 }

@@ -21,7 +21,7 @@ func configKind() Kind {
 		Plural: "configs", Short: "config.imageregistry",
 		funcs: kindFuncsOf(kindFuncs[*registryv1.Config]{
 			fields: configFields, validate: validateConfig, initial: defaultConfig, references: configReferences,
-			secretPath: "spec.httpSecret", hide: hideConfig, unhide: unhideConfig,
+			secretPath: "spec.httpSecret", hide: hideConfig, unhide: unhideConfig, mistakes: configMistakes,
 		}),
 	}
 }
@@ -225,8 +225,7 @@ func validateConfig(o *registryv1.Config, p *problems) {
 			validateTLSProfile(raw, p)
 		}
 	}
-	webAddress(p, "spec.proxy.http", spec.Proxy.HTTP)
-	webAddress(p, "spec.proxy.https", spec.Proxy.HTTPS)
+	checkProxies(o, p, isWebAddress)
 	validateStorage(spec.Storage, p)
 }
 

@@ -37,12 +37,14 @@ func matches(p *problems, path, v, pattern, want string) {
 
 // webAddress reports a value that is set and is not an HTTP or HTTPS URL with a host.
 func webAddress(p *problems, path, v string) {
-	if v == "" {
-		return
-	}
-	if u, err := url.Parse(v); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
+	if v != "" && !isWebAddress(v) {
 		p.add(path, "%q: expected a URL with scheme, such as https://host", v)
 	}
+}
+
+func isWebAddress(v string) bool {
+	u, err := url.Parse(v)
+	return err == nil && u.Host != "" && slices.Contains([]string{"http", "https"}, u.Scheme)
 }
 
 func isHost(s string) bool { return len(validation.IsDNS1123Subdomain(strings.ToLower(s))) == 0 }
