@@ -3,6 +3,7 @@ package remote
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"path"
@@ -30,6 +31,16 @@ var (
 func isWebPage(h http.Header) bool {
 	return strings.HasPrefix(h.Get("Content-Type"), "text/html") &&
 		h.Get("Docker-Distribution-Api-Version") == "" && h.Get("Docker-Content-Digest") == ""
+}
+
+// resemblesManifest reports whether payload is a JSON object with a field that is typical of manifests. It may still be
+// invalid. Other JSON, such as the status of a captive portal, is not from a registry.
+func resemblesManifest(payload []byte) bool {
+	var doc struct{ SchemaVersion, MediaType, Layers, Manifests json.RawMessage }
+	if json.Unmarshal(payload, &doc) != nil {
+		return false
+	}
+	return doc.SchemaVersion != nil || doc.MediaType != nil || doc.Layers != nil || doc.Manifests != nil
 }
 
 // isIntercepted reports whether something other than a registry has rejected r. A web page with 400 or 404 does not

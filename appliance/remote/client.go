@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -157,7 +156,7 @@ func manifestOf(r Repository, answer *http.Response) (mediaType string, payload 
 	if err == nil && d.Algorithm().FromBytes(payload) != d {
 		return "", nil, &Error{From: r.Name, Err: fmt.Errorf("manifest does not match the digest %s in the response", d)}
 	}
-	if err != nil && !json.Valid(payload) {
+	if err != nil && !resemblesManifest(payload) {
 		return "", nil, &Error{From: r.Name, Err: errPortal, intercepted: true}
 	}
 	return mediaType, payload, nil

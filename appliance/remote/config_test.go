@@ -88,7 +88,7 @@ func TestLoginsOfDockersConfig(t *testing.T) {
 					answer.Header().Set("WWW-Authenticate", `Bearer realm="https://`+c.host+`/token",service="s"`)
 					answer.WriteHeader(http.StatusUnauthorized)
 				default:
-					_, _ = answer.WriteString("{}")
+					_, _ = answer.WriteString(`{"schemaVersion": 2}`)
 				}
 				return answer.Result()
 			})

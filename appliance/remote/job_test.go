@@ -1,7 +1,6 @@
 package remote_test
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"math/rand/v2"
@@ -145,7 +144,8 @@ func TestALargeManifestCrossesAThinLine(t *testing.T) {
 				return nil
 			}
 			return func(r *http.Request) (*http.Response, error) {
-				body := io.NopCloser(trickle{r, bytes.NewReader(make([]byte, 1<<20)), step})
+				padded := `{"schemaVersion": 2}` + strings.Repeat(" ", 1<<20)
+				body := io.NopCloser(trickle{r, strings.NewReader(padded), step})
 				return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Request: r, Body: body}, nil
 			}
 		}}

@@ -79,7 +79,7 @@ func TestARegistrySendsItsLoginNoFurtherThanItsDomain(t *testing.T) {
 				answer.Header().Set("WWW-Authenticate", `Bearer realm="https://`+c.realm+`/token",service="s"`)
 				answer.WriteHeader(http.StatusUnauthorized)
 			default:
-				_, _ = answer.WriteString("{}")
+				_, _ = answer.WriteString(`{"schemaVersion": 2}`)
 			}
 			return answer.Result()
 		})
@@ -112,7 +112,7 @@ func TestAWithheldLoginComesWithItsRemedy(t *testing.T) {
 			answer.Header().Set("WWW-Authenticate", `Bearer realm="https://api.scaleway.test/token",service="s"`)
 			answer.WriteHeader(http.StatusUnauthorized)
 		default:
-			_, _ = answer.WriteString("{}")
+			_, _ = answer.WriteString(`{"schemaVersion": 2}`)
 		}
 		return answer.Result()
 	})

@@ -26,8 +26,11 @@ func TestAProxyWithoutTLSIsNotBlamedOnTheRegistry(t *testing.T) {
 }
 
 func TestThePageOfACaptivePortalIsNoManifest(t *testing.T) {
-	for _, contentType := range []string{"text/html", "text/plain"} {
-		f := &fake{first: func(*http.Request) answer { return says(http.StatusOK, "Log in", "Content-Type", contentType) }}
+	for body, contentType := range map[string]string{
+		"<p>Log in": "text/html", "Log in": "text/plain", `{"captive":true,"config":{}}`: "application/json",
+		"{}": "application/json", "[]": "application/json", "null": "application/json",
+	} {
+		f := &fake{first: func(*http.Request) answer { return says(http.StatusOK, body, "Content-Type", contentType) }}
 		withFake(t, contentType, f, func(t *testing.T, client *remote.Client, r remote.Repository) {
 			_, err := client.Resolve(t.Context(), r, "1")
 			if remote.Rejected(err) || !strings.Contains(fmt.Sprint(err), "captive portal") {
