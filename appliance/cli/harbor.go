@@ -66,6 +66,7 @@ func exportHarbor(c *cli.Context) error {
 	if _, err := c.App.Writer.Write(result.YAML); err != nil {
 		return err
 	}
+	cmdutil.PrintNotes(c, result.Notes)
 	for _, warning := range result.Warnings {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning:", warning)
 	}

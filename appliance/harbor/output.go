@@ -22,6 +22,7 @@ type Result struct {
 	YAML                     []byte
 	Exact, Stricter, Omitted int      // numbers of settings
 	Warnings                 []string // what to check before an apply; YAML also has them
+	Notes                    []string // like Warnings, but they do not change the exit code
 }
 
 // Summary returns the counts as a sentence.
@@ -52,6 +53,11 @@ func (t *translator) omit(format string, args ...any) {
 func (t *translator) warn(text string) {
 	t.Warnings = append(t.Warnings, text)
 	t.comment("warning: %s", text)
+}
+
+func (t *translator) note(text string) {
+	t.Notes = append(t.Notes, text)
+	t.comment("note: %s", text)
 }
 
 // object writes a document. name may be empty. The lines of spec must quote Harbor's text with %q, which is valid YAML.

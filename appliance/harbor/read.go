@@ -86,12 +86,8 @@ func (c Client) readSystem(ctx context.Context, h *Installation) error {
 	if err := list(ctx, c, "projects", "", &h.projects); err != nil {
 		return err
 	}
-	if err := list(ctx, c, "quotas", "", &h.quotas); errors.As(err, new(*countError)) {
-		h.unread[quotasSetting] = err
-	} else if err != nil { // no project could get roles
-		return err
-	}
 	return h.unread.readAll([]settingReader{
+		{quotasSetting, func() error { return list(ctx, c, "quotas", "", &h.quotas) }},
 		{"CVE allowlist", func() error { return c.getObject(ctx, "system/CVEAllowlist", &h.allowlist) }},
 		{"users", func() error { return c.readUsers(ctx, h) }},
 		{"groups", func() error { return list(ctx, c, "usergroups", "", &h.groups) }},

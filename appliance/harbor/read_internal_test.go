@@ -92,7 +92,7 @@ func TestADoubtfulResponseIsAnError(t *testing.T) {
 		{want: "may be incomplete", path: "users", status: 200, header: "X-Total-Count"},
 		{want: "has changed", path: "projects", status: 200, header: "Link", value: `</?page=1>; rel="next"`},
 		{want: "has changed", changes: `"quotas": [{"id": 1}, {"id": 1}]`},
-		{want: "500", path: "quotas", status: 500},
+		{want: "503", path: "quotas", status: 503},
 		{want: "503", path: "projects/legacy/repositories", status: 503},
 	} {
 		m := recorded(t, c.changes)

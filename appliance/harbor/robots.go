@@ -85,7 +85,7 @@ func (t *translator) grantRobot(r robot, token string, ofProject bool, projects 
 	slices.Sort(lost)
 	if len(lost) > 0 {
 		t.stricter("robot %q loses %s", r.Name, strings.Join(slices.Compact(lost), ", "))
-	} else if len(listable) == 0 {
+	} else {
 		t.Exact++
 	}
 }

@@ -60,7 +60,7 @@ func Translate(h *Installation, o Options) *Result {
 	t.heading("Summary")
 	t.warnOfLimits()
 	if t.widensListing {
-		t.warn("a token can list the repositories that it can pull, unlike a robot in Harbor; see the comments with wider:")
+		t.note("a token can list the repositories that it can pull, unlike a robot in Harbor; see the comments with wider:")
 	}
 	t.comment("%s", t.Summary())
 	t.writeImports()

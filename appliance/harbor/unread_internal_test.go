@@ -37,6 +37,7 @@ func TestAnUnreadSettingOnlyMakesTheResultStricter(t *testing.T) {
 		{"/users?", 200, "RetentionPolicy cache"},
 		{"/members", 500, "RetentionPolicy cache"},
 		{"/quotas", 200, "RetentionPolicy cache"},
+		{"/quotas", 500, "!RoleBinding "},
 		{"/registries", 500, "!Upstream cache"},
 		{"immutabletagrules", 500, "!RoleBinding "},
 		{"immutabletagrules", 200, "!RoleBinding "},
@@ -79,5 +80,26 @@ func TestTheOutputNamesNewImmutableTagsAndWiderRobots(t *testing.T) {
 		if strings.Contains(output, text) != want {
 			t.Errorf("the output has %s: %t", text, !want)
 		}
+	}
+}
+
+// The counts and the warnings decide the exit code.
+func TestARobotThatOnlyPullsCountsAsExact(t *testing.T) {
+	translate := func(robots string) *Result {
+		h, err := recorded(t, `"robots": [`+robots+`]`).client().Read(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range h.projects {
+			h.projects[i].robots = nil
+		}
+		return Translate(h, Options{})
+	}
+	want := translate("")
+	want.Exact++
+	got := translate(`{"name": "puller", "expires_at": -1, "permissions": [
+		{"kind": "project", "namespace": "shop", "access": [{"resource": "repository", "action": "pull"}]}]}`)
+	if got.Summary() != want.Summary() || len(got.Warnings) != len(want.Warnings) || len(got.Notes) != 1 {
+		t.Errorf("got %s, want %s; warnings %q, notes %q", got.Summary(), want.Summary(), got.Warnings, got.Notes)
 	}
 }
