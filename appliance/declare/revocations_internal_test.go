@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -102,6 +103,24 @@ func TestRevocationsAreBounded(t *testing.T) {
 	for name, want := range map[string]int{"old": 1, "busy": revokedMax, "deleted0": 0, "deleted1": 0, "deleted2": 1} {
 		if got := len(st.revocations[token(name)]); got != want {
 			t.Errorf("%s has %d revoked hashes, want %d", name, got, want)
+		}
+	}
+}
+
+func TestAnApplyOfAnUnusableHashKeepsTheRenewedSecret(t *testing.T) {
+	for _, first := range []string{"harbor", ""} {
+		g, ci := newTestRegistry(t), itemKey{resource.TokenKind, "ci"}
+		q := requestWithHash(ci, auth.UnusableHash(ci.name))
+		q.Set = first
+		_, err := g.apply(q)
+		g.must(err)
+		g.renewByHand(ci)
+		want, _ := g.login(ci)
+		for _, q.Set = range []string{"", first} {
+			_, err = g.apply(q)
+			if got, _ := g.login(ci); got != want || err != nil {
+				t.Errorf("set %q, then %q: the hash is %q, want %q: %v", first, q.Set, got, want, err)
+			}
 		}
 	}
 }

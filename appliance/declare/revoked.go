@@ -116,6 +116,7 @@ func (st *storedState) checkNotRevoked(k itemKey, hash string) error {
 //	   request  hash in the file                        result  also
 //	1  --reset  any; none only if deleted by hand       file    the revocation ends, with a warning
 //	2  any      none                                    stored
+//	   apply    unusable, and the token exists          stored
 //	3  sync     the same as at the last sync            stored  a replaced token secret is an override
 //	4  sync     revoked, but the user has a new one     stored  the next sync matches row 3
 //	5  any      revoked                                 stored  the step is refused
@@ -134,6 +135,7 @@ func (r *syncRun) hashFor(s *planStep, file string) string {
 	absent := r.state.isDeletedByHand(s.key())
 	canReset := file != "" || absent
 	isSync := r.Set != ""
+	keepsSecret := !isSync && stored != "" && file == auth.UnusableHash(s.name)
 
 	m := cmp.Or(s.after, &setMember{}) // an object outside all sets has no record
 	m.updateFingerprint(field, cmp.Or(m.Applied[field], unmanaged))
@@ -152,7 +154,7 @@ func (r *syncRun) hashFor(s *planStep, file string) string {
 			m.Unsynced = sum
 		}
 		return file
-	case file == "": // row 2
+	case file == "", keepsSecret: // row 2
 	case isSync && sum == m.Applied[field]: // row 3
 		if file != stored && m.declaresSecret(s.name) { // users may change their passwords
 			s.Overrides = []string{replacedByHand}
