@@ -106,7 +106,7 @@ func (ic *imageCollector) readCompose(path string, text []byte, env Env) error {
 			entry = paths
 		}
 		ic.object = fmt.Sprintf("include %.300s", hideCredentials(fmt.Sprint(entry)))
-		ic.note("its services are not read; " + mergeAdvice)
+		ic.lack("its services are not read; " + mergeAdvice)
 	}
 	for _, name := range slices.Sorted(maps.Keys(project.Services)) {
 		ic.object = fmt.Sprintf("service %.300s", name)
@@ -136,9 +136,9 @@ func (ic *imageCollector) addService(s composeService, env Env) error {
 	case image != "":
 		err = ic.addServiceImage(image, env)
 	case s.has("extends"):
-		ic.note("extends is not followed; " + mergeAdvice)
+		ic.lack("extends is not followed; " + mergeAdvice)
 	case s.has("build"):
-		ic.note("it has only build; push the built image, and name it in the field image")
+		ic.lack("it has only build; push the built image, and name it in the field image")
 	default:
 		ic.note("it has no image")
 	}
@@ -162,16 +162,20 @@ func (ic *imageCollector) addServiceImage(written string, env Env) error {
 	}
 	switch _, invalid := reference.Parse(image); {
 	case unset != "":
-		ic.note(fmt.Sprintf("%.300q needs the variable %s; set it in the environment or in .env", written, unset))
+		ic.lack(fmt.Sprintf("%.300q needs the variable %s; set it in the environment or in .env", written, unset))
 	case invalid == nil:
 		ic.images = append(ic.images, qualifiedName(image))
 	case image != written:
-		ic.note(fmt.Sprintf("%.300q gives the invalid name %.300q; check its variables", written, image))
+		ic.lack(fmt.Sprintf("%.300q gives the invalid name %.300q; check its variables", written, image))
 	default:
 		return fmt.Errorf("%.300q is not the name of an image", image)
 	}
 	return nil
 }
+
+// lack records that the current object needs an image whose name is unknown. Unlike a note, this makes the result
+// incomplete (I15).
+func (ic *imageCollector) lack(why string) { ic.lacking = append(ic.lacking, ic.object+": "+why) }
 
 // noteOverrides names the files beside path that docker compose merges into it by default.
 func (ic *imageCollector) noteOverrides(path string) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -76,10 +77,9 @@ func TestAComposeFileIsAListOfImages(t *testing.T) {
 			if got := strings.Join(set.Images, " "); got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
-			for _, note := range []string{
-				"include other.yaml", "COMPOSE_PROFILES=tools", "g: it has only build", "h: extends", "variable PREFIX",
-				"variable NESTED", `invalid name "r.test/app:"`, "a.override.yml", `volume "r.test/data"`,
-			} {
+			wantUnknown(t, f, "include other.yaml", "g: it has only build", "h: extends", "variable PREFIX",
+				"variable NESTED", `invalid name "r.test/app:"`)
+			for _, note := range []string{"COMPOSE_PROFILES=tools", "a.override.yml", `volume "r.test/data"`} {
 				if !strings.Contains(fmt.Sprint(set.Notes), note) {
 					t.Errorf("%s is not among %q", note, set.Notes)
 				}
@@ -88,12 +88,42 @@ func TestAComposeFileIsAListOfImages(t *testing.T) {
 	}
 }
 
+// wantUnknown checks that exactly these parts make a bundle incomplete, and a registry not ready.
+func wantUnknown(t *testing.T, f *imageset.File, parts ...string) {
+	t.Helper()
+	set, err := f.Images(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	needs, err := f.Needs(t.Context(), nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, got := range [][]string{set.Lacking, needs.Problems} {
+		if !slices.EqualFunc(got, parts, strings.Contains) {
+			t.Errorf("got %q, want %q", got, parts)
+		}
+	}
+}
+
+func TestAnInvalidComposeFileMakesADirectoryIncomplete(t *testing.T) {
+	dir := projectWith(t, map[string]string{"a.yml": "services: {a: {image: a}}", "b.yml": "services: {b: {image: '${'}}"})
+	f, err := imageset.Open(dir, shell)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantUnknown(t, f, "b.yml: service b")
+}
+
 func TestMistakesInComposeFilesAndValues(t *testing.T) {
 	for _, c := range []struct{ name, text, env, want string }{
 		{"compose.yaml", "services: {a: {image: [b]}}", "", "service a: line 1: image must be a string"},
 		{"compose.yaml", "services: {a: {image: 'b c'}}", "", "not the name of an image"},
 		{"compose.yaml", "services: {a: {image: '${B'}}", "", "invalid variable"},
 		{"compose.yaml", "services: {a: {image: b}}", "A=1\nB='hunter2", ".env: line 2 is invalid"},
+		{"compose.yaml", "services: {a: {image: b}}", "A=1\nB='hunter2\nC=3\n", ".env: line 2 is invalid"},
+		{"compose.yaml", "services: {a: {image: b}}", "\ufeff# a\r\nB=${hunter2\r\nC=3", ".env: line 2 is invalid"},
+		{"compose.yaml", "services: {a: {image: b}}", "A='1\n2'\nB=${A?}\nC=${D?hunter2}\n", ".env: line 4 is invalid"},
 		{"values-prod.yaml", "port: 80\nservices: {a: {image: b}}", "", "helm template"},
 		{"values.yaml", "services: {a: {image: {repository: b}}}", "", "helm template"},
 		{"-", "app:\n  image:\n    # which\n    repository: b\n", "", "helm template"},

@@ -2,10 +2,10 @@ package imageset
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -25,7 +25,6 @@ var (
 	bareVariable = lazy.Regexp(`\$(\$|[A-Za-z_]\w*|\{\w+\})`)
 	// notInProjectName matches the characters that Compose removes from the name of a project.
 	notInProjectName = lazy.Regexp(`[^a-z0-9_-]`)
-	lineNumber       = lazy.Regexp(`^line \d+`)
 )
 
 // forProject adds the variables of the file .env in dir, and the name of the project. Those of env take precedence.
@@ -38,8 +37,8 @@ func (env Env) forProject(dir, project string) (Env, error) {
 	}
 	values, err := dotenv.ParseWithLookup(bytes.NewReader(text), dotenv.LookupFn(env))
 	if err != nil { // its text may quote a password
-		return nil, fmt.Errorf("%s: %s is invalid: expected NAME=VALUE; check its quotes and variables",
-			path, cmp.Or(lineNumber().FindString(err.Error()), "a line"))
+		return nil, fmt.Errorf("%s: line %d is invalid: expected NAME=VALUE; check its quotes and variables",
+			path, env.invalidLine(string(text)))
 	}
 	env = env.withDefaults(values)
 	if project == "" {
@@ -53,6 +52,24 @@ func (env Env) forProject(dir, project string) (Env, error) {
 		env = env.withDefaults(map[string]string{"COMPOSE_PROJECT_NAME": name})
 	}
 	return env, nil
+}
+
+// invalidLine returns the line where the first invalid entry of a .env file begins. The library names no line for an
+// invalid variable, and the last line of the file for an open quote. So invalidLine gives it one entry at a time.
+func (env Env) invalidLine(text string) int {
+	const entryLinesMax = 1000 // each further line parses the entry again
+	earlier := map[string]string{}
+	lookup := dotenv.LookupFn(env.withDefaults(earlier))
+	lines := strings.SplitAfter(text, "\n")
+	start := 0
+	for end := 1; end <= min(len(lines), start+entryLinesMax); end++ {
+		values, err := dotenv.UnmarshalWithLookup(strings.Join(lines[start:end], ""), lookup)
+		if err == nil { // otherwise a later line may close a quote
+			maps.Copy(earlier, values)
+			start = end
+		}
+	}
+	return start + 1
 }
 
 func (env Env) withDefaults(defaults map[string]string) Env {

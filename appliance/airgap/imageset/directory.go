@@ -101,8 +101,8 @@ func (d *dirCollector) readFile(name string) error {
 	case strings.HasPrefix(filepath.Base(name), "kustomization."):
 		return kustomizeError(bytes.Contains(text, []byte("helmCharts")))
 	case isCompose(name, text) && !isValues(name, text):
-		if err := d.readCompose(name, text, d.env); err != nil { // another tool may have written the file
-			d.notes = append(d.notes, name+": "+err.Error())
+		if err := d.readCompose(name, text, d.env); err != nil { // the other files are still of use
+			d.lacking = append(d.lacking, name+": "+err.Error())
 		}
 	case bytes.Contains(text, []byte("apiVersion")), isManifests(text):
 		d.name = name

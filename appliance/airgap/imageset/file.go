@@ -33,6 +33,7 @@ type File struct {
 	hub       bool // see [bundle.Wanted.Hub]
 	compose   bool
 	notes     []string
+	lacking   []string // messages about the parts whose images are unknown
 	charts    []namedChart
 	blocked   blocklist
 	openshift *configuration // nil for a list
@@ -201,6 +202,7 @@ func (f *File) list(text []byte) error {
 func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
 	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images), Hub: f.hub, Blocked: f.blocked.covers}}
 	s.Notes = slices.Clone(f.notes)
+	s.Lacking = slices.Clone(f.lacking)
 	if f.chart != nil {
 		if err := f.chart.resolve(ctx, s); err != nil {
 			return nil, err

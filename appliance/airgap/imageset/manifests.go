@@ -26,8 +26,9 @@ const manifestEntriesMax = 10 * plain.EntriesMax
 
 // imageCollector collects the images that objects of Kubernetes name. The zero value is ready.
 type imageCollector struct {
-	images []string // with their registries
-	notes  []string
+	images  []string // with their registries
+	notes   []string
+	lacking []string // see lack
 
 	charts  []namedChart // without those of Flux; see allCharts
 	flux    fluxObjects
@@ -106,7 +107,7 @@ func (ic *imageCollector) read(text []byte) error {
 
 // file returns the File with all that was read.
 func (ic *imageCollector) file() *File {
-	return &File{images: ic.images, notes: ic.allNotes(), charts: ic.allCharts()}
+	return &File{images: ic.images, notes: ic.allNotes(), lacking: ic.lacking, charts: ic.allCharts()}
 }
 
 // documents calls each with the documents in text that have content.

@@ -24,7 +24,7 @@ type Needs struct {
 	Images   []api.NeededImage
 	Releases api.NeededReleases // the registry resolves them, because it has the graph data
 	Missing  []api.Missing      // charts, and operators that the catalogs in the registry do not have
-	Problems []string           // messages about the charts that cannot be checked
+	Problems []string           // messages about the parts that cannot be checked
 	Notes    []string           // messages about the parts of the file that are not covered
 }
 
@@ -55,7 +55,7 @@ func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, 
 		return n, err
 	}
 	n.Notes = s.Notes
-	n.Problems = append(n.Problems, s.leftCharts()...)
+	n.Problems = slices.Concat(n.Problems, f.lacking, s.leftCharts())
 	seen := map[string]bool{}
 	for _, image := range s.Images {
 		switch {
