@@ -71,8 +71,17 @@ func (l *Link) Limit(to Limits) {
 	l.bound.Store(to.bound())
 }
 
-// Limited reports whether the link has a rate, a budget or windows.
-func (l *Link) Limited() bool { return l.bound.Load() }
+// Strains reports whether a blob of this size takes much of what the limits of the link allow. That is a second at its
+// rate, or 1 MiB. With a budget, it is anything larger than a usual configuration.
+func (l *Link) Strains(size int64) bool {
+	const largeBytes, configBytes = 1 << 20, 16 << 10
+	if !l.bound.Load() || size < configBytes {
+		return false
+	}
+	s := l.State()
+	takesASecond := s.Rate > 0 && size >= s.Rate
+	return s.Monthly > 0 || takesASecond || size >= largeBytes
+}
 
 // Refuses returns why nothing may be fetched now, not even for clients: [ErrSpent], [ErrClosed], or nil.
 func (l *Link) Refuses() error {

@@ -77,11 +77,9 @@ const (
 // OrderOf returns the order for a blob of this size.
 func (c *Cache) OrderOf(ctx context.Context, at meta.Origin, size int64) Order {
 	switch {
-	case size < exchange.LayerMin:
-		return Unordered
-	case c.Inbound.Limited(), c.Links.measure(hostOf(c.firstSource(ctx, at))).Limited():
+	case c.Inbound.Strains(size), c.Links.measure(hostOf(c.firstSource(ctx, at))).Strains(size):
 		return AfterAll
-	case c.Deltas != nil && c.deltaSource(ctx, at) != "":
+	case c.Deltas != nil && size >= exchange.LayerMin && c.deltaSource(ctx, at) != "":
 		return AfterRepository
 	}
 	return Unordered
