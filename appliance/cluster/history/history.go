@@ -85,6 +85,17 @@ func (h History) Contains(other History) bool {
 	return !other.Known() || h.reaches(other.position(), func(run, later Run) bool { return later.Term != run.Term })
 }
 
+// Extends is [History.Contains], but false if h was restored after the last run of other began.
+//
+// The gap of a restore hides where the run before it has ended. So h seems to contain all that a running original adds
+// to that run. A backup directory need not look across the gap: the claim of the restore replaces the snapshots that
+// exist, and only an original that still runs can add another.
+func (h History) Extends(other History) bool {
+	run := other.Last()
+	restoredSince := h.find(run.ID) >= 0 && h.Last().First >= run.First+RestoreSkip
+	return h.Contains(other) && !restoredSince
+}
+
 // containsMark reports whether a leader of h may have written a mark. Here every later run ends a run, because the
 // leader writes no mark while it begins one.
 func (h History) containsMark(m mark) bool {

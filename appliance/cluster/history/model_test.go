@@ -3,6 +3,7 @@ package history_test
 import (
 	"errors"
 	"flag"
+	"maps"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -24,6 +25,7 @@ func TestModel(t *testing.T) {
 		"copies with memory": func(w *world, _ *machine) { playCopies(w, copyOptions{memory: true}) },
 		"restored backups":   playRestoredBackups,
 		"backups of copies":  playBackupsOfCopies,
+		"a restored copy":    playRestoredCopy,
 		"peers":              playPeers,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -259,6 +261,47 @@ func playBackupsOfCopies(w *world, original *machine) {
 		if other.push(); !d.add(other, 1) || !d.add(original, 1) {
 			w.Fatal("a claim hides a copy that continues")
 		}
+	}
+}
+
+// A backup is restored while its original continues. The directory shows that with the original's next backup.
+func playRestoredCopy(w *world, original *machine) {
+	d := backupDir{disks: map[int]disk{}}
+	last := map[*machine]int{}
+	backUp := func(m *machine) (warns bool) {
+		if w.chance(20) {
+			m.start()
+		}
+		if w.chance(50) {
+			m.push()
+		}
+		warns = d.add(m, 1+w.IntN(3))
+		last[m] = len(d.disks)
+		return warns
+	}
+	for range 1 + w.IntN(3) {
+		backUp(original)
+	}
+	restored := w.add(disk{})
+	restored.restore(d.disks[1+w.IntN(len(d.disks))])
+	restored.start()
+	if backUp(restored) || !backUp(original) {
+		w.Fatalf("the first warning must be that of the original: %+v", d.Directory)
+	}
+	for range 20 {
+		warns := backUp(w.anyMachine())
+		var choices []int
+		for _, s := range d.Forks() {
+			choices = append(choices, s.Number)
+		}
+		if want := slices.Sorted(maps.Values(last)); !warns || !slices.Equal(choices, want) {
+			w.Fatalf("the backup warns: %t, and a restore offers %v, want %v", warns, choices, want)
+		}
+	}
+	chosen := w.anyMachine()
+	chosen.claim()
+	if d.add(chosen, 1) || len(d.Directory) != 1 {
+		w.Fatalf("a claim leaves %+v", d.Directory)
 	}
 }
 

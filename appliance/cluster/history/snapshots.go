@@ -22,7 +22,7 @@ type Snapshot struct {
 
 // continues reports whether other belongs to the past of s.
 func (s Snapshot) continues(other Snapshot) bool {
-	return other.Number <= s.Replaces || s.History.Contains(other.History)
+	return other.Number <= s.Replaces || s.History.Extends(other.History)
 }
 
 // outdates is continues, but holds for only one of two snapshots at the same position.
@@ -43,7 +43,7 @@ func (d Directory) Next(h History) Snapshot {
 			continue
 		}
 		next.SeenClaims = s.SeenClaims
-		if h.Contains(s.History) {
+		if h.Extends(s.History) {
 			next.Replaces = max(next.Replaces, s.Replaces)
 		}
 	}

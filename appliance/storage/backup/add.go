@@ -223,6 +223,9 @@ func (s *snapshotWriter) receive(ctx context.Context, tr *tar.Reader) (tail arch
 				"if this registry has lost its data, run skerry restore", s.before[len(s.before)-1].Node)
 		}
 	}
+	if err := s.checkIsolation(); err != nil {
+		return tail, err
+	}
 	if err := s.keepEncrypted(); err != nil {
 		return tail, err
 	}
@@ -251,7 +254,8 @@ func (s *snapshotWriter) receive(ctx context.Context, tr *tar.Reader) (tail arch
 func (s *snapshotWriter) lastKeep() (keep int) {
 	for _, p := range slices.Backward(s.before) {
 		keep = max(keep, p.info.Keep)
-		if p.info.Keep != 0 && !s.head.History.Forked(p.info.History) {
+		foreign := s.head.History.Forked(p.info.History) || slices.Contains(s.ofCopies, p.Number)
+		if p.info.Keep != 0 && !foreign {
 			break
 		}
 	}

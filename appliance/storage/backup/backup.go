@@ -67,6 +67,8 @@ type archiveInfo struct {
 	Recipients []string `json:"recipients,omitempty"`
 	// Lineage tells the snapshots of a registry from those of its copies. Archives have none.
 	history.Lineage
+	// Isolated is set in the snapshots of a registry that runs with --isolated.
+	Isolated bool `json:"isolated,omitempty"`
 
 	Blobs   int64           `json:"blobs,omitempty"`
 	Bytes   int64           `json:"bytes,omitempty"`
@@ -174,6 +176,7 @@ func (s Source) write(ctx context.Context, w io.Writer, skip blobList) error {
 	if skip != nil {
 		info.ClockInDoubt = s.Cluster.Clock.Doubt() != nil
 		info.History = past
+		info.Isolated = s.Cluster.Settings.Isolated
 	}
 	owner, err := s.Storage.StorageOwner(ctx) // before the snapshot, so that the snapshot includes the owner
 	if err != nil && s.Storage.Bucket != nil {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,11 +48,21 @@ func (d *Dir) checkOneHistory(snapshots []Point) error {
 		"choose the last snapshot of one copy: %s", d.path, len(choices), strings.Join(choices, " or "))
 }
 
+// checkIsolation keeps a test copy out of the directory of its original. Unlike a clone, it is known to be the copy.
+func (s *snapshotWriter) checkIsolation() error {
+	ofOriginal := func(p Point) bool { return p.Error == "" && !p.info.Isolated }
+	if s.head.Isolated && slices.ContainsFunc(s.before, ofOriginal) {
+		return errors.New("this registry runs with --isolated, and must not replace the snapshots of its original: " +
+			"use another directory; if the original is gone, restart without --isolated")
+	}
+	return nil
+}
+
 // continuesAlone reports whether the newest snapshot is of this node's history, and no other history is in sight.
 // Otherwise a copy that always comes first would keep the original from making backups.
 func (k *Keeper) continuesAlone(snapshots []Point) bool {
 	past, err := k.node.past()
-	return err == nil && past.Contains(snapshots[len(snapshots)-1].info.History) && lineages(snapshots).Forks() == nil
+	return err == nil && past.Extends(snapshots[len(snapshots)-1].info.History) && lineages(snapshots).Forks() == nil
 }
 
 // A fork is the finding that a copy has used a directory. The zero value means none.

@@ -54,6 +54,59 @@ func TestACloneRemovesNoSnapshotOfItsOriginal(t *testing.T) {
 	s.want("de", 4, 5)
 }
 
+// restoredFrom returns the history of a registry that was restored from a backup of h.
+func restoredFrom(h history.History) history.History {
+	h.Index += history.RestoreSkip
+	h.Runs = append(h.Runs, history.Run{First: h.Index, Term: h.Last().Term + 1, Claims: 1, ID: "restored"})
+	return h
+}
+
+func TestARestoredCopyAndItsOriginalKeepTheirSnapshots(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.past = runs("original")
+	s.add(3, "a")
+	s.past = restoredFrom(runs("original"))
+	s.add(2, "b")
+	s.past = runs("original")
+	for _, blob := range []string{"c", "d", "e"} { // keeps three, whatever the copy keeps
+		if a := s.add(0, blob); a.Forked == "" {
+			t.Errorf("the backup does not warn: %+v", a)
+		}
+	}
+	s.past = restoredFrom(runs("original"))
+	s.add(1, "f")
+	s.want("acdef", 1, 3, 4, 5, 6)
+}
+
+func TestAnIsolatedCopyNeedsItsOwnDirectory(t *testing.T) {
+	t.Parallel()
+	shared := newSite(t)
+	shared.add(1, "a")
+	shared.isolated = true
+	_, err := shared.try(1, "b")
+	wantError(t, err, "--isolated")
+	shared.want("a", 1)
+
+	own := newSite(t)
+	own.isolated = true
+	own.add(1, "a")
+	own.add(1, "b")
+	own.want("b", 2)
+}
+
+func TestTheBackupOfTheOriginalDoesNotCountForARestoredCopy(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBox(t)
+		b.past = runs("original")
+		b.add(7, "a")
+		b.past = restoredFrom(b.past)
+		b.restart()
+		b.after(time.Minute, 1)
+	})
+}
+
 func TestTheBackupOfACloneDoesNotCountForTheSchedule(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -66,6 +66,8 @@ type site struct {
 	to      encryption.Recipients
 	step    func(op, name string) error
 
+	isolated bool
+
 	index uint64
 	sent  []string // the blobs of the last backup
 }
@@ -82,6 +84,7 @@ func (s *site) fetch(_ context.Context, have io.Reader, w io.Writer) error {
 	s.index, s.sent = s.index+1, nil
 	info := archiveInfo{Format: 1, Node: "n1", Created: s.now(), Index: s.index, StorageOwner: s.id, ClockInDoubt: s.doubt}
 	info.History = s.past
+	info.Isolated = s.isolated
 	skip, ar := must(parseList(have)), &archiver{tw: tar.NewWriter(w)}
 	var list []byte
 	for _, b := range s.blobs {
