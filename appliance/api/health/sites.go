@@ -61,5 +61,5 @@ func sharedKeys(sites []string) problem.Problem {
 		names += fmt.Sprintf(" and %d more", len(sites)-namesMax)
 	}
 	return problem.SharedKeys.New("These sites have the CA of another registry: " + names +
-		". At each one, set new passwords, and run: skerry key rotate --compromised")
+		". At each one, run skerry key rotate --compromised, save the new password of admin, and join the centre again.")
 }

@@ -80,7 +80,10 @@ var (
 	SharedKeys = row("SharedKeys", Warning, Sites,
 		"Several registries have the same keys.",
 		"They come from one machine image, so a thief of one can access all. At each listed site, run `skerry key "+
-			"rotate --compromised`, and set new passwords. [Correct the template](install.md#prepare-a-vm-template).")
+			"rotate --compromised`, and save the new password of `admin`. The command exits with 3, because steps "+
+			"remain: run `skerry site token --replace NAME` at the centre, and join again. Clients must [trust the new "+
+			"CA](keys.md#a-lost-or-stolen-disk). Replace the other passwords and tokens from the image. "+
+			"[Correct the template](install.md#prepare-a-vm-template).")
 	SitesFailed = row("SitesFailed", Warning, Sites,
 		"Some sites have failed.",
 		"Run `skerry site list`. Its first rows have the causes. If a site trusts a compromised or unknown key, "+
