@@ -49,8 +49,9 @@ func (d *Dir) checkOneHistory(snapshots []Point) error {
 }
 
 // checkIsolation keeps a test copy out of the directory of its original. Unlike a clone, it is known to be the copy.
+// A snapshot without a history does not count, because it may be from this registry, isolated under 1.4.0.
 func (s *snapshotWriter) checkIsolation() error {
-	ofOriginal := func(p Point) bool { return p.Error == "" && !p.info.Isolated }
+	ofOriginal := func(p Point) bool { return p.Error == "" && p.info.History.Known() && !p.info.Isolated }
 	if s.head.Isolated && slices.ContainsFunc(s.before, ofOriginal) {
 		return errors.New("this registry runs with --isolated, and must not replace the snapshots of its original: " +
 			"use another directory; if the original is gone, restart without --isolated")

@@ -82,6 +82,7 @@ func TestARestoredCopyAndItsOriginalKeepTheirSnapshots(t *testing.T) {
 func TestAnIsolatedCopyNeedsItsOwnDirectory(t *testing.T) {
 	t.Parallel()
 	shared := newSite(t)
+	shared.past = runs("original")
 	shared.add(1, "a")
 	shared.isolated = true
 	_, err := shared.try(1, "b")
@@ -89,10 +90,12 @@ func TestAnIsolatedCopyNeedsItsOwnDirectory(t *testing.T) {
 	shared.want("a", 1)
 
 	own := newSite(t)
+	own.add(1, "a") // as 1.4.0 writes it
+	own.past = runs("own")
 	own.isolated = true
-	own.add(1, "a")
 	own.add(1, "b")
-	own.want("b", 2)
+	own.add(1, "c")
+	own.want("c", 3)
 }
 
 func TestTheBackupOfTheOriginalDoesNotCountForARestoredCopy(t *testing.T) {
