@@ -60,6 +60,7 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	if !q.DryRun && e.Retained != nil {
 		defer func() { e.Retained(r.Context(), err) }()
 	}
+	e.savePullsFor(r.Context(), rules)
 	since, err := e.Meta.PullsCounted()
 	if err != nil {
 		return report, err
@@ -83,6 +84,13 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	}
 	slices.SortStableFunc(report.Images, func(a, b api.RetainedTag) int { return cmp.Compare(a.Repository, b.Repository) })
 	return report, nil
+}
+
+// savePullsFor stores the pulls that this node has buffered, if a rule depends on pulls.
+func (e *Editor) savePullsFor(ctx context.Context, rules []resource.RetentionRule) {
+	if slices.ContainsFunc(rules, func(rule resource.RetentionRule) bool { return rule.Pulled > 0 }) {
+		e.Meta.SavePulls(ctx)
+	}
 }
 
 // rulesFor returns the rules for a run. Only stored rules may delete tags (I11).

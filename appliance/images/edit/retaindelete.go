@@ -12,8 +12,9 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// deleteTags deletes tags of one repository. It decides again, because images may be pushed or started meanwhile.
+// deleteTags deletes tags of one repository. It decides again, because images may be pushed or used meanwhile.
 func (n *retentionRun) deleteTags(ctx context.Context, name meta.RepoName, report *api.RetentionReport) error {
+	n.savePullsFor(ctx, n.rules)
 	p, all, err := n.plan(ctx, name)
 	if err != nil || p == nil {
 		return err
