@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"context"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
 )
@@ -13,20 +15,28 @@ type ageFilter struct {
 
 // newAgeFilter returns a filter whose results people delete. So a pull by any name counts, and an attached tag has no
 // age of its own while its image exists (ADR 183).
-func newAgeFilter(db *meta.DB, f api.Filter) (ageFilter, error) {
+func newAgeFilter(ctx context.Context, db *meta.DB, v api.Viewer, repo meta.RepoName, f api.Filter) (ageFilter, error) {
 	idle, err := idleTest(db, f)
+	byAge := !f.Before.IsZero() || !f.Idle.IsZero()
+	var elsewhere map[meta.Tag]bool
+	if err == nil && byAge {
+		elsewhere, err = attachedElsewhere(ctx, db, v, repo)
+	}
 	return ageFilter{
-		want: meta.Wanted{Pulls: !f.Idle.IsZero(), Attached: !f.Before.IsZero() || !f.Idle.IsZero()},
+		want: meta.Wanted{Pulls: !f.Idle.IsZero(), Attached: byAge},
 		passes: func(u meta.ImageUse) bool {
 			old := f.Before.IsZero() || u.Pushed.Before(f.Before)
-			return old && !u.Attached && idle(u.Pushed, u.Pulls) && idle(u.Pushed, meta.Pulls{Last: u.ImagePulled})
+			attached := u.Attached || elsewhere[u.Tag]
+			return old && !attached && idle(u.Pushed, u.Pulls) && idle(u.Pushed, meta.Pulls{Last: u.ImagePulled})
 		},
 	}, err
 }
 
 // TagsByAge returns the tags that [Catalog.Tags] lists for the fields Before and Idle of a filter.
-func TagsByAge(db *meta.DB, repo meta.RepoName, f api.Filter) (map[meta.Tag]bool, error) {
-	age, err := newAgeFilter(db, f)
+func TagsByAge(
+	ctx context.Context, db *meta.DB, v api.Viewer, repo meta.RepoName, f api.Filter,
+) (map[meta.Tag]bool, error) {
+	age, err := newAgeFilter(ctx, db, v, repo, f)
 	if err != nil {
 		return nil, err
 	}

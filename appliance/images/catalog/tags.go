@@ -42,7 +42,7 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 			return !p.full(), nil
 		})
 	} else {
-		err = c.addImages(ctx, q, p)
+		err = c.addImages(ctx, v, q, p)
 	}
 	if errors.Is(err, meta.ErrRepositoryUnknown) {
 		err = unknown(v, q.Repository)
@@ -190,7 +190,7 @@ type listedImage struct {
 }
 
 // addImages puts the tags on a page, or the images without a tag, if the query is about them.
-func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *pageBuilder[listedImage]) error {
+func (c *Catalog) addImages(ctx context.Context, v api.Viewer, q api.TagsQuery, p *pageBuilder[listedImage]) error {
 	if !indexSuffices(q.Filter) || q.Untagged {
 		done, err := c.scan(ctx)
 		if err != nil {
@@ -198,7 +198,7 @@ func (c *Catalog) addImages(ctx context.Context, q api.TagsQuery, p *pageBuilder
 		}
 		defer done()
 	}
-	age, err := newAgeFilter(c.Meta.DB, q.Filter)
+	age, err := newAgeFilter(ctx, c.Meta.DB, v, q.Repository, q.Filter)
 	if err != nil {
 		return err
 	}

@@ -89,7 +89,7 @@ func (e *Editor) plan(
 		held, err := e.Meta.HeldManifests(name, false)
 		var chosen deletion.Choice
 		if err == nil {
-			chosen, err = e.limitByAge(choice(all, name), name, q)
+			chosen, err = e.limitByAge(r, choice(all, name), name, q)
 		}
 		if meta.Absent(err) {
 			continue

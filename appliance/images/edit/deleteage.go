@@ -2,7 +2,9 @@ package edit
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/opencontainers/go-digest"
 
@@ -10,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/meta"
 )
@@ -55,11 +58,13 @@ func (e *Editor) ageFilter(q api.ImagesRequest) (f api.Filter) {
 
 // limitByAge reduces a choice to the tags that are old enough. These count as chosen by a pattern. The caller must have
 // read the manifests already, so that a tag that is pushed in between is young.
-func (e *Editor) limitByAge(named deletion.Choice, repo meta.RepoName, q api.ImagesRequest) (deletion.Choice, error) {
+func (e *Editor) limitByAge(
+	r *http.Request, named deletion.Choice, repo meta.RepoName, q api.ImagesRequest,
+) (deletion.Choice, error) {
 	if !q.ByAge() {
 		return named, nil
 	}
-	old, err := catalog.TagsByAge(e.Meta.DB, repo, e.ageFilter(q))
+	old, err := catalog.TagsByAge(r.Context(), e.Meta.DB, e.viewer(r), repo, e.ageFilter(q))
 	return deletion.Choice{
 		Manifest: func(d digest.Digest) (chosen, exactly bool) {
 			named.Manifest(d) // notes that the repository exists, even without a tag
@@ -70,4 +75,15 @@ func (e *Editor) limitByAge(named deletion.Choice, repo meta.RepoName, q api.Ima
 			return chosen && old[t], false
 		},
 	}, err
+}
+
+// viewer returns the sender of r. Unlike in [Editor.sees], a check that has no answer is an error (I15).
+func (e *Editor) viewer(r *http.Request) api.Viewer {
+	return api.Viewer{MayPull: func(_ context.Context, repo meta.RepoName) (bool, error) {
+		_, err := e.allow(r, repo, registry.Pull)
+		if errors.Is(err, api.ErrForbidden) {
+			return false, nil
+		}
+		return err == nil, err
+	}}
 }

@@ -82,12 +82,13 @@ func TestAPullByAnyNameCounts(t *testing.T) {
 		used := r.tag("used", "1.4.2", "stable")
 		r.tag("attachment", meta.AttachedTags(used)...)
 		for range 2 {
-			wait.For(t.Context(), 2*time.Hour)
-			r.Meta.Pulled("app", "stable", used)
 			r.Meta.SavePulls(t.Context())
+			wait.For(t.Context(), 2*time.Hour)
+			r.Meta.Pulled("app", "stable", used) // the last pull stays in the buffer
 		}
 		r.wantReasons(map[meta.Tag]string{"1.0.0": "not", "1.4.2": "another name", "stable": "pulled within"})
-		idle, err := catalog.TagsByAge(r.Meta.DB, "app", api.Filter{Idle: time.Now().Add(-time.Hour)})
+		filter := api.Filter{Idle: time.Now().Add(-time.Hour)}
+		idle, err := catalog.TagsByAge(t.Context(), r.Meta.DB, api.Viewer{}, "app", filter)
 		if !maps.Equal(idle, map[meta.Tag]bool{"1.0.0": true}) {
 			t.Errorf("not pulled: %v, %v", idle, err)
 		}
