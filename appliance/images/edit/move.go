@@ -90,13 +90,22 @@ func (e *Editor) parseMove(ctx context.Context, q api.MoveRequest) (m meta.Move,
 	} else if err != nil {
 		return m, err
 	}
-	if _, err := e.Meta.RepositoryNumber(m.To); err == nil {
-		return m, fmt.Errorf("%w: repository %s already exists; choose another name, or if it has only deleted images, "+
-			"remove them permanently with skerry gc --now", api.ErrConflict, m.To)
-	} else if !meta.Absent(err) {
-		return m, err
+	return m, e.checkFree(m.To)
+}
+
+// checkFree returns an error if a repository has the name.
+func (e *Editor) checkFree(name meta.RepoName) error {
+	_, err := e.Meta.RepositoryNumber(name)
+	if meta.Absent(err) {
+		return nil
+	} else if err != nil {
+		return err
 	}
-	return m, nil
+	advice := "choose another name"
+	if held, err := e.Meta.HeldManifests(name, false); err == nil && len(held) == 0 {
+		advice += ", or remove its deleted images permanently with skerry gc --now"
+	}
+	return fmt.Errorf("%w: repository %s already exists; %s", api.ErrConflict, name, advice)
 }
 
 // movableName rejects the names that have a meaning elsewhere.
