@@ -178,15 +178,45 @@ func freedRows(w io.Writer, r api.ImagesReport, names []string) {
 	} else {
 		cmdutil.Row(w, frees+"no disk space, because other tags or images need the same layers.")
 	}
-	if r.DryRun {
-		return
+	if !r.DryRun {
+		undoRows(w, r.Images, names, until)
 	}
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !namedIn(r.Images, name) })
+}
+
+// undoRows prints the command that restores the deleted images. A repository or a pattern also matches earlier
+// deletions, so the command names each image, unless there are too many.
+func undoRows(w io.Writer, deleted []api.ChangedImage, names []string, until string) {
+	const namesMax = 5
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !namedIn(deleted, name) })
+	if exact := exactNames(deleted); slices.ContainsFunc(names, matchesSeveral) && len(exact) <= namesMax {
+		names = exact
+	}
 	undo := plain.Command(append([]string{"skerry", "undelete"}, names...)...)
-	if len(names) > 5 {
+	if len(names) > namesMax {
 		undo = "skerry undelete, with the same names"
 	}
 	cmdutil.Row(w, "To undo this until "+until+", run: "+undo)
+	if slices.ContainsFunc(names, matchesSeveral) {
+		cmdutil.Row(w, "That also restores matching images that were deleted earlier. Check first with --dry-run.")
+	}
+}
+
+// matchesSeveral reports whether a name is a pattern or an entire repository.
+func matchesSeveral(name string) bool {
+	return strings.ContainsAny(name, "*?") || !strings.Contains(name, ":")
+}
+
+// exactNames names images by their tags, or by their digests if they have no tag.
+func exactNames(images []api.ChangedImage) (names []string) {
+	for _, i := range images {
+		if len(i.Tags) == 0 {
+			names = append(names, string(i.Repository)+"@"+i.Digest.String())
+		}
+		for _, t := range i.Tags {
+			names = append(names, string(i.Repository)+":"+string(t))
+		}
+	}
+	return names
 }
 
 // namedIn reports whether a name or pattern matches one of the images.
