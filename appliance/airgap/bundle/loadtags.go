@@ -23,6 +23,8 @@ type tagUpdate struct {
 	tags        []string
 	conditional bool          // whether the tags must still have the manifest was
 	was         digest.Digest // empty for new tags
+
+	previous map[string]digest.Digest // the image that each tag had, even without a condition
 }
 
 // tagsToSet returns the tags of m that do not point to m yet. It leaves out the tags that a newer bundle has set, and
@@ -55,13 +57,14 @@ func (p *loadStep) tagsToSet(ctx context.Context, repository string, m Manifest)
 // that a newer bundle sets at the same time. Attached tags have none, because during an upgrade only an unconditional
 // push is exempt from the rules for immutable tags.
 func (j *loadJob) addTag(all []tagUpdate, tag string, was digest.Digest) []tagUpdate {
-	one := tagUpdate{tags: []string{tag}}
+	one := tagUpdate{tags: []string{tag}, previous: map[string]digest.Digest{tag: was}}
 	if j.To.Changer != nil && !j.from.Made().IsZero() && !isAttached(tag) {
 		one.conditional, one.was = true, was
 	}
 	for i, t := range all {
 		if t.conditional == one.conditional && t.was == one.was && len(t.tags) < tagsMax {
 			all[i].tags = append(t.tags, tag)
+			t.previous[tag] = was
 			return all
 		}
 	}
@@ -144,6 +147,7 @@ func (p *loadStep) pushWithTags(ctx context.Context, repository string, m Manife
 	switch {
 	case err == nil:
 		p.result.Tags += len(tags)
+		p.notePinnedMoves(repository, m, t)
 		return nil
 	case len(tags) == 0 || !errors.As(err, &refused) || refused.Status != http.StatusForbidden && !p.To.rejects(err):
 		return err

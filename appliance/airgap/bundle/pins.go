@@ -98,6 +98,21 @@ func (c *requestCollector) choosePin(ctx context.Context, claim tagClaim) digest
 	return last.root.Digest
 }
 
+// notePinnedMoves reports the tags that have moved to a pinned image, because a new bundle can pin an old build.
+func (p *loadStep) notePinnedMoves(repository string, m Manifest, t tagUpdate) {
+	for _, tag := range t.tags {
+		if !m.Pinned || t.previous[tag] == "" {
+			continue
+		}
+		name := repository + ":" + tag
+		advice := "to move it back, run: skerry tag revert " + name
+		if p.To.foreign != nil {
+			advice = "its previous image was " + t.previous[tag].String()
+		}
+		p.result.Notes = append(p.result.Notes, name+" has moved to a pinned image, which may be older; "+advice)
+	}
+}
+
 // holdPins keeps the pinned images from the pruner, including those that the registry already had.
 func (j *loadJob) holdPins(ctx context.Context) error {
 	if j.Hold == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/opencontainers/go-digest"
@@ -59,6 +60,19 @@ func TestEachLoadHoldsItsPins(t *testing.T) {
 		report, err := loader.Load(t.Context(), b)
 		if err != nil || !slices.Equal(held, []digest.Digest{pinned.Digest}) || len(report.Notes) != notes {
 			t.Errorf("held %v, notes %q: %v", held, report.Notes, err)
+		}
+	}
+}
+
+func TestALoadWarnsIfAPinMovesATag(t *testing.T) {
+	near, far := newSite(t), newSite(t)
+	pin := "a:1@" + near.push("a", "1", 1, nil, 10).Digest.String()
+	near.push("a", "1", 2, nil, 10)
+	for step, name := range []string{pin, "a:1", pin, pin} {
+		report, err := bundle.Loader{To: far.target()}.Load(t.Context(), near.bundle(request(name)))
+		far.must(err)
+		if warns := strings.Contains(strings.Join(report.Notes, ""), "skerry tag revert a:1"); warns != (step == 2) {
+			t.Errorf("step %d notes %q", step, report.Notes)
 		}
 	}
 }

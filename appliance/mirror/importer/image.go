@@ -103,14 +103,22 @@ func (i *imageTransfer) finish(ctx context.Context) error {
 	return nil
 }
 
-// describeMove returns a warning if the import of d moves a tag that was pushed here, and otherwise "".
+// describeMove returns a warning if the import of d moves a tag that was pushed here, or moves a tag to a pinned
+// image. Otherwise it returns "".
 func (i *imageTransfer) describeMove(tag meta.Tag, d digest.Digest) string {
 	was, err := i.Meta.ResolveTag(i.repo, tag)
-	if err != nil || was.Digest == d || auth.Arrived(was.Actor) {
+	var move string
+	switch {
+	case err != nil || was.Digest == d:
+		return ""
+	case !auth.Arrived(was.Actor):
+		move = "was pushed here, and the import moves it to another image"
+	case i.pinned && i.byRollout == nil:
+		move = "moves to the pinned image, which may be older"
+	default:
 		return ""
 	}
-	return fmt.Sprintf("%s:%s was pushed here, and the import moves it to another image; "+
-		"to move it back, run: skerry tag revert %[1]s:%[2]s", i.repo, tag)
+	return fmt.Sprintf("%s:%s %s; to move it back, run: skerry tag revert %[1]s:%[2]s", i.repo, tag, move)
 }
 
 // lacksPlatforms reports whether an image has none of the requested platforms. If so, it adds the platforms that the

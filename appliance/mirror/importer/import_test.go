@@ -119,3 +119,17 @@ func TestAnImportWarnsIfItMovesAPushedTag(t *testing.T) {
 		}
 	})
 }
+
+func TestAnImportWarnsIfAPinMovesATag(t *testing.T) {
+	inWorld(t, func(w *world) {
+		pin := ":1@" + w.far.image("1", "a", "").String()
+		w.far.image("1", "b", "")
+		for step, name := range []string{pin, ":1", pin, pin} {
+			report, err := w.importer.Import(w.t.Context(), api.ImportRequest{Source: source + name}, "ann", nil)
+			w.must(err)
+			if warns := strings.Contains(strings.Join(report.Notes, ""), "skerry tag revert"); warns != (step == 2) {
+				w.t.Errorf("step %d notes %q", step, report.Notes)
+			}
+		}
+	})
+}
