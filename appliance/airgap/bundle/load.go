@@ -82,25 +82,14 @@ func (l Loader) Load(ctx context.Context, from Source) (LoadReport, error) {
 	if err := o.plan(ctx); err != nil {
 		return LoadReport{}, err
 	}
-	// A failed manifest stops the blobs. After a failed blob, the images that are complete still get their manifests.
-	steps, running := errgroup.WithContext(ctx)
-	steps.SetLimit(stepsMax)
-	o.background = func(step func(context.Context) error) { steps.Go(func() error { return step(running) }) }
-	if err := o.linkBaseBlobs(running); err != nil { // no step has started
+	err := o.run(ctx)
+	if errors.As(err, new(*BaseError)) {
 		return LoadReport{}, err
 	}
-	err := o.run(running)
-	stopped := running.Err() != nil
-	failed := steps.Wait()
-	if stopped || err == nil {
-		err = cmp.Or(failed, err, ctx.Err())
-	}
-	recall := &loadStep{loadJob: o}
 	if err == nil {
+		recall := &loadStep{loadJob: o}
 		err = recall.setRecalledTags(ctx)
-	}
-	for _, step := range append(o.steps, recall) {
-		o.addResult(step)
+		o.addResult(recall)
 	}
 	if err == nil {
 		err = o.holdPins(ctx)
@@ -122,7 +111,7 @@ type loadJob struct {
 	done, total atomic.Int64                  // bytes
 
 	slots      requestSlots
-	background func(step func(context.Context) error) // runs a step in a goroutine for which Load waits
+	background func(step func(context.Context) error) // runs a step in a goroutine for which run waits
 
 	mu     sync.Mutex  // steps never take it
 	steps  []*loadStep // in the order of their starts; guarded by mu
@@ -149,7 +138,7 @@ type repoLoad struct {
 	queue   []*pendingManifest                   // in the order of pushing; guarded by loadJob.mu
 	waiting map[digest.Digest][]*pendingManifest // the manifests that wait for each blob; guarded by loadJob.mu
 	present map[digest.Digest]bool               // the manifests that the source has for this repository
-	bad     map[digest.Digest]string             // why each unreadable manifest is not queued
+	bad     map[digest.Digest]string             // why a manifest is unreadable; after run, why it is not loaded
 
 	// stepsOf has the started steps by their manifests' digests, tags and subjects; guarded by loadJob.mu.
 	stepsOf  map[string][]*loadStep
@@ -228,8 +217,29 @@ func (j *loadJob) queueManifest(s *repoLoad, m parsedManifest) {
 	}
 }
 
-// run loads the blobs in the order of the source, and pushes each manifest as soon as it is ready.
+// run loads the blobs and manifests, and completes the report. A failed manifest stops the blobs. After a failed blob,
+// the images that are complete still get their manifests.
 func (j *loadJob) run(ctx context.Context) error {
+	steps, running := errgroup.WithContext(ctx)
+	steps.SetLimit(stepsMax)
+	j.background = func(step func(context.Context) error) { steps.Go(func() error { return step(running) }) }
+	err := j.loadBlobs(running)
+	stopped := running.Err() != nil
+	failed := steps.Wait()
+	if stopped || err == nil {
+		err = cmp.Or(failed, err, ctx.Err())
+	}
+	for _, step := range j.steps {
+		j.addResult(step)
+	}
+	return err
+}
+
+// loadBlobs loads the blobs in the order of the source, and starts the push of each manifest as soon as it is ready.
+func (j *loadJob) loadBlobs(ctx context.Context) error {
+	if err := j.linkBaseBlobs(ctx); err != nil {
+		return err
+	}
 	j.Progress(0, j.total.Load())
 	if err := j.pushMarkers(ctx); err != nil {
 		return err

@@ -6,13 +6,16 @@ import (
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/wait"
 )
 
 const (
 	// LoadRequests is how many requests a load sends at once, for blobs and manifests together.
-	LoadRequests = 8
+	LoadRequests = remote.RequestsMax
 	// stepsMax is how many steps may be unfinished. Each has a manifest in memory.
-	stepsMax = 16
+	stepsMax = remote.ImagesMax
 )
 
 // requestSlots limits concurrent requests. The holder of a slot sends one request at a time. A step must free its
@@ -102,7 +105,7 @@ func (j *loadJob) startStep(p *loadStep, work func(context.Context) error) {
 	j.background(func(ctx context.Context) error {
 		defer func() { p.payload = nil }()
 		for _, needed := range p.needs {
-			if err := awaitClosed(ctx, needed.done); err != nil {
+			if err := wait.Closed(ctx, needed.done); err != nil {
 				return err
 			}
 		}
@@ -125,7 +128,7 @@ func (p *loadStep) awaitEarlier(ctx context.Context) error {
 	if p.previous == nil {
 		return nil
 	}
-	return awaitClosed(ctx, p.previous.settled)
+	return wait.Closed(ctx, p.previous.settled)
 }
 
 // awaitTurn is awaitEarlier for a step that holds a slot.
@@ -133,14 +136,6 @@ func (p *loadStep) awaitTurn(ctx context.Context) error {
 	p.slots.free()
 	defer p.slots.take()
 	return p.awaitEarlier(ctx)
-}
-
-func awaitClosed(ctx context.Context, c <-chan struct{}) error {
-	select {
-	case <-c:
-	case <-ctx.Done():
-	}
-	return ctx.Err()
 }
 
 // whyBad returns why a child of the step's index is not loaded, or "".
@@ -164,6 +159,9 @@ func (j *loadJob) addResult(p *loadStep) {
 	r.Untagged = append(r.Untagged, p.result.Untagged...)
 	r.Rejected = append(r.Rejected, p.result.Rejected...)
 	r.Lacking = append(r.Lacking, p.result.Lacking...)
+	if p.manifest.why != "" {
+		p.repo.bad[p.manifest.Digest] = p.manifest.why
+	}
 	if p.damage != "" {
 		j.reportDamaged(p.repo.name, p.manifest.Manifest, p.damage)
 	}

@@ -82,9 +82,6 @@ func (l Loader) loadStream(ctx context.Context, s *streamSource, r *StreamsRepor
 	o := newLoadJob(l, s)
 	err := o.plan(ctx)
 	if err == nil {
-		err = o.linkBaseBlobs(ctx)
-	}
-	if err == nil {
 		err = o.run(ctx)
 	}
 	r.Manifests += o.report.Manifests
