@@ -107,8 +107,9 @@ func TestAMirroredImageIsFirstPulledInAnOutage(t *testing.T) {
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	far.putImage("org/app", "2", []byte("{}"), []byte("second"))
 	near.upstream(l, "mirror: [{repository: org/app}]")
-	eventuallySlow(t, "the mirror has gone on to the second image", func() bool {
-		return l.gets(blobPath("org/app", []byte("x"))) > 0 && l.gets(blobPath("org/app", []byte("second"))) > 0
+	eventuallySlow(t, "the mirror has tagged the second image", func() bool {
+		_, err := near.a.Parts().Meta.ResolveTag("plant/org/app", "2")
+		return err == nil
 	})
 	l.cut.Store(true)
 	near.wantAbsent("/v2/plant/org/app/manifests/"+trust.Tag(d), true)

@@ -128,7 +128,7 @@ func TestWhatAStreamNamesIsPulledAtOnce(t *testing.T) {
 	near.want(http.StatusForbidden, http.MethodGet, "/v2/shop/here/manifests/1", "", nil)
 	c.stream(t, "shop", "unread", fromDocker, l.host+"/org/app", elsewhere)
 	status, text := near.do(http.MethodGet, "/v2/shop/unread/manifests/1", "", nil)
-	if status != http.StatusServiceUnavailable || !strings.Contains(text, "/org/app: the Kubernetes API") {
+	if status != http.StatusServiceUnavailable || !strings.Contains(text, "the Kubernetes API has not returned") {
 		t.Errorf("with unread pull secrets: %d %s", status, text)
 	}
 	near.giveLogin(ours, near.password)
