@@ -290,7 +290,7 @@ func (s *snapshotWriter) storeFile(name string, content io.Reader) (err error) {
 	if err := s.mkdir(path.Join(newSnapshot, path.Dir(name))); err != nil {
 		return err
 	}
-	s.sums[name], err = s.create(path.Join(newSnapshot, name), digest.SHA256, content)
+	s.sums[name], err = s.create(path.Join(newSnapshot, name), content)
 	return err
 }
 

@@ -171,7 +171,7 @@ func (d *Dir) markDamaged(blob digest.Digest) error {
 	if err := d.mkdir(dirDamaged); err != nil {
 		return err
 	}
-	_, err := d.create(damagedPath(blob), digest.SHA256, strings.NewReader(""))
+	_, err := d.create(damagedPath(blob), strings.NewReader(""))
 	if err != nil && !errors.Is(err, fs.ErrExist) { // of another check
 		return err
 	}

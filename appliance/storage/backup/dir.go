@@ -164,8 +164,8 @@ func (d *Dir) mkdir(name string) error {
 }
 
 // create writes a new file and syncs its bytes, but not its name. It returns the digest of the bytes that it wrote.
-func (d *Dir) create(name string, alg digest.Algorithm, content io.Reader) (digest.Digest, error) {
-	f, sum, err := d.write(name, alg, content)
+func (d *Dir) create(name string, content io.Reader) (digest.Digest, error) {
+	f, sum, err := d.write(name, digest.SHA256, content)
 	if err != nil {
 		return "", err
 	}

@@ -11,8 +11,6 @@ import (
 	"path"
 	"slices"
 
-	"github.com/opencontainers/go-digest"
-
 	"skerry.dev/skerry/appliance/trust/encryption"
 )
 
@@ -134,7 +132,7 @@ func (d *Dir) markEncrypted() error {
 // replaceMark replaces the mark on a file system that cannot change files, such as rclone's, and locks the new one.
 func (d *Dir) replaceMark(mark []byte) error {
 	temp := path.Join(dirIncoming, dirMark)
-	if _, err := d.create(temp, digest.SHA256, bytes.NewReader(mark)); err != nil {
+	if _, err := d.create(temp, bytes.NewReader(mark)); err != nil {
 		return err
 	}
 	if err := d.rename(temp, dirMark); err != nil {

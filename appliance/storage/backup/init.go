@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/opencontainers/go-digest"
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance/config/datadir"
@@ -74,7 +73,7 @@ func (d *Dir) prepare(ctx context.Context) error {
 	}
 	temp := dirIncoming + "/" + dirMark
 	mark := fmt.Sprintf(markForm, dirFormat)
-	if _, err := d.create(temp, digest.SHA256, strings.NewReader(mark)); err != nil {
+	if _, err := d.create(temp, strings.NewReader(mark)); err != nil {
 		return err
 	}
 	if err := d.probe(ctx, temp); err != nil {
@@ -99,7 +98,7 @@ func (d *Dir) probe(ctx context.Context, file string) error {
 	if err := errors.Join(clean(), d.mkdir(dirIncoming+name)); err != nil {
 		return err
 	}
-	if _, err := d.create(dirIncoming+name+name, digest.SHA256, strings.NewReader(content)); err != nil {
+	if _, err := d.create(dirIncoming+name+name, strings.NewReader(content)); err != nil {
 		return err
 	}
 	if err := d.rename(dirIncoming+name, dirSnapshots+name); err != nil {
