@@ -115,7 +115,7 @@ func (s *Store) putAll(ctx context.Context, path string, from io.ReaderAt, size 
 		return err
 	}
 	if err = p.send(from, size); err == nil {
-		err = p.finish(path)
+		err = p.finish(path) //nolint:contextcheck // it has ctx
 	}
 	if err != nil {
 		return p.abort(err) //nolint:contextcheck // it has ctx

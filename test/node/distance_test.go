@@ -66,8 +66,8 @@ func TestAMirrorGivesItsConnectionToAPull(t *testing.T) {
 		case strings.HasSuffix(r.URL.Path, endless.Digest.String()):
 			busy.Store(true)
 			defer busy.Store(false)
-			for chunk := range slices.Chunk(endless.Content, 100) {
-				_, _ = w.Write(chunk) // the context ends with the connection
+			for rest := endless.Content; len(rest) > 0; rest = rest[100:] {
+				_, _ = w.Write(rest[:100]) // the context ends with the connection
 				if http.NewResponseController(w).Flush() != nil || !wait.For(r.Context(), 20*time.Millisecond) {
 					return
 				}
