@@ -41,6 +41,27 @@ func (q *fetchQueue) set(layers []absentLayer) {
 	defer q.mu.Unlock()
 	before := q.byKey
 	q.all, q.byKey = nil, map[image]*layerFetch{}
+	q.addLocked(layers)
+	for key, next := range q.byKey {
+		if last := before[key]; last != nil && last.Download == next.Download {
+			*next = *last
+		}
+	}
+	signal(q.changed)
+}
+
+// add adds layers until the next call of set.
+func (q *fetchQueue) add(layers []absentLayer) {
+	if len(layers) == 0 {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.addLocked(layers)
+	signal(q.changed)
+}
+
+func (q *fetchQueue) addLocked(layers []absentLayer) {
 	for _, l := range layers {
 		if listed := q.byKey[l.key()]; listed != nil {
 			listed.Download = listed.Download || l.Download
@@ -49,12 +70,6 @@ func (q *fetchQueue) set(layers []absentLayer) {
 		next := &layerFetch{absentLayer: l}
 		q.all, q.byKey[l.key()] = append(q.all, next), next
 	}
-	for key, next := range q.byKey {
-		if last := before[key]; last != nil && last.Download == next.Download {
-			*next = *last
-		}
-	}
-	signal(q.changed)
 }
 
 // retryNow ends all pauses.

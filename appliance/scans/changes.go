@@ -52,6 +52,17 @@ func (s *resultSet) addSegment(segment *results.Segment, repos []meta.RepoName) 
 	s.segments = append(s.segments, segment)
 }
 
+// replacing returns a copy in which one segment replaces s.segments[first:end].
+func (s *resultSet) replacing(first, end int, segment *results.Segment, repos []meta.RepoName) *resultSet {
+	next := *s
+	next.segments = slices.Clone(s.segments[:first])
+	next.addSegment(segment, repos)
+	for _, later := range s.segments[end:] {
+		next.addSegment(later, s.repos[later])
+	}
+	return &next
+}
+
 // A survey is the outcome of the last complete search for images that need work.
 type survey struct {
 	cursor     changeCursor

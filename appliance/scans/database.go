@@ -122,8 +122,11 @@ func (r *scanRound) unpack(ctx context.Context, d database) error {
 		return fmt.Errorf("unpack the database: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(temporary) }() // the next sweep removes what is left
-	about, err := r.Worker.Unpack(ctx, scan.UnpackJob{
-		Layer: r.blob(d.Layer, d.Size), Dir: temporary, Room: room, Awaited: true,
+	job := scan.UnpackJob{Layer: r.blob(d.Layer, d.Size), Dir: temporary, Room: room, Awaited: true}
+	var about scan.Database
+	err = r.whileOvertaking(ctx, func() (err error) {
+		about, err = r.Worker.Unpack(ctx, job)
+		return err
 	})
 	if err != nil {
 		return fmt.Errorf("unpack the database: %w", err)

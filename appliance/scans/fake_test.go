@@ -10,9 +10,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/appliance/wait"
 )
 
 // An advisory applies to all versions of a package. Its alias is ALIAS-ID. The ID of an update has the form
@@ -34,6 +36,8 @@ type fakeWorker struct {
 	mu    sync.Mutex
 	jobs  []string // "read CONTENT", "unpack" or "match"
 	fault func(ctx context.Context, job string) error
+
+	perImage atomic.Int64 // the duration of its match
 }
 
 func (f *fakeWorker) start(ctx context.Context, job string) error {
@@ -129,7 +133,11 @@ func (f *fakeWorker) Match(ctx context.Context, job scan.MatchJob, each func(sca
 		})
 	}
 	for i := range job.Images {
-		m.emit(scan.Record{Result: m.result(i)})
+		result := m.result(i)
+		if d := time.Duration(f.perImage.Load()); d > 0 && result.Coverage != scan.Pending && !wait.For(ctx, d) {
+			return ctx.Err()
+		}
+		m.emit(scan.Record{Result: result})
 	}
 	return m.err
 }

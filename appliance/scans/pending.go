@@ -66,6 +66,7 @@ func (r *scanRound) pendingImages(ctx context.Context) ([]image, error) {
 		if r.finished(repo, t) {
 			return nil
 		}
+		r.recent.update(repo, t, r.Now())
 		next.unfinished = append(next.unfinished, repo)
 		taken := map[digest.Digest]bool{}
 		for top := range t.roots() {
@@ -88,7 +89,7 @@ func (r *scanRound) pendingImages(ctx context.Context) ([]image, error) {
 	})
 	if err == nil {
 		r.absent.set(absent)
-		r.surveyed = next
+		r.surveyed, r.recent.index = next, next.cursor.index
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -46,6 +46,13 @@ func TestRandomHistoriesAgreeWithAModel(t *testing.T) {
 					world: newWorld(t), random: mathrand.New(mathrand.NewPCG(seed, 0)), newest: time.Now(),
 					packages: map[digest.Digest][]string{}, databases: map[int64][]advisory{},
 				}
+				if seed%2 == 1 { // with enough images for batches, and for matches that others overtake
+					m.batchMax = 70
+					m.restart()
+					for range 100 {
+						m.pushImage()
+					}
+				}
 				m.configure(resource.ScannerSpec{})
 				for range 60 {
 					synctest.Wait()
@@ -115,12 +122,16 @@ func (m *model) step() {
 			m.images = m.images[1:]
 		}
 	default:
-		repo, names := fmt.Sprint("r", m.random.IntN(3)), m.somePackages()
-		i := modelImage{meta.RepoName(repo), m.push(repo+":latest", names...)}
-		m.packages[i.digest] = names
-		if !slices.Contains(m.images, i) {
-			m.images = append(m.images, i)
-		}
+		m.pushImage()
+	}
+}
+
+func (m *model) pushImage() {
+	repo, names := fmt.Sprint("r", m.random.IntN(3)), m.somePackages()
+	i := modelImage{meta.RepoName(repo), m.push(repo+":latest", names...)}
+	m.packages[i.digest] = names
+	if !slices.Contains(m.images, i) {
+		m.images = append(m.images, i)
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/blobstore"
@@ -37,6 +39,13 @@ type scanRound struct {
 	surveyTime time.Duration
 	matched    int  // images
 	more       bool // work is left that can start now
+
+	// These fields let new images overtake a job; see overtake.go.
+	nextLook   time.Time
+	overtaking bool          // the round scans such images now
+	overtook   []image       // those that have got a result
+	reading    digest.Digest // the layer that the job reads
+	reserved   int           // so many segments must keep their positions, because the job replaces some of them
 }
 
 // scan runs one round, unless scans are paused. gather is the pause that keeps the cost of further rounds low.
@@ -46,9 +55,7 @@ func (s *Service) scan(ctx context.Context, spec resource.ScannerSpec) (gather t
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	e, done := s.store.acquire()
-	done() // only this goroutine replaces the result set
-	r := &scanRound{Service: s, spec: spec, resultSet: e}
+	r := &scanRound{Service: s, spec: spec, resultSet: s.store.published(), nextLook: time.Now().Add(lookEvery)}
 	s.mu.Lock()
 	s.abort = cancel
 	select {
@@ -77,7 +84,7 @@ func (s *Service) scan(ctx context.Context, spec resource.ScannerSpec) (gather t
 	} else if !r.more {
 		s.failures.forgetDue(start)
 	}
-	return max(gatherTime, surveyShare*r.surveyTime), r.more
+	return min(max(gatherTime, surveyShare*r.surveyTime), gatherMax), r.more
 }
 
 // news reports whether the tag has a database that no round has seen. It may end a pause.
@@ -139,7 +146,9 @@ func (r *scanRound) readImages(ctx context.Context, waiting []image) (ready []im
 	end := time.Now().Add(max(readTime, surveyShare*r.surveyTime))
 	for _, i := range waiting {
 		urgent := slices.Contains(r.urgent, i)
-		if len(ready) > 0 && (time.Now().After(end) || !urgent && r.isAwaited(ready)) {
+		enough := len(ready) == r.batchMax || time.Now().After(end)
+		delaysClient := !urgent && r.isAwaited(ready)
+		if publishNow := enough || delaysClient; publishNow && len(ready) > 0 {
 			r.more = true
 			break
 		}
@@ -160,7 +169,8 @@ func (r *scanRound) readImages(ctx context.Context, waiting []image) (ready []im
 
 // isAwaited reports whether a client waits for these images, or for one that this round does not know.
 func (r *scanRound) isAwaited(ready []image) bool {
-	return len(r.wake) > 0 || slices.Contains(r.urgent, ready[0])
+	hasUrgent := len(ready) > 0 && slices.Contains(r.urgent, ready[0])
+	return hasUrgent || len(r.wake) > 0
 }
 
 // readImage reports whether each layer has an inventory now, or is lost. A layer that fails delays only its images.
@@ -168,6 +178,9 @@ func (r *scanRound) readImage(ctx context.Context, i image, urgent bool) (comple
 	c, err := r.imageLayersOf(i)
 	if err != nil {
 		return false, err
+	}
+	if r.reading != "" && slices.ContainsFunc(c.Layers, func(l scan.Layer) bool { return l.Digest == r.reading }) {
+		return false, nil // the image cannot overtake the read of its own layer
 	}
 	for _, layer := range c.unread {
 		if err := r.readLayer(ctx, layer, urgent); err != nil {
@@ -190,17 +203,25 @@ func (r *scanRound) readLayer(ctx context.Context, layer meta.Blob, urgent bool)
 	if err != nil {
 		return err
 	}
+	job := scan.ReadJob{
+		Layer: r.blob(layer.Digest, layer.Size), Inventories: r.store.path(layersDir), Room: room,
+		Awaited: urgent || len(r.wake) > 0 || r.preempted == layer.Digest, // so that clients cannot starve a large layer
+	}
 	reading, preempt := context.WithCancel(ctx)
 	defer preempt()
-	r.mu.Lock()
-	urgent = urgent || len(r.wake) > 0 || r.preempted == layer.Digest // so that clients cannot starve a large layer
-	if !urgent {
-		r.preempt = preempt
+	var givesWay context.CancelFunc
+	if !job.Awaited {
+		givesWay = preempt
 	}
-	r.mu.Unlock()
-	err = r.Worker.Read(reading, scan.ReadJob{
-		Layer: r.blob(layer.Digest, layer.Size), Inventories: r.store.path(layersDir), Room: room, Awaited: urgent,
-	})
+	previous := r.swapPreempt(givesWay)
+	defer r.swapPreempt(previous)
+	if urgent || r.overtaking {
+		err = r.Worker.Read(reading, job)
+	} else {
+		r.reading = layer.Digest
+		err = r.whileOvertaking(ctx, func() error { return r.Worker.Read(reading, job) })
+		r.reading = ""
+	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -68,11 +68,13 @@ type Editor interface {
 // A Service scans images and reports the results. It is safe for concurrent use.
 type Service struct {
 	Config
+	batchMax  int // the constant, except in tests
 	store     store
 	failures  failedTasks
 	absent    fetchQueue
 	totals    totalsCache
 	surveyed  survey         // owned by Run
+	recent    recentPushes   // owned by Run
 	cleaned   cleanupAttempt // the last one; owned by Run
 	wake      chan struct{}  // holds a token if Run must start a round
 	queries   chan struct{}  // holds a token for each running query of all images
@@ -83,12 +85,14 @@ type Service struct {
 	mu      sync.Mutex
 	awaited []image            // by clients, the oldest first
 	abort   context.CancelFunc // ends the running round; nil before the first one
-	preempt context.CancelFunc // ends the last read that has a low priority; may be nil
+	preempt context.CancelFunc // ends the newest running read; nil unless that read has a low priority
 }
 
 const (
 	// gatherTime is the least pause between a change of the metadata and the next round.
 	gatherTime = time.Second
+	// gatherMax is the longest such pause, because a client may wait for a new image.
+	gatherMax = 5 * time.Second
 	// patience is how long a client waits behind a read that has a low priority, which a busy machine may starve.
 	patience = 10 * time.Second
 	// surveyShare limits the search for new images to one part in so many of the time.
@@ -100,9 +104,9 @@ const (
 // New returns a Service. It touches no file.
 func New(cfg Config) *Service {
 	return &Service{
-		Config: cfg, store: store{dir: cfg.Dir, log: cfg.Log},
+		Config: cfg, batchMax: batchMax, store: store{dir: cfg.Dir, log: cfg.Log},
 		wake: make(chan struct{}, 1), queries: make(chan struct{}, queriesMax),
-		absent: fetchQueue{changed: make(chan struct{}, 1)},
+		absent: fetchQueue{changed: make(chan struct{}, 1), byKey: map[image]*layerFetch{}},
 	}
 }
 
@@ -138,9 +142,23 @@ func (s *Service) await(i image) {
 	}
 	s.awaited = append(s.awaited[max(0, len(s.awaited)+1-awaitedMax):], i)
 	signal(s.wake)
-	if s.preempt != nil {
-		time.AfterFunc(patience, s.preempt)
+	time.AfterFunc(patience, func() { s.preemptFor(i) })
+}
+
+// preemptFor ends a read that has a low priority, unless the image has overtaken that read.
+func (s *Service) preemptFor(i image) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.preempt != nil && slices.Contains(s.awaited, i) {
+		s.preempt()
 	}
+}
+
+func (s *Service) swapPreempt(next context.CancelFunc) (previous context.CancelFunc) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	previous, s.preempt = s.preempt, next
+	return previous
 }
 
 // Run scans until ctx ends. Without a Scanner it waits for [Service.ObjectsChanged], and uses no timer.

@@ -195,12 +195,13 @@ func TestAwaitedImagesComeFirstAndThenThoseInUse(t *testing.T) {
 		for _, name := range []string{"a", "b", "c"} {
 			w.push(name+":1", name)
 		}
+		w.settle() // the pushes are no longer recent
 		w.worker.during("read", slowly)
 		w.restart()
-		w.pass(time.Second)
+		w.pass(time.Second / 2)
 		w.want(one("b:1"), "b[1] Pending unknown")
 		w.settle()
-		w.wantJobs("read c, read b, match, read c, match, read a, match") // the first read gives way
+		w.wantJobs("read c, read b, match, match, read a, match") // b overtakes the first read
 	})
 }
 

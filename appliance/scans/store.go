@@ -53,6 +53,14 @@ func (s *resultSet) lookUp(i image) (*results.Entry, int) {
 	return nil, -1
 }
 
+// size returns the number of results.
+func (s *resultSet) size() (n int) {
+	for _, segment := range s.segments {
+		n += segment.Len()
+	}
+	return n
+}
+
 // A store has the files of the scanning node. Only one goroutine may change it.
 type store struct {
 	dir string
@@ -73,6 +81,13 @@ func (s *store) acquire() (e *resultSet, done func()) {
 		s.mu.RLock()
 	}
 	return s.current, s.mu.RUnlock
+}
+
+// published returns the result set in force. Only the goroutine that changes the store may call it.
+func (s *store) published() *resultSet {
+	e, done := s.acquire()
+	done()
+	return e
 }
 
 // load reads the published result set. The images of a segment that cannot be read become pending.
@@ -117,15 +132,11 @@ func (s *store) prepare() error {
 	return nil
 }
 
-// publish puts a result set into force, and removes the other segments. A crash leaves the old result set or the new
-// one.
+// publish puts a result set into force. A crash leaves the old result set or the new one.
 func (s *store) publish(e *resultSet) error {
 	p := resultSetFile{resultSet: *e, Readers: scan.ReaderVersion}
-	kept := map[string]bool{}
 	for _, segment := range e.segments {
-		name := filepath.Base(segment.Dir)
-		p.Segments = append(p.Segments, segmentName{name, segment.Sum})
-		kept[name] = true
+		p.Segments = append(p.Segments, segmentName{filepath.Base(segment.Dir), segment.Sum})
 	}
 	text, err := json.Marshal(p)
 	if err == nil {
@@ -135,8 +146,22 @@ func (s *store) publish(e *resultSet) error {
 		return fmt.Errorf("publish results: %w", err)
 	}
 	s.replace(e)
-	s.sweep(resultsDir, func(name string) bool { return kept[name] })
 	return nil
+}
+
+// keepSegments removes the files of all segments that e lacks.
+func (s *store) keepSegments(e *resultSet) {
+	s.sweep(resultsDir, func(name string) bool {
+		return slices.ContainsFunc(e.segments, func(kept *results.Segment) bool { return filepath.Base(kept.Dir) == name })
+	})
+}
+
+// discard removes segments that were never published.
+func discard(segments ...*results.Segment) {
+	for _, segment := range segments {
+		segment.Close()
+		_ = os.RemoveAll(segment.Dir) // keepSegments removes what is left
+	}
 }
 
 // replace waits for the running queries, and closes the segments that e lacks. If e is nil, the next use loads again.

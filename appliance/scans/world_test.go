@@ -46,6 +46,8 @@ type world struct {
 	service *scans.Service
 	stop    func()
 
+	batchMax int // for the next start; 0 means the default
+
 	blobs     sync.Map // strings by their digest
 	spec      atomic.Pointer[resource.ScannerSpec]
 	specReads atomic.Int64
@@ -104,6 +106,9 @@ func scanned(t *testing.T, test func(*world)) {
 func (w *world) restart() {
 	w.stop()
 	s := scans.New(w.cfg)
+	if w.batchMax > 0 {
+		s.SetBatchMax(w.batchMax)
+	}
 	ctx, cancel := context.WithCancel(w.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.Run(ctx) })

@@ -163,7 +163,7 @@ func (r Request) run(
 	ctx context.Context, cpu time.Duration, input func(context.Context, io.Writer) error, output func(io.Reader) error,
 ) error {
 	job := process.Job{
-		Args: []string{Command}, Output: output, Renews: r.Unpack != nil,
+		Args: []string{Command}, Output: output, Renews: r.Read == nil, // a large job may last while it advances
 		CPU: cpu, Memory: process.MemoryMax, MemoryGoal: process.MemoryMax * 3 / 4, Yields: !r.Awaited,
 	}
 	for _, dir := range r.Directories() {
