@@ -138,6 +138,7 @@ func (c *checker) parts() []bucketCheck {
 		{bucketOutbox, c.checkMessage},
 		{bucketQuotas, c.checkQuota},
 		{bucketPulls, c.checkPulls},
+		{bucketVerdicts, c.checkVerdict},
 	}
 }
 
@@ -174,7 +175,7 @@ func (c *checker) get(b bucketName, key []byte) []byte { return bucket(c.tx, b).
 
 func (c *checker) checkSystem(k, v []byte) {
 	switch string(k) {
-	case stateKey, clusterKey, placeKey: // decoded before, or any text
+	case stateKey, clusterKey, placeKey, gateKey: // decoded before, or any text
 	case outboxKey:
 		c.decodes(bucketSystem, k, v, &outboxRecord{})
 	case clockKey:

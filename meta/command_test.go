@@ -99,6 +99,7 @@ func everyCommand(t testing.TB) [][]byte {
 	w.must(w.CreateToken(ctx, meta.Token{Name: "replaced", Secret: "s"}, nil))
 	w.must(w.ReplaceToken(ctx, meta.Token{Name: "replaced", Secret: "t", Expires: w.now().Add(grace)}, "s"))
 	w.must(w.RaiseLevel(ctx, 15))
+	w.everyGateCommand(1)
 	w.step(time.Hour)
 	seen := map[string]bool{}
 	for _, c := range w.log {

@@ -86,6 +86,8 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{201, "CondemnLinks", 14, 0, by((*commandTx).condemnLinks)},
 		{202, "ReplaceToken", 14, spreads | changesAccess, by((*commandTx).replaceToken)},
 		{203, "Level15", 15, 0, by((*commandTx).level15)},
+		{204, "SetGate", 15, changesImages, by((*commandTx).setGate)},
+		{205, "SetVerdicts", 15, changesImages, by((*commandTx).setVerdicts)},
 	})
 })
 

@@ -79,6 +79,7 @@
 //	usage         usage · diskuse · imageuse · sums · sumschange · sumskept · sumspage · sumsrepo · sumssaved
 //	              sumswalk
 //	pulls         pulls · pullnotes · lastpulls
+//	scans         gate · verdicts
 //	quotas        quota · quotametrics · limited · limitrange
 //	access        access · account · accounthash · accountswap · disabledname · token · binding · secret
 //	nodes         node · cluster · putnode · removednodes · resetnodes · lock

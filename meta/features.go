@@ -11,7 +11,9 @@ type Feature int
 
 // These are the features. [Feature.About] describes them.
 const (
-	RetiredRepositories Feature = iota
+	Gates Feature = iota
+	Blocks
+	RetiredRepositories
 	RotatedKeys
 	DisabledNames
 	DisabledUsers
@@ -40,6 +42,9 @@ type FeatureInfo struct {
 // About returns the row of f in the table of features.
 func (f Feature) About() FeatureInfo {
 	return [featureCount]FeatureInfo{
+		Gates:  {15, "the vulnerability gate", []uint16{204, 205}, "`gate` in the `Scanner`"},
+		Blocks: {15, "blocked images", nil, "`skerry block`"},
+
 		RetiredRepositories: {13, "retired repositories", []uint16{180}, "`skerry kube adopt --empty`"},
 		RotatedKeys:         {13, "rotated keys", []uint16{195}, "`skerry key rotate`"},
 		DisabledNames:       {13, "disabled users without an account", []uint16{190}, "`skerry user edit --disable`"},

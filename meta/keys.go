@@ -42,6 +42,7 @@ const (
 	bucketOutbox                      // repository, 0, tag, 0, generation or packed digest → messageRecord
 	bucketQuotas                      // kind, repository or namespace, 0, position → quotaRecord
 	bucketPulls                       // repository id, kind, id or tag → pullRecord
+	bucketVerdicts                    // repository id, id → verdictPass, or verdictFailure and a text
 	bucketCount
 )
 
@@ -78,6 +79,7 @@ func (b bucketName) String() string {
 		bucketOutbox:    "out",
 		bucketQuotas:    "quota",
 		bucketPulls:     "pull",
+		bucketVerdicts:  "verdict",
 	}[b]
 }
 
@@ -128,6 +130,7 @@ func createBuckets(tx *bbolt.Tx) error {
 type txn struct {
 	*bbolt.Tx
 	opened [bucketCount]*bbolt.Bucket
+	gated  Gate // nil until getGate has read it
 
 	totals  *totals    // of a write transaction
 	gate    *startGate // of a read that began during the first scan

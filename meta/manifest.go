@@ -20,6 +20,9 @@ type Manifest struct {
 	Subject      digest.Digest // "" if there is none
 	Pushed       time.Time     // time of the first push
 	Actor        string        // account of the first push
+
+	Unpassed bool   // it needs a pass of the [Gate], and has none
+	Failure  string // why it has failed the gate; "" unless it is Unpassed and has a [Verdict]
 }
 
 // A manifestRecord is a manifest in a repository. Its payload is stored once for all repositories, in bucketContents.
@@ -238,6 +241,7 @@ func (db *DB) manifest(repo RepoName, d digest.Digest, withPayload bool) (m Mani
 		if err == nil && (withPayload || tx.confirm) && m.Digest != d {
 			return fmt.Errorf("%s@%s leads to %s: %w", repo, d, m.Digest, ErrCorrupt)
 		}
+		addVerdict(tx, repo, manifestKey{r, i}, &m)
 		return err
 	})
 	return m, size, err

@@ -6,6 +6,12 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
+const dockerIndexType = "application/vnd.docker.distribution.manifest.list.v2+json"
+
+func isIndex(mediaType string) bool {
+	return mediaType == ocispec.MediaTypeImageIndex || mediaType == dockerIndexType
+}
+
 // mediaTypes returns the media types that are stored as their position in this list, beginning with 1. The order is
 // part of the format, so new types must be appended.
 func mediaTypes() [4]string {
@@ -13,7 +19,7 @@ func mediaTypes() [4]string {
 		ocispec.MediaTypeImageManifest,
 		ocispec.MediaTypeImageIndex,
 		"application/vnd.docker.distribution.manifest.v2+json",
-		"application/vnd.docker.distribution.manifest.list.v2+json",
+		dockerIndexType,
 	}
 }
 

@@ -9,7 +9,8 @@ import (
 // recentChangesMax is how many changes of content are remembered at least, if there were so many.
 const recentChangesMax = 1 << 14
 
-// A contentKey names a changed tag. Without a tag, it names a repository that has gained or lost a manifest.
+// A contentKey names a changed tag. Without a tag, it names a repository that has gained or lost a manifest, or
+// has a new verdict.
 type contentKey struct {
 	repo repoID
 	tag  Tag
@@ -83,7 +84,7 @@ func (c *commandTx) changeContent(r repoID, t Tag) {
 	}
 }
 
-// RepositoryChanges names the repositories whose tags or manifests have changed.
+// RepositoryChanges names the repositories whose tags, manifests or verdicts have changed.
 type RepositoryChanges struct {
 	Names []RepoName // sorted
 	All   bool       // any repository may have changed, and Names is empty

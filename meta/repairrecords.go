@@ -126,6 +126,7 @@ func (rr *recordRepairer) settings() {
 		})
 	}
 	rr.dropInvalid(bucketPulls, rr.check.checkPulls)
+	rr.dropInvalid(bucketVerdicts, rr.check.checkVerdict)
 }
 
 // brokenJSON reports whether a resource begins like a JSON object, but is none.
@@ -149,6 +150,8 @@ func (rr *recordRepairer) damagedKinds() (kinds []string) {
 		case !rr.suspect[name]:
 		case settingKind(name) != "":
 			kinds = append(kinds, settingKind(name)+"s")
+		case name == bucketVerdicts:
+			kinds = append(kinds, "verdicts of the gate")
 		case name >= bucketNames && name <= bucketGraves:
 			kinds = append(kinds, "images")
 		default:

@@ -147,6 +147,7 @@ func TestReservationCoversWhatCommandsTake(t *testing.T) {
 	s.must(s.RaiseLevel(ctx, 14))
 	s.must(s.RaiseLevel(ctx, 15))
 	s.collectMounts(100)
+	s.everyGateCommand(1000)
 	s.must(s.CreateToken(ctx, meta.Token{Name: "replaced", Secret: "s"}, nil))
 	s.must(s.ReplaceToken(ctx, meta.Token{Name: "replaced", Secret: fmt.Sprintf("%04000d", 0)}, "s"))
 	s.step(time.Hour)

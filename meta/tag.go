@@ -138,6 +138,7 @@ func (db *DB) tagManifest(repo RepoName, tag Tag, withPayload bool) (m Manifest,
 			return err
 		}
 		m, size, err = db.loadManifest(tx, key, manifest, withPayload)
+		addVerdict(tx, repo, key, &m)
 		return err
 	})
 	return m, size, err
