@@ -29,6 +29,7 @@
 //
 //	api/         the protocol for operators     outcome · problem · health
 //	registry/    the protocol for clients       deletion
+//	admission/   the gate and blocks            admissiontest
 //	remote/      the client for registries      source
 //	auth/        credentials and roles          ldap
 //	trust/       signatures                     encryption

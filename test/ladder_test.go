@@ -24,8 +24,8 @@ var wings = []string{
 	"console", "manual", "doc",
 	"status", "server", "diagnose", "keys", "declare", "harbor", "scans", "sites", "files", "nodeconfig", "airgap",
 	"openshift", "mirror", "kubernetes", "images", "access",
-	"storage", "objects", "cluster", "config", "api", "registry", "remote", "auth", "trust", "process", "oci",
-	"outbound", "fips", "trace", "plain", "wait", "lru", "build", "lazy",
+	"storage", "objects", "cluster", "config", "api", "registry", "admission", "remote", "auth", "trust", "process",
+	"oci", "outbound", "fips", "trace", "plain", "wait", "lru", "build", "lazy",
 }
 
 // everywhere is what any package of ours may import. These packages import only each other.
@@ -41,6 +41,7 @@ var everywhere = []string{
 var ladder = map[string][]string{
 	"": {"appliance/cli", "appliance/scans/scan", "appliance/scans/worker"},
 
+	"appliance/admission":         {"appliance/scans/scan", "kube/resource", "meta"}, // of scans, only the terms
 	"appliance/auth":              {"meta"},
 	"appliance/auth/ldap":         {"tls"},                    // the protocol, without accounts
 	"appliance/cluster/bootstrap": {"appliance/cluster/peer"}, // the decision is a function, without a network
@@ -96,7 +97,7 @@ var ladder = map[string][]string{
 	"kube/owner":       {"kube", "meta", "meta/record"},
 	"kube/patch":       {},
 	"kube/podimages":   {},
-	"kube/resource":    {"blobstore/object/backend", "meta"},
+	"kube/resource":    {"appliance/scans/scan", "blobstore/object/backend", "meta"},
 	"kube/trigger":     {"kube"},
 	"kube/usage":       {"kube"},
 	"kube/userapi":     {"kube/apiserver"},

@@ -59,6 +59,7 @@ var kinds = sync.OnceValue(func() []Kind {
 		rolloutKind(),
 		updateGraphKind(),
 		scannerKind(),
+		blockKind(),
 	}
 })
 

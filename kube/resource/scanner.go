@@ -48,6 +48,7 @@ type ScannerSpec struct {
 	Repositories []string         `json:"repositories,omitempty"`
 	StaleAfter   *metav1.Duration `json:"staleAfter,omitempty"`
 	Ignore       []ScanIgnore     `json:"ignore,omitempty"`
+	Gate         *ScanGate        `json:"gate,omitempty"`
 
 	DeleteOldDatabases bool `json:"deleteOldDatabases,omitempty"`
 }
@@ -64,9 +65,9 @@ type ScanIgnore struct {
 // SwaggerDoc explains the object.
 func (ScannerObject) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"": "Scanner turns on vulnerability scans, and skerry scan shows the results. Scans never block a pull. " +
+		"": "Scanner turns on vulnerability scans, and skerry scan shows the results. Only its gate denies pulls. " +
 			"There is at most one object, and it is called " + SingleName + ".",
-		"spec": "the database, the scanning node, and the allowlist",
+		"spec": "the database, the scanning node, the allowlist and the gate",
 	}
 }
 
@@ -80,7 +81,9 @@ func (ScannerSpec) SwaggerDoc() map[string]string {
 			"After a change, the new node reads all layers again.",
 		"repositories": "patterns of the repositories to scan, such as team/*. If empty, all are scanned.",
 		"staleAfter":   "the age at which the database is stale. The default is 7d.",
-		"ignore":       "the allowlist: findings that are counted separately, and pass skerry scan --fail-on",
+		"ignore":       "the allowlist: findings that are counted separately, and pass the gate and skerry scan --fail-on",
+		"gate": "the repositories whose new images must pass a scan once, before users without the right to push can " +
+			"pull them",
 		"deleteOldDatabases": "true: delete the earlier databases of the tag, unless they are in use or have another " +
 			"tag. By default, all are kept.",
 	}
@@ -182,11 +185,13 @@ func (d Document) ScanOn(node string) string {
 
 func scannerFields() []Field {
 	return fields(Honoured, "", "spec.", `database node repositories staleAfter deleteOldDatabases
-		ignore[].id ignore[].repositories ignore[].package ignore[].reason ignore[].expires`)
+		ignore[].id ignore[].repositories ignore[].package ignore[].reason ignore[].expires
+		gate.repositories gate.failOn gate.fixable gate.allow`)
 }
 
 func (s ScannerSpec) checkPatterns(p *problems, check func(string) error) {
 	checkEach(p, "spec.repositories", s.Repositories, check)
+	checkEach(p, "spec.gate.repositories", s.Gated(), check)
 	for i, entry := range s.Ignore {
 		checkEach(p, "spec.ignore["+itoa(i)+"].repositories", entry.Repositories, check)
 	}
@@ -217,6 +222,9 @@ func validateScanner(o *ScannerObject, p *problems) {
 		return
 	}
 	scannerMistakes(o, p)
+	if spec.Gate != nil {
+		spec.validateGate(p)
+	}
 	for i, entry := range spec.Ignore {
 		entry.validate(p, "spec.ignore["+itoa(i)+"].")
 	}

@@ -4,8 +4,24 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/manifest"
 )
+
+// ImageOf returns the image that a stored manifest describes.
+func ImageOf(d digest.Digest, payload []byte) Image {
+	i := Image{Digest: d}
+	parts := manifest.Stored(payload)
+	if parts.Config != nil {
+		i.ConfigType = parts.Config.MediaType
+	}
+	for _, l := range parts.Layers {
+		i.Layers = append(i.Layers, Layer{Digest: l.Digest, MediaType: l.MediaType})
+	}
+	return i
+}
 
 // Applicable reports whether the manifest is a container image, and not a chart, a signature or another artifact. Only
 // the layers of such an image need an inventory.

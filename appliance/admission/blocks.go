@@ -1,0 +1,91 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// A blockList has all blocks. It is immutable.
+type blockList struct {
+	generation uint64 // of the objects in the metadata; the list is at least as new
+	all        []resource.BlockObject
+	reasons    map[digest.Digest]string // for each denied digest
+}
+
+// CheckBlock returns a [*DeniedError] if a digest is blocked. It is fast enough for each pull.
+func (c *Checker) CheckBlock(d digest.Digest) error {
+	v, err := c.blockVerdict(d)
+	if err != nil {
+		return err
+	}
+	return v.Err()
+}
+
+// Blocks returns all blocks, sorted by their digests. The caller must not change them.
+func (c *Checker) Blocks() ([]resource.BlockObject, error) {
+	list, err := c.blockList()
+	if err != nil {
+		return nil, err
+	}
+	return list.all, nil
+}
+
+// blockVerdict returns the state Blocked or Ungated.
+func (c *Checker) blockVerdict(d digest.Digest) (Verdict, error) {
+	list, err := c.blockList()
+	if err != nil {
+		return Verdict{}, err
+	}
+	if reason, blocked := list.reasons[d]; blocked {
+		return Verdict{Blocked, d, reason}, nil
+	}
+	return Verdict{Digest: d}, nil
+}
+
+// blockList reads the blocks again only if one of them has changed. Concurrent calls may store an older list last. The
+// next call sees that by its generation.
+func (c *Checker) blockList() (*blockList, error) {
+	generation, last := c.db.ResourceGeneration(), c.blocks.Load()
+	if last != nil && last.generation == generation {
+		return last, nil
+	}
+	next := &blockList{generation: generation}
+	if last != nil && !c.blocksChangedSince(last.generation) {
+		next.all, next.reasons = last.all, last.reasons
+	} else if err := next.read(c.db); err != nil {
+		return nil, fmt.Errorf("read the blocked images: %w", err)
+	}
+	c.blocks.Store(next)
+	return next, nil
+}
+
+func (c *Checker) blocksChangedSince(generation uint64) bool {
+	changed, known := c.db.ResourcesChangedSince(generation)
+	return !known || slices.ContainsFunc(changed, func(k meta.ResourceKey) bool { return k.Kind == resource.BlockKind })
+}
+
+func (l *blockList) read(db *meta.DB) error {
+	stored, err := db.Resources(resource.BlockKind)
+	if err != nil {
+		return err
+	}
+	l.reasons = map[digest.Digest]string{}
+	for _, r := range stored {
+		b, err := resource.ReadBlock(r.Doc)
+		if err != nil { // one unreadable object must not stop all pulls (I8), and its name has the digest
+			d := digest.Digest(strings.Replace(r.Name, "-", ":", 1))
+			b = resource.NewBlock(resource.BlockSpec{Digest: d, Reason: "the reason cannot be read"})
+		}
+		l.all = append(l.all, b)
+		for _, d := range b.Spec.Denied() {
+			l.reasons[d] = b.Spec.Reason
+		}
+	}
+	return nil
+}

@@ -1,0 +1,66 @@
+package scan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const (
+	allowStale      = "stale"
+	allowIncomplete = "incomplete"
+)
+
+// A Policy decides whether the result of a scan is acceptable. Both skerry scan and the gate use it. Its texts ignore
+// case.
+type Policy struct {
+	FailOn  string // the lowest severity that fails
+	Fixable bool   // only findings with a fix count
+	Allow   []string
+}
+
+// failOnLevels returns the values of [Policy.FailOn], the lowest first.
+func failOnLevels() []string { return []string{"low", "medium", "high", "critical"} }
+
+// CheckFailOn returns an error unless text is a value of [Policy.FailOn].
+func CheckFailOn(text string) error {
+	if !hasFold(failOnLevels(), text) {
+		return fmt.Errorf("%.100q: expected low, medium, high or critical", text)
+	}
+	return nil
+}
+
+// CheckAllow returns an error unless text is a value of [Policy.Allow].
+func CheckAllow(text string) error {
+	var gaps []string
+	for _, reason := range Reasons() {
+		gaps = append(gaps, string(reason))
+	}
+	if !hasFold(gaps, text) && !hasFold([]string{allowStale, allowIncomplete}, text) {
+		return fmt.Errorf("%.100q: expected stale, incomplete, or one of the gaps %s", text, strings.Join(gaps, ", "))
+	}
+	return nil
+}
+
+// Rejects reports whether a finding fails. An unrated one counts as high.
+func (p Policy) Rejects(severity string, hasFix bool) bool {
+	if p.Fixable && !hasFix {
+		return false
+	}
+	if severity == "unrated" {
+		severity = "high"
+	}
+	return slices.Index(failOnLevels(), severity) >= slices.Index(failOnLevels(), strings.ToLower(p.FailOn))
+}
+
+// AllowsGap reports whether a scan may be incomplete for a reason. An empty reason stands for all.
+func (p Policy) AllowsGap(reason string) bool {
+	return hasFold(p.Allow, allowIncomplete) || hasFold(p.Allow, reason)
+}
+
+// AllowsStale reports whether the database may be stale.
+func (p Policy) AllowsStale() bool { return hasFold(p.Allow, allowStale) }
+
+func hasFold(all []string, text string) bool {
+	return slices.ContainsFunc(all, func(s string) bool { return strings.EqualFold(s, text) })
+}
