@@ -106,7 +106,7 @@ func (a *auditLog) addEvent(from, who string, e registry.Event) bool {
 
 // isRefusal reports whether a request was denied, has met a read-only or full registry, or has failed before a login.
 func isRefusal(e registry.Event) bool {
-	return resultOf(e.Status) == "denied" || e.Status == http.StatusMethodNotAllowed ||
+	return resultOf(e.Status) == "denied" || e.Verdict != "" || e.Status == http.StatusMethodNotAllowed ||
 		e.Status == http.StatusInsufficientStorage || e.Status >= http.StatusBadRequest && e.Caller.Name == "" ||
 		e.Action == registry.Pull && e.Status == http.StatusPreconditionFailed
 }

@@ -30,7 +30,7 @@ const auditMessage = "audit"
 const auditNameMax = 255
 
 // reasonMax limits the length, in bytes, of the reason for a failure.
-const reasonMax = 500
+const reasonMax = 800
 
 // auditObjectMax limits the length, in bytes, of the object in the record of an administrative action.
 const auditObjectMax = 4 << 10

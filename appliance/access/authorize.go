@@ -109,7 +109,7 @@ func (a registryAuth) Authorize(_ http.ResponseWriter, r *http.Request, access .
 	if limited := a.rates.admit(r, p); limited != nil {
 		return registry.Caller{}, limited
 	}
-	caller := registry.Caller{Name: p.String(), How: string(p.Method), Lister: p}
+	caller := registry.Caller{Name: p.String(), How: string(p.Method), Lister: p, Rights: p}
 	switch {
 	case err == nil && auth.Privileged(auth.Why(r)) && p.Allow(r.Context(), auth.Administer, "") != nil:
 		return caller, nil // the push counts as an ordinary one

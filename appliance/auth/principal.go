@@ -111,6 +111,13 @@ func (p *Principal) Allow(ctx context.Context, actions Action, repo string) erro
 	return nil
 }
 
+// Holds is like [Principal.Allow], but ignores the scope of an access token, which has only what the client asked for.
+// It returns false if the Kubernetes cluster does not answer.
+func (p *Principal) Holds(ctx context.Context, actions Action, repo string) bool {
+	err := p.Allow(ctx, actions, repo)
+	return err == nil || errors.Is(err, ErrScope)
+}
+
 // aliasKey is the context key for the alias of [WithCalled].
 type aliasKey struct{}
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/meta"
 )
 
@@ -24,13 +25,14 @@ type Event struct {
 	Object    Object
 	Caller    Caller // zero if the Authorizer did not return one
 	Repo      meta.RepoName
-	Reference string        // the requested tag or digest; empty if it was invalid
-	Digest    digest.Digest // empty if it is unknown
-	Tags      []string      // further tags that the push of a manifest has set, or the tags that a deleted one had
-	Size      int64         // of the pushed content; 0 if nothing was pushed
-	Source    meta.RepoName // the repository that a blob was mounted from; empty if its bytes were sent
-	Status    int           // the HTTP status; below 400 means success
-	Why       string        // the reason for a failure, for administrators; empty for the challenge that begins a login
+	Reference string          // the requested tag or digest; empty if it was invalid
+	Digest    digest.Digest   // empty if it is unknown
+	Tags      []string        // further tags that the push of a manifest has set, or the tags that a deleted one had
+	Size      int64           // of the pushed content; 0 if nothing was pushed
+	Source    meta.RepoName   // the repository that a blob was mounted from; empty if its bytes were sent
+	Status    int             // the HTTP status; below 400 means success
+	Why       string          // the reason for a failure, for administrators; empty for the challenge that begins a login
+	Verdict   admission.State // set if the manifest is not admitted
 }
 
 // A RefusalError is an error of an [Authorizer] with the facts for the audit log. The client gets only Err.
@@ -76,6 +78,7 @@ type auditWriter struct {
 	source  meta.RepoName
 	tags    []string // of a manifest that is deleted
 	why     string
+	verdict admission.State
 	passed  bool // whether the request was forwarded to another node, which records it
 	omitted bool // whether the request succeeded without any effect
 }
@@ -125,12 +128,14 @@ func (h *frontHandler) auditFailure(w http.ResponseWriter, r *http.Request, t ta
 	if f.status == http.StatusUnauthorized {
 		seen.why = ""
 	}
+	seen.verdict = deniedState(err)
 	refusal, explained := errors.AsType[*RefusalError](err)
 	if explained {
 		seen.caller, seen.why = refusal.Caller, refusal.Why
 	}
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if audited || h.audit == nil || !read || isOwn(r) || !explained && f.code != codeDenied {
+	refused := explained || f.code == codeDenied || notAdmitted(err)
+	if audited || h.audit == nil || !read || isOwn(r) || !refused {
 		return
 	}
 	if !explained { // an allowed pull does not keep its caller
@@ -155,7 +160,7 @@ func (w *auditWriter) event(r *http.Request, t target) Event {
 	e := Event{
 		Action: Push, Object: ObjectBlob, Caller: w.caller, Repo: t.repo, Digest: t.digest,
 		Tags: append(w.tags, w.Header()["Oci-Tag"]...),
-		Size: w.size, Source: w.source, Status: w.status, Why: w.why,
+		Size: w.size, Source: w.source, Status: w.status, Why: w.why, Verdict: w.verdict,
 	}
 	switch t.kind {
 	case kindManifest:

@@ -16,6 +16,7 @@ import (
 	"github.com/distribution/distribution/v3/registry/api/errcode"
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
@@ -164,11 +165,14 @@ func translate(t target, err error) *httpError {
 		foreign   *remote.Error
 		refused   *trust.RefusedError
 		quota     *meta.QuotaError
+		verdict   *admission.DeniedError
 		store     *blobstore.ReasonError
 	)
 	switch {
 	case errors.As(err, &f):
 		return f
+	case errors.As(err, &verdict):
+		return admissionError(verdict)
 	case errors.As(err, &store): // even if the blob came from another registry
 		return storeError(store, err)
 	case errors.As(err, &foreign):
@@ -268,6 +272,9 @@ func (h *frontHandler) fail(w http.ResponseWriter, r *http.Request, t target, er
 		head["Www-Authenticate"] = []string{challenge.Challenge}
 		f.message = cmp.Or(challenge.Advice, f.message)
 	}
+	if notAdmitted(err) {
+		head.Set(admission.Header, string(deniedState(err)))
+	}
 	adviseRetry(head, f, err)
 	if f.status == http.StatusRequestTimeout {
 		head["Connection"] = []string{"close"}
@@ -338,7 +345,7 @@ func (h *frontHandler) logError(r *http.Request, f *httpError) {
 	level := slog.LevelDebug
 	_, copying := errors.AsType[*CopyingError](f)
 	switch {
-	case copying: // the cluster is healthy, and the client repeats the request
+	case copying || notAdmitted(f): // the cluster is healthy, and the client repeats the request
 	case f.status == http.StatusInternalServerError:
 		level = slog.LevelError
 	case f.status > http.StatusInternalServerError && (!errors.Is(f, meta.ErrUnavailable) || !h.disagree.loggedRecently()):

@@ -63,8 +63,8 @@ func (h *frontHandler) serveFallback(w http.ResponseWriter, r *http.Request, t t
 		at := t
 		at.repo = repo
 		now := h.serveForAny(w, r, at)
-		if now == nil {
-			return nil
+		if now == nil || notAdmitted(now) {
+			return now
 		}
 		if warning := w.Header()["Warning"]; warning != nil {
 			stale = warning
@@ -106,6 +106,8 @@ func (h *frontHandler) serveForAny(w http.ResponseWriter, r *http.Request, t tar
 func (h *frontHandler) mayFallBack(r *http.Request, t target, err error) bool {
 	switch {
 	case t.kind != kindManifest && t.kind != kindBlob && t.kind != kindTags:
+		return false
+	case notAdmitted(err):
 		return false
 	case r.Method != http.MethodGet && (r.Method != http.MethodHead || t.called == ""):
 		return false

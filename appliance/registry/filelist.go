@@ -69,7 +69,7 @@ func (h *frontHandler) getDirectory(w http.ResponseWriter, r *http.Request, q *f
 // sendList answers with the files below a directory: as a page, or as lines for sha256sum -c. A list can have many
 // megabytes, so it is not kept in memory. It is made once for its length, and once for the client.
 func (h *frontHandler) sendList(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
-	l := &listWriter{q: q, search: h.search(w, r, q.repo, q.at.Name, wholeTree)}
+	l := &listWriter{q: q, search: h.search(w, r, q, q.at.Name, wholeTree)}
 	write, kind, policy := l.checksums, typeText, filePolicy
 	if wantsPage(r) {
 		l.search.scope = oneDirectory

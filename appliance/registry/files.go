@@ -82,14 +82,11 @@ func parseFile(u *url.URL) (q fileRequest, err error) {
 
 // getFile serves a file, or the list of a directory.
 func (h *frontHandler) getFile(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
-	seen := &auditWriter{ResponseWriter: w}
-	actor, err := h.allow(seen, r, Access{q.repo, Pull})
-	q.caller = seen.caller
-	if err != nil {
+	var err error
+	if q.caller, err = h.allowCaller(w, r, Access{q.repo, Pull}); err != nil {
 		return err
 	}
-	q.caller.Name = actor
-	m, _, err := h.lookUp(w, r, q.target, true)
+	m, _, err := h.lookUpFor(w, r, q.caller, q.target, true)
 	if err != nil {
 		return err
 	}
@@ -110,7 +107,7 @@ func (h *frontHandler) getFile(w http.ResponseWriter, r *http.Request, q *fileRe
 func (h *frontHandler) findFile(
 	w http.ResponseWriter, r *http.Request, q *fileRequest, name string,
 ) (f fileset.File, found bool, err error) {
-	s := h.search(w, r, q.repo, name, oneFile)
+	s := h.search(w, r, q, name, oneFile)
 	files, err := s.searchManifest(q.found)
 	if err != nil || len(files) == 0 {
 		return f, false, err
@@ -134,7 +131,7 @@ func (h *frontHandler) fileNotFound(w http.ResponseWriter, r *http.Request, q *f
 	}
 	elements := strings.SplitN(q.at.Name, "/", packedDepthMax+1)
 	for n := 1; n < len(elements); n++ {
-		files, err := h.search(w, r, q.repo, strings.Join(elements[:n], "/"), oneFile).searchManifest(q.found)
+		files, err := h.search(w, r, q, strings.Join(elements[:n], "/"), oneFile).searchManifest(q.found)
 		if err == nil && len(files) > 0 && files[0].Packed {
 			return packedError(q, files[0])
 		}

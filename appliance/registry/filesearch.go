@@ -35,10 +35,11 @@ type fileSearch struct {
 
 // search returns a search that asks the other nodes and the upstream for missing manifests.
 func (h *frontHandler) search(
-	w http.ResponseWriter, r *http.Request, repo meta.RepoName, name string, s searchScope,
+	w http.ResponseWriter, r *http.Request, q *fileRequest, name string, s searchScope,
 ) fileSearch {
+	repo := q.repo
 	need := func(d digest.Digest) error {
-		_, _, err := h.lookUp(w, r, target{kind: kindManifest, repo: repo, ref: d.String(), digest: d}, true)
+		_, _, err := h.lookUpFor(w, r, q.caller, target{kind: kindManifest, repo: repo, ref: d.String(), digest: d}, true)
 		if err == nil {
 			h.notifyPulled(repo, d)
 		}

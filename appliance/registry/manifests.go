@@ -16,19 +16,19 @@ import (
 // getManifest serves a manifest as it was pushed. It ignores the header Accept, which the specification allows, because
 // the client can read the media type.
 func (h *frontHandler) getManifest(w http.ResponseWriter, r *http.Request, t target) error {
-	actor, err := h.allow(w, r, Access{t.repo, Pull})
+	caller, err := h.allowCaller(w, r, Access{t.repo, Pull})
 	if err != nil {
 		return err
 	}
-	m, size, err := h.lookUp(w, r, t, r.Method == http.MethodHead)
+	m, size, err := h.lookUpFor(w, r, caller, t, r.Method == http.MethodHead)
 	if err != nil {
-		return h.explainMiss(r, t, actor, err)
+		return h.explainMiss(r, t, caller.Name, err)
 	}
 	h.notifyPulled(t.repo, m.Digest)
 	if pulls(r) {
 		h.meta.Pulled(t.repo, t.tag, m.Digest)
 		if h.notePull != nil {
-			h.notePull(r, actor, t.repo, t.tag, m.Digest)
+			h.notePull(r, caller.Name, t.repo, t.tag, m.Digest)
 		}
 	}
 	d := m.Digest.String()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/blobstore"
@@ -66,6 +67,8 @@ type Caller struct {
 	How  string // how it has logged in, for the audit log
 	// Lister, if not nil, narrows the search for the catalog.
 	Lister Lister
+	// Rights, if not nil, can exempt the caller from the gate and from blocks.
+	Rights Rights
 }
 
 // A Lister knows where the repositories are that a caller may see. It grants nothing.
@@ -212,6 +215,7 @@ func Handler(ctx context.Context, cfg Config) (http.Handler, error) {
 		namespace: &namespace{
 			meta: cfg.Meta, blobs: cfg.Blobs, redirect: cfg.Redirect, compare: cfg.Compare, sent: sent, cluster: cfg.Cluster,
 			origins: cfg.Origins, deltas: cfg.Deltas, log: cfg.Log, metrics: cfg.Metrics,
+			admission: admission.New(cfg.Meta.DB),
 		},
 		auth:            cfg.Auth,
 		audit:           cfg.Audit,
@@ -404,17 +408,23 @@ func (h *frontHandler) getBase(w http.ResponseWriter, r *http.Request) error {
 
 // allow returns the actor if it may do everything in access.
 func (h *frontHandler) allow(w http.ResponseWriter, r *http.Request, access ...Access) (actor string, err error) {
+	caller, err := h.allowCaller(w, r, access...)
+	if err != nil {
+		return "", err
+	}
+	return caller.Name, nil
+}
+
+// allowCaller is like allow, but returns all that is known of the caller, even with an error.
+func (h *frontHandler) allowCaller(w http.ResponseWriter, r *http.Request, access ...Access) (Caller, error) {
 	if h.auth == nil {
-		return anonymous, nil
+		return Caller{Name: anonymous}, nil
 	}
 	caller, err := h.authorize(w, r, access)
 	if seen, ok := w.(*auditWriter); ok {
 		seen.caller = caller
 	}
-	if err != nil {
-		return "", err
-	}
-	return caller.Name, nil
+	return caller, err
 }
 
 // allowPush is allow for a push. It asks for the same access as clients do when they request a token for a push.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/blobstore"
@@ -34,6 +35,8 @@ type namespace struct {
 	sent     lru.Cache[blobDownload, *atomic.Int64]             // the number of sent bytes
 	log      *slog.Logger
 	metrics  *Metrics
+
+	admission *admission.Checker
 }
 
 // A repository is one repository, used by one actor. The caller must have authorized the actor. Both the front and App
@@ -68,6 +71,9 @@ type manifestPush struct {
 // push stores a manifest and sets its tags, with one command in the log. The command checks that everything referenced
 // is linked. push returns the parsed manifest.
 func (r repository) push(ctx context.Context, p manifestPush) (Manifest, error) {
+	if err := r.admission.CheckBlock(p.digest); err != nil {
+		return Manifest{}, err
+	}
 	m, err := r.parse(ctx, p)
 	if err != nil {
 		return m, err

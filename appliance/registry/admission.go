@@ -1,0 +1,94 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/admission"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/meta"
+)
+
+// Rights has the permissions of a caller, also those that the scope of its access token lacks.
+type Rights interface {
+	// Holds returns false if the permission is missing or unknown.
+	Holds(ctx context.Context, action auth.Action, repo string) bool
+}
+
+// lookUpFor is lookUp, but denies a manifest that is blocked or has not passed the gate.
+func (h *frontHandler) lookUpFor(
+	w http.ResponseWriter, r *http.Request, caller Caller, t target, stat bool,
+) (m meta.Manifest, size int64, err error) {
+	if t.digest != "" {
+		if blocked := h.admission.CheckBlock(t.digest); blocked != nil {
+			if err := h.unlessAdministrator(w, r, caller, blocked); err != nil {
+				return m, 0, err
+			}
+			return h.findManifest(t, stat) // lookUp would fetch it again
+		}
+	}
+	if m, size, err = h.lookUp(w, r, t, stat); err != nil {
+		return m, 0, err
+	}
+	if blocked := h.admission.CheckBlock(m.Digest); blocked != nil {
+		return m, size, h.unlessAdministrator(w, r, caller, blocked)
+	}
+	// The response to HEAD has no text. containerd would stop there, and the pod's event would lack the findings.
+	if !m.Unpassed || r.Method == http.MethodHead || h.holds(r, caller, auth.Push, t.repo) {
+		return m, size, nil
+	}
+	return m, size, h.awaitPass(r.Context(), t.repo, m.Digest)
+}
+
+// unlessAdministrator returns an error of CheckBlock, except to an administrator, who may examine a blocked image.
+func (h *frontHandler) unlessAdministrator(w http.ResponseWriter, r *http.Request, caller Caller, err error) error {
+	if !notAdmitted(err) || !h.holds(r, caller, auth.Administer, "") {
+		return err
+	}
+	w.Header().Set(admission.Header, string(admission.Blocked))
+	return nil
+}
+
+// awaitPass returns an error unless a manifest passes the gate soon.
+func (h *frontHandler) awaitPass(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
+	if h.cluster != nil {
+		// Another node may have served the image already. Without a quorum, the local verdict holds.
+		if v, err := h.admission.Manifest(repo, d); err == nil && v.State == admission.Failed {
+			_, _ = h.cluster.ConfirmRead(ctx)
+		}
+	}
+	v, err := h.admission.Await(ctx, repo, d)
+	if err != nil {
+		return err
+	}
+	return v.Err()
+}
+
+func (h *frontHandler) holds(r *http.Request, caller Caller, action auth.Action, repo meta.RepoName) bool {
+	if h.auth == nil || auth.IsLocal(r) {
+		return true
+	}
+	return caller.Rights != nil && caller.Rights.Holds(r.Context(), action, string(repo))
+}
+
+// notAdmitted reports whether the gate or a block has caused err.
+func notAdmitted(err error) bool { return deniedState(err) != "" }
+
+// deniedState returns the state in an [admission.DeniedError], and "" for other errors.
+func deniedState(err error) admission.State {
+	if denied, is := errors.AsType[*admission.DeniedError](err); is {
+		return denied.State
+	}
+	return ""
+}
+
+// admissionError returns the response for a manifest that is not admitted.
+func admissionError(e *admission.DeniedError) *httpError {
+	if e.State == admission.Waiting {
+		return &httpError{status: http.StatusServiceUnavailable, code: codeUnavailable, message: e.Error(), cause: e}
+	}
+	return &httpError{status: http.StatusForbidden, code: codeDenied, message: e.Error()}
+}
