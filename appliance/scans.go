@@ -18,7 +18,7 @@ import (
 // newScans returns the part that finds vulnerabilities.
 func (a *Appliance) newScans() *scans.Service {
 	return scans.New(scans.Config{
-		Node: a.cfg.Node, Version: Version(), Dir: a.dir.Join(datadir.Scans), Log: a.log, Meta: a.meta.DB,
+		Node: a.cfg.Node, Version: Version(), Dir: a.dir.Join(datadir.Scans), Log: a.log, Meta: a.meta,
 		Worker: scan.Process{}, Now: a.cluster.Clock.Latest,
 		Spec: a.objects.Scanner, Open: a.storage.OpenStored, Room: a.roomForScans, Resolve: a.catalog.Resolve,
 		Confirm: a.cluster.ConfirmRead, InCluster: a.kubernetes.Needed, InRollouts: a.inRollouts,

@@ -167,6 +167,8 @@ type ScansStatus struct {
 	Replaces string `json:"replaces,omitempty"`
 	// DeletesOldDatabases is spec.deleteOldDatabases of the Scanner.
 	DeletesOldDatabases bool `json:"deletesOldDatabases,omitempty"`
+	// Gate is absent without a gate. It is known even without the scanning node.
+	Gate *GateStatus `json:"gate,omitempty"`
 	// Error is why the state is unknown. The fields below are then empty.
 	Error string `json:"error,omitempty"`
 	ScanState

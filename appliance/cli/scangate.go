@@ -14,46 +14,35 @@ import (
 	"skerry.dev/skerry/appliance/scans/scan"
 )
 
-// A scanGate decides the exit code of skerry scan.
-type scanGate struct {
-	severity string // "" without --fail-on
-	fixable  bool
-	allow    []string
-}
+// A scanGate decides the exit code of skerry scan. FailOn is "" without --fail-on.
+type scanGate struct{ scan.Policy }
 
 func scanGateOf(c *cli.Context) (scanGate, error) {
-	g := scanGate{strings.ToLower(c.String("fail-on")), c.Bool("fixable"), c.StringSlice("allow")}
-	switch {
+	g := scanGate{scan.Policy{
+		FailOn: strings.ToLower(c.String("fail-on")), Fixable: c.Bool("fixable"), Allow: c.StringSlice("allow"),
+	}}
+	switch invalid := scan.CheckFailOn(c.String("fail-on")); {
 	case !c.IsSet("fail-on"):
-		if g.fixable || len(g.allow) > 0 {
+		if g.Fixable || len(g.Allow) > 0 {
 			return g, cmdutil.Usagef("--fixable and --allow need --fail-on")
 		}
-	case !slices.Contains([]string{"low", "medium", "high", "critical"}, g.severity):
-		return g, cmdutil.Usagef("--fail-on %q: expected low, medium, high or critical", c.String("fail-on"))
+	case invalid != nil:
+		return g, cmdutil.Usagef("--fail-on %v", invalid)
 	case c.IsSet("package") && !c.IsSet("id"):
 		return g, cmdutil.Usagef("--package lists no findings, so it cannot be used with --fail-on")
 	}
-	var reasons []string
-	for _, reason := range scan.Reasons() {
-		reasons = append(reasons, string(reason))
-	}
-	for _, state := range g.allow {
-		if !hasFold(reasons, state) && !hasFold([]string{"incomplete", "stale"}, state) {
-			return g, cmdutil.Usagef("--allow %q: expected stale, incomplete, or one of the gaps %s",
-				state, strings.Join(reasons, ", "))
+	for _, state := range g.Allow {
+		if err := scan.CheckAllow(state); err != nil {
+			return g, cmdutil.Usagef("--allow %v", err)
 		}
 	}
 	return g, nil
 }
 
-func hasFold(all []string, text string) bool {
-	return slices.ContainsFunc(all, func(s string) bool { return strings.EqualFold(s, text) })
-}
-
 // needsLaterReport reports whether the command needs a later report. A gate never judges by a database that is being
 // replaced.
 func (g scanGate) needsLaterReport(q api.ScanQuery, r api.ScanReport) bool {
-	if g.severity != "" {
+	if g.FailOn != "" {
 		return r.Updating || r.Images.Pending > 0
 	}
 	if q.ID != "" && r.Updating && !anyMatch(r.Items) { // the new database may have been imported for this ID
@@ -71,15 +60,15 @@ func (g scanGate) evaluate(q api.ScanQuery, r api.ScanReport) ([]string, error) 
 	switch {
 	case g.needsLaterReport(q, r):
 		return nil, errors.New("the scan has not finished; try again, or raise --timeout")
-	case r.Database == nil && g.severity != "":
+	case r.Database == nil && g.FailOn != "":
 		return nil, errors.New("there is no result without a vulnerability database; see skerry status")
 	case r.Database == nil && q.ID != "":
 		return []string{"there is no database to look up " + q.ID + "; --package works without one"}, nil
 	case r.UnknownID:
 		return []string{"the database lacks " + q.ID + "; check the ID, import a newer database, or use --package"}, nil
-	case g.severity != "" && q.Repository == "" && r.Images.Covered+r.Images.Incomplete == 0:
+	case g.FailOn != "" && q.Repository == "" && r.Images.Covered+r.Images.Incomplete == 0:
 		return nil, errors.New("there is no scanned image that you can pull; check the credentials and the scanner")
-	case g.severity != "":
+	case g.FailOn != "":
 		return g.failures(r), nil
 	case q.ID+q.Package != "" && len(r.Items) == 0 && r.Images.Pending > 0:
 		return nil, errors.New("no match so far, but the scan has not finished; try again later")
@@ -90,15 +79,15 @@ func (g scanGate) evaluate(q api.ScanQuery, r api.ScanReport) ([]string, error) 
 func (g scanGate) failures(r api.ScanReport) (all []string) {
 	affected := 0
 	for _, i := range r.Items {
-		if g.failsOn(i.ScanCounts) {
+		if i.Count(g.Rejects) > 0 {
 			affected++
 		}
 	}
 	if affected > 0 {
-		all = append(all, fmt.Sprintf("findings of severity %s or above in %s", g.severity, cmdutil.Count(affected, "image")))
+		all = append(all, fmt.Sprintf("findings of severity %s or above in %s", g.FailOn, cmdutil.Count(affected, "image")))
 	}
 	all = append(all, g.gapFailures(r.Images)...)
-	if r.Database.Stale && !hasFold(g.allow, "stale") {
+	if r.Database.Stale && !g.AllowsStale() {
 		all = append(all, "the database is stale; import a new one, or add --allow stale")
 	}
 	return all
@@ -108,26 +97,15 @@ func (g scanGate) failures(r api.ScanReport) (all []string) {
 func (g scanGate) gapFailures(images api.ScanCoverage) (all []string) {
 	const failure = "the scan of %s is incomplete; to accept that, add --allow %s"
 	switch {
-	case images.Incomplete == 0 || hasFold(g.allow, "incomplete"):
+	case images.Incomplete == 0 || g.AllowsGap(""):
 		return nil
 	case len(images.Gaps) == 0: // version 1.2.0 does not count them
 		return []string{fmt.Sprintf(failure, cmdutil.Count(images.Incomplete, "image"), "incomplete")}
 	}
 	for _, reason := range slices.Sorted(maps.Keys(images.Gaps)) {
-		if !hasFold(g.allow, reason) {
+		if !g.AllowsGap(reason) {
 			all = append(all, fmt.Sprintf(failure, cmdutil.Count(images.Gaps[reason], "image"), reason))
 		}
 	}
 	return all
-}
-
-func (g scanGate) failsOn(counts api.ScanCounts) bool {
-	s := counts.Counts
-	if g.fixable {
-		s = counts.Fixable
-	}
-	high := s.Critical + s.High + s.Unrated
-	return map[string]int32{
-		"critical": s.Critical, "high": high, "medium": high + s.Medium, "low": high + s.Medium + s.Low,
-	}[g.severity] > 0
 }

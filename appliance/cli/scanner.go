@@ -89,7 +89,7 @@ func warnOfScans(c *cli.Context, problems []api.ScanProblem) {
 	}
 }
 
-// scansRow writes the row of skerry status.
+// scansRow writes the rows of skerry status.
 func scansRow(w io.Writer, s *api.ScansStatus) {
 	switch {
 	case s == nil:
@@ -97,5 +97,8 @@ func scansRow(w io.Writer, s *api.ScansStatus) {
 		cmdutil.Row(w, "Scans", "on "+s.Node+": unknown")
 	default:
 		cmdutil.Row(w, "Scans", fmt.Sprintf("on %s; covered: %s; database: %s", s.Node, s.Images, s.Age(time.Now())))
+	}
+	if s != nil && s.Gate != nil {
+		cmdutil.Row(w, "Gate", s.Gate.String())
 	}
 }

@@ -51,7 +51,7 @@ func pageGroups() []pageGroup {
 		{"Install", []string{"install", "upgrade", "migration"}},
 		{"Configure", []string{"configuration", "gitops", "certificates", "proxies"}},
 		{"Control access", []string{"access", "oidc", "ldap", "keys", "security"}},
-		{"Manage content", []string{"images", "signatures", "scans", "webhooks", "files"}},
+		{"Manage content", []string{"images", "signatures", "scans", "gate", "webhooks", "files"}},
 		{"Operate", []string{"disk", "storage", "backup", "cluster", "monitoring"}},
 		{"Distribute images", []string{"caches", "machines", "sites", "rollouts"}},
 		{"Cross an air gap", []string{"air-gaps", "air-gaps-charts", "air-gaps-openshift"}},

@@ -181,6 +181,7 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 		if stored, err = o.Meta.PutResource(ctx, stored); err != nil {
 			return applied, err
 		}
+		o.syncGate(ctx, k)
 		o.Cluster.Spread(ctx)
 		o.reconcile(ctx, k)
 	}

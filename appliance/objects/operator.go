@@ -137,6 +137,7 @@ func (o operator) DeleteObject(ctx context.Context, q api.ObjectName, actor stri
 	if k.Single() {
 		err = o.objects.putDefault(ctx, k)
 	}
+	o.objects.syncGate(ctx, k)
 	o.objects.Cluster.Spread(ctx)
 	o.objects.reconcile(ctx, k)
 	if errors.Is(err, meta.ErrFull) { // the default applies even if it is not stored

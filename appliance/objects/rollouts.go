@@ -12,8 +12,8 @@ import (
 )
 
 // requireFeature returns [meta.ErrLevel] unless all nodes know the kind and the fields of an object. An older leader
-// would prune the images of rollouts, ignore a pin or an order, or evict the scan database. A dry run only warns if the
-// object would prevent a rollback.
+// would prune the images of rollouts, ignore a pin or an order, or evict the scan database. An older node would serve
+// every image. A dry run only warns if the object would prevent a rollback.
 func (o *Objects) requireFeature(ctx context.Context, k resource.Kind, doc []byte, dryRun bool) (err error) {
 	var f meta.Feature
 	switch k.Name {
@@ -22,7 +22,9 @@ func (o *Objects) requireFeature(ctx context.Context, k resource.Kind, doc []byt
 	case resource.RolloutKind:
 		f, err = rolloutFeature(doc)
 	case resource.ScannerKind:
-		f = meta.Scanners
+		f, err = scannerFeature(doc)
+	case resource.BlockKind:
+		f = meta.Blocks
 	default:
 		return nil
 	}

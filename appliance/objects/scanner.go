@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,7 +9,9 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -72,4 +75,24 @@ func (o *Objects) placeScanner(d resource.Document, old []byte) error {
 			node, strings.Join(able, ", "))
 	}
 	return nil
+}
+
+// scannerFeature returns the newest feature that a Scanner uses.
+func scannerFeature(doc []byte) (meta.Feature, error) {
+	spec, err := resource.ReadScanner(doc)
+	if spec.Gate != nil {
+		return meta.Gates, err
+	}
+	return meta.Scanners, err
+}
+
+// syncGate must be called after an object of kind k has changed. The change of a gate is then in effect when its
+// command returns, even without the scanning node.
+func (o *Objects) syncGate(ctx context.Context, k resource.Kind) {
+	if k.Name != resource.ScannerKind {
+		return
+	}
+	if err := admission.SyncGate(ctx, o.Meta); err != nil {
+		outcome.Warn(ctx, "the change of the gate is not in effect yet, and is retried; see skerry status: "+err.Error())
+	}
 }

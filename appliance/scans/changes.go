@@ -73,7 +73,7 @@ type survey struct {
 // beginSurvey returns the next survey, and the repositories that it must read.
 func (r *scanRound) beginSurvey() (next survey, repos []meta.RepoName, err error) {
 	next = survey{cursor: r.surveyed.cursor, patterns: r.spec.Repositories}
-	repos, all, err := next.cursor.advance(r.Meta, r.resultSet)
+	repos, all, err := next.cursor.advance(r.Meta.DB, r.resultSet)
 	if err != nil {
 		return next, nil, err
 	}

@@ -12,4 +12,6 @@
 // image without a result is pending, never free of findings (I15). The allowlist is also applied by each query.
 //
 // Clients of a cache skip the layers that they have. The scanning node lets the cache fetch these (ADR 142).
+//
+// With a gate, the scanning node also stores verdicts in the metadata. Package admission reads them (ADR 197).
 package scans

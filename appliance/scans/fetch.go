@@ -25,14 +25,16 @@ var (
 // absentLayers returns the layers of an image that clients have skipped, and that the cache should get (ADR 142).
 func (r *scanRound) absentLayers(i image, top rootImage, useOf useLookup) (all []absentLayer) {
 	entry, _ := r.resultSet.lookUp(i)
-	if entry != nil && entry.Variant == 0 || entry == nil && !r.isCache(i.repo) {
+	complete := entry != nil && entry.Variant == 0
+	canWait := entry == nil && !r.isCache(i.repo) && !r.needsPass(i) // for its first result
+	if complete || canWait {
 		return nil
 	}
 	c, err := r.imageLayersOf(i)
 	if err != nil || len(c.claimed) == 0 { // readImage reports the error
 		return nil
 	}
-	download := r.worthDownloading(i, useOf(i.repo, top))
+	download := r.needsPass(i) || r.worthDownloading(i, useOf(i.repo, top))
 	for _, d := range c.claimed {
 		if download || exists(r.store.inventory(d)) { // otherwise no repository has a copy to share
 			all = append(all, absentLayer{i.repo, d, download})
@@ -50,6 +52,15 @@ func (r *scanRound) worthDownloading(i image, use api.ScanUse) bool {
 	}
 	m, _, err := r.Meta.StatManifest(i.repo, i.digest) // pulls are recorded minutes later
 	return err == nil && r.isCache(i.repo) && m.Actor == auth.ActorImport && r.Now().Sub(m.Pushed) < api.RecentPull
+}
+
+// needsPass reports whether the gate denies an image. Then no client downloads its layers.
+func (r *scanRound) needsPass(i image) bool {
+	if !r.spec.Gated().Covers(i.repo) {
+		return false
+	}
+	m, _, err := r.Meta.StatManifest(i.repo, i.digest)
+	return err == nil && m.Unpassed
 }
 
 func (s *Service) isCache(repo meta.RepoName) bool {

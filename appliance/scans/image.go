@@ -11,7 +11,6 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/scans/results"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/blobstore"
@@ -56,14 +55,7 @@ func (s *Service) imageLayersOf(i image) (c imageLayers, err error) {
 	if err != nil {
 		return c, fmt.Errorf("read image %s: %w", i.digest, err)
 	}
-	parts := manifest.Stored(m.Payload)
-	c.Digest = i.digest
-	if parts.Config != nil {
-		c.ConfigType = parts.Config.MediaType
-	}
-	for _, l := range parts.Layers {
-		c.Layers = append(c.Layers, scan.Layer{Digest: l.Digest, MediaType: l.MediaType})
-	}
+	c.Image = scan.ImageOf(i.digest, m.Payload)
 	if !c.Applicable() {
 		return c, nil
 	}

@@ -192,6 +192,7 @@ func (r *scanRound) publish(next *resultSet) error {
 		return err
 	}
 	r.resultSet = next
+	signal(r.wakeJudge)
 	if !r.overtaking { // otherwise a job may have segments that are not published yet
 		r.store.keepSegments(next)
 	}

@@ -36,7 +36,8 @@ func (r reportRequest) isSearch() bool { return r.ID != "" || r.Package != "" ||
 
 type reportResponse struct {
 	api.ScanReport
-	CriticalInUse int `json:"criticalInUse"`
+	CriticalInUse int          `json:"criticalInUse"`
+	Passed        passedCounts `json:"passed,omitzero"` // only for Totals
 }
 
 // An unavailableError is [meta.ErrUnavailable] without its text, which is about changes.

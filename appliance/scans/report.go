@@ -23,9 +23,10 @@ type reportBuilder struct {
 	resultSet *resultSet
 	usage     *imageUsage
 	allowlist allowlist
-	critical  []rootImage       // see repoTotals
-	parsed    int               // manifests without a result
-	searches  []*results.Search // for each segment; without an ID and a package, for the findings of the allowlist
+	gate      *resource.ScanGate // nil unless the totals of a gate are needed
+	critical  []rootImage        // see repoTotals
+	parsed    int                // manifests without a result
+	searches  []*results.Search  // for each segment; without an ID and a package, for the findings of the allowlist
 }
 
 func (s *Service) buildReport(
@@ -42,6 +43,9 @@ func (s *Service) buildReport(
 	r := reportBuilder{reportRequest: q, service: s, now: s.Now()}
 	if r.usage, err = s.readUsage(ctx, q.Admin); err != nil {
 		return reportResponse{}, err
+	}
+	if q.Totals {
+		r.gate = spec.Gate
 	}
 	r.usage.few = len(q.Digests) > 0
 	e, done := s.store.acquire()
@@ -150,7 +154,7 @@ func (r *reportBuilder) addRepository(ctx context.Context, repo meta.RepoName) e
 	slices.SortFunc(r.Items[first:], func(a, b *api.ScannedImage) int {
 		return cmp.Or(slices.Compare(a.Tags, b.Tags), cmp.Compare(a.Digest, b.Digest))
 	})
-	return nil
+	return r.countPassed(repo, t)
 }
 
 // add counts an image, and lists it if the request selects it.

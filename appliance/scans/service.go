@@ -24,7 +24,7 @@ type Config struct {
 	Version string // of the program; another version matches all images again
 	Dir     string // created when this node starts to scan
 	Log     *slog.Logger
-	Meta    *meta.DB
+	Meta    *meta.Store
 	Worker  scan.Worker
 	Now     func() time.Time
 
@@ -77,6 +77,7 @@ type Service struct {
 	recent    recentPushes   // owned by Run
 	cleaned   cleanupAttempt // the last one; owned by Run
 	wake      chan struct{}  // holds a token if Run must start a round
+	wakeJudge chan struct{}  // holds a token if there are new results, or the Scanner may have changed
 	queries   chan struct{}  // holds a token for each running query of all images
 	unpacked  database       // the last one that was unpacked; owned by Run
 	seen      digest.Digest  // the tagged database in the last round; owned by Run
@@ -106,7 +107,8 @@ func New(cfg Config) *Service {
 	return &Service{
 		Config: cfg, batchMax: batchMax, store: store{dir: cfg.Dir, log: cfg.Log},
 		wake: make(chan struct{}, 1), queries: make(chan struct{}, queriesMax),
-		absent: fetchQueue{changed: make(chan struct{}, 1), byKey: map[image]*layerFetch{}},
+		wakeJudge: make(chan struct{}, 1),
+		absent:    fetchQueue{changed: make(chan struct{}, 1), byKey: map[image]*layerFetch{}},
 	}
 }
 
@@ -120,6 +122,7 @@ func (s *Service) ObjectsChanged() {
 		}
 	}
 	signal(s.wake)
+	signal(s.wakeJudge)
 }
 
 // LinksChanged must be called after each change of an upstream or a zone, because absent layers may be available now.
@@ -163,9 +166,10 @@ func (s *Service) swapPreempt(next context.CancelFunc) (previous context.CancelF
 
 // Run scans until ctx ends. Without a Scanner it waits for [Service.ObjectsChanged], and uses no timer.
 func (s *Service) Run(ctx context.Context) error {
-	var fetching sync.WaitGroup // slow upstreams must not delay the scans
-	defer fetching.Wait()
-	fetching.Go(func() { s.fetchLoop(ctx) })
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	loops.Go(func() { s.fetchLoop(ctx) }) // slow upstreams must not delay the scans
+	loops.Go(func() { (&judge{Service: s}).run(ctx) })
 	for cleared := false; ctx.Err() == nil; {
 		changed := s.Meta.Changed()
 		spec, here, err := s.duty()
@@ -175,11 +179,11 @@ func (s *Service) Run(ctx context.Context) error {
 			gather, more := s.scan(ctx, spec)
 			s.deleteOldDatabases(ctx, spec)
 			if !more {
-				s.sleep(ctx, changed, gather, time.After(s.failures.untilRetry()))
+				sleep(ctx, s.wake, changed, gather, time.After(s.failures.untilRetry()))
 			}
 		case err != nil && !errors.Is(err, api.ErrNoScanner):
 			s.Log.WarnContext(ctx, "cannot read the Scanner", "err", err)
-			s.sleep(ctx, nil, 0, time.After(retryMin))
+			sleep(ctx, s.wake, nil, 0, time.After(retryMin))
 		default:
 			if !cleared {
 				s.store.clear()
@@ -190,7 +194,7 @@ func (s *Service) Run(ctx context.Context) error {
 			if err != nil { // otherwise this node may take over when another one leaves
 				changed = nil
 			}
-			s.sleep(ctx, changed, gatherTime, nil)
+			sleep(ctx, s.wake, changed, gatherTime, nil)
 		}
 	}
 	return nil
@@ -200,11 +204,11 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) Close() { s.store.replace(nil) }
 
 // sleep returns when there may be work. After a change, it waits for further ones.
-func (s *Service) sleep(ctx context.Context, changed <-chan struct{}, gather time.Duration, due <-chan time.Time) {
+func sleep(ctx context.Context, wake, changed <-chan struct{}, gather time.Duration, due <-chan time.Time) {
 	select {
 	case <-changed:
-		s.sleep(ctx, nil, 0, time.After(gather))
-	case <-s.wake:
+		sleep(ctx, wake, nil, 0, time.After(gather))
+	case <-wake:
 	case <-due:
 	case <-ctx.Done():
 	}

@@ -63,7 +63,7 @@ func (s *Service) Status(ctx context.Context) *api.ScansStatus {
 		return nil
 	}
 	node, substitute := s.place(spec.Node)
-	status := &api.ScansStatus{Node: node, DeletesOldDatabases: spec.DeleteOldDatabases}
+	status := &api.ScansStatus{Node: node, DeletesOldDatabases: spec.DeleteOldDatabases, Gate: s.gateStatus(spec)}
 	if substitute {
 		status.Replaces = spec.Node
 	}
@@ -82,6 +82,9 @@ func (s *Service) Status(ctx context.Context) *api.ScansStatus {
 		a.Problems = append(a.Problems, *p)
 	}
 	status.ScanState, status.CriticalInUse = a.ScanState, a.CriticalInUse
+	if status.Gate != nil && a.Database != nil && a.Passed.Unknown == 0 {
+		status.Gate.WouldFail = &a.Passed.WouldFail
+	}
 	return status
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -15,6 +16,7 @@ type totalsCache struct {
 	mu        sync.Mutex // guards the rest; held while repositories are counted
 	cursor    changeCursor
 	allowlist allowlist // before its use
+	gate      *resource.ScanGate
 	repos     map[meta.RepoName]repoTotals
 }
 
@@ -22,6 +24,7 @@ type repoTotals struct {
 	images   api.ScanCoverage
 	critical []rootImage             // with a fixable critical finding; their use can change at any time
 	entries  map[int]*allowlistEntry // those that its findings have changed, by their position in the allowlist
+	passed   passedCounts
 }
 
 // addTotals counts the images of some repositories.
@@ -29,11 +32,12 @@ func (r *reportBuilder) addTotals(ctx context.Context, repos []meta.RepoName) er
 	c := &r.service.totals
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	changed, all, err := c.cursor.advance(r.service.Meta, r.resultSet)
+	changed, all, err := c.cursor.advance(r.service.Meta.DB, r.resultSet)
 	if err != nil {
 		return err
 	}
-	if all || !reflect.DeepEqual(c.allowlist, r.allowlist) {
+	if all || !reflect.DeepEqual(c.allowlist, r.allowlist) || !reflect.DeepEqual(c.gate, r.gate) {
+		c.gate = r.gate
 		c.allowlist, c.repos = r.allowlist.clone(), map[meta.RepoName]repoTotals{}
 	}
 	for _, repo := range changed {
@@ -58,9 +62,10 @@ func (r *reportBuilder) addTotals(ctx context.Context, repos []meta.RepoName) er
 func (r *reportBuilder) totalsOf(ctx context.Context, repo meta.RepoName, unused allowlist) (repoTotals, error) {
 	part := *r
 	part.Images, part.allowlist = api.ScanCoverage{}, unused.clone()
+	part.Passed = passedCounts{}
 	err := part.addRepository(ctx, repo)
 	r.parsed = part.parsed
-	t := repoTotals{part.Images, part.critical, map[int]*allowlistEntry{}}
+	t := repoTotals{part.Images, part.critical, map[int]*allowlistEntry{}, part.Passed}
 	for at, e := range part.allowlist.all {
 		if e.used || e.idle != unused.all[at].idle {
 			t.entries[at] = e
@@ -74,6 +79,8 @@ func (r *reportBuilder) addRepoTotals(repo meta.RepoName, t repoTotals) error {
 	r.Images.Incomplete += t.images.Incomplete
 	r.Images.Pending += t.images.Pending
 	r.Images.Unassessed += t.images.Unassessed
+	r.Passed.WouldFail += t.passed.WouldFail
+	r.Passed.Unknown += t.passed.Unknown
 	for at, e := range t.entries {
 		sum := r.allowlist.all[at]
 		sum.used = sum.used || e.used

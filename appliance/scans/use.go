@@ -26,7 +26,7 @@ type imageUsage struct {
 
 func (s *Service) readUsage(ctx context.Context, rollouts bool) (*imageUsage, error) {
 	cluster, stale, err := s.InCluster(ctx)
-	u := &imageUsage{db: s.Meta, cluster: cluster, unsure: stale != nil || err != nil}
+	u := &imageUsage{db: s.Meta.DB, cluster: cluster, unsure: stale != nil || err != nil}
 	if !rollouts {
 		return u, nil
 	}

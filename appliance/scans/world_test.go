@@ -63,7 +63,7 @@ func newWorld(t testing.TB) *world {
 	w.room.Store(plenty)
 	w.cfg = scans.Config{
 		Node: "a", Version: "1", Dir: filepath.Join(t.TempDir(), "scans"), Log: slog.New(slog.DiscardHandler),
-		Meta: w.store.DB, Worker: &w.worker, Now: time.Now, Resolve: catalog.New(catalog.Config{Meta: w.store}).Resolve,
+		Meta: w.store, Worker: &w.worker, Now: time.Now, Resolve: catalog.New(catalog.Config{Meta: w.store}).Resolve,
 		Spec: func() (resource.ScannerSpec, error) {
 			w.specReads.Add(1)
 			if spec := w.spec.Load(); spec != nil {

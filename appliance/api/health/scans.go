@@ -12,12 +12,16 @@ import (
 
 const scanner = "scanner/" + resource.SingleName
 
+// gateWaitMax is how long an image may wait for its verdict without a warning.
+const gateWaitMax = 2 * time.Minute
+
 func scans(s *api.ScansStatus, now time.Time) (all []problem.Problem) {
 	if s == nil {
 		return nil
 	}
+	all = gate(s.Gate, now)
 	if s.Error != "" {
-		return []problem.Problem{problem.ScansUnavailable.New(s.Error).About(scanner)}
+		return append(all, problem.ScansUnavailable.New(s.Error).About(scanner))
 	}
 	if s.Replaces != "" {
 		all = append(all, problem.ScanNodeReplaced.New("To keep the scans there, run: "+
@@ -38,6 +42,20 @@ func scans(s *api.ScansStatus, now time.Time) (all []problem.Problem) {
 	if s.Database != nil && s.Database.Stale {
 		all = append(all, problem.ScanDatabaseStale.New(s.Age(now)+"; import a new database, and check the clock").
 			About(scanner))
+	}
+	return all
+}
+
+func gate(s *api.GateStatus, now time.Time) (all []problem.Problem) {
+	if s == nil {
+		return nil
+	}
+	if s.Error != "" || s.Changing {
+		all = append(all, problem.GateNotInEffect.New("The gate is now: "+s.String()).About(scanner))
+	}
+	if s.Waiting > 0 && now.Sub(s.WaitingSince).Abs() > gateWaitMax {
+		all = append(all, problem.GateImagesWait.New("Run: skerry scan "+s.WaitingLongest).About(scanner).
+			Titled(many(s.Waiting, "image waits", "images wait")+" for a scan, and cannot be pulled."))
 	}
 	return all
 }

@@ -115,6 +115,12 @@ var (
 	ScanLayersUnread = row("ScanLayersUnread", Warning, Scans,
 		"Some layers could not be scanned.",
 		"Check the storage. Skerry retries the layers. Their images are pending or incomplete meanwhile.")
+	GateImagesWait = row("GateImagesWait", Warning, Scans,
+		"New images wait for their scan, and cannot be pulled.",
+		"Run `skerry scan` with the image in the message. Check the scanning node, the database and the upstream.")
+	GateNotInEffect = row("GateNotInEffect", Warning, Scans,
+		"The gate may differ from what the Scanner says.",
+		"Skerry passes the existing images first. If this lasts, check the quorum and the free disk space.")
 	ScanNodeReplaced = row("ScanNodeReplaced", Note, Scans,
 		"Another node scans than the Scanner names.",
 		"Set `node` to a member of the cluster, with the command in the message.")
