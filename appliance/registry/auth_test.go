@@ -282,14 +282,14 @@ func TestPushesAndDeletesAreToldOf(t *testing.T) {
 	named := registry.Caller{Name: "alice"}
 	ref := layer.String()
 	want := []registry.Event{
-		{push, blob, alice, "a", config.String(), config, nil, 14, "", 201, ""},
-		{push, blob, alice, "a", ref, layer, nil, size, "", 201, ""},
-		{push, manifest, alice, "a", "v1", d, nil, whole, "", 201, ""},
-		{push, manifest, alice, "a", d.String(), d, []string{"t1", "t2"}, whole, "", 201, ""},
-		{push, manifest, named, "b", "v1", "", nil, 0, "", 403, ""},
-		{remove, blob, alice, "a", ref, layer, nil, 0, "", 202, ""},
-		{remove, manifest, alice, "a", d.String(), d, []string{"t1", "t2", "v1"}, 0, "", 202, ""},
-		{remove, blob, alice, "a", ref, layer, nil, 0, "", 202, ""},
+		{push, blob, alice, "a", config.String(), config, nil, 14, "", 201, "", ""},
+		{push, blob, alice, "a", ref, layer, nil, size, "", 201, "", ""},
+		{push, manifest, alice, "a", "v1", d, nil, whole, "", 201, "", ""},
+		{push, manifest, alice, "a", d.String(), d, []string{"t1", "t2"}, whole, "", 201, "", ""},
+		{push, manifest, named, "b", "v1", "", nil, 0, "", 403, "", ""},
+		{remove, blob, alice, "a", ref, layer, nil, 0, "", 202, "", ""},
+		{remove, manifest, alice, "a", d.String(), d, []string{"t1", "t2", "v1"}, 0, "", 202, "", ""},
+		{remove, blob, alice, "a", ref, layer, nil, 0, "", 202, "", ""},
 	}
 	if !reflect.DeepEqual(events, want) {
 		t.Errorf("told of\n%+v\nwant\n%+v", events, want)
@@ -325,12 +325,12 @@ func TestBlobsAreToldOfWhenTheyAreThere(t *testing.T) {
 	alice, bob := registry.Caller{Name: "alice", How: "by its word"}, registry.Caller{Name: "bob", How: "by its word"}
 	named := registry.Caller{Name: "alice"}
 	want := []registry.Event{
-		{push, blob, bob, "a", one.String(), one, nil, 0, "", 404, ""},
-		{push, blob, alice, "a", one.String(), one, nil, 10, "", 201, ""},
-		{push, blob, alice, "a", two.String(), two, nil, 0, "", 400, ""},
-		{push, blob, alice, "b", one.String(), one, nil, 10, "a", 201, ""},
-		{push, blob, named, "c", one.String(), one, nil, 0, "", 403, ""},
-		{push, blob, named, "c", "", "", nil, 0, "", 403, ""},
+		{push, blob, bob, "a", one.String(), one, nil, 0, "", 404, "", ""},
+		{push, blob, alice, "a", one.String(), one, nil, 10, "", 201, "", ""},
+		{push, blob, alice, "a", two.String(), two, nil, 0, "", 400, "", ""},
+		{push, blob, alice, "b", one.String(), one, nil, 10, "a", 201, "", ""},
+		{push, blob, named, "c", one.String(), one, nil, 0, "", 403, "", ""},
+		{push, blob, named, "c", "", "", nil, 0, "", 403, "", ""},
 	}
 	if !reflect.DeepEqual(events, want) {
 		t.Errorf("told of\n%+v\nwant\n%+v", events, want)

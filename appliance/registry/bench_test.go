@@ -6,9 +6,12 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/admission/admissiontest"
 	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/meta"
 )
 
 // The handlers alone, without net/http's share of a request; each beside App.
@@ -63,6 +66,16 @@ func BenchmarkPing(b *testing.B) {
 func BenchmarkManifestByTag(b *testing.B) {
 	bench(b, func(w *world) (string, string) {
 		w.pushImage("library/app", "v1")
+		return "GET", "/v2/library/app/manifests/v1"
+	})
+}
+
+// BenchmarkManifestBehindGate is BenchmarkManifestByTag for an image with a pass, beside a block of another image.
+func BenchmarkManifestBehindGate(b *testing.B) {
+	bench(b, func(w *world) (string, string) {
+		w.pushImage("library/app", "v1")
+		w.must(w.meta.SetGate(b.Context(), []string{"library/*"}, meta.Resource{}))
+		admissiontest.Block(b, w.meta, digest.FromString("another"))
 		return "GET", "/v2/library/app/manifests/v1"
 	})
 }

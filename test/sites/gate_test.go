@@ -1,0 +1,89 @@
+//go:build sites
+
+package sites_test
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/appliance/scans/scan"
+	"skerry.dev/skerry/appliance/scans/scantest"
+	"skerry.dev/skerry/test/skerry"
+)
+
+// pullToken returns an access token that only has the scope to pull team/app, for a new robot with a role.
+func (r *registry) pullToken(name, role string) http.Header {
+	out := r.Must("token", "create", name, "--role", role, "--on", "*")
+	bearer, _, err := r.grant(login(name, regexp.MustCompile(`skr_\w+`).FindString(out)))
+	must(r.t, err)
+	return bearer
+}
+
+// wantManifest repeats the pull of a tag of team/app while it gets 503, as a kubelet does.
+func (r *registry) wantManifest(bearer http.Header, tag string, status int, text string) {
+	r.t.Helper()
+	r.Await("a verdict for "+tag, func() error {
+		req, err := http.NewRequestWithContext(r.t.Context(), http.MethodGet, r.URL+"/v2/team/app/manifests/"+tag, nil)
+		must(r.t, err)
+		req.Header = bearer
+		resp, err := r.Client().Do(req)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		if err != nil || resp.StatusCode == http.StatusServiceUnavailable {
+			return errors.Join(err, errors.New(string(body)))
+		}
+		if resp.StatusCode != status || !strings.Contains(string(body), text) {
+			r.t.Fatalf("%s: got %s %s, want %d with %q", tag, resp.Status, body, status, text)
+		}
+		return nil
+	})
+}
+
+func TestAGateOutlivesItsScanningNodeAndTheQuorum(t *testing.T) {
+	t.Parallel()
+	nodes := start(t, skerry.Options{OwnCPU: true}).grow("two", "three")
+	scanning, r := nodes[0], nodes[1]
+	push := func(tag string, more ...ocitest.File) {
+		files := slices.Concat(scantest.Debian(), more, []ocitest.File{scantest.Node(tag, "1.0.0")})
+		r.PushTyped("team/app:"+tag, ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayerGzip,
+			ocitest.Layer(t, files...))
+	}
+	machine, builder := r.pullToken("machine", "system:image-puller"), r.pullToken("builder", "system:image-builder")
+	r.PushTyped("trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
+		scantest.Database(t, time.Now(), scantest.Advisories()...))
+	push("old", scantest.Spring4Shell(t))
+	scanning.Must("scanner", "create", "--database", "trivy/db:2")
+	const gate = "spec: {gate: {repositories: [team/*], failOn: critical, allow: [EndOfLife]}}"
+	r.Must("patch", "scanner", "cluster", "-p", gate)
+
+	push("bad", scantest.Spring4Shell(t))
+	push("good")
+	r.wantManifest(machine, "bad", http.StatusForbidden, "CVE-2022-22965")
+	r.wantManifest(builder, "bad", http.StatusOK, "")
+	r.wantManifest(machine, "good", http.StatusOK, "")
+	r.awaitOutput("0 waiting, 1 failed, 1 passed but would fail today", "status")
+
+	scanning.Kill()
+	nodes[2].Kill()
+	r.Kill()
+	r.Restart()
+	r.wantManifest(machine, "old", http.StatusOK, "")
+	r.wantManifest(machine, "good", http.StatusOK, "")
+	r.wantManifest(machine, "bad", http.StatusForbidden, "CVE-2022-22965")
+
+	nodes[2].Restart()
+	r.succeeds("patch", "scanner", "cluster", "-p", "spec: {gate: null}")
+	r.wantManifest(machine, "bad", http.StatusOK, "")
+}
