@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
@@ -120,8 +121,29 @@ func (a registryAuth) Authorize(_ http.ResponseWriter, r *http.Request, access .
 	case errors.Is(err, registry.ErrDenied): // it has a reason for the client
 		return caller, err
 	}
-	why := p.WhyDenied(authAction(need.Action), string(need.Repo))
-	return caller, &registry.RefusalError{Err: registry.ErrDenied, Caller: caller, Why: why}
+	action := attempted(r, p, need)
+	return caller, &registry.RefusalError{
+		Err: registry.ErrDenied, Caller: caller, Why: p.WhyDenied(action, string(need.Repo)), OfPush: action == auth.Push,
+	}
+}
+
+// attempted returns the action that a client was trying when it was denied an access. Writes also need the permission
+// to pull, and lack that one first.
+func attempted(r *http.Request, p *auth.Principal, denied registry.Access) auth.Action {
+	if denied.Action != registry.Pull {
+		return authAction(denied.Action)
+	}
+	switch r.Method {
+	case http.MethodGet, http.MethodHead:
+		if p.PreparesPush(r, string(denied.Repo)) {
+			return auth.Push
+		}
+	case http.MethodPost, http.MethodPut, http.MethodPatch:
+		if strings.HasPrefix(r.URL.Path, "/v2/"+string(denied.Repo)+"/") { // otherwise it is the source of a copy
+			return auth.Push
+		}
+	}
+	return auth.Pull
 }
 
 // challengeAgain is challenge for a client that lacks a permission. If the client has already responded to a challenge
@@ -131,9 +153,13 @@ func (a registryAuth) challengeAgain(r *http.Request, p *auth.Principal, err err
 	if errors.Is(err, auth.ErrScope) || r.Header["Authorization"] == nil {
 		return challenge
 	}
+	ofPush := slices.ContainsFunc(access, func(need registry.Access) bool { return attempted(r, p, need) == auth.Push })
+	why := "the client sent no credentials, and no role allows this without a login"
+	if !ofPush {
+		why += "; a pod needs a pull secret"
+	}
 	return &registry.RefusalError{
-		Err: challenge, Caller: registry.Caller{Name: p.String(), How: string(auth.MethodNone)},
-		Why: "the client sent no credentials, and no role allows this without a login; a pod needs a pull secret",
+		Err: challenge, Caller: registry.Caller{Name: p.String(), How: string(auth.MethodNone)}, Why: why, OfPush: ofPush,
 	}
 }
 

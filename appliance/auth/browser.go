@@ -138,7 +138,7 @@ func (a *Authority) signInIssued(r *http.Request, o *OIDC, token, nonce string) 
 	if err != nil {
 		return "", err
 	}
-	bearer, err := a.issue(l.principal, useSession, r.Host, sessionLife, nil)
+	bearer, err := a.issue(l.principal, useSession, r.Host, sessionLife)
 	if err != nil {
 		return "", err
 	}

@@ -88,6 +88,6 @@ func (o *OIDC) Age() {
 
 // IssueFor issues a token for a principal that was authenticated earlier.
 func (a *Authority) IssueFor(who *Principal) error {
-	_, err := a.issue(who, useSession, "registry", sessionLife, nil)
+	_, err := a.issue(who, useSession, "registry", sessionLife)
 	return err
 }

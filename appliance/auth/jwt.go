@@ -62,6 +62,8 @@ type claims struct {
 	Method Method           `json:"method"`
 	Bound  string           `json:"bound,omitempty"` // fingerprint of the secret that the client logged in with
 	Access []Scope          `json:"access"`
+	// DeniedPush has the repositories for [Principal.PreparesPush].
+	DeniedPush []string `json:"deniedPush,omitempty"`
 	// GroupSums replaces Groups if these are too long; see [Authority.packGroups].
 	GroupSums string `json:"sums,omitempty"`
 	// Sessions has the IDs of the sessions from which the token was derived. The token ends if any of them ends.
@@ -73,13 +75,11 @@ type claims struct {
 }
 
 // issue signs a token for who. The token is valid for life, but does not outlive the credentials of who.
-func (a *Authority) issue(who *Principal, use, audience string, life time.Duration, access []Scope) (string, error) {
-	c := a.claimsFor(who, use, audience, life)
-	c.Access = access
-	return a.signClaims(who, c)
+func (a *Authority) issue(who *Principal, use, audience string, life time.Duration) (string, error) {
+	return a.signClaims(who, a.claimsFor(who, use, audience, life))
 }
 
-// claimsFor returns the claims of [Authority.issue], without an access list.
+// claimsFor returns the claims of [Authority.issue]. They have no access list.
 func (a *Authority) claimsFor(who *Principal, use, audience string, life time.Duration) claims {
 	now := a.cfg.Now()
 	life = who.life(now, life)
@@ -168,6 +168,7 @@ func (a *Authority) bearer(p *policy, c parsedCredentials) (*verifiedLogin, erro
 	var narrow *scope
 	if token.Use == useAccess {
 		narrow = scopeOf(token.Access)
+		narrow.deniedPush = token.DeniedPush
 	}
 	l, err := a.accept(p, func(p *policy) *Principal {
 		who := a.bearerOf(p, token)

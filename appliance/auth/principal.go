@@ -148,6 +148,7 @@ func (p *Principal) granted(repo string, list bool) (actions Action) {
 type scope struct {
 	repositories map[string]Action
 	catalog      bool
+	deniedPush   []string // as in claims
 }
 
 func (s *scope) covers(actions Action, repo string) bool {

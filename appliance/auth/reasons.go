@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// This file has the reasons for refusals. They are for administrators, and clients must not get them.
+// This file has the reasons for refusals. They are for the audit log and the activities, and not for responses.
 
 // WhyDenied returns why [Principal.Allow] has returned [ErrDenied] for one action.
 func (p *Principal) WhyDenied(action Action, repo string) string {

@@ -128,9 +128,12 @@ func (a *Authority) answer(r *http.Request, q tokenRequest) (tokenResponse, erro
 	now := a.cfg.Now()
 	raw := q.shown // return a cluster's token unchanged, so that the cluster controls when it ends
 	if q.who.Method != MethodKubernetes {
-		access = granted(r.Context(), q.who, access)
+		c := a.claimsFor(q.who, useAccess, r.Host, tokenLife)
+		c.Access = granted(r.Context(), q.who, access)
+		c.DeniedPush = deniedPushes(access, c.Access)
+		access = c.Access
 		var err error
-		if raw, err = a.issue(q.who, useAccess, r.Host, tokenLife, access); err != nil {
+		if raw, err = a.signClaims(q.who, c); err != nil {
 			return tokenResponse{}, err
 		}
 	}

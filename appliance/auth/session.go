@@ -96,7 +96,7 @@ func (a *Authority) SessionToken(r *http.Request) (token string, life time.Durat
 	case who.Method == MethodKubernetes:
 		return a.presentedSecret(r), who.life(a.cfg.Now(), sessionLife), nil
 	}
-	token, err = a.issue(who, useSession, r.Host, sessionLife, nil)
+	token, err = a.issue(who, useSession, r.Host, sessionLife)
 	return token, who.life(a.cfg.Now(), sessionLife), err
 }
 

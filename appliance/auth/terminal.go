@@ -28,7 +28,7 @@ func (a *Authority) TerminalToken(r *http.Request) (token string, ends time.Time
 	}
 	now := a.cfg.Now()
 	ends = now.Add(who.life(now, terminalLife))
-	token, err = a.issue(who, useTerminal, r.Host, terminalLife, nil)
+	token, err = a.issue(who, useTerminal, r.Host, terminalLife)
 	return token, ends, err
 }
 

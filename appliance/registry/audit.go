@@ -31,7 +31,7 @@ type Event struct {
 	Size      int64           // of the pushed content; 0 if nothing was pushed
 	Source    meta.RepoName   // the repository that a blob was mounted from; empty if its bytes were sent
 	Status    int             // the HTTP status; below 400 means success
-	Why       string          // the reason for a failure, for administrators; empty for the challenge that begins a login
+	Why       string          // the reason for a failure; empty for the challenge that begins a login
 	Verdict   admission.State // set if the manifest is not admitted
 }
 
@@ -40,6 +40,7 @@ type RefusalError struct {
 	Err    error
 	Caller Caller
 	Why    string
+	OfPush bool // whether the request is a step of a push, even if it only reads
 }
 
 func (e *RefusalError) Error() string { return e.Err.Error() }
@@ -141,7 +142,11 @@ func (h *frontHandler) auditFailure(w http.ResponseWriter, r *http.Request, t ta
 	if !explained { // an allowed pull does not keep its caller
 		_, _ = h.allow(seen, r, Access{t.repo, Pull})
 	}
-	h.audit(r, seen.event(r, t))
+	e := seen.event(r, t)
+	if explained && refusal.OfPush {
+		e.Action = Push
+	}
+	h.audit(r, e)
 }
 
 // WriteHeader implements [http.ResponseWriter].
