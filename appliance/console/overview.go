@@ -30,6 +30,7 @@ type overviewPage struct {
 	Nodes []nodeSummary
 
 	// For other users.
+	Reason    string // why State has a warning sign
 	Teams     []teamSummary
 	TeamsMore int
 	Login     string // the name for podman login; "" if the reader has no password here
@@ -111,7 +112,7 @@ func (pr *pageRequest) forTeams(p *overviewPage) error {
 	if err != nil {
 		return err
 	}
-	p.State = statusLineForTeams(status, p.Time)
+	p.State, p.Reason = stateForTeams(status, p.Time)
 	if err := pr.Pushable(); err != nil {
 		p.State = statusLine{"warn", "Pushes are rejected: " + err.Error() + "."}
 	}

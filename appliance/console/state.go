@@ -2,6 +2,7 @@ package console
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
@@ -19,17 +20,24 @@ func signOf(l problem.Level) string {
 	}[l]
 }
 
-// statusLineForTeams returns the state for a user who is not an administrator. Such a user must not see the findings,
-// because they name images and nodes.
-func statusLineForTeams(s api.Status, now time.Time) statusLine {
-	switch verdict := health.Judge(s, now); verdict.Level {
-	case problem.OK:
-		return statusLine{"ok", verdict.Summary}
-	case problem.Critical:
-		return statusLine{"bad", health.Service(s) + " The registry needs an administrator."}
-	case problem.Warning, problem.Note:
+// stateForTeams returns the state for a user who is not an administrator, and the reason for a warning sign. Such a
+// user gets only the topics of the findings, because their texts name images and nodes.
+func stateForTeams(s api.Status, now time.Time) (state statusLine, reason string) {
+	verdict := health.Judge(s, now)
+	if verdict.Level == problem.OK {
+		return statusLine{"ok", verdict.Summary}, ""
 	}
-	return statusLine{"warn", health.Service(s)}
+	var topics []string
+	for _, f := range problem.Serious(verdict.Findings) {
+		if topic := f.Reason.Row().Topic.Words(); !slices.Contains(topics, topic) {
+			topics = append(topics, topic)
+		}
+	}
+	state = statusLine{signOf(verdict.Level), health.Service(s) + " The registry needs an administrator."}
+	if verdict.Level == problem.Warning {
+		state.Text = health.Service(s) + " The registry has a warning."
+	}
+	return state, "The problem concerns: " + strings.Join(topics, ", ") + ". Administrators can see the details."
 }
 
 // A notice describes a problem that needs an administrator's attention.

@@ -7,6 +7,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 func TestAllIsNotWellAboveADamagedLayer(t *testing.T) {
@@ -35,5 +36,15 @@ func TestNoPageSaysNeverBeforePullsAreCounted(t *testing.T) {
 		if strings.Contains(text, ">never<") || !strings.Contains(text, ">not counted yet<") {
 			t.Errorf("%s reads\n%s", page, text)
 		}
+	}
+}
+
+func TestAMemberReadsTheTopicOfAWarning(t *testing.T) {
+	w, as := team(t)
+	w.status.Problems = []problem.Problem{problem.TokenExpiring.New("classified").Titled("classified")}
+	_, text, _ := as["pull"].get("/console/")
+	wantText(t, text, "Images can be pulled and pushed. The registry has a warning.", "concerns: tokens.")
+	if strings.Contains(text, "classified") {
+		t.Error("a member reads the details")
 	}
 }

@@ -59,6 +59,19 @@ func (t Topic) Page() string {
 	}[t]
 }
 
+// Words returns the topic as a part of a sentence.
+func (t Topic) Words() string {
+	words := map[Topic]string{
+		General: "the server or its settings", Disk: "storage", Cluster: "the cluster", Clock: "the clock",
+		Kubernetes: "Kubernetes", Upstreams: "upstreams or the image policy", Scans: "vulnerability scans",
+		Files: "configuration files",
+	}
+	if text, differs := words[t]; differs {
+		return text
+	}
+	return string(t)
+}
+
 // Has reports whether the row has a trait.
 func (r Row) Has(t Trait) bool { return slices.Contains(r.traits, t) }
 
