@@ -47,7 +47,7 @@ func (a *Appliance) publicHandler() http.Handler {
 		Authority: a.access.Authority, View: a.access.Views, Pushable: a.server.Pushable,
 		Changeable: a.server.UnderLeader, Control: a.server.Audited(control), Now: a.cluster.Clock.Latest,
 		Cluster: a.storage.RegistryCluster(), Jobs: a.jobs, Live: &a.live,
-		Activities: a.kubernetes.MarkingFormer(a.access.Activities),
+		Activities: a.operator().Activities,
 		HasSites:   a.sites.IsCentre, UpstreamOf: a.cache.UpstreamOf, Scans: a.scans,
 	}, http.HandlerFunc(a.server.ServeProbe))
 	files := a.files()

@@ -3,7 +3,9 @@ package appliance
 import (
 	"context"
 	"errors"
+	"net/http"
 
+	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/config/datadir"
@@ -66,6 +68,18 @@ func (a *Appliance) operator() operator {
 }
 
 func (o operator) Status(ctx context.Context) (api.Status, error) { return o.a.reporter.Status(ctx) }
+
+func (o operator) Activities(r *http.Request, q api.ActivityQuery) (api.ActivityPage, error) {
+	lister := access.ActivityLister{
+		Authority: o.a.access.Authority, Members: o.Members, ConfirmRead: o.a.cluster.ConfirmRead,
+		History: func() (access.History, error) {
+			history, err := o.a.access.History()
+			o.a.kubernetes.MarkFormer(history.Activities)
+			return history, err
+		},
+	}
+	return lister.Activities(r, q)
+}
 
 func (o operator) Collect(ctx context.Context, q api.CollectRequest) (api.CollectReport, error) {
 	if q.Resume && !q.DryRun {

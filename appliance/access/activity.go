@@ -135,39 +135,6 @@ func isPart(e registry.Event) bool {
 		e.Action == registry.Push && len(e.Tags) == 0 && strings.Contains(e.Reference, ":")
 }
 
-// Activities returns the last activities of all nodes, the newest first. Those of other nodes are up to a minute late.
-func (a *Control) Activities() ([]api.Activity, error) {
-	return a.activitiesIn(a.Audit.activityLogs()...)
-}
-
-// activitiesIn is [Control.Activities] for some logs, and for the same logs of the other nodes.
-func (a *Control) activitiesIn(logs ...*activityLog) ([]api.Activity, error) {
-	names, err := a.Meta.Secrets(activityName)
-	if err != nil {
-		return nil, err
-	}
-	var all []api.Activity
-	own := map[string]bool{}
-	for _, l := range logs {
-		l.mu.Lock()
-		all = slices.Concat(all, l.saved, l.waiting, l.added)
-		own[a.slotName(l.slot)] = true
-		l.mu.Unlock()
-	}
-	for _, name := range names {
-		if own[name] || !slices.ContainsFunc(logs, func(l *activityLog) bool { return l.hasSlot(name) }) {
-			continue
-		}
-		slot, err := a.readSlot(name)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, slot...)
-	}
-	slices.SortStableFunc(all, func(a, b api.Activity) int { return b.Time.Compare(a.Time) })
-	return all, nil
-}
-
 // hasSlot reports whether the slot of any node is in the range of the log.
 func (l *activityLog) hasSlot(name string) bool {
 	slot, err := strconv.Atoi(path.Base(name))

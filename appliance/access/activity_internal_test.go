@@ -35,12 +35,15 @@ func activityWorld(t *testing.T) (log *metatest.Log, start func(server string) *
 // wants checks the references of the last activities.
 func (a *Control) wants(t *testing.T, want string) {
 	t.Helper()
-	all, err := a.Activities()
+	history, err := a.History()
 	if err != nil {
 		t.Fatal(err)
 	}
+	if !history.CompleteSince.IsZero() {
+		t.Error("a short list counts as truncated")
+	}
 	var got []string
-	for _, one := range all {
+	for _, one := range history.Activities {
 		got = append(got, one.Reference)
 	}
 	if text := strings.Join(got, " "); text != want {
@@ -86,7 +89,14 @@ func TestActivitiesAreLimited(t *testing.T) {
 	}
 	a.saveActivities(t.Context())
 	for _, a := range []*Control{a, start("first")} {
-		got, err := a.Activities()
+		history, err := a.History()
+		got := history.Activities
+		if len(history.omissions(api.ActivityQuery{})) != 1 || history.CompleteSince.Before(got[len(got)-1].Time) {
+			t.Errorf("the list claims to be complete since %v", history.CompleteSince)
+		}
+		if notes := history.omissions(api.ActivityQuery{From: "2100-01-01"}); notes != nil {
+			t.Errorf("later days have the notes %q", notes)
+		}
 		if err != nil || len(got) > all || len(got) < activitySlots*30 || got[0].Reference != fmt.Sprint(3*all-1) {
 			t.Errorf("%d activities (%v)", len(got), err)
 		}
@@ -142,7 +152,11 @@ func TestStrangersHideNeitherChangesNorOtherRefusals(t *testing.T) {
 			t.Errorf("%d records with %s, want %d", got, text, want)
 		}
 	}
-	all, err := start("first").Activities()
+	history, err := start("first").History()
+	all := history.Activities
+	if notes := history.omissions(api.ActivityQuery{}); !strings.Contains(fmt.Sprint(notes), "too many") {
+		t.Errorf("the notes omit the refusals that were only counted: %q", notes)
+	}
 	if text := fmt.Sprint(all); !strings.Contains(text, "pusher") || !strings.Contains(text, "quiet") {
 		t.Errorf("the push or its refusal is not among %d activities (%v)", len(all), err)
 	}

@@ -36,7 +36,7 @@ const reasonMax = 800
 const auditObjectMax = 4 << 10
 
 var errAuditFull = errors.New("the audit log is blocked and its queue is full, so changes are rejected; " +
-	"skerry status names the cause")
+	"ask an administrator to run skerry status")
 
 // An auditLog records pushes, deletes, refused logins, and the requests of administrators.
 type auditLog struct {
@@ -321,6 +321,7 @@ func (a *auditLog) record(ctx context.Context, did api.Activity, how string, end
 	switch {
 	case errors.Is(err, api.ErrForbidden):
 		did.Result = "denied"
+		did.Why = untrusted(strings.TrimPrefix(err.Error(), api.ErrForbidden.Error()+": "), reasonMax)
 		if a.admitRefusal(classOf(how), did) {
 			log.InfoContext(ctx, auditMessage, "result", did.Result)
 		}

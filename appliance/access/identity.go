@@ -10,6 +10,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
+var errScoped = fmt.Errorf("%w: this bearer token is only for some repositories; run skerry login", api.ErrForbidden)
+
 // WhoAmI implements api.AccessOperator.
 func (o accountOperator) WhoAmI(r *http.Request) (api.Identity, error) {
 	if auth.IsLocal(r) {
@@ -23,8 +25,7 @@ func (o accountOperator) WhoAmI(r *http.Request) (api.Identity, error) {
 		return api.Identity{}, refusal(err)
 	}
 	if who.Scoped() {
-		return api.Identity{}, fmt.Errorf("%w: this bearer token is only for some repositories; run skerry login",
-			api.ErrForbidden)
+		return api.Identity{}, errScoped
 	}
 	i := o.identity(who)
 	i.Method = string(who.Method)

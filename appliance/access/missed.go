@@ -71,16 +71,16 @@ func (a *Control) MissedProblems() []problem.Problem {
 		lines = append(lines, "An image was "+d.String())
 	}
 	if more := len(all) - missedNamed; more > 0 {
-		lines = append(lines, fmt.Sprintf("The console's Activity page lists %d more.", more))
+		lines = append(lines, fmt.Sprintf("To list %d more, run: skerry activity --kind denied", more))
 	}
 	return problem.DeletedImagesPulled.If(strings.Join(lines, ". "))
 }
 
 // missedImages returns the deletions that have made a pull fail on any node.
 func (a *Control) missedImages() (all []ruleruns.Deletion, err error) {
-	pulls, err := a.activitiesIn(&a.Audit.missed)
+	pulls, err := a.historyOf(&a.Audit.missed)
 	seen := map[string]bool{}
-	for _, pull := range pulls {
+	for _, pull := range pulls.Activities {
 		image := string(pull.Repository) + " " + pull.Reference
 		if seen[image] {
 			continue

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"net/http"
 	"strings"
 	"time"
 
@@ -13,7 +12,7 @@ type Activity struct {
 	Time time.Time `json:"time"`
 	Who  string    `json:"who,omitempty"`  // the actor, as in the audit log
 	From string    `json:"from,omitempty"` // the address of the client, or the registry that an image came from
-	// Act is push, delete, import or login. For a request to the control API, Act is the method and the path.
+	// Act is push, pull, delete, import or login. For a request to the control API, Act is the method and the path.
 	Act        string        `json:"act"`
 	Repository meta.RepoName `json:"repository,omitempty"`
 	Reference  string        `json:"reference,omitempty"` // a tag or a digest
@@ -31,23 +30,28 @@ type Activity struct {
 // Done reports whether the activity had an effect.
 func (a Activity) Done() bool { return a.Result == "done" }
 
-// Summaries returns a function that returns the summary of a request to the control API. The argument of the function
-// is the method and the path. For an unknown request, the function returns "".
-func Summaries() func(request string) string {
-	mux := http.NewServeMux()
-	known := map[string]string{}
-	for _, r := range new(handler).routes() {
-		known[r.pattern] = r.summary
-		mux.Handle(r.pattern, http.NotFoundHandler())
+// Outcome returns the result as a word for people.
+func (a Activity) Outcome() string {
+	switch a.Result {
+	case "done":
+		return "Done"
+	case "denied", "refused":
+		return "Denied"
 	}
-	return func(request string) string {
-		method, path, _ := strings.Cut(request, " ")
-		path, _, _ = strings.Cut(path, "?")
-		r, err := http.NewRequest(method, path, nil) //nolint:noctx // it is never sent
-		if err != nil {
-			return ""
-		}
-		_, pattern := mux.Handler(r)
-		return known[pattern]
+	return "Failed"
+}
+
+// isOfKind reports whether the activity matches [ActivityQuery.Kind].
+func (a Activity) isOfKind(kind string) bool {
+	switch kind {
+	case "push":
+		return a.Act == "push" || a.Act == "import"
+	case "delete":
+		return a.Act == "delete" || a.Act == "undelete"
+	case "denied", "refused": // the console's URLs have the second word
+		return !a.Done()
+	case "admin":
+		return strings.Contains(a.Act, " ")
 	}
+	return true
 }

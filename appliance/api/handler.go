@@ -90,7 +90,7 @@ func Admitted(cfg Config, next http.Handler) http.Handler {
 	})
 }
 
-// routes returns all routes. Only their handlers may use the Config, because [Summaries] calls routes without one.
+// routes returns all routes. Only their handlers may use the Config, because [NewActivityNamer] has none.
 func (h *handler) routes() []route {
 	return slices.Concat(
 		h.registryRoutes(), h.backupRoutes(), h.objectRoutes(), h.clusterRoutes(), h.streamRoutes(),
@@ -104,7 +104,7 @@ func (h *handler) routes() []route {
 			h.importRoute(), h.mirrorPlanRoute(), h.admitRoute(), h.retentionRoute(), h.catalogsRoute(),
 			h.catalogSetupRoute(),
 			h.releasesRoute(), h.updateSetupRoute(), h.diagnoseRoute(), h.openAPIRoute(),
-			h.readyRoute(), h.upstreamRoute(), h.scanRoute(),
+			h.readyRoute(), h.upstreamRoute(), h.scanRoute(), h.activitiesRoute(),
 		},
 	)
 }

@@ -65,10 +65,14 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	}
 }
 
-// onlyWhoAmI is the operator for the one route that has no input that could be invalid.
-type onlyWhoAmI struct{ api.Operator }
+// emptyOperator is the operator for the routes that have no body or name that could be invalid.
+type emptyOperator struct{ api.Operator }
 
-func (onlyWhoAmI) WhoAmI(*http.Request) (api.Identity, error) { return api.Identity{}, nil }
+func (emptyOperator) WhoAmI(*http.Request) (api.Identity, error) { return api.Identity{}, nil }
+
+func (emptyOperator) Activities(*http.Request, api.ActivityQuery) (api.ActivityPage, error) {
+	return api.ActivityPage{}, nil
+}
 
 // A route is only for administrators unless this test lists it. So a route cannot become public by mistake.
 func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
@@ -77,7 +81,7 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 		"GET /disk": "viewers", "GET /openapi": "viewers", "POST /ready": "viewers", "GET /scan": "viewers",
 		"POST /images/delete": "users", "POST /images/undelete": "users", "POST /images/copy": "users",
 		"POST /images/revert": "users", "GET /deleted": "users", "POST /kubernetes/streams": "users",
-		"GET /whoami": "users", "POST /images/hold": "users",
+		"GET /whoami": "users", "POST /images/hold": "users", "GET /activities": "users",
 		"PUT /users/{name}/password": "delegates", "GET /teams": "delegates", "PUT /teams/{name}": "delegates",
 		"GET /tokens": "delegates", "POST /tokens/{name}": "delegates", "PUT /tokens/{name}/secret": "delegates",
 		"DELETE /tokens/{name}": "delegates", "GET /grants": "delegates", "POST /grants": "delegates",
@@ -88,7 +92,7 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 	}
 	var callers string
 	h := api.Handler(api.Config{
-		Operator: onlyWhoAmI{},
+		Operator: emptyOperator{},
 		Audit:    func(*http.Request, string, error) {},
 		Admit: func(r *http.Request) (string, error) {
 			if api.IsDelegated(r) {
@@ -185,6 +189,7 @@ func TestAnswersFitTheirSchemas(t *testing.T) {
 		"meta.PruneReport": new(meta.PruneReport), "meta.TagEvent": new(meta.TagEvent), "meta.Deleted": new(meta.Deleted),
 		"Streams": new(api.Streams), "ScrubReport": new(api.ScrubReport), "MirrorPlan": new(api.MirrorPlan),
 		"ImportReport": new(api.ImportReport), "ImagesReport": new(api.ImagesReport), "Failure": new(api.Failure),
+		"ActivityPage": new(api.ActivityPage),
 	} {
 		schema, err := (&jsonschema.Schema{Ref: "#/$defs/" + name, Defs: d.Components.Schemas}).Resolve(nil)
 		if err != nil {

@@ -12,10 +12,10 @@ import (
 )
 
 // A route is one pattern of the control API with its handler and its description. [Handler], the OpenAPI document and
-// [Summaries] are all made from the routes.
+// [ActivityNamer] are all made from the routes.
 type route struct {
 	pattern string // as for http.ServeMux, with a method
-	summary string // one line for the OpenAPI document and the console
+	summary string // one line for the OpenAPI document; a long one needs a row in shortActions
 	query   []parameter
 	bodyTypes
 	handler http.Handler // checks the access of the caller first

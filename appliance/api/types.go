@@ -16,6 +16,7 @@ import (
 // An Operator carries out the operations of the API. The client gets the full text of its errors.
 type Operator interface {
 	AccessOperator
+	ActivityOperator
 	BackupOperator
 	ClusterOperator
 	DiagnoseOperator

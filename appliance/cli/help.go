@@ -49,19 +49,29 @@ func commandGroups() []commandGroup {
 			diskCommand(), pruneCommand(), gcCommand(), backupcmd.Command(), backupcmd.RestoreCommand(),
 		}},
 		{"Manage clusters", []*cli.Command{clusterCommand(), kubeCommand()}},
-		{"Find and repair problems", []*cli.Command{checkCommand(), scrubCommand(), clockCommand(), diagnoseCommand()}},
+		{"Find and repair problems", []*cli.Command{
+			activityCommand(), checkCommand(), scrubCommand(), clockCommand(), diagnoseCommand(),
+		}},
 		{"Other commands", []*cli.Command{
 			manualCommand(), completionCommand(), manCommand(), optionsCommand(), versionCommand(), licensesCommand(),
 		}},
 	}
 }
 
+// firstExample must work in any directory, and for a user who is not root.
+const firstExample = `Example: start a registry. Then log in and list images in a second terminal.
+  skerry serve --data ~/skerry-data
+  skerry login localhost:5000 --ca ~/skerry-data/tls/ca.crt \
+    --username admin --password-file ~/skerry-data/admin-password
+  skerry ls
+`
+
 // addCommands gives the app its commands, and a help that lists them in groups. The categories of urfave/cli cannot do
 // that, because they are sorted by name.
 func addCommands(app *cli.App) {
 	const nameWidth, helpWidth = 22, 80
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s - %s\n", app.Name, app.Usage)
+	fmt.Fprintf(&b, "%s - %s\n\n%s", app.Name, app.Usage, firstExample)
 	for _, g := range commandGroups() {
 		app.Commands = append(app.Commands, g.commands...)
 		fmt.Fprintf(&b, "\n%s:\n", g.title)

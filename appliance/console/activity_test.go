@@ -17,6 +17,8 @@ import (
 
 func TestActivityIsOnlyForThoseWhoMayKnow(t *testing.T) {
 	w, as := team(t)
+	as["lead"] = w.browser().signIn("lea", w.account("lea", false))
+	w.grant("registry-admin", meta.SubjectUser, "lea", "web")
 	did := func(who, act string, repo meta.RepoName, reference, result string) {
 		w.activities = append([]api.Activity{{
 			Time: time.Now(), Who: who, From: "192.0.2.7:99", Act: act, Repository: repo, Reference: reference, Result: result,
@@ -29,8 +31,17 @@ func TestActivityIsOnlyForThoseWhoMayKnow(t *testing.T) {
 	did("token:ci", "push", "payments/ledger", "hidden", "done")
 	did("mira", "login", "", "", "failed")
 	did("root", "POST "+api.Prefix+"/cluster/members/b/drain", "", "", "done")
-	all := []string{":own", ":other", ":refused", ":hidden", "Sign in", "Copy the blobs", "192.0.2.7"}
-	for who, sees := range map[string]int{"admin": len(all), "push": 2, "pull": 0} { // how many of all the reader sees
+	did("ann", "pull", "web/shop", "blocked", "denied")
+	did("token:ci", "pull", "web/shop", "pod", "denied")
+	did("token:ci", "pull", "payments/ledger", "foreign", "denied")
+	did("token:ci", "pull", "web/shop", "former", "denied")
+	w.activities[0].Former = true
+	all := []string{
+		":blocked", ":pod", ":own", ":other", ":refused", ":former", ":hidden", ":foreign", "Sign in", "Drain a node",
+		"192.0.2.7",
+	}
+	visible := map[string]int{"admin": len(all), "lead": 6, "push": 4, "pull": 1} // how many of all the reader sees
+	for who, sees := range visible {
 		_, text, _ := as[who].get("/console/activity/")
 		for i, part := range all {
 			if strings.Contains(text, part) != (i < sees) {
@@ -75,6 +86,32 @@ func TestActivityIsFiltered(t *testing.T) {
 			t.Errorf("%s: %d rows, and %d in all, want %v", query, first, all, want)
 		}
 	}
+}
+
+func TestAPageKeepsActivitiesWithEqualTimesTogether(t *testing.T) {
+	w, as := team(t)
+	for range 60 {
+		w.activities = append(w.activities, api.Activity{Time: time.Unix(1, 0), Who: "twin", Act: "push", Result: "done"})
+	}
+	if _, text, _ := as["admin"].get("/console/activity/"); strings.Count(text, ">twin<") != 60 {
+		t.Errorf("the page has %d of 60 activities", strings.Count(text, ">twin<"))
+	}
+}
+
+func TestUnknownActivityIsNotNone(t *testing.T) {
+	w, as := team(t)
+	want := func(who, warning string) {
+		t.Helper()
+		_, text, _ := as[who].get("/console/activity/")
+		wantText(t, text, warning, "The list is incomplete")
+		_, _, answer := as[who].get("/console/activity/?format=csv")
+		wantText(t, answer.Get("Content-Disposition"), "activity-incomplete.csv")
+	}
+	w.members = []api.Member{{Name: "a", Here: true}, {Name: "b"}}
+	want("admin", "these nodes are unreachable: b.")
+	want("push", "a node is unreachable.")
+	w.members, w.stuck = nil, meta.ErrUnavailable
+	want("push", "may lack the latest changes")
 }
 
 func TestActivityIsDownloaded(t *testing.T) {

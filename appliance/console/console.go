@@ -63,8 +63,8 @@ type Config struct {
 	HasSites func() bool
 	// UpstreamOf returns the repository of another registry that repo is a cache of.
 	UpstreamOf func(repo meta.RepoName) (name string, cached bool)
-	// Activities returns the recent activities of all nodes, the newest first.
-	Activities func() ([]api.Activity, error)
+	// Activities is [api.ActivityOperator.Activities].
+	Activities func(*http.Request, api.ActivityQuery) (api.ActivityPage, error)
 	// Now returns the time from which the expiry of new tokens is calculated. If nil, [time.Now] is used.
 	Now func() time.Time
 }

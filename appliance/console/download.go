@@ -13,22 +13,21 @@ import (
 const (
 	formatCSV  = "csv"
 	formatJSON = "json"
-
-	downloadMax = 20000 // the most activities in one download
 )
 
 // downloadActivities answers with the activities that match a filter, as a file.
-func (pr *pageRequest) downloadActivities(f activityFilter, format string) error {
-	rows, err := pr.activities(f, "", downloadMax)
+func (pr *pageRequest) downloadActivities(q api.ActivityQuery, format string) error {
+	page, err := pr.Activities(pr.r, q)
 	if err != nil {
 		return err
 	}
-	all := make([]api.Activity, len(rows))
-	for i, row := range rows {
-		all[i] = row.Activity
-		if !pr.viewer.Admin {
-			all[i].From = "" // only administrators see the client's address
-		}
+	all := make([]api.Activity, len(page.Items))
+	for i, item := range page.Items {
+		all[i] = item.Activity
+	}
+	name := "activity." + format
+	if page.Incomplete != "" { // neither format has a place for a warning
+		name = "activity-incomplete." + format
 	}
 	head := pr.w.Header()
 	switch format {
@@ -39,7 +38,7 @@ func (pr *pageRequest) downloadActivities(f activityFilter, format string) error
 	default:
 		return api.ErrInvalid
 	}
-	head.Set("Content-Disposition", `attachment; filename="activity.`+format+`"`)
+	head.Set("Content-Disposition", `attachment; filename="`+name+`"`)
 	if format == formatCSV {
 		_ = csv.NewWriter(pr.w).WriteAll(records(all)) // fails only if the browser has disconnected
 		return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/console"
@@ -69,6 +70,11 @@ func (w *world) restart() {
 	read := func(_ context.Context, _ meta.RepoName, d digest.Digest, _ int) ([]byte, error) {
 		return w.blobs[d], nil
 	}
+	lister := access.ActivityLister{
+		Authority: authority, Members: w.Members,
+		History:     func() (access.History, error) { return access.History{Activities: w.activities}, nil },
+		ConfirmRead: func(context.Context) (bool, error) { return w.stuck != nil, nil },
+	}
 	w.Handler = console.Handler(console.Config{
 		Off: w.off, CA: true, Log: log, Operator: w, Authority: authority, Pushable: func() error { return nil },
 		Changeable: func() error { return w.stuck },
@@ -79,7 +85,7 @@ func (w *world) restart() {
 			Disk:      func() (catalog.Disk, error) { return w.disk, nil },
 		}),
 		View:       func(r *http.Request) (api.Viewer, error) { return view(authority, r) },
-		Activities: func() ([]api.Activity, error) { return w.activities, nil },
+		Activities: lister.Activities,
 		Control:    w.control(authority), Cluster: alone{}, Jobs: w.jobs(), Scans: w.scans,
 		Live: settings(), HasSites: func() bool { return w.hasSites },
 		UpstreamOf: func(meta.RepoName) (string, bool) { return "", false },

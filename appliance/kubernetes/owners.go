@@ -141,18 +141,13 @@ func (o operator) estates(ctx context.Context, q api.AdoptRequest) ([]owner.Esta
 	return all, err
 }
 
-// MarkingFormer wraps a function that lists activities. It marks those that may be of an earlier project, because they
-// are older than their repository.
-func (i *Integration) MarkingFormer(list func() ([]api.Activity, error)) func() ([]api.Activity, error) {
-	return func() ([]api.Activity, error) {
-		all, err := list()
-		if i.kube == nil || i.kube.Lacks(kube.StreamsGroup) {
-			return all, err
-		}
-		for n, a := range all {
-			created, unknown := i.Meta.RepositoryCreated(a.Repository)
-			all[n].Former = unknown != nil || a.Time.Before(created)
-		}
-		return all, err
+// MarkFormer marks the activities that may be of an earlier project, because they are older than their repository.
+func (i *Integration) MarkFormer(all []api.Activity) {
+	if i.kube == nil || i.kube.Lacks(kube.StreamsGroup) {
+		return
+	}
+	for n, a := range all {
+		created, unknown := i.Meta.RepositoryCreated(a.Repository)
+		all[n].Former = unknown != nil || a.Time.Before(created)
 	}
 }

@@ -34,6 +34,7 @@ func TestConsole(t *testing.T) {
 		{"former links of the manual", testFormerLinks},
 		{"long pages", testLongPages},
 		{"security", testSecurity},
+		{"long reasons", testLongReasons},
 		{"pages for operators", testOperate},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.test(t, r.in(t)) })

@@ -60,6 +60,9 @@ func (n *node) controlRequests(image digest.Digest) (all []apiRequest) {
 		"", about + "&on=vault", about + "&on=own&within=vault&untagged=true", "match=v*", "limit=1", "limit=1&sort=size",
 	}
 	for path, methods := range described.Paths {
+		if path == api.Prefix+"/activities" { // lists these very requests, so the test checks it separately
+			continue
+		}
 		for method := range methods {
 			for _, name := range []string{"vault", "vault%2Fci"} {
 				path := strings.NewReplacer("{name}", name, "{namespace}", "vault", "{id}", "vault").Replace(path)
@@ -244,9 +247,12 @@ func TestHiddenIsLikeAbsent(t *testing.T) {
 				t.Errorf("%q asks %v\nhidden: %.200q\nabsent: %.200q", name, q, hidden[same:], was[same:])
 			}
 		}
-		activities := apiRequest{http.MethodGet, "/console/activity/?format=json", ""}
-		if text := n.answers(name, []apiRequest{activities})[activities]; strings.Contains(text, `"who":"admin"`) {
-			t.Errorf("%q sees activities of others", name)
+		for q, text := range n.answers(name, []apiRequest{
+			{http.MethodGet, "/console/activity/?format=json", ""}, {http.MethodGet, api.Prefix + "/activities", ""},
+		}) {
+			if strings.Contains(text, `"who":"admin"`) || strings.Contains(text, "classified") {
+				t.Errorf("%q sees activities of others in %s", name, q.path)
+			}
 		}
 	}
 }

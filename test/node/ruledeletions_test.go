@@ -58,7 +58,8 @@ func TestAFailedPullNamesTheRule(t *testing.T) {
 			t.Errorf("the response lacks %q: %s", want, text)
 		}
 	}
-	all, err := n.a.Parts().Access.Activities()
+	history, err := n.a.Parts().Access.History()
+	all := history.Activities
 	if all = slices.DeleteFunc(all, func(a api.Activity) bool { return a.Result != "refused" }); len(all) != 1 {
 		t.Errorf("repeated pulls must be one activity: %v, %v", all, err)
 	}

@@ -1,0 +1,112 @@
+package access
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
+)
+
+// An ActivityLister implements [api.ActivityOperator] for the control API and the console.
+type ActivityLister struct {
+	Authority   *auth.Authority
+	History     func() (History, error)
+	Members     func(context.Context) ([]api.Member, error)
+	ConfirmRead func(context.Context) (stale bool, err error)
+}
+
+// Activities implements [api.ActivityOperator].
+func (l ActivityLister) Activities(r *http.Request, q api.ActivityQuery) (page api.ActivityPage, err error) {
+	reader, err := newActivityReader(l.Authority, r)
+	if err != nil {
+		return page, err
+	}
+	if err := q.Check(); err != nil {
+		return page, err
+	}
+	members, err := l.Members(r.Context())
+	if err != nil {
+		return page, err
+	}
+	page.Incomplete = l.whyIncomplete(r.Context(), members, reader.admin) // catches up, so it precedes History
+	history, err := l.History()
+	if err != nil {
+		return page, err
+	}
+	if page.Items, page.Continue, err = selectActivities(r.Context(), history.Activities, reader, q); err != nil {
+		return page, err
+	}
+	page.Notes = history.omissions(q)
+	if len(members) > 1 {
+		page.Notes = append(page.Notes, "Activities of other nodes can be up to a minute late.")
+	}
+	return page, nil
+}
+
+// selectActivities returns one page, and the position of the next one. The position is a time, so a page never ends
+// between activities with equal times.
+func selectActivities(
+	ctx context.Context, all []api.Activity, reader activityReader, q api.ActivityQuery,
+) (items []api.NamedActivity, next string, err error) {
+	namer := api.NewActivityNamer()
+	items = []api.NamedActivity{}
+	var last time.Time
+	for _, a := range all {
+		item := namer.Name(a)
+		if !q.Matches(item) {
+			continue
+		}
+		sees, err := reader.sees(ctx, a)
+		if err != nil {
+			return nil, "", err
+		}
+		if !sees {
+			continue
+		}
+		if full := q.Limit > 0 && len(items) >= q.Limit; full && a.Time.Before(last) {
+			return items, last.UTC().Format(time.RFC3339Nano), nil
+		}
+		if !reader.admin {
+			item.From = ""
+		}
+		items, last = append(items, item), a.Time
+	}
+	return items, "", nil
+}
+
+// whyIncomplete returns [api.ActivityPage.Incomplete] (I15). A node that is cut off still serves and denies pulls, but
+// cannot save its activities. Only administrators get the names of nodes.
+func (l ActivityLister) whyIncomplete(ctx context.Context, members []api.Member, admin bool) string {
+	const missing = "Recent activities may be missing, because "
+	var unreachable []string
+	for _, m := range members {
+		if m.Away() {
+			unreachable = append(unreachable, m.Name)
+		}
+	}
+	switch {
+	case len(unreachable) > 0 && admin:
+		return missing + "these nodes are unreachable: " + strings.Join(unreachable, ", ") + "."
+	case len(unreachable) > 0:
+		return missing + "a node is unreachable."
+	}
+	if stale, err := l.ConfirmRead(ctx); stale || err != nil {
+		return missing + "this node may lack the latest changes."
+	}
+	return ""
+}
+
+// omissions returns a sentence for each limit that may have dropped activities which q selects.
+func (h History) omissions(q api.ActivityQuery) (notes []string) {
+	if since := h.CompleteSince.UTC(); !since.IsZero() && q.From <= since.Format(time.DateOnly) {
+		notes = append(notes, "Activities before "+since.Format(time.DateTime)+" UTC may be only in the audit log.")
+	}
+	if slices.ContainsFunc(h.Activities, func(a api.Activity) bool { return a.Act == "refusals" && q.Covers(a.Time) }) {
+		notes = append(notes, "Some denied requests were not recorded, because there were too many.")
+	}
+	return notes
+}

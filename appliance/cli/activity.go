@@ -1,0 +1,127 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
+)
+
+func activityCommand() *cli.Command {
+	return &cli.Command{
+		Name: "activity", Usage: "list recent changes, and why requests were denied", ArgsUsage: "[TEXT]",
+		Description: "You see your own activities, and those in the repositories that you can push to. Administrators\n" +
+			"see all. TEXT is a part of the name of a user, an image or an object.\n" +
+			"   skerry activity team/app --kind denied\n\n" +
+			"If a node is unreachable, the list may be incomplete, and the exit code is 3.",
+		Flags: cmdutil.ConnectFlags(
+			&cli.StringFlag{Name: "kind", Usage: "list only this `KIND`: push, delete, denied (includes failed) or admin"},
+			&cli.StringFlag{Name: "from", Usage: "list nothing before this `DATE` in UTC, for example 2026-12-31"},
+			&cli.StringFlag{Name: "to", Usage: "list nothing after this `DATE` in UTC"},
+			&cli.IntFlag{Name: "limit", Value: 50, Usage: "list the newest `N` activities; 0 lists all"},
+			cmdutil.OutputFlag(),
+		),
+		Action: listActivities, BashComplete: completeImages(repositoriesOnly),
+	}
+}
+
+func listActivities(c *cli.Context) error {
+	if c.NArg() > 1 {
+		return cmdutil.Usagef("activity takes one text to search for, got %q", c.Args().Slice())
+	}
+	q := api.ActivityQuery{Kind: c.String("kind"), From: c.String("from"), To: c.String("to"), Limit: c.Int("limit")}
+	if err := q.Check(); err != nil {
+		return cmdutil.Usage(err)
+	}
+	client, err := cmdutil.Connect(c)
+	if err != nil {
+		return err
+	}
+	q.Search = c.Args().First()
+	if client.Base != api.Socket {
+		_, host, _ := strings.Cut(client.Base, "://")
+		q.Search = strings.TrimPrefix(q.Search, host+"/")
+	}
+	page, err := client.Activities(c.Context, q)
+	if lacksUserRoute(err) {
+		return fmt.Errorf("%w\nThe console's Activity page works in both versions",
+			client.UnsupportedError(c.Context, "the activity list"))
+	}
+	if err != nil {
+		return err
+	}
+	if err := cmdutil.Show(c, page, func(w io.Writer) { activityRows(c, w, page.Items) }); err != nil {
+		return err
+	}
+	return reportActivityGaps(c, page)
+}
+
+// lacksUserRoute reports whether the registry is too old for a route that is open to all users. A registry reveals an
+// unknown route only to administrators, and denies it to other users.
+func lacksUserRoute(err error) bool {
+	if cmdutil.IsForbidden(err) {
+		return strings.HasSuffix(err.Error(), "may not administer this registry")
+	}
+	return cmdutil.IsUnsupported(err)
+}
+
+// activityRows prints the table. On a terminal, each reason is below its row, because a column would be too narrow.
+// Otherwise each activity is one line, for grep.
+func activityRows(c *cli.Context, w io.Writer, all []api.NamedActivity) {
+	const indent = "    "
+	if len(all) == 0 {
+		return
+	}
+	width := cmdutil.TerminalWidth(c.App.Writer)
+	if width == 0 || cmdutil.Untruncated(c) {
+		cmdutil.Row(w, "TIME (UTC)", "WHO", "FROM", "ACTION", "OBJECT", "RESULT", "REASON")
+		for _, a := range all {
+			cmdutil.Row(w, a.Time.UTC().Format(time.DateTime), cmp.Or(a.Who, "-"), cmp.Or(a.From, "-"), a.Action,
+				cmp.Or(a.Target, "-"), a.Outcome(), cmp.Or(a.Why, "-"))
+		}
+		return
+	}
+	var table strings.Builder
+	cmdutil.Row(&table, "WHEN", "WHO", "RESULT", "ACTION", "OBJECT")
+	for _, a := range all {
+		cmdutil.Row(&table, human.ShortAge(a.Time), cmp.Or(a.Who, "-"), a.Outcome(), a.Action, cmp.Or(a.ShortTarget(), "-"))
+	}
+	lines := strings.Split(cmdutil.LayOut(table.String(), 0), "\n")
+	heading, rows := lines[0], lines[1:]
+	cmdutil.Row(w, heading)
+	for i, a := range all {
+		cmdutil.Row(w, rows[i])
+		if a.Why == "" {
+			continue
+		}
+		for _, line := range plain.Wrap(a.Why, width-len(indent)) {
+			cmdutil.Row(w, indent+line)
+		}
+	}
+}
+
+// reportActivityGaps prints what a list lacks. It returns ErrFound if a failure is the cause.
+func reportActivityGaps(c *cli.Context, page api.ActivityPage) error {
+	notes := slices.Clone(page.Notes)
+	if page.Continue != "" {
+		notes = append(notes, "More activities match. To list all, use --limit 0.")
+	}
+	if len(page.Items) == 0 && page.Incomplete == "" {
+		cmdutil.Row(c.App.ErrWriter, "Nothing matches among the recent activities that you can see.")
+	}
+	cmdutil.PrintNotes(c, notes)
+	if page.Incomplete != "" {
+		cmdutil.Row(c.App.ErrWriter, "warning: "+page.Incomplete)
+		return cmdutil.ErrFound
+	}
+	return nil
+}
