@@ -42,7 +42,7 @@ func (a *Appliance) roomForScans() (int64, error) {
 	room := min(usage.Free, usage.Total*int64(a.cfg.DiskHigh-1)/100-usage.Used)
 	switch {
 	case room <= 0 || usage.ByInodes:
-		return 0, fmt.Errorf("%w; run skerry disk on node %s", scan.ErrRoom, a.cfg.Node)
+		return 0, fmt.Errorf("%w; an administrator can run skerry disk on node %s", scan.ErrRoom, a.cfg.Node)
 	case !process.Fits():
 		return 0, fmt.Errorf("node %s has less than %s of free memory; add memory, or raise its limit",
 			a.cfg.Node, human.Size(process.MemoryMax))

@@ -199,8 +199,8 @@ func (o accountOperator) addToken(
 	}
 	err := o.access.Meta.CreateToken(ctx, meta.Token{Name: name, Secret: hash, Expires: q.Expires, Actor: actor}, grants)
 	if errors.Is(err, meta.ErrConflict) {
-		return "", fmt.Errorf("%w: the token %s already exists; delete it first, or choose another name",
-			api.ErrConflict, name)
+		return "", fmt.Errorf("%w: the token %s already exists; choose another name, or replace its secret "+
+			"with skerry token renew %[2]s", api.ErrConflict, name)
 	}
 	return secret, err
 }

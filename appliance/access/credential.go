@@ -124,7 +124,7 @@ func (all credentialList) without(other credentialList) credentialList {
 // describe returns sentences that name each credential that has not expired. They begin with creator.
 func (all credentialList) describe(creator string) (sentences []string) {
 	texts := [credentialKinds]struct{ did, remedy string }{
-		accessToken: {"created tokens that keep their permissions", "To replace one, delete it and create it again."},
+		accessToken: {"created tokens that keep their permissions", "To replace one, run skerry token renew NAME."},
 		joinToken:   {"created join tokens that still admit nodes", "To revoke one, run skerry cluster token delete ID."},
 		siteToken:   {"created unused site tokens for", "To replace one, run skerry site token SITE."},
 		password:    {"set the passwords of", "To replace one, run skerry user passwd NAME."},

@@ -19,8 +19,8 @@ const warningsMax = 12
 func warn(ctx context.Context, sentences []string) {
 	outcome.Warn(ctx, sentences[:min(len(sentences), warningsMax)]...)
 	if len(sentences) > warningsMax {
-		outcome.Warn(ctx, "More credentials remain. To see them, run skerry token list, skerry cluster token list and "+
-			"skerry role list.")
+		outcome.Warn(ctx, "More credentials remain. To see them, run skerry token list and skerry role list. "+
+			"The registry's administrators can also run skerry cluster token list.")
 	}
 }
 
@@ -34,7 +34,7 @@ func (o accountOperator) warnOfRemains(ctx context.Context, find func(credential
 	warn(ctx, sentences)
 	if err != nil {
 		return fmt.Errorf("the change was made, but credentials that depend on it may remain; "+
-			"run skerry token list and skerry cluster token list: %w", err)
+			"run skerry token list; the registry's administrators can also run skerry cluster token list: %w", err)
 	}
 	return nil
 }

@@ -29,7 +29,8 @@ func (a *Control) TokenProblems() (all []problem.Problem) {
 			reason, verb = problem.TokenExpired, " expired on "
 		}
 		if counts[reason]++; counts[reason] <= tokensListed {
-			remedy := "Give its clients a new token, and run: " + plain.Command("skerry", "token", "delete", t.Name)
+			remedy := "To replace its secret, which all its clients then need, run: " +
+				plain.Command("skerry", "token", "renew", t.Name)
 			all = append(all, reason.New(remedy).About("token/"+t.Name).
 				Titled("The token "+t.Name+verb+t.Expires.UTC().Format(time.DateOnly)+"."))
 		}

@@ -105,7 +105,7 @@ func failure(err error) *Failure {
 		code = http.StatusInsufficientStorage
 		reason = "InsufficientStorage"
 		if !strings.Contains(message, "skerry disk") {
-			message += "; if the disk is full, run skerry disk to see what frees space"
+			message += "; if the disk is full, an administrator can run skerry disk to see what frees space"
 		}
 	case errors.Is(err, ErrUnsure):
 		code = http.StatusServiceUnavailable

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -14,6 +15,10 @@ import (
 
 // ErrNoScanner means that there is no Scanner object.
 var ErrNoScanner = fmt.Errorf("%w: vulnerability scans are off; to turn them on, see skerry scanner create --help",
+	ErrConflict)
+
+// errNoScannerForUsers replaces ErrNoScanner for callers who cannot create a Scanner.
+var errNoScannerForUsers = fmt.Errorf("%w: vulnerability scans are off; ask an administrator to turn them on",
 	ErrConflict)
 
 // A ScansOperator reports vulnerabilities. It must hide repositories as an [ImagesOperator] does, including in counts.
@@ -77,6 +82,9 @@ func (h *handler) scan(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	report, err := h.Operator.Scan(r.Context(), v, q)
+	if errors.Is(err, ErrNoScanner) && !v.Admin {
+		return errNoScannerForUsers
+	}
 	if err != nil {
 		return err
 	}

@@ -19,8 +19,9 @@ const (
 // errTokenExpired returns the error for a client that has the right secret of an expired token.
 func errTokenExpired(t meta.Token) error {
 	return fmt.Errorf("%w: %w", ErrExpired, &Refusal{
-		Sentence: "the token expired on " + t.Expires.UTC().Format(time.DateOnly) + "; log in with a new token",
-		Reason:   ErrExpired.Error() + ": " + t.Name,
+		Sentence: "the token expired on " + t.Expires.UTC().Format(time.DateOnly) +
+			"; ask its owner or an administrator to renew it",
+		Reason: ErrExpired.Error() + ": " + t.Name,
 	})
 }
 

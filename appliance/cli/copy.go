@@ -25,7 +25,7 @@ func copyCommand() *cli.Command {
 		Description: "The copy has the images for all platforms, the signatures and the other artifacts. It needs no\n" +
 			"additional disk space. Without a tag in TARGET, the copy gets the tag of SOURCE:\n" +
 			"   skerry copy team/app:1.0 prod/app\n\n" +
-			"To copy images from other registries, use skerry import.",
+			"To copy images from other registries, an administrator can use skerry import.",
 		Flags:        cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		BashComplete: completeImages(repositoriesAndTags),
 		Action: func(c *cli.Context) error {

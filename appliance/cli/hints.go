@@ -16,14 +16,20 @@ import (
 // the verb.
 func guessHint(commands []*cli.Command, words []string) string {
 	words = append(slices.Clone(words), "")
-	if advice := taskHint(words[0] + " " + words[1]); advice != "" {
-		return advice
+	for _, guess := range [][2]string{{words[0], words[1]}, {words[1], words[0]}} {
+		noun, verb := nounOf(guess[0]), guess[1]
+		if command := commandAt(commands, noun, verb); command != nil && len(command.Subcommands) == 0 {
+			return "run skerry " + noun + " " + verb
+		}
+		if advice := cmp.Or(taskHint(noun+" "+verb), imageHint(noun, verb)); advice != "" {
+			return advice
+		}
 	}
 	subject, verb := words[0], commonVerb(words[1])
 	if first := commonVerb(words[0]); first != "" {
 		subject, verb = words[1], first
 	}
-	subject = strings.TrimSuffix(strings.ToLower(subject), "s")
+	subject = nounOf(subject)
 	if subject == "tag" && verb == "delete" {
 		return "to delete a tag, run skerry tag delete REPOSITORY:TAG; skerry rm also takes digests and repositories"
 	}
@@ -33,27 +39,68 @@ func guessHint(commands []*cli.Command, words []string) string {
 	if advice := conceptHint(subject); advice != "" {
 		return advice
 	}
+	if named(commands, subject) != nil && named(commands, words[0]) == nil {
+		return "see skerry " + subject + " --help"
+	}
 	if k, err := resource.FindKind(subject); err == nil && named(commands, subject) == nil {
-		return "run skerry get " + k.Short + " to list these objects, and skerry apply -f FILE to create one"
+		return "an administrator can run skerry get " + k.Short + " to list these objects, " +
+			"and skerry apply -f FILE to create one"
 	}
 	return ""
+}
+
+// nounOf returns a word without its final s. For the kind of an object, it returns the command for that kind.
+func nounOf(word string) string {
+	noun := strings.TrimSuffix(strings.ToLower(word), "s")
+	commands := map[string]string{
+		"retentionpolicy": "retention", "retentionpolicie": "retention", "resourcequota": "quota",
+		"ldapidentityprovider": "ldap",
+	}
+	return cmp.Or(commands[noun], noun)
+}
+
+// imageHint returns advice for a verb that the user has combined with a noun for images, or "".
+func imageHint(noun, verb string) string {
+	if !slices.Contains([]string{"image", "repo", "repository", "repositorie", "artifact"}, noun) {
+		return ""
+	}
+	switch verb {
+	case "rename", "move", "mv":
+		return conceptHint("rename")
+	case "copy", "cp", "scan", "undelete", "upload", "download":
+		return "run skerry " + verb
+	case "restore":
+		return "run skerry undelete"
+	case "tag", "retag":
+		return "run skerry tag create"
+	case "history", "protect", "unprotect", "revert":
+		return "run skerry tag " + verb
+	case "import", "prune":
+		return "an administrator can run skerry " + verb
+	}
+	return "for images and repositories, run skerry ls, skerry show or skerry rm"
 }
 
 // taskHint returns advice for a noun and a verb whose task needs a flag or another noun, or "".
 func taskHint(guess string) string {
 	switch guess {
 	case "user disable", "user enable":
-		return "run skerry user edit NAME --" + strings.TrimPrefix(guess, "user ")
+		return "an administrator can run skerry user edit NAME --" + strings.TrimPrefix(guess, "user ")
 	case "auth can-i", "auth whoami":
-		return "to list permissions, run skerry whoami, skerry user show NAME or skerry token show NAME"
+		return "to list permissions, run skerry whoami or skerry token show NAME; " +
+			"an administrator can run skerry user show NAME"
 	case "token edit", "token update":
-		return "to change the roles of a token, run skerry role grant or skerry role revoke with --token NAME"
-	case "token rotate", "token refresh", "token renew":
-		return "run skerry token create with a new name, update the clients, and then run skerry token delete"
+		return "to change the roles of a token, an administrator can run skerry role grant or skerry role revoke " +
+			"with --token NAME; for a new secret and expiry, run skerry token renew"
+	case "token rotate", "token refresh", "token regenerate", "token reset", "token replace", "token extend":
+		return "run skerry token renew NAME; the token keeps its roles, and the old secret stops working immediately"
+	case "key renew", "key refresh", "key regenerate", "key replace":
+		return "an administrator can run skerry key rotate"
 	case "retention run", "retention preview", "retention test", "retention dry-run":
-		return "skerry prune --retention --dry-run shows what the policies would delete; without --dry-run, it deletes"
+		return "skerry prune --retention --dry-run shows what the policies would delete; " +
+			"an administrator can omit --dry-run to delete now"
 	case "webhook test", "webhook ping":
-		return "push a tag, and then run skerry webhook list to see whether the delivery failed"
+		return "push a tag, and then an administrator can run skerry webhook list to see whether the delivery failed"
 	}
 	return ""
 }
@@ -79,25 +126,34 @@ func commonVerb(word string) string {
 func conceptHint(word string) string {
 	switch word {
 	case "robot", "serviceaccount", "bot":
-		return "a robot account is a token: run skerry token create, or skerry token list"
+		return "a robot account is a token: run skerry token create, skerry token list or skerry token renew"
 	case "team", "project", "namespace", "org", "organization":
 		return "a namespace is the first part of a repository name, and the first push creates it; " +
-			"give access with skerry role grant ROLE --on NAMESPACE, and list its images with skerry ls NAMESPACE"
+			"list its images with skerry ls NAMESPACE; " +
+			"its administrator can give access with skerry role grant ROLE --on NAMESPACE"
 	case "group", "member", "permission":
-		return "set the groups of a user with skerry user edit, and give access with skerry role grant"
+		return "see your permissions with skerry whoami; " +
+			"an administrator can give access with skerry role grant, and set groups with skerry user edit"
 	case "doc", "docs", "documentation", "guide", "tutorial":
 		return "to list the pages of the documentation, run skerry manual"
-	case "audit", "log", "activity", "event":
-		return "the console's Activity page shows recent changes; the full audit log is in the registry's log " +
-			"(journalctl -u skerry), or in the file of the setting audit-log"
-	case "image", "repo", "repository", "repositorie", "artifact":
-		return "for images and repositories, run skerry ls, skerry show or skerry rm"
-	case "cache", "proxy", "registry", "replication":
-		return "to cache or mirror another registry, run skerry upstream create"
+	case "audit", "log", "activitie", "event":
+		return "skerry activity lists recent changes and denied requests; an administrator finds the full audit log " +
+			"in the registry's log (journalctl -u skerry), or in the file of the setting audit-log"
+	case "rename", "move":
+		return "skerry copy gives an image another name; an administrator can rename a repository with skerry mv"
+	case "rotate", "renew":
+		return "for a token, run skerry token renew; for a key, an administrator can run skerry key rotate"
+	case "pruner", "imagepruner":
+		return "an administrator can run skerry prune, or schedule it with skerry prune --enable"
+	case "cache", "proxy", "registry":
+		return "to cache or mirror another registry, an administrator can run skerry upstream create"
+	case "replication":
+		return "an administrator can mirror another registry with skerry upstream create, " +
+			"and send images to sites with skerry rollout create"
 	case "node":
-		return "run skerry cluster members; skerry cluster --help lists the other commands for nodes"
+		return "an administrator can run skerry cluster members; skerry cluster --help lists the other commands for nodes"
 	case "account":
-		return "run skerry user list, or skerry user create"
+		return "skerry whoami shows your account; an administrator can run skerry user list, or skerry user create"
 	case "push", "pull":
 		return "use podman or docker for images, and skerry upload or skerry download for files"
 	case "start", "stop", "restart":

@@ -25,7 +25,8 @@ func scanCommand() *cli.Command {
 			"   skerry scan team/pay:4.2 --fail-on high --fixable\n\n" +
 			"With --fail-on, the command exits with 3 for a finding, an incomplete scan or a stale database,\n" +
 			"and with 1 if there is no result. Promote the digest that it prints, because a tag can move.\n" +
-			"An ID that the database lacks also exits with 3. skerry scanner create turns scans on.",
+			"An ID that the database lacks also exits with 3.\n" +
+			"An administrator turns scans on with skerry scanner create.",
 		Flags: cmdutil.ConnectFlags(
 			&cli.StringFlag{Name: "search", Usage: "search for an ID, or for packages whose name contains `TEXT`"},
 			&cli.StringFlag{Name: "id", Usage: "search for the vulnerability with this `ID` or alias"},

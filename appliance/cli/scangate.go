@@ -61,7 +61,7 @@ func (g scanGate) evaluate(q api.ScanQuery, r api.ScanReport) ([]string, error) 
 	case g.needsLaterReport(q, r):
 		return nil, errors.New("the scan has not finished; try again, or raise --timeout")
 	case r.Database == nil && g.FailOn != "":
-		return nil, errors.New("there is no result without a vulnerability database; see skerry status")
+		return nil, errors.New("there is no result without a vulnerability database; an administrator can run skerry status")
 	case r.Database == nil && q.ID != "":
 		return []string{"there is no database to look up " + q.ID + "; --package works without one"}, nil
 	case r.UnknownID:

@@ -17,7 +17,7 @@ import (
 func whoAmICommand() *cli.Command {
 	return &cli.Command{
 		Name: "whoami", Usage: "show your user name, groups and effective permissions", ArgsUsage: " ",
-		Description: "For the permissions of others, run skerry user show or skerry token show.",
+		Description: "For a token, run skerry token show. For another user, an administrator can run skerry user show.",
 		Flags:       cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: whoAmI,
 	}
 }

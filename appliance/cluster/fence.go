@@ -16,9 +16,9 @@ const leaderMemory = pollEvery + electionMax
 // Clients get these errors without a login, so the errors name no nodes.
 var (
 	errFencedDiverged = errors.New("this node has diverged from its cluster, so it serves no clients; " +
-		"use another node, and run skerry status")
+		"use another node, and ask an administrator to run skerry status")
 	errFencedCorrupt = errors.New("the metadata log of this node is corrupt, so it serves no clients while " +
-		"the other nodes have a leader; use another node, and run skerry status")
+		"the other nodes have a leader; use another node, and ask an administrator to run skerry status")
 )
 
 // Fenced returns why this node must serve only its local socket, or nil. A fenced node knows that its cluster continues

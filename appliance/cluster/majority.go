@@ -11,21 +11,22 @@ const electionMax = 2 * time.Second
 // Clients get these errors without a login, so the errors name no nodes and no addresses.
 var (
 	errMajorityAway = errors.New("quorum lost: most nodes are unreachable, so nothing can be changed; " +
-		"start the other nodes, set peers if they have new addresses, or see skerry cluster recover --help if they are lost")
+		"an administrator must start the other nodes, set peers if they have new addresses, " +
+		"or see skerry cluster recover --help if they are lost")
 	errTooFewPods = errors.New("quorum lost: most nodes are not running, so nothing can be changed; " +
-		"the StatefulSet has too few pods, so run kubectl scale as skerry status shows")
+		"the StatefulSet has too few pods, so an administrator must run kubectl scale as skerry status shows")
 	errMajorityRefuses = errors.New("quorum lost: most nodes cannot work with this one, so nothing can be changed; " +
-		"other nodes respond, and skerry status names the cause")
+		"other nodes respond, and an administrator can see the cause with skerry status")
 	errElection = errors.New("no quorum has elected a leader yet, so nothing can be changed; " +
-		"if that lasts, run skerry status on the other nodes")
+		"if that lasts, ask an administrator to run skerry status on the other nodes")
 	errDiverged = errors.New("this node has diverged from its cluster, so nothing can be changed here; " +
-		"use another node, and run skerry status")
+		"use another node, and ask an administrator to run skerry status")
 	errLogCorrupt = errors.New("the metadata log of this node is corrupt, so nothing can be changed here; " +
-		"run skerry status")
+		"ask an administrator to run skerry status")
 	errLeaderElsewhere = errors.New("the other nodes have a leader, but it cannot reach this node, so nothing can be " +
 		"changed here; use another node, and check the network and the firewall")
 	errLeaderCutOff = errors.New("this node cannot connect to the leader, so nothing can be changed; " +
-		"skerry status names the cause")
+		"an administrator can see the cause with skerry status")
 )
 
 // LeaderError returns an error if no node leads, and the time for an election is over. Then the metadata cannot be

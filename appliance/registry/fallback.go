@@ -27,7 +27,7 @@ func (h *frontHandler) applyNSParameter(w http.ResponseWriter, r *http.Request, 
 		return &httpError{
 			status: http.StatusNotFound, code: codeNameUnknown,
 			message: "this registry has no upstream " + host + " and no image of that name: " +
-				"skerry get upstreams lists the upstreams",
+				"an administrator can add one with skerry upstream create",
 		}
 	}
 	t.repo, t.others = places[0], places[1:]

@@ -157,7 +157,7 @@ func fetchInProgress() *httpError {
 	return &httpError{
 		status: http.StatusServiceUnavailable, code: codeUnavailable,
 		message: "the file is still being fetched, and is sent only when it is complete and verified; try again, " +
-			"or run skerry import before machines need it",
+			"or ask an administrator to run skerry import before machines need it",
 	}
 }
 

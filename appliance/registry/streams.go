@@ -51,7 +51,8 @@ func (h *frontHandler) pushToStream(
 	m, err := to.push(ctx, p)
 	stored()
 	if err == nil && !h.streams.Await(ctx, tags) {
-		w.Header().Add("Warning", `299 - "the image stream does not have this push yet; see skerry kube status"`)
+		w.Header().Add("Warning",
+			`299 - "the image stream does not have this push yet; an administrator can run skerry kube status"`)
 	}
 	return m, err
 }

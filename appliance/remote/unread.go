@@ -8,7 +8,8 @@ import (
 
 // ErrUnread replaces a denial or a 404 if the right login may be among those that could not be read (I15).
 var ErrUnread = errors.New("the global pull secret is unreadable, or " +
-	"the Kubernetes API has not returned the image stream or its pull secrets; try again, or run skerry status")
+	"the Kubernetes API has not returned the image stream or its pull secrets; " +
+	"try again, or ask an administrator to run skerry status")
 
 // Unread returns the [ErrUnread] that replaces a rejection. It has no status, so it is neither [Rejected] nor [Absent].
 func Unread(rejection *Error) *Error {

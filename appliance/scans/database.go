@@ -54,7 +54,7 @@ func (s *store) keepOnly(d database) {
 // tagged returns the database that the Scanner selects now.
 func (s *Service) tagged(spec resource.ScannerSpec) (database, error) {
 	repo, tag := spec.DatabaseTag()
-	missing := fmt.Errorf("%s %w; get it with skerry import, a mirror, a bundle or a rollout",
+	missing := fmt.Errorf("%s %w; an administrator can get it with skerry import, a mirror, a bundle or a rollout",
 		spec.Database, errNoDatabase)
 	m, err := s.Meta.TagManifest(repo, tag)
 	if meta.Absent(err) {
@@ -65,7 +65,8 @@ func (s *Service) tagged(spec resource.ScannerSpec) (database, error) {
 	}
 	layer := databaseLayer(m)
 	if layer == "" {
-		return database{}, fmt.Errorf("%s is not a database of Trivy; correct it with skerry scanner edit", spec.Database)
+		return database{}, fmt.Errorf("%s is not a database of Trivy; "+
+			"an administrator can correct it with skerry scanner edit", spec.Database)
 	}
 	b, err := s.Meta.Blob(repo, layer)
 	if meta.Absent(err) || b.Remote {

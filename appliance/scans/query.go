@@ -70,7 +70,7 @@ func (s *Service) Scan(ctx context.Context, v api.Viewer, query api.ScanQuery) (
 	} else {
 		err = s.selectImage(ctx, v, query, &q)
 		if err == nil && !spec.Scans(query.Repository) {
-			err = fmt.Errorf("%w: repository %s is not scanned; add it with skerry scanner edit",
+			err = fmt.Errorf("%w: repository %s is not scanned; an administrator can add it with skerry scanner edit",
 				api.ErrConflict, query.Repository)
 		}
 	}
@@ -111,7 +111,8 @@ func (s *Service) confirmedSpec(ctx context.Context) (resource.ScannerSpec, erro
 	stale, unconfirmed := s.Confirm(ctx)
 	spec, err := s.Spec()
 	if err == nil && (stale || unconfirmed != nil) {
-		err = unavailableError("no scan results, because the node may lack the latest changes; see skerry status")
+		err = unavailableError("no scan results, because the node may lack the latest changes; " +
+			"an administrator can run skerry status")
 	}
 	return spec, err
 }
@@ -155,12 +156,12 @@ func (s *Service) ask(ctx context.Context, q reportRequest) (a reportResponse, e
 	if a, err = s.forward(ctx, spec.Node, q); err == nil {
 		return a, nil
 	}
-	cause := ""
-	if q.Admin { // it can have addresses
-		cause = " (" + err.Error() + ")"
+	remedy := "ask an administrator"
+	if q.Admin { // the error can have addresses
+		remedy = "start it, or select another node with skerry patch scanner cluster -p 'spec: {node: NAME}'" +
+			" (" + err.Error() + ")"
 	}
-	return reportResponse{}, unavailableError("no results from the scanning node " + spec.Node +
-		"; start it, or select another node with skerry patch scanner cluster -p 'spec: {node: NAME}'" + cause)
+	return reportResponse{}, unavailableError("no results from the scanning node " + spec.Node + "; " + remedy)
 }
 
 func (s *Service) forward(ctx context.Context, node string, q reportRequest) (a reportResponse, err error) {

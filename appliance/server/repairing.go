@@ -15,7 +15,7 @@ import (
 
 // errCorrupt is the response to clients. It has no details, because no client can log in without the metadata.
 var errCorrupt = errors.New("the metadata of this node is corrupt (" + string(problem.MetadataCorrupt) +
-	"), and skerry status on its machine shows the repair")
+	"); ask an administrator to run skerry status on its machine")
 
 // Repairing stands in for a node whose metadata is corrupt. The node is alive and started, but not ready, so that no
 // supervisor interrupts the repair. The caller must call Close.

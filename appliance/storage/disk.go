@@ -142,8 +142,8 @@ func (s *Store) LastPressure() blobstore.Pressure { return blobstore.Pressure(s.
 func shortage(usage blobstore.Usage) *problem.Problem {
 	switch {
 	case usage.ByQuota:
-		return new(problem.DiskQuotaUsedUp.New(`the disk quota of the registry is used up: run "skerry disk" ` +
-			`to see what frees space, or raise the quota`))
+		return new(problem.DiskQuotaUsedUp.New(`the disk quota of the registry is used up: an administrator can ` +
+			`run "skerry disk" to see what frees space, or raise the quota`))
 	case usage.ByInodes && usage.State >= blobstore.High:
 		return new(problem.NoInodes.New(fmt.Sprintf("the disk has too few free inodes, of %d in "+
 			"all: find directories with many files with du --inodes -x, and delete files or enlarge the disk", usage.Inodes)))
@@ -171,7 +171,7 @@ func (s *Store) TakesWrites() error {
 	}
 	if s.LastPressure() >= blobstore.Critical {
 		return fmt.Errorf("%w: only deletes are accepted; %s", blobstore.ErrFull,
-			cmp.Or(s.Shortage(), "run skerry disk to see what frees space"))
+			cmp.Or(s.Shortage(), "an administrator can run skerry disk to see what frees space"))
 	}
 	return s.LocationError()
 }

@@ -26,7 +26,7 @@ func (s *Store) CopiesError() error {
 	}
 	policy := s.CopyPolicy()
 	want, have := policy.Rule(all), policy.Rule(able)
-	const remedy = "respond and have free space; skerry cluster members shows the cause"
+	const remedy = "respond and have free space; an administrator can see the cause with skerry cluster members"
 	switch {
 	case policy.Host.Refuse && have.Copies < want.Copies:
 		return fmt.Errorf("%w: a push needs %d nodes, and only %d %s", replicate.ErrCopies, want.Copies, have.Copies, remedy)

@@ -37,8 +37,8 @@ func (a *API) status() apiserver.Resource {
 	}
 }
 
-var errStatus = errors.New("the registry writes the status itself; delete old images with skerry prune, and tags " +
-	"with oc tag -d")
+var errStatus = errors.New("the registry writes the status itself; delete tags with oc tag -d; " +
+	"an administrator can delete old images with skerry prune")
 
 // updateStatus accepts a status without changes. So clients can send back what they have read.
 func (a *API) updateStatus(

@@ -76,9 +76,11 @@ var (
 var (
 	TokenExpiring = row("TokenExpiring", Warning, Tokens,
 		"A token expires soon.",
-		"Create a new token, and give it to the clients. Then delete the old one. The warning starts at most 14 "+
+		"Run `skerry token renew NAME`, and give the new secret to the clients. The old secret stops working "+
+			"immediately. To avoid that, move the clients to a second token instead. The warning starts at most 14 "+
 			"days before the expiry. Tokens that are valid for 14 days or less cause no warning.")
 	TokenExpired = row("TokenExpired", Warning, Tokens,
 		"A token has expired.",
-		"Create a new token, and give it to the clients. Then delete the old one. The warning ends after 7 days.")
+		"Run `skerry token renew NAME`, and give the new secret to the clients. If the token is unused, delete it. "+
+			"The warning ends after 7 days.")
 )

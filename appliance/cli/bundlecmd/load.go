@@ -196,7 +196,8 @@ func nextStep(w io.Writer, from bundle.Source, prefix string) {
 		return nested && strings.Contains(host, ".")
 	}
 	if slices.ContainsFunc(from.Repositories(), foreign) {
-		cmdutil.Row(w, "Next", "run skerry node-config on the nodes, so that they pull these images from here")
+		cmdutil.Row(w, "Next", "an administrator can run skerry node-config on the nodes, "+
+			"so that they pull these images from here")
 	}
 }
 

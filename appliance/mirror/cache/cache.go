@@ -73,7 +73,8 @@ func (c *Cache) trustAdvice(host string) string {
 	for name := range c.Objects.Effective().Upstreams.Of(host).All() {
 		command = "edit " + name
 	}
-	return "to trust its CA, save the certificate as ca.crt and run: skerry upstream " + command + " --upstream-ca ca.crt"
+	return "to trust its CA, an administrator can save the certificate as ca.crt and run: " +
+		"skerry upstream " + command + " --upstream-ca ca.crt"
 }
 
 // Run evicts cached blobs from full disks, prefetches images, watches failing upstreams, and saves pull times and link

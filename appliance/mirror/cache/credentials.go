@@ -70,7 +70,7 @@ func (c *Cache) repository(ctx context.Context, at meta.Origin) remote.Repositor
 }
 
 // errSeeStatus replaces the details of a broken pull secret, because any client can get the error.
-var errSeeStatus = errors.New("skerry status shows the cause")
+var errSeeStatus = errors.New("an administrator can see the cause with skerry status")
 
 // global returns the logins for all repositories. If their Secret is unreadable, an upstream's rejection proves
 // nothing, and becomes [remote.ErrUnread] (I15). In two cases the rejection remains, and only names the Secret: one

@@ -110,7 +110,7 @@ func (e *evictionRun) evictPage(ctx context.Context, all []meta.Evictable) error
 // nothingToEvictError returns errNothingToEvict with the next steps. If the cluster has several nodes, the error names
 // the nodes that are too full.
 func (e *evictionRun) nothingToEvictError() error {
-	err := fmt.Errorf("%w; run skerry disk to see what frees space", errNothingToEvict)
+	err := fmt.Errorf("%w; an administrator can run skerry disk to see what frees space", errNothingToEvict)
 	if e.lastCopyBytes > 0 {
 		err = fmt.Errorf("%s of cached images are kept because their upstreams no longer have them; "+
 			"skerry prune --dry-run shows which of them the pruner deletes; %w", human.Size(e.lastCopyBytes), err)

@@ -82,7 +82,10 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
 		return
 	}
-	f := &serviceError{http.StatusServiceUnavailable, "unavailable", "the releases cannot be read: run skerry status"}
+	f := &serviceError{
+		http.StatusServiceUnavailable, "unavailable",
+		"the releases cannot be read: ask an administrator to run skerry status",
+	}
 	if !errors.As(err, &f) && r.Context().Err() == nil {
 		s.cfg.Log.WarnContext(r.Context(), "cannot compute the update graph", "err", err)
 	}
@@ -152,7 +155,7 @@ func (s *Service) withSnapshot(ctx context.Context, f func(*snapshot) error) err
 	defer func() { s.shown.cost += time.Since(began) }()
 	if len(s.shown.Lacks) > 0 {
 		return notFound("the update service is off, because its " + s.shown.Lacks[0].Kind + " cannot be used: " +
-			"run skerry status")
+			"ask an administrator to run skerry status")
 	}
 	return f(s.shown)
 }

@@ -80,7 +80,7 @@ func (d Deletion) String() string {
 	if d.Tag != "" {
 		image = fmt.Sprintf("%s:%s", d.Repo, d.Tag)
 	}
-	return fmt.Sprintf("deleted by %s; until %s UTC, restore it with: skerry undelete %s",
+	return fmt.Sprintf("deleted by %s; until %s UTC, a user who can push can restore it with: skerry undelete %s",
 		d.Rule, d.Until.UTC().Format("2006-01-02 15:04"), image)
 }
 
