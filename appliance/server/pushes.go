@@ -198,7 +198,7 @@ func (s *Server) WatchPushes(h http.Handler) http.Handler {
 	watched := s.Traffic.Pushes.watch(h)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
-			r = r.WithContext(registry.WithRoom(r.Context(), s.GC.MakeRoom))
+			r = r.WithContext(registry.WithRoom(r.Context(), s.GC.MakeRoomForClients))
 		}
 		watched.ServeHTTP(w, r)
 	})

@@ -35,7 +35,7 @@ func TestWhatAFullDiskInterruptedIsFreedAtOnce(t *testing.T) {
 		}
 	}
 	layers-- // the last was refused
-	want := fmt.Sprintf(`\"skerry gc --now\" frees %d MiB at once, except`, 4*layers)
+	want := fmt.Sprintf(`tell an administrator: \"skerry gc --now\" frees %d MiB at once, except`, 4*layers)
 	if !strings.Contains(answer, want) {
 		t.Errorf("507 does not say %q: %s", want, answer)
 	}

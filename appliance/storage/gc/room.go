@@ -68,6 +68,11 @@ func (g *Collector) MakeRoom(ctx context.Context) string {
 		`last minute; if that is not enough, %s`, human.Size(l.bytes), then)
 }
 
+// MakeRoomForClients is [Collector.MakeRoom] for a client that may not run the commands.
+func (g *Collector) MakeRoomForClients(ctx context.Context) string {
+	return "tell an administrator: " + g.MakeRoom(ctx)
+}
+
 // freeable returns how many bytes "skerry gc --now" would free on this disk if no client were pushing.
 func (g *Collector) freeable(ctx context.Context) (bytes int64, err error) {
 	_, bytes, err = g.Storage.Uploads().IdleUploads(ctx)
