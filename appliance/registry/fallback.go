@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/meta"
 )
 
 // applyNSParameter handles the parameter ns, which names the registry of the image (OCI distribution specification,
@@ -42,10 +43,7 @@ func (h *frontHandler) serveFallback(w http.ResponseWriter, r *http.Request, t t
 	}
 	ns := t.called != ""
 	if !ns {
-		t.called = t.repo
-		if places := h.origins.Places("", t.repo); len(places) > 0 {
-			t.others = places[1:]
-		}
+		t.called, t.others = t.repo, h.otherPlaces(t.repo)
 	}
 	if errors.Is(err, ErrUnauthorized) {
 		r = asAnonymous(r) // otherwise a wrong password would count twice
@@ -77,6 +75,14 @@ func (h *frontHandler) serveFallback(w http.ResponseWriter, r *http.Request, t t
 		}
 	}
 	return err
+}
+
+// otherPlaces returns the other repositories that may have an image of repo.
+func (h *frontHandler) otherPlaces(repo meta.RepoName) []meta.RepoName {
+	if places := h.origins.Places("", repo); len(places) > 0 {
+		return places[1:]
+	}
+	return nil
 }
 
 // withDoubt adds the failure of an upstream to the 404 of another repository. The status stays, because clients read a

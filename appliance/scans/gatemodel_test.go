@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -98,7 +99,8 @@ func (m *gateModel) step() {
 			m.toggleDeleted, m.toggleDeleted, m.collect, m.makeBackup, m.restoreBackup)
 	}
 	step := pick(m.random, steps...)
-	m.trace = append(m.trace, path.Ext(runtime.FuncForPC(reflect.ValueOf(step).Pointer()).Name()))
+	name := runtime.FuncForPC(reflect.ValueOf(step).Pointer()).Name()
+	m.trace = append(m.trace, strings.TrimSuffix(path.Ext(name), "-fm"))
 	step()
 }
 

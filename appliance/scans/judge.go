@@ -108,13 +108,24 @@ func (j *judge) newVerdicts() (all []meta.Verdict, err error) {
 	r := &reportBuilder{service: j.Service, now: j.Now(), resultSet: e}
 	r.ScanState = j.state(spec, e, false)
 	j.hurry(e, unpassed)
-	if r.Database == nil || r.Updating || e.Version != j.Version { // a pass is final, so it needs current results
+	if !j.isCurrent(e, spec) {
 		return nil, nil
 	}
 	if err := r.prepare(spec); err != nil {
 		return nil, err
 	}
 	return j.judgeAll(r, spec, unpassed)
+}
+
+// isCurrent reports whether results are good for a verdict. A pass is final, so images wait for the match of a new
+// database, even if that has failed so far. Only a database that is missing or corrupt leaves the previous one in use.
+func (j *judge) isCurrent(e *resultSet, spec resource.ScannerSpec) bool {
+	if e.Database.Layer == "" || e.Version != j.Version {
+		return false
+	}
+	next, err := j.tagged(spec)
+	unusable := err != nil || errors.Is(j.failures.last(next.task()), scan.ErrDatabase)
+	return unusable || next.Layer == e.Database.Layer
 }
 
 // hurry lets the newest images without a result be scanned next, because a pull may be waiting for them.

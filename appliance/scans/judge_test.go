@@ -121,11 +121,17 @@ func TestAnImageIsJudgedOnlyAfterItsLayersHaveArrived(t *testing.T) {
 
 func TestNoImagePassesByADatabaseThatIsBeingReplaced(t *testing.T) {
 	gated(t, func(w *gateWorld) {
-		w.worker.during("unpack", slowly)
+		w.worker.fail("unpack", errors.New("killed"))
 		w.pushDatabase(time.Now(), advisory{"CVE-3", "a", scan.High, ""})
 		w.push("prod/app:1", "a")
+		w.wantPull("prod/app:1", http.StatusServiceUnavailable, "waits")
+		w.worker.fail("", nil)
 		w.settle()
 		w.wantPull("prod/app:1", http.StatusForbidden, "CVE-3")
+
+		w.pushRawDatabase("corrupt")
+		w.push("prod/app:2", "b")
+		w.wantPull("prod/app:2", http.StatusOK, "")
 	})
 }
 
