@@ -20,7 +20,7 @@ JARS = ant groovy junit4 libapache-poi-java libbcprov-java libderby-java libdom4
 
 scans: build ## the findings of vulnerability scans beside those of Trivy, on the same database
 	@$(APT) $(SCANS)
-	$(call with,MORE_CLIENTS) jars=$$(for p in $(JARS); do packaging/tools/unpack $$p || exit; done) && \
+	$(call with,MORE_CLIENTS DOTNET) jars=$$(for p in $(JARS); do packaging/tools/unpack $$p || exit; done) && \
 	JARS="$$jars" $(TAGGED),scans -v -timeout 20m ./test/scans
 
 bad-deltas: build ## 1,000 damaged and hostile deltas from mock senders; make clients sends one of each kind

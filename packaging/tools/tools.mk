@@ -16,6 +16,7 @@ HELM4        = $$(packaging/tools/conda kubernetes-helm=4.2.0)
 SIGSTORE     = $$(packaging/tools/conda skopeo=1.22.0)
 OC           = $$(packaging/tools/conda openshift-cli=4.20.2)
 MORE_CLIENTS = $$(packaging/tools/conda docker-buildx=0.34.1 docker-compose=5.5.1 flux=2.8.8 trivy=0.70.0)
+DOTNET       = $$(packaging/tools/conda dotnet-sdk=10.0.401)/../lib/dotnet
 TALOS        = $$(packaging/tools/conda talosctl=1.12.6)
 KO           = $$(packaging/tools/conda ko=0.18.1)
 REGCTL       = $$(packaging/tools/install packaging/tools/clients)
@@ -49,7 +50,7 @@ CLIENTS    = skopeo=skopeo podman=podman buildah=buildah ctr=containerd zstd=zst
 DOCKER     = /usr/sbin/dockerd=docker.io 'docker=^docker(-cli|\.io)$$'
 TOUR       = /usr/sbin/slapd=slapd age-keygen=age curl=curl
 # These write a Java database for Trivy, and bring a package to scan.
-SCANS      = sqlite3=sqlite3 /usr/share/doc/python3-yaml=python3-yaml
+SCANS      = composer=composer sqlite3=sqlite3 /usr/share/doc/python3-yaml=python3-yaml
 # These let a Kubernetes cluster run pods.
 PODS       = ctr=containerd runc=runc /usr/lib/cni/bridge=containernetworking-plugins ip=iproute2 iptables=iptables \
              curl=curl openssl=openssl skopeo=skopeo $(C_COMPILER)

@@ -41,11 +41,11 @@ func (s *site) trivyResults(repo string) []trivyResult {
 
 // advise gives each package that Trivy lists a vulnerability. A package of a distribution also gets one that is fixed
 // in exactly its version.
-func (s *site) advise(r trivyResult) {
+func (s *site) advise(r trivyResult, except map[string]bool) {
 	const open, closed = "CVE-2098-0001", "CVE-2098-0002"
 	languages := map[string]string{
 		"gobinary": "go", "rustbinary": "cargo", "node-pkg": "npm", "python-pkg": "pip", "gemspec": "rubygems",
-		"jar": "maven", "cargo": "cargo", "bitnami": "bitnami",
+		"jar": "maven", "cargo": "cargo", "bitnami": "bitnami", "dotnet-core": "nuget", "composer-vendor": "composer",
 	}
 	releases := map[string]string{
 		"debian": "debian 13", "alpine": "alpine 3.23", "sles": "SUSE Linux Enterprise 15.7",
@@ -53,6 +53,9 @@ func (s *site) advise(r trivyResult) {
 	}
 	rows := []scantest.Row{scantest.Rated(open, scan.Critical), scantest.Rated(closed, scan.Low)}
 	for _, p := range r.Packages {
+		if except[p.Name] {
+			continue
+		}
 		version := strings.TrimPrefix(fmt.Sprint(p.SrcEpoch, ":", p.SrcVersion, "-", p.SrcRelease), "0:")
 		source, future := cmp.Or(p.SrcName, p.Name), "99:1-1"
 		switch r.Type {
@@ -68,7 +71,7 @@ func (s *site) advise(r trivyResult) {
 			source = p.Name
 		case "alpine":
 			future = "99999999-r0"
-		case "python-pkg":
+		case "python-pkg", "dotnet-core":
 			p.Name = strings.ToLower(p.Name)
 		}
 		if language := languages[r.Type]; language != "" {
@@ -110,6 +113,13 @@ func realImages(t *testing.T) map[string][]files {
 		"bitnami": {tree(t, trivy+"fanal/analyzer/sbom/testdata/elasticsearch.spdx.json",
 			"opt/bitnami/elasticsearch/.spdx-elasticsearch.spdx")},
 		"java": {tree(t, parsers+"java/jar/testdata/maven.war", "app.war")},
+
+		"dotnet": {dotNetLists(t, "shared"), dotNetProgram(t)},
+		"dotnet-sdk": {dotNetLists(t, "sdk")},
+		"dotnet-samples": {tree(t, parsers+"dotnet/core_deps/testdata", "app")},
+		"composer": composerProject(t),
+		"composer-sample": {tree(t, trivy+"fanal/analyzer/language/php/composer/testdata/composer-vendor/happy",
+			"vendor/composer")},
 	}
 	databases := moduleDir(t, "github.com/knqyf263/go-rpmdb@v0.1.1") + "/pkg/testdata/"
 	rhel := scantest.Release("rhel", "9.4")
@@ -157,6 +167,7 @@ func madeImages(t *testing.T) map[string][]files {
 
 // intended has the packages in which only one side finds something.
 var intended = map[string]string{
+	"dotnet-samples": "Skerry: Microsoft.NETCore.App.Runtime.linux-x64", // Trivy 0.70 skips a runtimepack
 	"hard-link":    "Skerry: openssl",
 	"replaced":     "Trivy: golang.org/x/net, Trivy: stdlib",
 	"spring4shell": "Skerry: spring-beans",
@@ -178,7 +189,7 @@ func TestTrivyHasTheSameFindings(t *testing.T) {
 		repos = append(repos, repo)
 		s.pushMixed(repo, layers)
 		for _, result := range s.trivyResults(repo) {
-			s.advise(result)
+			s.advise(result, dotNetProjects(layers))
 		}
 	}
 	for repo, layers := range madeImages(t) {
@@ -190,6 +201,11 @@ func TestTrivyHasTheSameFindings(t *testing.T) {
 	equal := 0
 	for _, repo := range repos {
 		equal += s.compare(repo)
+	}
+	for _, repo := range []string{"dotnet", "dotnet-sdk", "composer"} {
+		if s.await(repo, time.Time{}).Images.Covered != 1 {
+			t.Errorf("%s is not covered", repo)
+		}
 	}
 	t.Logf("%d equal findings in %d images", equal, len(repos))
 }

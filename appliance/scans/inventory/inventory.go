@@ -28,6 +28,10 @@ type Inventory struct {
 	Build  Build
 	Weight int // an upper estimate of its bytes in memory
 
+	// Installs has the files that the package lists of this layer name, and that may be in another layer. It maps the
+	// pathKey of a file to the name of its package.
+	Installs map[uint64]string
+
 	// Removed has the paths that whiteouts, links and programs hide, with all below them; "" is the root. Only version
 	// 1.2 has stored it, instead of Mask.
 	Removed []string
@@ -46,9 +50,9 @@ type File struct {
 	Packages []Package
 	Facts    Facts
 	Gap      *scan.Gap
-	Owner    string // the package of the operating system in the same layer that has installed it
+	Owner    string // the package of the operating system that has installed it; see [FindOwners]
 	Owned    bool   // it has an owner; the first readers stored no name
-	Vendor   string // of that package
+	Vendor   string // of that package, if the same layer lists it
 
 	Components []string // of Bitnami
 }
@@ -58,18 +62,26 @@ type Kind string
 
 // These are the kinds of files that have packages.
 const (
-	Dpkg    Kind = "dpkg"
-	Apk     Kind = "apk"
-	RPM     Kind = "rpm"
-	Go      Kind = "gobinary"
-	Rust    Kind = "rustbinary"
-	Node    Kind = "node-pkg"
-	Python  Kind = "python-pkg"
-	Ruby    Kind = "gemspec"
-	Jar     Kind = "jar"
-	Cargo   Kind = "cargo"
-	SBOM    Kind = "sbom"       // each of its packages has a kind of its own
-	Program Kind = "executable" // without package data
+	Dpkg     Kind = "dpkg"
+	Apk      Kind = "apk"
+	RPM      Kind = "rpm"
+	Go       Kind = "gobinary"
+	Rust     Kind = "rustbinary"
+	Node     Kind = "node-pkg"
+	Python   Kind = "python-pkg"
+	Ruby     Kind = "gemspec"
+	Jar      Kind = "jar"
+	Cargo    Kind = "cargo"
+	DotNet   Kind = "dotnet-core"
+	Composer Kind = "composer-vendor"
+	SBOM     Kind = "sbom"       // each of its packages has a kind of its own
+	Program  Kind = "executable" // without package data
+)
+
+// An SBOM has the packages of [DotNet] and [Composer] with these kinds.
+const (
+	NuGet     Kind = "nuget"
+	Packagist Kind = "composer"
 )
 
 // System reports whether the file lists packages of the operating system.
@@ -81,12 +93,16 @@ type Package struct {
 	Source, SourceVersion string
 	Arch, Module          string // of an RPM
 	Vendor                string // "" if nothing speaks against the distribution
+	Origin                Origin // of a package of dpkg or apk
 	Inner                 string // the path of a jar inside the file
 	Kind                  Kind   // in an SBOM
 	Probable              bool   // a jar without pom.properties, so Name has no group
 	Clues                 Clues  // of a probable jar
-	Unassessed            string // why it cannot be matched; Name is then that of the file
+	Unassessed            string // why it cannot be matched; Name may then be that of the file
 }
+
+// UnreadableVersion is a reason why a package is unassessed.
+const UnreadableVersion = "unreadable version"
 
 // Clues help to find a probable jar in the database. Lists are separated by spaces.
 type Clues struct {

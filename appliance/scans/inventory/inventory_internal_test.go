@@ -87,7 +87,7 @@ func TestOrdinaryEntriesCostOnlyTheirHashes(t *testing.T) {
 // stored inventories are still complete. Then update the checksum.
 func TestChangedReadersGetANewVersion(t *testing.T) {
 	text, err := json.Marshal(list(t, ocitest.Tar(t, samples(t)...), nil).Files)
-	const want = "version 3: 8edf0da0"
+	const want = "version 4: a565a5a0"
 	if got := fmt.Sprintf("version %d: %x", scan.ReaderVersion, crc32.ChecksumIEEE(text)); err != nil || got != want {
 		t.Errorf("%s, want %s; %v", got, want, err)
 	}
@@ -175,6 +175,7 @@ func samples(f testing.TB) []ocitest.File {
 		text("a.cdx.json", `{"components":[{"purl":"pkg:npm/%40a/b@1.0.0?c=d"}]}`),
 		text("a.spdx", "SPDXVersion: SPDX-2.3\nExternalRef: PACKAGE-MANAGER purl pkg:deb/debian/a@1\n"),
 		scantest.Jar(f, "a.jar", "Bundle-Name: Apache B\nBundle-SymbolicName: org.b.c\nBundle-Version: 1.0", "org/b"),
+		text("a/composer/installed.json", `[{"name":"a/b","version":"dev-main"}]`),
 		text(ubuntuPro, `{"services":[{"name":"esm-infra"}]}`),
 		text("root/buildinfo/Dockerfile-a-1-1", `com.redhat.component="a" architecture=${b}c`),
 		text("var/lib/rpmmanifest/container-manifest-2", "a\t1-1\t0\t0\tv\t(none)\t0\tnoarch\t0\ta-1-1.src.rpm\n"),
@@ -196,6 +197,16 @@ func FuzzReaders(f *testing.F) {
 			if slices.ContainsFunc(file.Packages, func(p Package) bool { return p.Name == "" || len(p.Name) > fieldMax }) {
 				t.Errorf("%+v", file)
 			}
+		}
+	})
+}
+
+func FuzzGoVersion(f *testing.F) {
+	f.Add("v1.24.4 (Red Hat 1.24.4-1.el9_6)")
+	f.Add("go1.25rc1")
+	f.Fuzz(func(t *testing.T, toolchain string) {
+		if p := standardLibrary(toolchain); p.Unassessed == "" && standardLibrary(p.Version) != p {
+			t.Errorf("%q is not a plain version", p.Version)
 		}
 	})
 }

@@ -1,40 +1,66 @@
 package inventory
 
 import (
-	"hash/maphash"
+	"cmp"
+	"hash/fnv"
 	"path"
+	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/oci/layer"
 )
 
-// fileOwners knows which files belong to packages of the operating system. It keeps only hashes of their many paths.
+// fileOwners knows which files belong to packages of the operating system. It keeps only the pathKey of each file.
 type fileOwners struct {
-	seed   maphash.Seed
 	byFile map[uint64]*owner
-	debs   map[string][]uint64 // by package; another file has the vendors
+	unseen map[uint64]bool   // the files that may have libraries, unless markOwned has found them in this layer
+	debs   map[string]*owner // by their names; another file has their vendors
 }
 
 // An owner is a package of the operating system.
-type owner struct{ name, vendor string }
+type owner struct {
+	name, vendor string
+	origin       Origin
+}
 
 func newFileOwners() fileOwners {
-	return fileOwners{maphash.MakeSeed(), map[uint64]*owner{}, map[string][]uint64{}}
+	return fileOwners{map[uint64]*owner{}, map[uint64]bool{}, map[string]*owner{}}
 }
 
-// key is the same for /bin/sh and /usr/bin/sh, because packages name the one and layers have the other.
-func (o fileOwners) key(name string) uint64 {
-	return maphash.String(o.seed, strings.TrimPrefix(strings.TrimPrefix(name, "/"), "usr/"))
+// pathKey is the same for /bin/sh and /usr/bin/sh, because packages name the one and layers have the other. Keys are
+// stored, so the hash must not change.
+func pathKey(name string) uint64 {
+	hash := fnv.New64a()
+	_, _ = hash.Write([]byte(strings.TrimPrefix(name, "usr/"))) // a hash never fails
+	return hash.Sum64()
 }
 
-func (o fileOwners) add(name string, by *owner) { o.byFile[o.key(name)] = by }
+func (w *walker) addOwned(name string, by *owner) {
+	name = layer.Clean(name)
+	key := pathKey(name)
+	w.owners.byFile[key] = by
+	if w.parserFor(name) != nil || mayBeProgram(name) {
+		w.owners.unseen[key] = true
+	}
+}
+
+// mayBeProgram reports whether distributions install programs under such a name.
+func mayBeProgram(name string) bool {
+	if strings.Contains(name, "bin/") || strings.Contains(name, "libexec/") {
+		return true
+	}
+	return strings.HasPrefix(name, "usr/lib") && path.Ext(name) == "" && !strings.Contains(name, "/.build-id/")
+}
 
 // readSums reads the list of the files of a Debian package, NAME[:ARCH].md5sums.
-func (o fileOwners) readSums(name, text string) (*File, error) {
+func (w *walker) readSums(name, text string) (*File, error) {
 	deb, _, _ := strings.Cut(strings.TrimSuffix(path.Base(name), ".md5sums"), ":")
+	if w.owners.debs[deb] == nil {
+		w.owners.debs[deb] = &owner{name: clip(deb), origin: FromEither}
+	}
 	for line := range strings.SplitSeq(text, "\n") {
 		if _, file, found := strings.Cut(line, "  "); found && debianInstalls(file) {
-			o.debs[deb] = append(o.debs[deb], o.key(file))
+			w.addOwned(file, w.owners.debs[deb])
 		}
 	}
 	return nil, nil
@@ -53,9 +79,8 @@ func debianInstalls(file string) bool {
 
 func (o fileOwners) addDebs(packages []Package) {
 	for _, p := range packages {
-		by := &owner{p.Name, p.Vendor}
-		for _, key := range o.debs[p.Name] {
-			o.byFile[key] = by
+		if by := o.debs[p.Name]; by != nil {
+			by.vendor, by.origin = p.Vendor, p.Origin
 		}
 	}
 }
@@ -68,13 +93,65 @@ func (w *walker) markOwned() {
 		}
 	}
 	for link, target := range w.targets {
-		if by := w.owners.byFile[w.owners.key(link)]; by != nil {
-			w.owners.add(target, by)
+		if by := w.owners.byFile[pathKey(link)]; by != nil {
+			w.owners.byFile[pathKey(target)] = by
 		}
 	}
 	for name, f := range w.files {
-		if by := w.owners.byFile[w.owners.key(name)]; by != nil && f.Kind != "" && !f.Kind.System() {
-			f.Owned, f.Owner, f.Vendor = true, by.name, by.vendor
+		by := w.owners.byFile[pathKey(name)]
+		if by == nil || !f.ownable() {
+			continue
+		}
+		delete(w.owners.unseen, pathKey(name))
+		f.Owned, f.Owner, f.Vendor = true, by.name, by.vendor
+		if f.BareExecutable() && by.origin == FromDistribution { // there are hundreds, and no report lists them
+			delete(w.files, name)
 		}
 	}
+}
+
+func (f *File) ownable() bool { return f.Kind != "" && !f.Kind.System() }
+
+// installsElsewhere returns [Inventory.Installs]. If that weighs too much, it returns nil, so the files are matched.
+func (w *walker) installsElsewhere() map[uint64]string {
+	installs, weight := map[uint64]string{}, 0
+	for key := range w.owners.unseen {
+		installs[key] = w.owners.byFile[key].name
+		weight += pathWeight(installs[key])
+	}
+	if weight > w.left.weight {
+		return nil
+	}
+	w.left.weight -= weight
+	return installs
+}
+
+// FindOwners completes the result of [Merge] for images that have their package list in a layer of its own, as apko and
+// rpm-ostree build them. It replaces files with copies, because images share them.
+func FindOwners(layers []*Inventory, files []*File) {
+	for at, f := range files {
+		if f.Owned || !f.ownable() {
+			continue
+		}
+		if name := ownerInAnotherLayer(layers, f); name != "" {
+			files[at] = new(*f)
+			files[at].Owned, files[at].Owner = true, name
+		}
+	}
+}
+
+// ownerInAnotherLayer returns "" if several layers have the path, because the file of the package was then replaced.
+func ownerInAnotherLayer(layers []*Inventory, f *File) (name string) {
+	key := pathKey(f.Path)
+	for _, v := range layers {
+		name = cmp.Or(v.Installs[key], name)
+	}
+	if name == "" {
+		return ""
+	}
+	hasPath := func(v *Inventory) bool { return v.hides(f) }
+	if first := slices.IndexFunc(layers, hasPath); slices.ContainsFunc(layers[first+1:], hasPath) {
+		return ""
+	}
+	return name
 }

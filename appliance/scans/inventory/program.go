@@ -11,6 +11,13 @@ import (
 	rustbinary "github.com/aquasecurity/trivy/pkg/dependency/parser/rust/binary"
 )
 
+const bareExecutable = "executable without package data"
+
+// BareExecutable reports whether the file is a program without package data.
+func (f *File) BareExecutable() bool {
+	return len(f.Packages) == 1 && f.Packages[0].Unassessed == bareExecutable
+}
+
 func executable(name string, mode int64) bool { return mode&0o111 != 0 || endsIn(name, ".exe") }
 
 // isProgram reports whether a file begins as ELF, PE, Mach-O or WebAssembly do.
@@ -28,7 +35,7 @@ func programParser(ctx context.Context, name string, mode int64, content *bufio.
 	return func(name string, r *io.SectionReader) (*File, error) {
 		f := readProgram(ctx, r)
 		if f == nil && !library && executable(name, mode) {
-			f = single(Program, name, Package{Name: path.Base(name), Unassessed: "executable without package data"})
+			f = single(Program, name, Package{Name: path.Base(name), Unassessed: bareExecutable})
 		}
 		return f, nil
 	}
@@ -46,7 +53,11 @@ func readProgram(ctx context.Context, content *io.SectionReader) *File {
 		return nil
 	}
 	for _, p := range found {
-		f.Packages = append(f.Packages, Package{Name: p.Name, Version: p.Version})
+		listed := Package{Name: p.Name, Version: p.Version}
+		if f.Kind == Go && p.Name == goLibrary {
+			listed = standardLibrary(p.Version)
+		}
+		f.Packages = append(f.Packages, listed)
 	}
 	return f
 }

@@ -58,7 +58,11 @@ func (w *walker) parserFor(name string) fileParser {
 		return ofText(readCargoLock)
 	case isSBOM(name):
 		return ofText(readSBOM)
-	case base == "installed.json" && !endsIn(dir, "composer/"):
+	case endsIn(base, ".deps.json"):
+		return ofText(readDotNet)
+	case base == "installed.json" && path.Base(dir) == "composer":
+		return ofText(readComposer)
+	case base == "installed.json":
 		return ofText(readStrayComposer)
 	case isJar(name):
 		return w.readJar
@@ -81,7 +85,7 @@ func (w *walker) systemParser(dir, base string) fileParser {
 	switch dir {
 	case "var/lib/dpkg/", "var/lib/dpkg/info/", "var/lib/dpkg/status.d/":
 		if endsIn(base, ".md5sums") {
-			return ofText(w.owners.readSums)
+			return ofText(w.readSums)
 		}
 		if base == "status" || endsIn(dir, "/status.d/") {
 			return ofText(readDpkg)
@@ -113,11 +117,11 @@ func (w *walker) systemParser(dir, base string) fileParser {
 // unreadEcosystem returns the ecosystem that a file belongs to, if there is no reader for it.
 func unreadEcosystem(dir, base string) string {
 	switch {
-	case endsIn(base, ".deps.json") || base == "packages.config" || base == "packages.lock.json",
+	case base == "packages.config", base == "packages.lock.json",
 		endsIn(base, ".props") && endsIn(strings.ToLower(base), "packages.props"):
-		return ".NET"
+		return "a .NET source project"
 	case base == "installed.json", base == "composer.lock" && !strings.Contains(dir, "node_modules/"):
-		return "Composer"
+		return "Composer without vendor/composer/installed.json"
 	case (base == ".pnp.cjs" || base == ".pnp.js") && !strings.Contains(dir, "node_modules/"):
 		return "Yarn Plug'n'Play"
 	case endsIn(dir, "conda-meta/") && endsIn(base, ".json"):
@@ -141,14 +145,6 @@ func noReader(name string, _ *io.SectionReader) (*File, error) {
 	ecosystem := unreadEcosystem(path.Split(name))
 	gap := scan.Gap{Reason: scan.NoReader, Message: "Skerry cannot read the packages of " + ecosystem}
 	return &File{Kind: Kind(ecosystem), Gap: &gap}, nil
-}
-
-// readStrayComposer looks at an installed.json outside its usual directory. Other programs also use that name.
-func readStrayComposer(name, text string) (*File, error) {
-	if strings.Contains(text, `"packages"`) {
-		return noReader(name, nil)
-	}
-	return nil, nil
 }
 
 // unassessed returns a reader that only lists a file.

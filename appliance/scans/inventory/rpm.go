@@ -23,9 +23,9 @@ func (w *walker) readRPM(_ string, content *io.SectionReader) (*File, error) {
 		}
 		p := fromRPM(installed)
 		f.Packages = append(f.Packages, p)
-		by := &owner{clip(p.Name), p.Vendor}
+		by := &owner{name: clip(p.Name), vendor: p.Vendor}
 		for _, name := range installed.Files {
-			w.owners.add(name, by)
+			w.addOwned(name, by)
 		}
 	})
 	return f, err

@@ -96,6 +96,9 @@ func fromURL(text string) Package {
 	switch {
 	case p.Kind == "":
 		p.Kind, p.Unassessed = SBOM, "no advisories for this type of package"
+	case p.Kind == Go && p.Name == goLibrary:
+		p = standardLibrary(p.Version)
+		p.Kind = Go
 	case p.Kind == Jar:
 		p.Name = strings.ReplaceAll(p.Name, "/", ":")
 	case p.Kind.System():

@@ -51,6 +51,7 @@ func readDpkg(name, text string) (*File, error) {
 	valid := paragraphs(text, field, func() bool {
 		defer clear(values)
 		p := Package{Name: values["package"], Version: values["version"], Vendor: debVendor(values["maintainer"])}
+		p.Origin = originOf(values["maintainer"], debianVersionMark().MatchString(p.Version))
 		source, version, _ := strings.Cut(values["source"], " ")
 		p.Source, p.SourceVersion = cmp.Or(source, p.Name), cmp.Or(strings.Trim(version, "( )"), p.Version)
 		if p.Name != "" && !endsIn(values["status"], "config-files", "not-installed") {
@@ -84,7 +85,7 @@ func debVendor(maintainer string) string {
 func (w *walker) readApk(_, text string) (*File, error) {
 	f := &File{Kind: Apk}
 	var p Package
-	var dir string
+	var dir, maintainer, commit string
 	by := &owner{}
 	repeated := false
 	field := func(key, value string) {
@@ -96,19 +97,26 @@ func (w *walker) readApk(_, text string) (*File, error) {
 			p.Version, p.SourceVersion = value, value
 		case "o":
 			p.Source = value
+		case "m":
+			maintainer = value
+		case "c":
+			commit = value
 		case "F":
 			dir = value
 		case "R":
-			w.owners.add(path.Join(dir, value), by)
+			w.addOwned(path.Join(dir, value), by)
 		}
 	}
 	valid := paragraphs(text, field, func() bool {
 		named := p.Name != ""
 		if named {
 			p.Source = cmp.Or(p.Source, p.Name)
+			p.Origin = originOf(maintainer, commit != "") // a distribution builds from Git
+			by.origin = p.Origin
 			f.Packages = append(f.Packages, p)
 		}
-		p, dir, by = Package{}, "", &owner{}
+		p, by = Package{}, &owner{}
+		dir, maintainer, commit = "", "", ""
 		return named
 	})
 	if !valid || repeated || cutShort(text) {

@@ -64,11 +64,10 @@ func (w *walker) read(ctx context.Context, blob io.Reader) (*Inventory, scan.Lin
 	}
 	w.markOwned()
 	for _, name := range slices.Sorted(maps.Keys(w.files)) {
-		if f := w.files[name]; f.Kind != Program || !f.Owned {
-			v.Files = append(v.Files, *f)
-		}
+		v.Files = append(v.Files, *w.files[name])
 	}
 	v.Mask = w.compactMask()
+	v.Installs = w.installsElsewhere()
 	v.Build, v.Weight = w.build, WeightMax-max(w.left.weight, 0)
 	return &v, nil, nil
 }

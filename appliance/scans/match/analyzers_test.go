@@ -60,6 +60,8 @@ func TestEachAnalyzerOfTrivyHasAReaderOrAGap(t *testing.T) {
 	add("Jar", "Covered org.apache.logging.log4j:log4j-core<2.15.0", languages[4])
 	add("GoBinary", "Covered golang.org/x/net<0.7.0", languages[5])
 	add("RustBinary", "Covered time<0.2.23", languages[6])
+	add("DotNetCore", "Covered Newtonsoft.Json<13.0.1", languages[7])
+	add("ComposerVendor", "Covered guzzlehttp/psr7<1.8.4", languages[8])
 	add("Cargo", "Covered time<0.2.23", text("src/Cargo.lock",
 		"version = 3\n\n[[package]]\nname = \"time\"\nversion = \"0.1.44\"\n\n[metadata]\nversion = \"9\"\n"))
 	add("SBOM", "Covered lodash<4.17.21", text("a.cdx.json", `{"components":[{"purl":"pkg:npm/lodash@4.17.20"}]}`))
@@ -69,9 +71,9 @@ func TestEachAnalyzerOfTrivyHasAReaderOrAGap(t *testing.T) {
 	add("Rpmqa", "Covered a?",
 		text("var/lib/rpmmanifest/container-manifest-2", "a\t1-1\t0\t0\tv\t(none)\t0\tnoarch\t0\ta-1-1.src.rpm\n"))
 	for analyzer, names := range map[string]string{
-		"Nuget": "a/packages.config a/packages.lock.json", "DotNetCore": "a/shop.deps.json",
+		"Nuget":         "a/packages.config a/packages.lock.json",
 		"PackagesProps": "a/Directory.Packages.props a/packages.props", "Julia": "a/Manifest.toml a/Manifest-v1.11.toml",
-		"ComposerVendor": "vendor/composer/installed.json a/installed.json", "CondaPkg": "a/envs/b/conda-meta/c-1-0.json",
+		"ComposerVendor": "a/installed.json", "CondaPkg": "a/envs/b/conda-meta/c-1-0.json",
 		"BottlerocketInventory": "x86_64-bottlerocket-linux-gnu/sys-root/usr/share/bottlerocket/application-inventory.json",
 	} {
 		for name := range strings.FieldsSeq(names) {

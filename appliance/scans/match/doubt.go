@@ -25,7 +25,7 @@ func (k packageKey) doubt() string {
 	case k.Version == "":
 		return "no version"
 	case !k.validVersion():
-		return "unreadable version"
+		return inventory.UnreadableVersion
 	case k.system.Family == "alma" && k.Module == "" && strings.Contains(k.Version, ".module_el"):
 		return "modular package without its module" // Trivy skips it
 	}
@@ -51,7 +51,8 @@ func (k packageKey) validVersion() bool {
 		_, err = pep440.Parse(k.Version)
 	case inventory.Ruby:
 		_, err = gem.NewVersion(k.Version)
-	case inventory.Go, inventory.Rust, inventory.Cargo:
+	case inventory.Go, inventory.Rust, inventory.Cargo, inventory.DotNet, inventory.NuGet, inventory.Composer,
+		inventory.Packagist:
 		_, err = version.Parse(k.Version)
 	default: // RPM and Maven compare any text, even ${project.version}
 		return strings.ContainsAny(k.Version, "0123456789")

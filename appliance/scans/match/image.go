@@ -85,21 +85,7 @@ func (i *imageMatcher) assess(ctx context.Context) scan.Result {
 	if i.job.Database == "" {
 		i.addGap(scan.NoDatabase, "there is no vulnerability database")
 	}
-	files := inventory.Merge(i.layers)
-	release := inventory.ReleaseOf(files)
-	covered := i.assessSystem(ctx, release, files)
-	for _, f := range withoutRepeats(files) {
-		if f.Owned && covered && madeBy(release.Family, f.Vendor) {
-			i.listOwned(ctx, f)
-			continue
-		}
-		if f.Gap != nil && !inventory.DescribedBySBOMs(f, files) {
-			i.addGapAt("/"+f.Path+": ", f.Gap)
-		}
-		if !f.Kind.System() {
-			i.assessLibraries(ctx, f)
-		}
-	}
+	i.assessFiles(ctx)
 	if !i.assessed && len(i.gaps) == 0 {
 		i.addGap(scan.NoPackages, "the image has no packages that can be checked")
 	}
@@ -110,6 +96,31 @@ func (i *imageMatcher) assess(ctx context.Context) scan.Result {
 	slices.Sort(i.result.Packages)
 	i.result.Packages = slices.Compact(i.result.Packages)
 	return i.result
+}
+
+// assessFiles adds the packages and the gaps of the files that a container sees.
+func (i *imageMatcher) assessFiles(ctx context.Context) {
+	files := inventory.Merge(i.layers)
+	inventory.FindOwners(i.layers, files)
+	os := i.assessSystem(ctx, inventory.ReleaseOf(files), files)
+	vendorDirs := inventory.VendorDirsOf(files)
+	for _, f := range withoutRepeats(files) {
+		origin := i.originOf(ctx, f, os)
+		switch {
+		case origin == inventory.FromVendor:
+		case f.BareExecutable(), f.Kind == inventory.Program && origin == inventory.FromDistribution:
+			continue // its package stands for it
+		case os.covered:
+			i.listOwned(ctx, f, origin)
+			continue
+		}
+		if f.Gap != nil && !inventory.DescribedBySBOMs(f, files) && !vendorDirs.Supersede(f) {
+			i.addGapAt("/"+f.Path+": ", f.Gap)
+		}
+		if !f.Kind.System() {
+			i.assessLibraries(ctx, f)
+		}
+	}
 }
 
 // A packageKey is a package with all that decides its record.

@@ -58,22 +58,21 @@ func (i *imageMatcher) assessLibraries(ctx context.Context, f *inventory.File) {
 			})
 			p.Unassessed = "listed only in an SBOM"
 		case p.Unassessed == "" && i.job.Database != "":
-			if driver, _ := library.NewDriver(fanal.LangType(kind)); !i.languages[driver.Type()] {
-				i.addGap(scan.NoAdvisories, "the database has no advisories for %s packages", driver.Type())
-				p.Unassessed = "no advisories for this language"
+			if language := languageOf(kind); !i.languages[language] {
+				i.addGap(scan.NoAdvisories, "the database has no advisories for %s packages", language)
+				p.Unassessed = unknownLanguage
 			}
 		}
 		i.add(ctx, packageKey{Package: p, kind: kind, file: f.Path})
 	}
 }
 
-// listOwned adds the packages in a file of the distribution, so that a search finds them. They are not matched, because
-// a distribution fixes a library without a change of its version.
-func (i *imageMatcher) listOwned(ctx context.Context, f *inventory.File) {
-	for _, p := range f.Packages {
-		owner := cmp.Or(f.Owner, "the operating system")
-		i.add(ctx, packageKey{Package: p, kind: cmp.Or(p.Kind, f.Kind), file: f.Path, owner: owner})
-	}
+const unknownLanguage = "no advisories for this language"
+
+// languageOf returns the name that the database has for the language of a kind of package.
+func languageOf(kind inventory.Kind) string {
+	driver, _ := library.NewDriver(fanal.LangType(kind))
+	return driver.Type()
 }
 
 // A libraryResult is what the database says about a package of a language.

@@ -29,7 +29,7 @@ var (
 	dpkg, deb           = scantest.Dpkg, scantest.Deb
 	rpms, rpm           = scantest.RPMs, scantest.RPM
 
-	debian  = files{release("debian", "13"), dpkg(deb("tar", "1"))} // without findings
+	debian  = files{release("debian", "13"), dpkg(deb("tar", "1", byDebian))} // without findings
 	bash    = dpkg(deb("bash", "5"))
 	lodash  = node("lodash", "4.17.20")
 	rhel    = release("rhel", "9.4")
@@ -142,8 +142,9 @@ func TestEachReaderLeadsToFindings(t *testing.T) {
 	c.add("hard link", "Covered openssl<3.5-1",
 		files{rhel, text("objects/1", rpms(openssl).Content), {Name: "usr/share/rpm/Packages.db", HardLink: "objects/1"}})
 	c.add("link to a link", "Covered", debian, files{{Name: "1", Symlink: "b.jar"}, {Name: "a.jar", HardLink: "1"}})
-	c.add("languages", "Covered PyYAML<5.4 PyYAML<5.4 golang.org/x/net<0.7.0 lodash<4.17.21 "+
-		"org.apache.logging.log4j:log4j-core<2.15.0 rack<2.2.4 time<0.2.23", scantest.Languages(t))
+	c.add("languages", "Covered Newtonsoft.Json<13.0.1 PyYAML<5.4 PyYAML<5.4 golang.org/x/net<0.7.0 "+
+		"guzzlehttp/psr7<1.8.4 lodash<4.17.21 org.apache.logging.log4j:log4j-core<2.15.0 rack<2.2.4 time<0.2.23",
+		scantest.Languages(t))
 	c.add("a jar by its name", "Covered spring-beans<5.3.18", files{scantest.Spring4Shell(t)})
 	c.add("a replaced program", "Covered", debian, files{scantest.GoProgram(t, "run")},
 		files{{Name: "run", Content: "#!/bin/sh", Mode: 0o755}})
@@ -196,7 +197,7 @@ func TestWhatWasNotCheckedIsNeverCovered(t *testing.T) {
 	for name, reason := range map[string]scan.Reason{
 		"lib/apk/db/installed": scan.DamagedList, "var/lib/rpm/Packages": scan.DamagedList,
 		"var/lib/rpm/rpmdb.sqlite-wal": scan.DamagedList, "usr/share/buildinfo/content-sets.json": scan.DamagedList,
-		"app/shop.deps.json": scan.NoReader, "vendor/composer/installed.json": scan.NoReader,
+		"app/shop.deps.json": scan.DamagedList, "vendor/composer/installed.json": scan.DamagedList,
 		"opt/conda/conda-meta/a.json": scan.NoReader, "opt/bitnami/redis/.spdx-redis.spdx": scan.DamagedList,
 	} {
 		c.add(name, "Incomplete "+string(reason), debian, files{text(name, strings.Repeat("?", 200))})
@@ -244,7 +245,7 @@ func TestOnlyACoveredDistributionSpeaksForItsFiles(t *testing.T) {
 	c.add("Red Hat", "Covered", files{rhel, program, rpms(rpm("tar", "1", "Red Hat", "/usr/bin/tar"))})
 	c.add("EPEL", "Covered"+found+" tar?", files{rhel, program, rpms(rpm("tar", "1", "Fedora Project", "/usr/bin/tar"))})
 	c.add("apk", "Covered", scantest.Alpine("3.23"),
-		files{program, text("lib/apk/db/installed", "P:tar\nV:1-r0\nF:usr/bin\nR:tar\n")})
+		files{program, text("lib/apk/db/installed", "P:tar\nV:1-r0\n"+byAlpine+"\nF:usr/bin\nR:tar\n")})
 	c.check()
 }
 
@@ -253,11 +254,13 @@ func TestTheLibrariesOfTheDistributionAreListedWithTheirOwner(t *testing.T) {
 	const name = "usr/share/shop/package.json"
 	library := text(name, lodash.Content)
 	r := run(t, job,
-		read(t, job, files{library, debian[0], dpkg(deb("deb", "1")), text("var/lib/dpkg/info/deb.md5sums", "0  "+name)}),
+		read(t, job, files{
+			library, debian[0], dpkg(deb("deb", "1", byDebian)), text("var/lib/dpkg/info/deb.md5sums", "0  "+name),
+		}),
 		read(t, job, files{library, rhel, rpms(rpm("rpm", "1", "Red Hat", "/"+name))}),
 		read(t, job, scantest.Alpine("3.23"), files{
 			library,
-			text("lib/apk/db/installed", "P:apk\nV:1-r0\nF:usr/share/shop\nR:package.json\n\nP:tar\nV:1-r0\n"),
+			text("lib/apk/db/installed", "P:apk\nV:1-r0\n"+byAlpine+"\nF:usr/share/shop\nR:package.json\n\nP:tar\nV:1-r0\n"),
 		}))
 	for i, owner := range []string{"deb", "rpm", "apk"} {
 		want := scan.Package{Type: "node-pkg", Name: "lodash", Version: "4.17.20", Path: "/" + name, Owner: owner}

@@ -39,6 +39,7 @@ type Matcher struct {
 	vulnerabilities map[string]uint32
 	ratings         map[ratingKey]scan.Finding
 	verdicts        map[coverageKey]scan.Reason
+	advised         map[sourceKey]bool  // see hasAdvisories
 	languages       map[string]bool     // those with advisories
 	spellings       map[string][]string // the names in the database, by their spelling
 }
@@ -49,7 +50,7 @@ func Open(job scan.MatchJob, out func(scan.Record) error) (*Matcher, error) {
 		job: job, out: out, seed: maphash.MakeSeed(),
 		packages: map[[2]uint64]writtenPackage{}, libraries: lru.New[packageKey, libraryResult](20_000),
 		vulnerabilities: map[string]uint32{}, ratings: map[ratingKey]scan.Finding{}, verdicts: map[coverageKey]scan.Reason{},
-		languages: map[string]bool{}, spellings: map[string][]string{},
+		languages: map[string]bool{}, spellings: map[string][]string{}, advised: map[sourceKey]bool{},
 	}
 	m.inventories = lru.NewWithEvict(4096, func(_ string, v *inventory.Inventory) { m.weight -= v.Weight })
 	if job.Database == "" {

@@ -57,6 +57,10 @@ func identityOf(kind inventory.Kind, p inventory.Package) packageIdentity {
 		p.Name = p.Name[strings.IndexByte(p.Name, ':')+1:]
 	case kind == inventory.Rust:
 		kind = inventory.Cargo
+	case kind == inventory.DotNet:
+		kind = inventory.NuGet
+	case kind == inventory.Composer:
+		kind = inventory.Packagist
 	}
 	return packageIdentity{kind, scan.Fold(p.Name), strings.TrimPrefix(strings.TrimPrefix(p.Version, "go"), "v")}
 }

@@ -24,10 +24,10 @@ type osContext struct {
 	rootIO, seal bool
 }
 
-// assessSystem adds the packages of the operating system. It reports whether the database covers the release.
+// assessSystem adds the packages of the operating system.
 func (i *imageMatcher) assessSystem(
 	ctx context.Context, release inventory.Release, files []*inventory.File,
-) (covered bool) {
+) installation {
 	i.result.OS, i.result.FixedOnly = release.String(), fixedOnly(release.Family)
 	manager := managerOf(release.Family)
 	packages := i.ownPackages(ctx, manager, files)
@@ -42,7 +42,7 @@ func (i *imageMatcher) assessSystem(
 		buildOf = inventory.Builds(i.layers)
 	}
 	s, arch := osContextOf(release, packages), commonArch(packages)
-	covered = len(packages) > 0
+	covered, byName := len(packages) > 0, make(map[string]*inventory.Package, len(packages))
 	for n, p := range packages {
 		if build := buildOf(p); n == 0 || build != s.build {
 			verdict := i.verdict(ctx, coverageKey{osContext{Release: s.Release, build: build}, arch})
@@ -53,8 +53,9 @@ func (i *imageMatcher) assessSystem(
 			s.build, s.unknown = build, verdict == scan.UnknownRelease
 		}
 		i.add(ctx, packageKey{Package: p, kind: manager, system: s})
+		byName[p.Name] = &packages[n]
 	}
-	return covered
+	return installation{system: s, covered: covered, packages: byName}
 }
 
 // ownPackages returns the packages in the lists of a package manager. It adds those in other lists as unassessed.
@@ -143,8 +144,7 @@ func (m *Matcher) verdict(ctx context.Context, p coverageKey) scan.Reason {
 	}
 	reason := scan.UnknownRelease
 	for _, name := range []string{"bash", "curl", "openssl"} {
-		oldest := inventory.Package{Name: name, Source: name, Version: "0", SourceVersion: "0", Arch: p.arch}
-		if found, ended, err := p.detect(ctx, oldest); err == nil && len(found) > 0 {
+		if found, ended, err := p.detect(ctx, oldestVersion(name, p.arch)); err == nil && len(found) > 0 {
 			reason = ""
 			if ended {
 				reason = scan.EndOfLife
@@ -154,6 +154,11 @@ func (m *Matcher) verdict(ctx context.Context, p coverageKey) scan.Reason {
 	}
 	m.verdicts[p] = reason
 	return reason
+}
+
+// oldestVersion returns a package to which all advisories for its name apply.
+func oldestVersion(name, arch string) inventory.Package {
+	return inventory.Package{Name: name, Source: name, Version: "0", SourceVersion: "0", Arch: arch}
 }
 
 func (m *Matcher) matchSystem(ctx context.Context, it packageKey) ([]scan.Finding, error) {

@@ -40,7 +40,7 @@ const (
 	// IDsFile is the small list of all IDs and aliases in the database.
 	IDsFile = "ids"
 	// ReaderVersion grows when stored inventories would miss packages that the readers now find.
-	ReaderVersion = 3
+	ReaderVersion = 4
 )
 
 // InventoryFile returns the file that has the inventory of a layer. The digest must be valid. Other files in dir may be

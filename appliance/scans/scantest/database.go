@@ -62,6 +62,8 @@ func Advisories() []Row {
 		Patched("rubygems", "rack", library, "2.2.4", "GHSA-ruby"),
 		Patched("go", "golang.org/x/net", library, "0.7.0", "GHSA-go"),
 		Patched("cargo", "time", library, "0.2.23", "GHSA-rust"),
+		Patched("nuget", "newtonsoft.json", library, "13.0.1", "GHSA-dotnet"),
+		Patched("composer", "guzzlehttp/psr7", library, "1.8.4", "GHSA-php"),
 	}
 }
 

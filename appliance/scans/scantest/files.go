@@ -89,14 +89,30 @@ func Languages(t testing.TB) []ocitest.File {
 		Zip(t, "opt/shop.war", POM("example", "shop", "1.0"),
 			Zip(t, "WEB-INF/lib/log4j-core-2.14.1.jar", POM("org.apache.logging.log4j", "log4j-core", "2.14.1"))),
 		GoProgram(t, "usr/bin/server"), RustProgram(t, "usr/bin/clock", `{"name":"time","version":"0.1.44"}`),
+		DotNet("Newtonsoft.Json/12.0.3"), Composer("guzzlehttp/psr7", "1.8.2"),
 	}
 }
 
+// DotNet returns the dependencies of a .NET program with one package, which is given as NAME/VERSION.
+func DotNet(library string) ocitest.File {
+	return ocitest.Text("app/shop.deps.json", fmt.Sprintf(`{"runtimeTarget":{"name":"net"},
+		"targets":{"net":{%q:{"runtime":{"a.dll":{}}}}},"libraries":{%[1]q:{"type":"package"}}}`, library))
+}
+
+// Composer returns the list of a PHP project in /srv with one package.
+func Composer(name, version string) ocitest.File {
+	return ocitest.Text("srv/vendor/composer/installed.json",
+		fmt.Sprintf(`{"packages":[{"name":%q,"version":%q}]}`, name, version))
+}
+
 // GoProgram returns a program that was built with golang.org/x/net v0.1.0.
-func GoProgram(t testing.TB, name string) ocitest.File {
+func GoProgram(t testing.TB, name string) ocitest.File { return GoProgramOf(t, name, "go1.21.0") }
+
+// GoProgramOf is [GoProgram] with the version of the toolchain.
+func GoProgramOf(t testing.TB, name, toolchain string) ocitest.File {
 	mark := strings.Repeat("\x00", 16)
 	info := []byte("\xff Go buildinf:\x08\x02" + mark)
-	for _, text := range []string{"go1.21.0", mark + "dep\tgolang.org/x/net\tv0.1.0\n" + mark} {
+	for _, text := range []string{toolchain, mark + "dep\tgolang.org/x/net\tv0.1.0\n" + mark} {
 		info = append(binary.AppendUvarint(info, uint64(len(text))), text...)
 	}
 	return Program(t, name, ".go.buildinfo", info)

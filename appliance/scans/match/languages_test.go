@@ -1,0 +1,92 @@
+package match_test
+
+import (
+	"testing"
+
+	"skerry.dev/skerry/appliance/scans/scantest"
+)
+
+func TestEachFormOfAGoVersionIsMatchedOrUnassessed(t *testing.T) {
+	const id = "CVE-2099-0003"
+	c := &table{t: t, job: newJob(t, scantest.Rated(id, 1), scantest.Row{
+		"go::Go", "stdlib", id, `{"VulnerableVersions":["<1.24.9",">=1.25.0-0, <1.25.0-rc.2"],"PatchedVersions":["1.24.9"]}`,
+	})}
+	for want, toolchains := range map[string][]string{
+		"Covered stdlib<1.24.9": {
+			"go1.24.4", "go1.24.4 (Red Hat 1.24.4-1.el9_6)", "go1.24.4 (Red Hat 1.24.4-1.el9_6) X:strictfipsruntime",
+			"go1.24.4 X:boringcrypto", "go1.24.4-X:nodwarf5", "go1.24.4-microsoft", "go1.24.4_fips", "go1.24.4\tshop",
+			"go1.18.3b7", "go1.18b7", "go1.20", "go1.18 gccgo (GCC) 12.2.0", "go1.21beta1", "go1.25rc1 (Shop)",
+		},
+		"Covered": {"go1.24.9", "go1.24.9-microsoft", "go1.24.9 (Red Hat 1.24.4-1)", "go1.24.10+fips", "go1.25rc2"},
+		"Covered stdlib?": {
+			"devel go1.25-1a2b3c Tue Jan 7", "go1.26-devel_1a2b3c", "go1.26-20250101-RC00", "go1.24.x", "unknown", "go",
+		},
+	} {
+		for _, toolchain := range toolchains {
+			c.add(toolchain, want, files{scantest.GoProgramOf(t, "run", toolchain)})
+		}
+	}
+	c.add("an SBOM", "Covered stdlib<1.24.9",
+		files{text("a.cdx.json", `{"components":[{"purl":"pkg:golang/stdlib@go1.24.4%20(Red%20Hat)"}]}`)})
+	c.check()
+}
+
+func TestThePackagesOfADotNetProgramAreMatched(t *testing.T) {
+	const found, damaged = "Covered Newtonsoft.Json<13.0.1", "Incomplete DamagedPackageList"
+	const library = `"libraries":{"Newtonsoft.Json/12.0.3":{"type":"package"}}}`
+	with := func(assets string) string {
+		return `{"runtimeTarget":{"name":"a"},"targets":{"a":{"Newtonsoft.Json/12.0.3":{"` + assets + `":{"a":{}}}}},` +
+			library
+	}
+	listing := func(key, kind string) string { return `{"libraries":{"` + key + `":{"type":"` + kind + `"}}}` }
+	c := newTable(t)
+	for want, contents := range map[string][]string{
+		found: {
+			with("runtime"), with("runtimeTargets"), with("native"), "\ufeff{" + library,
+			listing("runtimepack.Newtonsoft.Json/12.0.3", "runtimepack"), listing("Newtonsoft.Json/13.0.0.9", "Package"),
+		},
+		"Covered": {
+			with("compile"), listing("Newtonsoft.Json/1.0.0", "project"), listing("Newtonsoft.Json/13.0.1.0", "package"),
+			`{"libraries":{}}`,
+		},
+		"Covered a?": {listing("a", "package"), listing("a/1.*", "package")},
+		damaged:      {"", "null", "{}", "[]", with("runtime")[:80], listing("/1", "package"), listing("a/1", "")},
+	} {
+		for _, content := range contents {
+			c.add(content, want, debian, files{text("a.deps.json", content)})
+		}
+	}
+	c.add("also in an SBOM", found, files{
+		scantest.DotNet("Newtonsoft.Json/12.0.3"), text("a.cdx", "<bom><purl>pkg:nuget/newtonsoft.json@12.0.3</purl>"),
+	})
+	c.check()
+}
+
+func TestThePackagesOfComposerAreMatched(t *testing.T) {
+	const name, found, gap = "guzzlehttp/psr7", "Covered guzzlehttp/psr7<1.8.4", "Incomplete NoReader"
+	c := newTable(t)
+	for want, versions := range map[string][]string{
+		found: {"v1.8.2", "1.8.3.1", "1.8.4-RC1"}, "Covered": {"v1.8.4"},
+		"Covered " + name + "?": {"dev-main", "1.x-dev", "9999999-dev", "1.8.x", ""},
+	} {
+		for _, version := range versions {
+			c.add(version, want, debian, files{scantest.Composer(name, version)})
+		}
+	}
+	clean := scantest.Composer(name, "2.0.0")
+	c.add("Composer 1", found, files{text(clean.Name, ` [{"name":"guzzlehttp/psr7","version":"1.8.2"}]`)})
+	c.add("no packages", "Covered", debian, files{text(clean.Name, "[]")})
+	for _, content := range []string{"", "null", "{}", `[{"version":"1"}]`, clean.Content[:30]} {
+		c.add(content, "Incomplete DamagedPackageList", debian, files{text(clean.Name, content)})
+	}
+	for dir, want := range map[string]string{
+		"srv/": "Covered", "srv/vendor/a/b/": "Covered", "": gap, "srv/tools/": gap, "srv/vendor2/a/": gap,
+	} {
+		c.add("a lock file in /"+dir, want, files{text(dir+"composer.lock", "{}")}, files{clean})
+	}
+	c.add("removed", gap, files{text("srv/composer.lock", "{}"), clean}, files{text("srv/.wh.vendor", "")})
+	c.add("also in an SBOM", found, files{
+		scantest.Composer(name, "v1.8.2"), text("a.cdx", "<bom><purl>pkg:composer/guzzlehttp/psr7@1.8.2</purl>"),
+	})
+	c.check()
+}
