@@ -43,7 +43,7 @@ func (b *matchBatch) run(ctx context.Context, w *results.Writer, job scan.MatchJ
 	}
 	job.Images = func(yield func(scan.Image) bool) {
 		for at := range b.images {
-			if c, ok := b.send(&b.images[at]); ok && !yield(c) {
+			if c, ok := b.prepare(&b.images[at]); ok && !yield(c) {
 				return
 			}
 		}
@@ -65,8 +65,8 @@ func (b *matchBatch) run(ctx context.Context, w *results.Writer, job scan.MatchJ
 	return cmp.Or(b.err, err)
 }
 
-// send prepares an image for the worker. It returns false after an error, or if the image was deleted meanwhile.
-func (b *matchBatch) send(i *image) (scan.Image, bool) {
+// prepare returns an image for the worker. It returns false after an error, or if the image was deleted meanwhile.
+func (b *matchBatch) prepare(i *image) (scan.Image, bool) {
 	c, err := b.service.imageLayersOf(*i)
 	if err == nil {
 		err = c.createProofs()

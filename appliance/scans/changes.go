@@ -3,6 +3,7 @@ package scans
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"skerry.dev/skerry/appliance/scans/results"
 	"skerry.dev/skerry/meta"
@@ -12,6 +13,7 @@ import (
 // read the others again. For the zero value, all have changed.
 type changeCursor struct {
 	index    uint64             // of the log
+	matched  time.Time          // see resultSet
 	segments []*results.Segment // only compared, because they may be closed
 }
 
@@ -26,8 +28,9 @@ func (c *changeCursor) advance(db *meta.DB, e *resultSet) (repos []meta.RepoName
 	})
 	matched, known := e.repositoriesOf(added)
 	cleared := len(e.segments) == 0 && len(c.segments) > 0
-	*c = changeCursor{changes.Index, e.segments}
-	return append(matched, changes.Names...), changes.All || !known || cleared, nil
+	replaced := !e.Matched.Equal(c.matched)
+	*c = changeCursor{changes.Index, e.Matched, e.segments}
+	return append(matched, changes.Names...), changes.All || !known || cleared || replaced, nil
 }
 
 // repositoriesOf returns the repositories with results in some segments, or in those that they have replaced.

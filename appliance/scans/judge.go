@@ -103,7 +103,7 @@ func (j *judge) newVerdicts() (all []meta.Verdict, err error) {
 	if err != nil || spec.Gate == nil {
 		return nil, err
 	}
-	e, done := j.store.acquire()
+	e, done := j.store.acquireNewest()
 	defer done()
 	r := &reportBuilder{service: j.Service, now: j.Now(), resultSet: e}
 	r.ScanState = j.state(spec, e, false)

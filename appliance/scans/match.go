@@ -1,6 +1,7 @@
 package scans
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ func (r *scanRound) matchAll(ctx context.Context, d database) error {
 		return err
 	}
 	if len(r.resultSet.segments) == 0 { // no result has another database, so images that overtake can use this one
-		r.resultSet = &resultSet{Database: d}
+		r.resultSet = &resultSet{Database: d, Version: r.Version}
 	}
 	next := &resultSet{Database: d, Version: r.Version, Matched: r.Now()}
 	files, err := r.fill(ctx, next, all)
@@ -56,7 +57,7 @@ func (r *scanRound) matchAll(ctx context.Context, d database) error {
 	return nil
 }
 
-// fill adds the results of all images to an empty result set. It returns the nameHash of each file that they need.
+// fill adds results to an empty result set. It returns the nameHash of each file that any of the images needs.
 func (r *scanRound) fill(ctx context.Context, next *resultSet, all []image) (files []uint32, err error) {
 	add := func(b *matchBatch, repos []meta.RepoName) error {
 		segment, err := r.match(ctx, b, next.Database)
@@ -66,8 +67,17 @@ func (r *scanRound) fill(ctx context.Context, next *resultSet, all []image) (fil
 		}
 		return err
 	}
+	superseded := next.Database.Layer != r.resultSet.Database.Layer || next.Version != r.resultSet.Version
+	if superseded && r.spec.Gate != nil {
+		r.setPreview(new(*next))
+		defer r.setPreview(nil)
+	}
 	r.overtook = nil
-	for images := range slices.Chunk(all, r.batchMax) {
+	now, later := r.postpone(all)
+	if files, err = r.filesOf(ctx, later); err != nil {
+		return nil, err
+	}
+	for images := range slices.Chunk(now, r.batchMax) {
 		if err := add(&matchBatch{service: r.Service, images: images, long: len(all) > mergeMax}, nil); err != nil {
 			return nil, err
 		}
@@ -76,6 +86,35 @@ func (r *scanRound) fill(ctx context.Context, next *resultSet, all []image) (fil
 		err = add(&matchBatch{service: r.Service, images: r.overtook}, repositoriesIn(r.overtook))
 	}
 	return files, err
+}
+
+// postpone leaves the images without a result to later rounds, except for one batch. Unlike matchAll, these rounds keep
+// their work at a restart.
+func (r *scanRound) postpone(all []image) (now, later []image) {
+	for _, i := range all {
+		if entry, _ := r.resultSet.lookUp(i); entry != nil {
+			now = append(now, i)
+		} else {
+			later = append(later, i)
+		}
+	}
+	batch := min(len(later), r.batchMax)
+	return append(now, later[:batch]...), later[batch:]
+}
+
+// filesOf returns the nameHash of each file that the images need.
+func (r *scanRound) filesOf(ctx context.Context, images []image) ([]uint32, error) {
+	if len(images) == 0 {
+		return nil, nil
+	}
+	b := &matchBatch{service: r.Service}
+	err := r.whileOvertaking(ctx, func() error {
+		for at := 0; at < len(images) && ctx.Err() == nil; at++ {
+			b.prepare(&images[at])
+		}
+		return cmp.Or(b.err, ctx.Err())
+	})
+	return b.files, err
 }
 
 func repositoriesIn(images []image) (repos []meta.RepoName) {
@@ -100,11 +139,15 @@ func (r *scanRound) matchNew(ctx context.Context, ready []image) error {
 		_, at := r.resultSet.lookUp(i)
 		return isReady[i] || at >= first
 	})
+	if err == nil && !known {
+		repos, err = r.changedByMerge(all)
+	}
 	if err != nil {
 		return err
 	}
 	if !r.overtaking {
 		r.reserved = end
+		defer func() { r.reserved = 0 }()
 	}
 	b := &matchBatch{service: r.Service, images: all, long: len(all) > mergeMax && !r.hurries(ready)}
 	segment, err := r.match(ctx, b, r.resultSet.Database)
@@ -121,6 +164,13 @@ func (r *scanRound) matchNew(ctx context.Context, ready []image) error {
 	}
 	r.more = r.more || pending > 0
 	return nil
+}
+
+// changedByMerge returns the repositories of the images, and those that lose their results because they are no longer
+// scanned. Without this list, the status would count all images again after each merge.
+func (r *scanRound) changedByMerge(images []image) ([]meta.RepoName, error) {
+	all, err := r.repositories()
+	return distinct(append(slices.DeleteFunc(all, r.spec.Scans), repositoriesIn(images)...)), err
 }
 
 // hurries reports whether a client may be waiting for the images.

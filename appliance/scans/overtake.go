@@ -46,6 +46,15 @@ func (r *scanRound) whileOvertaking(ctx context.Context, job func() error) error
 	}
 }
 
+// overtakeIfDue lets images overtake the round's own work, and returns the time that they took.
+func (r *scanRound) overtakeIfDue(ctx context.Context) time.Duration {
+	start := time.Now()
+	if start.After(r.nextLook) {
+		r.nextLook = r.overtake(ctx)
+	}
+	return time.Since(start)
+}
+
 // overtake scans some new or awaited images, and returns the time of the next search. After an error the images wait
 // for their turn, which reports the error if it lasts. For example, the memory may suffice for only one worker.
 func (r *scanRound) overtake(ctx context.Context) (next time.Time) {
@@ -69,9 +78,7 @@ func (r *scanRound) overtakers(ctx context.Context) (awaited, recent []image, er
 	if err := r.findPushes(ctx); err != nil {
 		return nil, nil, err
 	}
-	r.mu.Lock()
-	awaited = slices.Clone(r.awaited)
-	r.mu.Unlock()
+	awaited = r.awaitedImages()
 	finished := func(i image) bool { return !r.spec.Scans(i.repo) || !r.needsWork(i) }
 	recent = slices.DeleteFunc(r.recent.images(r.Now()), func(i image) bool {
 		return slices.Contains(awaited, i) || finished(i)
@@ -128,17 +135,13 @@ func (r *scanRound) scanAhead(ctx context.Context, awaited, recent []image) erro
 			ready = append(ready, i)
 		}
 	}
-	if len(ready) == 0 {
-		return nil
+	if len(ready) > 0 {
+		if err := r.matchNew(ctx, ready); err != nil {
+			return err
+		}
 	}
-	if err := r.matchNew(ctx, ready); err != nil {
-		return err
-	}
-	isReady := func(i image) bool { return slices.Contains(ready, i) }
-	r.overtook = slices.DeleteFunc(r.overtook, isReady) // an image comes again when an absent layer arrives
-	r.overtook = append(r.overtook, ready...)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.awaited = slices.DeleteFunc(r.awaited, isReady)
-	return nil
+	repeated := func(i image) bool { return slices.Contains(ready, i) } // because an absent layer has arrived
+	r.overtook = append(slices.DeleteFunc(r.overtook, repeated), ready...)
+	r.stopAwaiting(ready)
+	return r.renewPreview(ctx, append(r.awaitedImages(), ready...))
 }

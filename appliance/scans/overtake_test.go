@@ -4,15 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 const backlogImages, backlogLayers, backlogBatch = 200, 30, 70
@@ -37,13 +42,45 @@ func withBacklog(t *testing.T, test func(*world)) {
 func TestAFirstScanFinishesAlthoughTheNodeRestartsOften(t *testing.T) {
 	withBacklog(t, func(w *world) {
 		w.configure(resource.ScannerSpec{})
-		for _, covered := range []int{backlogBatch, 2 * backlogBatch, backlogImages} {
-			w.pass((backlogBatch + 10) * time.Second)
+		for range 2 { // the second time, all layers are already read
+			for _, covered := range []int{backlogBatch, 2 * backlogBatch, backlogImages} {
+				w.pass((backlogBatch + 10) * time.Second)
+				w.restart()
+				w.equal(w.report(everything).Images.Covered, covered)
+			}
+			w.stop()
+			w.must(os.Remove(w.files("published")[0]))
 			w.restart()
-			w.equal(w.report(everything).Images.Covered, covered)
 		}
 		w.equal(strings.Count(w.worker.done(), "read"), backlogLayers)
 	})
+}
+
+func TestAFirstScanFinishesAlthoughEachSurveyIsInterrupted(t *testing.T) {
+	for name, interrupt := range map[string]func(*world, int){
+		"by a change": func(w *world, _ int) { w.service.ObjectsChanged() },
+		"by a client": func(w *world, n int) { w.report(one(fmt.Sprint("app:", backlogImages-1-n))) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withBacklog(t, func(w *world) {
+				w.worker.perImage.Store(0)
+				w.cfg.InCluster = func(ctx context.Context) (u meta.InUse, stale, err error) {
+					if ctx != w.Context() { // not in a query
+						wait.For(ctx, 3*time.Second) // as long as the survey of a large registry
+					}
+					return nil, nil, nil
+				}
+				w.restart()
+				w.configure(resource.ScannerSpec{})
+				for n := range 20 {
+					interrupt(w, n)
+					w.pass(time.Second)
+				}
+				w.stop()
+				w.equal(w.report(everything).Images.Covered, backlogImages)
+			})
+		})
+	}
 }
 
 func TestANewImageOvertakesEachLongJob(t *testing.T) {
@@ -75,8 +112,8 @@ func TestANewImageOvertakesEachLongJob(t *testing.T) {
 					w.pass(5 * time.Second)
 					w.equal(affected(), n+1)
 				}
-				for range 200 { // the end of the job takes no result away
-					w.pass(2 * time.Second)
+				for range 80 { // the end of the job takes no result away
+					w.pass(5 * time.Second)
 					w.equal(affected(), 3)
 				}
 				r := w.report(everything)
@@ -89,6 +126,30 @@ func TestANewImageOvertakesEachLongJob(t *testing.T) {
 			})
 		})
 	}
+}
+
+// slowUse takes a second for each image.
+type slowUse struct{ *world }
+
+func (u slowUse) Manifest(meta.RepoName, digest.Digest) bool {
+	return wait.For(u.Context(), time.Second)
+}
+func (slowUse) Tag(meta.RepoName, meta.Tag) bool { return false }
+
+func TestANewImageOvertakesALongSurvey(t *testing.T) {
+	scanned(t, func(w *world) {
+		w.stop()
+		for n := range 30 {
+			w.push(fmt.Sprint("old", n, ":1"), "bash")
+		}
+		w.settle()
+		w.cfg.InCluster = func(context.Context) (u meta.InUse, stale, err error) { return slowUse{w}, nil, nil }
+		w.restart()
+		w.pass(5 * time.Second)
+		w.push("new:1", "zlib")
+		w.pass(5 * time.Second)
+		w.wantJobs("read zlib, match")
+	})
 }
 
 func (w *world) scanBacklog() {

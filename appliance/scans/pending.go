@@ -54,7 +54,8 @@ func (r *scanRound) platforms(
 // pendingImages returns the images that need work: first those that clients wait for, then those in use. It also
 // renews the list of the layers to fetch.
 func (r *scanRound) pendingImages(ctx context.Context) ([]image, error) {
-	defer func(start time.Time) { r.surveyTime = time.Since(start) }(time.Now())
+	var overtaken time.Duration
+	defer func(start time.Time) { r.surveyTime = time.Since(start) - overtaken }(time.Now())
 	next, repos, err := r.beginSurvey()
 	if err != nil {
 		return nil, err
@@ -63,6 +64,7 @@ func (r *scanRound) pendingImages(ctx context.Context) ([]image, error) {
 	var absent []absentLayer
 	useOf := r.uses(ctx)
 	err = r.eachTree(ctx, repos, func(repo meta.RepoName, t manifestTree) error {
+		overtaken += r.overtakeIfDue(ctx)
 		if r.finished(repo, t) {
 			return nil
 		}

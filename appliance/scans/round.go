@@ -36,9 +36,10 @@ type scanRound struct {
 	resultSet *resultSet
 	urgent    []image // that clients wait for
 
-	surveyTime time.Duration
-	matched    int  // images
-	more       bool // work is left that can start now
+	surveyTime  time.Duration
+	earliestEnd time.Time // see scanImages
+	matched     int       // images
+	more        bool      // work is left that can start now
 
 	// These fields let new images overtake a job; see overtake.go.
 	nextLook   time.Time
@@ -126,12 +127,31 @@ func (r *scanRound) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ready, err := r.readImages(ctx, waiting)
-	if err != nil || len(ready) == 0 {
-		return err
-	}
-	return r.matchNew(ctx, ready)
+	return r.scanImages(ctx, waiting)
 }
+
+// scanImages scans some of the images. Each waiting client and each change of an object asks for a new round, but in a
+// large registry the survey of a round takes seconds. If rounds ended at once, they would do nothing but surveys. So a
+// round first works for longer than its survey took, and awaited images overtake meanwhile.
+func (r *scanRound) scanImages(ctx context.Context, waiting []image) error {
+	r.earliestEnd = time.Now().Add(lookShare * r.surveyTime)
+	for {
+		ready, rest, err := r.readImages(ctx, waiting)
+		if err == nil && len(ready) > 0 {
+			err = r.matchNew(ctx, ready)
+		}
+		if err != nil {
+			return err
+		}
+		if len(ready) == 0 || r.mayEnd() {
+			r.more = r.more || len(rest) > 0
+			return nil
+		}
+		waiting = rest
+	}
+}
+
+func (r *scanRound) mayEnd() bool { return !time.Now().Before(r.earliestEnd) }
 
 // outdated reports whether all images need a new match.
 func (r *scanRound) outdated(d database) bool {
@@ -141,36 +161,35 @@ func (r *scanRound) outdated(d database) bool {
 }
 
 // readImages reads the layers of images, and returns the images that can be matched now. It stops early if results
-// should be published.
-func (r *scanRound) readImages(ctx context.Context, waiting []image) (ready []image, err error) {
+// should be published, and returns the rest.
+func (r *scanRound) readImages(ctx context.Context, waiting []image) (ready, rest []image, err error) {
 	end := time.Now().Add(max(readTime, surveyShare*r.surveyTime))
-	for _, i := range waiting {
+	for at, i := range waiting {
 		urgent := slices.Contains(r.urgent, i)
 		enough := len(ready) == r.batchMax || time.Now().After(end)
 		delaysClient := !urgent && r.isAwaited(ready)
 		if publishNow := enough || delaysClient; publishNow && len(ready) > 0 {
-			r.more = true
-			break
+			return ready, waiting[at:], nil
 		}
 		complete, err := r.readImage(ctx, i, urgent)
 		if errors.Is(err, errPreempted) {
-			r.more = true
-			break
+			return ready, waiting[at:], nil
 		}
 		if err != nil && !meta.Absent(err) {
-			return nil, err
+			return nil, nil, err
 		}
 		if complete {
 			ready = append(ready, i)
 		}
 	}
-	return ready, nil
+	return ready, nil, nil
 }
 
 // isAwaited reports whether a client waits for these images, or for one that this round does not know.
 func (r *scanRound) isAwaited(ready []image) bool {
 	hasUrgent := len(ready) > 0 && slices.Contains(r.urgent, ready[0])
-	return hasUrgent || len(r.wake) > 0
+	woken := len(r.wake) > 0 && r.mayEnd()
+	return hasUrgent || woken
 }
 
 // readImage reports whether each layer has an inventory now, or is lost. A layer that fails delays only its images.

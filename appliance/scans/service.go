@@ -148,6 +148,18 @@ func (s *Service) await(i image) {
 	time.AfterFunc(patience, func() { s.preemptFor(i) })
 }
 
+func (s *Service) awaitedImages() []image {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.awaited)
+}
+
+func (s *Service) stopAwaiting(served []image) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.awaited = slices.DeleteFunc(s.awaited, func(i image) bool { return slices.Contains(served, i) })
+}
+
 // preemptFor ends a read that has a low priority, unless the image has overtaken that read.
 func (s *Service) preemptFor(i image) {
 	s.mu.Lock()

@@ -68,6 +68,7 @@ type store struct {
 
 	mu      sync.RWMutex // held for reading while a query uses the segments
 	current *resultSet   // nil until it is loaded
+	preview *resultSet   // usually nil; see preview.go
 }
 
 func (s *store) path(names ...string) string { return filepath.Join(s.dir, filepath.Join(names...)) }

@@ -74,9 +74,10 @@ bench-files: build ## the server's CPU for a file beside the same blob at /v2/ a
 	@$(APT) curl=curl
 	FILE_BYTES=8000000000 $(TAGGED),clients -v -run PiecesOfAFile -bench 'FileBesideItsBlob|FileAmongMany' -benchtime 20x -timeout 30m ./test/clients
 
-bench-scans: build ## a first scan beside Trivy, and 10,000 images with a database of the published size; wants 5 GB of disk
+bench-scans: build ## a first scan beside Trivy, a database of the published size, and 200,000 images; wants 5 GB of disk
 	@$(APT) $(SCANS)
 	$(call with,MORE_CLIENTS) $(TAGGED),scans -v -run '^$$' -bench . -benchtime 1x -timeout 30m ./test/scans
+	$(TAGGED),bench -v -run '^$$' -bench LargeFirstScan -benchtime 1x ./test/bench
 
 bench-logins: build ## the server's CPU for the requests of a user of a directory, beside those of a local account
 	@$(APT) /usr/sbin/slapd=slapd

@@ -114,10 +114,10 @@ func realImages(t *testing.T) map[string][]files {
 			"opt/bitnami/elasticsearch/.spdx-elasticsearch.spdx")},
 		"java": {tree(t, parsers+"java/jar/testdata/maven.war", "app.war")},
 
-		"dotnet": {dotNetLists(t, "shared"), dotNetProgram(t)},
-		"dotnet-sdk": {dotNetLists(t, "sdk")},
+		"dotnet":         {dotNetLists(t, "shared"), dotNetProgram(t)},
+		"dotnet-sdk":     {dotNetLists(t, "sdk")},
 		"dotnet-samples": {tree(t, parsers+"dotnet/core_deps/testdata", "app")},
-		"composer": composerProject(t),
+		"composer":       composerProject(t),
 		"composer-sample": {tree(t, trivy+"fanal/analyzer/language/php/composer/testdata/composer-vendor/happy",
 			"vendor/composer")},
 	}
@@ -168,9 +168,9 @@ func madeImages(t *testing.T) map[string][]files {
 // intended has the packages in which only one side finds something.
 var intended = map[string]string{
 	"dotnet-samples": "Skerry: Microsoft.NETCore.App.Runtime.linux-x64", // Trivy 0.70 skips a runtimepack
-	"hard-link":    "Skerry: openssl",
-	"replaced":     "Trivy: golang.org/x/net, Trivy: stdlib",
-	"spring4shell": "Skerry: spring-beans",
+	"hard-link":      "Skerry: openssl",
+	"replaced":       "Trivy: golang.org/x/net, Trivy: stdlib",
+	"spring4shell":   "Skerry: spring-beans",
 }
 
 // pushMixed compresses the first layer with gzip, and the others with zstd.
