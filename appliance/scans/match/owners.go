@@ -72,7 +72,8 @@ func (i *imageMatcher) listOwned(ctx context.Context, f *inventory.File, origin 
 		if origin == inventory.FromEither {
 			doubt = i.doubtAboutOwned(ctx, it)
 		}
-		if it.Unassessed = doubt; doubt == "" {
+		it.Unassessed = doubt
+		if doubt == "" {
 			it.owner = cmp.Or(f.Owner, "the operating system")
 		}
 		i.add(ctx, it)
