@@ -106,6 +106,7 @@ func (t *translator) writeProject(p project) {
 	if why := t.withheld[p.Name]; why != "" {
 		t.omit("all roles on %s: %s. The commands below grant them without this restriction.", p.Name, why)
 	}
+	t.proposeGate(p)
 	t.grantMembers(p)
 	t.omitNamed("webhook", p.webhooks, "Skerry sends other payloads")
 	t.omitAllowlist(p.Allowlist)

@@ -137,6 +137,21 @@ func TestRestrictedProjectsGetNoRoles(t *testing.T) {
 	}
 }
 
+func TestAGateIsOnlyProposed(t *testing.T) {
+	text := recorded(t, `"projects": [{"name": "a", "metadata": {"prevent_vul": "true", "severity": "High"}},
+		{"name": "b", "metadata": {"prevent_vul": "true", "severity": "none", "enable_content_trust": "true"}},
+		{"name": "c", "metadata": {"prevent_vul": "false", "severity": "high"}}]`).export(t, "")
+	for part, want := range map[string]bool{
+		`#   gate: {repositories: ["a/*"], failOn: high}`: true, `#   gate: {repositories: ["b/*"], failOn: low}`: true,
+		`gate: {repositories: ["c/*"]`: false, "kind: Scanner": false,
+	} {
+		if strings.Contains(text, part) != want {
+			t.Errorf("the export has %q: want %t\n%s", part, want, text)
+		}
+	}
+	wantFacts(t, text, "!pull a cluster", "!pull b cluster", "pull c cluster")
+}
+
 func TestExternalUsersAndGroups(t *testing.T) {
 	const changes = `"configurations": {"auth_mode": {"value": %q}},
 		"usergroups": [{"id": 1, "group_name": "Devs", "ldap_group_dn": %q}],
