@@ -28,7 +28,8 @@ func createScannerCommand() *cli.Command {
 		Description: "Scans need Trivy's database, which is an ordinary tag in this registry:\n" +
 			"   skerry import ghcr.io/aquasecurity/trivy-db:2 aquasecurity/trivy-db\n" +
 			"   skerry scanner create --database aquasecurity/trivy-db:2 --delete-old-databases\n" +
-			"skerry scan shows the results. For the allowlist, see skerry explain scanner.spec.ignore.",
+			"skerry scan shows the results. For the allowlist, see skerry explain scanner.spec.ignore.\n" +
+			"To deny pulls of new vulnerable images, see skerry manual gate.",
 		Flags: createFlags(
 			&cli.StringFlag{Name: "database", Usage: "use the database in `REPOSITORY:TAG`"},
 			&cli.StringFlag{Name: "node", Usage: "scan on `NODE` (default: the node that gets this command)"},
@@ -77,7 +78,34 @@ func scannerFields(c *cli.Context, _ string) (map[string]any, error) {
 		}
 		spec["staleAfter"] = age.String()
 	}
-	return map[string]any{"spec": spec}, nil
+	return map[string]any{"spec": spec}, keepGate(c, spec)
+}
+
+// keepGate adds the gate of a Scanner that is being replaced to spec, with its exceptions. No flag can state them, and
+// without the gate all failed images would be served.
+func keepGate(c *cli.Context, spec map[string]any) error {
+	if !c.Bool("replace") {
+		return nil
+	}
+	client, err := cmdutil.Connect(c)
+	if err != nil {
+		return err
+	}
+	kind, _ := resource.KindOf(resource.ScannerKind) // the kind exists
+	doc, err := client.Object(c.Context, kind, resource.SingleName)
+	if cmdutil.IsNotFound(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	old, err := resource.ReadScanner(doc)
+	if err != nil || old.Gate == nil {
+		return err
+	}
+	spec["gate"], spec["ignore"] = old.Gate, old.Ignore
+	cmdutil.PrintNotes(c, []string{"the gate and the allowlist are kept; to change them, run skerry scanner edit"})
+	return nil
 }
 
 func warnOfScans(c *cli.Context, problems []api.ScanProblem) {
