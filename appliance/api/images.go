@@ -167,6 +167,8 @@ type Image struct {
 	InUse string `json:"inUse,omitempty"`
 	// StreamError is the reason why the Kubernetes cluster refuses this tag in its image stream, such as a LimitRange.
 	StreamError string `json:"streamError,omitempty"`
+	// Verdict is the worst verdict of the image and its platforms. It is absent if no gate and no block applies.
+	Verdict Verdict `json:"verdict,omitzero"`
 }
 
 // A Platform is the image for one platform.
@@ -181,6 +183,7 @@ type Platform struct {
 	Bytes   int64        `json:"bytes"`
 	Layers  []Layer      `json:"layers"`
 	Config  *ImageConfig `json:"config,omitempty"` // absent for artifacts, and if it cannot be read now
+	Verdict Verdict      `json:"verdict,omitzero"`
 }
 
 // Name returns the platform with everything that makes a client choose it among the others of an index, as in

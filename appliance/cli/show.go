@@ -133,6 +133,7 @@ func imageRows(w io.Writer, i api.Image) {
 	cmdutil.Row(w, "Size", human.Size(i.Bytes))
 	cmdutil.Row(w, "Pushed", strings.TrimSuffix(human.Time(i.Pushed)+" by "+i.PushedBy, " by "))
 	cmdutil.Row(w, "Last pull", lastPull(i))
+	verdictRows(w, i)
 	switch i.InUse {
 	case "yes":
 		cmdutil.Row(w, "In use", "yes, in the Kubernetes cluster")
@@ -153,6 +154,20 @@ func imageRows(w io.Writer, i api.Image) {
 	}
 }
 
+func verdictRows(w io.Writer, i api.Image) {
+	title := "Verdict"
+	if i.Verdict.State == api.VerdictPassed {
+		cmdutil.Row(w, title, i.Verdict)
+	}
+	for _, denial := range i.Denials() {
+		cmdutil.Row(w, title, denial)
+		title = ""
+	}
+	if effect := i.Verdict.Effect(); effect != "" {
+		cmdutil.Row(w, title, effect)
+	}
+}
+
 func lastPull(i api.Image) string {
 	if i.LastPulled.IsZero() {
 		return pullAge(i.LastPulled, i.Uncounted)
@@ -165,13 +180,21 @@ func platformRows(c *cli.Context, w io.Writer, all []api.Platform) {
 		return
 	}
 	cmdutil.Row(w)
-	cmdutil.Row(w, "PLATFORM", "DIGEST", "SIZE", "LAYERS")
+	head := []any{"PLATFORM", "DIGEST", "SIZE", "LAYERS"}
+	hasVerdicts := slices.ContainsFunc(all, func(p api.Platform) bool { return p.Verdict.State != "" })
+	if hasVerdicts {
+		head = append(head, "VERDICT")
+	}
+	cmdutil.Row(w, head...)
 	for _, p := range all {
+		cells := []any{p.Name(), shortDigest(c, p.Digest), human.Size(p.Bytes), len(p.Layers)}
 		if p.Missing {
-			cmdutil.Row(w, p.Name(), shortDigest(c, p.Digest), "-", "not in this registry")
-			continue
+			cells = []any{p.Name(), shortDigest(c, p.Digest), "-", "not in this registry"}
 		}
-		cmdutil.Row(w, p.Name(), shortDigest(c, p.Digest), human.Size(p.Bytes), len(p.Layers))
+		if hasVerdicts {
+			cells = append(cells, cmp.Or(p.Verdict.State, "-"))
+		}
+		cmdutil.Row(w, cells...)
 	}
 }
 

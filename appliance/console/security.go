@@ -28,6 +28,9 @@ type securityPage struct {
 	Matches *scanMatches
 	List    *scanList
 	Summary *scanSummary
+
+	Denied     []deniedCard
+	OnlyDenied bool // the page has no scan results
 }
 
 // Search returns the field for the search.
@@ -43,7 +46,7 @@ func (p securityPage) Says() string {
 	return "All images"
 }
 
-func (pr *pageRequest) securitySection(rest string) error {
+func (pr *pageRequest) securitySection(rest string) (err error) {
 	if rest != "" {
 		return meta.ErrNotFound
 	}
@@ -54,8 +57,20 @@ func (pr *pageRequest) securitySection(rest string) error {
 		query.Search = p.Query
 	}
 	p.Short = p.Query != query.Search
-	p.Scan = pr.scanAll(query)
-	switch view := q.Get("view"); {
+	view := q.Get("view")
+	p.OnlyDenied = view == deniedView
+	if p.OnlyDenied {
+		p.Denied, err = pr.deniedCards(deniedMax)
+	} else {
+		p.Scan = pr.scanAll(query)
+	}
+	if view == "" && query.Search == "" {
+		p.Denied, err = pr.deniedCards(worstMax)
+	}
+	if err != nil {
+		return err
+	}
+	switch {
 	case p.Scan == nil || p.Scan.Error != "":
 	case query.Search != "":
 		p.Matches = &scanMatches{p.Scan, p.Query, pr.pageOfImages(p.Scan.Items)}

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -73,15 +70,9 @@ func TestTheSecurityPageAndTheMainSearch(t *testing.T) {
 	w.restart()
 	ann := w.browser().signIn("ann", w.account("ann", true))
 	bob := w.browser().signIn("bob", w.account("bob", false))
-	markup := regexp.MustCompile(`(<[^>]*>|\s)+`)
 	want := func(b *browser, path, pattern, lacks string) {
 		t.Helper()
-		status, page, _ := b.get("/console/" + path)
-		text := markup.ReplaceAllString(page, " ")
-		if status != http.StatusOK || strings.Contains(page, "<script>alert") ||
-			!regexp.MustCompile(pattern).MatchString(text) || strings.Contains(text, lacks) {
-			t.Errorf("%s: status %d; want %q and not %q\n%s", path, status, pattern, lacks, text)
-		}
+		wantPageText(t, b, path, pattern, lacks)
 	}
 	want(ann, "security/", "critical 8 0 2 1 high 9 0 1 1 .* expired.* EndOfLife 1 .* built 3 days ago.*"+
 		"in use .* team/bad:1 .* team/mild:1 .* without a known use .* team/unused:1", "team/partial")

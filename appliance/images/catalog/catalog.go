@@ -8,6 +8,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/meta"
@@ -36,6 +37,7 @@ type Config struct {
 // A Catalog implements [api.ImagesOperator]. It is safe for concurrent use.
 type Catalog struct {
 	Config
+	checker   *admission.Checker
 	platforms digestCache[unique.Handle[string]] // by the digest of the image configuration
 	images    digestCache[plainImage]            // by the digest of the manifest
 	kinds     lru.Cache[digest.Digest, string]   // of Sigstore bundles, by the digest of the manifest
@@ -54,7 +56,7 @@ const (
 // New returns a Catalog.
 func New(cfg Config) *Catalog {
 	kinds := lru.New[digest.Digest, string](kindsMax)
-	return &Catalog{Config: cfg, kinds: kinds, scans: make(chan struct{}, scansMax)}
+	return &Catalog{Config: cfg, checker: admission.New(cfg.Meta.DB), kinds: kinds, scans: make(chan struct{}, scansMax)}
 }
 
 // scan waits until the caller may read all names. The caller must call done at the end.

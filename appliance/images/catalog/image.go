@@ -70,7 +70,8 @@ func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, r
 		}
 	}
 	i.InUse = c.inUse(ctx, i, o)
-	return i, nil
+	err = c.addVerdicts(&i)
+	return i, err
 }
 
 // History implements [api.ImagesOperator].
