@@ -34,6 +34,32 @@ func TestCosignSignsByTag(t *testing.T) {
 	}
 }
 
+// TestCosignBehindTheGate has no vulnerability database, so no new image gets a verdict. A pusher must still be able to
+// sign one, and a puller must get the new signatures of an image that has passed.
+func TestCosignBehindTheGate(t *testing.T) {
+	t.Parallel()
+	b, passed := newSignedBox(t)
+	logInAs := func(name string) {
+		secret := b.skerry("token", "create", name, "--role", "system:image-"+name, "--on", "signed")
+		b.input(strings.TrimSpace(secret), "cosign", "login", b.Addr, "-u", name, "--password-stdin")
+	}
+	b.skerry("scanner", "create", "--database", "trivy/db:2")
+	b.skerry("patch", "scanner", "cluster", "-p", `{"spec": {"gate": {"repositories": ["signed/*"], "failOn": "high"}}}`)
+	b.copyIn(image(t, tinyImage), "signed/app:2")
+	says(t, b.skerry("show", "signed/app:2"), "Waiting for a scan")
+
+	logInAs("pusher")
+	b.run("cosign", "signing-config", "create", "--out", b.path("nobody.json"))
+	b.cosign("sign", "--key", b.path("cosign.key"), "--signing-config", b.path("nobody.json"), "--yes",
+		passed, b.ref("signed/app:2"))
+	b.cosign("sign", "--key", b.path("cosign.key"), "--new-bundle-format=false", "--use-signing-config=false",
+		"--tlog-upload=false", "--yes", passed)
+
+	logInAs("puller")
+	b.verified(passed)
+	b.cosign("verify", "--key", b.path("cosign.pub"), "--new-bundle-format=false", "--insecure-ignore-tlog", passed)
+}
+
 // newSignedBox makes a box with a key pair and an image to sign.
 func newSignedBox(t *testing.T) (*box, string) {
 	t.Helper()

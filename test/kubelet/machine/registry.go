@@ -18,6 +18,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // Password is the password of the account admin after [Machine.Connect].
@@ -186,8 +188,12 @@ func (r *Registry) Push(t testing.TB, name string) (d digest.Digest) {
 
 // TryPush pushes an image once, and returns the digest of its manifest.
 func (r *Registry) TryPush(ctx context.Context, name string, image Image) (digest.Digest, error) {
+	return r.TryPushBuilt(ctx, name, image.build())
+}
+
+// TryPushBuilt is [Registry.TryPush] for any content, such as an artifact.
+func (r *Registry) TryPushBuilt(ctx context.Context, name string, built ocitest.Image) (digest.Digest, error) {
 	repo, tag, _ := strings.Cut(name, ":")
-	built := image.build()
 	for _, step := range built.Requests(repo, tag) {
 		if _, err := r.Do(ctx, step.Method, step.Path, step.Body); err != nil {
 			return "", err
