@@ -20,7 +20,7 @@
 //	openshift/   releases and updates           release · updates · ready
 //	mirror/      images of other registries     cache · importer · setup · delta
 //	kubernetes/  the cluster around Skerry      api
-//	images/      what the registry holds        catalog · edit · newest · whole · webhook
+//	images/      what the registry holds        catalog · edit · blocks · newest · whole · webhook
 //	access/      who may do what, the audit     admission · directory
 //	storage/     blobs on disks or in a bucket  replicate · gc · keep · ruleruns · backup
 //	objects/     the configuration that all nodes share

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"skerry.dev/skerry/appliance/images/blocks"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/images/edit"
 	"skerry.dev/skerry/appliance/registry"
@@ -16,6 +17,14 @@ func (a *Appliance) newCatalog() *catalog.Catalog {
 		Shared: func() bool { return a.storage.Bucket != nil }, FewCopies: a.storage.FewCopies,
 		FromCentre: a.sites.FetchedBytes, Disk: func() (catalog.Disk, error) { return a.Parts().DiskUse() },
 	})
+}
+
+// blocksOperator blocks and unblocks images.
+func (a *Appliance) blocksOperator() blocks.Operator {
+	return blocks.Operator{
+		Meta: a.meta, Objects: a.syncer.Operator(), Confirm: a.cluster.ConfirmRead,
+		InCluster: a.kubernetes.Needed, InRollouts: a.inRollouts, AtSites: a.sites.Copies,
+	}
 }
 
 // editor deletes, restores, tags and copies images as a client of the registry.

@@ -22,6 +22,7 @@ type operator struct {
 	api.AccessOperator
 	api.AdmitOperator
 	api.BackupOperator
+	api.BlocksOperator
 	api.CatalogsOperator
 	api.ClusterOperator
 	api.DiagnoseOperator
@@ -48,6 +49,7 @@ func (a *Appliance) operator() operator {
 		AccessOperator:   a.access.Operator(),
 		AdmitOperator:    a.policy.Operator(),
 		BackupOperator:   a.backups,
+		BlocksOperator:   a.blocksOperator(),
 		CatalogsOperator: inCluster,
 		ClusterOperator:  a.members.Operator(),
 		EditOperator:     a.editor(),

@@ -53,6 +53,7 @@ func kindDecisions() map[string][4]kindDecision {
 		resource.RolloutKind:      {handled, anyOrder, handled, noSecret},
 		resource.UpdateGraphKind:  {ungated, anyOrder, onRequest, noSecret},
 		resource.ScannerKind:      {handled, anyOrder, onRequest, noSecret},
+		resource.BlockKind:        {handled, anyOrder, handled, noSecret},
 		resource.UserKind:         {view, handled, handled, hashOnly},
 		resource.TokenKind:        {view, handled, handled, hashOnly},
 		resource.RoleBindingKind:  {view, handled, handled, noSecret},

@@ -99,6 +99,7 @@ func (h *handler) routes() []route {
 		h.siteDiskRoutes(),
 		h.identityRoutes(),
 		h.keyRoutes(),
+		h.blockRoutes(),
 		h.syncRoutes(),
 		[]route{
 			h.importRoute(), h.mirrorPlanRoute(), h.admitRoute(), h.retentionRoute(), h.catalogsRoute(),

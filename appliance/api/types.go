@@ -18,6 +18,7 @@ type Operator interface {
 	AccessOperator
 	ActivityOperator
 	BackupOperator
+	BlocksOperator
 	ClusterOperator
 	DiagnoseOperator
 	EditOperator

@@ -100,6 +100,7 @@ func TestAWrongGuessGetsTheRightCommand(t *testing.T) {
 		"audit":                 "audit-log",
 		"tag rm team/app:1.0":   "skerry tag delete",
 		"tag delete team/app":   "expected REPOSITORY:TAG",
+		"list blocks":           "skerry get blocks",
 		"list sites":            "skerry site list",
 		"create token ci":       "skerry token create",
 		"upstream add a.b":      "skerry upstream create",

@@ -26,7 +26,7 @@ func commandGroups() []commandGroup {
 			lsCommand(), repoCommand(), showCommand(), tagCommand(), copyCommand(), mvCommand(), rmCommand(),
 			deletedCommand(), undeleteCommand(),
 		}},
-		{"Find vulnerabilities", []*cli.Command{scanCommand(), scannerCommand()}},
+		{"Scan and block images", []*cli.Command{scanCommand(), scannerCommand(), blockCommand(), unblockCommand()}},
 		{"Work with files", []*cli.Command{uploadCommand(), downloadCommand()}},
 		{"Get images from other registries", []*cli.Command{
 			upstreamCommand(), importCommand(), mirrorCommand(), bundlecmd.Command(), bundlecmd.ReadyCommand(),

@@ -75,7 +75,7 @@ func imageHint(noun, verb string) string {
 		return "run skerry tag create"
 	case "history", "protect", "unprotect", "revert":
 		return "run skerry tag " + verb
-	case "import", "prune":
+	case "import", "prune", "block", "unblock":
 		return "an administrator can run skerry " + verb
 	}
 	return "for images and repositories, run skerry ls, skerry show or skerry rm"
@@ -131,6 +131,8 @@ func conceptHint(word string) string {
 		return "a namespace is the first part of a repository name, and the first push creates it; " +
 			"list its images with skerry ls NAMESPACE; " +
 			"its administrator can give access with skerry role grant ROLE --on NAMESPACE"
+	case "block", "blocked", "ban", "deny", "quarantine":
+		return "an administrator can run skerry block IMAGE, skerry unblock IMAGE and skerry get blocks"
 	case "group", "member", "permission":
 		return "see your permissions with skerry whoami; " +
 			"an administrator can give access with skerry role grant, and set groups with skerry user edit"

@@ -53,6 +53,8 @@ func get(c *cli.Context) error {
 		switch kinds[0].Plural {
 		case "resourcequotas":
 			table = showQuotas
+		case "blocks":
+			table = showBlocks
 		case "webhooks":
 			table = showWebhooks
 		case "sites", "rollouts":
@@ -94,7 +96,11 @@ func getAll(c *cli.Context, client *api.Client, kinds []resource.Kind) ([]json.R
 	items := []json.RawMessage{}
 	for n, k := range kinds {
 		docs, err := client.Objects(c.Context, k)
-		if err != nil && (n == 0 || !cmdutil.IsNotFound(err)) {
+		lacksKind := cmdutil.IsNotFound(err) || cmdutil.IsUnsupported(err)
+		if lacksKind && n > 0 {
+			continue
+		}
+		if err != nil {
 			return nil, err
 		}
 		items = append(items, docs...)

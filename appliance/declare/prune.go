@@ -178,6 +178,8 @@ func (r *syncRun) reasonToKeep(i item, removed map[itemKey]bool) string {
 	switch i.kind.Name {
 	case resource.TagRuleKind, resource.RolloutKind, resource.UpstreamKind:
 		why = protectsImages
+	case resource.BlockKind:
+		why = "without it, the image can be pulled again"
 	case resource.RetentionKind, resource.PrunerKind:
 		why = "its deletion would change what other rules delete"
 	}

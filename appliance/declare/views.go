@@ -104,18 +104,28 @@ func (o operator) applyStored(ctx context.Context, kind string, q api.ApplyReque
 	if hasEmergencyFields(kind) { // a sync keeps a pause or a pin
 		return applied, nil
 	}
-	var m setMember
 	_, name, _ := strings.Cut(applied.Object, "/")
-	if err := memberKind.Load(o.syncer.Meta.DB, kind, fingerprint(name), &m); err != nil {
-		applied.Warnings = append(applied.Warnings, "cannot read whether it belongs to a set: "+err.Error())
-	} else if m.Set != "" {
-		applied.Warnings = append(applied.Warnings, memberWarning(m.Set))
-	}
+	applied.Warnings = append(applied.Warnings, o.memberWarnings(kind, name)...)
 	return applied, nil
+}
+
+// memberWarnings returns a warning if a sync may undo a change of an object.
+func (o operator) memberWarnings(kind, name string) []string {
+	var m setMember
+	if err := memberKind.Load(o.syncer.Meta.DB, kind, fingerprint(name), &m); err != nil {
+		return []string{"cannot read whether it belongs to a set: " + err.Error()}
+	}
+	if m.Set == "" {
+		return nil
+	}
+	return []string{memberWarning(m.Set)}
 }
 
 // DeleteObject implements [api.ObjectOperator].
 func (o operator) DeleteObject(ctx context.Context, q api.ObjectName, actor string) error {
+	if q.Kind == resource.BlockKind { // its return would stop pulls again
+		outcome.Warn(ctx, o.memberWarnings(q.Kind, q.Name)...)
+	}
 	k, is := viewKind(q.Kind)
 	if !is {
 		return o.objects.DeleteObject(ctx, q, actor)

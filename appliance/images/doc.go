@@ -4,6 +4,7 @@
 //
 //	catalog  lists repositories, tags and history, in pages
 //	edit     tags, copies, deletes and undeletes, with the checks that a client of the registry passes
+//	blocks   blocks and unblocks images, and reports who uses them
 //	whole    checks that an image is here with all its blobs
 //	webhook  sends the changes to other programs
 package images

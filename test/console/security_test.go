@@ -60,4 +60,25 @@ func testSecurity(t *testing.T, r *registry) {
 	if !strings.Contains(text, "1 image has") || !strings.Contains(text, "web/pay") || strings.Contains(text, "batch") {
 		t.Errorf("a developer's search without JavaScript shows:\n%s", text)
 	}
+
+	r.denyImages()
+	admin.inspect(t, axe, "security-denied", "/console/security/", false)
+	admin.inspect(t, axe, "image-failed", "/console/images/web/pay:4.3", false)
+}
+
+// denyImages blocks an image, and pushes one of which a platform fails the gate.
+func (r *registry) denyImages() {
+	r.Must("patch", "scanner", "cluster", "-p",
+		`{"spec": {"gate": {"repositories": ["web/*"], "failOn": "critical", "allow": ["incomplete"]}}}`)
+	r.Must("block", "web/ui:1.0", "--reason", "a backdoor in the build", "--yes")
+	r.t.Cleanup(func() { r.Must("unblock", "web/ui:1.0") })
+	failing := ocitest.NewImage("failing", ocitest.Tar(r.t, append(scantest.Debian(), scantest.Spring4Shell(r.t))...))
+	passing := ocitest.NewImage("passing", ocitest.Tar(r.t, scantest.Debian()...))
+	ocitest.Index(failing.On("amd64"), passing.On("arm64")).Push(r.t, r.Target(), "web/pay", "4.3")
+	r.Await("the verdict", func() error {
+		if out := r.Must("show", "web/pay:4.3"); !strings.Contains(out, "linux/amd64: Failed the gate") {
+			return fmt.Errorf("the platform has not failed:\n%s", out)
+		}
+		return nil
+	})
 }

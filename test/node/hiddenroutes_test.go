@@ -52,7 +52,8 @@ func (n *node) controlRequests(image digest.Digest) (all []apiRequest) {
 		},
 		"/ready": {`{"locate":true,"images":[{"name":"vault/app:1"},{"name":"vault/app:*"},{"name":"q.io/vault/app:1"},` +
 			`{"name":"vault/app@` + image.String() + `"}]}`},
-		"/images/hold":   {`{"repository":"vault/app","digests":["` + image.String() + `"]}`},
+		"/images/hold":  {`{"repository":"vault/app","digests":["` + image.String() + `"]}`},
+		"/images/block": {`{"image":"vault/app:1"}`}, "/images/unblock": {`{"image":"vault/app:1"}`},
 		"/images/revert": {`{"image":"vault/app:1"}`},
 	}
 	const about = "repository=vault/app&reference=1&tag=1&expires=never&role=registry-viewer&kind=Token&subject=vault/ci"
@@ -141,7 +142,8 @@ func consoleQuestions(image digest.Digest) (all []apiRequest) {
 	}.Encode()
 	pages := strings.Fields(`. images/ images/?q=vault images/?q=app images/?team=vault images/-/new images/vault/
 		images/vault/app images/vault/app?view=deleted images/vault/app:1 images/vault/app:1/-/copy deleted/ deleted/-/restore
-		teams/ teams/?q=vault teams/vault teams/own teams/own/-/add accounts/ robots/ tokens/ disk/ nodes/ upstreams/`)
+		teams/ teams/?q=vault teams/vault teams/own teams/own/-/add accounts/ robots/ tokens/ disk/ nodes/ upstreams/
+		security/ security/?view=denied`)
 	pages = append(pages, "images/vault/app@"+image.String(), "images/?q="+image.Encoded()[:12])
 	for section, actions := range map[string]string{
 		"images/vault/app": "delete delete-repository protect unprotect undo point",
@@ -234,6 +236,8 @@ func TestHiddenIsLikeAbsent(t *testing.T) {
 	control("POST", "/grants?role=registry-admin&kind=User&subject=vault&on=vault", "")
 	control("POST", "/tokens/vault%2Fci?expires=never&role=registry-viewer&on=vault", "")
 	control("PUT", "/teams/vault", `{"title":"classified"}`)
+	n.push("vault/app", "blocked", []byte(`{"blocked":true}`))
+	control("POST", "/images/block", `{"image":"vault/app:blocked"}`)
 	control("PUT", "/tagrules", `[{"repositories":"vault/*","tags":"*"}]`)
 
 	for _, name := range slices.Sorted(maps.Keys(absent)) {

@@ -25,7 +25,7 @@ func (s *Sites) leaderCalls() map[string]leaderHandler {
 	return map[string]leaderHandler{
 		"sites": callOf(c.Sites), "site": callOf(c.Site), "token": callOf(c.Token), "rollouts": callOf(c.Rollouts),
 		"changeRollout": callOf(c.ChangeRollout), "withdraw": callOf(c.Withdraw), "join": callOf(c.Join),
-		"pinRollout": callOf(c.PinRollout), "rolloutHistory": callOf(c.RolloutHistory),
+		"pinRollout": callOf(c.PinRollout), "rolloutHistory": callOf(c.RolloutHistory), "copies": callOf(c.Copies),
 		"sync": callOf(c.Sync), "centre": callOf(s.centre), "changeCentre": callOf(s.AsSite.Change),
 		"siteDisk": callOf(c.Disk), "siteReport": callOf(c.Report), "centreDisk": callOf(s.AsSite.ReadDisk),
 	}
@@ -69,6 +69,14 @@ func (s *Sites) RolloutHistory(ctx context.Context, name string) ([]api.RolloutR
 // Withdraw implements [api.SitesOperator].
 func (s *Sites) Withdraw(ctx context.Context, q api.WithdrawRequest) (api.Withdrawn, error) {
 	return onLeader(ctx, s, "withdraw", s.AsCentre.Withdraw, q)
+}
+
+// Copies is [centre.Centre.Copies] on any node.
+func (s *Sites) Copies(ctx context.Context, images []api.AffectedImage) ([]api.SiteCopy, error) {
+	if !s.IsCentre() {
+		return nil, nil
+	}
+	return onLeader(ctx, s, "copies", s.AsCentre.Copies, images)
 }
 
 // Centre implements [api.SitesOperator].

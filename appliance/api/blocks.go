@@ -1,0 +1,120 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/meta"
+)
+
+// A BlocksOperator turns the names of images into changes of Block objects.
+type BlocksOperator interface {
+	// Block denies an image and its platforms in all repositories, and reports who uses them. It succeeds even if the use
+	// is unknown.
+	Block(ctx context.Context, q BlockRequest, actor string) (Blocked, error)
+	// Unblock deletes the block of an image. For a platform without a block of its own, it removes the platform from all
+	// blocks. It returns [meta.ErrNotFound] if no block has the image.
+	Unblock(ctx context.Context, q UnblockRequest, actor string) (Unblocked, error)
+}
+
+// A BlockRequest asks to block an image.
+type BlockRequest struct {
+	Image string `json:"image"` // REPOSITORY:TAG, REPOSITORY@DIGEST or DIGEST
+	// Digest is the result of a dry run. If it is set, it is blocked, whatever Image means by now.
+	Digest digest.Digest `json:"digest,omitempty"`
+	Reason string        `json:"reason,omitempty"` // "" keeps the reason of an existing block
+	DryRun bool          `json:"dryRun,omitempty"`
+}
+
+// Blocked is the result of a [BlockRequest].
+type Blocked struct {
+	Image     string            `json:"image"`
+	Digest    digest.Digest     `json:"digest"`
+	Platforms []BlockedPlatform `json:"platforms"` // empty unless the image is an index
+	Reason    string            `json:"reason,omitempty"`
+	Result    string            `json:"result"` // of the Block object, such as [ResultCreated]
+	DryRun    bool              `json:"dryRun,omitempty"`
+	// Affected lists the images of all repositories that have the digest or one of the platforms.
+	Affected []AffectedImage `json:"affected"`
+	// Sites lists the sites that have an affected image, or may have one. It means nothing if SitesError is set.
+	Sites      []SiteCopy `json:"sites"`
+	SitesError string     `json:"sitesError,omitempty"`
+	Warnings   []string   `json:"warnings,omitempty"`
+}
+
+// A BlockedPlatform is an entry of a blocked index.
+type BlockedPlatform struct {
+	Platform string        `json:"platform,omitempty"` // absent if it is unknown
+	Digest   digest.Digest `json:"digest"`
+}
+
+// An AffectedImage is an image that a block denies, entirely or for some platforms.
+type AffectedImage struct {
+	Repository meta.RepoName `json:"repository"`
+	Digest     digest.Digest `json:"digest"`
+	Tags       []meta.Tag    `json:"tags"`
+	Absent     bool          `json:"absent,omitempty"` // it was deleted, or has never been stored
+	Use        ScanUse       `json:"use"`
+}
+
+// A SiteCopy is an image that a site has, or may have.
+type SiteCopy struct {
+	Site       string        `json:"site"`
+	State      string        `json:"state"`         // of the site
+	Seen       time.Time     `json:"seen,omitzero"` // when its last report came
+	Repository meta.RepoName `json:"repository"`
+	Digest     digest.Digest `json:"digest"`
+	Reported   bool          `json:"reported"`  // the last report lists the image; otherwise it does not rule it out
+	Withdrawn  bool          `json:"withdrawn"` // the site has not confirmed the removal
+}
+
+// An UnblockRequest asks to unblock an image or a platform.
+type UnblockRequest struct {
+	Image string `json:"image"` // as in [BlockRequest]
+}
+
+// Unblocked is the result of an [UnblockRequest].
+type Unblocked struct {
+	Digest       digest.Digest   `json:"digest"`
+	Unblocked    []digest.Digest `json:"unblocked"`    // of the image and its platforms
+	StillBlocked []StillBlocked  `json:"stillBlocked"` // the others
+}
+
+// StillBlocked is a digest that another block denies.
+type StillBlocked struct {
+	Digest digest.Digest `json:"digest"`
+	// Block and Image are the digest and the name in the other block.
+	Block digest.Digest `json:"block"`
+	Image string        `json:"image,omitempty"`
+}
+
+const (
+	blockPath   = Prefix + "/images/block"
+	unblockPath = Prefix + "/images/unblock"
+)
+
+func (h *handler) blockRoutes() []route {
+	return []route{
+		h.forAdmins("POST "+blockPath, "Block an image",
+			answer(func(r *http.Request, actor string, q BlockRequest) (Blocked, error) {
+				return h.Operator.Block(r.Context(), q, actor)
+			})),
+		h.forAdmins("POST "+unblockPath, "Unblock an image",
+			answer(func(r *http.Request, actor string, q UnblockRequest) (Unblocked, error) {
+				return h.Operator.Unblock(r.Context(), q, actor)
+			})),
+	}
+}
+
+// Block is [BlocksOperator.Block].
+func (c *Client) Block(ctx context.Context, q BlockRequest) (Blocked, error) {
+	return fetch[Blocked](ctx, c, http.MethodPost, blockPath, q)
+}
+
+// Unblock is [BlocksOperator.Unblock].
+func (c *Client) Unblock(ctx context.Context, q UnblockRequest) (Unblocked, error) {
+	return fetch[Unblocked](ctx, c, http.MethodPost, unblockPath, q)
+}

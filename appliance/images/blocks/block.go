@@ -1,0 +1,145 @@
+package blocks
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// An Operator implements [api.BlocksOperator]. It is safe for concurrent use. All fields must be set.
+type Operator struct {
+	Meta    *meta.Store
+	Objects api.ObjectOperator
+
+	// Confirm waits until this node has all committed changes. It reports stale if there is no quorum.
+	Confirm func(context.Context) (stale bool, err error)
+	// InCluster returns the images that the Kubernetes cluster uses, or nil without a cluster.
+	InCluster func(context.Context) (used meta.InUse, stale, err error)
+	// InRollouts returns the images of each rollout.
+	InRollouts func() (map[string]meta.InUse, error)
+	// AtSites returns the copies of images that sites may have. An image may lack its repository.
+	AtSites func(context.Context, []api.AffectedImage) ([]api.SiteCopy, error)
+}
+
+var _ api.BlocksOperator = Operator{}
+
+// Block implements [api.BlocksOperator].
+func (o Operator) Block(ctx context.Context, q api.BlockRequest, actor string) (result api.Blocked, err error) {
+	name, err := o.begin(ctx, q.Image)
+	if err != nil {
+		return result, err
+	}
+	if err := o.checkVersions(); err != nil {
+		return result, err
+	}
+	if name.digest, err = o.resolve(name, q.Digest); err != nil {
+		return result, err
+	}
+	outcome.Of(ctx).Object = name.withDigest()
+	result = api.Blocked{Image: name.String(), Digest: name.digest, DryRun: q.DryRun}
+	repos, err := o.repositories(name)
+	if err != nil {
+		return result, err
+	}
+	if err := o.addPlatforms(&result, repos); err != nil {
+		return result, fmt.Errorf("read the platforms of %s: %w", name, err)
+	}
+	block, err := o.storedBlock(name.digest)
+	if errors.Is(err, meta.ErrNotFound) {
+		block, err = resource.NewBlock(resource.BlockSpec{Digest: name.digest, Image: result.Image, BlockedBy: actor}), nil
+	}
+	if err != nil {
+		return result, err
+	}
+	if name.tag != "" { // unblock finds the block by this name after the tag has moved
+		block.Spec.Image = result.Image
+	}
+	block.Spec.Reason = cmp.Or(q.Reason, block.Spec.Reason, "no reason was given")
+	result.Reason = block.Spec.Reason
+	mergePlatforms(&block.Spec, &result)
+
+	o.addUse(ctx, &result, repos, block.Spec.Denied()) // first, because rollouts drop a blocked image
+	result.Result, err = o.apply(ctx, block, q.DryRun, actor)
+	return result, err
+}
+
+// begin parses the name in a request. It also lets this node catch up, because a stale tag would mean another image.
+func (o Operator) begin(ctx context.Context, image string) (imageName, error) {
+	name, err := parseName(image)
+	if err != nil {
+		return name, err
+	}
+	outcome.Of(ctx).Object = name.String()
+	if stale, err := o.Confirm(ctx); stale || err != nil {
+		return name, fmt.Errorf("%w: this node may lack recent changes; run skerry status", meta.ErrUnavailable)
+	}
+	return name, nil
+}
+
+// checkVersions rejects a block that an older node would ignore. The apply also does that, but not in a dry run, so the
+// user would confirm in vain.
+func (o Operator) checkVersions() error {
+	for _, n := range o.Meta.Nodes() {
+		if !n.Gone() && n.Level < meta.Blocks.About().Level {
+			return fmt.Errorf("%w: node %s (%s) cannot block images; upgrade all nodes, or delete the image with skerry rm",
+				meta.ErrLevel, n.Name, n.Version)
+		}
+	}
+	return nil
+}
+
+// mergePlatforms gives both lists the platforms of either. An earlier block may know those of a collected index.
+func mergePlatforms(spec *resource.BlockSpec, result *api.Blocked) {
+	for _, d := range spec.Platforms {
+		if !slices.ContainsFunc(result.Platforms, func(p api.BlockedPlatform) bool { return p.Digest == d }) {
+			result.Platforms = append(result.Platforms, api.BlockedPlatform{Digest: d})
+		}
+	}
+	for _, p := range result.Platforms {
+		if !slices.Contains(spec.Platforms, p.Digest) {
+			spec.Platforms = append(spec.Platforms, p.Digest)
+		}
+	}
+}
+
+// storedBlock returns the block of a digest, or [meta.ErrNotFound].
+func (o Operator) storedBlock(d digest.Digest) (resource.BlockObject, error) {
+	stored, err := o.Meta.Resource(resource.BlockKind, "", resource.BlockName(d))
+	if err != nil {
+		return resource.BlockObject{}, err
+	}
+	return readBlock(stored)
+}
+
+// readBlock returns a block with its version, so that an apply cannot overwrite a concurrent change.
+func readBlock(stored meta.Resource) (resource.BlockObject, error) {
+	block, err := resource.ReadBlock(stored.Doc)
+	block.ResourceVersion = strconv.FormatUint(stored.Version, 10)
+	return block, err
+}
+
+// apply stores a block as skerry apply does, and returns a result such as [api.ResultCreated].
+func (o Operator) apply(ctx context.Context, block resource.BlockObject, dryRun bool, actor string) (string, error) {
+	doc, err := json.Marshal(block)
+	if err != nil {
+		return "", err
+	}
+	applied, err := o.Objects.ApplyObject(ctx, api.ApplyRequest{Document: string(doc), DryRun: dryRun}, actor)
+	if errors.Is(err, meta.ErrConflict) {
+		return "", fmt.Errorf("%w: the block of %s was changed meanwhile; repeat the command",
+			api.ErrConflict, block.Spec.Digest)
+	}
+	outcome.Warn(ctx, applied.Warnings...)
+	return applied.Result, err
+}

@@ -1,0 +1,3 @@
+// Package blocks implements skerry block and skerry unblock. It finds the digests that a name means, reports who uses
+// them, and changes the Block objects (ADR 199). It denies nothing itself: package admission enforces the objects.
+package blocks

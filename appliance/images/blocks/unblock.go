@@ -1,0 +1,125 @@
+package blocks
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// Unblock implements [api.BlocksOperator].
+func (o Operator) Unblock(ctx context.Context, q api.UnblockRequest, actor string) (result api.Unblocked, err error) {
+	name, err := o.begin(ctx, q.Image)
+	if err != nil {
+		return result, err
+	}
+	all, err := o.storedBlocks()
+	if err != nil {
+		return result, err
+	}
+	if name.digest, err = o.resolveBlocked(name, all); err != nil {
+		return result, err
+	}
+	outcome.Of(ctx).Object = name.withDigest()
+	result.Digest = name.digest
+	own := slices.IndexFunc(all, func(b resource.BlockObject) bool { return b.Spec.Digest == name.digest })
+	if own < 0 {
+		result.Unblocked = []digest.Digest{name.digest}
+		return result, o.removePlatform(ctx, all, name.digest, actor)
+	}
+	block := all[own]
+	others := slices.Delete(all, own, own+1)
+	for _, d := range block.Spec.Denied() {
+		remaining := denialsOf(d, others)
+		if len(remaining) == 0 {
+			result.Unblocked = append(result.Unblocked, d)
+		}
+		result.StillBlocked = append(result.StillBlocked, remaining...)
+	}
+	return result, o.Objects.DeleteObject(ctx, api.ObjectName{Kind: resource.BlockKind, Name: block.Name}, actor)
+}
+
+func (o Operator) storedBlocks() ([]resource.BlockObject, error) {
+	stored, err := o.Meta.Resources(resource.BlockKind)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]resource.BlockObject, len(stored))
+	for i := range stored {
+		if all[i], err = readBlock(stored[i]); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// resolveBlocked returns the blocked digest that a name means. A tag means its present image, and each image that was
+// blocked under this name. If several of them are blocked, the user must choose.
+func (o Operator) resolveBlocked(name imageName, all []resource.BlockObject) (digest.Digest, error) {
+	present := name
+	byTag := name.digest == ""
+	if byTag {
+		tag, err := o.Meta.ResolveTag(name.repo, name.tag)
+		if err != nil && !meta.Absent(err) {
+			return "", err
+		}
+		present.digest = tag.Digest
+	}
+	var matches []digest.Digest
+	for _, b := range all {
+		if byTag && b.Spec.Image == name.String() {
+			matches = append(matches, b.Spec.Digest)
+		}
+		for _, d := range b.Spec.Denied() {
+			if present.begins(d) {
+				matches = append(matches, d)
+			}
+		}
+	}
+	if len(matches) == 0 {
+		return "", o.notBlockedError(present, all)
+	}
+	return name.only(matches)
+}
+
+// notBlockedError returns the error for an image that no block has. Another block may still deny its platforms.
+func (o Operator) notBlockedError(name imageName, all []resource.BlockObject) error {
+	m, _ := o.Meta.Manifest(name.repo, name.digest) // only for a better error
+	for _, p := range platformsIn(m.Payload) {
+		if len(denialsOf(p.Digest, all)) > 0 {
+			return fmt.Errorf("%w: %s has no block of its own, but a platform is blocked; to allow that platform in all "+
+				"images, run skerry unblock %s", meta.ErrNotFound, name, p.Digest)
+		}
+	}
+	return fmt.Errorf("%w: %s is not blocked; skerry get blocks lists the blocked images", meta.ErrNotFound, name)
+}
+
+func denialsOf(d digest.Digest, all []resource.BlockObject) (denials []api.StillBlocked) {
+	for _, b := range all {
+		if slices.Contains(b.Spec.Denied(), d) {
+			denials = append(denials, api.StillBlocked{Digest: d, Block: b.Spec.Digest, Image: b.Spec.Image})
+		}
+	}
+	return denials
+}
+
+// removePlatform removes a platform from all blocks. After an error it stays denied, and the command can be repeated.
+func (o Operator) removePlatform(ctx context.Context, all []resource.BlockObject, d digest.Digest, actor string) error {
+	const dryRun = false
+	for _, b := range all {
+		if !slices.Contains(b.Spec.Platforms, d) {
+			continue
+		}
+		b.Spec.Platforms = slices.DeleteFunc(b.Spec.Platforms, func(p digest.Digest) bool { return p == d })
+		if _, err := o.apply(ctx, b, dryRun, actor); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+package blocks
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
+)
+
+// useTimeout limits the questions to other nodes, because a block is urgent.
+const useTimeout = 20 * time.Second
+
+// addUse adds the affected images with their use, and the sites. A failure must not prevent the block, so the result
+// reports what is unknown (I15).
+func (o Operator) addUse(ctx context.Context, result *api.Blocked, repos []meta.RepoName, denied []digest.Digest) {
+	ctx, cancel := context.WithTimeout(ctx, useTimeout)
+	defer cancel()
+	users, unknown := o.readUsers(ctx)
+	result.Warnings = append(result.Warnings, unknown...)
+	for _, repo := range repos {
+		images, err := users.affectedIn(repo, denied)
+		if err != nil {
+			result.Warnings = append(result.Warnings, fmt.Sprintf("the use in %s is unknown: %v", repo, err))
+		}
+		result.Affected = append(result.Affected, images...)
+	}
+	sought := slices.Clone(result.Affected)
+	for _, d := range denied { // sites may have an image that is no longer here
+		sought = append(sought, api.AffectedImage{Digest: d})
+	}
+	var err error
+	if result.Sites, err = o.AtSites(ctx, sought); err != nil {
+		result.SitesError = err.Error()
+	}
+}
+
+// imageUsers has what is known about the use of images at one moment.
+type imageUsers struct {
+	db       *meta.DB
+	cluster  meta.InUse // nil without a Kubernetes cluster
+	unsure   bool       // the cluster may use more images
+	rollouts map[string]meta.InUse
+}
+
+// readUsers also returns a warning for each source that it cannot read.
+func (o Operator) readUsers(ctx context.Context) (u imageUsers, unknown []string) {
+	cluster, stale, err := o.InCluster(ctx)
+	u = imageUsers{db: o.Meta.DB, cluster: cluster, unsure: stale != nil || err != nil}
+	if u.unsure {
+		unknown = append(unknown, "the use in the Kubernetes cluster is unknown; run skerry status")
+	}
+	if u.rollouts, err = o.InRollouts(); err != nil {
+		unknown = append(unknown, "the use by rollouts is unknown: "+err.Error())
+	}
+	o.Meta.SavePulls(ctx)
+	if since, err := o.Meta.PullsCounted(); err != nil || since.IsZero() {
+		unknown = append(unknown, "recent pulls are unknown, because the registry has not counted them yet")
+	}
+	return u, unknown
+}
+
+// affectedIn returns the images of a repository that have one of the denied manifests, of which the first is the
+// blocked image. A platform without a tag is not listed beside its index; its use counts for the index.
+func (u imageUsers) affectedIn(repo meta.RepoName, denied []digest.Digest) (all []api.AffectedImage, err error) {
+	parts := map[digest.Digest][]digest.Digest{} // the denied manifests of each image
+	inIndex := map[digest.Digest]bool{}
+	for _, d := range denied {
+		indexes, err := u.db.Containing(repo, d)
+		if err != nil && !meta.Absent(err) {
+			return nil, err
+		}
+		inIndex[d] = len(indexes) > 0
+		for _, image := range append(indexes, d) {
+			parts[image] = append(parts[image], d)
+		}
+	}
+	root := denied[0]
+	if _, err := u.db.DeletedManifest(repo, root); err == nil { // Containing ignores it; describe reports other errors
+		parts[root] = denied
+		for _, d := range denied[1:] {
+			inIndex[d] = true
+		}
+	}
+	for _, d := range slices.Sorted(maps.Keys(parts)) {
+		image, relevant, err := u.describe(repo, d, parts[d])
+		if err != nil {
+			return all, err
+		}
+		onlyPlatform := inIndex[d] && len(image.Tags) == 0
+		if relevant && !onlyPlatform {
+			all = append(all, image)
+		}
+	}
+	return all, nil
+}
+
+// describe returns an image with its use. The image is relevant if it is stored, can be undeleted, or is in use.
+func (u imageUsers) describe(
+	repo meta.RepoName, d digest.Digest, parts []digest.Digest,
+) (image api.AffectedImage, relevant bool, err error) {
+	image = api.AffectedImage{Repository: repo, Digest: d}
+	_, _, err = u.db.StatManifest(repo, d)
+	image.Absent = meta.Absent(err)
+	if image.Absent {
+		var deleted meta.HeldManifest
+		deleted, err = u.db.DeletedManifest(repo, d)
+		image.Tags = deleted.Tags
+	} else if err == nil {
+		image.Tags, err = u.db.TagsOn(repo, d)
+	}
+	image.Use = u.useOf(image, parts)
+	if meta.Absent(err) {
+		return image, image.Use.Level(time.Now()) == api.UseNamed, nil
+	}
+	if err != nil {
+		return image, false, err
+	}
+	pulls, err := u.db.ImagePulls(repo, "", d)
+	image.Use.LastPulled = pulls.Last
+	return image, true, err
+}
+
+// useOf returns the use by the Kubernetes cluster and by rollouts.
+func (u imageUsers) useOf(image api.AffectedImage, parts []digest.Digest) (use api.ScanUse) {
+	byDigest := func(set meta.InUse) bool {
+		has := func(d digest.Digest) bool { return set.Manifest(image.Repository, d) }
+		return has(image.Digest) || slices.ContainsFunc(parts, has)
+	}
+	byAnyName := func(set meta.InUse) bool {
+		has := func(t meta.Tag) bool { return set.Tag(image.Repository, t) }
+		return byDigest(set) || slices.ContainsFunc(image.Tags, has)
+	}
+	switch {
+	case u.cluster != nil && byAnyName(u.cluster):
+		use.Cluster = "yes"
+	case u.unsure:
+		use.Cluster = "unknown"
+	case u.cluster != nil:
+		use.Cluster = "no"
+	}
+	for name, images := range u.rollouts {
+		if byDigest(images) {
+			use.Rollouts = append(use.Rollouts, name)
+		}
+	}
+	slices.Sort(use.Rollouts)
+	return use
+}
