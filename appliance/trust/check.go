@@ -60,6 +60,9 @@ func (p *Policy) Check(i Image, all []Signature, now time.Time) (Verdict, error)
 		return Verdict{}, &RefusedError{Image: i.Repository, Scope: "none", Reason: err.Error()}
 	}
 	r := p.rulesFor(named)
+	if ban, is := p.rejectionOf(named, i.Digest); is {
+		r = ban
+	}
 	if r.err != nil {
 		return Verdict{}, &RefusedError{
 			Image: named.String(), Scope: r.scope, Reason: "the policy cannot be read: " + r.err.Error(),
@@ -125,6 +128,22 @@ func (p *Policy) rulesFor(image reference.Named) scopeRules {
 		}
 	}
 	return r
+}
+
+// rejectionOf returns the rules of a scope that rejects a digest in the repository of an image. Podman ignores that
+// scope for a pull by tag, but a registry would then store the image, and also serve it by its digest.
+func (p *Policy) rejectionOf(image reference.Named, d digest.Digest) (_ scopeRules, found bool) {
+	name := image.Name() + "@" + d.String()
+	rejects := func(one requirement) bool {
+		_, is := one.(rejectRequirement)
+		return is
+	}
+	for _, scope := range []string{name, naming.PlainTwin(name)} {
+		if r := p.scopes[scope]; scope != "" && slices.ContainsFunc(r.all, rejects) {
+			return r, true
+		}
+	}
+	return scopeRules{}, false
 }
 
 // scopeOf returns the rules of the most specific scope of an image, and whether that scope names its registry.

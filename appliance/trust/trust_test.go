@@ -196,3 +196,16 @@ func TestTheLogSaysWhenItWasSigned(t *testing.T) {
 		})
 	}
 }
+
+func TestARejectedDigestIsRejectedUnderEachTag(t *testing.T) {
+	p := parse(t, fmt.Sprintf(`{"default": [{"type": "reject"}], "transports": {"docker": {"": [{"type": "reject"}],
+		"r.test:5000": %[2]s, "r.test:5000/app:1": %[2]s, "r.test:5000/app@%[1]s": [{"type": "reject"}]}}}`,
+		image, `[{"type": "insecureAcceptAnything"}]`))
+	for _, tag := range []string{"1", "2"} {
+		_, err := p.Check(trust.Image{Repository: "r.test:5000/app", Tag: tag, Digest: image}, nil, now())
+		wantRefused(t, err, string(image))
+	}
+	if _, err := p.Check(trust.Image{Repository: "r.test:5000/other", Tag: "1", Digest: image}, nil, now()); err != nil {
+		t.Errorf("in another repository: %v", err)
+	}
+}
