@@ -41,7 +41,9 @@ var everywhere = []string{
 var ladder = map[string][]string{
 	"": {"appliance/cli", "appliance/scans/scan", "appliance/scans/worker"},
 
-	"appliance/admission":         {"appliance/scans/scan", "kube/resource", "meta"}, // of scans, only the terms
+	"appliance/admission": { // of scans, only the terms
+		"appliance/oci/graph", "appliance/scans/scan", "kube/resource", "meta",
+	},
 	"appliance/auth":              {"meta"},
 	"appliance/auth/ldap":         {"tls"},                    // the protocol, without accounts
 	"appliance/cluster/bootstrap": {"appliance/cluster/peer"}, // the decision is a function, without a network
@@ -61,7 +63,7 @@ var ladder = map[string][]string{
 	},
 	"appliance/airgap/bundle": {
 		"appliance/auth", "appliance/oci/graph", "appliance/remote", "appliance/remote/source", "appliance/trust", "meta",
-		"appliance/oci/layer", "appliance/oci/olm",
+		"appliance/admission", "appliance/oci/layer", "appliance/oci/olm",
 	},
 	"appliance/airgap/imageset/chart": {},
 	"appliance/nodeconfig":            {},

@@ -8,6 +8,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/wait"
@@ -18,7 +19,7 @@ import (
 func (i *Integration) keepStreams(ctx context.Context) error {
 	return imagestream.New(imagestream.Config{
 		Streams: i.streams, Pulls: i.pulls, Blob: i.Storage.ReadBlob, Import: i.Import, Host: i.Objects.ImageHost,
-		Log: i.Log, Metrics: i.metrics, Busy: i.Busy, Migrated: auth.FromStreamsLoad,
+		Log: i.Log, Metrics: i.metrics, Busy: i.Busy, Migrated: auth.FromStreamsLoad, Admission: admission.New(i.Meta.DB),
 	}).Run(ctx)
 }
 

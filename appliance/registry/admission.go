@@ -45,7 +45,7 @@ func (h *frontHandler) lookUpFor(
 
 // unlessAdministrator returns an error of CheckBlock, except to an administrator, who may examine a blocked image.
 func (h *frontHandler) unlessAdministrator(w http.ResponseWriter, r *http.Request, caller Caller, err error) error {
-	if !notAdmitted(err) || !h.holds(r, caller, auth.Administer, "") {
+	if !admission.Denied(err) || !h.holds(r, caller, auth.Administer, "") {
 		return err
 	}
 	w.Header().Set(admission.Header, string(admission.Blocked))
@@ -83,8 +83,12 @@ func (h *frontHandler) holds(r *http.Request, caller Caller, action auth.Action,
 	return caller.Rights != nil && caller.Rights.Holds(r.Context(), action, string(repo))
 }
 
-// notAdmitted reports whether the gate or a block has caused err.
-func notAdmitted(err error) bool { return deniedState(err) != "" }
+// announceBlocks tells a load that it should check its images. Loads send HEAD with only-if-cached.
+func (h *frontHandler) announceBlocks(w http.ResponseWriter, r *http.Request) {
+	if r.Method == http.MethodHead && r.Header.Get("Cache-Control") == "only-if-cached" && h.admission.MayBlock() {
+		w.Header().Set(admission.BlocksHeader, "true")
+	}
+}
 
 // deniedState returns the state in an [admission.DeniedError], and "" for other errors.
 func deniedState(err error) admission.State {

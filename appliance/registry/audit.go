@@ -135,7 +135,7 @@ func (h *frontHandler) auditFailure(w http.ResponseWriter, r *http.Request, t ta
 		seen.caller, seen.why = refusal.Caller, refusal.Why
 	}
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
-	refused := explained || f.code == codeDenied || notAdmitted(err)
+	refused := explained || f.code == codeDenied || admission.Denied(err)
 	if audited || h.audit == nil || !read || isOwn(r) || !refused {
 		return
 	}

@@ -272,8 +272,9 @@ func (h *frontHandler) fail(w http.ResponseWriter, r *http.Request, t target, er
 		head["Www-Authenticate"] = []string{challenge.Challenge}
 		f.message = cmp.Or(challenge.Advice, f.message)
 	}
-	if notAdmitted(err) {
-		head.Set(admission.Header, string(deniedState(err)))
+	if denied, is := errors.AsType[*admission.DeniedError](err); is {
+		head.Set(admission.Header, string(denied.State))
+		head.Set(headDigest, denied.Digest.String()) // a load needs it to replace the image of a tag
 	}
 	adviseRetry(head, f, err)
 	if f.status == http.StatusRequestTimeout {
@@ -345,7 +346,7 @@ func (h *frontHandler) logError(r *http.Request, f *httpError) {
 	level := slog.LevelDebug
 	_, copying := errors.AsType[*CopyingError](f)
 	switch {
-	case copying || notAdmitted(f): // the cluster is healthy, and the client repeats the request
+	case copying || admission.Denied(f): // the cluster is healthy, and the client repeats the request
 	case f.status == http.StatusInternalServerError:
 		level = slog.LevelError
 	case f.status > http.StatusInternalServerError && (!errors.Is(f, meta.ErrUnavailable) || !h.disagree.loggedRecently()):

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
@@ -61,7 +62,7 @@ func (h *frontHandler) serveFallback(w http.ResponseWriter, r *http.Request, t t
 		at := t
 		at.repo = repo
 		now := h.serveForAny(w, r, at)
-		if now == nil || notAdmitted(now) {
+		if now == nil || admission.Denied(now) {
 			return now
 		}
 		if warning := w.Header()["Warning"]; warning != nil {
@@ -113,7 +114,7 @@ func (h *frontHandler) mayFallBack(r *http.Request, t target, err error) bool {
 	switch {
 	case t.kind != kindManifest && t.kind != kindBlob && t.kind != kindTags:
 		return false
-	case notAdmitted(err):
+	case admission.Denied(err):
 		return false
 	case r.Method != http.MethodGet && (r.Method != http.MethodHead || t.called == ""):
 		return false

@@ -12,6 +12,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
@@ -132,6 +133,9 @@ func (h *frontHandler) refresh(w http.ResponseWriter, r *http.Request, t target)
 		if immutable, is := errors.AsType[*meta.ImmutableError](err); is {
 			w.Header().Set("Warning", immutableWarning(immutable.Rule))
 		}
+		if denied, is := errors.AsType[*admission.DeniedError](err); is {
+			w.Header().Set("Warning", heldWarning(denied.Verdict))
+		}
 		if age > 0 {
 			w.Header()["Age"] = []string{strconv.Itoa(int(age.Seconds()))}
 		}
@@ -142,6 +146,11 @@ func (h *frontHandler) refresh(w http.ResponseWriter, r *http.Request, t target)
 func immutableWarning(rule meta.TagRule) string {
 	text := "Response is Stale: the tag is immutable by rule '" + rule.Repositories + "' '" + rule.Tags + "'"
 	return "110 skerry " + strconv.QuoteToASCII(text)
+}
+
+// heldWarning returns the header Warning for a cached tag whose next image is not admitted.
+func heldWarning(next admission.Verdict) string {
+	return "110 skerry " + strconv.QuoteToASCII("Response is Stale: the tag's next image "+next.Describe())
 }
 
 // warnStale adds the warning that an answer may be stale. The metric of stale reads is only for a missing leader.

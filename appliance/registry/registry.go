@@ -298,6 +298,7 @@ func (h *frontHandler) respond(w http.ResponseWriter, r *http.Request, t target,
 		w = seen
 	}
 	if err == nil {
+		h.announceBlocks(w, r)
 		err = h.serve(w, r, t)
 	}
 	if err != nil {

@@ -39,6 +39,13 @@ type Upstreams interface {
 	Import(ctx context.Context, image string, repo meta.RepoName, tag meta.Tag, mode, actor string) (digest.Digest, error)
 }
 
+// A HeldError of [Upstreams.Import] means that the tag keeps its image until the new one is admitted.
+type HeldError interface {
+	error
+	// Outdated reports whether the import should be repeated now. That changes only with the metadata.
+	Outdated() bool
+}
+
 // imports returns the resource imagestreamimports. It exists only as a request.
 func (a *API) imports() apiserver.Resource {
 	return apiserver.Resource{
@@ -60,6 +67,7 @@ type tagImport struct {
 	// obsolete. It is nil if a client asks for the import, because then the import itself changes the tag.
 	generation *int64
 	status     *imagev1.ImageImportStatus
+	held       HeldError // nil unless the import has failed with it
 }
 
 // createImport reads images from other registries. If the client wants to import them, it stores them in the stream.
@@ -211,6 +219,7 @@ func (a *API) fetch(
 		}
 	}
 	if err != nil {
+		w.held, _ = errors.AsType[HeldError](err)
 		status.Status = statusOf(err)
 		if w.policy.Insecure {
 			status.Status.Message += "; importPolicy.insecure has no effect here: insecure registries are those in " +

@@ -168,6 +168,13 @@ func TestTagsFollowTheirSource(t *testing.T) {
 		if n := w.imports.Load(); n != 1 {
 			t.Errorf("%d imports of an image that has not changed, want 1", n)
 		}
+		w.holds.Store(true)
+		w.has("v1", "scanned")
+		wait.For(t.Context(), 16*time.Minute)
+		has("before the pass", "quay", "one")
+		w.holds.Store(false)
+		w.push("team/other", "a change of the metadata", "1")
+		has("after the pass", "quay", "scanned")
 		w.has("v1", "two")
 		wait.For(t.Context(), 16*time.Minute)
 		has("on schedule", "quay", "two")
@@ -181,3 +188,8 @@ func TestTagsFollowTheirSource(t *testing.T) {
 		has("after a push to the alias", "alias", "four")
 	})
 }
+
+type heldError struct{ w *world }
+
+func (heldError) Error() string    { return "the image waits for its scan" }
+func (e heldError) Outdated() bool { return !e.w.holds.Load() }

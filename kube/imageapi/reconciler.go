@@ -34,8 +34,14 @@ type specReconciler struct {
 	done chan meta.RepoName
 	now  func() time.Time
 
-	mu  sync.Mutex               // guards had
-	had map[string]importDigests // the results of imports, by tag and source
+	mu   sync.Mutex               // guards had and held
+	had  map[string]importDigests // the results of imports, by tag and source
+	held map[streamTag]HeldError
+}
+
+type streamTag struct {
+	repo meta.RepoName
+	tag  string
 }
 
 // importDigests is the result of an import: the digest in the other registry, and that of the image here.
@@ -46,6 +52,7 @@ func (a *API) reconcileSpecs(ctx context.Context) error {
 	k := &specReconciler{
 		API: a, due: map[meta.RepoName]map[string]time.Time{}, busy: map[meta.RepoName]bool{},
 		done: make(chan meta.RepoName, importsMax), now: time.Now, had: map[string]importDigests{},
+		held: map[streamTag]HeldError{},
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(importsMax)
@@ -66,6 +73,7 @@ func (a *API) reconcileSpecs(ctx context.Context) error {
 			k.syncStream(ctx, repo)
 		}
 		at = last
+		k.releaseHeld()
 		next := k.startImports(ctx, g)
 		timer := time.NewTimer(next)
 		select {
@@ -178,6 +186,22 @@ func (r *specReconciler) next(
 	return planned, failed || t.ImportPolicy.Scheduled && !fixed
 }
 
+// releaseHeld makes the held tags due whose images have new verdicts.
+func (r *specReconciler) releaseHeld() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for t, held := range r.held {
+		switch _, planned := r.due[t.repo][t.tag]; {
+		case r.busy[t.repo]:
+		case !planned:
+			delete(r.held, t)
+		case held.Outdated():
+			delete(r.held, t)
+			r.due[t.repo][t.tag] = r.now()
+		}
+	}
+}
+
 // startImports starts the imports that are due. It returns how long it takes until the next one is due.
 func (r *specReconciler) startImports(ctx context.Context, g *errgroup.Group) time.Duration {
 	now := r.now()
@@ -264,10 +288,13 @@ func (r *specReconciler) importTag(ctx context.Context, s *imagev1.ImageStream, 
 		status: new(imagev1.ImageImportStatus),
 	}
 	*w.status = r.fetch(ctx, repo, w, true, reconcilerActor)
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if i := w.status.Image; i != nil {
-		r.mu.Lock()
 		r.had[source] = importDigests{there, digest.Digest(i.Name)}
-		r.mu.Unlock()
+	}
+	if w.held != nil {
+		r.held[streamTag{repo, t.Name}] = w.held
 	}
 	return w
 }

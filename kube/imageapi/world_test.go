@@ -35,6 +35,7 @@ type world struct {
 	by  map[string]apiserver.Resource
 
 	readOnly atomic.Bool
+	holds    atomic.Bool  // imports fail with a heldError
 	imports  atomic.Int64 // how often an image was imported
 
 	mu    sync.Mutex // guards the rest
@@ -286,6 +287,9 @@ func (w upstreams) Import(
 ) (digest.Digest, error) {
 	m, err := w.find(ctx, image, repo)
 	w.imports.Add(1)
+	if w.holds.Load() {
+		return "", heldError{w.world}
+	}
 	if err == nil {
 		m.Tags, m.Actor = []meta.Tag{tag}, actor+": import"
 		err = w.PutManifest(ctx, m)

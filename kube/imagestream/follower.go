@@ -116,6 +116,9 @@ func (s *Syncer) follow(ctx context.Context, live *imagev1.ImageStream, d tagDif
 			return err
 		}
 	}
+	if there != "" && !s.admit(ctx, live, a, giver) {
+		return nil
+	}
 	if now, err := s.tagHere(d.tagKey); err != nil {
 		return err
 	} else if now.Generation != d.here.Generation || !sameOwner() { // live may be older than that change
@@ -129,6 +132,20 @@ func (s *Syncer) follow(ctx context.Context, live *imagev1.ImageStream, d tagDif
 		return nil
 	}
 	return err
+}
+
+// admit reports whether a tag may get its image from giver now. Otherwise it records the denial, or starts an import.
+// An imported image is stored before its scan, and only the import knows when its tag may move.
+func (s *Syncer) admit(ctx context.Context, live *imagev1.ImageStream, a resolveAttempt, giver meta.RepoName) bool {
+	if err := s.Admission.CheckCopy(giver, a.repo, a.digest); err != nil {
+		s.conclude(ctx, a, err)
+		return false
+	}
+	if giver == a.repo && s.Admission.MayDeny(a.repo) && len(s.upstreamsOf(live, a.digest)) > 0 {
+		s.imports.Add(a)
+		return false
+	}
+	return true
 }
 
 // outranks reports whether the tag stays as it is, although its stream has the image there, or none.
@@ -150,6 +167,7 @@ func (s *Syncer) accept(
 		case from == "" || !lists(live, g.digest) || !sameOwner():
 		case g.digest == newest(live, string(d.tag)):
 			giver = from
+		case s.Admission.CheckCopy(from, repoOf(live), g.digest) != nil: // a pull by digest tries again
 		default:
 			err = s.Meta.CopyManifest(ctx, repoOf(live), from, g.digest, actor)
 		}

@@ -14,6 +14,8 @@ import (
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/meta"
+
+	"github.com/opencontainers/go-digest"
 )
 
 // group is the API group for image streams.
@@ -34,6 +36,8 @@ type Config struct {
 	// Import imports the image that a tag of a stream names from another registry, and sets the tag here. If nil, such
 	// images are not imported.
 	Import func(ctx context.Context, repo meta.RepoName, tag meta.Tag) error
+	// Admission has the gate and the blocks.
+	Admission Admission
 	// Host returns the name of this registry in the cluster, with a port unless that is 443.
 	Host func() string
 	// Busy reports whether clients keep this machine busy. Then a backlog is sent slowly. If nil, it never is.
@@ -43,6 +47,16 @@ type Config struct {
 	Log      *slog.Logger
 	// Metrics may be shared by consecutive Syncers.
 	Metrics *Metrics
+}
+
+// Admission knows which images the registry denies. It must be safe for concurrent use.
+type Admission interface {
+	// MayDeny returns false if repo admits all images.
+	MayDeny(repo meta.RepoName) bool
+	// CheckCopy returns why to must not get an image of from, which may be the same repository.
+	CheckCopy(from, to meta.RepoName, d digest.Digest) error
+	// Outdated reports whether err is a denial that another attempt may not repeat.
+	Outdated(err error) bool
 }
 
 // A Syncer synchronizes repositories and image streams. Only one node may run a Syncer at a time.

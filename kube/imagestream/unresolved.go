@@ -38,8 +38,9 @@ type resolveAttempt struct {
 
 // An unresolvedTag cannot have the image that its stream names. It keeps its previous image, if it has one.
 type unresolvedTag struct {
-	digest digest.Digest
-	seen   imagePresence // of the image at the last look; a change causes another attempt
+	digest  digest.Digest
+	seen    imagePresence // of the image at the last look; a change causes another attempt
+	failure *error        // of the last attempt; a pointer, because some errors are not comparable
 	retryState
 }
 
@@ -112,6 +113,7 @@ func (s *Syncer) postponeTag(a resolveAttempt, failure error) (first bool) {
 	case u.seen == nowhere && errors.Is(failure, errMissing):
 		rest = restMax
 	}
+	u.failure = &failure
 	u.retryState = retryState{time.Now().Add(rest), u.attempts + 1}
 	s.unresolved[a.tagKey] = u
 	s.Metrics.unresolvedAre(len(s.unresolved))
@@ -155,12 +157,15 @@ func (s *Syncer) retryUnresolved(ctx context.Context) error {
 // retryIfDue marks an unresolved tag if another attempt is due. It returns the time until the next look.
 func (s *Syncer) retryIfDue(of tagKey, u unresolvedTag) time.Duration {
 	now, err := s.presenceOf(of.repo, u.digest)
-	if rest := time.Until(u.at); rest > 0 && (now == u.seen || err != nil) {
+	arrived := err == nil && now != u.seen
+	judged := u.failure != nil && s.Admission.Outdated(*u.failure)
+	if rest := time.Until(u.at); rest > 0 && !arrived && !judged {
 		return rest
 	}
 	s.mu.Lock()
 	if s.unresolved[of] == u {
 		u.seen, u.at = now, time.Now().Add(restMax) // until the attempt has ended
+		u.failure = nil
 		s.unresolved[of] = u
 	}
 	s.mu.Unlock()

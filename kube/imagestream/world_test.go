@@ -42,6 +42,7 @@ type world struct {
 	pulls    func() *imagestream.Pulls  // of the leader; it watches only if a test runs it
 	seenSkew time.Duration              // how far the clock for deletions of projects is ahead
 	busy     bool
+	gate     gate
 	log      slog.Handler
 
 	mirrors map[string]string // lists of objects, by GROUP/VERSION/PLURAL; set before anybody asks
@@ -134,7 +135,7 @@ func (w *world) run() (stop func()) {
 	w.metrics = imagestream.NewMetrics()
 	s := imagestream.New(imagestream.Config{
 		Streams: w.node(), Host: func() string { return "registry.test" }, Busy: func() bool { return w.busy },
-		Log: slog.New(w.log), Metrics: w.metrics, Pulls: w.pulls(),
+		Log: slog.New(w.log), Metrics: w.metrics, Pulls: w.pulls(), Admission: &w.gate,
 		Blob: func(context.Context, meta.RepoName, digest.Digest, int) ([]byte, error) { return []byte("{}"), nil },
 	})
 	if w.probe > 0 {

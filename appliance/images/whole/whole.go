@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/plain"
@@ -29,6 +30,8 @@ type Checker struct {
 	Stat func(ctx context.Context, d digest.Digest) (blobstore.Info, error)
 	// Read reads a small blob. If nil, the platform of an image without an index is not checked.
 	Read func(ctx context.Context, repo meta.RepoName, d digest.Digest, bytesMax int) ([]byte, error)
+	// Admission, if not nil, makes the images count as missing that the gate or a block denies.
+	Admission *admission.Checker
 	// Some accepts an index of which only some of the wanted images are here.
 	Some bool
 	// Upstream, if not nil, provides the parts that a pull would fetch from another registry.
@@ -58,6 +61,9 @@ func (c Checker) Lacks(
 	} else if err != nil {
 		return "", err
 	}
+	if why, err := w.denial(g); why != "" || err != nil {
+		return why, err
+	}
 	for _, n := range g.Nodes {
 		if why, err := w.manifest(ctx, n); why != "" || err != nil {
 			return why, err
@@ -81,6 +87,18 @@ type imageCheck struct {
 	Checker
 	repo      meta.RepoName
 	platforms []remote.Platform
+}
+
+// denial returns why the gate or a block denies the image, or "".
+func (c imageCheck) denial(g graph.Graph) (string, error) {
+	if c.Admission == nil {
+		return "", nil
+	}
+	v, err := c.Admission.Graph(c.repo, g)
+	if err != nil || v.Admitted() {
+		return "", err
+	}
+	return v.Describe(), nil
 }
 
 // manifest checks the blobs and the platforms of one manifest. Clients download foreign layers from their URLs.

@@ -10,6 +10,8 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/admission"
+	"skerry.dev/skerry/appliance/admission/admissiontest"
 	"skerry.dev/skerry/appliance/images/whole"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/blobstore"
@@ -133,5 +135,22 @@ func TestLacks(t *testing.T) {
 	}}
 	if why, err := failing.Lacks(t.Context(), repo, amd, nil); !errors.Is(err, blobstore.ErrUnavailable) {
 		t.Errorf("storage that does not answer: %q, %v", why, err)
+	}
+}
+
+func TestADeniedPlatformCannotBePulled(t *testing.T) {
+	s := store{t, metatest.Open(t), map[digest.Digest]string{}}
+	s.push("amd64")
+	admissiontest.Gate(t, s.meta, repo)
+	s.push("arm64")
+	admissiontest.Judge(t, s.meta, repo, s.push("s390x"), "CVE-1")
+	admissiontest.Block(t, s.meta, s.push("ppc64le"))
+	index := s.index("amd64", "arm64", "s390x", "ppc64le")
+	check := whole.Checker{Meta: s.meta.DB, Stat: s.stat, Admission: admission.New(s.meta.DB)}
+	for arch, want := range map[string]string{"amd64": "", "arm64": "waits", "s390x": "CVE-1", "ppc64le": "blocked"} {
+		why, err := check.Lacks(t.Context(), repo, index, []remote.Platform{{OS: "linux", Architecture: arch}})
+		if err != nil || !strings.Contains(why, want) || (why == "") != (want == "") {
+			t.Errorf("%s: %q, %v; want %q", arch, why, err, want)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
@@ -128,7 +129,7 @@ func answerOf(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, api.ErrForbidden), errors.As(err, new(*meta.QuotaError)):
+	case errors.Is(err, api.ErrForbidden), errors.As(err, new(*meta.QuotaError)), admission.Denied(err):
 		return fmt.Errorf("%w: %w", apiserver.ErrForbidden, err)
 	case errors.Is(err, api.ErrConflict):
 		return fmt.Errorf("%w: %w", meta.ErrConflict, err)

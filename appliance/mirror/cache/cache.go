@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/singleflight"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/remote"
 )
@@ -27,6 +28,7 @@ type Cache struct {
 	Links   *Links
 	Evictor *Evictor
 
+	admission   *admission.Checker
 	credentials credentials
 	mirrors     mirrorSets
 	lookups     *lookupCache
@@ -39,7 +41,7 @@ type Cache struct {
 
 // New returns the Cache of this node. It starts nothing; [Cache.Run] does.
 func New(cfg Config) (c *Cache, err error) {
-	c = &Cache{Config: cfg, prefetched: make(chan repoBlob, restMax)}
+	c = &Cache{Config: cfg, admission: admission.New(cfg.Meta.DB), prefetched: make(chan repoBlob, restMax)}
 	c.Links = newLinks(&c.Config)
 	c.Evictor = newEvictor(c)
 	c.mirrors.cfg = &c.Config

@@ -47,6 +47,7 @@ type Wanted struct {
 	Digest  digest.Digest
 	Named   meta.Tag      // the tag of the image stream that names the manifest; empty if there is none or it is unknown
 	Again   bool          // import the manifest even if it was deleted here
+	Follows bool          // no user moves Tag, so it keeps its image until the new one is admitted
 	Limited bool          // the quotas apply, as to a push
 	Actor   string        // who asked for the import; empty if the importer itself did
 	Read    meta.Manifest // the manifest, if it was already fetched; otherwise without a payload
@@ -139,6 +140,9 @@ func (c *Cache) copyLocal(ctx context.Context, w Wanted, from meta.RepoName) err
 	if w.Named == "" && w.Limited { // a copy without a tag would pass the quotas
 		return meta.ErrNotFound
 	}
+	if err := c.admission.CheckCopy(from, w.Repo, w.Digest); err != nil {
+		return err
+	}
 	if w.Named == "" {
 		err := c.Meta.CopyManifest(ctx, w.Repo, from, w.Digest, w.by())
 		if errors.Is(err, meta.ErrLevel) {
@@ -159,8 +163,23 @@ func (c *Cache) ImportFrom(
 }
 
 // ImportWanted imports a manifest from the first of the origins that has it and whose image the policy admits. If all
-// fail, it returns the first error; without origins it returns [meta.ErrNotFound].
+// fail, it returns the first error; without origins it returns [meta.ErrNotFound]. It requests no blocked manifest.
 func (c *Cache) ImportWanted(ctx context.Context, w Wanted, all ...meta.Origin) error {
+	if err := c.admission.CheckBlock(w.Digest); err != nil {
+		return err
+	}
+	if w.Follows && c.admission.MayDeny(w.Repo) {
+		if err := c.checkMove(ctx, w, all); err != nil {
+			return err
+		}
+		if stored, err := c.Meta.Manifest(w.Repo, w.Digest); err == nil {
+			w.Read = stored
+		}
+	}
+	return c.importFromFirst(ctx, w, all)
+}
+
+func (c *Cache) importFromFirst(ctx context.Context, w Wanted, all []meta.Origin) error {
 	first := meta.ErrNotFound
 	for _, at := range all {
 		err := c.Ask(ctx, at, func(r remote.Repository) error {
@@ -198,6 +217,9 @@ func (c *Cache) put(ctx context.Context, i meta.Import) error { return c.putWant
 
 // putWanted is put with the options Later and Amend of w.
 func (c *Cache) putWanted(ctx context.Context, w Wanted, i meta.Import) error {
+	if err := c.admission.CheckBlock(i.Digest); err != nil {
+		return err
+	}
 	if !strings.HasPrefix(i.MediaType, "application/vnd.") {
 		i.MediaType = "" // a plain file server may send any type; then the payload decides
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/singleflight"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
@@ -91,13 +92,13 @@ func (c *Cache) lookUpTag(ctx context.Context, of cachedRepo, tag meta.Tag, abse
 	repo := of.At.Via
 	key := tagKey(repo, tag)
 	last, _ := c.lookups.last.Get(key)
-	if time.Now().Before(last.next) {
+	if c.isFresh(last) {
 		return last
 	}
 	_, missing := c.Meta.ResolveTag(repo, tag)
 	now, err := lookOnce(ctx, c.lookups, key, missing == nil || absent, func(ctx context.Context) lookupResult {
 		now, _ := c.lookups.last.Get(key) // the lookup for another client may have just ended
-		if !time.Now().Before(now.next) {
+		if !c.isFresh(now) {
 			now = c.refreshTag(ctx, of, tag, absent, now)
 			c.lookups.last.Add(key, now)
 		}
@@ -111,6 +112,11 @@ func (c *Cache) lookUpTag(ctx context.Context, of cachedRepo, tag meta.Tag, abse
 		return lookupResult{err: err}
 	}
 	return now
+}
+
+// isFresh reports whether the lookup of a tag need not be repeated yet.
+func (c *Cache) isFresh(l lookupResult) bool {
+	return time.Now().Before(l.next) && !c.admission.Outdated(l.err)
 }
 
 // lookOnce calls refreshTag, which asks an upstream, once for all concurrent callers with the same key. If here is
@@ -186,7 +192,8 @@ func (l lookupResult) after(err error, freshFor time.Duration) lookupResult {
 	var said *remote.Error
 	pause := absentFor
 	switch {
-	case errors.Is(err, remote.ErrStale), graph.Incomplete(err), errors.As(err, new(*meta.ImmutableError)):
+	case errors.Is(err, remote.ErrStale), graph.Incomplete(err), errors.As(err, new(*meta.ImmutableError)),
+		admission.Denied(err):
 		pause = freshFor // the upstream has responded
 	case errors.As(err, &said):
 		pause = max(pause, said.RetryAfter)
@@ -227,14 +234,18 @@ func (c *Cache) follows(ctx context.Context, of cachedRepo, tag meta.Tag, absent
 	if !c.Leadership.HasLeader() {
 		return errNoLeader
 	}
-	return cmp.Or(c.ImportFrom(ctx, repo, tag, d, of.At), stale)
+	w := Wanted{Repo: repo, Tag: tag, Digest: d, Named: tag, Again: true, Follows: true}
+	return cmp.Or(c.ImportWanted(ctx, w, of.At), stale)
 }
 
-// importTagged imports the manifest that a tag names in the upstream. It needs one request. If the upstream has the
-// tag, an error is an [unstoredError].
+// importTagged imports the manifest that a tag names in the upstream. Without blocks, it needs one request. If the
+// upstream has sent the manifest, an error is an [unstoredError].
 func (c *Cache) importTagged(ctx context.Context, of cachedRepo, tag meta.Tag, absent bool) error {
 	delivered := false
 	err := c.askNames(ctx, of.At, absent, func(r remote.Repository) error {
+		if err := c.checkNewTag(ctx, r, tag); err != nil {
+			return err
+		}
 		mediaType, payload, err := c.Client.Tagged(ctx, r, string(tag))
 		if err != nil {
 			return err

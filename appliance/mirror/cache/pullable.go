@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/images/whole"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
@@ -24,12 +25,17 @@ import (
 func (c *Cache) Lacks(
 	ctx context.Context, check whole.Checker, repo meta.RepoName, found imagestream.Found,
 ) (why string, err error) {
+	if v, err := c.admission.Arrival(repo, found.Digest); err != nil {
+		return "", err
+	} else if !v.Admitted() {
+		return v.Describe(), nil
+	}
 	p := trialPull{graph.Stored{DB: c.Meta.DB, Repo: found.Giver}, c, originsOf(repo, found.Sources), new(sync.Map)}
 	if found.Giver == "" {
 		p.Repo, err = p.begin(ctx, repo, found)
 	}
 	if err == nil {
-		check.Upstream = p
+		check.Upstream, check.Admission = p, c.admission
 		why, err = check.Lacks(ctx, p.Repo, found.Digest, nil)
 	}
 	if lasting(err) {
@@ -42,7 +48,8 @@ func (c *Cache) Lacks(
 func lasting(err error) bool {
 	said, is := errors.AsType[*remote.Error](err)
 	return is && said.Status >= http.StatusBadRequest && !remote.Temporary(err) || meta.Absent(err) ||
-		trust.Refused(err) || errors.Is(err, remote.ErrBlocked) || errors.Is(err, remote.ErrSchema1)
+		trust.Refused(err) || errors.Is(err, remote.ErrBlocked) || errors.Is(err, remote.ErrSchema1) ||
+		admission.Denied(err)
 }
 
 // A trialPull reads an image from the places from which a pull would get it.
@@ -82,6 +89,9 @@ func (p trialPull) begin(ctx context.Context, repo meta.RepoName, found imagestr
 func (p trialPull) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
 	if mediaType, payload, err = p.Stored.Manifest(ctx, d); !errors.Is(err, graph.ErrAbsent) {
 		return mediaType, payload, err
+	}
+	if err := p.cache.admission.CheckBlock(d); err != nil {
+		return "", nil, err
 	}
 	stored, _ := p.DB.ChildOrigin(p.Repo, d) // zero if there is none
 	at, err := p.cache.first(ctx, p.origins(d, stored), func(r remote.Repository) (err error) {

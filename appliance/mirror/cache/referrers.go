@@ -10,6 +10,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/registry"
@@ -92,6 +93,7 @@ func (c *Cache) importReferrers(ctx context.Context, of cachedRepo, subject dige
 			return errNoLeader
 		}
 		switch err := c.ImportFrom(ctx, repo, "", ref.Digest, of.At); {
+		case admission.Denied(err): // a blocked referrer stays out
 		case remote.Declined(err), trust.Refused(err), errors.Is(err, manifest.ErrInvalid):
 			incomplete = graph.Stale(err) // one bad referrer must not hide the others
 			if remote.Blocked(err) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -80,6 +81,11 @@ func (c *Cache) recheck(ctx context.Context, within time.Duration, w Wanted) err
 	if err != nil || now == w.Digest {
 		return nil //nolint:nilerr // the import was right a moment ago
 	}
+	if now != "" && c.admission.MayDeny(w.Repo) {
+		if v, err := c.admission.Image(w.Repo, now); err == nil && !v.Admitted() {
+			return nil // the follower decides
+		}
+	}
 	err = c.Meta.FollowTag(ctx, meta.FollowTag{
 		Repo: w.Repo, Tag: w.Tag, Digest: now, Was: w.Digest, Actor: importer,
 	})
@@ -94,13 +100,21 @@ func (c *Cache) recheck(ctx context.Context, within time.Duration, w Wanted) err
 
 // importFound imports what a stream names: from a repository here if possible, else from its sources.
 func (c *Cache) importFound(ctx context.Context, w Wanted, found imagestream.Found) error {
+	origins := originsOf(w.Repo, found.Sources)
+	promoted := found.Giver != "" && found.Giver != w.Repo
+	imported := slices.ContainsFunc(origins, func(at meta.Origin) bool { return !c.Objects.Ours(at.Registry()) })
+	if w.Tag != "" && imported && !promoted {
+		if err := c.checkMove(ctx, w, origins); err != nil {
+			return err
+		}
+	}
 	if found.Giver != "" {
 		if err := c.copyLocal(ctx, w, found.Giver); !errors.Is(err, meta.ErrNotFound) {
 			return err
 		}
 	}
 	w.Again = c.pruned(w.Repo, w.Digest)
-	return c.ImportWanted(ctx, w, originsOf(w.Repo, found.Sources)...)
+	return c.ImportWanted(ctx, w, origins...)
 }
 
 // pruned reports whether a manifest was deleted only because nothing seemed to need it. Such a manifest may come back,

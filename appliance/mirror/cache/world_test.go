@@ -2,6 +2,7 @@ package cache_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ import (
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/replicate"
 	"skerry.dev/skerry/appliance/trust"
@@ -186,6 +188,7 @@ func digestOf(name string) digest.Digest { return digest.FromBytes(layer(name)) 
 // A fakeRegistry is the upstream. All its repositories have the same content.
 type fakeRegistry struct {
 	content   sync.Map     // bytes, by tag or digest
+	gets      atomic.Int64 // how often content was sent
 	anonymous atomic.Int64 // the status for requests without a login; 0 if the content is public
 
 	mu     sync.Mutex
@@ -265,9 +268,7 @@ func (g *fakeRegistry) RoundTrip(r *http.Request) (*http.Response, error) {
 		case !has, strings.Contains(r.URL.Path, "/referrers/"):
 			w.WriteHeader(http.StatusNotFound)
 		default:
-			w.Header().Set("Content-Type", imageType)
-			w.Header().Set("Docker-Content-Digest", digest.FromBytes(content.([]byte)).String())
-			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content.([]byte)))
+			g.serve(w, r, content.([]byte))
 		}
 	}
 	answer := w.Result()
@@ -275,6 +276,15 @@ func (g *fakeRegistry) RoundTrip(r *http.Request) (*http.Response, error) {
 		answer.Body = io.NopCloser(io.MultiReader(io.LimitReader(answer.Body, 9), iotest.ErrReader(syscall.ECONNRESET)))
 	}
 	return answer, nil
+}
+
+func (g *fakeRegistry) serve(w http.ResponseWriter, r *http.Request, content []byte) {
+	if r.Method == http.MethodGet {
+		g.gets.Add(1)
+	}
+	w.Header().Set("Content-Type", cmp.Or(manifest.Stored(content).MediaType, imageType))
+	w.Header().Set("Docker-Content-Digest", digest.FromBytes(content).String())
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
 }
 
 // config implements [cache.Objects].
@@ -462,6 +472,7 @@ type kubernetes struct {
 	tags   sync.Map // digests, by tag
 	silent atomic.Bool
 	asked  atomic.Int64 // for image streams
+	giver  meta.RepoName
 
 	unavailable atomic.Bool
 	sourced     atomic.Bool  // the streams name the upstream for their blobs
@@ -486,7 +497,8 @@ func (k *kubernetes) Find(
 ) (imagestream.Found, error) {
 	k.asked.Add(1)
 	d, err := k.Names(ctx, within, repo, tag)
-	return imagestream.Found{Digest: d, Tag: tag, Sources: []imagestream.Source{{Repository: "up.test/org/app"}}}, err
+	sources := []imagestream.Source{{Repository: "up.test/org/app"}}
+	return imagestream.Found{Digest: d, Tag: tag, Giver: k.giver, Sources: sources}, err
 }
 
 func (k *kubernetes) Names(

@@ -7,6 +7,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
@@ -57,7 +58,7 @@ func (im *Importer) BlobsAtCentre(
 		return i.importImage(ctx, "", image.Digest)
 	}
 	for _, err := range remote.Overlap(ctx, remote.ImagesMax, images, count) {
-		if err != nil && !lost(err) {
+		if err != nil && !lost(err) && !admission.Denied(err) {
 			return nil, err
 		}
 	}

@@ -59,6 +59,9 @@ func (i *imageTransfer) fetch(ctx context.Context, d digest.Digest) (err error) 
 	if i.as != "" {
 		i.name = i.at.Name + ":" + string(i.as)
 	}
+	if err := i.admission.CheckBlock(d); err != nil {
+		return err
+	}
 	if lacks, err := i.lacksPlatforms(ctx, d); lacks || err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
@@ -37,6 +38,7 @@ type transfer struct {
 	byRollout func(string) bool  // see [CentreRequest]; nil unless the image is for a rollout
 	legacy    bool
 	limited   bool // the quotas apply, as to a push
+	follows   bool // see [cache.Wanted]
 	pinned    bool // the user has named the digest
 	use       remote.Priority
 	actor     string            // who asked for the import; empty for mirrors and plans
@@ -100,7 +102,10 @@ func (im *Importer) Import(
 // ImportAsPush is [Importer.Import] for image streams, whose users need not be administrators. It returns a
 // [*meta.QuotaError] if a push of the image would be refused.
 func (im *Importer) ImportAsPush(ctx context.Context, q api.ImportRequest, actor string) (api.ImportReport, error) {
-	return im.run(ctx, q, func(i *transfer) { i.actor, i.limited = actor, true })
+	return im.run(ctx, q, func(i *transfer) {
+		i.actor, i.limited = actor, true
+		i.follows = actor == meta.ActorStream
+	})
 }
 
 // run imports what q asks for. prepare completes the transfer before it begins.
@@ -118,6 +123,9 @@ func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*
 	i.pinned = from.digest != "" && !i.limited // the revisions of an image stream are pruned as in OpenShift
 	i.report.Also = also
 	err = i.importAll(remote.Job{}.Begin(ctx), from, q.Tag)
+	if admission.Denied(err) && !i.limited { // an image stream shows the error itself
+		i.report.Lacking, err = append(i.report.Lacking, describeDenial(name, err)), nil
+	}
 	i.logGaps(ctx)
 	return i.report, err
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/remote"
@@ -17,6 +18,7 @@ import (
 // An Importer copies images of other registries into this one: on request, and as the Upstream objects demand.
 type Importer struct {
 	Config
+	admission *admission.Checker
 	storing   wait.Locks[manifestKey]
 	downloads wait.Locks[downloadKey]
 	fetches   runningFetches
@@ -48,7 +50,10 @@ func New(cfg Config) *Importer {
 		Name: "skerry_mirror_failures_total",
 		Help: "Mirror runs that did not bring a repository up to date.",
 	})
-	return &Importer{Config: cfg, listed: lru.New[string, referrersState](listedMax), failures: failures}
+	return &Importer{
+		Config: cfg, admission: admission.New(cfg.Meta.DB), listed: lru.New[string, referrersState](listedMax),
+		failures: failures,
+	}
 }
 
 // Run keeps the mirrored repositories of the Upstream objects up to date, until ctx ends. Only the leader does this.

@@ -16,21 +16,26 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// mirror copies the new images of a mirrored repository, and returns the pause until its next update.
-func (im *Importer) mirror(
-	asked context.Context, repo meta.RepoName, m resource.Mirror,
-) (_ time.Duration, failed bool) {
+// A mirrorResult says when a mirror must run again.
+type mirrorResult struct {
+	pause   time.Duration
+	failed  bool
+	denials []denial // a change of one of them ends the pause
+}
+
+// mirror copies the new images of a mirrored repository.
+func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource.Mirror) mirrorResult {
 	ctx, stop := context.WithCancel(remote.Job{Background: true}.Begin(asked))
 	defer stop()
 	go im.whileOpen(ctx, stop, repo) // ends with ctx
 	at, is := im.Cache.UpstreamOf(repo)
 	if !is {
-		return m.Every, false
+		return mirrorResult{pause: m.Every}
 	}
 	i := im.transferFrom(meta.Origin{Name: at, Via: repo})
 	i.platforms, i.newest = m.Platforms, m.Newest
 	i.use = remote.ForMirror
-	i.scheduled = true
+	i.scheduled, i.follows = true, true
 	mirrors := keep.Mirrors{Meta: im.Meta, Effective: im.Objects.Effective}
 	i.downloading = protectDownloads(ctx, mirrors, repo, m)
 	if m.Newest > 0 {
@@ -41,26 +46,26 @@ func (im *Importer) mirror(
 		err = mirrors.EndDownloads(ctx, repo, m)
 	}
 	if ctx.Err() != nil || errors.Is(err, meta.ErrUnavailable) { // another node may lead now
-		return mirrorLook, false
+		return mirrorResult{pause: mirrorLook}
 	}
 	if i.noteHiddenTags() {
-		return 0, false
+		return mirrorResult{}
 	}
-	if r := i.report; err == nil && len(r.Images) == 0 && len(r.Lacking) > 0 {
+	if r := i.report; err == nil && len(r.Images)+len(i.denials) == 0 && len(r.Lacking) > 0 {
 		err = fmt.Errorf("none of the %d tags can be copied; the first error is: %s", len(r.Lacking), r.Lacking[0])
 	}
 	err = cmp.Or(err, i.unfinished)
-	im.Cache.NoteMirror(ctx, repo, cmp.Or(err, i.incomplete()))
+	im.Cache.NoteMirror(ctx, repo, cmp.Or(err, i.behind(), i.incomplete()))
 	if err != nil {
 		im.failures.Inc()
 		im.Log.WarnContext(ctx, "mirror not updated", "repo", repo, "err", err)
-		return min(m.Every, mirrorAgain), true
+		return mirrorResult{pause: min(m.Every, mirrorAgain), failed: true, denials: i.denials}
 	}
 	if left := i.report.Lacking; len(left) > 0 {
 		im.Log.WarnContext(ctx, "images left out of mirror", "repo", repo, "count", len(left), "first", left[0])
 	}
 	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(i.report.Images), "bytes", i.report.Bytes)
-	return m.Every, false
+	return mirrorResult{pause: m.Every, denials: i.denials}
 }
 
 // protectDownloads returns [transfer.downloading] for a mirror. It records the images that have begun last. While one

@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/appliance/trust"
@@ -68,6 +69,11 @@ func (o *originSource) key() string { return fmt.Sprintf("%s@%s %v", o.i.repo, o
 
 // Manifest implements [graph.Source].
 func (o *originSource) Manifest(ctx context.Context, d digest.Digest) (mediaType string, payload []byte, err error) {
+	if err := o.i.admission.CheckBlock(d); admission.Denied(err) {
+		return "", nil, graph.Blocked(err)
+	} else if err != nil {
+		return "", nil, err
+	}
 	if mediaType, payload, err = o.local.Manifest(ctx, d); !errors.Is(err, graph.ErrAbsent) {
 		return mediaType, payload, err
 	}

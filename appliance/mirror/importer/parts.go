@@ -9,6 +9,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/oci/graph"
@@ -144,7 +145,7 @@ func (i *imageTransfer) storeNode(ctx context.Context, as meta.Tag, n graph.Node
 	switch {
 	case n.Parent != "":
 		return i.storePart(ctx, n, thorough)
-	case i.tagPointsTo(as, n.Digest):
+	case i.tagPointsTo(as, n.Digest), i.awaitsPass(n.Digest):
 		return i.amend(ctx, n, thorough)
 	}
 	return i.store(ctx, n, cache.Wanted{Later: as})
@@ -210,7 +211,7 @@ func (i *imageTransfer) setTag(ctx context.Context, tag meta.Tag, n graph.Node) 
 	if tag == "" || i.tagPointsTo(tag, n.Digest) {
 		return nil
 	}
-	return i.store(ctx, n, cache.Wanted{Tag: tag})
+	return i.store(ctx, n, cache.Wanted{Tag: tag, Follows: i.follows && tag == i.as})
 }
 
 // tagPointsTo reports whether a tag points to d here.
@@ -226,7 +227,8 @@ func (i *imageTransfer) hasTag(tag meta.Tag) bool {
 
 // rejected reports whether this registry does not accept a manifest or its tag.
 func rejected(err error) bool {
-	return errors.Is(err, manifest.ErrInvalid) || trust.Refused(err) || errors.As(err, new(*meta.ImmutableError))
+	return errors.Is(err, manifest.ErrInvalid) || trust.Refused(err) || errors.As(err, new(*meta.ImmutableError)) ||
+		admission.Denied(err)
 }
 
 // gapIfRejected turns the rejection of an attachment into a gap, because the image is of use without it.

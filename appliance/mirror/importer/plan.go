@@ -75,7 +75,8 @@ func (i *imageTransfer) countParts(ctx context.Context) error {
 		first = i.plan.markCounted(fmt.Sprint(i.repo, i.platforms), i.root)
 		return nil
 	})
-	if !first {
+	repeated := !first && !i.admission.MayBlock() // only a walk finds a blocked platform
+	if err != nil || repeated {
 		return err
 	}
 	return i.walk(ctx, i.countPart)

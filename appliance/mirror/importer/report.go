@@ -17,6 +17,7 @@ const progressEvery = 200 * time.Millisecond
 type findings struct {
 	images         []api.ImportedImage
 	lacking, notes []string
+	denials        []denial
 	gaps           []string // as in [runReport]
 	unfinished     error    // as in [runReport]
 }
@@ -35,10 +36,11 @@ type runReport struct {
 	progress func(api.ImportReport) // never called concurrently; may be nil
 	sum      *runReport             // of the pattern; it counts the bytes too, and may be nil
 
-	mu     sync.Mutex // guards the rest while images are on their way
-	report api.ImportReport
-	gaps   []string  // the messages in report.Lacking about lost images and parts, and about stale responses
-	told   time.Time // when progress was last called
+	mu      sync.Mutex // guards the rest while images are on their way
+	report  api.ImportReport
+	gaps    []string  // the messages in report.Lacking about lost images and parts, and about stale responses
+	denials []denial  // of the images of lists
+	told    time.Time // when progress was last called
 	// unfinished is the first temporary failure because of which an image of a list was left out. It may be nil.
 	unfinished error
 }
@@ -49,6 +51,7 @@ func (r *runReport) add(f *findings) {
 	r.report.Images = append(r.report.Images, f.images...)
 	r.report.Lacking = append(r.report.Lacking, f.lacking...)
 	r.report.Notes = append(r.report.Notes, f.notes...)
+	r.denials = append(r.denials, f.denials...)
 	r.gaps = append(r.gaps, f.gaps...)
 	if r.unfinished == nil {
 		r.unfinished = f.unfinished

@@ -17,6 +17,10 @@ const (
 	// failed.
 	mirrorLook  = 5 * time.Second
 	mirrorAgain = 5 * time.Minute
+	// Verdicts arrive one by one, and each run requests all tags. So after a run, a mirror ignores them for restShare
+	// times its duration, up to restMax.
+	restShare = 10
+	restMax   = time.Minute
 )
 
 // A nextRun is when a mirrored repository is due again, unless its settings change before.
@@ -24,6 +28,8 @@ type nextRun struct {
 	settings string
 	at       time.Time
 	failed   bool
+	denials  []denial // if one of them is outdated, the mirror is due at rested
+	rested   time.Time
 }
 
 // A mirrorKey identifies an entry of spec.mirror.
@@ -101,7 +107,7 @@ func (s *schedule) dueLocked(upstream string, mirrors []resource.Mirror) (due []
 		if s.turns[key].settings != m.Settings {
 			delete(s.turns, key)
 		}
-		if time.Now().After(s.turns[key].at) {
+		if s.isDue(s.turns[key]) {
 			due = append(due, dueMirror{key, m})
 		}
 	}
@@ -111,15 +117,26 @@ func (s *schedule) dueLocked(upstream string, mirrors []resource.Mirror) (due []
 	return due
 }
 
+func (s *schedule) isDue(next nextRun) bool {
+	if time.Now().After(next.at) {
+		return true
+	}
+	outdated := func(d denial) bool { return s.admission.Outdated(d.cause) }
+	return time.Now().After(next.rested) && slices.ContainsFunc(next.denials, outdated)
+}
+
 // run updates a mirror, and starts the next one of its upstream.
 func (s *schedule) run(ctx context.Context, upstream string, m dueMirror) {
-	generation := s.Meta.ResourceGeneration()
-	pause, failed := s.mirror(ctx, m.repo, m.Mirror)
+	generation, began := s.Meta.ResourceGeneration(), time.Now()
+	result := s.mirror(ctx, m.repo, m.Mirror)
 	s.mu.Lock()
-	if failed && s.connectionsChanged(generation) {
-		pause = min(pause, mirrorLook)
+	if result.failed && s.connectionsChanged(generation) {
+		result.pause = min(result.pause, mirrorLook)
 	}
-	s.turns[m.mirrorKey] = nextRun{m.Settings, time.Now().Add(pause), failed}
+	s.turns[m.mirrorKey] = nextRun{
+		settings: m.Settings, at: time.Now().Add(result.pause), failed: result.failed, denials: result.denials,
+		rested: time.Now().Add(min(restShare*time.Since(began), restMax)),
+	}
 	s.running[upstream] = slices.DeleteFunc(s.running[upstream], func(repo meta.RepoName) bool { return repo == m.repo })
 	s.mu.Unlock()
 	s.startDue(ctx, upstream)

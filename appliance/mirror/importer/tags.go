@@ -10,6 +10,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/blobstore"
@@ -96,8 +97,9 @@ func (i *transfer) reportUnmatchedPatterns(names []string) {
 // A listedTag is the result of fetchListed.
 type listedTag struct {
 	*imageTransfer
-	trusted bool // the fetch began while the list of tags was trusted
-	gone    bool // the tag is invalid or absent; registries list tags whose images were deleted
+	digest  digest.Digest // of the tag at the origin
+	trusted bool          // the fetch began while the list of tags was trusted
+	gone    bool          // the tag is invalid or absent; registries list tags whose images were deleted
 	err     error
 }
 
@@ -120,7 +122,7 @@ func (i *transfer) fetchListed(ctx context.Context, name string) listedTag {
 		t.gone, t.err = remote.Absent(err), err
 		return t
 	}
-	t.err = t.fetch(ctx, d)
+	t.digest, t.err = d, t.fetch(ctx, d)
 	return t
 }
 
@@ -144,6 +146,10 @@ func (i *transfer) finishListed(ctx context.Context, name string, t listedTag) e
 	}
 	if ctx.Err() != nil {
 		return cmp.Or(err, ctx.Err())
+	}
+	if admission.Denied(err) {
+		t.addDenial(err)
+		return nil
 	}
 	if !t.gone && !ofOneImage(err) {
 		return err

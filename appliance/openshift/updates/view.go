@@ -8,6 +8,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/images/whole"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/payload"
@@ -71,7 +72,7 @@ type graphData struct {
 // View returns the present state. It also works without an UpdateGraph. An error means that the state is unknown.
 func (s *Service) View(ctx context.Context) (*View, error) {
 	v := &View{s: s, reports: map[*Release]Report{}, blobs: map[digest.Digest]bool{}}
-	v.whole = whole.Checker{Meta: s.cfg.Meta, Stat: v.stat}
+	v.whole = whole.Checker{Meta: s.cfg.Meta, Stat: v.stat, Admission: admission.New(s.cfg.Meta)}
 	object, err := s.object()
 	if err != nil {
 		return nil, err

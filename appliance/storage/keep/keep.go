@@ -10,7 +10,8 @@
 //
 // Components are the images that an OpenShift release or an operator catalog in this registry lists. The database of
 // the Scanner is kept like the graph data. Retention and eviction also keep the tags of [Mirrors.Selected]. The pruner
-// deletes no tags, except the attached tags of the images that it deletes.
+// deletes no tags, except the attached tags of the images that it deletes. The images of [NextImage] are kept from
+// pruning and retention, and in a mirror also from eviction.
 //
 // If a source fails, the result is an error, and never a shorter list. A nil [meta.InUse] names no image.
 //
@@ -84,7 +85,18 @@ func (l *List) needed(cluster Guard) Guard {
 // FromPruning returns the Guard for one run of the pruner. Before it deletes, the caller must add the components with
 // [List.WithComponents]. They are separate because they may take long to read.
 func (l *List) FromPruning(young time.Duration) Guard {
-	return l.needed(l.Kubernetes.PruneGuard(young))
+	return l.withNextImages(l.needed(l.Kubernetes.PruneGuard(young)))
+}
+
+// withNextImages adds the images of [NextImage] to a Guard.
+func (l *List) withNextImages(guard Guard) Guard {
+	return func(ctx context.Context) (meta.InUse, error) {
+		used, err := guard(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return extend(used, l.Mirrors.nextImages)
+	}
 }
 
 // FromEviction returns the images that must stay on a full disk. It omits components, because one catalog would
@@ -97,13 +109,13 @@ func (l *List) FromEviction(ctx context.Context) (meta.InUse, error) {
 	if err != nil {
 		return nil, err
 	}
-	return extend(used, l.Mirrors.images, l.Mirrors.addedByUsers)
+	return extend(used, l.Mirrors.nextMirroredImages, l.Mirrors.images, l.Mirrors.addedByUsers)
 }
 
 // FromRetention returns the Guard for one run of the retention rules. The caller must also keep the tags that Mirrors
 // selects.
 func (l *List) FromRetention(young time.Duration) Guard {
-	return l.WithComponents(l.needed(l.Kubernetes.RetentionGuard(young)), Search{})
+	return l.WithComponents(l.withNextImages(l.needed(l.Kubernetes.RetentionGuard(young))), Search{})
 }
 
 // ForReport returns the images that neither retention nor the pruner deletes now.

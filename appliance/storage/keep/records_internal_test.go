@@ -9,4 +9,5 @@ import (
 func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, selectionKind)
 	recordtest.Frozen(t, downloadKind)
+	recordtest.Frozen(t, heldKind)
 }

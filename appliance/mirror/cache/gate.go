@@ -1,0 +1,169 @@
+package cache
+
+import (
+	"context"
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/admission"
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/remote/source"
+	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/meta"
+)
+
+// checkMove returns an [*admission.HeldError] if a tag must not follow its origin yet (ADR 198).
+//
+// A machine that has pulled the tag must be able to pull it again. So each platform that the tag serves now must be
+// admitted in the next image. Other platforms do not count: a cache has only those that clients have pulled, and a
+// denied one has no clients to lose. If the tag serves nothing, it moves immediately.
+//
+// The scanning node judges only stored manifests. So checkMove stores these platforms, without the tag. Later calls
+// find them here, and send no request.
+func (c *Cache) checkMove(ctx context.Context, w Wanted, origins []meta.Origin) error {
+	if !c.admission.MayDeny(w.Repo) || c.isImmutable(w.Repo, w.Tag) { // the import reports the rule
+		return nil
+	}
+	now, err := c.Meta.ResolveTag(w.Repo, w.Tag)
+	if meta.Absent(err) || now.Digest == w.Digest {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	served, err := c.servedPlatforms(ctx, w.Repo, now.Digest)
+	if err != nil || len(served) == 0 {
+		return err
+	}
+	from := importingSource{graph.Stored{DB: c.Meta.DB, Repo: w.Repo}, c, w, origins}
+	next, err := graph.Walk(ctx, from, w.Digest,
+		graph.Options{Platform: c.filterFor(ctx, w.Repo, served), NoAttachments: true})
+	if err != nil {
+		return err
+	}
+	verdict, err := c.admission.Graph(w.Repo, next)
+	if err != nil || verdict.Admitted() {
+		return err
+	}
+	if err := keep.NextImage(ctx, c.Meta, w.Repo, w.Tag, keep.HeldTag{Present: now.Digest, Next: w.Digest}); err != nil {
+		return err
+	}
+	digests := []digest.Digest{now.Digest}
+	for _, n := range served {
+		digests = append(digests, n.Digest)
+	}
+	return c.admission.Hold(w.Repo, verdict, digests)
+}
+
+func (c *Cache) isImmutable(repo meta.RepoName, tag meta.Tag) bool {
+	rules, _ := c.Meta.TagRules() // the import checks them again
+	return slices.ContainsFunc(rules, func(r meta.TagRule) bool { return r.Protects(repo, tag) })
+}
+
+// servedPlatforms returns the platforms of an image that are stored and admitted.
+func (c *Cache) servedPlatforms(
+	ctx context.Context, repo meta.RepoName, d digest.Digest,
+) (served []graph.Node, err error) {
+	if root, err := c.admission.Manifest(repo, d); err != nil || !root.Admitted() {
+		return nil, err
+	}
+	g, err := graph.Walk(ctx, graph.Stored{DB: c.Meta.DB, Repo: repo}, d, graph.Options{NoAttachments: true})
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range g.Nodes {
+		v, err := c.admission.Manifest(repo, n.Digest)
+		if err != nil {
+			return nil, err
+		}
+		if v.Admitted() && len(n.Blobs) > 0 {
+			served = append(served, n)
+		}
+	}
+	return served, nil
+}
+
+// filterFor returns the filter that selects the platforms of these images. If one is unknown, it selects all.
+func (c *Cache) filterFor(ctx context.Context, repo meta.RepoName, images []graph.Node) func(*ocispec.Platform) bool {
+	var platforms []remote.Platform
+	for _, n := range images {
+		p := n.Platform
+		if p == nil {
+			p = c.configuredPlatform(ctx, repo, manifest.Stored(n.Payload).Config)
+		}
+		if p == nil {
+			return nil
+		}
+		name := remote.Platform{OS: p.OS, Architecture: p.Architecture, Variant: p.Variant}.String()
+		normalized, err := remote.ParsePlatform(name)
+		if err != nil {
+			return nil
+		}
+		platforms = append(platforms, normalized)
+	}
+	return source.Filter(platforms)
+}
+
+// configuredPlatform returns the platform in the configuration of an image, or nil if that cannot be read here.
+func (c *Cache) configuredPlatform(
+	ctx context.Context, repo meta.RepoName, config *ocispec.Descriptor,
+) *ocispec.Platform {
+	if config == nil || !manifest.IsImageConfig(config.MediaType) || !c.isStored(repo, config.Digest) {
+		return nil
+	}
+	f, err := c.Blobs.Open(ctx, config.Digest)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	p := new(ocispec.Platform)
+	text, err := plain.ReadAll(f, "the configuration", manifest.ConfigBytesMax)
+	if err != nil || manifest.Decode(text, p) != nil {
+		return nil
+	}
+	return p
+}
+
+// An importingSource imports the manifests of an image when a walk reads them. It sets no tag.
+type importingSource struct {
+	graph.Stored
+	cache   *Cache
+	image   Wanted
+	origins []meta.Origin
+}
+
+// Manifest implements [graph.Source].
+func (s importingSource) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
+	if _, _, err := s.DB.StatManifest(s.Repo, d); !meta.Absent(err) {
+		return s.Stored.Manifest(ctx, d)
+	}
+	w := Wanted{Repo: s.Repo, Digest: d, Again: true, Limited: s.image.Limited, Actor: s.image.Actor}
+	if d == s.image.Digest {
+		w.Later = s.image.Tag
+	}
+	switch err := s.cache.ImportWanted(ctx, w, s.origins...); {
+	case remote.Missing(err), admission.Denied(err):
+		return "", nil, graph.Absent(err)
+	case err != nil:
+		return "", nil, err
+	}
+	return s.Stored.Manifest(ctx, d)
+}
+
+// checkNewTag returns an error if a tag of an upstream names a blocked image. It sends a request only while there are
+// blocks. It leaves lasting failures to the request for the manifest, whose response has the reason.
+func (c *Cache) checkNewTag(ctx context.Context, r remote.Repository, tag meta.Tag) error {
+	if tag.AttachedTo() != "" || !c.admission.MayBlock() {
+		return nil
+	}
+	d, err := c.Client.Current(ctx, r, string(tag))
+	if d == "" && remote.Temporary(err) {
+		return err
+	}
+	return c.admission.CheckBlock(d)
+}
