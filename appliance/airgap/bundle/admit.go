@@ -94,12 +94,17 @@ func (j *loadJob) admit(
 			in[child.Digest] = true
 		}
 	}
+	return withoutRefused(all, refused), nil
+}
+
+// withoutRefused drops the refused manifests with their attachments, which it adds to refused.
+func withoutRefused(all []parsedManifest, refused map[digest.Digest]bool) []parsedManifest {
 	return slices.DeleteFunc(all, func(m parsedManifest) bool {
 		if m.attached && refused[m.attachedTo()] {
 			refused[m.Digest] = true // manifests that are attached to m come later, and are refused too
 		}
 		return refused[m.Digest]
-	}), nil
+	})
 }
 
 // askFor calls Admit for each name of an image, and removes the refused tags from m. It reports whether at least one

@@ -161,6 +161,8 @@ func (p *loadStep) pushOrReport(ctx context.Context) error {
 		switch {
 		case errors.As(err, &source):
 			w.why = source.Error()
+		case isBlockRefusal(err): // the block is newer than the plan
+			p.result.Refused = append(p.result.Refused, blockRefusal(w.name(s.name), w.Digest))
 		case p.To.rejects(err):
 			p.reject(s, w, err)
 		case errors.As(err, &refused) && refused.Status == http.StatusBadRequest:

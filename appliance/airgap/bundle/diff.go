@@ -22,7 +22,7 @@ type Comparison struct {
 	Same  int          `json:"same"`  // the number of names that would not change
 	Blobs int          `json:"blobs"` // an upper limit, because other repositories may have some blobs
 	Bytes int64        `json:"bytes"` // the total size of these blobs
-	// Refused lists the images that the image policy does not allow.
+	// Refused lists the images that are blocked, or that the image policy does not allow.
 	Refused []Refusal `json:"refused,omitempty"`
 	// Damaged lists the images that cannot be loaded, or only in part, because the source is damaged.
 	Damaged []Refusal `json:"damaged,omitempty"`
@@ -38,7 +38,11 @@ type Comparison struct {
 
 // Diff compares a source with the registry, and changes nothing. If [Loader.Load] would return a [*BaseError], so does
 // Diff.
-func (l Loader) Diff(ctx context.Context, from Source) (c Comparison, err error) {
+func (l Loader) Diff(ctx context.Context, from Source) (Comparison, error) {
+	return mindingBlocks(l, func(l Loader) (Comparison, error) { return l.diff(ctx, from) })
+}
+
+func (l Loader) diff(ctx context.Context, from Source) (c Comparison, err error) {
 	o := newLoadJob(l, from)
 	if err := o.plan(ctx); err != nil {
 		return c, err
@@ -111,7 +115,14 @@ func (j *loadJob) compareAll(ctx context.Context, c *Comparison) error {
 		}
 	}
 	for _, n := range j.recalled() {
-		if err := j.compare(ctx, c, j.Into(n.Repository), Manifest{Digest: n.Digest, Tags: []string{n.Tag}}); err != nil {
+		into := j.Into(n.Repository)
+		blocked, err := j.To.hasBlock(ctx, into, n.Digest)
+		if blocked {
+			c.Refused = append(c.Refused, blockRefusal(into+":"+n.Tag, n.Digest))
+		} else if err == nil {
+			err = j.compare(ctx, c, into, Manifest{Digest: n.Digest, Tags: []string{n.Tag}})
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -28,6 +28,8 @@ type Loader struct {
 	// MaxDepth limits the elements of a repository name, including the prefix. Further slashes become hyphens, as in
 	// oc-mirror. 0 means no limit.
 	MaxDepth int
+	// BareIndexes stores an index that lists a blocked platform, without tags and platforms, instead of skipping it.
+	BareIndexes bool
 	// Progress, if not nil, is called with the number of blob bytes that are done. It must be safe for concurrent use.
 	Progress func(done, total int64)
 
@@ -43,7 +45,7 @@ type LoadReport struct {
 	Present   int   `json:"present"`   // blobs that the registry already had
 	// Kept lists the tags that were not moved because a newer bundle has set them.
 	Kept []string `json:"kept,omitempty"`
-	// Refused lists the images that Admit refused. Manifests and blobs that only these images need are not loaded.
+	// Refused lists the images that are blocked or that Admit refused. Parts that only these images need are not loaded.
 	Refused []Refusal `json:"refused,omitempty"`
 	// Untagged lists the tags that the registry refused, for example because its image policy requires a signature. The
 	// images can be pulled by digest.
@@ -69,6 +71,8 @@ func (r LoadReport) Complete() bool {
 type Refusal struct {
 	Name string `json:"name"` // as repository:tag, or repository@digest
 	Why  string `json:"why"`
+	// Blocked is set if an administrator of the registry has blocked the image, or one of its platforms.
+	Blocked bool `json:"blocked,omitempty"`
 }
 
 // Load pushes the blobs and manifests that the registry lacks. It sends each blob once. It pushes a manifest with its
@@ -78,6 +82,10 @@ type Refusal struct {
 // After any failure, another call of Load does the remaining work. Load returns a [*BaseError] before it has pushed
 // anything.
 func (l Loader) Load(ctx context.Context, from Source) (LoadReport, error) {
+	return mindingBlocks(l, func(l Loader) (LoadReport, error) { return l.load(ctx, from) })
+}
+
+func (l Loader) load(ctx context.Context, from Source) (LoadReport, error) {
 	o := newLoadJob(l, from)
 	if err := o.plan(ctx); err != nil {
 		return LoadReport{}, err
@@ -179,12 +187,14 @@ func (j *loadJob) plan(ctx context.Context) error {
 			present: map[digest.Digest]bool{}, bad: map[digest.Digest]string{},
 		}
 		j.repos = append(j.repos, s)
-		all := j.read(s, r)
+		all, err := j.withoutBlocked(ctx, s.name, j.read(s, r))
+		if err != nil {
+			return err
+		}
 		if j.To.foreign != nil {
 			all = withoutFallbackTags(withoutMarkers(all))
 		}
 		if j.Admit != nil {
-			var err error
 			if all, err = j.admit(ctx, r, s.name, all); err != nil {
 				return err
 			}

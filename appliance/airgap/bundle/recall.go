@@ -46,6 +46,12 @@ func (p *loadStep) setRecalledTags(ctx context.Context) error {
 // tag adds a tag to an image in the registry, if Admit allows it. If the registry lacks the image, tag reports it as
 // lacking.
 func (p *loadStep) tag(ctx context.Context, n Named, into string) error {
+	if blocked, err := p.To.hasBlock(ctx, into, n.Digest); err != nil {
+		return err
+	} else if blocked {
+		p.result.Refused = append(p.result.Refused, blockRefusal(into+":"+n.Tag, n.Digest))
+		return nil
+	}
 	tags, err := p.tagsToSet(ctx, into, Manifest{Digest: n.Digest, Tags: []string{n.Tag}})
 	if err != nil || len(tags) == 0 {
 		return err

@@ -28,7 +28,7 @@ type StreamsReport struct {
 	Unlisted  int   `json:"unlisted"`  // manifests in the volume that no stream lists
 	// Locked lists the repositories that were skipped.
 	Locked []string `json:"locked,omitempty"`
-	// Refused lists the images that Admit refused.
+	// Refused lists the images that are blocked or that Admit refused.
 	Refused []Refusal `json:"refused,omitempty"`
 	// Failed lists the images that are missing, corrupt or in a retired format, and the repositories to which the
 	// registry denied a push.
@@ -44,7 +44,11 @@ func (r StreamsReport) Complete() bool { return len(r.Locked)+len(r.Refused)+len
 //
 // Each stream is a load of its own, so only its manifests are in memory. The registry mounts the blobs that earlier
 // streams have brought.
-func (l Loader) LoadStreams(ctx context.Context, from Volume, streams []Stream) (r StreamsReport, err error) {
+func (l Loader) LoadStreams(ctx context.Context, from Volume, streams []Stream) (StreamsReport, error) {
+	return mindingBlocks(l, func(l Loader) (StreamsReport, error) { return l.loadStreams(ctx, from, streams) })
+}
+
+func (l Loader) loadStreams(ctx context.Context, from Volume, streams []Stream) (r StreamsReport, err error) {
 	l.To.why = auth.WhyStreams
 	l.earlier = map[digest.Digest]string{}
 	p := &streamPlan{Volume: from, to: l.To, listed: map[digest.Digest]bool{}, counted: map[digest.Digest]Blob{}}

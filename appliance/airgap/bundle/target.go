@@ -15,6 +15,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/remote"
 )
@@ -38,6 +39,7 @@ type Target struct {
 	why     string           // if not empty, the [auth.HeaderWhy] of all requests, because quotas also apply to uploads
 	// optional means that the requests only save work, so a foreign registry gets little time to recover.
 	optional bool
+	blocks   blockCheck
 }
 
 // loadedLater reports whether the last change of a tag came from a bundle that is newer than made.
@@ -102,12 +104,12 @@ func (t Target) resolveTag(ctx context.Context, repository, tag string) (digest.
 		return "", err
 	}
 	_ = answer.Body.Close() // it is empty
-	switch answer.StatusCode {
-	case http.StatusOK:
+	switch {
+	case answer.StatusCode == http.StatusOK, saysBlocked(answer): // a load may replace a blocked image
 		if d := answer.Header.Get("Docker-Content-Digest"); d != "" {
 			return digest.Digest(d), nil
 		}
-	case http.StatusNotFound:
+	case answer.StatusCode == http.StatusNotFound:
 		return "", nil
 	default:
 		if t.foreign == nil {
@@ -259,7 +261,12 @@ func (t Target) do(
 // air gap.
 func (t Target) send(r *http.Request) (*http.Response, error) {
 	r.Header.Set("Cache-Control", "only-if-cached")
-	return t.ask(r)
+	answer, err := t.ask(r)
+	if err == nil && t.blocks == stopAtBlocks && answer.Header.Get(admission.BlocksHeader) != "" {
+		_ = answer.Body.Close() // it is empty
+		return nil, errHasBlocks
+	}
+	return answer, err
 }
 
 // ask sends a request. Its errors do not have the URL, because the host in it may be a placeholder.
@@ -285,6 +292,8 @@ type RefusedError struct {
 	Doing  string
 	Status int
 	Words  string // the registry's message
+
+	blocked bool // see saysBlocked
 }
 
 // Error implements error.
@@ -307,5 +316,7 @@ func refusal(doing string, answer *http.Response) error {
 			words += ": the account needs a role to push to this repository"
 		}
 	}
-	return &RefusedError{Doing: doing, Status: answer.StatusCode, Words: fmt.Sprintf("%.2000s", words)}
+	return &RefusedError{
+		Doing: doing, Status: answer.StatusCode, Words: fmt.Sprintf("%.2000s", words), blocked: saysBlocked(answer),
+	}
 }

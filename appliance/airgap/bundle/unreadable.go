@@ -69,6 +69,9 @@ func (t Target) blobIfShown(ctx context.Context, repository string, d digest.Dig
 // mayHave is like [Target.has]. Of the manifests that the registry does not show, it counts the blocked ones.
 func (t Target) mayHave(ctx context.Context, repository string, d digest.Digest) (bool, error) {
 	there, err := t.has(ctx, repository, d)
+	if isBlockRefusal(err) {
+		return false, nil
+	}
 	if t.unreadable(err) {
 		return t.blocked(err), nil
 	}

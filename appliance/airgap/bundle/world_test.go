@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/blobstore"
+	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/metatest"
 )
 
@@ -26,6 +27,7 @@ type site struct {
 	host   string
 	client *http.Client
 	app    http.Handler
+	meta   *meta.Store
 
 	mu     sync.Mutex
 	before func(http.ResponseWriter, *http.Request) bool // returns true if it has answered; may be nil
@@ -33,14 +35,19 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	t.Helper()
-	s := &site{t: t, client: http.DefaultClient}
+	return newSiteWith(t, nil)
+}
+
+func newSiteWith(t *testing.T, auth registry.Authorizer) *site {
+	t.Helper()
+	s := &site{t: t, client: http.DefaultClient, meta: metatest.Open(t)}
 	blobs, err := blobstore.Open(blobstore.Config{
 		Dir: t.TempDir(), Reserve: -1, Soft: 100, High: 100, Critical: 100,
 	})
 	s.must(err)
 	t.Cleanup(func() { s.must(blobs.Close()) })
 	app, err := registry.Handler(context.WithoutCancel(t.Context()), registry.Config{
-		Meta: metatest.Open(t), Blobs: blobs, Secret: "s",
+		Meta: s.meta, Auth: auth, Blobs: blobs, Secret: "s",
 	})
 	s.must(err)
 	s.app = app

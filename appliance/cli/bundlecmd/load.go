@@ -213,11 +213,19 @@ func printPolicyRefusals(w io.Writer, all []bundle.Refusal) {
 	for _, r := range all {
 		cmdutil.Row(w, "Refused", r.Name, r.Why)
 	}
-	if len(all) > 0 {
+	if slices.ContainsFunc(all, isBlocked) {
+		cmdutil.Row(w, "", blockAdvice)
+	}
+	if slices.ContainsFunc(all, func(r bundle.Refusal) bool { return !r.Blocked }) {
 		cmdutil.Row(w, "", "sign the images and create the bundle again, or change the ConfigMap image-policy; "+
 			"then load it again")
 	}
 }
+
+// blockAdvice follows the images that a load leaves out because of a block.
+const blockAdvice = "an administrator can see the reason with: skerry get blocks -o yaml"
+
+func isBlocked(r bundle.Refusal) bool { return r.Blocked }
 
 // printRefusedTags lists the images whose tags the registry refuses, and the remedy.
 func printRefusedTags(w io.Writer, all []bundle.Refusal) {
@@ -284,7 +292,8 @@ func bundleDiff(c *cli.Context) error {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Not compared: %s: %s\n", one.Name, plain.Line(one.Why))
 	}
 	printDamaged(c, d.Damaged)
-	if err == nil && len(d.Damaged) > 0 {
+	incomplete := len(d.Damaged) > 0 || slices.ContainsFunc(d.Refused, isBlocked)
+	if err == nil && incomplete {
 		return cmdutil.ErrFound
 	}
 	return err

@@ -109,7 +109,11 @@ func printStreamProblems(w io.Writer, r bundle.StreamsReport) {
 			plain.Command("skerry", "kube", "adopt", namespace)+", and repeat the load")
 	}
 	for _, one := range r.Refused {
-		cmdutil.Row(w, "Refused: "+one.Name+": "+one.Why+"; change the ConfigMap image-policy, and repeat the load")
+		advice := "change the ConfigMap image-policy, and repeat the load"
+		if one.Blocked {
+			advice = blockAdvice
+		}
+		cmdutil.Row(w, "Refused: "+one.Name+": "+one.Why+"; "+advice)
 	}
 	for _, one := range r.Failed {
 		cmdutil.Row(w, "Failed: "+one.Name+": "+one.Why)
