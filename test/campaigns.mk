@@ -49,6 +49,9 @@ sites-model: ## random changes and faults at a centre and three sites, in fake t
 lifecycle-model: ## all writers of tags with all jobs that delete (SEED, SEEDS); make test-all runs 60 of these 5,000 seeds
 	$(HEAP) $(TEST) -v -run 'TestLifecycle$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),5000)
 
+rollout-gate-model: ## a rollout with random verdicts and blocks (SEED, SEEDS); make test-all runs 100 of these 2,000 seeds
+	$(HEAP) $(TEST) -v -run 'TestGate$$' -timeout 0 ./appliance/sites/centre -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),2000)
+
 sync-model: ## random commits, reverts, crashes and emergency actions with synced files (SEED, SEEDS); make test-all runs 100 of these 2,000 seeds
 	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./appliance/declare -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),2000)
 

@@ -123,6 +123,8 @@ type CentreDisk struct {
 	Missing []DiskImage  `json:"missing,omitempty"` // the images that may be loaded now
 	Report  Signed       `json:"report"`
 	Full    string       `json:"full,omitempty"` // why the blobs of the request do not fit
+	// LeftOut has the images that the site itself denies, if they are its only problem.
+	LeftOut []string `json:"leftOut,omitempty"`
 }
 
 // largeBodyMax limits a request with entire revisions and lists of attachments, in bytes.

@@ -172,6 +172,7 @@ type RolloutStatus struct {
 	States   map[string]int `json:"states,omitempty"` // the number of sites in each state
 	Problem  string         `json:"problem,omitempty"`
 	Warning  string         `json:"warning,omitempty"` // why the rollout may not send the newest images
+	LeftOut  []string       `json:"leftOut,omitempty"` // the selected images that are denied, and why
 	// Names and Table are set only if the request names the rollout. The rows count only its images.
 	Names []string     `json:"names,omitempty"`
 	Table []SiteStatus `json:"table,omitempty"`

@@ -173,6 +173,7 @@ func rolloutStatus(c *cli.Context) error {
 		section(w, "These rollouts do not follow pushes:", pins)
 		for _, r := range all.Rollouts {
 			section(w, "Images:", r.Names)
+			section(w, "Not sent by "+r.Name+":", r.LeftOut)
 			if len(r.Table) > 0 {
 				cmdutil.Row(w)
 				siteTable(w, r.Table, c.String("output") == "wide")

@@ -257,13 +257,8 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 		failed = errors.Join(failed,
 			fmt.Errorf("write the report: %w; for a full or read-only disk, add --report FILE on another disk", err))
 	}
-	if failed == nil && result.State == api.StateFailed {
-		failed = errors.New(result.Problem)
-	}
-	if failed == nil && len(got.Missing) > 0 {
-		first := got.Missing[0]
-		failed = fmt.Errorf("the disk lacks %s that this site needs, such as %s:%s; take the report to the centre, "+
-			"and write another disk", cmdutil.Count(len(got.Missing), "image"), first.Repository, first.Tag)
+	if failed == nil {
+		failed = reportIncompleteSite(c, got)
 	}
 	return errors.Join(cmdutil.Show(c, result, func(w io.Writer) {
 		siteDetails(w, result.CentreStatus)
@@ -280,6 +275,19 @@ func readAtSite(c *cli.Context, client *api.Client, d carrier.Disk, site string)
 			cmdutil.Row(w, "Report:", result.Report+"; take it to the centre, and run skerry site read there")
 		}
 	}), failed)
+}
+
+// reportIncompleteSite returns an error if a site lacks images after it has read a disk.
+func reportIncompleteSite(c *cli.Context, got api.CentreDisk) error {
+	if got.Status.State == api.StateFailed && len(got.LeftOut) == 0 {
+		return errors.New(got.Status.Problem)
+	}
+	if len(got.Missing) > 0 {
+		first := got.Missing[0]
+		return fmt.Errorf("the disk lacks %s that this site needs, such as %s:%s; take the report to the centre, "+
+			"and write another disk", cmdutil.Count(len(got.Missing), "image"), first.Repository, first.Tag)
+	}
+	return cmdutil.ReportLeftOut(c, got.LeftOut)
 }
 
 func siteJoinByDisk(c *cli.Context) error {

@@ -2,12 +2,14 @@ package sites
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/remote/source"
 )
 
@@ -20,7 +22,7 @@ func (i Image) Walk(ctx context.Context, from graph.Source, platforms []string) 
 // the image. Without a list, it has the attachments of from and the extras.
 func (i Image) Source(from graph.Source) graph.Source {
 	s := listedSource{
-		Source: from, exact: i.Attached != nil,
+		Source: from, exact: i.Attached != nil, without: i.Without,
 		tags: map[string]digest.Digest{}, referrers: map[digest.Digest][]ocispec.Descriptor{},
 	}
 	for _, a := range i.Attachments() {
@@ -36,8 +38,19 @@ func (i Image) Source(from graph.Source) graph.Source {
 type listedSource struct {
 	graph.Source
 	exact     bool // the attachments of Source do not count
+	without   []digest.Digest
 	tags      map[string]digest.Digest
 	referrers map[digest.Digest][]ocispec.Descriptor
+}
+
+// Manifest implements [graph.Source]. The centre may have got a platform after it has made the revision, and may deny
+// it. The site does not need that platform.
+func (s listedSource) Manifest(ctx context.Context, d digest.Digest) (string, []byte, error) {
+	mediaType, payload, err := s.Source.Manifest(ctx, d)
+	if errors.As(err, new(*remote.Error)) && slices.Contains(s.without, d) {
+		err = graph.Absent(err)
+	}
+	return mediaType, payload, err
 }
 
 // Resolve implements [graph.Source].

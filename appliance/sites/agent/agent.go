@@ -13,6 +13,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/wait"
@@ -88,6 +89,7 @@ type Disk interface {
 // An Agent is the part of a registry that follows a centre. It is safe for concurrent use.
 type Agent struct {
 	Config
+	admission *admission.Checker
 	revisions *sites.Revisions
 	wake      chan struct{} // asks for a pass; has room for one signal
 	downloads downloader
@@ -121,7 +123,7 @@ func newLeaderState() leaderState { return leaderState{run: rand.Text()[:8], beg
 func New(cfg Config) *Agent {
 	return &Agent{
 		Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind), wake: make(chan struct{}, 1),
-		term: newLeaderState(),
+		admission: admission.New(cfg.Meta.DB), term: newLeaderState(),
 	}
 }
 

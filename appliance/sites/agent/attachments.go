@@ -8,6 +8,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/sites"
@@ -36,8 +37,8 @@ func (p *reconcilePass) claimTags(j *rolloutJob, i sites.Image) {
 	}
 }
 
-// required returns an image without the attachments that the site must not take: withdrawn ones, and those whose tag a
-// user at the site or an earlier rollout gives to another manifest.
+// required returns an image without the attachments that the site must not take: withdrawn and blocked ones, and those
+// whose tag a user at the site or an earlier rollout gives to another manifest.
 func (p *reconcilePass) required(j *rolloutJob, i sites.Image) (sites.Image, error) {
 	if i.Attached.Empty() {
 		return i, nil
@@ -46,7 +47,8 @@ func (p *reconcilePass) required(j *rolloutJob, i sites.Image) (sites.Image, err
 	kept.Manifests = nil
 	for _, a := range i.Attached.Manifests {
 		one := sites.Image{Repository: i.Repository, Tag: a.Tag, Digest: a.Digest}
-		if p.withdrawn[one.Ref()] || a.Tag != "" && p.attached[one.Name()] != a.Digest {
+		replaced := a.Tag != "" && p.attached[one.Name()] != a.Digest
+		if p.withdrawn[one.Ref()] || replaced || admission.Denied(p.admission.CheckBlock(a.Digest)) {
 			continue
 		}
 		if a.Tag != "" {

@@ -76,7 +76,7 @@ func (a *Agent) ReadDisk(ctx context.Context, q api.CentreDiskRequest) (d api.Ce
 			}
 		}
 	}
-	d.Status = p.status()
+	d.Status, d.LeftOut = p.status(), p.onlyLeftOut()
 	d.Report, err = a.signReport(ctx, p)
 	return d, err
 }

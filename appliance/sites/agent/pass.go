@@ -55,11 +55,13 @@ type rolloutJob struct {
 	replaced []sites.Image      // of the revision before, if this pass has left it
 	repos    sites.Repositories // of images
 	missing  []sites.Image
+	denied   []sites.Ref // see [reconcilePass.skipIfDenied]
 	toCome   int64
 	opens    time.Duration // until the next window; 0 if one is open
 	report   sites.RolloutReport
 	notes    []string // about parts that do not come, although nothing has failed
 	rejected []string // the problems of report that only a change of tags can find
+	leftOut  []string // the problems of report that are about denied images
 }
 
 func (j *rolloutJob) fail(format string, args ...any) {
@@ -255,6 +257,10 @@ func (p *reconcilePass) survey(ctx context.Context, j *rolloutJob) (moves []meta
 			j.report.Missing.Add(n) // an image that cannot be checked must not count as ready
 			j.fail("%s: %v", i, err)
 			pending = true
+			continue
+		}
+		if p.skipIfDenied(j, i, s) {
+			j.report.Missing.Add(n)
 			continue
 		}
 		early := queued[i.Ref()] && awaited[i.Repository] // its tag must wait, because retention uses the order of tags

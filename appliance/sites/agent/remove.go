@@ -213,6 +213,9 @@ func (p *reconcilePass) stillNeeded(ctx context.Context, j *rolloutJob, i sites.
 	if slices.Contains(j.repos.Bare, i.Repository) {
 		return "all images that should replace it are withdrawn"
 	}
+	if p.deniesAllOf(j, i.Repository) {
+		return "the site denies all images that should replace it"
+	}
 	if p.Pinned == nil {
 		return ""
 	}

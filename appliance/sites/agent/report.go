@@ -23,6 +23,9 @@ func (p *reconcilePass) finish(unwritable, failed error) {
 	r.Held = p.l.Wanted.Hold
 	r.DiskFree, r.DiskTotal = p.Disk.Usage()
 	r.CanFetch = !r.Paused && unwritable == nil && !p.term.resting && p.link != nil && p.link.Wait(remote.ForMirror) == 0
+	if p.lacksOnlyDenied() { // otherwise the site would keep its turn, and other sites would wait forever
+		r.CanFetch = false
+	}
 	var opens time.Duration
 	behind := slices.ContainsFunc(p.l.Withdrawals, func(w withdrawal) bool { return !w.Done })
 	for _, j := range p.jobs {

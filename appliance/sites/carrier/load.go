@@ -59,6 +59,7 @@ func (d Disk) load(
 			return r, err
 		}
 	}
+	l.BareIndexes = true // the site finds the blocked platform there, and stops waiting for the image
 	l.To.HTTP = &http.Client{Transport: rolloutTransport{l.To.HTTP.Transport}}
 	switch r, err = l.Load(ctx, s); {
 	case err != nil:

@@ -57,7 +57,7 @@ func (c *Centre) attachments(ctx context.Context, i sites.Image) (*api.Attachmen
 	// The walk is local. If an impatient caller could end it, a large rollout would seem to be degraded.
 	ctx = context.WithoutCancel(ctx)
 	from := fileSkippingSource{graph.Stored{DB: c.Meta.DB, Repo: i.Repository}, c.directories}
-	g, err := graph.Walk(ctx, from, i.Digest, graph.Options{})
+	g, err := graph.Walk(ctx, admittedSource{from, c, i.Ref()}, i.Digest, graph.Options{})
 	if errors.Is(err, graph.ErrAbsent) {
 		return i.Attached, nil
 	}

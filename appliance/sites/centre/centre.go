@@ -12,6 +12,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/newest"
@@ -65,6 +66,7 @@ type Config struct {
 // A Centre is the part of a registry that has sites. It is safe for concurrent use.
 type Centre struct {
 	Config
+	admission *admission.Checker
 	revisions *sites.Revisions
 	scopes    scopeCache
 	lost      *sites.Revisions            // that sites have sent during a hold
@@ -92,7 +94,7 @@ type Centre struct {
 // New returns a Centre. It reads and writes nothing before the registry has a site or a rollout.
 func New(cfg Config) *Centre {
 	return &Centre{
-		Config: cfg, revisions: sites.NewRevisions(cfg.Meta, revisionKind),
+		Config: cfg, admission: admission.New(cfg.Meta.DB), revisions: sites.NewRevisions(cfg.Meta, revisionKind),
 		lost: sites.NewRevisions(cfg.Meta, lostKind), scopes: newScopeCache(), dates: newest.NewDates(cfg.Meta.DB, cfg.Open),
 		directories: lru.New[digest.Digest, struct{}](directoriesMax),
 	}

@@ -12,6 +12,7 @@ import (
 // the metadata would read all their tags.
 type choiceCache struct {
 	index uint64 // of the log
+	rules string // see [Centre.admissionRules]
 	repos map[meta.RepoName]map[choiceKey]cachedChoice
 }
 
@@ -42,9 +43,17 @@ func (c *choiceCache) dropChanged(db *meta.DB) error {
 	return nil
 }
 
+// dropUnless forgets all choices if they were made under another gate or other blocks.
+func (c *choiceCache) dropUnless(rules string) {
+	if c.rules != rules {
+		c.rules = rules
+		clear(c.repos)
+	}
+}
+
 // choose returns the images that spec.images[n] selects in a repository. It caches no choice that depends on
-// withdrawals or build dates, because these change without the tags. The caller must hold c.changing, and must not
-// change the result.
+// withdrawals, the history or build dates, because these change without the tags. The caller must hold c.changing, and
+// must not change the result.
 func (c *Centre) choose(ctx context.Context, r *rollout, repo meta.RepoName, n int) (s selectedImages, err error) {
 	if err := c.choices.dropChanged(c.Meta.DB); err != nil {
 		return s, err
@@ -59,10 +68,11 @@ func (c *Centre) choose(ctx context.Context, r *rollout, repo meta.RepoName, n i
 		return s, err
 	}
 	tags.addTo(&s)
+	s.leftOut = tags.leftOut(s.images)
 	if err := tags.noteArrivals(&s, s.images); err != nil {
 		return s, c.stallForDate(err)
 	}
-	if withdrawn || len(tags.reordered) > 0 {
+	if withdrawn || tags.fellBack || len(tags.reordered) > 0 {
 		return s, nil
 	}
 	if c.choices.repos[repo] == nil {

@@ -92,6 +92,11 @@ func (c *Centre) addToDisk(
 		}
 		needed = append(needed, lacking...)
 	}
+	needed, denied, err := c.admittedOnDisk(ctx, needed, state.Spec.Platforms)
+	if err != nil {
+		return state, err
+	}
+	d.Lacking = append(d.Lacking, denied...)
 	for _, i := range needed {
 		d.Images = append(d.Images, c.onDisk(ctx, i, state.Spec.Platforms))
 	}
@@ -119,6 +124,10 @@ func addSurprises(d *api.SiteDisk, site string, rollouts []*rollout) {
 			d.Lacking = append(d.Lacking, "the changes of the rollout "+r.Name+": "+r.history.Problem)
 		case r.history.Problem != "":
 			d.Notes = append(d.Notes, "the rollout "+r.Name+" may lack images: "+r.history.Problem)
+		case r.history.AwaitsPass:
+			d.Lacking = append(d.Lacking, r.history.LeftOut...)
+		default:
+			d.Notes = append(d.Notes, r.history.LeftOut...)
 		}
 	}
 }

@@ -52,6 +52,10 @@ type rolloutHistory struct {
 	Pending digest.Digest `json:"pending,omitempty"`
 	// Warning says why the present revision may not have the newest images.
 	Warning string `json:"warning,omitempty"`
+	// LeftOut has the selected images that the gate or a block denies, with the reasons.
+	LeftOut []string `json:"leftOut,omitempty"`
+	// AwaitsPass is set if one of them waits for its scan, or if all selected images of a repository are left out.
+	AwaitsPass bool `json:"awaitsPass,omitempty"`
 	// ByBuildDate is set once the rollout uses the order of ADR 162. A leader of an earlier release drops the field.
 	ByBuildDate bool `json:"byBuildDate,omitempty"`
 	// ByAge is the corresponding field of release 1.3.0, which reads it after a rollback.

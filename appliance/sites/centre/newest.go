@@ -19,7 +19,10 @@ type candidateTags struct {
 
 	good       []sites.Image
 	unreplaced []sites.Image // withdrawn; they stay in the revision if no good image needs their places
-	recalled   []sites.Image // withdrawn after they were sent to sites
+	recalled   []sites.Image // withdrawn after they were sent to sites, or denied after they were good
+	denied     []deniedImage
+	offered    []sites.Image // the good tags if nothing were denied
+	fellBack   bool          // a good tag has an image from the history
 }
 
 // addTo adds the tags that spec.newest and spec.order choose.

@@ -184,7 +184,7 @@ func (r *rollout) revisionNamed(name string) (digest.Digest, error) {
 	return all[0], nil
 }
 
-// pinnable returns the images of a revision. It returns a stalledError if one of them is withdrawn or deleted.
+// pinnable returns the images of a revision. It returns a stalledError if one of them is withdrawn, denied or deleted.
 func (c *Centre) pinnable(r *rollout, d digest.Digest) ([]sites.Image, error) {
 	images, err := c.revisions.Images(d, "")
 	if err != nil {
@@ -194,6 +194,12 @@ func (c *Centre) pinnable(r *rollout, d digest.Digest) ([]sites.Image, error) {
 		if r.banned.has(i) {
 			return nil, degraded("%s of revision %s is withdrawn; run skerry rollout history %s, and pin another revision",
 				i, human.Digest(d), r.Name)
+		}
+		if v, err := c.verdict(r, i); err != nil {
+			return nil, err
+		} else if !v.Admitted() {
+			return nil, degraded("%s of revision %s cannot be sent, because %s; run skerry rollout history %s, and pin "+
+				"another revision", i, human.Digest(d), v.Describe(), r.Name)
 		}
 		if _, _, err := c.Meta.StatManifest(i.Repository, i.Digest); meta.Absent(err) {
 			return nil, degraded("%s of revision %s was deleted here; run skerry undelete %s@%s, or pin another revision",

@@ -100,6 +100,7 @@ func (c *Centre) sweep(ctx context.Context) error {
 func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest) error {
 	h := r.history
 	h.Pending, h.Warning = "", ""
+	h.LeftOut, h.AwaitsPass = nil, false
 	err := c.enterPin(r, &h)
 	before := h
 	if err == nil && !r.Spec.Paused {
@@ -113,7 +114,7 @@ func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest
 		return err
 	}
 	if h.present() == r.history.present() && why.state != api.StateDegraded {
-		why = cmp.Or(c.deleted(r), why)
+		why = cmp.Or(c.unfetchable(r), why)
 	}
 	h.State, h.Problem = why.state, why.problem
 	if reflect.DeepEqual(h, r.history) {
@@ -129,9 +130,13 @@ func (c *Centre) resolve(ctx context.Context, r *rollout, accepted digest.Digest
 	return nil
 }
 
-// deleted returns a stalledError if sites need an image of the present revision that is not here any more.
-func (c *Centre) deleted(r *rollout) stalledError {
+// unfetchable returns a stalledError if sites need an image of the present revision that is blocked or deleted.
+func (c *Centre) unfetchable(r *rollout) stalledError {
 	for _, i := range r.banned.without(r.images) {
+		if c.isBlocked(i) {
+			return stalledError{api.StateDegraded, fmt.Sprintf("%s is blocked, so sites cannot fetch it; "+
+				"run skerry rollout resume %s to continue without it", i, r.Name)}
+		}
 		if _, _, err := c.Meta.StatManifest(i.Repository, i.Digest); meta.Absent(err) {
 			return stalledError{api.StateDegraded, fmt.Sprintf("%s was deleted here, so sites cannot fetch it; "+
 				"run skerry undelete %[1]s, or skerry rollout resume %s to continue without it", i, r.Name)}
@@ -146,6 +151,10 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 	if err != nil {
 		return err
 	}
+	h.noteLeftOut(s)
+	if len(s.images) == 0 && s.bare && h.present() == "" {
+		return stalledError{api.StateWaiting, h.LeftOut[0]}
+	}
 	images, err := c.describeAll(s.images, r.images)
 	if err != nil {
 		return err
@@ -156,7 +165,8 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 	}
 	upgrade := r.describeUpgrade(s, images)
 	d := digest.FromBytes(doc)
-	if loss := cmp.Or(upgrade, r.describeLargeRemoval(images), s.describeDisplaced()); loss != "" && d != accepted {
+	removal := r.describeLargeRemoval(slices.DeleteFunc(slices.Clone(r.images), c.isBlocked), images)
+	if loss := cmp.Or(upgrade, removal, s.describeDisplaced()); loss != "" && d != accepted {
 		h.Pending = d
 		if upgrade != "" { // no user has caused this, so the status must show it
 			h.Warning = upgrade + resumeAdvice + r.Name
@@ -191,8 +201,8 @@ const resumeAdvice = "; if that is right, run skerry rollout resume "
 
 // describeLargeRemoval describes a change that removes so much from the sites that it may be a typo. It returns "" for
 // other changes.
-func (r *rollout) describeLargeRemoval(next []sites.Image) string {
-	before, after := r.banned.without(r.images), r.banned.without(next)
+func (r *rollout) describeLargeRemoval(present, next []sites.Image) string {
+	before, after := r.banned.without(present), r.banned.without(next)
 	repos := map[meta.RepoName]bool{}
 	for _, i := range after {
 		repos[i.Repository] = true
@@ -241,8 +251,11 @@ func (c *Centre) describe(selected sites.Image, known map[sites.Ref]sites.Image)
 	if i.Extras, err = c.extras(i.Ref()); err != nil {
 		return i, err
 	}
-	if before, is := known[i.Ref()]; is && len(before.Without) == 0 && slices.Equal(before.Extras, i.Extras) {
-		before.Tag = i.Tag
+	before, is := known[i.Ref()]
+	unchanged := is && len(before.Without) == 0 && slices.Equal(before.Extras, i.Extras)
+	latePlatformDenied := is && !unchanged && c.denies(i.Repository, i.Digest) // sites must not demand it
+	if unchanged || latePlatformDenied {
+		before.Tag, before.Extras = i.Tag, i.Extras
 		return before, nil
 	}
 	usable, err := measure(c.Meta.DB, &i)
@@ -268,5 +281,5 @@ func (c *Centre) extras(of sites.Ref) (all []digest.Digest, err error) {
 	for _, r := range referrers {
 		all = append(all, r.Digest)
 	}
-	return all, err
+	return slices.DeleteFunc(all, func(d digest.Digest) bool { return c.denies(of.Repository, d) }), err
 }

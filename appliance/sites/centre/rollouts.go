@@ -55,6 +55,7 @@ func (t *tableBuilder) status(r *rollout, all siteCache, details bool) api.Rollo
 	s := api.RolloutStatus{
 		Name: r.Name, Revision: r.history.present(), Images: len(r.images), Sites: len(rows), States: map[string]int{},
 		Pinned: r.Spec.Revision, Paused: r.Spec.Paused, Pending: r.history.Pending, Warning: r.history.Warning,
+		LeftOut: r.history.LeftOut,
 	}
 	for _, i := range r.images {
 		s.Bytes += i.Size
@@ -88,8 +89,13 @@ func (t *tableBuilder) status(r *rollout, all siteCache, details bool) api.Rollo
 		s.Problem = "the rollout selects no site; run skerry site list -o wide to see the labels"
 	case s.Ready < s.Sites:
 		s.State, s.Problem = api.StateProgressing, summary(s.States)
+	case r.history.AwaitsPass:
+		s.State = api.StateWaiting
 	default:
 		s.State = api.StateReady
+	}
+	if s.Problem == "" && len(s.LeftOut) > 0 {
+		s.Problem = s.LeftOut[0]
 	}
 	return s
 }

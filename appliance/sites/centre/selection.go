@@ -17,13 +17,16 @@ import (
 type selectedImages struct {
 	images     []sites.Image // sorted by name
 	displaced  []sites.Image // highest versions of the present revision that an entry has lost to other tags
-	warning    string        // why a selected tag may not be the newest
-	byArrivals bool          // the order of imported tags may have decided
+	leftOut    []deniedImage
+	bare       bool   // all selected images of a repository are left out
+	warning    string // why a selected tag may not be the newest
+	byArrivals bool   // the order of imported tags may have decided
 }
 
 func (s *selectedImages) add(part selectedImages) {
 	s.images = append(s.images, part.images...)
 	s.displaced = append(s.displaced, part.displaced...)
+	s.leftOut = append(s.leftOut, part.leftOut...)
 	s.warning = cmp.Or(s.warning, part.warning)
 	s.byArrivals = s.byArrivals || part.byArrivals
 }
@@ -48,12 +51,17 @@ func (c *Centre) selection(ctx context.Context, r *rollout) (s selectedImages, e
 		s.images, err = c.pinnable(r, r.Spec.Revision)
 		return s, err
 	}
+	rules, err := c.admissionRules()
+	if err != nil {
+		return s, err
+	}
+	c.choices.dropUnless(rules)
 	for n, spec := range r.Spec.Images {
 		repos, err := c.repositories(spec)
 		if err != nil {
 			return s, err
 		}
-		before := len(s.images)
+		before := len(s.images) + len(s.leftOut)
 		for _, repo := range repos {
 			part, err := c.choose(ctx, r, repo, n)
 			if err != nil {
@@ -61,11 +69,12 @@ func (c *Centre) selection(ctx context.Context, r *rollout) (s selectedImages, e
 			}
 			s.add(part)
 		}
-		if len(s.images) == before {
+		if len(s.images)+len(s.leftOut) == before {
 			return s, degraded("spec.images[%d] matches no tag of %s; push one, or run skerry rollout edit %s",
 				n, spec.Repository, r.Name)
 		}
 	}
+	c.keepUntilReplaced(r, &s)
 	slices.SortFunc(s.images, byName)
 	s.images = slices.CompactFunc(s.images, func(a, b sites.Image) bool { return a.Name() == b.Name() })
 	if len(s.images) > resource.RolloutImagesMax {
@@ -148,31 +157,63 @@ func (c *Centre) candidates(ctx context.Context, r *rollout, repo meta.RepoName,
 		return nil, err
 	}
 	for _, t := range tags {
-		i := sites.Image{Repository: repo, Tag: t.Name, Digest: t.Digest}
-		if !r.banned.has(i) {
-			all.good = append(all.good, i)
-		} else if err := c.addWithdrawn(all, r, i); err != nil {
+		if err := c.addCandidate(all, r, sites.Image{Repository: repo, Tag: t.Name, Digest: t.Digest}); err != nil {
 			return nil, err
 		}
 	}
 	return all, nil
 }
 
-// addWithdrawn adds a tag whose image is withdrawn. If possible, the tag falls back to an image from the history.
-func (c *Centre) addWithdrawn(to *candidateTags, r *rollout, i sites.Image) error {
-	earlier, err := c.sentAs(r, i)
+func (c *Centre) addCandidate(to *candidateTags, r *rollout, i sites.Image) error {
+	if r.banned.has(i) {
+		return c.addWithdrawn(to, r, i)
+	}
+	to.offered = append(to.offered, i)
+	v, err := c.verdict(r, i)
 	if err != nil {
 		return err
 	}
+	if !v.Admitted() {
+		return c.addDenied(to, r, deniedImage{i, v})
+	}
+	to.good = append(to.good, i)
+	return nil
+}
+
+// addFallback adds the last image that was sent under the name of i and that sites can still fetch, if there is one.
+func (c *Centre) addFallback(to *candidateTags, r *rollout, i sites.Image) (found bool, err error) {
+	earlier, err := c.sentAs(r, i)
+	if err != nil {
+		return false, err
+	}
 	for _, e := range r.banned.without(earlier) {
+		v, err := c.verdict(r, e)
+		if err != nil {
+			return false, err
+		}
 		usable, err := measure(c.Meta.DB, &e)
 		if err != nil {
-			return err
+			return false, err
 		}
-		if usable {
-			to.good = append(to.good, e)
-			return nil
+		// Sites keep the present image while its successor is denied, even if it is no longer complete here.
+		held := r.tags[e.Name()] == e.Digest && !r.banned.has(i)
+		usable = usable || held
+		if usable && v.Admitted() {
+			to.good, to.fellBack = append(to.good, e), true
+			return true, nil
 		}
+	}
+	return false, nil
+}
+
+// addWithdrawn adds a tag whose image is withdrawn. If possible, the tag falls back to an image from the history.
+func (c *Centre) addWithdrawn(to *candidateTags, r *rollout, i sites.Image) error {
+	if found, err := c.addFallback(to, r, i); found || err != nil {
+		return err
+	}
+	earlier, err := c.sentAs(r, i)
+	if err != nil {
+		return err
 	}
 	if len(earlier) > 0 {
 		to.recalled = append(to.recalled, i)

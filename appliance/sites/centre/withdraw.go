@@ -163,14 +163,14 @@ func (c *Centre) wasSent(v *rolloutView, ref sites.Ref) bool {
 	return false
 }
 
-// imageOfTag returns w with the digest that its tag means. A repeated command must not hit the image to which the tag
-// has fallen back.
+// imageOfTag returns w with the digest that its tag means. After a withdrawal or a block, the command must not hit the
+// image to which the tag has fallen back.
 func (c *Centre) imageOfTag(v *rolloutView, w api.Withdrawal) (api.Withdrawal, error) {
 	here, err := c.Meta.ResolveTag(w.Repository, w.Tag)
 	if err != nil && !meta.Absent(err) {
 		return w, err
 	}
-	if v.banned.has(sites.Image{Repository: w.Repository, Digest: here.Digest}) {
+	if i := (sites.Image{Repository: w.Repository, Digest: here.Digest}); v.banned.has(i) || c.isBlocked(i) {
 		w.Digest = here.Digest
 		return w, nil
 	}

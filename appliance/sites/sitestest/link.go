@@ -17,6 +17,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/mirror/importer"
@@ -100,7 +101,8 @@ func (l *centreLink) get(
 	r.Header.Set("Authorization", "Bearer "+l.login.Load().Secret)
 	err = l.request(ctx, func(c *Centre) error {
 		_, err := c.Authorizer(nil).Authorize(nil, r, registry.Access{Repo: repo, Action: registry.Pull})
-		if err != nil {
+		verdict, _ := admission.New(c.Meta.DB).Manifest(repo, d) // a blob has none
+		if err != nil || !verdict.Admitted() {
 			return &remote.Error{From: centreHost, Status: http.StatusForbidden}
 		}
 		if _, content, err = (v2Handler{c.Registry}).read(repo, kind, d.String()); err != nil {

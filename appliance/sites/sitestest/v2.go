@@ -15,6 +15,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 )
@@ -42,6 +43,12 @@ func (v v2Handler) RoundTrip(r *http.Request) (*http.Response, error) {
 		return respond(w, r, http.StatusNoContent, nil, nil), nil
 	case r.Method == http.MethodPost || r.Method == http.MethodPut:
 		return respond(w, r, http.StatusCreated, nil, v.write(r, repo, body)), nil
+	}
+	if blocks := admission.New(v.Meta.DB); r.Method == http.MethodHead && blocks.MayBlock() {
+		w.Header().Set(admission.BlocksHeader, "true")
+		if blocks.CheckBlock(digest.Digest(path.Base(route))) != nil {
+			w.Header().Set(admission.Header, string(admission.Blocked))
+		}
 	}
 	mediaType, content, err := v.read(repo, path.Base(path.Dir(route)), path.Base(route))
 	w.Header().Set("Content-Type", mediaType)
