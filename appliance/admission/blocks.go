@@ -27,6 +27,15 @@ func (c *Checker) CheckBlock(d digest.Digest) error {
 	return v.Err()
 }
 
+// CheckPayload is [Checker.CheckBlock] for an arriving manifest, whose digest may have a rarer algorithm.
+func (c *Checker) CheckPayload(d digest.Digest, payload []byte) error {
+	err := c.CheckBlock(d)
+	if err == nil && d.Algorithm() != digest.Canonical {
+		err = c.CheckBlock(digest.FromBytes(payload))
+	}
+	return err
+}
+
 // Blocks returns all blocks, sorted by their digests. The caller must not change them.
 func (c *Checker) Blocks() ([]resource.BlockObject, error) {
 	list, err := c.blockList()

@@ -67,15 +67,6 @@ func (h *frontHandler) awaitPass(ctx context.Context, repo meta.RepoName, d dige
 	return v.Err()
 }
 
-// checkNotBlocked rejects the push of a blocked manifest, also under a digest with a rarer algorithm.
-func (r repository) checkNotBlocked(p manifestPush) error {
-	err := r.admission.CheckBlock(p.digest)
-	if err == nil && p.digest.Algorithm() != digest.Canonical {
-		err = r.admission.CheckBlock(digest.FromBytes(p.payload))
-	}
-	return err
-}
-
 func (h *frontHandler) holds(r *http.Request, caller Caller, action auth.Action, repo meta.RepoName) bool {
 	if h.auth == nil || auth.IsLocal(r) {
 		return true

@@ -71,7 +71,7 @@ type manifestPush struct {
 // push stores a manifest and sets its tags, with one command in the log. The command checks that everything referenced
 // is linked. push returns the parsed manifest.
 func (r repository) push(ctx context.Context, p manifestPush) (Manifest, error) {
-	if err := r.checkNotBlocked(p); err != nil {
+	if err := r.admission.CheckPayload(p.digest, p.payload); err != nil {
 		return Manifest{}, err
 	}
 	m, err := r.parse(ctx, p)

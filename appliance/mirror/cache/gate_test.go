@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/admission/admissiontest"
 	"skerry.dev/skerry/appliance/images/whole"
+	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/imagestream"
@@ -77,6 +78,11 @@ func TestABlockedImageIsNotFetched(t *testing.T) {
 		}
 		if err := w.cache.Manifest(w.request(), app, "", bad.Digest); !admission.Denied(err) {
 			w.t.Errorf("by digest: %v", err)
+		}
+		renamed := cache.Wanted{Repo: app, Digest: digest.SHA512.FromBytes(bad.Payload)}
+		renamed.Read.Payload = bad.Payload
+		if err := w.cache.ImportWanted(w.t.Context(), renamed, origin()); !admission.Denied(err) {
+			w.t.Errorf("with another algorithm: %v", err)
 		}
 		found := imagestream.Found{Digest: bad.Digest}
 		if why, err := w.cache.Lacks(w.t.Context(), whole.Checker{}, stream, found); !strings.Contains(why, "blocked") {

@@ -217,7 +217,7 @@ func (c *Cache) put(ctx context.Context, i meta.Import) error { return c.putWant
 
 // putWanted is put with the options Later and Amend of w.
 func (c *Cache) putWanted(ctx context.Context, w Wanted, i meta.Import) error {
-	if err := c.admission.CheckBlock(i.Digest); err != nil {
+	if err := c.admission.CheckPayload(i.Digest, i.Payload); err != nil {
 		return err
 	}
 	if !strings.HasPrefix(i.MediaType, "application/vnd.") {
