@@ -1,10 +1,14 @@
 package api
 
 import (
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/meta"
 )
 
 // RecentPull is how long a pulled image counts as in use.
@@ -53,4 +57,38 @@ func (u ScanUse) Text(now time.Time) string {
 		parts = append(parts, "pulled "+human.Ago(now.Sub(u.LastPulled)))
 	}
 	return strings.Join(parts, ", ")
+}
+
+// ImageUsers has the images that the Kubernetes cluster and the rollouts use at one moment.
+type ImageUsers struct {
+	Cluster  meta.InUse // nil without a Kubernetes cluster
+	Unsure   bool       // the cluster may use more images
+	Rollouts map[string]meta.InUse
+}
+
+// UseOf returns the use of an image or of one of its platforms, without the last pull.
+func (u ImageUsers) UseOf(repo meta.RepoName, d digest.Digest, platforms []digest.Digest, tags []meta.Tag) ScanUse {
+	byDigest := func(set meta.InUse) bool {
+		has := func(d digest.Digest) bool { return set.Manifest(repo, d) }
+		return has(d) || slices.ContainsFunc(platforms, has)
+	}
+	byAnyName := func(set meta.InUse) bool {
+		return byDigest(set) || slices.ContainsFunc(tags, func(t meta.Tag) bool { return set.Tag(repo, t) })
+	}
+	var use ScanUse
+	switch {
+	case u.Cluster != nil && byAnyName(u.Cluster):
+		use.Cluster = "yes"
+	case u.Unsure:
+		use.Cluster = "unknown"
+	case u.Cluster != nil:
+		use.Cluster = "no"
+	}
+	for name, images := range u.Rollouts {
+		if byDigest(images) {
+			use.Rollouts = append(use.Rollouts, name)
+		}
+	}
+	slices.Sort(use.Rollouts)
+	return use
 }

@@ -3,7 +3,6 @@ package scans
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -14,10 +13,8 @@ import (
 
 // imageUsage has what is known about the use of images at one moment.
 type imageUsage struct {
-	db       *meta.DB
-	cluster  meta.InUse // nil without a Kubernetes cluster
-	unsure   bool       // the cluster may use more images
-	rollouts map[string]meta.InUse
+	api.ImageUsers
+	db *meta.DB
 
 	few   bool // reading all pulls of a repository would cost more than reading those of the images
 	repo  meta.RepoName
@@ -26,31 +23,18 @@ type imageUsage struct {
 
 func (s *Service) readUsage(ctx context.Context, rollouts bool) (*imageUsage, error) {
 	cluster, stale, err := s.InCluster(ctx)
-	u := &imageUsage{db: s.Meta.DB, cluster: cluster, unsure: stale != nil || err != nil}
+	u := &imageUsage{db: s.Meta.DB, ImageUsers: api.ImageUsers{Cluster: cluster, Unsure: stale != nil || err != nil}}
 	if !rollouts {
 		return u, nil
 	}
-	if u.rollouts, err = s.InRollouts(); err != nil {
+	if u.Rollouts, err = s.InRollouts(); err != nil {
 		return u, fmt.Errorf("read the images of rollouts: %w", err)
 	}
 	return u, nil
 }
 
 func (u *imageUsage) of(repo meta.RepoName, r rootImage) (use api.ScanUse, err error) {
-	switch {
-	case u.cluster != nil && (r.byDigest(u.cluster, repo) || r.byTag(u.cluster, repo)):
-		use.Cluster = "yes"
-	case u.unsure:
-		use.Cluster = "unknown"
-	case u.cluster != nil:
-		use.Cluster = "no"
-	}
-	for name, images := range u.rollouts {
-		if r.byDigest(images, repo) {
-			use.Rollouts = append(use.Rollouts, name)
-		}
-	}
-	slices.Sort(use.Rollouts)
+	use = u.UseOf(repo, r.digest, r.platforms, r.tags)
 	use.LastPulled, err = u.lastPull(repo, r)
 	if err != nil && !meta.Absent(err) {
 		return use, fmt.Errorf("read the pulls of %s: %w", repo, err)
@@ -74,13 +58,4 @@ func (u *imageUsage) lastPull(repo meta.RepoName, r rootImage) (last time.Time, 
 		}
 	}
 	return last, err
-}
-
-func (r rootImage) byDigest(set meta.InUse, repo meta.RepoName) bool {
-	return set.Manifest(repo, r.digest) ||
-		slices.ContainsFunc(r.platforms, func(d digest.Digest) bool { return set.Manifest(repo, d) })
-}
-
-func (r rootImage) byTag(set meta.InUse, repo meta.RepoName) bool {
-	return slices.ContainsFunc(r.tags, func(t meta.Tag) bool { return set.Tag(repo, t) })
 }

@@ -42,20 +42,18 @@ func (o Operator) addUse(ctx context.Context, result *api.Blocked, repos []meta.
 
 // imageUsers has what is known about the use of images at one moment.
 type imageUsers struct {
-	db       *meta.DB
-	cluster  meta.InUse // nil without a Kubernetes cluster
-	unsure   bool       // the cluster may use more images
-	rollouts map[string]meta.InUse
+	api.ImageUsers
+	db *meta.DB
 }
 
 // readUsers also returns a warning for each source that it cannot read.
 func (o Operator) readUsers(ctx context.Context) (u imageUsers, unknown []string) {
 	cluster, stale, err := o.InCluster(ctx)
-	u = imageUsers{db: o.Meta.DB, cluster: cluster, unsure: stale != nil || err != nil}
-	if u.unsure {
+	u = imageUsers{db: o.Meta.DB, ImageUsers: api.ImageUsers{Cluster: cluster, Unsure: stale != nil || err != nil}}
+	if u.Unsure {
 		unknown = append(unknown, "the use in the Kubernetes cluster is unknown; run skerry status")
 	}
-	if u.rollouts, err = o.InRollouts(); err != nil {
+	if u.Rollouts, err = o.InRollouts(); err != nil {
 		unknown = append(unknown, "the use by rollouts is unknown: "+err.Error())
 	}
 	o.Meta.SavePulls(ctx)
@@ -114,7 +112,7 @@ func (u imageUsers) describe(
 	} else if err == nil {
 		image.Tags, err = u.db.TagsOn(repo, d)
 	}
-	image.Use = u.useOf(image, parts)
+	image.Use = u.UseOf(repo, d, parts, image.Tags)
 	if meta.Absent(err) {
 		return image, image.Use.Level(time.Now()) == api.UseNamed, nil
 	}
@@ -124,31 +122,4 @@ func (u imageUsers) describe(
 	pulls, err := u.db.ImagePulls(repo, "", d)
 	image.Use.LastPulled = pulls.Last
 	return image, true, err
-}
-
-// useOf returns the use by the Kubernetes cluster and by rollouts.
-func (u imageUsers) useOf(image api.AffectedImage, parts []digest.Digest) (use api.ScanUse) {
-	byDigest := func(set meta.InUse) bool {
-		has := func(d digest.Digest) bool { return set.Manifest(image.Repository, d) }
-		return has(image.Digest) || slices.ContainsFunc(parts, has)
-	}
-	byAnyName := func(set meta.InUse) bool {
-		has := func(t meta.Tag) bool { return set.Tag(image.Repository, t) }
-		return byDigest(set) || slices.ContainsFunc(image.Tags, has)
-	}
-	switch {
-	case u.cluster != nil && byAnyName(u.cluster):
-		use.Cluster = "yes"
-	case u.unsure:
-		use.Cluster = "unknown"
-	case u.cluster != nil:
-		use.Cluster = "no"
-	}
-	for name, images := range u.rollouts {
-		if byDigest(images) {
-			use.Rollouts = append(use.Rollouts, name)
-		}
-	}
-	slices.Sort(use.Rollouts)
-	return use
 }
