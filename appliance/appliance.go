@@ -41,6 +41,7 @@ import (
 	"skerry.dev/skerry/appliance/storage/backup"
 	"skerry.dev/skerry/appliance/storage/gc"
 	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/appliance/teams"
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -92,6 +93,7 @@ type Appliance struct {
 	syncer     *declare.Syncer
 	directory  *declare.Directory
 	joinFile   *declare.JoinFile
+	teams      *teams.Teams
 	jobs       *console.Jobs
 	reporter   *status.Reporter
 
@@ -316,6 +318,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 		Upstream: func(repo meta.RepoName) (string, bool) { return a.cache.UpstreamOf(repo) },
 	})
 	a.openDeclare()
+	a.openTeams()
 	a.jobs = console.NewJobs()
 	return nil
 }

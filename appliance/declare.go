@@ -8,7 +8,6 @@ import (
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/declare"
 	"skerry.dev/skerry/appliance/mirror/setup"
-	"skerry.dev/skerry/meta"
 )
 
 // openDeclare opens the parts that set up the registry from files.
@@ -16,9 +15,7 @@ func (a *Appliance) openDeclare() {
 	a.syncer = declare.New(declare.Config{
 		Log: a.log, Meta: a.meta, Cluster: a.cluster, Objects: a.objects, Access: a.access,
 		SharedCredentials: setup.Setup{Objects: a.objects}.SharedCredentials,
-		SetTagRules: func(ctx context.Context, was string, rules []meta.TagRule, actor string) error {
-			return operator{a: a}.SetTagRules(ctx, was, rules, actor)
-		},
+		SetTagRules:       operator{a: a}.SetTagRules,
 	})
 	a.access.Overriding = a.syncer.Overriding
 	a.access.Revoking = a.syncer.Revoking

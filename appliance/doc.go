@@ -10,6 +10,7 @@
 //	server/      limits for requests and pushes, draining, probes
 //	diagnose/    archives about the state of all nodes
 //	keys/        replaces the keys of the registry
+//	teams/       the rules that members of a namespace see and change
 //	declare/     sets up the registry from files
 //	harbor/      turns the settings of a Harbor into such files
 //	scans/       vulnerabilities of images      results · scan · worker · inventory · rpm · match · scantest

@@ -34,7 +34,7 @@ const (
 func (a *Appliance) publicHandler() http.Handler {
 	guard := api.Config{
 		Operator: a.operator(), Admit: a.access.Admits, View: a.access.Views, Audit: a.access.RecordControl, Log: a.log,
-		Changeable: a.server.UnderLeader,
+		Changeable: a.server.UnderLeader, Member: a.teams.For,
 	}
 	kubernetes := a.kubeAPI.Handler()
 	guard.Rest = kubernetes

@@ -7,10 +7,8 @@ import (
 
 	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/mirror/setup"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -115,21 +113,4 @@ func (o operator) Check(ctx context.Context, found func(meta.Problem)) error {
 		return true
 	})
 	return errors.Join(err, o.a.gc.Check(ctx, found))
-}
-
-func (o operator) TagRules(context.Context) ([]meta.TagRule, error) { return o.a.meta.TagRules() }
-
-func (o operator) SetTagRules(ctx context.Context, was string, rules []meta.TagRule, actor string) error {
-	added, err := o.a.objects.SetTagRules(ctx, was, rules, actor)
-	if err != nil {
-		return err
-	}
-	for _, rule := range added {
-		o.a.cache.WarnAboutRule(ctx, rule)
-		o.a.sites.AsSite.WarnAboutRule(ctx, rule)
-		if warning := resource.CheckBareName(o.a.meta.DB, rule.Repositories); warning != nil {
-			outcome.Warn(ctx, warning.Error())
-		}
-	}
-	return nil
 }

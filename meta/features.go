@@ -13,6 +13,7 @@ type Feature int
 const (
 	Gates Feature = iota
 	Blocks
+	TeamRules
 	RetiredRepositories
 	RotatedKeys
 	DisabledNames
@@ -42,8 +43,9 @@ type FeatureInfo struct {
 // About returns the row of f in the table of features.
 func (f Feature) About() FeatureInfo {
 	return [featureCount]FeatureInfo{
-		Gates:  {15, "the vulnerability gate", []uint16{204, 205}, "`gate` in the `Scanner`"},
-		Blocks: {15, "blocked images", nil, "`skerry block`"},
+		Gates:     {15, "the vulnerability gate", []uint16{204, 205}, "`gate` in the `Scanner`"},
+		Blocks:    {15, "blocked images", nil, "`skerry block`"},
+		TeamRules: {15, "rules of namespaces", nil, "a retention policy or a tag rule that belongs to a namespace"},
 
 		RetiredRepositories: {13, "retired repositories", []uint16{180}, "`skerry kube adopt --empty`"},
 		RotatedKeys:         {13, "rotated keys", []uint16{195}, "`skerry key rotate`"},

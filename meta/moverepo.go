@@ -88,8 +88,13 @@ func (c *commandTx) mayRename(r repoID, from, to RepoName) error {
 	case names.Get([]byte(to)) != nil:
 		return ErrConflict
 	}
+	rules, err := tagRules(c.tx)
+	if err != nil {
+		return err
+	}
+	rules = TagRulesIn(rules, from)
 	for t := range under(bucket(c.tx, bucketTags), keyRepo(r)) {
-		if err := c.mutable(from, Tag(t), ""); err != nil {
+		if err := mutableUnder(rules, from, Tag(t), ""); err != nil {
 			return err
 		}
 	}

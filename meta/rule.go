@@ -36,6 +36,16 @@ func (r TagRule) Protects(repo RepoName, t Tag) bool {
 		(r.Except == "" || !MatchGlob(r.Except, string(t)))
 }
 
+// TagRulesIn returns those of the rules that apply to a repository.
+func TagRulesIn(rules []TagRule, repo RepoName) (applying []TagRule) {
+	for _, r := range rules {
+		if MatchGlob(r.Repositories, string(repo)) {
+			applying = append(applying, r)
+		}
+	}
+	return applying
+}
+
 // Exempts reports whether tag t of manifest d may move although the rule protects it, and may be deleted after the
 // image that it is attached to. Such a tag is no release: cosign moves it for each further signature. A rule that names
 // attached tags exempts none.
@@ -122,6 +132,11 @@ func (c *commandTx) mutable(repo RepoName, t Tag, d digest.Digest) error {
 	if err != nil {
 		return err
 	}
+	return mutableUnder(rules, repo, t, d)
+}
+
+// mutableUnder is mutable for rules that the caller has read.
+func mutableUnder(rules []TagRule, repo RepoName, t Tag, d digest.Digest) error {
 	for _, rule := range rules {
 		if rule.Protects(repo, t) && (d == "" || !rule.Exempts(t, d)) {
 			return &ImmutableError{Repo: repo, Tag: t, Rule: rule}

@@ -22,8 +22,8 @@ const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash,identiti
 var wings = []string{
 	"cli", "daemon", "",
 	"console", "manual", "doc",
-	"status", "server", "diagnose", "keys", "declare", "harbor", "scans", "sites", "files", "nodeconfig", "airgap",
-	"openshift", "mirror", "kubernetes", "images", "access",
+	"status", "server", "diagnose", "keys", "teams", "declare", "harbor", "scans", "sites", "files", "nodeconfig",
+	"airgap", "openshift", "mirror", "kubernetes", "images", "access",
 	"storage", "objects", "cluster", "config", "api", "registry", "admission", "remote", "auth", "trust", "process",
 	"oci", "outbound", "fips", "trace", "plain", "wait", "lru", "build", "lazy",
 }

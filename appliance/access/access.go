@@ -45,6 +45,8 @@ type Config struct {
 	Revoking func(context.Context, meta.Grantee)
 	// RoleWarnings returns the warnings about a role that was granted or revoked. It may be nil.
 	RoleWarnings func(meta.Binding) []string
+	// RuleAuthors returns the members who have set rules, by namespace. It may be nil.
+	RuleAuthors func() (map[string][]string, error)
 	// InSet reports whether a user or a token is a member of a set. It must be set before the first request.
 	InSet func(meta.Grantee) (bool, error)
 }

@@ -2,7 +2,9 @@ package access
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -37,6 +39,7 @@ const (
 	password  // of another user
 	adminRole // of another user or of a group
 	adminUser // an account that was created as an administrator, or was edited to be one
+	teamRules // of a namespace; they give no access, but continue to act for their creator
 	credentialKinds
 )
 
@@ -74,8 +77,23 @@ func (o accountOperator) listCredentials(ctx context.Context) (all credentialLis
 	for _, s := range sites {
 		all = append(all, credential{kind: siteToken, name: s.Site, creator: s.Actor})
 	}
-	changed, err := o.changedByOthers(stored.Accounts)
-	return append(all, changed...), err
+	changed, changedErr := o.changedByOthers(stored.Accounts)
+	rules, rulesErr := o.rulesOfMembers()
+	return slices.Concat(all, changed, rules), errors.Join(changedErr, rulesErr)
+}
+
+// rulesOfMembers returns an entry for each member and each namespace in which the member has set rules.
+func (o accountOperator) rulesOfMembers() (all credentialList, err error) {
+	if o.access.RuleAuthors == nil {
+		return nil, nil
+	}
+	authors, err := o.access.RuleAuthors()
+	for _, namespace := range slices.Sorted(maps.Keys(authors)) {
+		for _, actor := range authors[namespace] {
+			all = append(all, credential{kind: teamRules, name: namespace, creator: actor})
+		}
+	}
+	return all, err
 }
 
 // createdBy returns the credentials of the creators for which is returns true, and all that were created with these.
@@ -130,6 +148,10 @@ func (all credentialList) describe(creator string) (sentences []string) {
 		password:    {"set the passwords of", "To replace one, run skerry user passwd NAME."},
 		adminRole:   {"granted cluster-admin to", "To review that, run skerry role list."},
 		adminUser:   {"made these users administrators", "To review that, run skerry user list."},
+		teamRules: {
+			"set rules in namespaces whose rules remain in force",
+			"To review them, run skerry retention list and skerry tag rules.",
+		},
 	}
 	for kind, text := range texts {
 		var names []string

@@ -237,6 +237,9 @@ func (o userOperator) Revoke(ctx context.Context, g api.Grant, actor string) err
 	}
 	return o.all.warnOfRemains(ctx, func(all credentialList) ([]string, error) {
 		seen := all.filter(func(c credential) bool {
+			if c.kind == teamRules {
+				return o.who.Delegates(c.name)
+			}
 			return c.kind == accessToken && slices.ContainsFunc(tokens, named(c.name))
 		})
 		return o.all.demote(ctx, seen, meta.Binding(g), actor)

@@ -50,6 +50,10 @@ func shortActions() map[string]string {
 		"POST /objects/sync":    "Sync objects",
 		"POST /objects/export":  "Export objects",
 
+		"GET /rules":                 "List rules",
+		"GET /teams/{name}/tagrules": "List tag protection",
+		"PUT /teams/{name}/tagrules": "Change tag protection",
+
 		"GET /releases":                  "List releases",
 		"GET /catalogs":                  "List catalogs",
 		"GET /catalogs/setup":            "Show the catalog setup",

@@ -41,7 +41,8 @@ func nameObject(ctx context.Context, message any) {
 	switch m := message.(type) {
 	case *ApplyRequest:
 		if about, err := resource.Identify([]byte(m.Document)); err == nil {
-			o.Object = objectOfKind(about.Kind, about.Metadata.Name)
+			k, _ := resource.KindOf(about.Kind)
+			o.Object = objectOfKind(about.Kind, k.FullName(about.Metadata.Namespace, about.Metadata.Name))
 		}
 	case *Applied:
 		o.Object, o.Change = m.Object, m.Result

@@ -83,30 +83,6 @@ func (c *Client) Undelete(ctx context.Context, q UndeleteRequest) error {
 	return c.call(ctx, http.MethodPost, Prefix+"/undelete", q, nil)
 }
 
-// TagRules is [Operator.TagRules].
-func (c *Client) TagRules(ctx context.Context) ([]meta.TagRule, error) {
-	return fetch[[]meta.TagRule](ctx, c, http.MethodGet, Prefix+"/tagrules", nil)
-}
-
-// ChangeTagRules calls change with the rules for immutable tags, and stores the result. If another client has changed
-// the rules meanwhile, ChangeTagRules starts again.
-func (c *Client) ChangeTagRules(ctx context.Context, change func([]meta.TagRule) ([]meta.TagRule, error)) error {
-	for tries := 1; ; tries++ {
-		rules, err := c.TagRules(ctx)
-		if err != nil {
-			return err
-		}
-		was := TagRulesVersion(rules)
-		if rules, err = change(rules); err != nil {
-			return err
-		}
-		err = c.call(ctx, http.MethodPut, Prefix+"/tagrules?was="+was, rules, nil)
-		if f := new(Failure); !errors.As(err, &f) || f.Code != http.StatusConflict || tries == changeTries {
-			return err
-		}
-	}
-}
-
 // Reload is [Operator.Reload].
 func (c *Client) Reload(ctx context.Context) (ReloadReport, error) {
 	return fetch[ReloadReport](ctx, c, http.MethodPost, Prefix+"/reload", nil)

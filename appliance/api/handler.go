@@ -31,6 +31,9 @@ type Config struct {
 	// Admit authenticates a request and returns the name of the caller. If it refuses the caller, the error must wrap
 	// [ErrUnauthorized], [ErrForbidden] or [ErrUnsure], or be a [*LimitError]. The client gets the text of the error.
 	Admit func(r *http.Request) (actor string, err error)
+	// Member is called for the routes of a [RulesOperator], after Admit has returned [ErrForbidden]. It returns the
+	// operations that the caller may use, or the same errors as Admit. If nil, these routes are only for administrators.
+	Member func(r *http.Request) (o RulesOperator, actor string, err error)
 	// View authenticates a request that reads repositories or images. It must accept every caller that may pull. It
 	// returns the same errors as Admit.
 	View func(r *http.Request) (Viewer, error)
@@ -95,6 +98,7 @@ func (h *handler) routes() []route {
 	return slices.Concat(
 		h.registryRoutes(), h.backupRoutes(), h.objectRoutes(), h.clusterRoutes(), h.streamRoutes(),
 		h.accountRoutes(), h.delegateRoutes(), h.imageRoutes(), h.editRoutes(), h.tagRuleRoutes(),
+		h.ruleRoutes(),
 		h.siteRoutes(),
 		h.siteDiskRoutes(),
 		h.identityRoutes(),

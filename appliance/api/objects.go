@@ -13,14 +13,14 @@ import (
 // All other operations are below [Prefix].
 func (h *handler) objectRoutes() []route {
 	all := []route{
-		h.forAdmins("POST "+Prefix+"/objects/apply", "Create or change an object",
-			answer(func(r *http.Request, actor string, q ApplyRequest) (Applied, error) {
-				return h.Operator.ApplyObject(r.Context(), q, actor)
+		h.forMembers("POST "+Prefix+"/objects/apply", "Create or change an object",
+			limited(func(o RulesOperator, r *http.Request, actor string, q ApplyRequest) (Applied, error) {
+				return o.ApplyObject(r.Context(), q, actor)
 			})),
-		h.forAdmins("POST "+Prefix+"/objects/delete", "Delete an object",
-			answer(func(r *http.Request, actor string, q ObjectName) (noBody, error) {
+		h.forMembers("POST "+Prefix+"/objects/delete", "Delete an object",
+			limited(func(o RulesOperator, r *http.Request, actor string, q ObjectName) (noBody, error) {
 				outcome.Of(r.Context()).Change = "deleted"
-				return noBody{}, h.Operator.DeleteObject(r.Context(), q, actor)
+				return noBody{}, o.DeleteObject(r.Context(), q, actor)
 			})),
 		h.forAdmins("POST "+Prefix+"/objects/reveal", "Show an object with its secret values",
 			document(reflect.TypeFor[ObjectName](), func(r *http.Request, actor string) ([]byte, error) {
@@ -32,24 +32,36 @@ func (h *handler) objectRoutes() []route {
 			})),
 	}
 	for _, k := range append(resource.Kinds(), resource.Views()...) {
-		all = append(all,
-			h.forAdmins("GET "+k.Path(), "List the objects of the kind "+k.Name,
-				answer(func(r *http.Request, _ string, _ noBody) (objectList, error) {
-					docs, err := h.Operator.Objects(r.Context(), k.Name)
-					list := objectList{APIVersion: "v1", Kind: "List", Items: make([]json.RawMessage, len(docs))}
-					for i, doc := range docs {
-						list.Items[i] = doc
-					}
-					return list, err
-				})),
-			h.forAdmins("GET "+k.ObjectPath("{namespace}", "{name}"), "Show an object of the kind "+k.Name,
-				document(nil, func(r *http.Request, _ string) ([]byte, error) {
-					name := r.PathValue("name")
-					if k.Namespaced {
-						name = r.PathValue("namespace") + "/" + name
-					}
-					return h.Operator.Object(r.Context(), k.Name, name)
-				})))
+		all = append(all, h.kindRoutes(k)...)
+	}
+	return all
+}
+
+// kindRoutes returns the routes that read the objects of a kind.
+func (h *handler) kindRoutes(k resource.Kind) []route {
+	get := func(path, summary string, op func(RulesOperator) operation) route {
+		if k.Name == resource.RetentionKind || k.Name == resource.QuotaKind {
+			return h.forMembers("GET "+path, summary+k.Name, op)
+		}
+		return h.forAdmins("GET "+path, summary+k.Name, op(h.Operator))
+	}
+	list := get(k.Path(), "List the objects of the kind ",
+		limited(func(o RulesOperator, r *http.Request, _ string, _ noBody) (objectList, error) {
+			docs, err := o.Objects(r.Context(), k.Name)
+			list := objectList{APIVersion: "v1", Kind: "List", Items: make([]json.RawMessage, len(docs))}
+			for i, doc := range docs {
+				list.Items[i] = doc
+			}
+			return list, err
+		}))
+	show := func(o RulesOperator) operation {
+		return document(nil, func(r *http.Request, _ string) ([]byte, error) {
+			return o.Object(r.Context(), k.Name, k.FullName(r.PathValue("namespace"), r.PathValue("name")))
+		})
+	}
+	all := []route{list, get(k.ObjectPath("{namespace}", "{name}"), "Show an object of the kind ", show)}
+	if k.Delegable {
+		all = append(all, get(k.ObjectPath("", "{name}"), "Show a central object of the kind ", show))
 	}
 	return all
 }

@@ -89,6 +89,12 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 		"POST /sites/{name}/held":  "sites",
 		"POST /sites/{name}/join":  "users", // the body must be signed with a token
 		"POST /sites/{name}/trust": "users", // the answer has only public keys and certificates
+
+		"POST /objects/apply": "members", "POST /objects/delete": "members", "POST /retention": "members",
+		"GET /retentionpolicies": "members", "GET /retentionpolicies/{name}": "members", "GET /rules": "members",
+		"GET /namespaces/{namespace}/retentionpolicies/{name}": "members", "GET /resourcequotas": "members",
+		"GET /resourcequotas/{name}": "members", "GET /teams/{name}/tagrules": "members",
+		"PUT /teams/{name}/tagrules": "members",
 	}
 	var callers string
 	h := api.Handler(api.Config{
@@ -99,6 +105,10 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 				callers = "delegates"
 			}
 			return "joe", api.ErrForbidden
+		},
+		Member: func(*http.Request) (api.RulesOperator, string, error) {
+			callers = "members"
+			return nil, "", api.ErrForbidden
 		},
 		View: func(*http.Request) (api.Viewer, error) {
 			callers = "viewers"

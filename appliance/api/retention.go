@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -22,6 +23,24 @@ type RetentionRequest struct {
 	ConfirmUpgrade bool `json:"confirmUpgrade,omitempty"`
 	// Scheduled is set if the registry has started the run on its schedule. Then suspended policies delete nothing.
 	Scheduled bool `json:"-"`
+	// Scope, if not nil, limits a dry run.
+	Scope *RetentionScope `json:"-"`
+}
+
+// A RetentionScope is the part of the registry that a preview reads, even for sizes and hints.
+type RetentionScope struct {
+	Namespaces []string      // sorted
+	Repository meta.RepoName // if set, the report has only this repository of the namespaces
+	At         time.Time     // if set, ages are those at this time
+}
+
+// Has reports whether a repository is in one of the namespaces. A nil scope has all repositories.
+func (s *RetentionScope) Has(repo meta.RepoName) bool {
+	if s == nil {
+		return true
+	}
+	_, has := slices.BinarySearch(s.Namespaces, repo.Namespace())
+	return has
 }
 
 // RetentionReport has the decision about each tag that a rule matches.
@@ -73,9 +92,9 @@ type RetainedTag struct {
 }
 
 func (h *handler) retentionRoute() route {
-	return h.forAdmins("POST "+retentionPath, "Delete tags by the rules of the RetentionPolicy objects",
-		answer(func(r *http.Request, actor string, q RetentionRequest) (RetentionReport, error) {
-			return h.Operator.Retain(r, q, actor)
+	return h.forMembers("POST "+retentionPath, "Delete tags by the rules of the RetentionPolicy objects",
+		limited(func(o RulesOperator, r *http.Request, actor string, q RetentionRequest) (RetentionReport, error) {
+			return o.Retain(r, q, actor)
 		}))
 }
 

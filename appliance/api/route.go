@@ -64,6 +64,20 @@ func (h *handler) forUsers(pattern, summary string, op operation, query ...param
 	})}
 }
 
+// forMembers returns a route for administrators, and for callers that [Config.Member] accepts. The operation must use
+// only the operator that op gets.
+func (h *handler) forMembers(pattern, summary string, op func(RulesOperator) operation, query ...parameter) route {
+	serve := func(w http.ResponseWriter, r *http.Request) {
+		var o RulesOperator = h.Operator
+		actor, err := h.Admit(r)
+		if errors.Is(err, ErrForbidden) && h.Member != nil {
+			o, actor, err = h.Member(r)
+		}
+		h.serveAudited(w, r, actor, err, op(o).serve)
+	}
+	return route{pattern, summary, query, op(nil).bodyTypes, http.HandlerFunc(serve)}
+}
+
 // forViewers returns a route for callers that [Config.View] accepts. f must hide the data that the viewer may not see.
 func forViewers[A any](
 	h *handler, pattern, summary string, f func(*http.Request, Viewer) (A, error), query ...parameter,
@@ -92,22 +106,28 @@ func askedByViewers[Q, A any](h *handler, pattern, summary string, f func(*http.
 func (h *handler) withAccessCheck(serve serveFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		actor, err := h.Admit(r)
-		audited := errors.Is(err, ErrForbidden)
-		ctx := outcome.Track(r.Context())
-		r = r.WithContext(ctx)
-		outcome.Of(ctx).Object = objectInURL(r)
-		if err == nil {
-			err = serve(w, r, actor)
-			// An admission needs no record here, because the operator records the decision together with the image.
-			audited = r.Method != http.MethodGet && r.URL.Path != admitPath || r.URL.Path == backupPath
-		}
-		if audited {
-			h.Audit(r, actor, err)
-		}
-		if err != nil {
-			h.fail(w, r, err)
-		}
+		h.serveAudited(w, r, actor, err, serve)
 	})
+}
+
+// serveAudited is the part of withAccessCheck after the check. err is the result of the check.
+func (h *handler) serveAudited(w http.ResponseWriter, r *http.Request, actor string, err error, serve serveFunc) {
+	ctx := outcome.Track(r.Context())
+	r = r.WithContext(ctx)
+	outcome.Of(ctx).Object = objectInURL(r)
+	audited := false
+	if err == nil {
+		err = serve(w, r, actor)
+		// An admission needs no record here, because the operator records the decision together with the image.
+		changes := r.Method != http.MethodGet && r.URL.Path != admitPath
+		audited = changes || r.URL.Path == backupPath
+	}
+	if audited || errors.Is(err, ErrForbidden) {
+		h.Audit(r, actor, err)
+	}
+	if err != nil {
+		h.fail(w, r, err)
+	}
 }
 
 // answer returns an operation that decodes a Q from the request, calls f, and responds with the result in JSON.

@@ -31,6 +31,7 @@ type Operator interface {
 	MirrorOperator
 	ObjectOperator
 	ReadyOperator
+	RulesOperator
 	ScansOperator
 	SitesOperator
 	SyncOperator
@@ -47,11 +48,6 @@ type Operator interface {
 	// Check verifies the invariants of the metadata, and compares the metadata with the stored blobs. It calls found for
 	// each problem.
 	Check(ctx context.Context, found func(meta.Problem)) error
-
-	// TagRules and SetTagRules read and replace the rules for immutable tags. SetTagRules returns [ErrConflict] if was is
-	// neither empty nor the [TagRulesVersion] of the stored rules.
-	TagRules(ctx context.Context) ([]meta.TagRule, error)
-	SetTagRules(ctx context.Context, was string, rules []meta.TagRule, actor string) error
 
 	// Reload reads the settings of this node again, and applies the changes that need no restart. If it returns an error,
 	// nothing has changed.

@@ -89,3 +89,9 @@ func (p *Principal) over(on string) (actions Action) {
 	}
 	return actions
 }
+
+// WorksIn reports whether Skerry's own roles let the principal pull and push in all repositories that a pattern
+// matches. It returns false for clients with a token that is limited to some repositories.
+func (p *Principal) WorksIn(on string) bool {
+	return !p.Anonymous() && p.scope == nil && p.over(on)&(Pull|Push) == Pull|Push
+}

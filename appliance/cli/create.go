@@ -119,14 +119,20 @@ func createNamed(
 	if err != nil {
 		return err
 	}
-	o["apiVersion"] = k.APIVersion()
-	o["kind"] = k.Name
-	o["metadata"] = map[string]string{"name": name}
-	doc, err := json.Marshal(o)
+	client, err := cmdutil.Connect(c)
+	if err == nil && k.Name == resource.RetentionKind {
+		name, err = newPolicyName(c, client, name)
+	}
 	if err != nil {
 		return err
 	}
-	client, err := cmdutil.Connect(c)
+	o["apiVersion"] = k.APIVersion()
+	o["kind"] = k.Name
+	o["metadata"] = map[string]string{"name": name}
+	if namespace, rest := k.Place(name); rest != name {
+		o["metadata"] = map[string]string{"namespace": namespace, "name": rest}
+	}
+	doc, err := json.Marshal(o)
 	if err != nil {
 		return err
 	}

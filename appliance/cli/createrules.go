@@ -12,7 +12,8 @@ func createRetentionCommand() *cli.Command {
 		Description: "The registry deletes each matching tag that no --keep flag keeps:\n" +
 			"   skerry retention create builds --repositories 'team/*' --tags 'pr-*' --keep-newest 10\n" +
 			"It runs nightly by default. To see what it would delete, run skerry prune --retention --dry-run.\n" +
-			"To add rules, run skerry retention edit.",
+			"To add rules, run skerry retention edit.\n" +
+			"A policy called NAMESPACE/NAME belongs to that namespace, whose administrators can change it.",
 		Flags: createFlags(
 			&cli.StringSliceFlag{Name: "repositories", Usage: "apply to repositories that match `PATTERN` (repeatable)"},
 			&cli.StringSliceFlag{Name: "tags", Usage: "apply to tags that match `PATTERN` (repeatable; default: all)"},

@@ -38,7 +38,7 @@ func edit(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	doc, err := client.Object(c.Context, o.kind, o.name)
+	doc, err := getOne(c, client, o)
 	if err != nil {
 		return err
 	}

@@ -55,6 +55,8 @@ func get(c *cli.Context) error {
 			table = showQuotas
 		case "blocks":
 			table = showBlocks
+		case "retentionpolicies":
+			table = func(c *cli.Context, v any, items []json.RawMessage) error { return showPolicies(c, client, v, items) }
 		case "webhooks":
 			table = showWebhooks
 		case "sites", "rollouts":
@@ -109,6 +111,10 @@ func getAll(c *cli.Context, client *api.Client, kinds []resource.Kind) ([]json.R
 }
 
 func getOne(c *cli.Context, client *api.Client, o objectRef) (json.RawMessage, error) {
+	o, err := withNamespace(c, client, o)
+	if err != nil {
+		return nil, err
+	}
 	if c.Bool("show-secrets") {
 		return client.Reveal(c.Context, api.ObjectName{Kind: o.kind.Name, Name: o.name})
 	}
@@ -227,10 +233,7 @@ func (s summary) message() string {
 
 // name returns the name of an object as commands take it.
 func (s summary) name(k resource.Kind) string {
-	if k.Namespaced {
-		return s.Metadata.Namespace + "/" + s.Metadata.Name
-	}
-	return s.Metadata.Name
+	return k.FullName(s.Metadata.Namespace, s.Metadata.Name)
 }
 
 // showObjects prints v as JSON or YAML, or items as a table. items must be the objects in v.
@@ -338,6 +341,10 @@ func deleteCommand() *cli.Command {
 }
 
 func deleteObject(c *cli.Context, client *api.Client, o objectRef) error {
+	o, err := withNamespace(c, client, o)
+	if err != nil {
+		return err
+	}
 	if err := client.DeleteObject(c.Context, api.ObjectName{Kind: o.kind.Name, Name: o.name}); err != nil {
 		return err
 	}
@@ -345,7 +352,7 @@ func deleteObject(c *cli.Context, client *api.Client, o objectRef) error {
 	if o.kind.Single() {
 		result = "reset to its defaults"
 	}
-	_, err := fmt.Fprintf(c.App.Writer, "%s/%s %s\n", o.kind.Short, o.name, result)
+	_, err = fmt.Fprintf(c.App.Writer, "%s/%s %s\n", o.kind.Short, o.name, result)
 	return err
 }
 

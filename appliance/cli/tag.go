@@ -4,15 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
-	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
-	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
@@ -41,14 +37,15 @@ func tagCommand() *cli.Command {
 			{
 				Name: "protect", Usage: "make matching tags immutable", ArgsUsage: "REPOSITORIES TAGS",
 				Description: "Patterns match entire names. * matches any characters, ? matches one character.\n" +
-					"   skerry tag protect 'prod/*' 'v*' --except '*-rc*'",
+					"   skerry tag protect 'prod/*' 'v*' --except '*-rc*'\n" +
+					"The rule of a namespace's administrator belongs to that namespace. Other rules are central.",
 				Flags: cmdutil.ConnectFlags(
-					&cli.StringFlag{Name: "except", Usage: "do not protect tags that match `PATTERN`"},
+					&cli.StringFlag{Name: "except", Usage: "do not protect tags that match `PATTERN`"}, ruleOwnerFlag(),
 				), Action: tagProtect,
 			},
 			{
 				Name: "unprotect", Usage: "delete the rule with these patterns", ArgsUsage: "REPOSITORIES TAGS",
-				Flags: cmdutil.ConnectFlags(), Action: tagUnprotect,
+				Flags: cmdutil.ConnectFlags(ruleOwnerFlag()), Action: tagUnprotect,
 			},
 		},
 	}
@@ -76,87 +73,6 @@ func tagHistory(c *cli.Context) error {
 		for _, e := range history {
 			cmdutil.Row(w, e.Generation, e.Change, e.Digest, human.Time(e.Time), e.Actor)
 		}
-	})
-}
-
-func tagRules(c *cli.Context) error {
-	client, err := cmdutil.Connect(c)
-	if err != nil {
-		return err
-	}
-	rules, err := client.TagRules(c.Context)
-	if err != nil {
-		return err
-	}
-	return cmdutil.Show(c, rules, func(w io.Writer) {
-		cmdutil.Row(w, "REPOSITORIES", "TAGS", "EXCEPT")
-		for _, r := range rules {
-			cmdutil.Row(w, r.Repositories, r.Tags, r.Except)
-		}
-	})
-}
-
-func tagProtect(c *cli.Context) error {
-	args, err := cmdutil.WantArgs(c, "REPOSITORIES", "TAGS")
-	if err != nil {
-		return err
-	}
-	if err := naming.CheckTagRule(args[0], args[1], c.String("except")); err != nil {
-		return cmdutil.Usagef("%v", err)
-	}
-	err = changeRules(c, func(rules []meta.TagRule, repos, tags string) ([]meta.TagRule, error) {
-		rules = slices.DeleteFunc(rules, sameRule(repos, tags))
-		return append(rules, meta.TagRule{Repositories: repos, Tags: tags, Except: c.String("except")}), nil
-	})
-	if err := cmdutil.Succeeded(c, err, "Protected the tags %s in %s.", args[1], args[0]); err != nil {
-		return err
-	}
-	return noteUnmatched(c, args[0])
-}
-
-// noteUnmatched prints a note if a pattern matches no repository yet, unless the registry has warned about that.
-func noteUnmatched(c *cli.Context, pattern string) error {
-	if slices.ContainsFunc(outcome.Warnings(c.Context), func(w string) bool { return strings.Contains(w, pattern+"/*") }) {
-		return nil
-	}
-	client, err := cmdutil.Connect(c)
-	if err != nil {
-		return err
-	}
-	found, err := client.Repositories(c.Context, api.RepositoriesQuery{Filter: api.Filter{Match: pattern, Limit: 1}})
-	if err != nil || len(found.Items) > 0 {
-		return nil //nolint:nilerr // the rule is in force, even if the repositories cannot be listed
-	}
-	_, err = fmt.Fprintln(c.App.ErrWriter, "No repository matches "+pattern+" yet.")
-	return err
-}
-
-func tagUnprotect(c *cli.Context) error {
-	err := changeRules(c, func(rules []meta.TagRule, repos, tags string) ([]meta.TagRule, error) {
-		rest := slices.DeleteFunc(slices.Clone(rules), sameRule(repos, tags))
-		if len(rest) == len(rules) {
-			return nil, fmt.Errorf("there is no rule for %s %s: see skerry tag rules", repos, tags)
-		}
-		return rest, nil
-	})
-	return cmdutil.Succeeded(c, err, "Removed the rule for the tags %s in %s.", c.Args().Get(1), c.Args().First())
-}
-
-func sameRule(repos, tags string) func(meta.TagRule) bool {
-	return func(r meta.TagRule) bool { return r.Repositories == repos && r.Tags == tags }
-}
-
-func changeRules(c *cli.Context, change func(rules []meta.TagRule, repos, tags string) ([]meta.TagRule, error)) error {
-	args, err := cmdutil.WantArgs(c, "REPOSITORIES", "TAGS")
-	if err != nil {
-		return err
-	}
-	client, err := cmdutil.Connect(c)
-	if err != nil {
-		return err
-	}
-	return client.ChangeTagRules(c.Context, func(rules []meta.TagRule) ([]meta.TagRule, error) {
-		return change(rules, args[0], args[1])
 	})
 }
 

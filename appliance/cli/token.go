@@ -125,7 +125,7 @@ func tokenGenerate(c *cli.Context) error {
 	var secret string
 	secret, spec.SecretHash = auth.NewToken()
 	kind, _ := resource.KindOf(resource.TokenKind) // this kind always exists
-	doc, err := kind.ViewDocument(args[0], spec)
+	doc, err := kind.ViewDocument("", args[0], spec)
 	if err != nil {
 		return err
 	}

@@ -28,8 +28,10 @@ type Operator interface {
 	Streams(ctx context.Context) (api.Streams, error)
 	// Objects returns all objects of a kind. The caller must select those that the reader may see.
 	Objects(ctx context.Context, kind string) ([][]byte, error)
-	// TagRules returns all rules. Readers other than administrators may only learn whether a tag is protected.
-	TagRules(ctx context.Context) ([]meta.TagRule, error)
+	// AllTagRules returns the rules of all owners. Readers may only learn whether a tag is protected.
+	AllTagRules() ([]meta.TagRule, error)
+	// RulesFor returns what the sender of r may read about rules, or [api.ErrForbidden].
+	RulesFor(r *http.Request) (o api.RulesOperator, actor string, err error)
 	// Users is only for the pages of administrators.
 	Users(ctx context.Context) ([]api.User, error)
 }

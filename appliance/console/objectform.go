@@ -52,7 +52,21 @@ type objectInput struct {
 // wasPrefix begins the names of the hidden fields for [objectInput.Was].
 const wasPrefix = "was-"
 
-func (k objectKind) root() string { return root + k.key + "/" }
+// root returns the path below which the forms are.
+func (k objectKind) root() string {
+	if k.team != "" {
+		return k.list() + "/-/" + k.key + "/"
+	}
+	return k.list()
+}
+
+// list returns the path of the page that lists the objects.
+func (k objectKind) list() string {
+	if k.team != "" {
+		return teamsRoot + k.team
+	}
+	return root + k.key + "/"
+}
 
 // resource returns the kind for the control API.
 func (k objectKind) resource() resource.Kind {
@@ -63,7 +77,7 @@ func (k objectKind) resource() resource.Kind {
 // page returns the form for the object name, or for a new object if name is "". form has the texts of the fields.
 func (k objectKind) page(name string, form url.Values) objectPage {
 	p := objectPage{
-		Title: "Add " + k.one, Help: k.help, Back: k.root(), Document: form.Get("document"),
+		Title: "Add " + k.one, Help: k.help, Back: k.list(), Document: form.Get("document"),
 		Hint: "Here you can also set " + k.more + ". A field that you change above replaces its value here. " +
 			"The command skerry explain " + k.resource().Short + " describes all settings.",
 	}
@@ -72,7 +86,7 @@ func (k objectKind) page(name string, form url.Values) objectPage {
 		p.Delete = k.root() + "delete?" + url.Values{"name": {name}}.Encode()
 		p.Open = true
 	}
-	p.Crumbs = []breadcrumb{{k.title, k.root()}, {p.Title, k.root() + "change"}}
+	p.Crumbs = []breadcrumb{{k.title, k.list()}, {p.Title, k.root() + "change"}}
 	for _, f := range k.fieldsOf(form) {
 		if f.name == nameField && name != "" {
 			continue
@@ -167,6 +181,9 @@ func (pr *pageRequest) objectForm(k objectKind) error {
 		form.Set(nameField, team)
 		form.Set("team", team)
 	}
+	if name == "" && k.team != "" {
+		form.Set("repositories", k.team+"/*")
+	}
 	return pr.showObject(k, k.page(name, form))
 }
 
@@ -185,12 +202,14 @@ func (pr *pageRequest) editable(k objectKind, name string) (string, error) {
 		Kind       string `json:"kind"`
 		Metadata   struct {
 			Name        string            `json:"name"`
+			Namespace   string            `json:"namespace,omitempty"`
 			Version     string            `json:"resourceVersion,omitempty"`
 			Labels      map[string]string `json:"labels,omitempty"`
 			Annotations map[string]string `json:"annotations,omitempty"`
 		} `json:"metadata"`
 		Spec json.RawMessage `json:"spec,omitempty"`
 	}
+	o.Metadata.Namespace = k.team
 	if name != "" {
 		stored, err := pr.apiClient().Object(pr.r.Context(), k.resource(), name)
 		if refused, is := refusal(err); is && refused.Code == http.StatusNotFound {
@@ -241,7 +260,7 @@ func (pr *pageRequest) applyObject(k objectKind) error {
 		return err
 	}
 	if !q.DryRun {
-		return pr.redirectWithResult(k.root(), formResult{
+		return pr.redirectWithResult(k.list(), formResult{
 			Sign: "ok", Title: a.Object + " is " + a.Result + ".", Lines: a.Warnings,
 		})
 	}

@@ -13,6 +13,7 @@ type objectKind struct {
 	more   string // what only the YAML can set
 	gone   string // what follows if an object is deleted
 	item   string // the name of a list item, if the form has fields for all items
+	team   string // if set, the forms are for the objects of this namespace, and below its page
 	fields []objectField
 	status []objectField // the values of the status that the list shows as problems
 }

@@ -100,7 +100,7 @@ func (k objectKind) row(doc []byte) (r objectRow, err error) {
 	for _, f := range k.fields {
 		switch value := f.text(object); {
 		case f.name == nameField:
-			r.Name = value
+			r.Name = k.resource().FullName(objectField{path: "metadata namespace"}.text(object), value)
 		case f.is == flagValue && value != "":
 			r.Notes = append(r.Notes, f.label)
 		}
@@ -142,13 +142,13 @@ func (pr *pageRequest) deleteObject(k objectKind) error {
 	what := k.resource().Short + "/" + name
 	if pr.r.Method != http.MethodPost {
 		return pr.confirm(k.key, confirmationPage{
-			Crumbs: []breadcrumb{{k.title, k.root()}, {"Delete", pr.r.URL.Path}}, Title: "Delete " + what + "?",
+			Crumbs: []breadcrumb{{k.title, k.list()}, {"Delete", pr.r.URL.Path}}, Title: "Delete " + what + "?",
 			Warning: "This cannot be undone.", Lines: []string{k.gone}, Button: "Delete permanently", Danger: true,
-			Back: k.root(),
+			Back: k.list(),
 		})
 	}
 	if err := pr.apiClient().DeleteObject(pr.r.Context(), api.ObjectName{Kind: k.kind, Name: name}); err != nil {
 		return err
 	}
-	return pr.redirectWithResult(k.root(), formResult{Sign: "ok", Title: what + " was deleted."})
+	return pr.redirectWithResult(k.list(), formResult{Sign: "ok", Title: what + " was deleted."})
 }

@@ -10,18 +10,10 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// RuleFields returns the fields of the form for a new rule that protects tags.
-func (p repositoryPage) RuleFields() []textField {
-	return []textField{
-		{"tags", "Tags", "", "A tag or a pattern, for example v*", true},
-		{"except", "Except", "", "For example *-rc*", false},
-	}
-}
-
 // rulesOf returns the tag rules that apply to a repository.
 func (pr *pageRequest) rulesOf(repo meta.RepoName) ([]meta.TagRule, error) {
-	all, err := pr.Operator.TagRules(pr.r.Context())
-	return slices.DeleteFunc(all, func(r meta.TagRule) bool { return !meta.MatchGlob(r.Repositories, string(repo)) }), err
+	all, err := pr.Operator.AllTagRules()
+	return meta.TagRulesIn(all, repo), err
 }
 
 // Protected reports whether a rule protects a tag.
@@ -34,11 +26,21 @@ func protects(rules []meta.TagRule, repo meta.RepoName, tag meta.Tag) bool {
 	return tag != "" && slices.ContainsFunc(rules, func(r meta.TagRule) bool { return r.Protects(repo, tag) })
 }
 
-// protect adds rules that protect the selected tags, or the tags that match a pattern.
-func (pr *pageRequest) protect(repo meta.RepoName) error {
-	if !pr.viewer.Admin {
+// changeProtection handles the forms of a repository. The new rule of a registry's administrator is central.
+func (pr *pageRequest) changeProtection(repo meta.RepoName, action string) error {
+	switch {
+	case !pr.manages(repo.Namespace()):
 		return cmp.Or(pr.checkAllowed(auth.Delete, repo), api.ErrForbidden)
+	case action == "unprotect":
+		return pr.unprotect()
+	case pr.viewer.Admin:
+		return pr.protect("", string(repo))
 	}
+	return pr.protect(repo.Namespace(), string(repo))
+}
+
+// protect adds rules that protect the selected tags, or the tags that match a pattern.
+func (pr *pageRequest) protect(owner, repositories string) error {
 	form := pr.r.PostForm
 	tags := form["tag"]
 	if pattern := strings.TrimSpace(form.Get("tags")); pattern != "" {
@@ -47,9 +49,9 @@ func (pr *pageRequest) protect(repo meta.RepoName) error {
 	if len(tags) == 0 {
 		return pr.redirectWithResult(pr.returnURL(), formResult{Sign: "warn", Title: "No tag was selected."})
 	}
-	err := pr.apiClient().ChangeTagRules(pr.r.Context(), func(rules []meta.TagRule) ([]meta.TagRule, error) {
+	err := pr.apiClient().ChangeTagRulesOf(pr.r.Context(), owner, func(rules []meta.TagRule) ([]meta.TagRule, error) {
 		for _, tag := range tags {
-			rule := meta.TagRule{Repositories: string(repo), Tags: tag, Except: strings.TrimSpace(form.Get("except"))}
+			rule := meta.TagRule{Repositories: repositories, Tags: tag, Except: strings.TrimSpace(form.Get("except"))}
 			if !slices.Contains(rules, rule) {
 				rules = append(rules, rule)
 			}
@@ -71,14 +73,11 @@ func (pr *pageRequest) protect(repo meta.RepoName) error {
 }
 
 // unprotect removes a rule, which may apply to other repositories, too.
-func (pr *pageRequest) unprotect(repo meta.RepoName) error {
-	if !pr.viewer.Admin {
-		return cmp.Or(pr.checkAllowed(auth.Delete, repo), api.ErrForbidden)
-	}
+func (pr *pageRequest) unprotect() error {
 	form := pr.r.PostForm
 	old := meta.TagRule{Repositories: form.Get("repositories"), Tags: form.Get("tags"), Except: form.Get("except")}
-	found := false
-	err := pr.apiClient().ChangeTagRules(pr.r.Context(), func(rules []meta.TagRule) ([]meta.TagRule, error) {
+	owner, found := form.Get("owner"), false
+	err := pr.apiClient().ChangeTagRulesOf(pr.r.Context(), owner, func(rules []meta.TagRule) ([]meta.TagRule, error) {
 		at := slices.Index(rules, old)
 		if found = at >= 0; found {
 			rules = slices.Delete(rules, at, at+1)
@@ -91,6 +90,7 @@ func (pr *pageRequest) unprotect(repo meta.RepoName) error {
 	if !found {
 		return pr.redirectWithResult(pr.returnURL(), formResult{Sign: "warn", Title: "This rule was already removed."})
 	}
-	title := "Users with push permission can change " + old.Tags + " in " + old.Repositories + " again."
+	title := "Users with push permission can change " + old.Tags + " in " + old.Repositories +
+		" again, unless another rule protects the tag."
 	return pr.redirectWithResult(pr.returnURL(), formResult{Sign: "ok", Title: title})
 }

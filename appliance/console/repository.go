@@ -37,7 +37,8 @@ type repositoryPage struct {
 	Manages     bool        // the reader manages the team
 	Deleted     deletedList // only for users who may restore images
 	Admin       bool
-	Rules       []meta.TagRule // the rules that protect tags; only administrators see the list
+	Rules       []meta.TagRule // the rules that protect tags, only for the locks beside them
+	Applying    *rulesView     // nil unless the reader works in the team
 
 	Signed   map[digest.Digest]string
 	Commands []shellCommand // for each of Images, the command that pulls it
@@ -78,6 +79,14 @@ func (pr *pageRequest) repository(repo meta.RepoName) (err error) {
 	if p.Rules, err = pr.rulesOf(repo); err != nil {
 		return err
 	}
+	if pr.worksIn(repo.Namespace()) {
+		if p.Applying, err = pr.rules(api.RulesQuery{Namespace: repo.Namespace(), Repository: repo}); err != nil {
+			return err
+		}
+		if p.ShowsRules() {
+			pr.addForecast(p.Applying, forecastTime, false)
+		}
+	}
 	_, p.Cached = pr.UpstreamOf(repo)
 	audience, err := pr.Authority.Audience(string(repo))
 	if err != nil {
@@ -85,6 +94,16 @@ func (pr *pageRequest) repository(repo meta.RepoName) (err error) {
 	}
 	p.Label = audienceLabel(audience)
 	return pr.show(200, "repository.html", string(repo), "images", p)
+}
+
+// ShowsRules reports whether the page has the rules. Below the tags, it omits them during a search, which reloads the
+// page at each key.
+func (p repositoryPage) ShowsRules() bool {
+	if p.View == viewProtected {
+		return true
+	}
+	exist := p.Applying != nil && len(p.Applying.Policies)+len(p.Applying.TagRules) > 0
+	return exist && p.View == viewTags && p.Query == ""
 }
 
 // listRepository reads the rows for the page's view. If all images of the repository were deleted, it switches to the
@@ -95,7 +114,7 @@ func (pr *pageRequest) listRepository(p *repositoryPage, repo meta.RepoName) (er
 	if err != nil && !gone {
 		return err
 	}
-	if !gone && p.View == viewProtected && p.Admin {
+	if !gone && p.View == viewProtected && pr.worksIn(repo.Namespace()) {
 		return nil
 	}
 	if !gone && (p.View != viewDeleted || !p.MayPush) {
@@ -189,10 +208,8 @@ func (pr *pageRequest) imagesForm(rest string) error {
 		return pr.deleteChosen(p.repo)
 	case "delete-repository":
 		return pr.deleteRepository(p.repo)
-	case "protect":
-		return pr.protect(p.repo)
-	case "unprotect":
-		return pr.unprotect(p.repo)
+	case "protect", "unprotect":
+		return pr.changeProtection(p.repo, action)
 	case "undo":
 		return pr.undo(p.repo)
 	case "point":
@@ -212,6 +229,8 @@ func (pr *pageRequest) imagesConfirmation(name, action string) error {
 	case err != nil:
 		return err
 	case p.repo == "":
+	case action == "preview":
+		return pr.previewNextRun(api.RulesQuery{Namespace: p.repo.Namespace(), Repository: p.repo})
 	case action == "delete":
 		return pr.confirmDeleteMatching(p.repo)
 	case action == "delete-repository":

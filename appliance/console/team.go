@@ -43,7 +43,8 @@ type teamPage struct {
 	Members      []teamMember
 	About        descriptionForm
 	Add          memberForm
-	Quotas       []quotaRow // only if the reader manages the team
+	Quotas       []quotaRow // only if the reader works in the team
+	Rules        *rulesView // nil unless the reader works in the team
 	Admin        bool
 }
 
@@ -189,11 +190,24 @@ func (pr *pageRequest) team(name string, form memberForm, about *descriptionForm
 			return err
 		}
 		p.Members = membersOf(name, grants)
-		if p.Quotas, err = pr.quotas(name); err != nil {
-			return err
-		}
+	}
+	if err := pr.addLimits(&p); err != nil {
+		return err
 	}
 	return pr.show(max(form.status(), p.About.status()), "team.html", name, "teams", p)
+}
+
+// addLimits adds the quota and the rules, if the reader works in the team.
+func (pr *pageRequest) addLimits(p *teamPage) (err error) {
+	if !pr.worksIn(p.Name) {
+		return nil
+	}
+	if p.Rules, err = pr.rules(api.RulesQuery{Namespace: p.Name}); err != nil {
+		return err
+	}
+	pr.addForecast(p.Rules, forecastTime, false)
+	p.Quotas, err = pr.quotas(p.Name)
+	return err
 }
 
 // membersOf returns the members of a team. Grants on the team itself come before grants on a pattern.

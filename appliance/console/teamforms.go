@@ -24,6 +24,12 @@ func (pr *pageRequest) teamsForm(rest string) error {
 		return pr.addMember(team)
 	case "members":
 		return pr.changeMembers(team)
+	case "retention/change", "retention/delete":
+		return pr.teamPolicy(team, action)
+	case "protect":
+		return pr.protect(team, strings.TrimSpace(pr.r.PostForm.Get("repositories")))
+	case "unprotect":
+		return pr.unprotect()
 	case "about":
 		return pr.describeTeam(team)
 	case "access":

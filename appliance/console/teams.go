@@ -52,6 +52,10 @@ func (pr *pageRequest) teamsSection(rest string) error {
 		return pr.teams()
 	case rest == "-/new":
 		return pr.newTeam()
+	case action == "preview":
+		return pr.previewNextRun(api.RulesQuery{Namespace: name})
+	case action == "retention/change", action == "retention/delete":
+		return pr.teamPolicy(name, action)
 	case action != "":
 		return meta.ErrNotFound
 	}

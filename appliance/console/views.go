@@ -155,8 +155,8 @@ func (p repositoryPage) Tabs() []tab {
 	if p.MayPush {
 		all = append(all, tab{"Deleted", path + "?view=" + viewDeleted, p.View == viewDeleted})
 	}
-	if p.Admin {
-		all = append(all, tab{"Protected", path + "?view=" + viewProtected, p.View == viewProtected})
+	if p.Applying != nil {
+		all = append(all, tab{"Rules", path + "?view=" + viewProtected, p.View == viewProtected})
 	}
 	return all
 }

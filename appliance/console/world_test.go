@@ -129,8 +129,15 @@ func (w *world) Users(context.Context) ([]api.User, error) { return nil, nil }
 // Streams implements [console.Operator].
 func (w *world) Streams(context.Context) (api.Streams, error) { return api.Streams{}, nil }
 
-// TagRules implements [console.Operator].
-func (w *world) TagRules(context.Context) ([]meta.TagRule, error) { return nil, nil }
+// AllTagRules implements [console.Operator].
+func (w *world) AllTagRules() ([]meta.TagRule, error) { return nil, nil }
+
+// RulesFor implements [console.Operator].
+func (w *world) RulesFor(*http.Request) (api.RulesOperator, string, error) { return noRules{}, "", nil }
+
+type noRules struct{ api.RulesOperator }
+
+func (noRules) Rules(context.Context, api.RulesQuery) (api.Rules, error) { return api.Rules{}, nil }
 
 // Objects implements [console.Operator].
 func (w *world) Objects(context.Context, string) ([][]byte, error) { return nil, nil }

@@ -37,8 +37,8 @@ func (i item) checkAlone() (err error) {
 		err = access.Declared{}.CheckGrant(value)
 	case resource.NamespaceSpec:
 		_, err = access.Declared{}.CheckTeam(api.Team{Name: i.name, Title: value.Title, Description: value.Description})
-	case meta.TagRule:
-		err = checkRule(value)
+	case api.OwnedTagRule:
+		err = checkRule(value.TagRule)
 	case resource.Document:
 		err = value.Mistakes()
 	}

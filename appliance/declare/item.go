@@ -38,13 +38,17 @@ func (k itemKey) String() string {
 	return cmp.Or(kind.Short, k.kind) + "/" + k.name
 }
 
+func (k itemKey) isTeamPolicy() bool {
+	return k.kind == resource.RetentionKind && strings.Contains(k.name, "/")
+}
+
 // An item is one object of a request. A document with several patterns has an item for each.
 type item struct {
 	kind  resource.Kind
 	name  string
 	place string // of the document; "" if there is none
 	doc   []byte
-	// value is the spec of a User, a Token or a Namespace, a meta.Binding, a meta.TagRule, or a resource.Document.
+	// value is the spec of a User, a Token or a Namespace, a meta.Binding, an api.OwnedTagRule, or a resource.Document.
 	value any
 }
 
@@ -148,7 +152,7 @@ func atPlace(place string, err error) error {
 // equal reports whether two items with the same key ask for the same.
 func (i item) equal(other item) bool {
 	switch i.value.(type) {
-	case meta.Binding, meta.TagRule:
+	case meta.Binding, api.OwnedTagRule:
 		return i.value == other.value
 	}
 	return bytes.Equal(i.doc, other.doc)
@@ -171,7 +175,8 @@ func decode(doc api.Document) (items []item, err error) {
 		}
 	case resource.TagRuleSpec:
 		for _, repositories := range spec.Repositories {
-			rule := meta.TagRule{Repositories: repositories, Tags: spec.Tags, Except: spec.Except}
+			rule := api.OwnedTagRule{Namespace: d.Namespace()}
+			rule.TagRule = meta.TagRule{Repositories: repositories, Tags: spec.Tags, Except: spec.Except}
 			add(ruleName(rule), rule)
 		}
 	default:
@@ -183,7 +188,12 @@ func decode(doc api.Document) (items []item, err error) {
 func bindingName(b meta.Binding) string { return computedName(string(b.Kind), b.Subject, b.Role, b.On) }
 
 // ruleName has the same key as skerry tag protect, so a rule keeps its name when its exception changes.
-func ruleName(r meta.TagRule) string { return computedName(r.Repositories, r.Tags) }
+func ruleName(r api.OwnedTagRule) string {
+	if r.Namespace != "" {
+		return computedName(r.Namespace, r.Repositories, r.Tags)
+	}
+	return computedName(r.Repositories, r.Tags)
+}
 
 // computedName returns the letters and digits of a key, and a hash of the whole key.
 func computedName(parts ...string) string {
@@ -211,7 +221,8 @@ const (
 	rankImage // a new mirror starts at once, and needs its CAs and its blocked and insecure registries
 	rankOther
 	rankRetention
-	rankSingle // such as the ImagePruner
+	rankTeamRetention // a central policy may keep tags from it
+	rankSingle        // such as the ImagePruner
 )
 
 func rank(i item) int {
@@ -227,6 +238,8 @@ func rank(i item) int {
 		return rankToken
 	case i.kind.Name == resource.RoleBindingKind:
 		return rankBinding
+	case i.key().isTeamPolicy():
+		return rankTeamRetention
 	case i.kind.Name == resource.RetentionKind:
 		return rankRetention
 	case i.kind.Name == resource.ImageKind:

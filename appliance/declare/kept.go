@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
+	"path"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
@@ -123,27 +123,15 @@ func (s *Syncer) describeKept(st *storedState, k itemKey) (string, error) {
 // shadowedRules returns the deleting rules that follow a policy, and may share repositories with it.
 func shadowedRules(policy string, all []meta.Resource) (names []string) {
 	var patterns []string
-	overlaps := func(a string) bool {
-		return slices.ContainsFunc(patterns, func(b string) bool { return mayOverlap(a, b) })
-	}
 	for _, p := range all {
 		rules, _ := resource.ReadRetention(p.Doc) // an invalid policy has a problem of its own
 		for _, rule := range rules {
-			if p.Name == policy {
+			if path.Join(p.Namespace, p.Name) == policy {
 				patterns = append(patterns, rule.Repos...)
-			} else if !rule.KeepsAll() && slices.ContainsFunc(rule.Repos, overlaps) {
+			} else if !rule.KeepsAll() && resource.MayOverlap(rule.Repos, patterns) {
 				names = append(names, rule.Name)
 			}
 		}
 	}
 	return names
-}
-
-// mayOverlap returns false only if no name matches both patterns.
-func mayOverlap(a, b string) bool {
-	i, j := strings.IndexAny(a, "*?"), strings.IndexAny(b, "*?")
-	if i < 0 || j < 0 {
-		return meta.MatchGlob(a, b) || meta.MatchGlob(b, a)
-	}
-	return a[:min(i, j)] == b[:min(i, j)]
 }

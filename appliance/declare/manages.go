@@ -1,8 +1,12 @@
 package declare
 
 import (
+	"context"
 	"errors"
 
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -13,4 +17,26 @@ func (s *Syncer) Manages(subject meta.Grantee) (bool, error) {
 		return false, nil
 	}
 	return m.Set != "", err
+}
+
+// WarnOfDeclaredRules warns a team that has changed or removed tag rules, if a sync will undo that.
+func (s *Syncer) WarnOfDeclaredRules(ctx context.Context, namespace string, rules []meta.TagRule) {
+	for _, rule := range rules {
+		name := ruleName(api.OwnedTagRule{TagRule: rule, Namespace: namespace})
+		for _, warning := range s.setWarnings(itemKey{resource.TagRuleKind, name}) {
+			outcome.Warn(ctx, "the rule for "+rule.Tags+" in "+rule.Repositories+": "+warning)
+		}
+	}
+}
+
+// setWarnings returns the warning for a change by hand, if the object is a member of a set.
+func (s *Syncer) setWarnings(k itemKey) []string {
+	var m setMember
+	if err := memberKind.Load(s.Meta.DB, k.kind, fingerprint(k.name), &m); err != nil {
+		return []string{"cannot read whether it belongs to a set: " + err.Error()}
+	}
+	if m.Set == "" {
+		return nil
+	}
+	return []string{memberWarning(m.Set)}
 }

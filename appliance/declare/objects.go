@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -25,6 +26,9 @@ func (r *syncRun) planObject(ctx context.Context, s *planStep) (err error) {
 		if d, err = resource.DecodeJSON(doc); err != nil {
 			return mistake("%w", err)
 		}
+	}
+	if s.key().isTeamPolicy() && r.state.planned[itemKey{resource.UpstreamKind, d.Namespace()}] {
+		return mistake("%s", objects.OnlyCentralRules(d.Namespace()))
 	}
 	unchanged, err := r.Objects.Unchanged(d)
 	if err != nil || unchanged && s.kind.Referable() { // a copy from the cluster always differs, by its mark

@@ -135,8 +135,8 @@ func (r *syncRun) planOne(ctx context.Context, i item) (s *planStep, err error) 
 		err = r.planBinding(s, value)
 	case resource.NamespaceSpec:
 		err = r.planNamespace(s, value)
-	case meta.TagRule:
-		err = r.planRule(s, value)
+	case api.OwnedTagRule:
+		err = r.planRule(ctx, s, value)
 	default:
 		err = r.planObject(ctx, s)
 	}

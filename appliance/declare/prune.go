@@ -127,7 +127,7 @@ func (r *syncRun) remove(s *planStep) {
 	case resource.NamespaceKind:
 		s.change = func(ctx context.Context) error { return accounts.SetTeam(ctx, api.Team{Name: s.name}, r.actor) }
 	case resource.TagRuleKind:
-		r.replaceRule(s)
+		r.replaceRule(s, r.state.rules[s.name].Namespace)
 	default:
 		if s.kind.Single() {
 			s.Warnings = []string{"it gets its defaults"}

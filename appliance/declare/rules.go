@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
 // These are the limits of package meta for tag rules. A plan checks them, because a refused write would come too late.
 const (
-	rulesMax   = 1000
+	rulesMax   = objects.TagRulesMax
 	patternMax = 512
 )
 
@@ -66,7 +67,7 @@ func (r *syncRun) planNamespace(s *planStep, spec resource.NamespaceSpec) error 
 	return nil
 }
 
-func (r *syncRun) planRule(s *planStep, rule meta.TagRule) error {
+func (r *syncRun) planRule(ctx context.Context, s *planStep, rule api.OwnedTagRule) error {
 	differs, err := r.differs(s, ruleSpec(rule))
 	if warning := resource.CheckBareName(r.Meta.DB, rule.Repositories); warning != nil && (r.DryRun || !differs) {
 		s.Warnings = append(s.Warnings, warning.Error()) // for a change, SetTagRules warns
@@ -74,23 +75,33 @@ func (r *syncRun) planRule(s *planStep, rule meta.TagRule) error {
 	if err != nil || !differs {
 		return err
 	}
-	if err := checkRule(rule); err != nil {
+	if err := checkRule(rule.TagRule); err != nil {
 		return err
 	}
-	r.replaceRule(s, rule)
-	return nil
+	r.replaceRule(s, rule.Namespace, rule.TagRule)
+	switch {
+	case rule.Namespace == "":
+		return nil
+	case r.state.planned[itemKey{resource.UpstreamKind, rule.Namespace}]:
+		return mistake("%s", objects.OnlyCentralRules(rule.Namespace))
+	}
+	return r.Objects.RequireTeamRules(ctx, rule.Namespace, true)
 }
 
 // replaceRule lets a step replace the rule with its name by next, in one change. Without next, it removes the rule.
-func (r *syncRun) replaceRule(s *planStep, next ...meta.TagRule) {
+func (r *syncRun) replaceRule(s *planStep, namespace string, next ...meta.TagRule) {
 	s.change = func(ctx context.Context) error {
-		was, err := r.Meta.TagRules()
+		stored, err := objects.ReadTagRules(r.Meta.DB)
 		if err != nil {
 			return err
 		}
-		rules := slices.DeleteFunc(slices.Clone(was), func(rule meta.TagRule) bool { return ruleName(rule) == s.name })
+		was := stored[namespace]
+		rules := slices.DeleteFunc(slices.Clone(was), func(rule meta.TagRule) bool {
+			return ruleName(api.OwnedTagRule{TagRule: rule, Namespace: namespace}) == s.name
+		})
 		rules = append(rules, next...)
 		s.target = api.ChangedRules(was, rules)
-		return r.SetTagRules(ctx, api.TagRulesVersion(was), rules, r.actor)
+		change := api.TagRulesChange{Namespace: namespace, Was: api.TagRulesVersion(was), Rules: rules}
+		return r.SetTagRules(ctx, change, r.actor)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -16,7 +17,7 @@ type storedState struct {
 	tokens   map[string]meta.Token
 	bindings map[string]meta.Binding
 	teams    map[string]api.Team
-	rules    map[string]meta.TagRule
+	rules    map[string]api.OwnedTagRule
 	members  map[itemKey]setMember
 
 	roles    map[resource.Subject][]meta.Binding
@@ -36,7 +37,7 @@ type storedState struct {
 func newStoredState() *storedState {
 	return &storedState{
 		accounts: map[string]meta.Account{}, tokens: map[string]meta.Token{}, bindings: map[string]meta.Binding{},
-		teams: map[string]api.Team{}, rules: map[string]meta.TagRule{}, roles: map[resource.Subject][]meta.Binding{},
+		teams: map[string]api.Team{}, rules: map[string]api.OwnedTagRule{}, roles: map[resource.Subject][]meta.Binding{},
 		members: map[itemKey]setMember{}, revoked: map[string]string{}, revocations: map[itemKey][]string{},
 	}
 }
@@ -56,11 +57,11 @@ func (s *Syncer) readState(kinds ...string) (*storedState, error) {
 	for _, t := range teams {
 		st.teams[t.Name] = t
 	}
-	rules, err := s.Meta.TagRules()
+	rules, err := objects.ReadTagRules(s.Meta.DB)
 	if err != nil {
 		return nil, err
 	}
-	for _, rule := range slices.Backward(rules) {
+	for _, rule := range slices.Backward(rules.All()) {
 		st.rules[ruleName(rule)] = rule
 	}
 	st.members, err = readMembers(s.Meta.DB, kinds...)
@@ -203,6 +204,6 @@ func namespaceSpec(t api.Team) resource.NamespaceSpec {
 	return resource.NamespaceSpec{Title: t.Title, Description: t.Description}
 }
 
-func ruleSpec(r meta.TagRule) resource.TagRuleSpec {
+func ruleSpec(r api.OwnedTagRule) resource.TagRuleSpec {
 	return resource.TagRuleSpec{Repositories: resource.Patterns{r.Repositories}, Tags: r.Tags, Except: r.Except}
 }

@@ -43,8 +43,8 @@ type Config struct {
 	Access  *access.Control
 	// SharedCredentials returns the warnings about caches that share a login, but not their readers.
 	SharedCredentials func() []string
-	// SetTagRules is [api.Operator.SetTagRules].
-	SetTagRules func(ctx context.Context, was string, rules []meta.TagRule, actor string) error
+	// SetTagRules is [api.RulesOperator.SetTagRules].
+	SetTagRules func(ctx context.Context, change api.TagRulesChange, actor string) error
 }
 
 // A Syncer applies, compares, deletes and exports documents. It is safe for concurrent use.

@@ -55,7 +55,7 @@ func (o operator) view(k resource.Kind, name string, reveal bool) ([]byte, error
 	if spec == nil {
 		return nil, errNoView(itemKey{k.Name, name})
 	}
-	return document(k, name, spec, reveal)
+	return st.document(k, name, spec, reveal)
 }
 
 func errNoView(k itemKey) error { return fmt.Errorf("%w: there is no %.300s", meta.ErrNotFound, k) }
@@ -105,30 +105,30 @@ func (o operator) applyStored(ctx context.Context, kind string, q api.ApplyReque
 		return applied, nil
 	}
 	_, name, _ := strings.Cut(applied.Object, "/")
-	applied.Warnings = append(applied.Warnings, o.memberWarnings(kind, name)...)
+	applied.Warnings = append(applied.Warnings, o.syncer.setWarnings(itemKey{kind, name})...)
 	return applied, nil
 }
 
-// memberWarnings returns a warning if a sync may undo a change of an object.
-func (o operator) memberWarnings(kind, name string) []string {
-	var m setMember
-	if err := memberKind.Load(o.syncer.Meta.DB, kind, fingerprint(name), &m); err != nil {
-		return []string{"cannot read whether it belongs to a set: " + err.Error()}
+// deleteStored deletes an object that is not a view. A team cannot see sets, so it is warned of the next sync.
+func (o operator) deleteStored(ctx context.Context, q api.ObjectName, actor string) error {
+	k := itemKey{q.Kind, q.Name}
+	err := o.objects.DeleteObject(ctx, q, actor)
+	if err == nil && k.isTeamPolicy() {
+		for _, warning := range o.syncer.setWarnings(k) {
+			outcome.Warn(ctx, k.String()+": "+warning)
+		}
 	}
-	if m.Set == "" {
-		return nil
-	}
-	return []string{memberWarning(m.Set)}
+	return err
 }
 
 // DeleteObject implements [api.ObjectOperator].
 func (o operator) DeleteObject(ctx context.Context, q api.ObjectName, actor string) error {
 	if q.Kind == resource.BlockKind { // its return would stop pulls again
-		outcome.Warn(ctx, o.memberWarnings(q.Kind, q.Name)...)
+		outcome.Warn(ctx, o.syncer.setWarnings(itemKey{q.Kind, q.Name})...)
 	}
 	k, is := viewKind(q.Kind)
 	if !is {
-		return o.objects.DeleteObject(ctx, q, actor)
+		return o.deleteStored(ctx, q, actor)
 	}
 	doc, err := o.view(k, q.Name, false)
 	if err != nil {
@@ -158,7 +158,7 @@ func (st *storedState) documents(k resource.Kind, reveal bool) (docs [][]byte, e
 	}
 	for _, name := range names[k.Name] {
 		if spec := st.specOf(itemKey{k.Name, name}); spec != nil {
-			doc, err := document(k, name, spec, reveal)
+			doc, err := st.document(k, name, spec, reveal)
 			if err != nil {
 				return nil, err
 			}
@@ -171,7 +171,7 @@ func (st *storedState) documents(k resource.Kind, reveal bool) (docs [][]byte, e
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
 // document returns a view as JSON. Hashes are hidden unless reveal is set.
-func document(k resource.Kind, name string, spec any, reveal bool) ([]byte, error) {
+func (st *storedState) document(k resource.Kind, name string, spec any, reveal bool) ([]byte, error) {
 	if user, is := spec.(resource.UserSpec); is && !reveal {
 		user.PasswordHash = resource.Hidden
 		spec = user
@@ -180,7 +180,10 @@ func document(k resource.Kind, name string, spec any, reveal bool) ([]byte, erro
 		token.SecretHash = resource.Hidden
 		spec = token
 	}
-	return k.ViewDocument(name, spec)
+	if k.Name == resource.TagRuleKind {
+		return k.ViewDocument(st.rules[name].Namespace, name, spec)
+	}
+	return k.ViewDocument("", name, spec)
 }
 
 // Export implements [api.SyncOperator].

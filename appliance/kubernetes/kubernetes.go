@@ -93,7 +93,7 @@ func New(cfg Config) *Integration {
 		i.owners = owner.New(owner.Config{
 			Cluster: i.kube, Meta: i.Meta, Confirm: i.Cluster.Confirm, Log: i.Log,
 			Returned: func(ctx context.Context, namespace string) error { return imagestream.Retry(ctx, i.Meta, namespace) },
-			Now:      i.Cluster.Clock.Now,
+			Now:      i.Cluster.Clock.Now, Replacing: i.Objects.SuspendTeamPolicies,
 		})
 		i.streams = imagestream.Streams{Cluster: i.kube, Meta: i.Meta, Owners: i.owners, Ours: i.Objects.Ours}
 		i.pulls = imagestream.NewPulls(i.streams)

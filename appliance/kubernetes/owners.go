@@ -47,6 +47,18 @@ func (i *Integration) BlockedProjects() ([]string, error) {
 	return i.owners.Blocked()
 }
 
+// Locked reports whether a repository is known to belong to a former project. It does not ask the cluster.
+func (i *Integration) Locked(repo meta.RepoName) (bool, error) {
+	if i.kube == nil {
+		return false, nil
+	}
+	err := i.owners.Lock(repo)
+	if owner.IsLocked(err) {
+		return true, nil
+	}
+	return false, err
+}
+
 // InProject reports whether the namespace of a repository is, or has been, a project of OpenShift.
 func (i *Integration) InProject(ctx context.Context, repo meta.RepoName) (bool, error) {
 	if i.kube == nil || i.kube.Lacks(kube.StreamsGroup) || !kube.IsNamespaceName(repo.Namespace()) {

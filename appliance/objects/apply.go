@@ -169,7 +169,7 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 	stored := meta.Resource{Kind: k.Name, Version: old.Version, Doc: next}
 	stored.Namespace, stored.Name = k.Place(d.Name)
 	if applied.Result != "unchanged" {
-		err = o.requireFeature(ctx, k, next, dryRun)
+		err = o.checkChange(ctx, k, stored, dryRun)
 	}
 	if err != nil {
 		return applied, err
@@ -178,7 +178,7 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 		if err := errors.Join(o.beforeChange(ctx, k, old.Doc, next), o.startSchedule(ctx, d)); err != nil {
 			return applied, err
 		}
-		if stored, err = o.Meta.PutResource(ctx, stored); err != nil {
+		if stored, err = o.put(ctx, stored); err != nil {
 			return applied, err
 		}
 		o.syncGate(ctx, k)
@@ -204,6 +204,8 @@ func (o *Objects) warnings(d resource.Document, old, shown []byte, dryRun bool) 
 	switch d.Kind.Name {
 	case resource.RolloutKind:
 		return o.rolloutWarnings(d, old, shown, dryRun)
+	case resource.RetentionKind:
+		return o.retentionWarnings(d.Namespace(), shown)
 	case resource.ScannerKind:
 		return o.scannerWarnings(shown)
 	}

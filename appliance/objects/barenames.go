@@ -26,20 +26,25 @@ func (o *Objects) keepBareNamespaces(rules []resource.RetentionRule) (keeping []
 			return nil, err
 		}
 		for _, name := range bare {
-			keeping = append(keeping, resource.RetentionRule{
-				Name: r.Name, Repos: []string{name + "/*"}, Tag: func(string) bool { return true },
-				Mistake: bareNameAdvice(name),
-			})
+			keeping = append(keeping, keepAllBelow(name, r.Name, bareNameAdvice(name)))
 		}
 	}
 	return keeping, nil
 }
 
-// BareNameProblems returns a problem for each rule that names a namespace like a repository.
+// keepAllBelow returns a rule that keeps all tags below a name, because of a mistake in another rule.
+func keepAllBelow(name, rule, mistake string) resource.RetentionRule {
+	return resource.RetentionRule{
+		Name: rule, Repos: []string{name + "/*"}, Tag: func(string) bool { return true }, Mistake: mistake,
+	}
+}
+
+// BareNameProblems returns a problem for each central rule that names a namespace like a repository. A team gets a
+// warning instead, so that it cannot raise the alerts of the registry.
 func (o *Objects) BareNameProblems() (all []problem.Problem) {
 	rules, _ := o.RetentionRules() // an error is the problem RetentionFails
 	for _, r := range rules {
-		if r.Mistake != "" {
+		if r.Mistake != "" && r.Team == "" {
 			all = append(all, problem.RuleNamesNamespace.New("In retentionpolicy/"+r.Name+": "+r.Mistake+
 				". Until then, retention keeps all their tags."))
 		}
@@ -65,12 +70,12 @@ func (o *Objects) BareNameProblems() (all []problem.Problem) {
 
 // repositoryPatterns returns the patterns of tag rules, webhooks and the scanner, by the description of their owner.
 func (o *Objects) repositoryPatterns() (map[string][]string, error) {
-	rules, err := o.Meta.TagRules()
+	rules, err := ReadTagRules(o.Meta.DB)
 	if err != nil {
 		return nil, err
 	}
 	patterns := map[string][]string{}
-	for _, r := range rules {
+	for _, r := range rules[""] {
 		owner := "the rule for the immutable tags " + r.Tags
 		patterns[owner] = append(patterns[owner], r.Repositories)
 	}

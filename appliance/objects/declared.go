@@ -93,7 +93,7 @@ func (o *Objects) Export(k resource.Kind, reveal bool) (docs [][]byte, err error
 		untouched, defaultErr := o.untouched(k, r)
 		doc, err := resource.Export(r.Doc, reveal)
 		if err = errors.Join(originErr, defaultErr, err); err != nil {
-			return nil, fmt.Errorf("%s/%s: %w", k.Short, r.Name, err)
+			return nil, fmt.Errorf("%s/%s: %w", k.Short, k.FullName(r.Namespace, r.Name), err)
 		}
 		if !untouched && !origin.Copied() {
 			docs = append(docs, doc)

@@ -12,5 +12,6 @@ func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, inForceKind)
 	recordtest.Frozen(t, retentionUpgradeKind)
 	recordtest.Frozen(t, lastRunKind)
+	recordtest.Frozen(t, teamTagRulesKind)
 	recordtest.Frozen(t, lookupResultsKind)
 }

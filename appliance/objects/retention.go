@@ -2,7 +2,9 @@ package objects
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,8 +14,8 @@ import (
 )
 
 // RetentionRules returns the rules of all RetentionPolicy objects, in the order in which they are compared with a tag.
-// If one object cannot be read or has a rule that can match nothing, it returns an error. Otherwise the other rules
-// could delete the tags that this object is meant to keep.
+// If a central object cannot be read or has a rule that can match nothing, it returns an error. Otherwise other rules
+// could delete the tags that this object is meant to keep. The mistake of a team stops only that team.
 func (o *Objects) RetentionRules() (all []resource.RetentionRule, err error) {
 	stored, err := o.Meta.Resources(resource.RetentionKind)
 	if err != nil {
@@ -22,27 +24,92 @@ func (o *Objects) RetentionRules() (all []resource.RetentionRule, err error) {
 	return o.rulesOf(stored)
 }
 
-// DraftRetentionRules returns the rules that would be in force after the RetentionPolicy draft is applied.
-func (o *Objects) DraftRetentionRules(ctx context.Context, draft []byte) ([]resource.RetentionRule, error) {
-	about, err := resource.Identify(draft)
-	if err != nil || about.Kind != resource.RetentionKind {
-		return nil, fmt.Errorf("%w: the draft must be a %s", api.ErrInvalid, resource.RetentionKind)
+// PoliciesFor returns the central policies and those of some namespaces. If namespaces is sorted, so is the result.
+func (o *Objects) PoliciesFor(namespaces ...string) (all []meta.Resource, err error) {
+	for _, namespace := range append([]string{""}, namespaces...) {
+		stored, err := o.Meta.ResourcesIn(resource.RetentionKind, namespace)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, stored...)
 	}
-	tried, err := o.Apply(ctx, draft, true)
+	return all, nil
+}
+
+// PreviewRules returns the rules for the scope of a dry run, as they would be after its draft is applied.
+func (o *Objects) PreviewRules(ctx context.Context, q api.RetentionRequest) (_ []resource.RetentionRule, err error) {
+	var all []meta.Resource
+	if q.Scope == nil {
+		all, err = o.Meta.Resources(resource.RetentionKind)
+	} else {
+		all, err = o.PoliciesFor(q.Scope.Namespaces...)
+	}
+	if err == nil && q.Draft != "" {
+		all, err = o.withDraft(ctx, all, []byte(q.Draft))
+	}
 	if err != nil {
 		return nil, err
 	}
-	all, err := o.Meta.Resources(resource.RetentionKind)
-	if err != nil {
-		return nil, err
-	}
-	all = slices.DeleteFunc(all, func(r meta.Resource) bool { return r.Name == about.Metadata.Name })
-	all = append(all, meta.Resource{Name: about.Metadata.Name, Doc: tried.Document})
-	slices.SortFunc(all, func(a, b meta.Resource) int { return strings.Compare(a.Name, b.Name) })
 	return o.rulesOf(all)
 }
 
+func (o *Objects) withDraft(ctx context.Context, all []meta.Resource, doc []byte) ([]meta.Resource, error) {
+	about, err := resource.Identify(doc)
+	if err != nil || about.Kind != resource.RetentionKind {
+		return nil, fmt.Errorf("%w: the draft must be a %s", api.ErrInvalid, resource.RetentionKind)
+	}
+	tried, err := o.Apply(ctx, doc, true)
+	if err != nil {
+		return nil, err
+	}
+	draft := meta.Resource{Namespace: about.Metadata.Namespace, Name: about.Metadata.Name, Doc: tried.Document}
+	all = slices.DeleteFunc(all, func(r meta.Resource) bool {
+		return r.Namespace == draft.Namespace && r.Name == draft.Name
+	})
+	all = append(all, draft)
+	slices.SortFunc(all, func(a, b meta.Resource) int { return strings.Compare(a.Name, b.Name) })
+	return all, nil
+}
+
+// rulesOf returns the central rules, and then those of each team. So a team decides only about tags that no central
+// rule matches (ADR 192).
 func (o *Objects) rulesOf(policies []meta.Resource) (all []resource.RetentionRule, err error) {
+	byOwner := map[string][]meta.Resource{}
+	for _, r := range policies {
+		byOwner[r.Namespace] = append(byOwner[r.Namespace], r)
+	}
+	if all, err = o.rulesOfOwner(byOwner[""]); err != nil {
+		return nil, err
+	}
+	delete(byOwner, "")
+	for _, team := range slices.Sorted(maps.Keys(byOwner)) {
+		rules, err := o.rulesOfTeam(team, byOwner[team])
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, rules...)
+	}
+	return all, nil
+}
+
+// rulesOfTeam returns no rules for a cache. If a policy is unreadable, it returns one rule that keeps all tags.
+func (o *Objects) rulesOfTeam(team string, policies []meta.Resource) ([]resource.RetentionRule, error) {
+	if cache, err := o.IsCache(team); err != nil || cache {
+		return nil, err
+	}
+	rules, err := o.rulesOfOwner(policies)
+	if _, unreadable := errors.AsType[policyError](err); unreadable {
+		keeping := keepAllBelow(team, "the policies of "+team, err.Error())
+		keeping.Unreadable = true
+		rules, err = []resource.RetentionRule{keeping}, nil
+	}
+	for i := range rules {
+		rules[i].Team = team // the place of a policy counts, whatever its document says
+	}
+	return rules, err
+}
+
+func (o *Objects) rulesOfOwner(policies []meta.Resource) (all []resource.RetentionRule, err error) {
 	for _, r := range policies {
 		rules, err := resource.ReadRetention(r.Doc)
 		if err != nil {
@@ -52,6 +119,47 @@ func (o *Objects) rulesOf(policies []meta.Resource) (all []resource.RetentionRul
 	}
 	keeping, err := o.keepBareNamespaces(all)
 	return append(keeping, all...), err
+}
+
+// retentionWarnings returns the warnings for an applied policy. team is "" for a central policy.
+func (o *Objects) retentionWarnings(team string, shown []byte) ([]string, error) {
+	warnings, err := resource.Warnings(shown)
+	if err != nil {
+		return nil, err
+	}
+	applied, _ := resource.ReadRetention(shown) // warnings has the mistakes
+	if team != "" {
+		central, err := o.PoliciesFor()
+		return append(warnings, HiddenRules(readableRules(central), applied)...), err
+	}
+	all, err := o.Meta.Resources(resource.RetentionKind)
+	ofTeams := slices.DeleteFunc(all, func(r meta.Resource) bool { return r.Namespace == "" })
+	return append(warnings, HiddenRules(applied, readableRules(ofTeams))...), err
+}
+
+func readableRules(policies []meta.Resource) (all []resource.RetentionRule) {
+	for _, r := range policies {
+		rules, _ := resource.ReadRetention(r.Doc) // the status reports an unreadable policy
+		all = append(all, rules...)
+	}
+	return all
+}
+
+// HiddenRules returns warnings about the rules of teams that may lose tags to a central rule.
+func HiddenRules(central, ofTeams []resource.RetentionRule) (warnings []string) {
+	const shown = 20
+	for _, rule := range ofTeams {
+		at := slices.IndexFunc(central, func(c resource.RetentionRule) bool { return c.MayHide(rule) })
+		if at < 0 {
+			continue
+		}
+		if len(warnings) == shown {
+			return append(warnings, "central rules also come before more rules of namespaces")
+		}
+		warnings = append(warnings, fmt.Sprintf("%s does not apply to tags that the central policy %s matches",
+			rule.Name, central[at].Name))
+	}
+	return warnings
 }
 
 // A policyError is an [api.ErrConflict] with only the text of its cause, because the status shows that text.

@@ -115,7 +115,7 @@ func (o *Objects) show(ctx context.Context, k resource.Kind, all ...meta.Resourc
 			doc, err = k.WithProblems(doc, r.Name, problems)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s/%s: %w", k.Short, r.Name, err)
+			return nil, fmt.Errorf("%s/%s: %w", k.Short, k.FullName(r.Namespace, r.Name), err)
 		}
 		docs = append(docs, doc)
 	}

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -145,4 +147,28 @@ func BenchmarkPushImage(b *testing.B) {
 		w.pushImage("library/app", fmt.Sprint("v", n))
 		n++
 	}
+}
+
+// BenchmarkPushImageUnderTeamRules pushes under a new tag, without rules and with the 500 that teams can have. The two
+// registries take turns, so that a busy machine slows both alike. The ratio of the medians must stay below 1.1.
+func BenchmarkPushImageUnderTeamRules(b *testing.B) {
+	worlds := [2]*world{newWorld(b), newWorld(b)}
+	rules := make([]meta.TagRule, 500) // the state machine does not know their owners
+	for i := range rules {
+		rules[i] = meta.TagRule{Repositories: fmt.Sprintf("team%d/*", i/20), Tags: fmt.Sprintf("v%d*", i%20)}
+	}
+	if err := worlds[1].meta.SetTagRules(b.Context(), rules, "ann"); err != nil {
+		b.Fatal(err)
+	}
+	var took [2][]time.Duration
+	for n := 0; b.Loop(); n++ {
+		for i, w := range worlds {
+			began := time.Now()
+			w.pushImage("team24/app", fmt.Sprint("v", n))
+			took[i] = append(took[i], time.Since(began))
+		}
+	}
+	median := func(all []time.Duration) float64 { return float64(slices.Sorted(slices.Values(all))[len(all)/2]) }
+	b.ReportMetric(median(took[0]), "ns/push")
+	b.ReportMetric(median(took[1])/median(took[0]), "ratio")
 }

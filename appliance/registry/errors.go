@@ -203,8 +203,9 @@ func translate(t target, err error) *httpError {
 	case errors.As(err, &immutable):
 		return &httpError{
 			status: http.StatusForbidden, code: codeDenied,
-			message: "the tag is immutable; push another tag, or ask an administrator to change the rule",
-			detail:  map[string]any{"tag": immutable.Tag, "rule": immutable.Rule},
+			message: "the tag is immutable; push another tag, or ask the owner of the rule to change it: " +
+				"an administrator of the registry or of the namespace",
+			detail: map[string]any{"tag": immutable.Tag, "rule": immutable.Rule},
 		}
 	case errors.As(err, &quota):
 		return quotaError(quota)

@@ -191,3 +191,13 @@ func TestOwnersStopNoPullInAnOutage(t *testing.T) {
 		t.Errorf("pull in an outage: %v", w.may(kube.Pull, "shop/app"))
 	}
 }
+
+func TestAnotherProjectIsAnnouncedBeforeItsFirstPush(t *testing.T) {
+	w, _ := shop(t)
+	before := w.replaced.Load()
+	w.reuse("shop")
+	w.must(w.may(kube.Push, "shop/new"))
+	if after := w.replaced.Load(); before != 0 || after != 1 {
+		t.Errorf("%d announcements for the first project and %d with the second, want 0 and 1", before, after)
+	}
+}

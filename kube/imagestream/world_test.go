@@ -41,6 +41,7 @@ type world struct {
 	ahead    atomic.Int64               // how far the clock of the cached reviews is ahead
 	pulls    func() *imagestream.Pulls  // of the leader; it watches only if a test runs it
 	seenSkew time.Duration              // how far the clock for deletions of projects is ahead
+	replaced atomic.Int64               // how often a name has got another project
 	busy     bool
 	gate     gate
 	log      slog.Handler
@@ -119,6 +120,10 @@ func (w *world) connect() imagestream.Streams {
 		Cluster: cluster, Meta: w.Store, Log: slog.New(w.log), Confirm: func(context.Context) error { return nil },
 		Returned: func(ctx context.Context, namespace string) error { return imagestream.Retry(ctx, w.Store, namespace) },
 		Now:      func() time.Time { return time.Now().Add(w.seenSkew) },
+		Replacing: func(context.Context, string) error {
+			w.replaced.Add(1)
+			return nil
+		},
 	})
 	ours := func(host string) bool { return host == "registry.test" }
 	return imagestream.Streams{Cluster: cluster, Meta: w.Store, Owners: owners, Ours: ours}

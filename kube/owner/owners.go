@@ -35,6 +35,9 @@ type Config struct {
 	Confirm func(context.Context) error
 	// Returned is called after a project has got repositories that were locked or retired.
 	Returned func(ctx context.Context, namespace string) error
+	// Replacing is called before another project is recorded for a name. After an error, the former project stays
+	// recorded, so the new one cannot push.
+	Replacing func(ctx context.Context, namespace string) error
 	// Now is the clock of the metadata.
 	Now func() time.Time
 	Log *slog.Logger

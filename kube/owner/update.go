@@ -92,6 +92,12 @@ func (o *Owners) store(ctx context.Context, namespace string, old, next ownerRec
 	if reflect.DeepEqual(old, next) {
 		return nil
 	}
+	hadOwner := old.Owner.UID != "" || len(old.Locks)+len(next.Locks) > 0
+	if hadOwner && next.Owner.UID != old.Owner.UID {
+		if err := o.Replacing(ctx, namespace); err != nil {
+			return err
+		}
+	}
 	err := recordKind.Replace(ctx, o.Meta, meta.Resource{Name: namespace, Version: old.version}, next)
 	if err == nil && len(next.Locks) > 0 && next.Owner != old.Owner {
 		o.Log.WarnContext(ctx, "repositories locked, because they are older than their project", "namespace", namespace)

@@ -18,7 +18,7 @@ func Export(doc []byte, reveal bool) ([]byte, error) {
 	}
 	clean(o, k)
 	replaceNullValues(o)
-	if !k.Namespaced {
+	if !k.hasOwnNamespace(o.GetNamespace()) {
 		o.SetNamespace("")
 	}
 	if scanner, is := o.(*ScannerObject); is {

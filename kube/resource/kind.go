@@ -29,6 +29,7 @@ type Kind struct {
 	Namespace                    string // the namespace of all objects of the kind; "" if there is no fixed one
 	Many                         bool   // there can be several objects, although Namespace is ""
 	Namespaced                   bool   // each object has its own namespace, and is called NAMESPACE/NAME
+	Delegable                    bool   // an object is central, or has a namespace whose administrators own it
 
 	// Topic is set if the status of an object is the list of its problems; see [Kind.WithProblems].
 	Topic problem.Topic
@@ -110,16 +111,35 @@ func (k Kind) Single() bool { return k.Namespace == "" && !k.Many }
 
 // Place returns the namespace and the name with which an object of the kind is stored.
 func (k Kind) Place(name string) (namespace, rest string) {
-	if namespace, rest, ok := strings.Cut(name, "/"); ok && k.Namespaced {
+	if namespace, rest, ok := strings.Cut(name, "/"); ok && k.hasOwnNamespace(namespace) {
 		return namespace, rest
 	}
 	return k.Namespace, name
+}
+
+// FullName is the inverse of [Kind.Place]. It returns the name of an object as commands take it.
+func (k Kind) FullName(namespace, name string) string {
+	if k.hasOwnNamespace(namespace) {
+		return namespace + "/" + name
+	}
+	return name
+}
+
+// hasOwnNamespace reports whether the namespace is a part of an object's identity.
+func (k Kind) hasOwnNamespace(namespace string) bool {
+	if k.Delegable {
+		return namespace != ""
+	}
+	return k.Namespaced
 }
 
 // ObjectPath returns the path of an object in the API.
 func (k Kind) ObjectPath(namespace, name string) string {
 	if k.Namespaced {
 		return "/api/" + k.Version + "/namespaces/" + namespace + "/" + k.Plural + "/" + name
+	}
+	if k.hasOwnNamespace(namespace) {
+		return "/apis/" + k.APIVersion() + "/namespaces/" + namespace + "/" + k.Plural + "/" + name
 	}
 	return k.Path() + "/" + name
 }

@@ -90,7 +90,7 @@ func (o Object) kind() (Kind, error) {
 // A Document is an object that [Decode] has read and validated.
 type Document struct {
 	Kind Kind
-	Name string // NAMESPACE/NAME if the kind is Namespaced
+	Name string // see [Kind.FullName]
 	// Version is the resourceVersion that the stored object must have. If "", any version is accepted.
 	Version string
 	// Default marks the object as a default that the registry stores by itself.
@@ -101,6 +101,9 @@ type Document struct {
 	object metav1.Object
 	text   []byte // as the user has written it
 }
+
+// Namespace returns metadata.namespace.
+func (d Document) Namespace() string { return d.object.GetNamespace() }
 
 // Decode reads and validates an object in YAML or JSON, and ignores its status. The error lists all problems, each with
 // the path of its field. For an unknown field it suggests the most similar known field.
@@ -151,9 +154,7 @@ func (o Object) decode(doc []byte, read func(doc []byte, v any, p *problems) err
 	noteBits(d.object, p.rates)
 	d.Name, d.Version = d.object.GetName(), d.object.GetResourceVersion()
 	d.identity(&p)
-	if k.Namespaced {
-		d.Name = d.object.GetNamespace() + "/" + d.Name
-	}
+	d.Name = k.FullName(d.Namespace(), d.Name)
 	if k.funcs.complete != nil {
 		k.funcs.complete(d.object)
 	}
@@ -173,7 +174,7 @@ func (d Document) identity(p *problems) {
 	case !k.Single() && len(validation.IsDNS1123Subdomain(d.Name)) > 0:
 		p.add("metadata.name", "%q: expected lower case letters, digits, - and .", d.Name)
 	}
-	if k.Namespaced {
+	if k.hasOwnNamespace(namespace) {
 		validateNamespace("metadata.namespace", namespace, p)
 		return
 	}

@@ -3,6 +3,7 @@ package resource
 import (
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -18,7 +19,7 @@ const RetentionKind = "RetentionPolicy"
 func retentionKind() Kind {
 	return Kind{
 		Name: RetentionKind, Group: "skerry.dev", Version: "v1",
-		Plural: "retentionpolicies", Short: "retentionpolicy", Many: true,
+		Plural: "retentionpolicies", Short: "retentionpolicy", Many: true, Delegable: true,
 		funcs: kindFuncsOf(kindFuncs[*RetentionObject]{
 			fields: retentionFields, validate: validateRetention, mistakes: retentionMistakes, warn: retentionWarnings,
 		}),
@@ -60,7 +61,7 @@ type RetentionKeep struct {
 func (RetentionObject) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"": "RetentionPolicy has rules for the tags that the registry deletes automatically. " +
-			"The first rule that matches a tag decides about the tag. A tag that matches no rule is kept.",
+			"The first rule that matches a tag decides about the tag. A tag that matches no rule is kept. " + delegableDoc,
 		"spec": "the rules, and whether they are in force",
 	}
 }
@@ -69,7 +70,7 @@ func (RetentionObject) SwaggerDoc() map[string]string {
 func (RetentionSpec) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"rules": "rules in the order in which they are compared with a tag. If there are several policies, they are " +
-			"compared in the order of their names.",
+			"compared in the order of their names, the central ones first.",
 		"suspend": "true: the registry deletes no tag by these rules on its schedule",
 	}
 }
@@ -104,10 +105,17 @@ type RetentionRule struct {
 	Suspend bool
 	// Mistake is set if the rule only keeps the tags that a mistaken rule may be meant to keep. It has the remedy.
 	Mistake string
+	// Unreadable is set if the rule stands in for the rules of a team that has an unreadable policy.
+	Unreadable bool
+	// Team is the namespace that owns the rule, or "" for a central rule.
+	Team string
 }
 
-// Repo reports whether the rule applies to a repository.
+// Repo reports whether the rule applies to a repository. Only central rules follow a retired repository.
 func (r RetentionRule) Repo(name meta.RepoName) bool {
+	if r.Team != "" && !isTeamRepository(r.Team, name) {
+		return false
+	}
 	return slices.ContainsFunc(r.Repos, func(p string) bool { return meta.MatchGlob(p, string(name.Original())) })
 }
 
@@ -118,8 +126,19 @@ func (r RetentionRule) KeepsAll() bool { return r.Newest == 0 && r.Within == 0 &
 // later rule of any policy. So it is not enough to leave out the rule, or its policy.
 const RetentionStopped = "no RetentionPolicy deletes tags until this one is corrected or deleted"
 
+// stopped returns the consequence of a mistake in the policy.
+func (o *RetentionObject) stopped() string {
+	if o.Namespace == "" {
+		return RetentionStopped
+	}
+	return "no policy of " + o.Namespace + " deletes tags until this one is corrected or deleted"
+}
+
+// FullName returns the name of the policy as commands take it.
+func (o *RetentionObject) FullName() string { return path.Join(o.Namespace, o.Name) }
+
 // ReadRetention returns the rules of a stored policy. It returns an error if a rule can match nothing. Then the caller
-// must not delete tags by any policy.
+// must not delete tags by any policy, or for the policy of a team, by any policy of that team.
 func ReadRetention(doc []byte) (rules []RetentionRule, err error) {
 	var o RetentionObject
 	if err := json.Unmarshal(doc, &o); err != nil {
@@ -128,12 +147,14 @@ func ReadRetention(doc []byte) (rules []RetentionRule, err error) {
 	var p problems
 	retentionMistakes(&o, &p)
 	if p.err() != nil {
-		return nil, fmt.Errorf("retentionpolicy/%s: %w; %s", o.Name, p.found[0], RetentionStopped)
+		return nil, fmt.Errorf("retentionpolicy/%s: %w; %s", o.FullName(), p.found[0], o.stopped())
 	}
 	var b naming.Budget
 	for i, spec := range o.Spec.Rules {
-		r := RetentionRule{Name: fmt.Sprintf("%s, rule %d", o.Name, i+1), Repos: spec.Repositories, Suspend: o.Spec.Suspend}
-		r.Filter = spec.TagFilter
+		r := RetentionRule{
+			Name: fmt.Sprintf("%s, rule %d", o.FullName(), i+1), Repos: spec.Repositories, Filter: spec.TagFilter,
+			Suspend: o.Spec.Suspend, Team: o.Namespace,
+		}
 		if r.Tag, err = spec.compile(&b); err != nil {
 			return nil, fmt.Errorf("read stored %s %s: %w", RetentionKind, r.Name, err)
 		}
@@ -160,14 +181,14 @@ func retentionMistakes(o *RetentionObject, p *problems) {
 	var b naming.Budget
 	for i, r := range o.Spec.Rules {
 		at := "spec.rules[" + itoa(i) + "]"
-		checkEach(p, at+".repositories", r.Repositories, naming.CheckRepositories)
+		checkEach(p, at+".repositories", r.Repositories, patternCheck(o.Namespace))
 		r.validate(p, at, &b)
 	}
 }
 
 func retentionWarnings(o *RetentionObject, p *problems, check func(pattern string) error) {
 	if p.err() != nil {
-		p.add("spec.rules", RetentionStopped)
+		p.add("spec.rules", "%s", o.stopped())
 	}
 	for i, r := range o.Spec.Rules {
 		checkEach(p, "spec.rules["+itoa(i)+"].repositories", r.Repositories, check)
@@ -186,7 +207,7 @@ func validateRetention(o *RetentionObject, p *problems) {
 		if len(r.Repositories) == 0 {
 			p.add(at+"repositories", `name at least one pattern; "*" means all repositories`)
 		}
-		checkEach(p, at+"repositories", r.Repositories, naming.CheckRepositories)
+		checkEach(p, at+"repositories", r.Repositories, patternCheck(o.Namespace))
 		r.validate(p, "spec.rules["+itoa(i)+"]", &b)
 		if n := r.Keep.MostRecentlyPushedCount; n != nil && *n < 1 {
 			p.add(at+"keep.mostRecentlyPushedCount", "%d: must be greater than 0", *n)

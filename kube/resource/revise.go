@@ -94,7 +94,7 @@ func clean(o metav1.Object, k Kind) {
 		}
 	}
 	fresh := metav1.ObjectMeta{Name: o.GetName(), Namespace: k.Namespace, Labels: o.GetLabels()}
-	if k.Namespaced {
+	if k.hasOwnNamespace(o.GetNamespace()) {
 		fresh.Namespace = o.GetNamespace()
 	}
 	if len(annotations) > 0 {

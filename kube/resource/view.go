@@ -83,15 +83,19 @@ func (d Document) viewIdentity(p *problems) {
 	if len(d.object.GetLabels())+len(d.object.GetAnnotations()) > 0 {
 		p.add("metadata", "a %s has no labels and no annotations; remove them", d.Kind.Name)
 	}
-	if d.object.GetNamespace() != "" {
+	switch rule, isRule := d.Spec().(TagRuleSpec); {
+	case d.Namespace() == "":
+	case isRule:
+		checkEach(p, "spec.repositories", rule.Repositories, patternCheck(d.Namespace()))
+	default:
 		p.add("metadata.namespace", "a %s is in no namespace; remove this field", d.Kind.Name)
 	}
 }
 
 // ViewDocument returns a view as JSON. spec must have the type for the kind.
-func (k Kind) ViewDocument(name string, spec any) ([]byte, error) {
+func (k Kind) ViewDocument(namespace, name string, spec any) ([]byte, error) {
 	return encode(view[any]{
-		metav1.TypeMeta{APIVersion: k.APIVersion(), Kind: k.Name}, metav1.ObjectMeta{Name: name}, spec,
+		metav1.TypeMeta{APIVersion: k.APIVersion(), Kind: k.Name}, metav1.ObjectMeta{Namespace: namespace, Name: name}, spec,
 	})
 }
 
@@ -256,7 +260,7 @@ type TagRuleSpec struct {
 // SwaggerDoc explains the fields.
 func (TagRuleSpec) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"":             "TagRule makes tags immutable, as skerry tag protect does.",
+		"":             "TagRule makes tags immutable, as skerry tag protect does. " + delegableDoc,
 		"repositories": "patterns for repositories, such as prod/*",
 		"tags":         "a pattern for tags, such as v*",
 		"except":       "a pattern for the tags that stay mutable",

@@ -55,20 +55,32 @@ func (n *node) controlRequests(image digest.Digest) (all []apiRequest) {
 		"/images/hold":  {`{"repository":"vault/app","digests":["` + image.String() + `"]}`},
 		"/images/block": {`{"image":"vault/app:1"}`}, "/images/unblock": {`{"image":"vault/app:1"}`},
 		"/images/revert": {`{"image":"vault/app:1"}`},
+		"/retention":     {`{"dryRun":true}`, fmt.Sprintf(`{"dryRun":true,"draft":%q}`, keepOne("vault/vault", "vault/*"))},
+		"/objects/apply": {
+			applyBody(keepOne("vault", "vault/*")), applyBody(keepOne("vault/vault", "vault/*")),
+			applyBody(keepOne("own/vault", "vault")),
+		},
+		"/objects/delete": {
+			`{"kind":"RetentionPolicy","name":"vault"}`, `{"kind":"RetentionPolicy","name":"vault/vault"}`,
+			`{"kind":"RetentionPolicy","name":"/vault"}`, `{"kind":"ResourceQuota","name":"vault"}`,
+		},
+		"/teams/{name}/tagrules": {`[{"repositories":"vault/*","tags":"1"}]`},
 	}
 	const about = "repository=vault/app&reference=1&tag=1&expires=never&role=registry-viewer&kind=Token&subject=vault/ci"
 	queries := []string{
-		"", about + "&on=vault", about + "&on=own&within=vault&untagged=true", "match=v*", "limit=1", "limit=1&sort=size",
+		"", about + "&on=vault&namespace=vault", about + "&on=own&within=vault&untagged=true",
+		"match=v*", "limit=1", "limit=1&sort=size",
 	}
 	for path, methods := range described.Paths {
 		if path == api.Prefix+"/activities" { // lists these very requests, so the test checks it separately
 			continue
 		}
+		ofRoute := append([]string{""}, bodies[strings.TrimPrefix(path, api.Prefix)]...)
 		for method := range methods {
 			for _, name := range []string{"vault", "vault%2Fci"} {
 				path := strings.NewReplacer("{name}", name, "{namespace}", "vault", "{id}", "vault").Replace(path)
 				for _, query := range queries {
-					for _, body := range append([]string{""}, bodies[strings.TrimPrefix(path, api.Prefix)]...) {
+					for _, body := range ofRoute {
 						all = append(all, apiRequest{strings.ToUpper(method), path + "?" + query, body})
 					}
 				}
@@ -144,10 +156,12 @@ func consoleQuestions(image digest.Digest) (all []apiRequest) {
 		images/vault/app images/vault/app?view=deleted images/vault/app:1 images/vault/app:1/-/copy deleted/ deleted/-/restore
 		teams/ teams/?q=vault teams/vault teams/own teams/own/-/add accounts/ robots/ tokens/ disk/ nodes/ upstreams/
 		security/ security/?view=denied`)
+	pages = append(pages, "teams/own/-/preview", "teams/own/-/retention/change?name=vault/vault",
+		"teams/own/-/retention/delete?name=vault")
 	pages = append(pages, "images/vault/app@"+image.String(), "images/?q="+image.Encoded()[:12])
 	for section, actions := range map[string]string{
 		"images/vault/app": "delete delete-repository protect unprotect undo point",
-		"teams/vault":      "add members about access",
+		"teams/vault":      "add members about access protect unprotect preview retention/change retention/delete",
 		"robots":           "new delete secret", "tokens": "new delete", "accounts": "new delete password",
 	} {
 		for action := range strings.FieldsSeq(actions) {
@@ -239,6 +253,10 @@ func TestHiddenIsLikeAbsent(t *testing.T) {
 	n.push("vault/app", "blocked", []byte(`{"blocked":true}`))
 	control("POST", "/images/block", `{"image":"vault/app:blocked"}`)
 	control("PUT", "/tagrules", `[{"repositories":"vault/*","tags":"*"}]`)
+	control("PUT", "/teams/vault/tagrules", `[{"repositories":"vault/*","tags":"1"}]`)
+	n.apply(keepOne("vault", "vault/*"))
+	n.apply(keepOne("vault/vault", "vault/*"))
+	n.apply(quotaOf("vault"))
 
 	for _, name := range slices.Sorted(maps.Keys(absent)) {
 		for q, hidden := range n.answers(name, all) {

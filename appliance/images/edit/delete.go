@@ -85,6 +85,7 @@ func (e *Editor) plan(
 	if names, err = e.among(r, all, names, report, registry.Delete); err != nil {
 		return nil, err
 	}
+	explain := e.explainerFor(r)
 	for _, name := range names {
 		held, err := e.Meta.HeldManifests(name, false)
 		var chosen deletion.Choice
@@ -100,7 +101,7 @@ func (e *Editor) plan(
 		p := deletion.NewPlan(name, held, rules, used, keepers...)
 		p.Decide(chosen)
 		for _, refused := range p.Refused {
-			report.Refused = append(report.Refused, api.RefusedImage{Image: refused.Image, Reason: refused.Err.Error()})
+			report.Refused = append(report.Refused, api.RefusedImage{Image: refused.Image, Reason: explain(refused.Err)})
 		}
 		plans = append(plans, p)
 	}

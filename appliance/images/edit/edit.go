@@ -52,8 +52,12 @@ type Config struct {
 	Warned func(string)
 	// Open opens the configurations of images, for their build dates.
 	Open newest.Opener
-	// DraftRules is like Rules, with a policy that is not stored.
-	DraftRules func(ctx context.Context, draft []byte) ([]resource.RetentionRule, error)
+	// PreviewRules is like Rules, for a dry run with a draft or a scope.
+	PreviewRules func(ctx context.Context, q api.RetentionRequest) ([]resource.RetentionRule, error)
+	// Locked reports whether a repository belongs to a former project. Only the rules of teams need it.
+	Locked func(meta.RepoName) (bool, error)
+	// WhoUnprotects, if not nil, returns who can change a tag rule, or "" if the sender of r can.
+	WhoUnprotects func(r *http.Request, rule meta.TagRule) string
 	// Stream creates an image stream in the Kubernetes cluster.
 	Stream func(ctx context.Context, repo meta.RepoName, q api.StreamRequest) error
 	// ReadOnly reports whether nothing may be changed now.

@@ -93,7 +93,7 @@ func selectingObjects(db *meta.DB) (all []nameUser, err error) {
 			return nil, err
 		}
 		for _, r := range stored {
-			name := strings.ToLower(kind) + "/" + r.Name
+			name := path.Join(strings.ToLower(kind), r.Namespace, r.Name)
 			var o selectingObject
 			if err := json.Unmarshal(r.Doc, &o); err != nil {
 				return nil, fmt.Errorf("read %s: %w", name, err)

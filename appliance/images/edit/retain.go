@@ -42,6 +42,8 @@ type retentionRun struct {
 
 	chosen map[meta.RepoName]map[meta.Tag]bool // the tags that were due at the first decision
 
+	explain func(refusal error) string
+
 	upgrade objects.RetentionUpgrade
 	spared  int // the decisions that upgrade has changed
 }
@@ -67,7 +69,10 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	}
 	run := &retentionRun{
 		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Keep.FromRetention(usedWithin), since: since,
-		chosen: map[meta.RepoName]map[meta.Tag]bool{}, dates: newest.NewDates(e.Meta.DB, e.Open),
+		chosen: map[meta.RepoName]map[meta.Tag]bool{}, dates: newest.NewDates(e.Meta.DB, e.Open), explain: error.Error,
+	}
+	if q.Scope != nil {
+		run.explain = e.explainerFor(r)
 	}
 	changing, err := run.firstDecision(r.Context(), &report)
 	if err != nil || q.DryRun || len(changing) == 0 {
@@ -93,22 +98,11 @@ func (e *Editor) savePullsFor(ctx context.Context, rules []resource.RetentionRul
 	}
 }
 
-// rulesFor returns the rules for a run. Only stored rules may delete tags (I11).
-func (e *Editor) rulesFor(ctx context.Context, q api.RetentionRequest) ([]resource.RetentionRule, error) {
-	switch {
-	case q.Draft == "":
-		return e.Rules()
-	case !q.DryRun:
-		return nil, fmt.Errorf("%w: a draft is only for a dry run; apply the policy first", api.ErrInvalid)
-	}
-	return e.DraftRules(ctx, []byte(q.Draft))
-}
-
 // dryRun decides about every tag without any change, and returns the repositories in which tags must be deleted. After
 // a dry run, the report has all decisions. Otherwise it has those of the other repositories.
 func (n *retentionRun) dryRun(ctx context.Context, report *api.RetentionReport) (changing []meta.RepoName, err error) {
 	gone := map[meta.RepoName][]digest.Digest{}
-	names, err := n.allRepositories()
+	names, err := n.repositories()
 	if err != nil {
 		return nil, err
 	}
@@ -132,10 +126,10 @@ func (n *retentionRun) dryRun(ctx context.Context, report *api.RetentionReport) 
 			report.Deleted += deleted
 		}
 	}
-	left.explain(report)
+	left.explain(report, n.q.Scope == nil)
 	if len(changing) > 0 {
 		report.Until = n.Now().Add(n.Grace())
-		report.FreedBytes, err = n.Meta.FreedWith(gone, func(meta.RepoName) bool { return true })
+		report.FreedBytes, err = n.Meta.FreedWith(gone, n.q.Scope.Has)
 	}
 	return changing, err
 }
@@ -162,14 +156,11 @@ func count(all []api.RetainedTag) (deleted int) {
 
 // plan decides about the tags of one repository. It returns no plan if no rule matches any of them.
 func (n *retentionRun) plan(ctx context.Context, name meta.RepoName) (*deletion.Plan, []api.RetainedTag, error) {
-	if !slices.ContainsFunc(n.rules, func(rule resource.RetentionRule) bool { return rule.Repo(name) }) {
-		return nil, nil, ctx.Err()
-	}
-	used, err := n.guard(ctx)
-	if err != nil {
+	rules, err := n.rulesIn(name)
+	if err = cmp.Or(err, ctx.Err()); err != nil || len(rules) == 0 {
 		return nil, nil, err
 	}
-	rollouts, err := n.Keep.Rollouts.OfRollouts()
+	used, err := n.guard(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -185,7 +176,7 @@ func (n *retentionRun) plan(ctx context.Context, name meta.RepoName) (*deletion.
 	p := deletion.NewPlan(name, held, protected, used)
 	var all []api.RetainedTag
 	if err == nil {
-		all, err = n.decideRepository(ctx, p, pushes, rollouts)
+		all, err = n.decideRepository(ctx, p, pushes, rules)
 	}
 	if meta.Absent(err) { // the repository was removed meanwhile
 		return nil, nil, nil
@@ -195,20 +186,24 @@ func (n *retentionRun) plan(ctx context.Context, name meta.RepoName) (*deletion.
 
 // decideRepository judges each tag by its rule, and then reviews the deletions image by image.
 func (n *retentionRun) decideRepository(
-	ctx context.Context, p *deletion.Plan, pushes map[meta.Tag]meta.LastPush, rollouts meta.InUse,
+	ctx context.Context, p *deletion.Plan, pushes map[meta.Tag]meta.LastPush, rules []resource.RetentionRule,
 ) ([]api.RetainedTag, error) {
-	all, results, err := n.applyRules(ctx, p, pushes)
+	rollouts, err := n.Keep.Rollouts.OfRollouts()
+	if err != nil {
+		return nil, err
+	}
+	all, results, err := n.applyRules(ctx, p, pushes, rules)
 	if err == nil {
 		err = errors.Join(keepNamed(all, "UpdateGraph", n.Keep.GraphData), keepNamed(all, "Scanner", n.Keep.ScanDatabase))
 	}
 	if err != nil {
 		return nil, err
 	}
-	due := decide(p, all, rollouts)
+	due := n.decide(p, all, rollouts)
 	changed, err := n.review(p, pushes, results)
 	if changed {
 		p.Reset()
-		due = decide(p, all, rollouts)
+		due = n.decide(p, all, rollouts)
 	}
 	if n.chosen[p.Repo] == nil {
 		n.chosen[p.Repo] = due
@@ -238,9 +233,9 @@ type candidate struct {
 
 // applyRules applies the rules to the tags of a repository. The decisions of the results are parts of all.
 func (n *retentionRun) applyRules(
-	ctx context.Context, p *deletion.Plan, pushes map[meta.Tag]meta.LastPush,
+	ctx context.Context, p *deletion.Plan, pushes map[meta.Tag]meta.LastPush, rules []resource.RetentionRule,
 ) (all []api.RetainedTag, results []ruleResult, err error) {
-	by, err := n.candidates(p, pushes)
+	by, err := n.candidates(p, pushes, rules)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -249,10 +244,10 @@ func (n *retentionRun) applyRules(
 		return nil, nil, err
 	}
 	// The time is read after the tags, so that no tag looks older if the time is set back in between.
-	n.now, n.clock, n.wrong = n.Now(), n.Meta.Clock(), n.ClockWrong()
+	n.now, n.clock, n.wrong = n.timeOfAges(), n.Meta.Clock(), n.ClockWrong()
 	all = make([]api.RetainedTag, 0, len(pushes)) // it must never grow, because the results point into it
 	for at, tags := range by {
-		counted, err := n.amongNewest(ctx, tags, n.rules[at].Newest)
+		counted, err := n.amongNewest(ctx, tags, rules[at].Newest)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -260,19 +255,21 @@ func (n *retentionRun) applyRules(
 		for t := range mirrored {
 			kept[t] = "a mirror selects the tag; to keep fewer, set newest in spec.mirror of the upstream"
 		}
-		all = append(all, n.apply(n.rules[at], tags, kept)...)
-		results = append(results, ruleResult{n.rules[at], tags, all[len(all)-len(tags):], counted})
+		all = append(all, n.apply(rules[at], tags, kept)...)
+		results = append(results, ruleResult{rules[at], tags, all[len(all)-len(tags):], counted})
 	}
 	return all, results, nil
 }
 
 // candidates returns the tags of a repository for each rule.
-func (n *retentionRun) candidates(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush) ([][]candidate, error) {
-	by := make([][]candidate, len(n.rules))
+func (n *retentionRun) candidates(
+	p *deletion.Plan, pushes map[meta.Tag]meta.LastPush, rules []resource.RetentionRule,
+) ([][]candidate, error) {
+	by := make([][]candidate, len(rules))
 	pullsOf := n.Meta.PullsIn(p.Repo)
 	for _, i := range p.Items {
 		for _, t := range i.Tags {
-			at := slices.IndexFunc(n.rules, func(r resource.RetentionRule) bool { return r.Repo(p.Repo) && r.Tag(string(t)) })
+			at := slices.IndexFunc(rules, func(r resource.RetentionRule) bool { return r.Tag(string(t)) })
 			if at < 0 || p.Attached(i, t) || pushes[t].Digest != i.Digest {
 				continue // a signature stays with its image, and a tag that changes now is new
 			}
@@ -280,8 +277,8 @@ func (n *retentionRun) candidates(p *deletion.Plan, pushes map[meta.Tag]meta.Las
 			c.Repository = p.Repo
 			c.Tag = t
 			c.Digest = i.Digest
-			c.Rule = n.rules[at].Name
-			if n.rules[at].Pulled > 0 {
+			c.Rule = rules[at].Name
+			if rules[at].Pulled > 0 {
 				pulls, err := pullsOf(t, i.Digest)
 				if err != nil {
 					return nil, err
@@ -324,7 +321,7 @@ func (n *retentionRun) apply(
 		case n.young(n.since, rule.Pulled):
 			c.Reason = fmt.Sprintf("pulls are counted since %s, not for %s yet",
 				n.since.UTC().Format(time.DateOnly), human.Duration(rule.Pulled))
-		case rule.Suspend && n.q.Scheduled:
+		case n.suspends(rule):
 			c.Reason = "the policy is suspended"
 		default:
 			c.Delete, c.Reason = true, whyDeleted
@@ -356,7 +353,7 @@ func deletionReason(r resource.RetentionRule) string {
 
 // decide plans the deletion of tags. It changes the decisions about tags that must stay for another reason, and
 // returns the tags that were due. rollouts may be nil.
-func decide(p *deletion.Plan, all []api.RetainedTag, rollouts meta.InUse) map[meta.Tag]bool {
+func (n *retentionRun) decide(p *deletion.Plan, all []api.RetainedTag, rollouts meta.InUse) map[meta.Tag]bool {
 	goes := deletedTags(all)
 	p.Decide(deletion.Choice{Tag: func(t meta.Tag) (chosen, exactly bool) { return goes[t], false }})
 	refused := make(map[string]error, len(p.Refused))
@@ -368,7 +365,7 @@ func decide(p *deletion.Plan, all []api.RetainedTag, rollouts meta.InUse) map[me
 		why := refused[string(p.Repo)+":"+string(t.Tag)]
 		inUse := t.Delete && errors.Is(why, deletion.ErrInUse)
 		if why != nil && t.Delete {
-			t.Delete, t.Reason = false, why.Error()
+			t.Delete, t.Reason = false, n.explain(why)
 		}
 		if (inUse || newest.IsReason(t.Reason)) && rollouts != nil &&
 			(rollouts.Tag(p.Repo, t.Tag) || rollouts.Manifest(p.Repo, t.Digest)) {

@@ -172,3 +172,22 @@ func TestEqualDatesWithoutNumbersAreNamed(t *testing.T) {
 	r.put("abcdef1", "import", january(1))
 	r.wantReasons(map[meta.Tag]string{"abcdef0": "age is unknown", "abcdef1": "the last 1"})
 }
+
+func TestALockedRepositoryHasOnlyCentralRules(t *testing.T) {
+	r := newRetained(t, metatest.Open(t), 1)
+	r.put("1", "ci", time.Now())
+	r.put("2", "ci", time.Now())
+	rules, err := r.Rules()
+	r.Rules = func() ([]resource.RetentionRule, error) { return rules, err }
+	for _, row := range []struct {
+		team    string
+		locked  bool
+		deleted int
+	}{{"", true, 1}, {"app", false, 1}, {"app", true, 0}, {"other", false, 0}} {
+		rules[0].Team = row.team
+		r.Locked = func(meta.RepoName) (bool, error) { return row.locked, nil }
+		if got := r.preview().Deleted; got != row.deleted {
+			t.Errorf("%+v: %d tags are deleted", row, got)
+		}
+	}
+}

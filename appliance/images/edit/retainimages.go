@@ -186,7 +186,7 @@ func (v imageReview) postpone() (changed bool) {
 			case spared && v.forRevert[t.Tag]:
 				delete(v.forRevert, t.Tag)
 			case spared && t.Delete:
-				v.keep(t, unconfirmed)
+				v.keep(t, v.unconfirmed())
 				v.spared++
 			case t.Delete && chosen != nil && !chosen[t.Tag]:
 				v.keep(t, "the tag was not due when this run began")

@@ -32,14 +32,18 @@ func (c *skippedCounts) add(p *deletion.Plan, decisions []api.RetainedTag) {
 	}
 }
 
-// explain adds the warning and the hint to a report.
-func (c *skippedCounts) explain(report *api.RetentionReport) {
+// explain adds the warning and the hint to a report. Only an administrator can preview the pruner.
+func (c *skippedCounts) explain(report *api.RetentionReport, forAdmin bool) {
 	if c.unordered > 0 {
 		report.Warning = fmt.Sprintf("Imported tags without a number or a distinct build date are kept: %d, such as %s. "+
 			"Delete them with skerry rm, or match them with an earlier rule that has no count.", c.unordered, c.example)
 	}
 	if c.untagged > 0 {
+		remedy := "The pruner deletes them, if an administrator of the registry has turned it on."
+		if forAdmin {
+			remedy = "An ImagePruner deletes them; preview that with skerry prune --dry-run."
+		}
 		report.Hint = fmt.Sprintf("Retention does not delete old revisions of tags or other untagged images. "+
-			"These repositories have %d. An ImagePruner deletes them; preview that with skerry prune --dry-run.", c.untagged)
+			"These repositories have %d. %s", c.untagged, remedy)
 	}
 }

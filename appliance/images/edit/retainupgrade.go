@@ -10,9 +10,6 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// unconfirmed is the reason for keeping a tag that an earlier release may have kept.
-const unconfirmed = "spared since the upgrade, until skerry prune --retention --confirm-upgrade"
-
 // Upgrade stores which deletions wait for a confirmation. [objects.Objects] implements it.
 type Upgrade interface {
 	RetentionUpgrade() (objects.RetentionUpgrade, error)
@@ -32,10 +29,13 @@ func (n *retentionRun) firstDecision(
 	if names, err = n.dryRun(ctx, report); err != nil {
 		return nil, err
 	}
+	report.Spared = n.spared
+	if n.q.Scope != nil { // the status must not get the warning of a part, and a team cannot confirm
+		return names, nil
+	}
 	if forStatus := n.q.DryRun && n.q.Scheduled; !forStatus && n.q.Draft == "" && n.Warned != nil {
 		n.Warned(report.Warning)
 	}
-	report.Spared = n.spared
 	spares := n.spared > 0
 	if spares {
 		report.Warning = strings.TrimSpace(fmt.Sprintf("Tags that are spared since the upgrade: %d. %s %s",
@@ -51,4 +51,12 @@ func (n *retentionRun) firstDecision(
 		}
 	}
 	return names, nil
+}
+
+// unconfirmed returns the reason for keeping a tag that an earlier release may have kept.
+func (n *retentionRun) unconfirmed() string {
+	if n.q.Scope != nil {
+		return "spared since the upgrade, until an administrator of the registry confirms it"
+	}
+	return "spared since the upgrade, until skerry prune --retention --confirm-upgrade"
 }

@@ -26,6 +26,9 @@ const tagMax = 128
 // A Budget limits the regular expressions of one object or file before they are compiled. The zero value is ready.
 type Budget struct{ spent int }
 
+// Spent returns the size of the expressions so far, in characters and instructions.
+func (b *Budget) Spent() int { return b.spent }
+
 // Tags compiles an expression that must match a whole tag.
 func (b *Budget) Tags(text string) (*regexp.Regexp, error) {
 	if _, err := b.parse(text); err != nil {

@@ -19,6 +19,15 @@ var (
 	ErrInUse = errors.New("the Kubernetes cluster uses the image")
 )
 
+// A ProtectedError is the refusal to delete a protected tag.
+type ProtectedError struct{ Rule meta.TagRule }
+
+// Error returns the message for a user who can change the rule.
+func (e ProtectedError) Error() string {
+	return "the tag is protected; to allow the change, run " +
+		plain.Command("skerry", "tag", "unprotect", e.Rule.Repositories, e.Rule.Tags)
+}
+
 // An Item is a manifest of a repository in which something is to be deleted.
 type Item struct {
 	meta.HeldManifest
@@ -71,7 +80,8 @@ type Plan struct {
 func NewPlan(
 	repo meta.RepoName, held []meta.HeldManifest, rules []meta.TagRule, used meta.InUse, more ...Keeper,
 ) *Plan {
-	p := &Plan{Repo: repo, by: make(map[digest.Digest]*Item, len(held)), rules: rules, keepers: more}
+	p := &Plan{Repo: repo, by: make(map[digest.Digest]*Item, len(held)), keepers: more}
+	p.rules = meta.TagRulesIn(rules, repo)
 	if used != nil {
 		p.keepers = append([]Keeper{{used, ErrInUse}}, more...)
 	}
@@ -151,8 +161,7 @@ func (p *Plan) choose(i *Item, c Choice) {
 func (p *Plan) mayGo(i *Item, t meta.Tag) bool {
 	for _, rule := range p.rules {
 		if rule.Protects(p.Repo, t) && (!slices.Contains(i.attached, t) || !rule.Exempts(t, i.Digest)) {
-			p.refuse(t, "", errors.New("the tag is protected; to allow the change, run "+
-				plain.Command("skerry", "tag", "unprotect", rule.Repositories, rule.Tags)))
+			p.refuse(t, "", ProtectedError{rule})
 			return false
 		}
 	}

@@ -57,7 +57,13 @@ func (g *Collector) Problems() (all []problem.Problem) {
 			g.failedRun(objects.PrunerJob, problem.PruningFails, "skerry prune")...)
 		all = append(all, g.missedRuns()...)
 	}
-	switch rules, err := g.Objects.RetentionRules(); {
+	rules, err := g.Objects.RetentionRules()
+	for _, rule := range rules {
+		if rule.Unreadable {
+			all = append(all, problem.RetentionFails.New("In "+rule.Name+": "+rule.Mistake))
+		}
+	}
+	switch {
 	case err != nil:
 		all = append(all, problem.RetentionFails.New(err.Error()))
 	case leading && len(rules) > 0:

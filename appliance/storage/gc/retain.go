@@ -1,6 +1,8 @@
 package gc
 
 import (
+	"time"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
@@ -22,4 +24,13 @@ func (g *Collector) retentionStatus(p resource.Pruner) *api.RetentionStatus {
 		return nil
 	}
 	return &s
+}
+
+// NextRetention returns the next time on the schedule of retention.
+func (g *Collector) NextRetention() (time.Time, error) {
+	p, err := g.Objects.Pruner()
+	if err != nil {
+		return time.Time{}, err
+	}
+	return g.NextRun(objects.RetentionJob, p), nil
 }

@@ -1,0 +1,164 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+func ruleOwnerFlag() cli.Flag {
+	return &cli.StringFlag{Name: "namespace", Usage: "change a rule that belongs to `NAMESPACE`, and not a central rule"}
+}
+
+// ownerText returns who owns a rule, for a table.
+func ownerText(namespace string) string {
+	if namespace == "" {
+		return "central"
+	}
+	return "namespace " + namespace
+}
+
+// connectForRules returns a client, and the rules that its user may see.
+func connectForRules(c *cli.Context) (*api.Client, api.Rules, error) {
+	client, err := cmdutil.Connect(c)
+	if err != nil {
+		return nil, api.Rules{}, err
+	}
+	rules, err := client.Rules(c.Context)
+	return client, rules, err
+}
+
+// namespaceOfPattern returns the namespace that owns a member's rule for a pattern.
+func namespaceOfPattern(pattern string) (string, error) {
+	namespace, _, _ := strings.Cut(pattern, "/")
+	if !resource.IsNamespace(namespace) {
+		return "", fmt.Errorf("%q: only an administrator of the registry can change a rule for several namespaces; "+
+			"begin the pattern with your namespace, such as team/*", pattern)
+	}
+	return namespace, nil
+}
+
+func tagRules(c *cli.Context) error {
+	_, rules, err := connectForRules(c)
+	if err != nil {
+		return err
+	}
+	return cmdutil.Show(c, rules.TagRules, func(w io.Writer) {
+		cmdutil.Row(w, "REPOSITORIES", "TAGS", "EXCEPT", "OWNER")
+		for _, r := range rules.TagRules {
+			cmdutil.Row(w, r.Repositories, r.Tags, cmp.Or(r.Except, "-"), ownerText(r.Namespace))
+		}
+	})
+}
+
+func tagProtect(c *cli.Context) error {
+	args, err := cmdutil.WantArgs(c, "REPOSITORIES", "TAGS")
+	if err != nil {
+		return err
+	}
+	rule := meta.TagRule{Repositories: args[0], Tags: args[1], Except: c.String("except")}
+	if err := naming.CheckTagRule(rule.Repositories, rule.Tags, rule.Except); err != nil {
+		return cmdutil.Usagef("%v", err)
+	}
+	client, visible, err := connectForRules(c)
+	owner := c.String("namespace")
+	if err == nil && owner == "" && !visible.Admin {
+		owner, err = namespaceOfPattern(rule.Repositories)
+	}
+	if err != nil {
+		return err
+	}
+	same := sameRule(rule.Repositories, rule.Tags)
+	err = client.ChangeTagRulesOf(c.Context, owner, func(rules []meta.TagRule) ([]meta.TagRule, error) {
+		return append(slices.DeleteFunc(rules, same), rule), nil
+	})
+	if err := cmdutil.Succeeded(c, err, "Protected the tags %s in %s.", args[1], args[0]); err != nil {
+		return err
+	}
+	return errors.Join(noteOtherOwner(c, ownersOf(visible, same), owner), noteUnmatched(c, client, args[0]))
+}
+
+// noteUnmatched prints a note if a pattern matches no repository yet, unless the registry has warned about that.
+func noteUnmatched(c *cli.Context, client *api.Client, pattern string) error {
+	if slices.ContainsFunc(outcome.Warnings(c.Context), func(w string) bool { return strings.Contains(w, pattern+"/*") }) {
+		return nil
+	}
+	found, err := client.Repositories(c.Context, api.RepositoriesQuery{Filter: api.Filter{Match: pattern, Limit: 1}})
+	if err != nil || len(found.Items) > 0 {
+		return nil //nolint:nilerr // the rule is in force, even if the repositories cannot be listed
+	}
+	_, err = fmt.Fprintln(c.App.ErrWriter, "No repository matches "+pattern+" yet.")
+	return err
+}
+
+func tagUnprotect(c *cli.Context) error {
+	args, err := cmdutil.WantArgs(c, "REPOSITORIES", "TAGS")
+	if err != nil {
+		return err
+	}
+	client, visible, err := connectForRules(c)
+	if err != nil {
+		return err
+	}
+	same := sameRule(args[0], args[1])
+	absent := fmt.Errorf("there is no rule for %s %s: see skerry tag rules", args[0], args[1])
+	owner, owners := c.String("namespace"), ownersOf(visible, same)
+	switch {
+	case owner != "":
+	case len(owners) == 0:
+		return absent
+	case visible.Admin:
+		owner = owners[0]
+	default:
+		if owner = owners[len(owners)-1]; owner == "" {
+			return fmt.Errorf("the rule for %s %s is central; ask an administrator of the registry to change it",
+				args[0], args[1])
+		}
+	}
+	err = client.ChangeTagRulesOf(c.Context, owner, func(rules []meta.TagRule) ([]meta.TagRule, error) {
+		if !slices.ContainsFunc(rules, same) {
+			return nil, absent
+		}
+		return slices.DeleteFunc(rules, same), nil
+	})
+	if err := cmdutil.Succeeded(c, err, "Removed the rule for the tags %s in %s.", args[1], args[0]); err != nil {
+		return err
+	}
+	return noteOtherOwner(c, owners, owner)
+}
+
+func sameRule(repos, tags string) func(meta.TagRule) bool {
+	return func(r meta.TagRule) bool { return r.Repositories == repos && r.Tags == tags }
+}
+
+// ownersOf returns the owners of the matching rules. That of a central rule is "", and comes first.
+func ownersOf(rules api.Rules, matches func(meta.TagRule) bool) (owners []string) {
+	for _, r := range rules.TagRules {
+		if matches(r.TagRule) {
+			owners = append(owners, r.Namespace)
+		}
+	}
+	return owners
+}
+
+// noteOtherOwner prints a note if another owner has a rule with the same patterns, because rules add up.
+func noteOtherOwner(c *cli.Context, owners []string, changed string) error {
+	at := slices.IndexFunc(owners, func(owner string) bool { return owner != changed })
+	if at < 0 {
+		return nil
+	}
+	_, err := fmt.Fprintf(c.App.ErrWriter, "Another rule with these patterns still applies (%s).\n", ownerText(owners[at]))
+	return err
+}
