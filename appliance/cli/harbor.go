@@ -21,12 +21,13 @@ func withHarbor(command *cli.Command) *cli.Command {
 	fromSkerry := command.Action
 	command.Description += "\nWith --from-harbor, the flags --username, --password-file and --ca are for Harbor.\n" +
 		"Settings that become stricter or are omitted get a comment, and exit code 3.\n" +
-		"   skerry export --from-harbor harbor.example --password-file password > harbor.yaml"
+		"   skerry export --from-harbor harbor.example --password-file password --team-rules > harbor.yaml"
 	command.Flags = append(command.Flags,
 		&cli.StringFlag{Name: "from-harbor", Usage: "translate the settings of the Harbor at this `URL` or HOST[:PORT]"},
 		&cli.StringFlag{
 			Name: "group-provider", Usage: "with --from-harbor: grant roles to groups of the LDAP or OIDC provider `NAME`",
 		},
+		&cli.BoolFlag{Name: "team-rules", Usage: "with --from-harbor: let each namespace own its retention and tag rules"},
 	)
 	command.Action = func(c *cli.Context) error {
 		switch {
@@ -34,6 +35,8 @@ func withHarbor(command *cli.Command) *cli.Command {
 			return exportHarbor(c)
 		case c.IsSet("group-provider"):
 			return cmdutil.Usagef("--group-provider needs --from-harbor")
+		case c.IsSet("team-rules"):
+			return cmdutil.Usagef("--team-rules needs --from-harbor")
 		}
 		return fromSkerry(c)
 	}
@@ -62,7 +65,9 @@ func exportHarbor(c *cli.Context) error {
 	if err != nil {
 		return errors.New("nothing was exported: " + err.Error()) // the hints for wrapped errors are about a Skerry
 	}
-	result := harbor.Translate(installation, harbor.Options{GroupProvider: c.String("group-provider"), Now: time.Now()})
+	result := harbor.Translate(installation, harbor.Options{
+		GroupProvider: c.String("group-provider"), TeamRules: c.Bool("team-rules"), Now: time.Now(),
+	})
 	if _, err := c.App.Writer.Write(result.YAML); err != nil {
 		return err
 	}

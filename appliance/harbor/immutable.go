@@ -74,7 +74,7 @@ func (t *translator) writeTagRules(p project) {
 			spec = append(spec, field("except", r.Except))
 		}
 		t.tagRules++
-		t.object(accessGroup, "TagRule", "", spec...)
+		t.objectIn(t.ownerOfRules(p), accessGroup, "TagRule", "", spec...)
 	}
 }
 

@@ -62,10 +62,22 @@ func (t *translator) note(text string) {
 
 // object writes a document. name may be empty. The lines of spec must quote Harbor's text with %q, which is valid YAML.
 func (t *translator) object(group, kind, name string, spec ...string) {
+	t.objectIn("", group, kind, name, spec...)
+}
+
+// objectIn is like object, with a namespace that may be empty.
+func (t *translator) objectIn(namespace, group, kind, name string, spec ...string) {
 	t.objects++
 	t.YAML = fmt.Appendf(t.YAML, "---\napiVersion: %s/v1\nkind: %s\n", group, kind)
+	var metadata []string
 	if name != "" {
-		t.YAML = fmt.Appendf(t.YAML, "metadata: {name: %q}\n", name)
+		metadata = append(metadata, field("name", name))
+	}
+	if namespace != "" {
+		metadata = append(metadata, field("namespace", namespace))
+	}
+	if metadata != nil {
+		t.YAML = fmt.Appendf(t.YAML, "metadata: {%s}\n", strings.Join(metadata, ", "))
 	}
 	if len(spec) == 0 {
 		t.YAML = append(t.YAML, "spec: {}\n"...)

@@ -39,7 +39,7 @@ func (t *translator) writeRetention(p project) {
 		spec = append(spec, fmt.Sprintf("    %s: %dd", condition, longest[condition]))
 	}
 	t.Exact++
-	t.object(configGroup, "RetentionPolicy", objectName(p.Name), spec...)
+	t.objectIn(t.ownerOfRules(p), configGroup, "RetentionPolicy", objectName(p.Name), spec...)
 	t.comment("this policy runs on the pruner's schedule; Harbor's was %q", p.retention.Trigger.Settings.Cron)
 }
 

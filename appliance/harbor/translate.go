@@ -18,6 +18,8 @@ type Options struct {
 	// GroupProvider is Skerry's name for Harbor's LDAP directory or OIDC issuer. If it is empty, groups get no roles.
 	GroupProvider string
 	Now           time.Time // decides which robots have expired
+	// TeamRules gives the retention and the tag rules of each project to its administrators, as in Harbor.
+	TeamRules bool
 }
 
 type translator struct {
@@ -117,6 +119,14 @@ func (t *translator) writeProject(p project) {
 	t.writeRobots(p.robots, p.Name, []project{p})
 	t.writeTagRules(p)
 	t.writeRetention(p)
+}
+
+// ownerOfRules returns the namespace for the rules of a project, or "" if they are central, as those of a cache are.
+func (t *translator) ownerOfRules(p project) string {
+	if !t.TeamRules || p.isProxy() {
+		return ""
+	}
+	return p.Name
 }
 
 func (t *translator) omitNamed(kind string, all []named, advice string) {

@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -208,4 +209,28 @@ func selectorOf(pattern, excludes string) selector {
 		return selector{Decoration: excludes, Pattern: rest}
 	}
 	return selector{Pattern: pattern}
+}
+
+func TestTeamRulesChangeOnlyTheOwner(t *testing.T) {
+	h, err := recorded(t, "").client().Read(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	ruled := h.projects[slices.IndexFunc(h.projects, func(p project) bool { return len(enabledRules(p.immutable)) > 0 })]
+	proxy := &h.projects[slices.IndexFunc(h.projects, project.isProxy)]
+	proxy.immutable = ruled.immutable
+	central, owned := string(Translate(h, Options{}).YAML), string(Translate(h, Options{TeamRules: true}).YAML)
+	for _, doc := range strings.Split(owned, "---\n")[1:] {
+		d, err := resource.Decode([]byte(doc))
+		isRule := d.Kind.Name == resource.TagRuleKind || d.Kind.Name == resource.RetentionKind
+		ofProxy := strings.Contains(doc, "cache/") // both proxy projects have such a name
+		if isCentral := d.Namespace() == ""; isRule && (err != nil || isCentral != ofProxy) {
+			t.Errorf("a rule is invalid (%v), or has the wrong owner:\n%s", err, doc)
+		}
+		owned = strings.NewReplacer(`metadata: {namespace: "`+d.Namespace()+"\"}\n", "",
+			`, namespace: "`+d.Namespace()+`"`, "").Replace(owned)
+	}
+	if owned != central {
+		t.Errorf("more than the owners differ:\n%s", owned)
+	}
 }
