@@ -36,6 +36,7 @@ func TestConsole(t *testing.T) {
 		{"security", testSecurity},
 		{"long reasons", testLongReasons},
 		{"pages for operators", testOperate},
+		{"rules of a team", testTeamRules},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.test(t, r.in(t)) })
 	}

@@ -42,6 +42,24 @@ func retention(w *tour) {
 	w.await(pull(w.ann, "team/moved:build-10"))
 }
 
+// teamRules runs the commands as the administrator of a namespace, who has her own login.
+func teamRules(w *tour) {
+	owner := w.as("owner", w.run("skerry user create owner"))
+	w.runManual("skerry role grant registry-admin --user ann --on team", "ann", "owner", "team", "garden")
+	w.write("owner-password", owner.Password)
+	login := " --server " + w.registry.Address + " --ca ca.crt --username owner --password-file owner-password"
+	for _, tag := range []string{"build-1", "build-2", "v1"} {
+		w.await(push(owner, "garden/app:"+tag))
+	}
+	w.run(w.manual("skerry retention create builds", "team", "garden", "10", "1") + login)
+	w.awaitOutput("Would delete 1 of 2 tags", w.manual("skerry prune --retention --dry-run")+login)
+	w.run(w.manual("skerry tag protect", "team", "garden") + login)
+	w.awaitRejection(http.StatusForbidden, "immutable", func() error {
+		return owner.Push("garden/app", "v1", []byte("2"))
+	})
+	w.awaitOutput("namespace garden", w.manual("skerry tag rules")+login)
+}
+
 func files(w *tour) {
 	curl := func(start string) string {
 		return w.manual(start, "-u ann", "--fail --cacert ca.crt -u 'ann:"+w.ann.Password+"'",
