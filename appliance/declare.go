@@ -15,7 +15,9 @@ func (a *Appliance) openDeclare() {
 	a.syncer = declare.New(declare.Config{
 		Log: a.log, Meta: a.meta, Cluster: a.cluster, Objects: a.objects, Access: a.access,
 		SharedCredentials: setup.Setup{Objects: a.objects}.SharedCredentials,
-		SetTagRules:       operator{a: a}.SetTagRules,
+		SetTagRules: func(ctx context.Context, change api.TagRulesChange, actor string) error {
+			return a.teams.AdminRules().SetTagRules(ctx, change, actor)
+		},
 	})
 	a.access.Overriding = a.syncer.Overriding
 	a.access.Revoking = a.syncer.Revoking

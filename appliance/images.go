@@ -2,12 +2,16 @@ package appliance
 
 import (
 	"context"
+	"sync"
 	"time"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/blocks"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/images/edit"
 	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/teams"
+	"skerry.dev/skerry/meta"
 )
 
 // newCatalog makes the part that answers what the registry holds.
@@ -44,4 +48,18 @@ func (a *Appliance) editor() *edit.Editor {
 			Moved: a.webhooks.Moved,
 		},
 	})
+}
+
+// openTeams opens the part that lets the members of a namespace see and change its rules.
+func (a *Appliance) openTeams() {
+	a.teams = teams.New(teams.Config{
+		Log: a.log, Meta: a.meta, Objects: a.objects, Authority: a.access.Authority,
+		Admin:   sync.OnceValue(func() api.RulesOperator { return a.operator() }),
+		NextRun: a.gc.NextRetention, WarnOfSet: a.syncer.WarnOfDeclaredRules,
+		WarnAboutRule: func(ctx context.Context, rule meta.TagRule) {
+			a.cache.WarnAboutRule(ctx, rule)
+			a.sites.AsSite.WarnAboutRule(ctx, rule)
+		},
+	})
+	a.access.RuleAuthors = a.teams.Authors
 }

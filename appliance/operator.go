@@ -9,6 +9,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/mirror/setup"
+	"skerry.dev/skerry/appliance/teams"
 	"skerry.dev/skerry/meta"
 )
 
@@ -36,6 +37,7 @@ type operator struct {
 	api.StreamsOperator
 	api.SyncOperator
 	api.UpstreamOperator
+	teams.AdminRules
 }
 
 var _ api.Operator = operator{}
@@ -45,6 +47,7 @@ func (a *Appliance) operator() operator {
 	o := operator{
 		a:                a,
 		AccessOperator:   a.access.Operator(),
+		AdminRules:       a.teams.AdminRules(),
 		AdmitOperator:    a.policy.Operator(),
 		BackupOperator:   a.backups,
 		BlocksOperator:   a.blocksOperator(),

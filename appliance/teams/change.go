@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
@@ -77,9 +76,7 @@ func (m member) SetTagRules(ctx context.Context, change api.TagRulesChange, acto
 		t.WarnOfSet(ctx, team, objects.RulesWithout(before, change.Rules))
 		added := objects.RulesWithout(change.Rules, before)
 		for _, rule := range added {
-			if warning := resource.CheckBareName(t.Meta.DB, rule.Repositories); warning != nil {
-				outcome.Warn(ctx, warning.Error())
-			}
+			t.warnOfBareName(ctx, rule)
 		}
 		if len(added) > 0 {
 			t.noteAuthor(ctx, team, actor)

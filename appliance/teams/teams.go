@@ -24,6 +24,8 @@ type Config struct {
 	Admin func() api.RulesOperator
 	// NextRun returns the next time on the schedule of retention.
 	NextRun func() (time.Time, error)
+	// WarnAboutRule warns an administrator if a new tag rule hinders a cache or a rollout.
+	WarnAboutRule func(context.Context, meta.TagRule)
 	// WarnOfSet warns the caller if one of the tag rules is a member of a set.
 	WarnOfSet func(ctx context.Context, namespace string, rules []meta.TagRule)
 }

@@ -46,13 +46,6 @@ func (v view) narrow(r meta.Resource) (*resource.RetentionObject, error) {
 	return part, err
 }
 
-// Rules is [api.RulesOperator.Rules] for administrators.
-func (t *Teams) Rules(q api.RulesQuery) (api.Rules, error) {
-	rules, err := t.rulesIn(view{q.Namespace == "", []string{q.Namespace}, q.Repository})
-	rules.Admin = true
-	return rules, err
-}
-
 func (t *Teams) rulesIn(v view) (api.Rules, error) {
 	rules := api.Rules{Policies: []api.PolicySummary{}, TagRules: []api.OwnedTagRule{}}
 	protecting, err := objects.ReadTagRules(t.Meta.DB)
