@@ -27,7 +27,7 @@ func (a *Appliance) newCatalog() *catalog.Catalog {
 func (a *Appliance) blocksOperator() blocks.Operator {
 	return blocks.Operator{
 		Meta: a.meta, Objects: a.syncer.Operator(), Confirm: a.cluster.ConfirmRead,
-		InCluster: a.kubernetes.Needed, InRollouts: a.inRollouts, AtSites: a.sites.Copies,
+		InCluster: a.kubernetes.Needed, InRollouts: a.inRollouts, AtSites: a.sites.Copies, Rollouts: a.sites.Rollouts,
 	}
 }
 

@@ -202,6 +202,8 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 // warnings returns the warnings for an applied object. shown has its status.
 func (o *Objects) warnings(d resource.Document, old, shown []byte, dryRun bool) ([]string, error) {
 	switch d.Kind.Name {
+	case resource.BlockKind:
+		return o.blockWarnings(d.Block())
 	case resource.RolloutKind:
 		return o.rolloutWarnings(d, old, shown, dryRun)
 	case resource.RetentionKind:

@@ -52,6 +52,11 @@ func (o *Objects) revise(d resource.Document, old []byte) ([]byte, []resource.Ch
 			return nil, nil, err
 		}
 	}
+	if d.Kind.Name == resource.BlockKind {
+		if err := o.completeBlock(d.Block(), old); err != nil {
+			return nil, nil, err
+		}
+	}
 	return d.Revise(old, resource.Stamp{UID: newUID(), Now: o.Now()})
 }
 

@@ -36,7 +36,7 @@ type BlockObject struct {
 // BlockSpec names a blocked image.
 type BlockSpec struct {
 	Digest    digest.Digest   `json:"digest,omitempty"`
-	Platforms []digest.Digest `json:"platforms,omitempty"`
+	Platforms []digest.Digest `json:"platforms,omitzero"` // an apply completes nil, but no empty list
 	Image     string          `json:"image,omitempty"`
 	Reason    string          `json:"reason,omitempty"`
 	BlockedBy string          `json:"blockedBy,omitempty"`
@@ -55,7 +55,7 @@ func (BlockObject) SwaggerDoc() map[string]string {
 func (BlockSpec) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"digest":    "the digest of the image",
-		"platforms": "the digests of its platforms, which are also denied",
+		"platforms": "the digests of its platforms, which are also denied. If omitted, the registry adds them.",
 		"image":     "the name by which the image was blocked. The block applies to all names.",
 		"reason":    "why the image is blocked. Clients get this text with the denial.",
 		"blockedBy": "who has blocked the image",
@@ -84,6 +84,9 @@ func ReadBlock(doc []byte) (o BlockObject, err error) {
 	}
 	return o, nil
 }
+
+// Block returns the spec of the object, which must be a Block. The caller may complete it before [Document.Revise].
+func (d Document) Block() *BlockSpec { return &d.object.(*BlockObject).Spec }
 
 func blockFields() []Field {
 	return fields(Honoured, "", "spec.", "digest platforms image reason blockedBy")

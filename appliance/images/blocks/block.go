@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -30,6 +31,8 @@ type Operator struct {
 	InRollouts func() (map[string]meta.InUse, error)
 	// AtSites returns the copies of images that sites may have. An image may lack its repository.
 	AtSites func(context.Context, []api.AffectedImage) ([]api.SiteCopy, error)
+	// Rollouts is [api.SitesOperator.Rollouts].
+	Rollouts func(ctx context.Context, name string) (api.Rollouts, error)
 }
 
 var _ api.BlocksOperator = Operator{}
@@ -52,7 +55,7 @@ func (o Operator) Block(ctx context.Context, q api.BlockRequest, actor string) (
 	if err != nil {
 		return result, err
 	}
-	if err := o.addPlatforms(&result, repos); err != nil {
+	if err := o.addPlatforms(&result); err != nil {
 		return result, fmt.Errorf("read the platforms of %s: %w", name, err)
 	}
 	block, err := o.storedBlock(name.digest)
@@ -140,6 +143,7 @@ func (o Operator) apply(ctx context.Context, block resource.BlockObject, dryRun 
 		return "", fmt.Errorf("%w: the block of %s was changed meanwhile; repeat the command",
 			api.ErrConflict, block.Spec.Digest)
 	}
-	outcome.Warn(ctx, applied.Warnings...)
+	inResult := func(warning string) bool { return warning == objects.UnknownPlatforms }
+	outcome.Warn(ctx, slices.DeleteFunc(applied.Warnings, inResult)...)
 	return applied.Result, err
 }

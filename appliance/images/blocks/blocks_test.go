@@ -16,6 +16,7 @@ import (
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/images/blocks"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/kube/resource"
@@ -29,6 +30,7 @@ type world struct {
 	*testing.T
 	blocks.Operator
 	pods, rollout names
+	withdrawn     []api.Withdrawal
 	outage        error // of the Kubernetes cluster and of the leader
 }
 
@@ -40,6 +42,9 @@ func newWorld(t *testing.T) *world {
 		InCluster:  func(context.Context) (_ meta.InUse, stale, err error) { return w.pods, w.outage, nil },
 		InRollouts: func() (map[string]meta.InUse, error) { return map[string]meta.InUse{"base": w.rollout}, nil },
 		AtSites:    func(context.Context, []api.AffectedImage) ([]api.SiteCopy, error) { return nil, w.outage },
+		Rollouts: func(context.Context, string) (api.Rollouts, error) {
+			return api.Rollouts{Withdrawals: w.withdrawn}, w.outage
+		},
 	}
 	return w
 }
@@ -180,6 +185,40 @@ func TestTheShownDigestIsBlockedAfterTheTagHasMoved(t *testing.T) {
 	w.block("app:1")
 	if _, err := w.unblock("app:1"); !errors.Is(err, api.ErrConflict) {
 		t.Errorf("a tag with two blocked images: %v, want a conflict", err)
+	}
+}
+
+func TestUnblockNamesARemainingWithdrawal(t *testing.T) {
+	w, index := newWorld(t), ocitest.NewIndex("app")
+	w.push("app", index, "1")
+	w.withdrawn = []api.Withdrawal{
+		{Repository: "app", Digest: index.Digest}, {Repository: "app", Digest: digest.FromString("other")},
+	}
+	warns := func(image, want string) {
+		t.Helper()
+		w.block("app:1")
+		ctx := outcome.WithWarnings(t.Context())
+		_, err := w.Unblock(ctx, api.UnblockRequest{Image: image}, "ann")
+		if got := outcome.Warnings(ctx); err != nil || len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("unblock %s: got %q, %v; want %q", image, got, err, want)
+		}
+	}
+	warns("app:1", "--lift app@"+index.Digest.String())
+	warns(index.Entries[0].Digest.String(), "--lift app@"+index.Digest.String())
+	w.outage = errors.New("unreachable")
+	warns("app:1", "it is unknown")
+}
+
+func TestUnblockOfTheLastPlatformLeavesAnEmptyList(t *testing.T) {
+	w, index := newWorld(t), ocitest.Index(ocitest.NewImage("app"))
+	w.push("app", index, "1")
+	w.block("app:1")
+	_, err := w.unblock(index.Entries[0].Digest.String())
+	w.must(err)
+	stored, err := w.Meta.Resource(resource.BlockKind, "", resource.BlockName(index.Digest))
+	w.must(err)
+	if exported, err := resource.Export(stored.Doc, false); !strings.Contains(string(exported), `"platforms":[]`) {
+		t.Errorf("an apply would add the platform again: %s, %v", exported, err)
 	}
 }
 

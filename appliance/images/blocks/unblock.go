@@ -9,12 +9,46 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
 // Unblock implements [api.BlocksOperator].
-func (o Operator) Unblock(ctx context.Context, q api.UnblockRequest, actor string) (result api.Unblocked, err error) {
+func (o Operator) Unblock(ctx context.Context, q api.UnblockRequest, actor string) (api.Unblocked, error) {
+	result, err := o.unblock(ctx, q, actor)
+	if err != nil {
+		return result, err
+	}
+	if err := o.warnOfWithdrawals(ctx, result.Unblocked); err != nil {
+		outcome.Warn(ctx, "it is unknown whether the image is withdrawn from sites; run skerry rollout list: "+err.Error())
+	}
+	return result, nil
+}
+
+// warnOfWithdrawals names the withdrawn images that have an unblocked digest, also as a platform (I16).
+func (o Operator) warnOfWithdrawals(ctx context.Context, unblocked []digest.Digest) error {
+	ctx, cancel := context.WithTimeout(ctx, useTimeout)
+	defer cancel()
+	all, err := o.Rollouts(ctx, "")
+	if err != nil {
+		return err
+	}
+	isUnblocked := func(p api.BlockedPlatform) bool { return slices.Contains(unblocked, p.Digest) }
+	for _, w := range all.Withdrawals {
+		platforms, _, err := objects.PlatformsToBlock(o.Meta.DB, w.Digest)
+		if err != nil {
+			return err
+		}
+		if slices.Contains(unblocked, w.Digest) || slices.ContainsFunc(platforms, isUnblocked) {
+			outcome.Warn(ctx, fmt.Sprintf("the image is still withdrawn from sites; to send it again, "+
+				"run skerry rollout withdraw --lift %s@%s", w.Repository, w.Digest))
+		}
+	}
+	return nil
+}
+
+func (o Operator) unblock(ctx context.Context, q api.UnblockRequest, actor string) (result api.Unblocked, err error) {
 	name, err := o.begin(ctx, q.Image)
 	if err != nil {
 		return result, err
@@ -90,8 +124,11 @@ func (o Operator) resolveBlocked(name imageName, all []resource.BlockObject) (di
 
 // notBlockedError returns the error for an image that no block has. Another block may still deny its platforms.
 func (o Operator) notBlockedError(name imageName, all []resource.BlockObject) error {
-	m, _ := o.Meta.Manifest(name.repo, name.digest) // only for a better error
-	for _, p := range platformsIn(m.Payload) {
+	var platforms []api.BlockedPlatform
+	if name.digest.Validate() == nil {
+		platforms, _, _ = objects.PlatformsToBlock(o.Meta.DB, name.digest) // only for a better error
+	}
+	for _, p := range platforms {
 		if len(denialsOf(p.Digest, all)) > 0 {
 			return fmt.Errorf("%w: %s has no block of its own, but a platform is blocked; to allow that platform in all "+
 				"images, run skerry unblock %s", meta.ErrNotFound, name, p.Digest)
