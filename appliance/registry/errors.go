@@ -273,6 +273,9 @@ func (h *frontHandler) fail(w http.ResponseWriter, r *http.Request, t target, er
 		head["Www-Authenticate"] = []string{challenge.Challenge}
 		f.message = cmp.Or(challenge.Advice, f.message)
 	}
+	if denial := upstreamDenial(err); denial != nil { // the client may be another cache
+		head.Set(admission.Header, denial.Verdict)
+	}
 	if denied, is := errors.AsType[*admission.DeniedError](err); is {
 		head.Set(admission.Header, string(denied.State))
 		head.Set(headDigest, denied.Digest.String()) // a load needs it to replace the image of a tag

@@ -136,6 +136,9 @@ func (h *frontHandler) refresh(w http.ResponseWriter, r *http.Request, t target)
 		if denied, is := errors.AsType[*admission.DeniedError](err); is {
 			w.Header().Set("Warning", heldWarning(denied.Verdict))
 		}
+		if denial := upstreamDenial(err); denial != nil {
+			w.Header().Set("Warning", "110 skerry "+strconv.QuoteToASCII("Response is Stale: its upstream "+denial.Error()))
+		}
 		if age > 0 {
 			w.Header()["Age"] = []string{strconv.Itoa(int(age.Seconds()))}
 		}
@@ -151,6 +154,14 @@ func immutableWarning(rule meta.TagRule) string {
 // heldWarning returns the header Warning for a cached tag whose next image is not admitted.
 func heldWarning(next admission.Verdict) string {
 	return "110 skerry " + strconv.QuoteToASCII("Response is Stale: the tag's next image "+next.Describe())
+}
+
+// upstreamDenial returns the response of an upstream whose gate or block has caused err, or nil.
+func upstreamDenial(err error) *remote.Error {
+	if e, is := errors.AsType[*remote.Error](err); is && e.Verdict != "" {
+		return e
+	}
+	return nil
 }
 
 // warnStale adds the warning that an answer may be stale. The metric of stale reads is only for a missing leader.

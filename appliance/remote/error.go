@@ -36,6 +36,9 @@ var ErrMirrored = errors.New("source must not be contacted (mirrorSourcePolicy: 
 var ErrSchema1 = errors.New("image has the retired format Docker schema 1; convert the image, " +
 	"for example with skopeo copy --format oci")
 
+// verdictHeader is the header in which Skerry sends [Error.Verdict].
+const verdictHeader = "Skerry-Verdict"
+
 // An Error describes why a request to another registry failed.
 type Error struct {
 	From       string        // the repository, or the host
@@ -43,6 +46,7 @@ type Error struct {
 	Status     int           // the HTTP status of the answer; 0 if there was no valid answer
 	RetryAfter time.Duration // how long the registry will not be asked again; 0 means that it may be asked at once
 	Demanded   bool          // the registry itself has set RetryAfter
+	Verdict    string        // set if the gate or a block of another Skerry denies the image; Err has the reason
 	Err        error         // the cause; may be nil
 
 	general     bool      // the failure concerns more than the requested object
@@ -101,6 +105,8 @@ func (e *Error) Unasked() bool {
 // Remedy returns the probable cause of a 401 or a 403, and what to do.
 func (e *Error) Remedy() string {
 	switch {
+	case e.Verdict != "":
+		return "only an administrator of the upstream can allow this image"
 	case !e.isOfRegistry():
 		return "a firewall or a proxy may block the request: allow this host there"
 	case e.ofName:

@@ -97,6 +97,7 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 	why := reasonIn(answer.Body, g.secrets())
 	_ = answer.Body.Close()
 	e := &Error{From: r.URL.Host, Status: answer.StatusCode, RetryAfter: retryAfter(answer.Header), Err: why}
+	e.Verdict = answer.Header.Get(verdictHeader)
 	return nil, g.failed(r, q, e)
 }
 

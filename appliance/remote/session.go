@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,6 +110,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 	answer, err := client.Do(req)
 	ofToken := isOfToken(err)
 	var stranger, unconfirmed, intercepted bool
+	var verdict string
 	if err == nil {
 		good := []int{http.StatusOK, http.StatusPartialContent}
 		if strings.Contains(q.what, deltaQuery) {
@@ -120,11 +122,13 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 		}
 		stranger = forStrangers(q.method, answer, err)
 		intercepted = isIntercepted(req, answer) && !q.isPing()
+		verdict = answer.Header.Get(verdictHeader)
 		unconfirmed = StaleAbsence(answer.StatusCode, answer.Header)
 		err = errors.Join(err, answer.Body.Close())
 	}
 	e := asError(q.of.Name, err, s.guard.secrets()...)
 	e.By = by
+	e.Verdict = cmp.Or(e.Verdict, verdict)
 	e.general = e.general || ofToken
 	e.stranger = stranger
 	e.challenged = s.guard.challenged.Load()

@@ -60,6 +60,17 @@ func (c *Cache) checkMove(ctx context.Context, w Wanted, origins []meta.Origin) 
 	return c.admission.Hold(w.Repo, verdict, digests)
 }
 
+// logHeld logs that a cached tag keeps its image, unless the previous lookup has ended with the same denial.
+func (c *Cache) logHeld(ctx context.Context, repo meta.RepoName, tag meta.Tag, err, previous error) {
+	if !admission.Denied(err) {
+		return
+	}
+	repeated := previous != nil && previous.Error() == err.Error()
+	if _, missing := c.Meta.ResolveTag(repo, tag); missing == nil && !repeated {
+		c.Log.InfoContext(ctx, "cached tag held", "repo", repo, "tag", tag, "err", err)
+	}
+}
+
 func (c *Cache) isImmutable(repo meta.RepoName, tag meta.Tag) bool {
 	rules, _ := c.Meta.TagRules() // the import checks them again
 	return slices.ContainsFunc(rules, func(r meta.TagRule) bool { return r.Protects(repo, tag) })

@@ -3,6 +3,7 @@ package cache_test
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -64,6 +65,32 @@ func TestATagWaitsOnlyForThePlatformsThatItServes(t *testing.T) {
 		if n := w.far.requests(); n != 2 || w.has(next.Entries[0].Digest) {
 			w.t.Errorf("%d requests, want one for each verdict, and none for amd64", n)
 		}
+	})
+}
+
+func TestAHeldTagIsLoggedOnceForEachReason(t *testing.T) {
+	inWorld(t, resource.Upstream{}, func(w *world) {
+		var log strings.Builder
+		w.cache.Log = slog.New(slog.NewTextHandler(&log, nil))
+		old := w.publish(ocitest.NewImage("old"))
+		w.serves(old, "")
+		admissiontest.Gate(w.t, w.meta, "up/*")
+		next := w.publish(ocitest.NewImage("next"))
+		logs := func(why string) {
+			for range 2 {
+				w.pass(time.Minute)
+				w.serves(old, why)
+			}
+			if got := log.String(); strings.Count(got, "cached tag held") != 1 || !strings.Contains(got, why) {
+				w.t.Errorf("the log has %q, want one line with %q", got, why)
+			}
+			log.Reset()
+		}
+		logs("waits")
+		admissiontest.Judge(w.t, w.meta, app, next.Digest, "CVE-1")
+		logs("CVE-1")
+		admissiontest.Block(w.t, w.meta, next.Digest)
+		logs("incident")
 	})
 }
 

@@ -176,6 +176,7 @@ func (c *Cache) refreshTag(
 	if err != nil {
 		c.Log.DebugContext(ctx, "cached tag not refreshed", "repo", repo, "tag", tag, "err", err)
 	}
+	c.logHeld(ctx, repo, tag, err, last.err)
 	now := last.after(err, of.FreshFor)
 	now.presence = presenceOf(err)
 	c.recordPresence(ctx, repo, tag, now)
