@@ -56,6 +56,12 @@ func (c *Centre) isBlocked(i sites.Image) bool {
 	return err == nil && v.State == admission.Blocked
 }
 
+// isOnlyWithdrawn reports whether an image is withdrawn, but not blocked. A revision names such an image until it has a
+// replacement. A blocked image stays out, so its withdrawal changes no revision.
+func (c *Centre) isOnlyWithdrawn(r *rollout, i sites.Image) bool {
+	return r.banned.has(i) && !c.isBlocked(i)
+}
+
 // addDenied adds a tag whose image is not admitted. If the sites have the tag, it keeps its last admitted image. Other
 // tags do not fall back, because the old image would get the rank of the new push, and displace what the sites run.
 func (c *Centre) addDenied(to *candidateTags, r *rollout, d deniedImage) error {

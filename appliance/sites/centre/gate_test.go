@@ -147,6 +147,34 @@ func TestPinsAndWithdrawalsMindBlocks(t *testing.T) {
 	})
 }
 
+func TestAWithdrawalBringsNoBlockedImageBack(t *testing.T) {
+	for _, blockFirst := range []bool{true, false} {
+		sitestest.Run(t, func(w *sitestest.World) {
+			f, bad := newGatedFleet(w, false), gatedBuilds[0].Digest
+			if blockFirst {
+				admissiontest.Block(w.T, w.Centre.Meta, bad)
+				f.has("")
+			}
+			q := api.WithdrawRequest{Image: "team/app@" + bad.String()}
+			result, err := w.Centre.Withdraw(w.T.Context(), q)
+			w.Must(err)
+			if !blockFirst {
+				admissiontest.Block(w.T, w.Centre.Meta, bad)
+			}
+			f.has("")
+			if s := f.status(); s.Images != 0 || s.Ready != 1 || len(result.Changes) > 0 {
+				w.T.Errorf("the changes are %q, and the rollout is %+v", result.Changes, s)
+			}
+			admissiontest.Unblock(w.T, w.Centre.Meta, bad)
+			f.has("")
+			q.Lift = true
+			_, err = w.Centre.Withdraw(w.T.Context(), q)
+			w.Must(err)
+			f.has("1.0:0 stable:0")
+		})
+	}
+}
+
 func TestLateDeniedPartsTakeNothingFromSites(t *testing.T) {
 	sitestest.Run(t, func(w *sitestest.World) {
 		f, sparse := newGatedFleet(w, false), gatedBuilds[2]

@@ -165,7 +165,7 @@ func (c *Centre) candidates(ctx context.Context, r *rollout, repo meta.RepoName,
 }
 
 func (c *Centre) addCandidate(to *candidateTags, r *rollout, i sites.Image) error {
-	if r.banned.has(i) {
+	if c.isOnlyWithdrawn(r, i) {
 		return c.addWithdrawn(to, r, i)
 	}
 	to.offered = append(to.offered, i)
@@ -196,7 +196,7 @@ func (c *Centre) addFallback(to *candidateTags, r *rollout, i sites.Image) (foun
 			return false, err
 		}
 		// Sites keep the present image while its successor is denied, even if it is no longer complete here.
-		held := r.tags[e.Name()] == e.Digest && !r.banned.has(i)
+		held := r.tags[e.Name()] == e.Digest && !c.isOnlyWithdrawn(r, i)
 		usable = usable || held
 		if usable && v.Admitted() {
 			to.good, to.fellBack = append(to.good, e), true
