@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -76,6 +77,9 @@ func scanImages(c *cli.Context) error {
 		return err
 	}
 	warnOfScans(c, report.Problems)
+	if q.Repository != "" {
+		warnOfBlocks(c, client, q, report)
+	}
 	for _, note := range report.AllowlistNotes {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "note:", plain.Line(note))
 	}
@@ -87,6 +91,24 @@ func scanImages(c *cli.Context) error {
 		return cmdutil.ErrFound
 	}
 	return err
+}
+
+// warnOfBlocks warns if the named image or one of its platforms is blocked. The exit code depends only on the scan.
+func warnOfBlocks(c *cli.Context, client *api.Client, q api.ScanQuery, report api.ScanReport) {
+	if len(report.Items) == 1 { // the tag may have moved
+		q.Reference = report.Items[0].Digest.String()
+	}
+	image, err := client.Image(c.Context, string(q.Repository), q.Reference)
+	if err != nil {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: it is unknown whether the image is blocked:", plain.Line(err.Error()))
+		return
+	}
+	for _, d := range image.Denials() {
+		if d.Verdict.State == api.VerdictBlocked {
+			_, _ = fmt.Fprintln(c.App.ErrWriter, "warning:",
+				plain.Line(cmp.Or(d.Platform, "the image")+" is blocked, so its pulls are denied: "+d.Verdict.Reason))
+		}
+	}
 }
 
 func scanQuery(c *cli.Context) (api.ScanQuery, error) {

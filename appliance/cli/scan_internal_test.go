@@ -94,6 +94,20 @@ func TestAGateWaitsForTheFirstDigestOfATag(t *testing.T) {
 	}
 }
 
+func TestABlockedPlatformCausesAWarningButFailsNoScan(t *testing.T) {
+	const verdict = `"verdict":{"state":"Blocked","digest":"sha256:2","reason":"backdoor"}`
+	out, code := runScan(t, "a:1 --fail-on low", func(w http.ResponseWriter, r *http.Request) {
+		response := `{"database":{},"items":[{"digest":"sha256:1"}]}`
+		if r.FormValue("reference") == "sha256:1" {
+			response = `{` + verdict + `,"platforms":[{"platform":"linux/arm64",` + verdict + `}]}`
+		}
+		_, _ = io.WriteString(w, response)
+	})
+	if code != exitOK || !strings.Contains(out, "warning: linux/arm64 is blocked") {
+		t.Errorf("exit code %d\n%s", code, out)
+	}
+}
+
 func TestPackageNamesStayTextInTerminals(t *testing.T) {
 	const evil = "\x1b[2J\u009b\nforged"
 	p := api.ScanPackage{Package: evil, Version: evil, Path: evil, Unassessed: evil}

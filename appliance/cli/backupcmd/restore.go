@@ -94,6 +94,7 @@ func warnOfRestored(c *cli.Context, r backup.Report) {
 	_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: a restore undoes each revocation since the backup. Deleted tokens, "+
 		"disabled or deleted users, old passwords, revoked roles and replaced keys work again. Revoke them again before "+
 		"clients connect: see skerry user list, skerry token list, skerry cluster token list and skerry role list. "+
+		"Images that were blocked since the backup can be pulled again, so repeat those blocks: see skerry get blocks. "+
 		"If the backup is older than a run of skerry key rotate --compromised, run that again")
 	switch {
 	case r.KeepsRecipients:
