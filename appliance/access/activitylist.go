@@ -56,7 +56,7 @@ func selectActivities(
 	items = []api.NamedActivity{}
 	var last time.Time
 	for _, a := range all {
-		item := namer.Name(a)
+		item := namer.Name(reader.redact(a)) // a search must not find the hidden parts
 		if !q.Matches(item) {
 			continue
 		}
@@ -70,12 +70,26 @@ func selectActivities(
 		if full := q.Limit > 0 && len(items) >= q.Limit; full && a.Time.Before(last) {
 			return items, last.UTC().Format(time.RFC3339Nano), nil
 		}
-		if !reader.admin {
-			item.From = ""
-		}
+		item.Why = oneLine(item.Why)
 		items, last = append(items, item), a.Time
 	}
 	return items, "", nil
+}
+
+// oneLine joins the lines of an error, such as a heading and its list of mistakes.
+func oneLine(message string) string {
+	var joined string
+	for line := range strings.Lines(message) {
+		switch line = strings.TrimSpace(line); {
+		case joined == "", line == "":
+			joined += line
+		case strings.HasSuffix(joined, ":"), strings.HasSuffix(joined, "."):
+			joined += " " + line
+		default:
+			joined += "; " + line
+		}
+	}
+	return joined
 }
 
 // whyIncomplete returns [api.ActivityPage.Incomplete] (I15). A node that is cut off still serves and denies pulls, but

@@ -37,26 +37,49 @@ func newActivityReader(authority *auth.Authority, r *http.Request) (activityRead
 //	Activity                                Who sees it, besides the registry's administrators
 //	a login                                 nobody, because its name is not verified
 //	the reader's own                        the reader
-//	outside a repository                    nobody
+//	about no repository or rule of a team   nobody
 //	of an earlier project with that name    the namespace's administrators
 //	a change that failed or was denied      the namespace's administrators
+//	a change of a team's rules              all who may pull and push in the entire namespace
 //	a successful change, or a denied pull   all who may push to the repository
 func (r activityReader) sees(ctx context.Context, a api.Activity) (bool, error) {
 	failedChange := !a.Done() && a.Act != "pull"
 	onlyForTeamAdmins := a.Former || failedChange
+	team := ruleOwner(a)
 	switch {
 	case r.admin:
 		return true, nil
 	case a.Act == "login":
 		return false, nil
-	case a.Who == r.who.String() && !a.Time.Before(r.who.Since): // an earlier account may have had this name
+	case r.did(a):
 		return true, nil
+	case team != "" && onlyForTeamAdmins:
+		return r.who.WorksIn(team) && r.who.Delegates(team), nil
+	case team != "":
+		return r.who.WorksIn(team), nil
 	case a.Repository == "":
 		return false, nil
 	case onlyForTeamAdmins && !r.who.Delegates(a.Repository.Namespace()):
 		return false, nil
 	}
 	return r.mayPush(ctx, a.Repository)
+}
+
+// did reports whether an activity is the reader's own. An earlier account may have had the same name.
+func (r activityReader) did(a api.Activity) bool {
+	return a.Who == r.who.String() && !a.Time.Before(r.who.Since)
+}
+
+// redact removes the parts of an activity that the reader may not see.
+func (r activityReader) redact(a api.Activity) api.Activity {
+	if r.admin {
+		return a
+	}
+	a.From = ""
+	if r.did(a) {
+		return a
+	}
+	return withoutRejectedRules(a)
 }
 
 func (r activityReader) mayPush(ctx context.Context, repo meta.RepoName) (bool, error) {

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -132,7 +134,7 @@ func (o userOperator) AddToken(ctx context.Context, name string, q api.TokenRequ
 			return "", fmt.Errorf("%w: give a role and at least one repository", api.ErrInvalid)
 		}
 	case !ok || auth.CheckPattern(namespace) != nil || !o.who.Delegates(namespace):
-		return "", o.tokenNameError(name)
+		return "", o.tokenNameError(name, q.On)
 	}
 	for _, on := range q.On {
 		if !may(on) || !o.who.Has(q.Role, on) {
@@ -147,11 +149,21 @@ func (o userOperator) AddToken(ctx context.Context, name string, q api.TokenRequ
 }
 
 // tokenNameError returns the error for the name of a token that the user may not create. It says which names are
-// allowed.
-func (o userOperator) tokenNameError(name string) error {
-	allowed := "ask an administrator"
+// allowed. on has the patterns of the token's role.
+func (o userOperator) tokenNameError(name string, on []string) error {
+	var choices []string
 	if o.who.HasAccount() {
-		allowed = fmt.Sprintf("name a token of your own %s/NAME", o.who.Name)
+		choices = append(choices, fmt.Sprintf("a token of your own %s/NAME", o.who.Name))
+	}
+	for _, pattern := range on {
+		if team, _, _ := strings.Cut(pattern, "/"); resource.IsNamespace(team) && o.who.Delegates(team) {
+			choices = append(choices, fmt.Sprintf("a token of the namespace %s/%s", team, path.Base(name)))
+			break
+		}
+	}
+	allowed := "ask an administrator"
+	if len(choices) > 0 {
+		allowed = "name " + strings.Join(choices, ", or ")
 	}
 	return fmt.Errorf("%w: %s may not create the token %s; %s", api.ErrForbidden, o.who, name, allowed)
 }

@@ -68,10 +68,12 @@ func listActivities(c *cli.Context) error {
 // lacksUserRoute reports whether the registry is too old for a route that is open to all users. A registry reveals an
 // unknown route only to administrators, and denies it to other users.
 func lacksUserRoute(err error) bool {
-	if cmdutil.IsForbidden(err) {
-		return strings.HasSuffix(err.Error(), "may not administer this registry")
-	}
-	return cmdutil.IsUnsupported(err)
+	return needsAdmin(err) || cmdutil.IsUnsupported(err)
+}
+
+// needsAdmin reports whether a request was denied because the user does not administer the registry.
+func needsAdmin(err error) bool {
+	return cmdutil.IsForbidden(err) && strings.HasSuffix(err.Error(), "may not administer this registry")
 }
 
 // activityRows prints the table. On a terminal, each reason is below its row, because a column would be too narrow.

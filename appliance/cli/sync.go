@@ -111,7 +111,29 @@ func sendSync(c *cli.Context, q api.SyncRequest, docs []resource.Part) (_ []api.
 	if err != nil {
 		return nil, err
 	}
-	return client.Sync(c.Context, q)
+	all, err := client.Sync(c.Context, q)
+	if needsAdmin(err) {
+		err = withTeamCommands(err, docs)
+	}
+	return all, err
+}
+
+// withTeamCommands adds to the refusal of a sync what a namespace's administrator can use for the rules among docs.
+func withTeamCommands(err error, docs []resource.Part) error {
+	kinds := map[string]bool{}
+	for _, doc := range docs {
+		about, _ := resource.Identify(doc.Text) // an invalid object gets no advice
+		kinds[about.Kind] = true
+	}
+	if kinds[resource.RetentionKind] {
+		err = fmt.Errorf("%w\nFor a file with only retention policies, a namespace's administrator can run "+
+			"skerry apply -f FILE; --dry-run shows the differences, and skerry retention delete removes a policy", err)
+	}
+	if kinds[resource.TagRuleKind] {
+		err = fmt.Errorf("%w\nInstead of a TagRule, a namespace's administrator can use skerry tag protect, "+
+			"skerry tag unprotect and skerry tag rules", err)
+	}
+	return err
 }
 
 // syncAndShow sends the objects, and prints the results.

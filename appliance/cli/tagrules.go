@@ -81,13 +81,29 @@ func tagProtect(c *cli.Context) error {
 		return err
 	}
 	same := sameRule(rule.Repositories, rule.Tags)
+	var before []meta.TagRule
 	err = client.ChangeTagRulesOf(c.Context, owner, func(rules []meta.TagRule) ([]meta.TagRule, error) {
+		before = slices.Clone(rules)
 		return append(slices.DeleteFunc(rules, same), rule), nil
 	})
-	if err := cmdutil.Succeeded(c, err, "Protected the tags %s in %s.", args[1], args[0]); err != nil {
+	if err := cmdutil.Succeeded(c, err, "Protected %s.", protectedTags(rule)); err != nil {
 		return err
 	}
+	for _, old := range before {
+		if same(old) && old != rule {
+			cmdutil.Row(c.App.Writer, "This replaces the rule for "+protectedTags(old)+" ("+ownerText(owner)+").")
+		}
+	}
 	return errors.Join(noteOtherOwner(c, ownersOf(visible, same), owner), noteUnmatched(c, client, args[0]))
+}
+
+// protectedTags returns a rule in words.
+func protectedTags(rule meta.TagRule) string {
+	text := "the tags " + rule.Tags + " in " + rule.Repositories
+	if rule.Except != "" {
+		text += ", except " + rule.Except
+	}
+	return text
 }
 
 // noteUnmatched prints a note if a pattern matches no repository yet, unless the registry has warned about that.
@@ -133,7 +149,8 @@ func tagUnprotect(c *cli.Context) error {
 		}
 		return slices.DeleteFunc(rules, same), nil
 	})
-	if err := cmdutil.Succeeded(c, err, "Removed the rule for the tags %s in %s.", args[1], args[0]); err != nil {
+	err = cmdutil.Succeeded(c, err, "Removed the rule for the tags %s in %s (%s).", args[1], args[0], ownerText(owner))
+	if err != nil {
 		return err
 	}
 	return noteOtherOwner(c, owners, owner)

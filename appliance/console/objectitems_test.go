@@ -25,6 +25,9 @@ func TestAllRetentionRulesAreShownEditedAndPreviewed(t *testing.T) {
 	form.Set("do", "check")
 	_, page, _ = root.post(path, form)
 	wantText(t, page, "would delete 1 tag", "web/shop:1", "builds, rule 2", "web/shop:2", "Kept", "An ImagePruner deletes")
+	if strings.Index(page, "spec.rules") < strings.Index(page, "would delete") {
+		t.Error("the changed settings are missing, or come before the deleted tags")
+	}
 	form = filled(t, page)
 	_, err := r.admin.Retain(t.Context(), api.RetentionRequest{Draft: form.Get("document")})
 	if err == nil || r.tags() != before {

@@ -49,6 +49,8 @@ func TestATeamSetsAndSeesItsRules(t *testing.T) {
 	// The builds are young now, but not at the next run.
 	r.must(r.applyPruner(time.Now().UTC().Add(12 * time.Hour).Hour()))
 	_, page := mira.get(form)
+	_, ofShop := admin.get("/console/teams/shop/-/retention/change")
+	wantText(t, ofShop, "for example shop/*")
 	policy := filled(t, page, "object", "builds", "tags", "build-*", "pushed", "1h")
 	wantText(t, mira.leads(form, policy, team), "retentionpolicy/web/builds is created", "will delete 2 tags")
 	mira.leads(repo+"/-/protect", url.Values{"tags": {"v*"}}, repo)

@@ -127,6 +127,8 @@ func retentionKindOf(team string) objectKind {
 	if team != "" {
 		k.team, k.title = team, team
 		k.help += " Central rules come first. Each pattern for repositories must begin with " + team + "/."
+		at := slices.IndexFunc(k.fields, func(f objectField) bool { return f.name == "repositories" })
+		k.fields[at].hint = "Patterns, for example " + team + "/*"
 	}
 	return k
 }

@@ -171,7 +171,7 @@ func (r *syncRun) noteMembership(s *planStep, set string) {
 func memberWarning(set string) string {
 	text := "it belongs to the set " + set + ", so the next sync may change it again"
 	if set == directorySet {
-		text += "; change its file in objects-dir, too"
+		text += "; to keep the change, an administrator of the registry must change its file in objects-dir"
 	}
 	return text
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -101,6 +102,12 @@ func (r *syncRun) replaceRule(s *planStep, namespace string, next ...meta.TagRul
 		})
 		rules = append(rules, next...)
 		s.target = api.ChangedRules(was, rules)
+		if namespace != "" { // the list of activities shows the team the records with this prefix
+			s.target = "namespace/" + namespace + ": " + s.target
+			if r.record == nil {
+				outcome.Of(ctx).Object = s.target
+			}
+		}
 		change := api.TagRulesChange{Namespace: namespace, Was: api.TagRulesVersion(was), Rules: rules}
 		return r.SetTagRules(ctx, change, r.actor)
 	}

@@ -129,12 +129,31 @@ func (o *Objects) retentionWarnings(team string, shown []byte) ([]string, error)
 	}
 	applied, _ := resource.ReadRetention(shown) // warnings has the mistakes
 	if team != "" {
-		central, err := o.PoliciesFor()
-		return append(warnings, HiddenRules(readableRules(central), applied)...), err
+		earlier, later, err := o.rulesAround(team, shown)
+		return slices.Concat(warnings, HiddenRules(earlier, applied), HiddenRules(applied, later)), err
 	}
 	all, err := o.Meta.Resources(resource.RetentionKind)
 	ofTeams := slices.DeleteFunc(all, func(r meta.Resource) bool { return r.Namespace == "" })
 	return append(warnings, HiddenRules(applied, readableRules(ofTeams))...), err
+}
+
+// rulesAround returns the rules that are compared with a tag before and after those of a team's policy.
+func (o *Objects) rulesAround(team string, policy []byte) (earlier, later []resource.RetentionRule, err error) {
+	about, err := resource.Identify(policy)
+	if err != nil {
+		return nil, nil, err
+	}
+	all, err := o.PoliciesFor(team)
+	var before, after []meta.Resource
+	for _, r := range all {
+		switch {
+		case r.Namespace == "", r.Name < about.Metadata.Name:
+			before = append(before, r)
+		case r.Name > about.Metadata.Name:
+			after = append(after, r)
+		}
+	}
+	return readableRules(before), readableRules(after), err
 }
 
 func readableRules(policies []meta.Resource) (all []resource.RetentionRule) {
@@ -145,19 +164,25 @@ func readableRules(policies []meta.Resource) (all []resource.RetentionRule) {
 	return all
 }
 
-// HiddenRules returns warnings about the rules of teams that may lose tags to a central rule.
-func HiddenRules(central, ofTeams []resource.RetentionRule) (warnings []string) {
+// HiddenRules returns warnings about the rules of teams that may lose tags to the rules of earlier policies. For each
+// rule, it names the first such central rule, and the first one of the same team.
+func HiddenRules(earlier, ofTeams []resource.RetentionRule) (warnings []string) {
 	const shown = 20
 	for _, rule := range ofTeams {
-		at := slices.IndexFunc(central, func(c resource.RetentionRule) bool { return c.MayHide(rule) })
-		if at < 0 {
-			continue
+		firstOf := func(owner string) int {
+			return slices.IndexFunc(earlier, func(e resource.RetentionRule) bool { return e.Team == owner && e.MayHide(rule) })
 		}
-		if len(warnings) == shown {
-			return append(warnings, "central rules also come before more rules of namespaces")
+		if at := firstOf(""); at >= 0 {
+			warnings = append(warnings, fmt.Sprintf("%s does not apply to tags that the central policy %s matches",
+				rule.Name, earlier[at].Name))
 		}
-		warnings = append(warnings, fmt.Sprintf("%s does not apply to tags that the central policy %s matches",
-			rule.Name, central[at].Name))
+		if at := firstOf(rule.Team); at >= 0 {
+			warnings = append(warnings, fmt.Sprintf("%s does not apply to tags that %s matches, "+
+				"because policies apply in the order of their names", rule.Name, earlier[at].Name))
+		}
+		if len(warnings) > shown {
+			return append(warnings[:shown], "earlier policies also hide more rules of namespaces")
+		}
 	}
 	return warnings
 }

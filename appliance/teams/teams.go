@@ -69,18 +69,24 @@ func (t *Teams) For(r *http.Request) (o api.RulesOperator, actor string, err err
 
 const registryAdmin = "an administrator of the registry"
 
-// WhoUnprotects returns who can change a tag rule, or "" if the sender of r can.
-func (t *Teams) WhoUnprotects(r *http.Request, rule meta.TagRule) string {
-	who, admin, senderErr := t.sender(r)
+// WhoUnprotects returns who can change a tag rule, or "" if the sender of r can. team is the namespace that owns the
+// rule, or "" for a central rule.
+func (t *Teams) WhoUnprotects(r *http.Request, rule meta.TagRule) (who, team string) {
+	sender, admin, senderErr := t.sender(r)
 	rules, rulesErr := objects.ReadTagRules(t.Meta.DB)
-	team := meta.RepoName(rule.Repositories).Namespace()
+	if senderErr != nil || rulesErr != nil {
+		return registryAdmin, ""
+	}
+	if !slices.Contains(rules[""], rule) {
+		team = meta.RepoName(rule.Repositories).Namespace()
+	}
 	switch {
 	case admin:
-		return ""
-	case senderErr != nil, rulesErr != nil, slices.Contains(rules[""], rule):
-		return registryAdmin
-	case who.Delegates(team):
-		return ""
+		return "", team
+	case team == "":
+		return registryAdmin, ""
+	case sender.Delegates(team):
+		return "", team
 	}
-	return "an administrator of the namespace " + team
+	return "an administrator of the namespace " + team, team
 }

@@ -79,18 +79,18 @@ func (t *Teams) addPolicies(rules *api.Rules, v view) error {
 	if err != nil {
 		return err
 	}
-	var central []resource.RetentionRule // complete at the first policy of a team
-	stopped := map[string]bool{}         // by owner
+	read := map[string][]resource.RetentionRule{} // by owner; the central policies come first
+	stopped := map[string]bool{}                  // by owner
 	for _, r := range policies {
 		part, _ := v.narrow(r) // mistake has the error
 		summary := api.SummarizePolicy(part)
 		own, mistake := resource.ReadRetention(r.Doc)
 		if r.Namespace == "" {
-			central = append(central, own...)
 			summary.Stopped = mistake != nil
-		} else if err := t.addWarnings(&summary, central, own, mistake); err != nil {
+		} else if err := t.addWarnings(&summary, slices.Concat(read[""], read[r.Namespace]), own, mistake); err != nil {
 			return err
 		}
+		read[r.Namespace] = append(read[r.Namespace], own...)
 		stopped[r.Namespace] = stopped[r.Namespace] || summary.Stopped
 		listsEmpty := r.Namespace != "" && v.repository == ""
 		if len(summary.Rules) > 0 || listsEmpty || v.everything {
@@ -107,7 +107,7 @@ func (t *Teams) addPolicies(rules *api.Rules, v view) error {
 }
 
 // addWarnings completes the summary of a team's policy. own and mistake are the results of reading the policy.
-func (t *Teams) addWarnings(s *api.PolicySummary, central, own []resource.RetentionRule, mistake error) error {
+func (t *Teams) addWarnings(s *api.PolicySummary, earlier, own []resource.RetentionRule, mistake error) error {
 	switch cache, err := t.Objects.IsCache(s.Namespace); {
 	case err != nil:
 		return err
@@ -116,7 +116,7 @@ func (t *Teams) addWarnings(s *api.PolicySummary, central, own []resource.Retent
 	case mistake != nil:
 		s.Stopped, s.Warnings = true, []string{mistake.Error()}
 	default:
-		s.Warnings = objects.HiddenRules(central, own)
+		s.Warnings = objects.HiddenRules(earlier, own)
 	}
 	return nil
 }

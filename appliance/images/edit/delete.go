@@ -157,6 +157,9 @@ func (e *Editor) delete(
 	if err != nil {
 		return err
 	}
+	if !report.DryRun {
+		e.recordRefusals(r, who, p)
+	}
 	run := deletion.Run{Meta: e.Meta, Actor: who.Name, DryRun: report.DryRun}
 	run.Via = func(ctx context.Context, repo meta.RepoName, reference string, was *digest.Digest) error {
 		q := registryRequest{method: http.MethodDelete, path: string(repo) + "/manifests/" + reference, was: was}

@@ -56,8 +56,9 @@ type Config struct {
 	PreviewRules func(ctx context.Context, q api.RetentionRequest) ([]resource.RetentionRule, error)
 	// Locked reports whether a repository belongs to a former project. Only the rules of teams need it.
 	Locked func(meta.RepoName) (bool, error)
-	// WhoUnprotects, if not nil, returns who can change a tag rule, or "" if the sender of r can.
-	WhoUnprotects func(r *http.Request, rule meta.TagRule) string
+	// WhoUnprotects, if not nil, returns who can change a tag rule, or "" if the sender of r can. team is the
+	// namespace that owns the rule, or "".
+	WhoUnprotects func(r *http.Request, rule meta.TagRule) (who, team string)
 	// Stream creates an image stream in the Kubernetes cluster.
 	Stream func(ctx context.Context, repo meta.RepoName, q api.StreamRequest) error
 	// ReadOnly reports whether nothing may be changed now.
@@ -131,6 +132,7 @@ func (e *Editor) record(r *http.Request, action registry.Action, who registry.Ca
 	switch {
 	case errors.Is(err, api.ErrForbidden):
 		event.Status = http.StatusForbidden
+		event.Why = reason(err)
 	case err != nil:
 		event.Status = http.StatusInternalServerError
 	}

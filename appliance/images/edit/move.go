@@ -44,7 +44,7 @@ func (e *Editor) MoveRepository(r *http.Request, q api.MoveRequest, actor string
 	from, to := move.From.Name, move.To
 	held, err := e.Meta.HeldManifests(from, false)
 	if err == nil {
-		err = e.mayLeave(ctx, from, held)
+		err = e.mayLeave(r, from, held)
 	}
 	if err == nil {
 		err = e.mayArrive(r, from, to, held)
@@ -133,7 +133,8 @@ func (e *Editor) movableName(ctx context.Context, text string) (meta.RepoName, e
 }
 
 // mayLeave returns an error if a tag is protected, or if something needs an image under its old name.
-func (e *Editor) mayLeave(ctx context.Context, repo meta.RepoName, held []meta.HeldManifest) error {
+func (e *Editor) mayLeave(r *http.Request, repo meta.RepoName, held []meta.HeldManifest) error {
+	ctx := r.Context()
 	used, usedErr := e.Keep.FromDeletion(ctx)
 	keepers, keepersErr := e.Keep.Rollouts.Keepers(ctx)
 	needed, neededErr := e.Keep.FromRetention(0)(ctx)
@@ -154,7 +155,8 @@ func (e *Editor) mayLeave(ctx context.Context, repo meta.RepoName, held []meta.H
 		Tag:      func(meta.Tag) (chosen, exactly bool) { return true, true },
 	})
 	if len(p.Refused) > 0 {
-		return fmt.Errorf("%w: %s cannot be moved: %w", api.ErrConflict, p.Refused[0].Image, p.Refused[0].Err)
+		first, explain := p.Refused[0], e.explainerForAdmin(r)
+		return fmt.Errorf("%w: %s cannot be moved: %s", api.ErrConflict, first.Image, explain(first.Err))
 	}
 	return nil
 }

@@ -69,7 +69,8 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	}
 	run := &retentionRun{
 		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Keep.FromRetention(usedWithin), since: since,
-		chosen: map[meta.RepoName]map[meta.Tag]bool{}, dates: newest.NewDates(e.Meta.DB, e.Open), explain: error.Error,
+		chosen: map[meta.RepoName]map[meta.Tag]bool{}, dates: newest.NewDates(e.Meta.DB, e.Open),
+		explain: e.explainerForAdmin(r),
 	}
 	if q.Scope != nil {
 		run.explain = e.explainerFor(r)
@@ -323,6 +324,8 @@ func (n *retentionRun) apply(
 				n.since.UTC().Format(time.DateOnly), human.Duration(rule.Pulled))
 		case n.suspends(rule):
 			c.Reason = "the policy is suspended"
+		case rule.Suspend && rule.Team != "": // only in a preview
+			c.Delete, c.Reason = true, whyDeleted+onceResumed
 		default:
 			c.Delete, c.Reason = true, whyDeleted
 		}

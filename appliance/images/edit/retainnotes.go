@@ -2,21 +2,28 @@ package edit
 
 import (
 	"fmt"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/registry/deletion"
 )
 
+// onceResumed ends the reason for a deletion in the preview of a team's suspended policy.
+const onceResumed = ", but the policy is suspended"
+
 // skippedCounts counts the images that retention leaves, although a user may expect their deletion.
 type skippedCounts struct {
-	unordered, untagged int
-	example             string // the first unordered tag
+	unordered, untagged, suspended int
+	example                        string // the first unordered tag
 }
 
 // add counts the skipped images of one repository.
 func (c *skippedCounts) add(p *deletion.Plan, decisions []api.RetainedTag) {
 	for _, t := range decisions {
+		if strings.HasSuffix(t.Reason, onceResumed) {
+			c.suspended++
+		}
 		if t.Reason != newest.Unordered {
 			continue
 		}
@@ -45,5 +52,9 @@ func (c *skippedCounts) explain(report *api.RetentionReport, forAdmin bool) {
 		}
 		report.Hint = fmt.Sprintf("Retention does not delete old revisions of tags or other untagged images. "+
 			"These repositories have %d. %s", c.untagged, remedy)
+	}
+	if c.suspended > 0 {
+		report.Hint = strings.TrimSpace(fmt.Sprintf("A suspended policy deletes nothing until you resume it. "+
+			"That applies to %d of these tags. %s", c.suspended, report.Hint))
 	}
 }
