@@ -12,7 +12,7 @@ func readComposer(_, text string) (*File, error) {
 	var installed struct {
 		Packages []struct{ Name, Version string }
 	}
-	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	text = strings.TrimSpace(text)
 	var target any = &installed
 	if strings.HasPrefix(text, "[") {
 		target = &installed.Packages

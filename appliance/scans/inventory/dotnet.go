@@ -21,7 +21,7 @@ type dotNetAssets struct{ Runtime, RuntimeTargets, Native *struct{} }
 func readDotNet(_, text string) (*File, error) {
 	f := &File{Kind: DotNet}
 	var deps dotNetDeps
-	if json.Unmarshal([]byte(strings.TrimPrefix(text, "\ufeff")), &deps) != nil || deps.Libraries == nil {
+	if json.Unmarshal([]byte(text), &deps) != nil || deps.Libraries == nil {
 		return f, errList
 	}
 	var err error

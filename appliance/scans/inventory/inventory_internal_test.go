@@ -222,3 +222,10 @@ func FuzzLayer(f *testing.F) {
 		}
 	})
 }
+
+func TestAByteOrderMarkHidesNoRelease(t *testing.T) {
+	file := ocitest.Text(osRelease, "\ufeffID=debian\nVERSION_ID=13\n")
+	if got := list(t, ocitest.Tar(t, file), nil).Files[0].Facts; got != (Facts{"debian", "13"}) {
+		t.Errorf("got %+v, want Debian 13", got)
+	}
+}

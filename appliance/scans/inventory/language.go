@@ -20,7 +20,7 @@ func single(kind Kind, file string, p Package) *File {
 
 func readNode(name, text string) (*File, error) {
 	var values map[string]json.RawMessage // unlike a struct, it does not take "Version" for "version"
-	if json.Unmarshal([]byte(strings.TrimPrefix(text, "\ufeff")), &values) != nil {
+	if json.Unmarshal([]byte(text), &values) != nil {
 		return single(Node, name, Package{}), nil
 	}
 	var p Package

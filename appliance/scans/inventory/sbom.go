@@ -17,7 +17,7 @@ func isSBOM(name string) bool {
 
 // readSBOM reads the package URLs in a document of SPDX or CycloneDX.
 func readSBOM(name, text string) (*File, error) {
-	urls, err := packageURLs(strings.TrimPrefix(text, "\ufeff"))
+	urls, err := packageURLs(text)
 	if err != nil && strings.HasPrefix(name, "opt/bitnami/") { // nothing else describes the application
 		return &File{Kind: SBOM}, errList
 	}
