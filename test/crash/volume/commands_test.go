@@ -54,6 +54,11 @@ webhook create ci --url http://SOURCE/hook --addresses Loopback --dry-run
 scanner create --database none:2
 scan => Covered
 scanner delete
+copy app:1 spare:1
+mv spare moved
+block moved:1 --yes
+unblock moved:1
+activity
 mirror status
 mirror plan
 import SOURCE/far:1 imported:1
