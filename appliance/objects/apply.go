@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"skerry.dev/skerry/appliance/api"
@@ -174,6 +175,7 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 	if err != nil {
 		return applied, err
 	}
+	opened := o.gateWarnings(k, next)
 	if applied.Result != "unchanged" && !dryRun {
 		if err := errors.Join(o.beforeChange(ctx, k, old.Doc, next), o.startSchedule(ctx, d)); err != nil {
 			return applied, err
@@ -195,7 +197,7 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 	}
 	applied.Document = shown
 	warnings, err := o.warnings(d, old.Doc, shown, dryRun)
-	applied.Warnings = append(d.EmptyLimits(), warnings...)
+	applied.Warnings = slices.Concat(d.EmptyLimits(), opened, warnings)
 	return applied, err
 }
 

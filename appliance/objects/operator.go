@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -130,6 +131,7 @@ func (o operator) DeleteObject(ctx context.Context, q api.ObjectName, actor stri
 	if err != nil {
 		return err
 	}
+	opened := o.objects.gateWarnings(k, []byte("{}"))
 	if err := o.objects.Meta.DeleteResource(ctx, r.Kind, r.Namespace, r.Name); err != nil {
 		return err
 	}
@@ -137,6 +139,7 @@ func (o operator) DeleteObject(ctx context.Context, q api.ObjectName, actor stri
 	if k.Single() {
 		err = o.objects.putDefault(ctx, k)
 	}
+	outcome.Warn(ctx, opened...)
 	o.objects.syncGate(ctx, k)
 	o.objects.Cluster.Spread(ctx)
 	o.objects.reconcile(ctx, k)

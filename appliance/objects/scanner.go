@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/admission"
@@ -89,6 +90,26 @@ func scannerFeature(doc []byte) (meta.Feature, error) {
 		return meta.Gates, err
 	}
 	return meta.Scanners, err
+}
+
+// gateWarnings returns a warning if the next version of an object of kind k lets in images that the gate denies now.
+// That is final, because machines may pull them before the gate is back.
+func (o *Objects) gateWarnings(k resource.Kind, next []byte) []string {
+	if k.Name != resource.ScannerKind {
+		return nil
+	}
+	spec, specErr := resource.ReadScanner(next)
+	denied, err := admission.New(o.Meta.DB).Unpassed()
+	if err := errors.Join(specErr, err); err != nil {
+		return []string{"cannot check which images this change lets through the gate: " + err.Error()}
+	}
+	opened := slices.DeleteFunc(denied, func(u admission.Unpassed) bool { return spec.Gated().Covers(u.Repository) })
+	if len(opened) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("this change lets in %s that the gate has denied, such as %s@%s; a later gate will not "+
+		"deny such images again, but skerry block can", english.Plural(len(opened), "image", ""), opened[0].Repository,
+		opened[0].Digest)}
 }
 
 // syncGate must be called after an object of kind k has changed. The change of a gate is then in effect when its

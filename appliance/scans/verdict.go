@@ -31,7 +31,7 @@ func (r *reportBuilder) failureOf(i image, policy scan.Policy) (string, error) {
 		parts = append(parts, gapsText(gaps))
 	}
 	if r.Database.Stale && !policy.AllowsStale() {
-		parts = append(parts, "the vulnerability database is stale")
+		parts = append(parts, "the vulnerability database is stale, and needs an update")
 	}
 	text := plain.Line(strings.Join(parts, "; ")) // it has names from the image
 	return strings.ToValidUTF8(text[:min(len(text), meta.FailureMax)], ""), nil

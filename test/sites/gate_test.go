@@ -84,6 +84,6 @@ func TestAGateOutlivesItsScanningNodeAndTheQuorum(t *testing.T) {
 	r.wantManifest(machine, "bad", http.StatusForbidden, "CVE-2022-22965")
 
 	nodes[2].Restart()
-	r.succeeds("patch", "scanner", "cluster", "-p", "spec: {gate: null}")
+	r.awaitOutput("lets in 1 image that the gate has denied", "patch", "scanner", "cluster", "-p", "spec: {gate: null}")
 	r.wantManifest(machine, "bad", http.StatusOK, "")
 }
