@@ -1,6 +1,7 @@
 package history_test
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"maps"
@@ -14,10 +15,11 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed of the model")
-	seeds     = flag.Uint64("seeds", rounds.Of[uint64](30, 200), "the number of seeds of the model")
+	seeds     = flag.Uint64("seeds", 0, "the number of seeds of the model; 0 means the default")
 )
 
 func TestModel(t *testing.T) {
+	count := cmp.Or(*seeds, rounds.Of[uint64](30, 200))
 	for name, play := range map[string]func(*world, *machine){
 		"one history":        playOneHistory,
 		"copies":             func(w *world, _ *machine) { playCopies(w, copyOptions{}) },
@@ -29,7 +31,7 @@ func TestModel(t *testing.T) {
 		"peers":              playPeers,
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+			for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 				synctest.Test(t, func(t *testing.T) {
 					w, m := newWorld(t, seed)
 					defer w.end(seed)
