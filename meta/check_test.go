@@ -60,6 +60,7 @@ func fullWorld(t testing.TB) *world {
 	w.Pulled("a", "v1", index.Digest)
 	w.Pulled("a", "", child)
 	w.must(w.WritePulls(ctx))
+	w.must(w.SetVerdicts(ctx, []meta.Verdict{{Repo: "a", Digest: child}}))
 	w.must(w.PutAccount(ctx, meta.Account{Name: "bob"}))
 	w.must(w.CreateToken(ctx, meta.Token{Name: "ci"}, []meta.Binding{{Role: "r", On: "*"}}))
 	_, err := w.InitSecret(ctx, "key", []byte("v"))
@@ -99,7 +100,7 @@ func TestCheckNoticesEachMissingOrDamagedRecord(t *testing.T) {
 	w := fullWorld(t)
 	alone := map[string]bool{ // nothing else tells of them
 		"rule": true, "quota": true, "acc": true, "sec": true, "lock": true, "res": true, "trash": true, "gp": true,
-		"role": true, "pull": true,
+		"role": true, "pull": true, "verdict": true,
 	}
 	for _, bucket := range meta.Buckets() {
 		keys, values, err := w.db.Records(bucket)
