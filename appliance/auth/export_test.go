@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/go-jose/go-jose/v4/jwt"
 	"golang.org/x/crypto/bcrypt"
@@ -88,6 +89,6 @@ func (o *OIDC) Age() {
 
 // IssueFor issues a token for a principal that was authenticated earlier.
 func (a *Authority) IssueFor(who *Principal) error {
-	_, err := a.issue(who, useSession, "registry", sessionLife)
+	_, err := a.issue(who, useSession, "registry", time.Hour)
 	return err
 }

@@ -54,7 +54,7 @@ func found(t *testing.T, path string) map[string]digest.Digest {
 	}
 	defer a.Close()
 	if len(a.Flaws()) > 0 {
-		t.Errorf("%s: left out %q", path, a.Flaws())
+		t.Errorf("%s: left out %v", path, a.Flaws())
 	}
 	names := map[string]digest.Digest{}
 	wanted := map[digest.Digest]bool{}
