@@ -26,18 +26,22 @@ func readComposer(_, text string) (*File, error) {
 			err = errList
 			continue
 		}
-		p := Package{Name: listed.Name, Version: listed.Version}
-		if strings.HasPrefix(p.Version, "dev-") || endsIn(p.Version, "-dev") {
-			p.Unassessed = "a branch instead of a version"
-		}
-		f.Packages = append(f.Packages, p)
+		f.Packages = append(f.Packages, composerPackage(listed.Name, listed.Version))
 	}
 	return f, err
 }
 
+func composerPackage(name, version string) Package {
+	p := Package{Name: name, Version: version}
+	if strings.HasPrefix(version, "dev-") || endsIn(version, "-dev") {
+		p.Unassessed = "a branch instead of a version"
+	}
+	return p
+}
+
 // readStrayComposer looks at an installed.json outside its usual directory. Other programs also use that name.
 func readStrayComposer(name, text string) (*File, error) {
-	if strings.Contains(text, `"packages"`) {
+	if strings.Contains(text, `"packages"`) || strings.Contains(text, `"version_normalized"`) {
 		return noReader(name, nil)
 	}
 	return nil, nil

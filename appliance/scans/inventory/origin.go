@@ -26,13 +26,26 @@ var debianVersionMark = lazy.Regexp(`deb\d+u\d|\dubuntu\d|dfsg|[+~]ds`)
 // address, so the caller says whether the package looks like a distribution's in another way.
 func originOf(maintainer string, looksOfficial bool) Origin {
 	distributions := []string{"debian", "ubuntu", "canonical", "alpinelinux", "wolfi", "chainguard", "minimus"}
-	host := strings.ToLower(strings.Trim(maintainer[strings.LastIndexByte(maintainer, '@')+1:], ">, "))
-	labels := strings.Split(host, ".")
-	switch organization := labels[max(0, len(labels)-2)]; { // of lists.debian.org, but not of debian.shop.example
-	case slices.Contains(distributions, organization):
+	switch {
+	case slices.Contains(distributions, organizationOf(maintainer)):
 		return FromDistribution
 	case maintainer == "" || looksOfficial || strings.HasPrefix(maintainer, "Debian "):
 		return FromEither
 	}
 	return FromVendor
+}
+
+// organizationOf returns "debian" for an address at lists.debian.org, and "shop" for one at debian.shop.example. It
+// returns "" for the address of a build machine, such as root@ubuntu, which fpm and checkinstall write by default.
+func organizationOf(maintainer string) string {
+	at := strings.LastIndexByte(maintainer, '@')
+	host := strings.ToLower(strings.Trim(maintainer[at+1:], ">, "))
+	if at < 0 { // only a name, such as Wolfi
+		return host
+	}
+	labels := strings.Split(host, ".")
+	if len(labels) < 2 || endsIn(host, ".local", ".localdomain", ".localhost", ".lan", ".home", ".internal", ".(none)") {
+		return ""
+	}
+	return labels[len(labels)-2]
 }

@@ -15,6 +15,7 @@ type fileOwners struct {
 	byFile map[uint64]*owner
 	unseen map[uint64]bool   // the files that may have libraries, unless markOwned has found them in this layer
 	debs   map[string]*owner // by their names; another file has their vendors
+	rivals map[uint64]*owner // a second deb that lists the file, because one has diverted or replaced the other's
 }
 
 // An owner is a package of the operating system.
@@ -24,7 +25,7 @@ type owner struct {
 }
 
 func newFileOwners() fileOwners {
-	return fileOwners{map[uint64]*owner{}, map[uint64]bool{}, map[string]*owner{}}
+	return fileOwners{map[uint64]*owner{}, map[uint64]bool{}, map[string]*owner{}, map[uint64]*owner{}}
 }
 
 // pathKey is the same for /bin/sh and /usr/bin/sh, because packages name the one and layers have the other. Keys are
@@ -38,6 +39,9 @@ func pathKey(name string) uint64 {
 func (w *walker) addOwned(name string, by *owner) {
 	name = layer.Clean(name)
 	key := pathKey(name)
+	if earlier := w.owners.byFile[key]; earlier != nil && earlier == w.owners.debs[earlier.name] {
+		w.owners.rivals[key] = earlier
+	}
 	w.owners.byFile[key] = by
 	if w.parserFor(name) != nil || mayBeProgram(name) {
 		w.owners.unseen[key] = true
@@ -85,6 +89,15 @@ func (o fileOwners) addDebs(packages []Package) {
 	}
 }
 
+// preferVendors gives a file that two debs list to the one that is more likely a vendor's.
+func (o fileOwners) preferVendors() {
+	for key, rival := range o.rivals {
+		if rival.origin > o.byFile[key].origin {
+			o.byFile[key] = rival
+		}
+	}
+}
+
 // markOwned sets the owner of each file. The target of a hard link has the owner of the link, as in ostree's store.
 func (w *walker) markOwned() {
 	for _, f := range w.files {
@@ -92,6 +105,7 @@ func (w *walker) markOwned() {
 			w.owners.addDebs(f.Packages)
 		}
 	}
+	w.owners.preferVendors()
 	for link, target := range w.targets {
 		if by := w.owners.byFile[pathKey(link)]; by != nil {
 			w.owners.byFile[pathKey(target)] = by

@@ -99,6 +99,9 @@ func fromURL(text string) Package {
 	case p.Kind == Go && p.Name == goLibrary:
 		p = standardLibrary(p.Version)
 		p.Kind = Go
+	case p.Kind == Packagist:
+		p = composerPackage(p.Name, p.Version)
+		p.Kind = Packagist
 	case p.Kind == Jar:
 		p.Name = strings.ReplaceAll(p.Name, "/", ":")
 	case p.Kind.System():

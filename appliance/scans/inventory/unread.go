@@ -70,8 +70,8 @@ func readScript(name string, content *io.SectionReader) (*File, error) {
 	return nil, nil
 }
 
-// unreadFile lists a file without a reader if it may have Java code. Otherwise it returns nil. The first class below a
-// directory such as /opt/shop stands for all others.
+// unreadFile lists a file without a reader if it may have Java code. Otherwise it returns nil. The first class of an
+// application stands for all others.
 func (w *walker) unreadFile(name string, content *bufio.Reader) *File {
 	tooLarge := zipParser(name, content) != nil // otherwise that parser would have read it
 	if tooLarge || isArchive(name) || hasJavaModules(content) {
@@ -80,11 +80,19 @@ func (w *walker) unreadFile(name string, content *bufio.Reader) *File {
 	if !endsIn(name, ".class") {
 		return nil
 	}
-	elements := strings.SplitN(path.Dir(name), "/", 3)
-	root := path.Join(elements[:min(len(elements), 2)]...)
+	root := applicationDir(name)
 	if w.classRoots[root] {
 		return nil
 	}
 	w.classRoots[root] = true
 	return single(Program, name, Package{Name: path.Base(name), Unassessed: "Java classes outside a jar"})
+}
+
+// applicationDir guesses the directory of the application that a file belongs to, such as opt/shop or usr/share/shop.
+func applicationDir(name string) string {
+	elements, depth := strings.Split(path.Dir(name), "/"), 2
+	if elements[0] == "usr" || elements[0] == "var" {
+		depth = 3
+	}
+	return path.Join(elements[:min(len(elements), depth)]...)
 }

@@ -44,6 +44,7 @@ func TestThePackagesOfADotNetProgramAreMatched(t *testing.T) {
 		found: {
 			with("runtime"), with("runtimeTargets"), with("native"), "\ufeff{" + library,
 			listing("runtimepack.Newtonsoft.Json/12.0.3", "runtimepack"), listing("Newtonsoft.Json/13.0.0.9", "Package"),
+			listing("Newtonsoft.Json/13.0.1-beta1", "package"), listing("Newtonsoft.Json/12.0.3-RC.1+a1", "package") + "\r\n",
 		},
 		"Covered": {
 			with("compile"), listing("Newtonsoft.Json/1.0.0", "project"), listing("Newtonsoft.Json/13.0.1.0", "package"),
@@ -66,13 +67,17 @@ func TestThePackagesOfComposerAreMatched(t *testing.T) {
 	const name, found, gap = "guzzlehttp/psr7", "Covered guzzlehttp/psr7<1.8.4", "Incomplete NoReader"
 	c := newTable(t)
 	for want, versions := range map[string][]string{
-		found: {"v1.8.2", "1.8.3.1", "1.8.4-RC1"}, "Covered": {"v1.8.4"},
+		found: {"v1.8.2", "1.8.3.1", "1.8.4-RC1", "1.8.3-p1"}, "Covered": {"v1.8.4"},
 		"Covered " + name + "?": {"dev-main", "1.x-dev", "9999999-dev", "1.8.x", ""},
 	} {
 		for _, version := range versions {
 			c.add(version, want, debian, files{scantest.Composer(name, version)})
 		}
 	}
+	c.add("a branch in an SBOM", "Covered "+name+"?", debian,
+		files{text("a.cdx", "<bom><purl>pkg:composer/guzzlehttp/psr7@9999999-dev</purl>")})
+	c.add("Composer 1, in another directory", gap, debian,
+		files{text("srv/installed.json", `[{"name":"a/b","version":"1.0","version_normalized":"1.0.0.0"}]`)})
 	clean := scantest.Composer(name, "2.0.0")
 	c.add("Composer 1", found, files{text(clean.Name, ` [{"name":"guzzlehttp/psr7","version":"1.8.2"}]`)})
 	c.add("no packages", "Covered", debian, files{text(clean.Name, "[]")})
@@ -88,5 +93,17 @@ func TestThePackagesOfComposerAreMatched(t *testing.T) {
 	c.add("also in an SBOM", found, files{
 		scantest.Composer(name, "v1.8.2"), text("a.cdx", "<bom><purl>pkg:composer/guzzlehttp/psr7@1.8.2</purl>"),
 	})
+	c.check()
+}
+
+func TestAVulnerablePatchReleaseOfComposerIsNeverClean(t *testing.T) {
+	const id = "CVE-2099-0004"
+	c := &table{t: t, job: newJob(t, scantest.Rated(id, 1), scantest.Row{
+		"composer::PHP", "a/b", id, `{"VulnerableVersions":[">=1.0.0, <1.0.1",">=2.4.6-p1, <2.4.6-p10"]}`,
+	})}
+	for _, version := range []string{"2.4.6-p9", "1.0.0-p1", "v1.0.0-patch1", "1.0.0-PL.2", "1.0.0p1"} {
+		c.add(version, "Covered a/b?", files{text("vendor/composer/installed.json",
+			`[{"name":"a/b","version":"`+version+`"},{"name":"a/clean","version":"1.0.0"}]`)})
+	}
 	c.check()
 }

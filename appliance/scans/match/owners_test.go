@@ -40,6 +40,8 @@ func TestALibraryInAPackageIsJudgedByItsOriginInAnyLayer(t *testing.T) {
 	}{
 		{"Debian", listed, installedDeb("shop", "1-1", byDebian, ownedPath)},
 		{"a vendor's deb", found, installedDeb("shop", "1-1", "Maintainer: "+shop, ownedPath)},
+		{"built on a host named ubuntu", found, installedDeb("shop", "1", "Maintainer: <root@ubuntu>", ownedPath)},
+		{"built in a local domain", found, installedDeb("shop", "1", "Maintainer: ci@debian.localdomain", ownedPath)},
 		{"a deb with advisories", unclear, installedDeb("openssl", "9-1", "Maintainer: "+shop, ownedPath)},
 		{"a patched deb", unclear, installedDeb("shop", "1-1+deb13u1", "Maintainer: "+shop, ownedPath)},
 		{"an anonymous deb", unclear, installedDeb("shop", "1", "Section: java", ownedPath)},
@@ -63,6 +65,20 @@ func TestALibraryInAPackageIsJudgedByItsOriginInAnyLayer(t *testing.T) {
 	c.add("clean in either case", listed, installedApk("shop", "m:"),
 		files{text(ownedPath, node("lodash", "5.0.0").Content)})
 	c.add("no longer listed", found, append(installedDeb("shop", "1", byDebian, ownedPath), library...), debian)
+	c.check()
+}
+
+func TestTheDistributionHidesNoFileOfAVendorInTheSameLayer(t *testing.T) {
+	lists := files{debian[0], dpkg(deb("tar", "1", byDebian), deb("shop", "1", "Maintainer: "+shop))}
+	owns := func(name, file string) files {
+		return files{text("var/lib/dpkg/info/"+name+".md5sums", "0  "+file+"\n"), text(file, lodash.Content)}
+	}
+	c := newTable(t)
+	original, replacement := owns("tar", ownedPath), owns("shop", ownedPath)
+	c.add("diverted", "Covered lodash<4.17.21", slices.Concat(lists, original, replacement))
+	c.add("diverted, in the other order", "Covered lodash<4.17.21", slices.Concat(lists, replacement, original))
+	c.add("classes", "Covered B.class?",
+		slices.Concat(lists, owns("tar", "usr/share/doc/A.class"), owns("shop", "usr/share/shop/B.class")))
 	c.check()
 }
 
