@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/access"
-	"skerry.dev/skerry/appliance/access/admission"
+	"skerry.dev/skerry/appliance/access/imagepolicy"
 	"skerry.dev/skerry/appliance/airgap/components"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/build"
@@ -80,7 +80,7 @@ type Appliance struct {
 	access     *access.Control
 	server     *server.Server
 	members    *membership.Manager
-	policy     *admission.Policy
+	policy     *imagepolicy.Policy
 	sender     *exchange.Sender
 	receiver   *exchange.Receiver
 	cache      *cache.Cache
@@ -313,7 +313,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	if err := a.access.Open(ctx); err != nil {
 		return err
 	}
-	a.policy = admission.New(admission.Config{
+	a.policy = imagepolicy.New(imagepolicy.Config{
 		Objects: a.objects, Cluster: a.cluster, Storage: a.storage, Meta: a.meta, Access: a.access,
 		Upstream: func(repo meta.RepoName) (string, bool) { return a.cache.UpstreamOf(repo) },
 	})

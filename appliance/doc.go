@@ -22,7 +22,7 @@
 //	mirror/      images of other registries     cache · importer · setup · delta
 //	kubernetes/  the cluster around Skerry      api
 //	images/      what the registry holds        catalog · edit · blocks · newest · whole · webhook
-//	access/      who may do what, the audit     admission · directory
+//	access/      who may do what, the audit     imagepolicy · directory
 //	storage/     blobs on disks or in a bucket  replicate · gc · keep · ruleruns · backup
 //	objects/     the configuration that all nodes share
 //	cluster/     the other nodes, and the log   peer · bootstrap · membership · clock · spare · history
@@ -75,7 +75,7 @@
 //
 // appliance/doc/architecture.md has the terms of the manual. The code also uses these:
 //
-//	admission     the decision whether an image may come in, by the image policy
+//	admission     the decision whether an image may be pulled, or may come in
 //	applied       of a log entry: this node has changed its metadata accordingly
 //	arrived       of a tag: imported, mirrored, cached, loaded or rolled out, and not pushed
 //	bucket        storage in an object store, which has the blobs instead of the disks

@@ -6,7 +6,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/access/admission"
+	"skerry.dev/skerry/appliance/access/imagepolicy"
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/images/whole"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/openshift/ready"
@@ -29,14 +30,14 @@ func (a *Appliance) releaseVerifier() (func([]byte, digest.Digest) bool, error) 
 
 // checkObject returns an error if a part cannot use an object that a user applies.
 func (a *Appliance) checkObject(d resource.Document) error {
-	return cmp.Or(admission.Check(a.meta, d), updates.CheckObject(d), a.access.CheckDirectory(d))
+	return cmp.Or(imagepolicy.Check(a.meta, d), updates.CheckObject(d), a.access.CheckDirectory(d))
 }
 
 // checker returns the part that answers skerry ready.
 func (a *Appliance) checker() *ready.Checker {
 	return &ready.Checker{
 		Whole: whole.Checker{
-			Meta: a.meta.DB, Stat: a.storage.Glance, Read: a.storage.ReadBlob, Admission: a.newAdmission(),
+			Meta: a.meta.DB, Stat: a.storage.Glance, Read: a.storage.ReadBlob, Admission: admission.New(a.meta.DB),
 		},
 		Updates: a.updates, Places: a.cache.Places, Ours: a.objects.Ours, CA: a.caOf, Confirm: a.cluster.Confirm,
 		Authenticate: a.access.Authority.Authenticate, Cluster: ready.ReadCluster(a.kube),

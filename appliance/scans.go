@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 
-	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/plain/human"
@@ -33,9 +32,6 @@ func (a *Appliance) newScans() *scans.Service {
 		Editor: func() scans.Editor { return a.editor() },
 	})
 }
-
-// newAdmission returns a checker for the gate and for blocks.
-func (a *Appliance) newAdmission() *admission.Checker { return admission.New(a.meta.DB) }
 
 // roomForScans ends one percent below the limit for uploads, so that scans give way before a push is rejected.
 func (a *Appliance) roomForScans() (int64, error) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/access"
-	"skerry.dev/skerry/appliance/access/admission"
+	"skerry.dev/skerry/appliance/access/imagepolicy"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/membership"
@@ -45,7 +45,7 @@ type Parts struct {
 	Access     *access.Control
 	Server     *server.Server
 	Members    *membership.Manager
-	Policy     *admission.Policy
+	Policy     *imagepolicy.Policy
 	Cache      *cache.Cache
 	Deltas     *exchange.Sender
 	Webhooks   *webhook.Sender

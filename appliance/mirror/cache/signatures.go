@@ -10,7 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"skerry.dev/skerry/appliance/access/admission"
+	"skerry.dev/skerry/appliance/access/imagepolicy"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
@@ -68,7 +68,7 @@ func (c *Cache) signatures(
 		return err == nil
 	}
 	err = c.Ask(ctx, i.Origin, func(r remote.Repository) error {
-		search := admission.Search{
+		search := imagepolicy.Search{
 			Source: c.graphOf(r, i.Repo), Enough: enough,
 			Blob: func(b ocispec.Descriptor) (content []byte, err error) {
 				err = c.Client.WithSlot(ctx, r.Name, func(ctx context.Context) (err error) {

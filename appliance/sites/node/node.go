@@ -10,7 +10,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/access/admission"
+	"skerry.dev/skerry/appliance/access/imagepolicy"
 	"skerry.dev/skerry/appliance/build"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/kubernetes"
@@ -49,7 +49,7 @@ type Config struct {
 // Later has parts of a node that themselves need [Sites].
 type Later struct {
 	GC       *gc.Collector
-	Policy   *admission.Policy
+	Policy   *imagepolicy.Policy
 	Cache    *cache.Cache
 	Importer *importer.Importer
 }

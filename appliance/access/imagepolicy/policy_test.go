@@ -1,4 +1,4 @@
-package admission_test
+package imagepolicy_test
 
 import (
 	"errors"
@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"skerry.dev/skerry/appliance/access/admission"
+	"skerry.dev/skerry/appliance/access/imagepolicy"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/metatest"
@@ -39,7 +39,7 @@ func TestAPolicyWithURIsWaitsForOlderNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := admission.Check(store, d); !errors.Is(err, c.want) {
+		if err := imagepolicy.Check(store, d); !errors.Is(err, c.want) {
 			t.Errorf("%s at level %d: got %v, want %v", c.subject, c.level, err, c.want)
 		}
 	}
