@@ -66,6 +66,16 @@ func (s *Server) command(args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
+// commands runs one command after the other, until one fails.
+func (s *Server) commands(all ...[]string) error {
+	for _, args := range all {
+		if _, err := s.command(args...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // startTrio starts three nodes and waits until all vote.
 func startTrio(ctx context.Context, program, dir string) (_ *Trio, err error) {
 	t := &Trio{program: program, dir: dir}

@@ -130,17 +130,12 @@ func prepareLogins(s *Server, dir, directory string) error {
 	if err := os.WriteFile(file, []byte(loginPassword), 0o600); err != nil {
 		return err
 	}
-	for _, args := range [][]string{
-		{"create", "ldap", "corp", "--url", "ldap://" + directory, "--insecure"},
-		{"user", "add", "ann", "--group", "dev", "--password-file", file},
-		{"role", "grant", "registry-viewer", "--group", "dev", "--on", "bench"},
-		{"role", "grant", "registry-viewer", "--group", "corp:dev", "--on", "bench"},
-	} {
-		if _, err := s.command(args...); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.commands(
+		[]string{"create", "ldap", "corp", "--url", "ldap://" + directory, "--insecure"},
+		[]string{"user", "add", "ann", "--group", "dev", "--password-file", file},
+		[]string{"role", "grant", "registry-viewer", "--group", "dev", "--on", "bench"},
+		[]string{"role", "grant", "registry-viewer", "--group", "corp:dev", "--on", "bench"},
+	)
 }
 
 // logins measures the rows of [loginRows].
