@@ -13,9 +13,6 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// WaitMax is how long a pull waits for a verdict. containerd gives up after 30 seconds without a response.
-const WaitMax = 20 * time.Second
-
 // A Checker returns verdicts. It is safe for concurrent use.
 type Checker struct {
 	db     *meta.DB
@@ -79,9 +76,11 @@ func (c *Checker) Image(repo meta.RepoName, d digest.Digest) (Verdict, error) {
 	return worst, nil
 }
 
-// Await is [Checker.Manifest], but waits up to [WaitMax] while the state is [Waiting].
-func (c *Checker) Await(ctx context.Context, repo meta.RepoName, d digest.Digest) (Verdict, error) {
-	timeout := time.After(WaitMax)
+// Await is [Checker.Manifest], but waits up to limit while the state is [Waiting].
+func (c *Checker) Await(
+	ctx context.Context, repo meta.RepoName, d digest.Digest, limit time.Duration,
+) (Verdict, error) {
+	timeout := time.After(limit)
 	for {
 		changed := c.db.Changed()
 		v, err := c.Manifest(repo, d)

@@ -260,6 +260,12 @@ func schemeOf(r *http.Request, host string) (scheme string, known bool) {
 // is a client, and no proxy.
 var viaSkerry = lazy.Regexp(`^1\.1 skerry-(bundle|[0-9a-f]{17})$`)
 
+// FromSkerry reports whether a request comes from a cache, a mirror, an import or a bundle command of a Skerry. Any
+// client can claim that, so it must grant nothing.
+func FromSkerry(r *http.Request) bool {
+	return r.Header["Via"] != nil && slices.ContainsFunc(elements(r.Header, "Via"), viaSkerry().MatchString)
+}
+
 // proxied reports whether r shows signs of a proxy: a header that proxies add, or HTTP/1.0, which nginx uses.
 func proxied(r *http.Request) bool {
 	if slices.ContainsFunc(elements(r.Header, "Via"), func(hop string) bool { return !viaSkerry().MatchString(hop) }) {

@@ -4,12 +4,21 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
+)
+
+const (
+	// verdictWait is how long a pull waits for a verdict. containerd gives up after 30 seconds without a response.
+	verdictWait = 20 * time.Second
+	// skerryVerdictWait is that time for another Skerry. It gives up after 15 seconds, and would report an outage.
+	skerryVerdictWait = 8 * time.Second
 )
 
 // Rights has the permissions of a caller, also those that the scope of its access token lacks.
@@ -36,16 +45,18 @@ func (h *frontHandler) lookUpFor(
 	if blocked := h.admission.CheckBlock(m.Digest); blocked != nil {
 		return m, size, h.unlessAdministrator(w, r, caller, blocked)
 	}
+	h.announceDenials(w, r, t.repo)
 	// The response to HEAD has no text. containerd would stop there, and the pod's event would lack the findings.
 	if !m.Unpassed || r.Method == http.MethodHead || h.holds(r, caller, auth.Push, t.repo) {
 		return m, size, nil
 	}
-	return m, size, h.awaitPass(r.Context(), t.repo, m.Digest)
+	return m, size, h.awaitPass(r, t.repo, m.Digest)
 }
 
 // unlessAdministrator returns an error of CheckBlock, except to an administrator, who may examine a blocked image.
+// A cache or a bundle would pass the image on, so these are denied even with an administrator's credentials.
 func (h *frontHandler) unlessAdministrator(w http.ResponseWriter, r *http.Request, caller Caller, err error) error {
-	if !admission.Denied(err) || !h.holds(r, caller, auth.Administer, "") {
+	if !admission.Denied(err) || auth.FromSkerry(r) || !h.holds(r, caller, auth.Administer, "") {
 		return err
 	}
 	w.Header().Set(admission.Header, string(admission.Blocked))
@@ -53,14 +64,18 @@ func (h *frontHandler) unlessAdministrator(w http.ResponseWriter, r *http.Reques
 }
 
 // awaitPass returns an error unless a manifest passes the gate soon.
-func (h *frontHandler) awaitPass(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
+func (h *frontHandler) awaitPass(r *http.Request, repo meta.RepoName, d digest.Digest) error {
+	ctx, limit := r.Context(), verdictWait
+	if auth.FromSkerry(r) {
+		limit = skerryVerdictWait
+	}
 	if h.cluster != nil {
 		// Another node may have served the image already. Without a quorum, the local verdict holds.
 		if v, err := h.admission.Manifest(repo, d); err == nil && v.State == admission.Failed {
 			_, _ = h.cluster.ConfirmRead(ctx)
 		}
 	}
-	v, err := h.admission.Await(ctx, repo, d)
+	v, err := h.admission.Await(ctx, repo, d, limit)
 	if err != nil {
 		return err
 	}
@@ -78,6 +93,13 @@ func (h *frontHandler) holds(r *http.Request, caller Caller, action auth.Action,
 func (h *frontHandler) announceBlocks(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodHead && r.Header.Get("Cache-Control") == "only-if-cached" && h.admission.MayBlock() {
 		w.Header().Set(admission.BlocksHeader, "true")
+	}
+}
+
+// announceDenials tells another Skerry that it may get an index, and yet be denied its platforms.
+func (h *frontHandler) announceDenials(w http.ResponseWriter, r *http.Request, repo meta.RepoName) {
+	if r.Method == http.MethodHead && auth.FromSkerry(r) && h.admission.MayDeny(repo) {
+		w.Header().Set(remote.HeadMayDeny, "true")
 	}
 }
 

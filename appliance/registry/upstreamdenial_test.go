@@ -1,10 +1,12 @@
 package registry_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -30,17 +32,28 @@ func (o deniedOrigins) Manifest(*http.Request, meta.RepoName, meta.Tag, digest.D
 	return o.err
 }
 
-// pullError returns the error that another registry gets when it pulls the tag v1.
-func (w *world) pullError(repo string) error {
-	server := httptest.NewServer(w.h)
-	defer server.Close()
+// RoundTrip implements [http.RoundTripper] without a network.
+func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
+	recorder, received := httptest.NewRecorder(), r.Clone(r.Context())
+	received.Body = http.NoBody
+	w.h.ServeHTTP(recorder, received)
+	response := recorder.Result()
+	response.Request = r
+	return response, nil
+}
+
+// downstream returns the client with which another Skerry reads this registry, as up.test.
+func (w *world) downstream() *remote.Client {
 	client, err := remote.New(remote.Config{
-		Name: "cache", Agent: "skerry/test", Ours: func(string) bool { return false },
-		Transport: func(string, bool, bool) (http.RoundTripper, error) { return server.Client().Transport, nil },
+		Name: "skerry-bundle", Transport: func(string, bool, bool) (http.RoundTripper, error) { return w, nil },
 	})
 	w.must(err)
-	from := remote.Repository{Name: server.Listener.Addr().String() + "/" + repo, Insecure: true}
-	_, _, err = client.Tagged(w.t.Context(), from, "v1")
+	return client
+}
+
+// pullError returns the error that another registry gets when it pulls the tag v1.
+func (w *world) pullError(repo string) error {
+	_, _, err := w.downstream().Tagged(w.t.Context(), remote.Repository{Name: "up.test/" + repo}, "v1")
 	return err
 }
 
@@ -63,4 +76,21 @@ func TestACacheGivesTheDenialOfItsUpstream(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAWaitingImageIsNoOutageOfTheUpstream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, func(c *registry.Config) { c.Auth = &exempt{} })
+		admissiontest.Gate(t, w.meta, "prod/*")
+		w.pushImage("prod/app", "v1")
+		client, began := w.downstream(), time.Now()
+		_, _, err := client.Tagged(t.Context(), remote.Repository{Name: "up.test/prod/app"}, "v1")
+		const releasedTimeout = 15 * time.Second
+		if took := time.Since(began); took >= releasedTimeout || !strings.Contains(fmt.Sprint(err), "waits for its") {
+			t.Errorf("got %v after %v, want the verdict within %v", err, took, releasedTimeout)
+		}
+		if outage, failing := client.Outage("up.test"); failing {
+			t.Errorf("got the outage %+v", outage)
+		}
+	})
 }

@@ -42,6 +42,21 @@ func (c *Client) Resolve(ctx context.Context, r Repository, tag string) (digest.
 // Current is like [Client.Resolve]. If the registry marks its response as stale, Current returns the digest together
 // with [ErrStale].
 func (c *Client) Current(ctx context.Context, r Repository, tag string) (digest.Digest, error) {
+	state, err := c.StatTag(ctx, r, tag)
+	return state.Digest, err
+}
+
+// HeadMayDeny is the header in which Skerry sends [TagState.MayDeny].
+const HeadMayDeny = "Skerry-May-Deny"
+
+// A TagState is what a registry says about a tag.
+type TagState struct {
+	Digest  digest.Digest
+	MayDeny bool // a gate or a block of the registry may deny platforms of the image
+}
+
+// StatTag is [Client.Current] with all that the registry says.
+func (c *Client) StatTag(ctx context.Context, r Repository, tag string) (TagState, error) {
 	var head http.Header
 	err := c.askDocument(ctx, r, http.MethodHead, "manifests/"+tag, accepted(), func(answer *http.Response) error {
 		head = answer.Header
@@ -50,17 +65,17 @@ func (c *Client) Current(ctx context.Context, r Repository, tag string) (digest.
 	switch {
 	case needsGET(err):
 	case err != nil:
-		return "", err
+		return TagState{}, err
 	default:
 		if d, err := digest.Parse(head.Get("Docker-Content-Digest")); err == nil {
-			return d, staleError(r, head)
+			return TagState{Digest: d, MayDeny: head.Get(HeadMayDeny) != ""}, staleError(r, head)
 		}
 	}
 	_, payload, err := c.manifest(ctx, r, tag)
 	if err != nil {
-		return "", err
+		return TagState{}, err
 	}
-	return digest.FromBytes(payload), nil
+	return TagState{Digest: digest.FromBytes(payload)}, nil
 }
 
 // needsGET reports whether a failed HEAD must be repeated as a GET. Only that response has the reason, and a plain file

@@ -44,14 +44,13 @@ type hostStatuses struct {
 	hosts lru.Cache[string, hostStatus] // guarded by mu, because entries are read, changed and written back
 }
 
-// record records the result of a request. e is nil after a success. A registry that refuses a request, or redirects it
-// to another host, has answered.
+// record records the result of a request. e is nil after a success.
 func (s *hostStatuses) record(q request, login Login, e *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	host := naming.Host(q.at.RegistryStr())
 	c, _ := s.hosts.Get(host)
-	if e == nil || e.By != "" || !Temporary(e) && (e.Status != 0 && !e.intercepted || !e.general) {
+	if e == nil || !e.showsOutage() {
 		c.Outage, c.answered = Outage{}, true
 		s.hosts.Add(host, c)
 		return
@@ -69,6 +68,18 @@ func (s *hostStatuses) record(q request, login Login, e *Error) {
 		c.settled = time.Now().Add(unconfirmedFor)
 	}
 	s.hosts.Add(host, c)
+}
+
+// showsOutage returns false if the registry has refused the request, has redirected it, or still scans the image.
+func (e *Error) showsOutage() bool {
+	if e.By != "" || e.Verdict != "" {
+		return false
+	}
+	if Temporary(e) {
+		return true
+	}
+	responded := e.Status != 0 && !e.intercepted
+	return e.general && !responded
 }
 
 func (s *hostStatuses) of(host string) hostStatus {

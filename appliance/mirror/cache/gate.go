@@ -24,9 +24,9 @@ import (
 // denied one has no clients to lose. If the tag serves nothing, it moves immediately.
 //
 // The scanning node judges only stored manifests. So checkMove stores these platforms, without the tag. Later calls
-// find them here, and send no request.
+// find them here, and send no request. If the origin denies one of them, checkMove returns that error.
 func (c *Cache) checkMove(ctx context.Context, w Wanted, origins []meta.Origin) error {
-	if !c.admission.MayDeny(w.Repo) || c.isImmutable(w.Repo, w.Tag) { // the import reports the rule
+	if !c.mayBeDenied(w) || c.isImmutable(w.Repo, w.Tag) { // the import reports the rule
 		return nil
 	}
 	now, err := c.Meta.ResolveTag(w.Repo, w.Tag)
@@ -59,6 +59,9 @@ func (c *Cache) checkMove(ctx context.Context, w Wanted, origins []meta.Origin) 
 	}
 	return c.admission.Hold(w.Repo, verdict, digests)
 }
+
+// mayBeDenied reports whether a gate or a block, here or at the origin, may deny platforms of an image.
+func (c *Cache) mayBeDenied(w Wanted) bool { return w.originMayDeny || c.admission.MayDeny(w.Repo) }
 
 // logHeld logs that a cached tag keeps its image, unless the previous lookup has ended with the same denial.
 func (c *Cache) logHeld(ctx context.Context, repo meta.RepoName, tag meta.Tag, err, previous error) {

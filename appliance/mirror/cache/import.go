@@ -51,6 +51,8 @@ type Wanted struct {
 	Limited bool          // the quotas apply, as to a push
 	Actor   string        // who asked for the import; empty if the importer itself did
 	Read    meta.Manifest // the manifest, if it was already fetched; otherwise without a payload
+
+	originMayDeny bool // the origin has a gate or blocks
 }
 
 // onlyIfCached reports whether a request must be answered without asking upstreams. Either the client demands that (RFC
@@ -168,7 +170,7 @@ func (c *Cache) ImportWanted(ctx context.Context, w Wanted, all ...meta.Origin) 
 	if err := c.admission.CheckBlock(w.Digest); err != nil {
 		return err
 	}
-	if w.Follows && c.admission.MayDeny(w.Repo) {
+	if w.Follows && c.mayBeDenied(w) {
 		if err := c.checkMove(ctx, w, all); err != nil {
 			return err
 		}

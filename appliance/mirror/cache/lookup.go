@@ -220,22 +220,23 @@ func (c *Cache) follows(ctx context.Context, of cachedRepo, tag meta.Tag, absent
 	if err != nil { // the tag is new here: fetching the manifest directly saves a request for its digest
 		return c.importTagged(ctx, of, tag, absent)
 	}
-	var d digest.Digest
-	var stale error // the upstream is a cache, too, and could not confirm d
+	var next remote.TagState
+	var stale error // the upstream is a cache, too, and could not confirm next
 	err = c.askNames(ctx, of.At, true, func(r remote.Repository) (err error) {
-		if d, err = c.Client.Current(ctx, r, string(tag)); d == "" {
+		if next, err = c.Client.StatTag(ctx, r, string(tag)); next.Digest == "" {
 			return err
 		}
 		stale = err
 		return nil
 	})
-	if err != nil || now.Digest == d {
+	if err != nil || now.Digest == next.Digest {
 		return cmp.Or(err, stale)
 	}
 	if !c.Leadership.HasLeader() {
 		return errNoLeader
 	}
-	w := Wanted{Repo: repo, Tag: tag, Digest: d, Named: tag, Again: true, Follows: true}
+	w := Wanted{Repo: repo, Tag: tag, Digest: next.Digest, Named: tag, Again: true, Follows: true}
+	w.originMayDeny = next.MayDeny
 	return cmp.Or(c.ImportWanted(ctx, w, of.At), stale)
 }
 
