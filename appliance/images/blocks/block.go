@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/opencontainers/go-digest"
 
@@ -25,6 +26,8 @@ type Operator struct {
 
 	// Confirm waits until this node has all committed changes. It reports stale if there is no quorum.
 	Confirm func(context.Context) (stale bool, err error)
+	// Unconfirmed returns the names of the other nodes that may lack a committed change.
+	Unconfirmed func(context.Context) (reachable, away []string)
 	// InCluster returns the images that the Kubernetes cluster uses, or nil without a cluster.
 	InCluster func(context.Context) (used meta.InUse, stale, err error)
 	// InRollouts returns the images of each rollout.
@@ -59,6 +62,7 @@ func (o Operator) Block(ctx context.Context, q api.BlockRequest, actor string) (
 		return result, fmt.Errorf("read the platforms of %s: %w", name, err)
 	}
 	block, err := o.storedBlock(name.digest)
+	existed := err == nil
 	if errors.Is(err, meta.ErrNotFound) {
 		block, err = resource.NewBlock(resource.BlockSpec{Digest: name.digest, Image: result.Image, BlockedBy: actor}), nil
 	}
@@ -73,8 +77,21 @@ func (o Operator) Block(ctx context.Context, q api.BlockRequest, actor string) (
 	mergePlatforms(&block.Spec, &result)
 
 	o.addUse(ctx, &result, repos, block.Spec.Denied()) // first, because rollouts drop a blocked image
-	result.Result, err = o.apply(ctx, block, q.DryRun, actor)
-	return result, err
+	if result.Result, err = o.apply(ctx, block, q.DryRun, actor); err != nil {
+		return result, err
+	}
+	if existed || !q.DryRun {
+		o.warnOfUnconfirmed(ctx, name.digest)
+	}
+	return result, nil
+}
+
+// warnOfUnconfirmed names the nodes that may lack the block of d (I16). They serve pulls even without a quorum (I8).
+func (o Operator) warnOfUnconfirmed(ctx context.Context, d digest.Digest) {
+	if nodes := slices.Concat(o.Unconfirmed(ctx)); len(nodes) > 0 {
+		outcome.Warn(ctx, fmt.Sprintf("these nodes have not confirmed the block, and may serve the image until they "+
+			"reach the leader again: %s; to check again, run skerry block --dry-run %s", strings.Join(nodes, ", "), d))
+	}
 }
 
 // begin parses the name in a request. It also lets this node catch up, because a stale tag would mean another image.

@@ -38,10 +38,11 @@ func newWorld(t *testing.T) *world {
 	w, store := &world{T: t}, metatest.Open(t)
 	w.Operator = blocks.Operator{
 		Meta: store, Objects: storedObjects{store: store},
-		Confirm:    func(context.Context) (bool, error) { return false, nil },
-		InCluster:  func(context.Context) (_ meta.InUse, stale, err error) { return w.pods, w.outage, nil },
-		InRollouts: func() (map[string]meta.InUse, error) { return map[string]meta.InUse{"base": w.rollout}, nil },
-		AtSites:    func(context.Context, []api.AffectedImage) ([]api.SiteCopy, error) { return nil, w.outage },
+		Confirm:     func(context.Context) (bool, error) { return false, nil },
+		Unconfirmed: func(context.Context) (reachable, away []string) { return nil, nil },
+		InCluster:   func(context.Context) (_ meta.InUse, stale, err error) { return w.pods, w.outage, nil },
+		InRollouts:  func() (map[string]meta.InUse, error) { return map[string]meta.InUse{"base": w.rollout}, nil },
+		AtSites:     func(context.Context, []api.AffectedImage) ([]api.SiteCopy, error) { return nil, w.outage },
 		Rollouts: func(context.Context, string) (api.Rollouts, error) {
 			return api.Rollouts{Withdrawals: w.withdrawn}, w.outage
 		},
@@ -116,6 +117,35 @@ func (w *world) wantUse(b api.Blocked, want ...string) {
 	}
 	if !slices.Equal(got, want) {
 		w.Errorf("the use is %q, want %q", got, want)
+	}
+}
+
+func TestABlockNamesTheNodesThatMayLackIt(t *testing.T) {
+	w, d := newWorld(t), digest.FromString("bad")
+	warnings := func(dryRun bool) string {
+		ctx := outcome.WithWarnings(t.Context())
+		_, err := w.Block(ctx, api.BlockRequest{Image: d.String(), DryRun: dryRun}, "ann")
+		w.must(err)
+		return strings.Join(outcome.Warnings(ctx), "\n")
+	}
+	slow, down := []string{"n2"}, []string{"n3"}
+	w.Unconfirmed = func(context.Context) (reachable, away []string) {
+		if !w.denies(d) {
+			t.Error("the nodes were asked before the block was stored")
+		}
+		return slow, down
+	}
+	if got := warnings(true); got != "" {
+		t.Errorf("without a block: %s", got)
+	}
+	for _, dryRun := range []bool{false, true} {
+		if got := warnings(dryRun); !strings.Contains(got, "n2, n3") {
+			t.Errorf("dry run %t: got %q, want both nodes", dryRun, got)
+		}
+	}
+	slow, down = nil, nil
+	if got := warnings(true); got != "" {
+		t.Errorf("after all nodes have confirmed: %s", got)
 	}
 }
 
