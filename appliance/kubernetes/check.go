@@ -9,6 +9,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/kube"
@@ -71,6 +72,7 @@ func (o operator) StreamTags(ctx context.Context) *api.StreamTags {
 
 // compareTags adds the tags that differ from their streams to tags.
 func (o operator) compareTags(ctx context.Context, tags *api.StreamTags) error {
+	blocks := admission.New(o.Meta.DB)
 	unlisted := imagestream.Unlisted{Streams: o.streams}
 	err := o.streams.Each(ctx, "", func(l imagestream.Listed) error {
 		behind, err := l.Behind()
@@ -80,7 +82,7 @@ func (o operator) compareTags(ctx context.Context, tags *api.StreamTags) error {
 			if obstacle == nil {
 				obstacle = &imagestream.Obstacle{Kind: imagestream.Missing, Why: "the image is not imported yet"}
 			}
-			tags.First = append(tags.First, findingOf(l.Repo, r, obstacle))
+			tags.First = append(tags.First, findingOf(blocks, l.Repo, r, obstacle))
 		}
 		return errors.Join(err, unlisted.Note(l))
 	})
@@ -94,7 +96,14 @@ func (o operator) compareTags(ctx context.Context, tags *api.StreamTags) error {
 	})
 }
 
-func findingOf(repo meta.RepoName, r imagestream.Reference, o *imagestream.Obstacle) api.StreamFinding {
+// findingOf describes an obstacle. For a blocked image it names the block, because no push, load or retry would help.
+func findingOf(
+	blocks *admission.Checker, repo meta.RepoName, r imagestream.Reference, o *imagestream.Obstacle,
+) api.StreamFinding {
+	denied, blocked := errors.AsType[*admission.DeniedError](blocks.CheckBlock(r.Digest))
+	if blocked && o.Kind != imagestream.Locked { // a lock also stops the image that replaces it
+		o = &imagestream.Obstacle{Kind: imagestream.Missing, Why: denied.Describe()}
+	}
 	return api.StreamFinding{
 		Repository: repo, Tag: r.Tag, Digest: r.Digest, History: r.History, State: string(o.Kind), Problem: o.Why,
 	}
@@ -146,6 +155,7 @@ func (o operator) CheckStream(ctx context.Context, repo meta.RepoName) (c api.St
 		return c, unasked(err)
 	}
 	c.Streams = 1
+	blocks := admission.New(o.Meta.DB)
 	checked := map[digest.Digest]*imagestream.Obstacle{}
 	for _, r := range l.References() {
 		c.References++
@@ -157,7 +167,7 @@ func (o operator) CheckStream(ctx context.Context, repo meta.RepoName) (c api.St
 			obstacle = cmp.Or(checked[r.Digest], obstacle)
 		}
 		if obstacle != nil {
-			c.Findings = append(c.Findings, findingOf(repo, r, obstacle))
+			c.Findings = append(c.Findings, findingOf(blocks, repo, r, obstacle))
 		}
 	}
 	return c, ctx.Err()
