@@ -61,3 +61,12 @@ func TestALoadGoesOnAfterALateBlock(t *testing.T) {
 	}
 	far.holds("app", "b", good)
 }
+
+func TestAHaveListSkipsABlockedImageThatItCannotRead(t *testing.T) {
+	far := newSiteWith(t, pushers{})
+	bad, good := far.push("app", "a", 1, nil, 100), far.push("app", "b", 2, nil, 100)
+	admissiontest.Block(t, far.meta, bad.Digest)
+	if h, err := far.target().Have(t.Context()); err != nil || len(h.Skipped) != 1 || len(h.Blobs) != len(good.blobs) {
+		t.Errorf("got %+v, %v, want the blobs of app:b, and app:a skipped", h, err)
+	}
+}

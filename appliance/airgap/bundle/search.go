@@ -44,7 +44,7 @@ func (t Target) search(ctx context.Context, repositories []string) (*blobSearch,
 
 // skip records why a name of a repository was not read, if the search can go on. Otherwise it returns err.
 func (s *blobSearch) skip(repository, name string, err error) error {
-	if !s.unreadable(err) && !errors.Is(err, remote.ErrTruncated) {
+	if !s.unreadable(err) && !isBlockRefusal(err) && !errors.Is(err, remote.ErrTruncated) {
 		return err
 	}
 	s.skipped = append(s.skipped, Refusal{Name: name, Why: err.Error()})
