@@ -11,7 +11,7 @@ import (
 
 // gate measures the pull of an image that has passed the gate. The earlier program has no gate and no block.
 func (b *Bench) gate(ctx context.Context) error {
-	if b.opts.Before == "" {
+	if b.opts.Before == "" || b.opts.Null {
 		return nil
 	}
 	const repo = "bench/gated"
