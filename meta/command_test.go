@@ -100,6 +100,7 @@ func everyCommand(t testing.TB) [][]byte {
 	w.must(w.ReplaceToken(ctx, meta.Token{Name: "replaced", Secret: "t", Expires: w.now().Add(grace)}, "s"))
 	w.must(w.RaiseLevel(ctx, 15))
 	w.everyGateCommand(1)
+	w.must(w.RaiseLevel(ctx, 16))
 	w.step(time.Hour)
 	seen := map[string]bool{}
 	for _, c := range w.log {

@@ -88,11 +88,12 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{203, "Level15", 15, 0, by((*commandTx).level15)},
 		{204, "SetGate", 15, changesImages, by((*commandTx).setGate)},
 		{205, "SetVerdicts", 15, changesImages, by((*commandTx).setVerdicts)},
+		{206, "Level16", 16, 0, by((*commandTx).level16)},
 	})
 })
 
 // Level is the highest level in the table of commands. A command is not proposed before all nodes have its level.
-const Level = 15
+const Level = 16
 
 // A commandType is a row in the table of commands.
 type commandType struct {

@@ -11,7 +11,9 @@ type Feature int
 
 // These are the features. [Feature.About] describes them.
 const (
-	Gates Feature = iota
+	GatedPushes Feature = iota
+	BlockedCopies
+	Gates
 	Blocks
 	TeamRules
 	RetiredRepositories
@@ -43,6 +45,9 @@ type FeatureInfo struct {
 // About returns the row of f in the table of features.
 func (f Feature) About() FeatureInfo {
 	return [featureCount]FeatureInfo{
+		GatedPushes:   {16, "the gate for pushes", nil, "`pushes` in the gate"},
+		BlockedCopies: {16, "blocks of image IDs", nil, "`skerry block`, or a new `Block`"},
+
 		Gates:     {15, "the vulnerability gate", []uint16{204, 205}, "`gate` in the `Scanner`"},
 		Blocks:    {15, "blocked images", nil, "`skerry block`"},
 		TeamRules: {15, "rules of namespaces", nil, "a retention policy or a tag rule that belongs to a namespace"},
@@ -94,7 +99,7 @@ func (s *Store) Require(ctx context.Context, f Feature) error {
 		return err
 	}
 	now := s.stamp("")
-	for _, empty := range []commandBody{moveTags{stamp: now}, fleets{now}, level14{now}, level15{now}} {
+	for _, empty := range []commandBody{moveTags{stamp: now}, fleets{now}, level14{now}, level15{now}, level16{now}} {
 		if t := typeOf(empty); t.level == about.Level {
 			return s.proposeFor(ctx, about.Name, t, empty, nil)
 		}

@@ -44,3 +44,8 @@ func (*commandTx) level14(*level14) (any, error) { return nil, nil }
 type level15 struct{ stamp }
 
 func (*commandTx) level15(*level15) (any, error) { return nil, nil }
+
+// level16 is a command behind [Store.Require]. It only raises the cluster to the level of release 1.6.
+type level16 struct{ stamp }
+
+func (*commandTx) level16(*level16) (any, error) { return nil, nil }

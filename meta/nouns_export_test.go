@@ -40,7 +40,7 @@ func (s *Store) Allows() error { return s.allowed(&commandType{level: Level + 1}
 
 // RaiseLevel proposes the command that only raises the cluster to a level.
 func (s *Store) RaiseLevel(ctx context.Context, level int) error {
-	empty := map[int]commandBody{14: level14{s.stamp("")}, 15: level15{s.stamp("")}}
+	empty := map[int]commandBody{14: level14{s.stamp("")}, 15: level15{s.stamp("")}, 16: level16{s.stamp("")}}
 	return s.propose(ctx, empty[level], nil)
 }
 
