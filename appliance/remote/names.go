@@ -42,9 +42,14 @@ func (c *Client) Resolve(ctx context.Context, r Repository, tag string) (digest.
 // Current is like [Client.Resolve]. If the registry marks its response as stale, Current returns the digest together
 // with [ErrStale].
 func (c *Client) Current(ctx context.Context, r Repository, tag string) (digest.Digest, error) {
-	state, err := c.StatTag(ctx, r, tag)
+	request := accepted()
+	request.Set(HeadPoll, "true")
+	state, err := c.statTag(ctx, r, tag, request)
 	return state.Digest, err
 }
+
+// HeadPoll is the header of a HEAD request that is not part of a pull. Skerry does not count that as use of the image.
+const HeadPoll = "Skerry-Poll"
 
 // HeadMayDeny is the header in which Skerry sends [TagState.MayDeny].
 const HeadMayDeny = "Skerry-May-Deny"
@@ -55,10 +60,14 @@ type TagState struct {
 	MayDeny bool // a gate or a block of the registry may deny platforms of the image
 }
 
-// StatTag is [Client.Current] with all that the registry says.
+// StatTag is [Client.Current] for the pull of a client, so another Skerry counts it as use of the image.
 func (c *Client) StatTag(ctx context.Context, r Repository, tag string) (TagState, error) {
+	return c.statTag(ctx, r, tag, accepted())
+}
+
+func (c *Client) statTag(ctx context.Context, r Repository, tag string, request http.Header) (TagState, error) {
 	var head http.Header
-	err := c.askDocument(ctx, r, http.MethodHead, "manifests/"+tag, accepted(), func(answer *http.Response) error {
+	err := c.askDocument(ctx, r, http.MethodHead, "manifests/"+tag, request, func(answer *http.Response) error {
 		head = answer.Header
 		return nil
 	})

@@ -107,7 +107,7 @@ func Lacks(index []ocispec.Descriptor, platforms []Platform) (has []string) {
 // platform, so it returns none for them.
 func (c *Client) Listed(ctx context.Context, r Repository, payload []byte) ([]ocispec.Descriptor, error) {
 	m := manifest.Stored(payload) // the caller refuses an invalid one when it copies the image
-	if len(m.Manifests) > 0 || m.Config == nil || !manifest.IsImageConfig(m.Config.MediaType) {
+	if len(m.Manifests) > 0 || !m.HasPlatform() {
 		return m.Manifests, nil
 	}
 	text, err := c.imageConfig(ctx, r, m.Config.Digest)

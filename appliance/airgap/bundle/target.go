@@ -293,7 +293,8 @@ type RefusedError struct {
 	Status int
 	Words  string // the registry's message
 
-	blocked bool // see saysBlocked
+	blocked bool        // see saysBlocked
+	head    http.Header // of the response
 }
 
 // Error implements error.
@@ -318,5 +319,6 @@ func refusal(doing string, answer *http.Response) error {
 	}
 	return &RefusedError{
 		Doing: doing, Status: answer.StatusCode, Words: fmt.Sprintf("%.2000s", words), blocked: saysBlocked(answer),
+		head: answer.Header,
 	}
 }

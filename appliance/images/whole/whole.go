@@ -118,7 +118,7 @@ func (c imageCheck) manifest(ctx context.Context, n graph.Node) (string, error) 
 	if len(m.Manifests) > 0 || n.Parent != "" {
 		return c.platformMismatch(m.Manifests), nil
 	}
-	return c.platform(ctx, m.Config)
+	return c.platform(ctx, m)
 }
 
 // platformMismatch returns a message if none of the images is for a wanted platform.
@@ -131,11 +131,11 @@ func (c imageCheck) platformMismatch(images []ocispec.Descriptor) string {
 }
 
 // platform checks the platform in the configuration of an image.
-func (c imageCheck) platform(ctx context.Context, config *ocispec.Descriptor) (string, error) {
-	if c.Read == nil || config == nil || !manifest.IsImageConfig(config.MediaType) {
+func (c imageCheck) platform(ctx context.Context, m manifest.Manifest) (string, error) {
+	if c.Read == nil || !m.HasPlatform() {
 		return "", nil
 	}
-	text, err := c.Read(ctx, c.repo, config.Digest, manifest.ConfigBytesMax)
+	text, err := c.Read(ctx, c.repo, m.Config.Digest, manifest.ConfigBytesMax)
 	if err != nil && !errors.Is(err, plain.ErrLimit) {
 		return "", err
 	}
