@@ -101,6 +101,10 @@ func (o operator) Prune(ctx context.Context, q api.PruneRequest, actor string) (
 	return o.a.gc.Prune(ctx, q, actor)
 }
 
+func (o operator) Untagged(ctx context.Context, v api.Viewer) (api.UntaggedImages, error) {
+	return o.a.gc.Untagged(ctx, v)
+}
+
 func (o operator) Scrub(
 	ctx context.Context, q api.ScrubRequest, progress func(api.ScrubReport),
 ) (api.ScrubReport, error) {

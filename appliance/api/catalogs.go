@@ -30,14 +30,28 @@ type Catalog struct {
 	Digest     digest.Digest `json:"digest,omitempty"`
 	Filtered   bool          `json:"filtered,omitempty"`
 	Since      time.Time     `json:"since,omitzero"` // when the repository was created
+	// RenamedTo lists the catalogs that bundles now update instead, because of targetCatalog or targetTag.
+	RenamedTo []string `json:"renamedTo,omitempty"`
+	// Sources is set for a catalog that no bundle has brought under its usual name.
+	Sources []OperatorSource `json:"sources,omitempty"`
+	Problem string           `json:"problem,omitempty"` // why the Sources are unknown
+}
+
+// A OperatorSource is a registry from which a catalog takes operators.
+type OperatorSource struct {
+	Registry string   `json:"registry"`
+	Prefixes []string `json:"prefixes,omitempty"` // replace the host in the names here; the usual rule does not reach them
+	Missing  int      `json:"missing,omitempty"`  // the number of images to which no mirror can lead
 }
 
 // Image returns REPOSITORY:TAG, or REPOSITORY@DIGEST for a catalog without a tag.
-func (c Catalog) Image() string {
-	if c.Tag == "" {
-		return string(c.Repository) + "@" + c.Digest.String()
+func (c Catalog) Image() string { return imageName(c.Repository, c.Tag, c.Digest) }
+
+func imageName(repo meta.RepoName, tag meta.Tag, d digest.Digest) string {
+	if tag == "" {
+		return string(repo) + "@" + d.String()
 	}
-	return string(c.Repository) + ":" + string(c.Tag)
+	return string(repo) + ":" + string(tag)
 }
 
 // CatalogSetup is what a cluster needs to install operators from this registry.
@@ -50,12 +64,16 @@ type CatalogSetup struct {
 // A Release is a release image of OpenShift.
 type Release struct {
 	Repository meta.RepoName   `json:"repository"`
-	Tag        meta.Tag        `json:"tag"`
+	Tag        meta.Tag        `json:"tag"` // "" for a release that was loaded by its digest
 	Sources    []ReleaseSource `json:"sources"`
 	Problem    string          `json:"problem,omitempty"` // why the components are unknown; Sources is then empty
 	Digest     digest.Digest   `json:"digest,omitempty"`
 	Signatures [][]byte        `json:"signatures,omitempty"` // of GPG; unverified if no known key has signed
+	Cached     bool            `json:"cached,omitempty"`     // a cache has fetched it, and can evict it
 }
+
+// Image returns REPOSITORY:TAG, or REPOSITORY@DIGEST for a release without a tag.
+func (r Release) Image() string { return imageName(r.Repository, r.Tag, r.Digest) }
 
 // A ReleaseSource is a repository of another registry from which a release takes components.
 type ReleaseSource struct {

@@ -109,7 +109,7 @@ func (h *handler) routes() []route {
 			h.importRoute(), h.mirrorPlanRoute(), h.admitRoute(), h.retentionRoute(), h.catalogsRoute(),
 			h.catalogSetupRoute(),
 			h.releasesRoute(), h.updateSetupRoute(), h.diagnoseRoute(), h.openAPIRoute(),
-			h.readyRoute(), h.upstreamRoute(), h.scanRoute(), h.activitiesRoute(),
+			h.readyRoute(), h.upstreamRoute(), h.scanRoute(), h.activitiesRoute(), h.untaggedRoute(),
 		},
 	)
 }

@@ -43,6 +43,8 @@ type Operator interface {
 	Collect(ctx context.Context, q CollectRequest) (CollectReport, error)
 	// Prune runs the pruner now. For fields of r that are nil, it uses the values of the ImagePruner.
 	Prune(ctx context.Context, r PruneRequest, actor string) (meta.PruneReport, error)
+	// Untagged lists the images without a tag that the pruner keeps, and that the viewer may pull.
+	Untagged(ctx context.Context, v Viewer) (UntaggedImages, error)
 	// Scrub reads and verifies every blob.
 	Scrub(ctx context.Context, r ScrubRequest, progress func(ScrubReport)) (ScrubReport, error)
 	// Check verifies the invariants of the metadata, and compares the metadata with the stored blobs. It calls found for

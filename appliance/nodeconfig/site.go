@@ -25,6 +25,10 @@ type Site struct {
 	// ClusterCatalogs are the Catalogs that may also get a ClusterCatalog. They must be file-based.
 	ClusterCatalogs  []string
 	FilteredCatalogs []string // the Catalogs that offer only a part of the vendor's
+	// RenamedCatalogs maps a catalog that bundles no longer update to the catalogs that they update instead.
+	RenamedCatalogs map[string][]string
+	// OperatorPrefixes maps a registry to the prefixes below which other tools have stored its operators.
+	OperatorPrefixes map[string][]string
 	Releases         []Release
 	Updates          Updates
 }
