@@ -111,14 +111,18 @@ func (a *Appliance) waitFor(ctx context.Context, what string) {
 	if a.cfg.Waiting != nil {
 		a.cfg.Waiting(message)
 	}
+	if a.from.gaveUp() && a.cfg.Repairing != nil { // the supervisor's watchdog is already running
+		a.cfg.Repairing(message)
+	}
 	if a.starting != nil {
 		a.starting.Set(message)
 		return
 	}
-	if a.from.socket(controlSocket) != nil { // commands wait until the appliance has reopened
+	kept := a.from.socket(controlSocket)
+	if kept != nil && !a.from.gaveUp() { // commands wait until the appliance has reopened
 		return
 	}
-	if l, err := a.dir.Listen(ctx, nil); err == nil { // listen reports the error
+	if l, err := a.dir.Listen(ctx, kept); err == nil { // listen reports the error
 		a.starting = server.NewStarting(l, message)
 	}
 }

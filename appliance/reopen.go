@@ -9,14 +9,15 @@ import (
 	"os"
 	"time"
 
+	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/appliance/storage"
 	"skerry.dev/skerry/appliance/wait"
 )
 
-// ErrReopen is the result of [Appliance.Run] if the blobs move to another storage, or the metadata needs a repair.
-// The caller must then call [Appliance.Reopen].
+// ErrReopen is the result of [Appliance.Run] if the blobs move to another storage, the metadata needs a repair, or
+// the node gives up an unused registry. The caller must then call [Appliance.Reopen].
 var ErrReopen = storage.ErrReopen
 
 // acceptGrace is the time that an accepted connection has to reach the HTTP server before the appliance reopens.
@@ -71,6 +72,9 @@ func (s *inheritedState) location() *storage.Location {
 	}
 	return s.next
 }
+
+// gaveUp reports whether the previous appliance has given up its registry.
+func (s *inheritedState) gaveUp() bool { return s != nil && errors.Is(s.cause, cluster.ErrGivenUp) }
 
 // startTime returns the time at which the first appliance was opened.
 func (s *inheritedState) startTime() time.Time {
@@ -178,7 +182,8 @@ func (a *Appliance) Reopen(ctx context.Context) (*Appliance, error) {
 	cfg, kept := a.live.Now(), a.kept
 	a.kept = nil
 	a.objects.NoteTransitions(ctx)
-	if err := a.Close(); err != nil && a.cause == nil { // a corrupt database closes with an error
+	mayFail := a.cause != nil && !errors.Is(a.cause, cluster.ErrGivenUp) // a corrupt database closes with an error
+	if err := a.Close(); err != nil && !mayFail {
 		return nil, errors.Join(err, kept.close())
 	}
 	return openRepaired(ctx, cfg, inheritedState{next: a.next, sockets: kept, started: a.started, cause: a.cause}, a.log)

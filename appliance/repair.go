@@ -17,6 +17,7 @@ import (
 // openRepaired is openOnAnyDisk, after a repair if the metadata is corrupt. It closes the sockets of from.
 func openRepaired(ctx context.Context, cfg Config, from inheritedState, log *slog.Logger) (*Appliance, error) {
 	defer func() { _ = from.sockets.close() }() // the listeners have their own descriptors
+	ctx = cluster.Automatic(ctx)
 	for pause := time.Duration(0); ; pause = time.Second {
 		if cluster.NeedsRepair(from.cause) {
 			if err := repair(ctx, cfg, &from, log); err != nil {
@@ -24,6 +25,9 @@ func openRepaired(ctx context.Context, cfg Config, from inheritedState, log *slo
 			}
 		}
 		a, err := openOnAnyDisk(ctx, cfg, from, log)
+		if errors.Is(err, cluster.ErrGivenUp) && pause == 0 { // a second time, the registry was not set aside
+			continue
+		}
 		if !cluster.NeedsRepair(err) || !wait.For(ctx, pause) {
 			return a, err
 		}

@@ -40,11 +40,12 @@ type Config struct {
 	Offline  bool          // only read the data: connect to no other node, and refuse changes
 	Listener net.Listener  // the public listener, which other nodes use as well; nil if Offline
 
-	Usage    func() (blobstore.Usage, error)        // returns the usage of the disk
-	Pressure func() blobstore.Pressure              // returns its pressure, from memory
-	Location func() string                          // returns the location of the blobs, which all nodes must share
-	Polled   func()                                 // is called after each poll of the other nodes
-	Waiting  func(ctx context.Context, what string) // is called while Open waits for something; may be nil
+	Usage      func() (blobstore.Usage, error)        // returns the usage of the disk
+	Pressure   func() blobstore.Pressure              // returns its pressure, from memory
+	Location   func() string                          // returns the location of the blobs, which all nodes must share
+	OwnsBucket func() bool                            // reports whether a bucket may belong to this registry; may be nil
+	Polled     func()                                 // is called after each poll of the other nodes
+	Waiting    func(ctx context.Context, what string) // is called while Open waits for something; may be nil
 }
 
 // A Cluster is this node's connection to the other nodes. On a single node it is idle until another node joins. Its
@@ -91,6 +92,8 @@ type Cluster struct {
 	stopSearch    func()                       // ends the search for other nodes; nil if it was not started
 	verdict       atomic.Pointer[addressCheck] // on the address of this node; never nil
 	splitCheck    atomic.Pointer[splitCheck]   // with other registries among the peers; never nil
+	unused        unusedMark                   // whether this node may give up its registry
+	awaited       atomic.Pointer[string]       // what giveUpLoop waits for; nil or "" if nothing
 	pollNow       chan struct{}                // gets a value if the next poll should not wait
 
 	refusedRead atomic.Pointer[time.Time] // see RefusesReads
@@ -143,6 +146,9 @@ func (c *Cluster) Open(ctx context.Context) (err error) {
 	if err := c.startLogAndCheckFence(ctx); err != nil {
 		return c.withCorruption(ctx, err)
 	}
+	if err := c.openUnused(ctx); err != nil {
+		return c.withCorruption(ctx, err)
+	}
 	return c.withCorruption(ctx, c.FollowTrust(ctx)) // before clients get a certificate
 }
 
@@ -153,6 +159,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	g.Go(func() error { return c.duplicateLoop(ctx) })
 	g.Go(func() error { return c.historyLoop(ctx) })
 	g.Go(func() error { return c.splitCheckLoop(ctx) })
+	g.Go(func() error { return c.giveUpLoop(ctx) })
 	g.Go(func() error { return c.pollLoop(ctx) })
 	g.Go(func() error { return c.addressLoop(ctx) })
 	g.Go(func() error { return c.nameLoop(ctx) })

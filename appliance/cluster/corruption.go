@@ -36,6 +36,9 @@ func NeedsRepair(err error) bool {
 
 // ReopenCause returns why the node must close and open again, or nil. It reads only memory.
 func (c *Cluster) ReopenCause() error {
+	if c.unused.givenUp.Load() {
+		return ErrGivenUp
+	}
 	if err := c.db.Integrity().Corrupt; err != nil {
 		return err
 	}

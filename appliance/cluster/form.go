@@ -100,7 +100,7 @@ func (c *Cluster) Hello(context.Context) (peer.Hello, error) {
 	if err != nil {
 		return h, err
 	}
-	if h.Cluster == "" {
+	if h.Cluster == "" || h.Origin.Server == "" && c.unused.exists.Load() {
 		return h, errors.New("this node is not registered yet")
 	}
 	return h, c.AdmitPeer("", h.Server)

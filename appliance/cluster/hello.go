@@ -21,9 +21,23 @@ type helloResponse struct {
 
 // ownHello describes this node.
 func (c *Cluster) ownHello() (peer.Hello, error) {
-	past, err := c.History.Read()
-	return peer.Hello{Server: c.Server, Name: c.Settings.Node, Cluster: c.ID(), Origin: c.origin(), History: past}, err
+	past, pastErr := c.History.Read()
+	stats, statsErr := c.db.Stats()
+	unused, err := c.isUnused()
+	h := peer.Hello{
+		Server: c.Server, Name: c.Settings.Node, Cluster: c.ID(), Origin: c.origin(), History: past,
+		Images: &stats.Manifests,
+	}
+	if unused && h.Origin.Server != "" {
+		h.Unused, h.Origin = true, h.Origin.Postdated()
+		h.Witness, h.Expect = c.Settings.Witness, c.Settings.Peers.Expected()
+		h.Stays = !c.asksPeers() || c.OwnsBucket != nil && c.OwnsBucket()
+	}
+	return h, errors.Join(pastErr, statsErr, err)
 }
+
+// asksPeers reports whether the settings let this node ask others for their registry.
+func (c *Cluster) asksPeers() bool { return c.Secret() != "" && len(c.Settings.Peers.Addresses) > 0 }
 
 // sendHellos returns the answers of the peers in the settings. It reuses the earlier answers that still hold.
 func (c *Cluster) sendHellos(ctx context.Context, earlier []helloResponse) []helloResponse {

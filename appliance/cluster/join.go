@@ -73,7 +73,7 @@ func CheckFounded(data string) error {
 func markFounder(d *datadir.Dir) error { return d.Mkdir(datadir.Meta) }
 
 // joins reports whether this node has to join a cluster with a token.
-func (c *Cluster) joins() bool { return c.Member == nil && c.Settings.Join != "" }
+func (c *Cluster) joins() bool { return c.Member == nil && c.Settings.Join != "" && !founded(c.Dir) }
 
 // join lets a new data directory join the cluster that the settings name.
 func (c *Cluster) join(ctx context.Context) error {
@@ -99,8 +99,10 @@ func (c *Cluster) saveMembership(ctx context.Context, admission peer.Admission) 
 		return fmt.Errorf("join the cluster: %w", err)
 	}
 	c.Member = &Member{Cluster: admission.Cluster, Node: meta.NodeID(admission.ID), Joining: true}
+	ca, _ := tls.Fingerprint(admission.CACert) // InstallAuthority has parsed it
 	c.Log.InfoContext(ctx, "joined the cluster",
-		"cluster", admission.Cluster, "node", admission.ID, "members", len(admission.Members))
+		"cluster", admission.Cluster, "node", admission.ID, "members", len(admission.Members),
+		"ca", ca, "admin_password", "the same as on node "+admission.Members[0].Name)
 	return writeMember(c.Dir, c.Member)
 }
 
@@ -117,31 +119,40 @@ func (c *Cluster) finishJoin(ctx context.Context) {
 // joinAgain is the pause between attempts to join, because the other node may still be starting.
 const joinAgain = 2 * time.Second
 
-// requestAdmission asks a member for admission. It repeats the request until an answer is final, or until ctx ends.
-func (c *Cluster) requestAdmission(ctx context.Context) (peer.Admission, error) {
+// requestAdmission asks a member for admission.
+func (c *Cluster) requestAdmission(ctx context.Context) (admission peer.Admission, err error) {
+	m, err := c.applicant()
+	if err != nil {
+		return admission, err
+	}
+	err = c.askWithToken(ctx, func(dial peer.Dial, token peer.Token) (err error) {
+		admission, err = peer.Join(ctx, dial, token, m, PeerErrors()...)
+		return err
+	})
+	return admission, err
+}
+
+// askWithToken repeats a request to the member in the setting join until an answer is final, or until ctx ends.
+func (c *Cluster) askWithToken(ctx context.Context, ask func(peer.Dial, peer.Token) error) error {
 	token, err := peer.ParseToken(c.Settings.Token)
 	if err != nil {
-		return peer.Admission{}, err
+		return err
 	}
 	address, err := config.JoinAddress(c.Settings.Join)
 	if err != nil {
-		return peer.Admission{}, err
-	}
-	m, err := c.applicant()
-	if err != nil {
-		return peer.Admission{}, err
+		return err
 	}
 	dial := func(ctx context.Context) (net.Conn, error) { return tls.DialJoin(ctx, address, token.CAHash) }
 	c.Waiting(ctx, "its peer "+address)
 	for {
-		admission, err := peer.Join(ctx, dial, token, m, PeerErrors()...)
+		err := ask(dial, token)
 		if err == nil || !temporary(err) {
-			return admission, err
+			return err
 		}
 		c.Log.WarnContext(ctx, "cannot join yet", "address", address, "err", err)
 		c.Waiting(ctx, "its peer "+address+": "+err.Error())
 		if !wait.For(ctx, joinAgain) {
-			return peer.Admission{}, errors.Join(ctx.Err(), err)
+			return errors.Join(ctx.Err(), err)
 		}
 	}
 }

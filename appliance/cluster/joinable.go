@@ -24,10 +24,9 @@ func JoinConflicts(s config.Config) (found []config.Conflict) {
 	if _, err := os.Stat(dir.Join(datadir.Member)); !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	switch has := founded(dir); {
+	switch has := founded(dir) && !hasUnusedMark(dir); {
 	case has && s.Join != "" && s.HasPeerPort():
-		check(fmt.Errorf("data directory %s already has a registry and cannot join %s; give an empty data directory, "+
-			"or remove the setting join", s.Data, s.Join), "join", "data")
+		check(errUsed(s), "join", "data")
 		return found
 	case has, s.Join == "" && len(s.Peers.Addresses) == 0:
 		return nil
@@ -52,4 +51,10 @@ func JoinConflicts(s config.Config) (found []config.Conflict) {
 		check(config.CheckAddress(address), "peers")
 	}
 	return found
+}
+
+// errUsed returns the error for a registry that has the setting join, and must not be given up.
+func errUsed(s config.Config) error {
+	return fmt.Errorf("data directory %s already has a registry that may be in use, and cannot join %s; "+
+		"give an empty data directory, or remove the setting join", s.Data, s.Join)
 }

@@ -87,7 +87,7 @@ func (c *Cluster) startLog(ctx context.Context) (err error) {
 		return c.withRemedy(err)
 	}
 	c.atStart, _ = c.Node.Leadership()
-	c.Meta = meta.NewStore(c.db, readOnlyProposer{proposer{c.Node}, c}, meta.StoreConfig{
+	c.Meta = meta.NewStore(c.db, markingProposer{readOnlyProposer{proposer{c.Node}, c}, c}, meta.StoreConfig{
 		Grace: c.Settings.Grace, Self: c.Self, Now: c.Clock.Now, Place: c.Location,
 		Spread: c.Spread,
 	})

@@ -86,9 +86,8 @@ func (c *Cluster) Introduce(ctx context.Context) {
 		if err != nil { // for example because the disk is full; package storage tries again
 			c.Log.WarnContext(ctx, "cannot register this node yet", "err", err)
 		}
-	case nodes == 1 && c.Settings.Peers.Expected() > 1:
-		c.Log.WarnContext(ctx, "this data directory already has a registry and does not join its peers; "+
-			"to join them, give this node an empty data directory")
+	case nodes == 1 && c.Settings.Peers.Expected() > 1 && !c.unused.exists.Load():
+		c.Log.InfoContext(ctx, "this registry counts as used, so it stays; new and unused peers join it")
 	}
 }
 

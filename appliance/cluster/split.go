@@ -60,7 +60,7 @@ func (c *Cluster) origin() peer.Origin {
 
 // splitCheckLoop looks for nodes of other registries among the peers until ctx ends.
 func (c *Cluster) splitCheckLoop(ctx context.Context) error {
-	if c.Secret() == "" || len(c.Settings.Peers.Addresses) == 0 {
+	if !c.asksPeers() {
 		c.setSplitCheck(ctx, splitCheck{})
 		return nil
 	}
@@ -109,27 +109,57 @@ func (c *Cluster) checkSplit(own peer.Hello, foreign []helloResponse) (r splitCh
 			best = other.Hello
 		}
 	}
-	nodes := c.byName(own, foreign)
-	var serving, yielding []string
-	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		if nodes[name].Differs(best) {
-			yielding = append(yielding, name)
-		} else {
-			serving = append(serving, name)
-		}
-	}
 	if own.Differs(best) {
 		r.yields = errYields
 	}
+	nodes := c.byName(own, foreign)
+	cloned := slices.ContainsFunc(foreign, func(h helloResponse) bool { return !h.Origin.Differs(own.Origin) })
+	var serving, yielding, unused []string
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		switch h := nodes[name]; {
+		case !h.Differs(best):
+			serving = append(serving, name)
+		case h.Unused && !cloned:
+			unused = append(unused, name)
+		default:
+			yielding = append(yielding, name)
+		}
+	}
+	if len(yielding) == 0 {
+		r.problem = problem.ClusterIncomplete.New(fmt.Sprintf("The registry on %s serves the clients. Still to join, "+
+			"with an unused registry: %s", strings.Join(serving, ", "), strings.Join(unused, ", ")))
+		return r
+	}
+	origin := best.Origin.String()
+	if best.Unused {
+		origin = "never used"
+	}
 	text := fmt.Sprintf(
 		"The nodes belong to different registries. The one on %s (%s) serves the clients. The one on %s is not ready, "+
-			"and may have images that the first one lacks. %s. To keep it instead, do that with %[1]s",
-		strings.Join(serving, ", "), best.Origin, strings.Join(yielding, ", "), c.wipeRemedy(yielding...))
-	if slices.ContainsFunc(foreign, func(h helloResponse) bool { return !h.Origin.Differs(own.Origin) }) {
+			"and may have images that the first one lacks: %s. %s. To keep it instead, do that with %[1]s",
+		strings.Join(serving, ", "), origin, strings.Join(yielding, ", "),
+		imageCounts(nodes, slices.Concat(serving, yielding)), c.wipeRemedy(yielding...))
+	if cloned {
 		text += ". They began as one registry, for example on a machine that was cloned"
 	}
 	r.problem = problem.TwoRegistries.New(text)
 	return r
+}
+
+// imageCounts returns the number of images in the registry of each named node.
+func imageCounts(nodes map[string]peer.Hello, names []string) string {
+	counts := make([]string, len(names))
+	for i, name := range names {
+		switch n := nodes[name].Images; {
+		case n == nil:
+			counts[i] = name + " has an older version, which reports no number"
+		case *n == 1:
+			counts[i] = name + " has 1 image"
+		default:
+			counts[i] = fmt.Sprintf("%s has %d images", name, *n)
+		}
+	}
+	return strings.Join(counts, "; ")
 }
 
 // byName returns the nodes of all registries. If clones have kept their name, it adds their addresses.
@@ -167,16 +197,23 @@ func (c *Cluster) setSplitCheck(ctx context.Context, r splitCheck) {
 	r.ended = make(chan struct{})
 	c.splitCheck.Store(&r)
 	close(before.ended)
-	if r.problem.Reason != "" {
+	switch {
+	case r.problem.Reason == problem.ClusterIncomplete:
+		c.Log.InfoContext(ctx, "the peers are not one registry yet", "ready", r.yields == nil, "because", r.problem.Text)
+	case r.problem.Reason != "":
 		c.Log.ErrorContext(ctx, "the peers are not one registry", "ready", r.yields == nil, "problem", r.problem.Text)
-	} else if before.problem.Reason != "" {
+	case before.problem.Reason != "":
 		c.Log.InfoContext(ctx, "the peers are one registry again")
 	}
 }
 
 // SplitProblems returns the problem of peers that belong to another registry. It reads only memory.
 func (c *Cluster) SplitProblems() []problem.Problem {
-	if p := c.splitCheck.Load().problem; p.Reason != "" {
+	p := c.splitCheck.Load().problem
+	if why := c.awaited.Load(); why != nil && *why != "" && p.Reason != problem.TwoRegistries {
+		return problem.ClusterIncomplete.If("This registry is unused, and waits for its peers: " + *why)
+	}
+	if p.Reason != "" {
 		return []problem.Problem{p}
 	}
 	return nil

@@ -32,6 +32,9 @@ func (c *Cluster) enter(ctx context.Context) (err error) {
 	if found := JoinConflicts(c.Settings); len(found) > 0 {
 		return found[0]
 	}
+	if err := c.openUnusedMark(); err != nil {
+		return err
+	}
 	if !c.Settings.HasPeerPort() {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"strings"
@@ -38,6 +39,7 @@ type process struct {
 	supervisor *supervisor
 	hangup     <-chan os.Signal
 	sources    settings.Sources // for reloads
+	greeting   io.Writer        // gets the first steps; nil for the journal
 
 	level   logLevel
 	recent  diagnose.Recent                        // the last lines of the log
@@ -81,6 +83,9 @@ func (p *process) reopen(ctx context.Context) error {
 	next, err := p.appliance.Reopen(ctx) // not the context opening, because the new appliance keeps its context
 	if err != nil {
 		return err
+	}
+	if newNode := next.Parts().Cluster.Server != p.appliance.Parts().Cluster.Server; newNode && p.greeting != nil {
+		printFirstSteps(p.greeting, next, &p.conf.Values) // the CA and the password have changed
 	}
 	p.appliance = next
 	p.log.InfoContext(ctx, "reopened", "addr", next.Addr().String())

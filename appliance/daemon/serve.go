@@ -87,7 +87,8 @@ func serveUnder(ctx context.Context, cfg Config, supervisor *supervisor) (err er
 		p.log.WarnContext(ctx, "configuration", "warning", x.Keys[0]+": "+x.Text)
 	}
 	if !toJournal(cfg.Stderr) {
-		printFirstSteps(screen.New(p.conf.Values.Output.Lines), p.appliance, &p.conf.Values)
+		p.greeting = screen.New(p.conf.Values.Output.Lines)
+		printFirstSteps(p.greeting, p.appliance, &p.conf.Values)
 	}
 	serving := []any{"addr", p.appliance.Addr().String(), "tls", p.appliance.TLS()}
 	if fingerprint, err := tls.Fingerprint(p.appliance.CA()); err == nil { // fails without an own CA

@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/blobstore"
 )
 
 const (
@@ -51,6 +53,11 @@ func (s *Store) claimBucket(ctx context.Context) error {
 		s.guard = &history.Guard{Recorder: s.Cluster.History, Bucket: s.Bucket, Every: s.Settings.MarkEvery}
 	}
 	return nil
+}
+
+// MayOwnBucket reports whether there is a bucket that has not rejected this registry.
+func (s *Store) MayOwnBucket() bool {
+	return s.Bucket != nil && !errors.Is(s.Bucket.Err(), blobstore.ErrRefused)
 }
 
 // ExpectCheck lets the status wait for the first check of the bucket. It must be called just before [Store.Run], which

@@ -59,6 +59,10 @@ func TestWhoMayNotJoinIsToldWhy(t *testing.T) {
 	}
 	stranger.Restart() // it founds its own registry
 	stranger.Kill()
+	stranger.refused(t, "an expired token on an unused registry", "expired", join(brief)...)
+	stranger.Restart()
+	stranger.push("team/own", "v0")
+	stranger.Kill()
 	stranger.refused(t, "a registry of its own", "already has a registry", join(token())...)
 
 	first.command("cluster", "remove", "--force", second.name)

@@ -44,6 +44,10 @@ var (
 	UpgradeUnfinished = row("UpgradeUnfinished", Note, Cluster,
 		"Some nodes run an older release.",
 		"[Upgrade](cluster.md#rolling-upgrades-without-downtime) the listed nodes.")
+	ClusterIncomplete = row("ClusterIncomplete", Warning, Cluster,
+		"The nodes have not formed one cluster yet.",
+		"Start all nodes with the same `peers` and cluster secret. Unused registries then [join "+
+			"automatically](cluster.md#set-up-three-nodes).", Degrades)
 	TwoRegistries = row("TwoRegistries", Warning, Cluster,
 		"The nodes belong to different registries.",
 		"Back up a node that is not ready, because it may have images that the other registry lacks. "+

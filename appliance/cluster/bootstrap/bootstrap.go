@@ -71,7 +71,7 @@ func (r *Bootstrap) Hello(context.Context) (peer.Hello, error) {
 // founds the cluster, Hello keeps returning the servers that it was agreed with.
 func (r *Bootstrap) Next(ctx context.Context) (join []string, err error) {
 	for {
-		v := r.conclude(r.probePeers(ctx))
+		v := r.conclude(r.Probe(ctx))
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -99,8 +99,8 @@ func (r *Bootstrap) conclude(sights []ProbeResult) Decision {
 	return v
 }
 
-// probePeers probes all peers concurrently.
-func (r *Bootstrap) probePeers(ctx context.Context) []ProbeResult {
+// Probe probes all peers concurrently.
+func (r *Bootstrap) Probe(ctx context.Context) []ProbeResult {
 	found := make([][]ProbeResult, len(r.cfg.Peers))
 	var all sync.WaitGroup
 	for i, p := range r.cfg.Peers {

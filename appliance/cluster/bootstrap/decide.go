@@ -34,6 +34,9 @@ func Decide(self peer.Hello, agreed []string, sights []ProbeResult) Decision {
 	if join, err := members(sights); err != "" || join != nil {
 		return Decision{Join: join, Wait: err}
 	}
+	if len(unused(sights)) > 0 {
+		return joinUnused(self, sights)
+	}
 	if text := missing(sights); text != "" {
 		return Decision{Wait: text}
 	}
@@ -64,13 +67,13 @@ func Decide(self peer.Hello, agreed []string, sights []ProbeResult) Decision {
 	return v
 }
 
-// members returns the addresses of the nodes that have a cluster. If they have different ones, it returns a description
-// of the conflict instead.
+// members returns the addresses of the nodes that have a used registry. If they have different ones, it returns a
+// description of the conflict instead.
 func members(sights []ProbeResult) (addresses []string, trouble string) {
 	var first ProbeResult
 	for _, s := range sights {
 		switch {
-		case s.Err != nil || s.Hello.Cluster == "":
+		case s.Err != nil || s.Hello.Cluster == "" || s.Hello.Unused:
 		case first.Address == "" || first.Hello.Cluster == s.Hello.Cluster && !first.Hello.Differs(s.Hello):
 			first, addresses = s, append(addresses, s.Address)
 		default:
@@ -108,6 +111,11 @@ func incompatibility(self peer.Hello, here []peer.Hello) string {
 				h.Name, h.Expect, self.Expect)
 		}
 	}
+	return tooFew(self, here)
+}
+
+// tooFew returns a description of the nodes if more are expected, and otherwise "".
+func tooFew(self peer.Hello, here []peer.Hello) string {
 	if len(here) < self.Expect {
 		return fmt.Sprintf("%d of %d nodes are here: %s", len(here), self.Expect, names(here))
 	}

@@ -18,10 +18,11 @@
 //	POST  /peer/v1/diagnose         an archive about the state of the node
 //	ANY   /peer/v1/public/…         a client's request, for the node that it concerns
 //	POST  /peer/v1/join             become a member; over skerry-join/1, or forwarded to the leader
+//	POST  /peer/v1/token            check a join token without joining; over skerry-join/1
 //	POST  /peer/v1/hello            find a cluster; over skerry-join/1
 //
 // A node must be a member to send requests. The certificate of the connection and Config.Member decide that. A node
-// that joins is not a member yet, so it may only send the last two. It needs a [Token], or the cluster's [Secret].
+// that joins is not a member yet, so it may only send the last three. It needs a [Token], or the cluster's [Secret].
 //
 // Errors keep their identity between nodes. Both sides have the same list of [Sentinel] errors. If an error of the
 // other node matches one of them, the [RemoteError] here matches it, too. If there was no answer, [ErrNotSent] means

@@ -190,10 +190,10 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) {
 	h.errors.writeError(w, err)
 }
 
-// admit returns an error if the sender is not a member. A node that joins may only send its two requests.
+// admit returns an error if the sender is not a member. A node that joins may only send its three requests.
 func (h *handler) admit(w http.ResponseWriter, id identity, r *http.Request) error {
 	switch {
-	case id.protocol == protocolJoin && (r.URL.Path == pathJoin || r.URL.Path == pathHello):
+	case id.protocol == protocolJoin && (r.URL.Path == pathJoin || r.URL.Path == pathHello || r.URL.Path == pathToken):
 		w.Header().Set("Connection", "close") // the node needs no second request
 		return nil
 	case id.protocol != protocolPeer || id.server == "":
@@ -280,6 +280,8 @@ func (h *handler) postRoute(path string) (call func(http.ResponseWriter, *http.R
 		call = h.dialBack
 	case path == pathJoin:
 		call = h.join
+	case path == pathToken:
+		call = h.checkToken
 	case path == pathHello:
 		call = h.hello
 	}

@@ -18,6 +18,12 @@ type Hello struct {
 	Origin  Origin `json:"origin,omitzero"`   // zero if the node has no cluster, or an older version
 	// History tells the registry from its clones, which have the same Origin.
 	History history.History `json:"history,omitzero"`
+	Images  *int64          `json:"images,omitempty"` // the number of manifests; nil before release 1.6.0
+
+	// Unused is set by a single node whose registry was never used. Its Origin is [Origin.Postdated].
+	Unused bool `json:"unused,omitempty"`
+	// Stays is set if such a node cannot join another unused one, because it has no peers, or owns the bucket.
+	Stays bool `json:"stays,omitempty"`
 
 	Witness bool     `json:"witness,omitempty"` // whether the node is a witness, which cannot found a cluster
 	Expect  int      `json:"expect,omitempty"`  // how many nodes it waits for

@@ -28,6 +28,14 @@ func (o Origin) Precedes(other Origin) bool {
 	return o.Time.After(other.Time) == o.Restored
 }
 
+// Postdated returns the origin that an unused registry announces. So each used registry precedes it, even for releases
+// that do not know [Hello.Unused]. Unused registries keep their order.
+func (o Origin) Postdated() Origin {
+	const years = 1200 // the calendar repeats after 400 years
+	o.Time = o.Time.UTC().AddDate(years, 0, 0)
+	return o
+}
+
 // String describes the origin for messages.
 func (o Origin) String() string {
 	how := "founded "

@@ -39,6 +39,7 @@ const (
 	pathTry       = "/peer/v1/try"
 	pathPublic    = "/peer/v1/public" // the original path follows
 	pathJoin      = "/peer/v1/join"
+	pathToken     = "/peer/v1/token"
 	pathHello     = "/peer/v1/hello"
 )
 

@@ -15,7 +15,8 @@ import (
 )
 
 // The names of the files and directories in a data directory. Package backup adds "backups", with the results of the
-// last backups. A salvage adds "original-TIME", with the files that it has replaced.
+// last backups. A salvage adds "original-TIME", with the files that it has replaced. [Dir.SetAside] adds
+// "unused-TIME".
 //
 // A node creates lock, Socket, ClusterSecret, Members, NodeKeys, Spare and Trust again if they are lost. The loss of
 // the other files has these effects:
@@ -28,6 +29,7 @@ import (
 //   - Member: the node acts as the founder of a cluster. It must join again with an empty directory.
 //   - NodeKey: the node creates a new key. After a rotation of the CA, it must be removed, and join again.
 //   - Left: the node does not empty the directory at its next start, and the other nodes reject it.
+//   - NeverUsed: the registry counts as used, and does not join another one.
 //   - Removed: the node may serve clients until it reaches a peer.
 //   - Position: the node may not notice that Meta and Raft are both outdated.
 //   - Corrupt, Repaired: the node detects the corruption again, and repairs it without waiting.
@@ -41,6 +43,7 @@ import (
 const (
 	lock            = "lock"             // locked by the process that uses the directory
 	Left            = "left"             // marks a node that has left its cluster and needs its data no more
+	NeverUsed       = "never-used"       // marks a registry that may be given up to join another one
 	Removed         = "removed"          // marks a node that its peers have rejected as removed
 	ClusterSecret   = "cluster-secret"   // the last cluster secret from Kubernetes
 	Addresses       = "addresses"        // the IP addresses at which the other nodes have last answered
@@ -209,8 +212,11 @@ func (d *Dir) Close() error {
 }
 
 // Renew empties the directory of a node that has left its cluster. Other nodes have its blobs, and the next start
-// creates a new node. In all other directories Renew does nothing.
+// creates a new node. Renew also completes an interrupted [Dir.SetAside]. In all other directories it does nothing.
 func (d *Dir) Renew() error {
+	if err := d.resumeSetAside(); err != nil {
+		return err
+	}
 	if !d.has(Left) {
 		return nil
 	}
