@@ -135,12 +135,14 @@ func (db *DB) save(h *dbHandle, m logPosition) error {
 	}
 	db.hooks.at("checkpoint.synced")
 	c := currentState{name: h.name, pageSize: len(metas) / 2, index: m.index, metas: metas}
-	if err := c.writeTemp(db.cfg.Dir); err != nil {
+	dir, err := c.prepare(db.cfg.Dir)
+	if err != nil {
 		h.unpinNewest()
 		return full(fmt.Errorf("write %s: %w", currentName, err))
 	}
+	defer dir.Close()
 	db.hooks.at("checkpoint.current-written")
-	if err := c.publish(db.cfg.Dir); err != nil {
+	if err := c.publish(dir); err != nil {
 		return db.stop(fmt.Errorf("publish %s: %w", currentName, err))
 	}
 	db.hooks.at("checkpoint.renamed")

@@ -102,7 +102,29 @@ func (c currentState) reserveTemp(dir string, extend extender) {
 
 // publish renames the file from writeTemp to CURRENT. A crash before the rename leaves the old one, and a crash after
 // the sync of the directory the new one. In between, or after an error, it may be either.
-func (c currentState) publish(dir string) error {
-	path := filepath.Join(dir, currentName)
-	return durable.Rename(path+tempSuffix, path)
+//
+// dir must be open already, because clients can take all free descriptors at any moment.
+func (c currentState) publish(dir *os.File) error {
+	path := filepath.Join(dir.Name(), currentName)
+	if err := os.Rename(path+tempSuffix, path); err != nil {
+		return err
+	}
+	return durable.SyncOpenDir(dir)
+}
+
+// prepare is writeTemp, and returns the directory for publish. The caller must close it.
+func (c currentState) prepare(dir string) (*os.File, error) {
+	if err := c.writeTemp(dir); err != nil {
+		return nil, err
+	}
+	return os.Open(dir)
+}
+
+// write replaces CURRENT, for a database that is not open.
+func (c currentState) write(path string) error {
+	dir, err := c.prepare(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.publish(dir), dir.Close())
 }

@@ -76,14 +76,16 @@ func (db *DB) replace(h *dbHandle, c currentState, m logPosition, nodes []Node, 
 	if err := cmp.Or(db.corruption(), db.stale); err != nil {
 		return errors.Join(err, db.discard(h))
 	}
+	var dir *os.File
 	err := durable.SyncDir(db.cfg.Dir) // the directory entry must be durable before CURRENT refers to it
 	if err == nil {
-		err = c.writeTemp(db.cfg.Dir)
+		dir, err = c.prepare(db.cfg.Dir)
 	}
 	if err != nil {
 		return full(errors.Join(fmt.Errorf("write %s: %w", currentName, err), db.discard(h)))
 	}
-	if err := c.publish(db.cfg.Dir); err != nil {
+	defer dir.Close()
+	if err := c.publish(dir); err != nil {
 		h.abandon()
 		db.stale = fmt.Errorf("%w: publish %s: %w", ErrStale, currentName, err)
 		return db.stale

@@ -101,10 +101,7 @@ func (db *DB) create() error {
 	if err := durable.SyncDir(db.cfg.Dir); err != nil { // the name must be durable before CURRENT refers to it
 		return err
 	}
-	if err := c.writeTemp(db.cfg.Dir); err != nil {
-		return err
-	}
-	if err := c.publish(db.cfg.Dir); err != nil {
+	if err := c.write(db.cfg.Dir); err != nil {
 		return err
 	}
 	return durable.SyncDir(filepath.Dir(db.cfg.Dir))

@@ -205,10 +205,7 @@ func (r dbRepair) publish() error {
 		}
 	}
 	point.At("repair.old-kept")
-	if err := c.writeTemp(r.dir); err != nil {
-		return err
-	}
-	return c.publish(r.dir)
+	return c.write(r.dir)
 }
 
 func readCurrent(dir string) (currentState, error) {

@@ -217,6 +217,9 @@ func (s *logStore) StoreLogs(entries []*hraft.Log) error {
 	if err := s.recoverLocked(); err != nil {
 		return err
 	}
+	if err := s.dropOutdatedLocked(entries[0].Index); err != nil {
+		return err
+	}
 	addSums(entries)
 	err := s.wal.StoreLogs(entries)
 	if err != nil {
@@ -237,6 +240,15 @@ func (s *logStore) StoreLogs(entries []*hraft.Log) error {
 	point.At("raft.appended")
 	s.appendedLocked(entries)
 	return nil
+}
+
+// dropOutdatedLocked deletes a log that a snapshot has overtaken, because next could never follow it. hashicorp/raft
+// tries that only once, and ignores a failure, such as a lack of file descriptors.
+func (s *logStore) dropOutdatedLocked(next uint64) error {
+	if s.last == 0 || next <= s.last+1 || next > s.checkpoint()+1 {
+		return nil
+	}
+	return s.deleteLocked(0, s.last)
 }
 
 // appendedLocked updates what the node needs to know about the log.
@@ -276,6 +288,10 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 	if err := s.recoverLocked(); err != nil {
 		return err
 	}
+	return s.deleteLocked(first, last)
+}
+
+func (s *logStore) deleteLocked(first, last uint64) error {
 	point.At("raft.before-truncate")
 	if err := s.wal.DeleteRange(first, last); err != nil {
 		s.broken = true
