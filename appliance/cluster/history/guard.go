@@ -9,8 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"skerry.dev/skerry/blobstore"
 )
 
 var (
@@ -66,6 +64,8 @@ type guardState struct {
 	last     mark      // the last mark that the bucket has acknowledged
 	asked    time.Time // when the wait for an answer began; zero if there was none
 	rejected string    // the last run for which the bucket has rejected a mark
+	failure  error     // why the last mark was not written; nil if it was
+	failed   time.Time // when that was
 }
 
 // A survey has the marks of a bucket, as a history sees them.
@@ -80,7 +80,7 @@ func (s survey) forked() bool { return len(s.foreign) > 0 && !s.claimed }
 // Forked reports whether the last check has found a foreign mark. It reads only memory.
 func (g *Guard) Forked() bool { return g.forked.Load() }
 
-// Check updates the marks if this node leads.
+// Check updates the marks if this node leads. Of several failed writes in a row, it returns only the first error.
 func (g *Guard) Check(ctx context.Context) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -88,7 +88,11 @@ func (g *Guard) Check(ctx context.Context) error {
 		g.forked.Store(false) // the leader reports it
 		return nil
 	}
-	return g.updateLocked(ctx)
+	failing := g.state.failure != nil
+	if err := g.updateLocked(ctx, 0); err != nil || failing {
+		return err
+	}
+	return g.state.failure
 }
 
 // Approve returns nil if the caller can delete a batch of blobs now. It returns [ErrForked], [ErrWaiting] and
@@ -98,7 +102,7 @@ func (g *Guard) Approve(ctx context.Context) error {
 	defer g.mu.Unlock()
 	leading := g.Recorder.Leading()
 	if leading {
-		if err := g.updateLocked(ctx); err != nil {
+		if err := g.updateLocked(ctx, g.Every); err != nil { // a full bucket may let each write time out
 			return err
 		}
 	}
@@ -123,13 +127,13 @@ func (g *Guard) Stop(ctx context.Context) error {
 	if !g.Recorder.Leading() {
 		return nil
 	}
-	if err := g.updateLocked(ctx); err != nil || g.waitingLocked() {
+	if err := g.updateLocked(ctx, 0); err != nil || g.waitingLocked() {
 		return err
 	}
-	last := g.state.last
-	if last.name == "" { // the bucket rejects marks
-		return nil
+	if g.state.failure != nil {
+		return g.state.failure
 	}
+	last := g.state.last
 	if err := g.Bucket.PutMark(ctx, newMark(last.position, stoppedSuffix).name); err != nil {
 		return err
 	}
@@ -172,8 +176,9 @@ func (g *Guard) survey(ctx context.Context) (s survey, err error) {
 	return s, nil
 }
 
-// updateLocked writes a mark if the position has changed, and then removes the marks that it replaces.
-func (g *Guard) updateLocked(ctx context.Context) error {
+// updateLocked writes a mark if the position has changed, and then removes the marks that it replaces. It does not
+// repeat a failed write within the time retryAfter.
+func (g *Guard) updateLocked(ctx context.Context, retryAfter time.Duration) error {
 	if err := g.Recorder.Begin(ctx); err != nil {
 		return err
 	}
@@ -190,7 +195,7 @@ func (g *Guard) updateLocked(ctx context.Context) error {
 	if !s.Current || !g.Recorder.Leading() {
 		return ErrFollower
 	}
-	replaced, err := g.markLocked(ctx, s)
+	replaced, err := g.markLocked(ctx, s, retryAfter)
 	if err != nil {
 		return err
 	}
@@ -213,21 +218,26 @@ func (g *Guard) answerLocked(ctx context.Context) (History, error) {
 }
 
 // markLocked writes a mark if one is due, and returns the own marks that are no longer needed.
-func (g *Guard) markLocked(ctx context.Context, s survey) (replaced []mark, err error) {
+func (g *Guard) markLocked(ctx context.Context, s survey, retryAfter time.Duration) (replaced []mark, err error) {
 	now := newMark(s.position(), "")
 	newRun := now.run != g.state.last.run
 	advanced := now.index != g.state.last.index && len(s.own) < marksMax
 	if newRun || advanced {
-		err := g.Bucket.PutMark(ctx, now.name)
-		if errors.Is(err, blobstore.ErrFull) || errors.Is(err, blobstore.ErrRefused) {
-			// A bucket over its quota must still be emptied (I9). A copy that can push leaves a mark during the wait.
+		begun := time.Now()
+		if g.state.failure == nil || time.Since(g.state.failed) >= retryAfter {
+			err := g.Bucket.PutMark(ctx, now.name)
+			if err != nil && ctx.Err() != nil {
+				return nil, err
+			}
+			g.state.failure, g.state.failed = err, time.Now()
+		}
+		if g.state.failure != nil {
+			// A full bucket must still be emptied (I9), and each store has another error for that. A copy that can push
+			// leaves a mark during the wait.
 			if newRun && g.state.rejected != now.run {
-				g.state.rejected, g.state.asked = now.run, time.Now()
+				g.state.rejected, g.state.asked = now.run, begun
 			}
 			return nil, nil
-		}
-		if err != nil {
-			return nil, err
 		}
 		g.state.last = now
 	}
