@@ -22,6 +22,7 @@ type NodeStatus struct {
 	Free      int64
 	Capacity  int64
 	Latency   time.Duration
+	RoundTrip time.Duration // the shortest Latency of the last minutes
 	Version   string
 	behind    uint64    // entries that this node had applied at the poll, and the other one had not
 	clock     time.Time // of the node, at the time of the poll; zero if an older version does not send it
@@ -31,6 +32,7 @@ type NodeStatus struct {
 	led time.Time // the last poll at which the node had a leader other than this node
 
 	applied                   uint64
+	appliedAtReturn           uint64 // as of the first response after a failed poll
 	leader, unreachableLeader string // see [peer.Status]
 	unhealthy                 bool
 	Problems                  []peer.Problem    // nil after a failed poll
@@ -157,6 +159,14 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 	applied := c.Node.Status().AppliedIndex
 	c.mu.Lock()
 	before := c.seen[n.ID]
+	seen.RoundTrip = seen.Latency
+	if before.RoundTrip > 0 { // it rises slowly, in case that the node has moved
+		seen.RoundTrip = min(seen.Latency, before.RoundTrip+before.RoundTrip/32)
+	}
+	seen.appliedAtReturn = before.appliedAtReturn
+	if before.cause != nil {
+		seen.appliedAtReturn = seen.applied
+	}
 	seen.led = seen.lastLed(before, c.Server)
 	seen.metadata = before.metadata.next(s.Total, applied, c.totalAt)
 	c.seen[n.ID] = seen
@@ -211,6 +221,12 @@ func (s NodeStatus) refuses() bool { return s.cause != nil && s.cause.answers }
 func (c *Cluster) PollFailed(id meta.NodeID) bool {
 	seen, _ := c.LastStatus(id)
 	return seen.cause != nil
+}
+
+// OutOfTouch reports whether the node did not answer the last poll, or this node still lacks changes from such a time.
+func (c *Cluster) OutOfTouch(id meta.NodeID) bool {
+	seen, _ := c.LastStatus(id)
+	return seen.cause != nil || c.Node.Status().AppliedIndex < seen.appliedAtReturn
 }
 
 // LastStatus returns the state of a node as of the last poll. It returns false if the node was never polled.

@@ -159,6 +159,7 @@ type nodeAvailability struct {
 	node                      meta.NodeID
 	away, full, neverAnswered bool
 	machine                   string
+	outOfTouch                bool // hints were lost, and pushes did not wait for this copy
 }
 
 // NodesPolled lets the replicator check all blobs again if the state of a node has changed. It must be called after
@@ -168,7 +169,7 @@ func (s *Store) NodesPolled() {
 	for _, n := range s.Meta.Nodes() {
 		if !n.Gone() {
 			c := s.condition(n.ID)
-			now = append(now, nodeAvailability{n.ID, c.Away, c.Full, c.NeverAnswered, c.Machine})
+			now = append(now, nodeAvailability{n.ID, c.Away, c.Full, c.NeverAnswered, c.Machine, s.Cluster.OutOfTouch(n.ID)})
 		}
 	}
 	if s.Copies != nil && !slices.Equal(now, s.availability) {
@@ -188,6 +189,7 @@ func (s *Store) condition(id meta.NodeID) replicate.Condition {
 		c.Full = blobstore.Pressure(s.Pressure.Load()) >= blobstore.High || s.DiskError() != nil || s.Dir.ReadOnly()
 	} else if seen, known := s.Cluster.LastStatus(id); known {
 		c.Free, c.Full, c.Latency = seen.Free, c.Full || seen.Full(), seen.Latency
+		c.RoundTrip = seen.RoundTrip
 		c.NeverAnswered = seen.NeverAnswered
 		c.Down = s.Cluster.Down(id)
 		c.Away = c.Away || time.Since(seen.At) > s.Settings.RepairAfter

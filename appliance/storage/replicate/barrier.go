@@ -194,6 +194,7 @@ type barrier struct {
 	begun     time.Time
 	limit     time.Duration // see [Replicator.Admit]
 	progress  copyProgress
+	pace      paceSample
 	missing   []digest.Digest // the blobs that lack copies, as far as this node knows
 	asked     map[fetchRequest]time.Time
 	confirmed bool // whether this node has everything that was acknowledged before
@@ -210,7 +211,7 @@ type fetchRequest struct {
 type copyCheck struct {
 	complete bool  // all blobs have their copies
 	refused  bool  // the policy refuses the push as it is
-	hopeless bool  // the missing copies are impossible with the current nodes
+	hopeless bool  // the missing copies are impossible, or only preferred and on nodes that are far or down
 	blocked  bool  // refused, and only a node that is down could change that
 	err      error // [ErrCopies], if refused
 
@@ -265,7 +266,7 @@ func (b *barrier) requestCopies(view clusterView, short []meta.BlobCopies) copyC
 		}
 		out.refused = out.refused || refused
 		out.blocked = out.blocked || b.blocked(v, c)
-		out.hopeless = out.hopeless && hopeless
+		out.hopeless = out.hopeless && b.doneNearby(v, c)
 		if !b.enoughUnderway(v, c) {
 			b.askAgain(v, c)
 		}
@@ -275,12 +276,7 @@ func (b *barrier) requestCopies(view clusterView, short []meta.BlobCopies) copyC
 
 // blocked reports whether the policy refuses c until a node that is down takes a copy.
 func (b *barrier) blocked(v clusterView, c meta.BlobCopies) bool {
-	v.places = slices.Clone(v.places)
-	for i, p := range v.places {
-		v.places[i].Full = p.Full || b.cfg.Condition(p.ID).Down
-	}
-	refused, hopeless := v.checkPolicy(c)
-	return refused && hopeless
+	return !v.without(func(id meta.NodeID) bool { return b.cfg.Condition(id).Down }).canAccept(c)
 }
 
 // checkPolicy reports whether the policy refuses the current copies of c. hopeless reports whether the current nodes
@@ -324,7 +320,7 @@ func (b *barrier) askAgain(v clusterView, c meta.BlobCopies) {
 		}
 		return late || b.health.failed(id)
 	}
-	nodes := v.lacking(c, slow)
+	nodes := b.lackingNearFirst(v, c, slow)
 	if len(nodes) == 0 { // a node that was slow for an earlier push may be well again
 		nodes = v.lacking(c, func(id meta.NodeID) bool {
 			_, asked := b.asked[fetchRequest{id, c.Digest}]

@@ -32,5 +32,5 @@
 // The package does not know how nodes communicate ([Peers]), nor how their state is found ([Condition]). If there is
 // only one node, the package does nothing: no entry in the log, no timer, no goroutine that wakes up.
 //
-// The decisions behind it are in ADR 23 and ADR 177.
+// The decisions behind it are in ADR 23, ADR 177 and ADR 215.
 package replicate

@@ -163,7 +163,7 @@ func (r *Replicator) spread(ctx context.Context) {
 		if r.enoughUnderway(v, c) {
 			continue
 		}
-		nodes := v.lacking(c, r.health.slow)
+		nodes := r.lackingNearFirst(v, c, r.health.slow)
 		if len(nodes) == 0 {
 			nodes = v.lacking(c, r.health.failed)
 		}

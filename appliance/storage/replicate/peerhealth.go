@@ -23,6 +23,7 @@ type peerHealth struct {
 	fails        recentEvents[meta.NodeID]
 	delays       recentEvents[meta.NodeID] // a small copy took longer than nudgeSmall
 	silences     recentEvents[meta.NodeID] // a request for a blob had no answer within Config.Hedge
+	far          recentEvents[route]       // see far.go
 	// mixed has blobs that came from several nodes and were wrong. The next attempt uses a single node, so that the
 	// culprit is found.
 	mixed recentEvents[digest.Digest]
@@ -41,6 +42,7 @@ func (t *peerHealth) init(distrust time.Duration) {
 	t.fails = newRecentEvents[meta.NodeID](liesMax)
 	t.delays = newRecentEvents[meta.NodeID](liesMax)
 	t.silences = newRecentEvents[meta.NodeID](liesMax)
+	t.far = newRecentEvents[route](liesMax)
 	t.mixed = newRecentEvents[digest.Digest](liesMax)
 }
 

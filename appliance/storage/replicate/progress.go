@@ -115,7 +115,12 @@ func (b *barrier) poll(ctx context.Context, v clusterView, short []meta.BlobCopi
 	for i, c := range short {
 		ds[i] = c.Digest
 	}
-	reports, someOld := b.askProgress(ctx, v, ds)
+	polled := v
+	if time.Since(b.begun) < farAfter { // the response of a far node may take longer than the near copy
+		polled.nodes = slices.DeleteFunc(slices.Clone(v.nodes), func(n meta.Node) bool { return b.farOrDown(short[0], n.ID) })
+	}
+	reports, someOld := b.askProgress(ctx, polled, ds)
+	b.findFarNodes(v, short, reports)
 	p := &b.progress
 	if p.done == nil {
 		p.done, p.marks = make(map[digest.Digest]int64), make(map[fetchRequest]int64)
@@ -182,17 +187,18 @@ func (p *copyProgress) withReceivers(v clusterView, d digest.Digest) clusterView
 	return v
 }
 
-// enoughUnderway reports whether the copies that advance at a good speed will complete c.
+// enoughUnderway reports whether the copies that advance at a good speed are all that the push of c waits for.
 func (r *Replicator) enoughUnderway(v clusterView, c meta.BlobCopies) bool {
 	if c.Size < sendsMin {
 		return false
 	}
+	soon := c
 	for _, p := range v.places {
-		if r.underway.since(fetchRequest{p.ID, c.Digest}, sendsRest) {
-			c = withHolder(c, p.ID)
+		if r.underway.since(fetchRequest{p.ID, c.Digest}, sendsRest) && !r.farOrDown(c, p.ID) {
+			soon = withHolder(soon, p.ID)
 		}
 	}
-	return !v.underReplicated(c)
+	return !v.underReplicated(soon) || len(soon.Holders) > len(c.Holders) && r.doneNearby(v, soon)
 }
 
 // withHolder returns c with n among its holders.

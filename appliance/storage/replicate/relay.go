@@ -34,6 +34,7 @@ const (
 //	is at most relayLead behind           is not slowed down
 //	is further behind                     gets half of the follower's speed, so that the follower catches up
 //	reads under sendsMin in sendsRest     is not slowed down, and the barrier asks another node
+//	is far, see far.go                    continues with a nearer follower
 //	is not required by the policy         is not slowed down
 //
 // A goroutine runs only while there are bytes to send; see relaysend.go.
@@ -51,6 +52,10 @@ type relay struct {
 	follower follower
 	running  bool // whether a goroutine sends
 	ended    bool // whether nothing more is sent
+
+	abort context.CancelFunc // makes the follower unfit; nil before the first one
+	held  time.Duration      // how long the client has waited since the follower was last judged
+	moved int64              // bytes that the follower has read while the client waited
 
 	unfit []meta.NodeID // nodes that cannot follow; owned by the sending goroutine
 }
@@ -87,10 +92,12 @@ func (l *relay) Grown(u *blobstore.Upload) {
 	l.mu.Unlock()
 	l.grown.set()
 	for delay := l.clientDelay(); delay > 0; delay = l.clientDelay() {
+		begun := time.Now()
 		select {
 		case <-l.advanced:
-		case <-time.After(delay):
+		case <-time.After(min(delay, farAfter)):
 		}
+		l.heldBack(time.Since(begun))
 	}
 }
 
@@ -132,6 +139,9 @@ func (l *relay) advance(offset, n int64) {
 	defer l.mu.Unlock()
 	if offset/sendsMin != (offset-n)/sendsMin {
 		l.movedAt = time.Now()
+	}
+	if l.size > l.allowed {
+		l.moved += n
 	}
 	l.sent = offset
 	l.allowed = max(l.allowed+n/2, offset+relayLead)

@@ -100,7 +100,7 @@ func (l *relay) chooseFollower(from relaySource) (_ follower, found bool) {
 	c := l.r.copiesAfterPush(cmp.Or(l.expected, digest.FromString(from.id)), l.size)
 	v := l.r.currentView()
 	unfit := func(id meta.NodeID) bool { return slices.Contains(l.unfit, id) || l.r.cfg.Condition(id).Down }
-	nodes := v.lacking(c, func(id meta.NodeID) bool { return unfit(id) || l.r.health.slow(id) })
+	nodes := l.r.lackingNearFirst(v, c, func(id meta.NodeID) bool { return unfit(id) || l.r.health.slow(id) })
 	if len(nodes) == 0 {
 		nodes = v.lacking(c, unfit)
 	}
@@ -112,11 +112,17 @@ func (l *relay) chooseFollower(from relaySource) (_ follower, found bool) {
 	required, _ := v.checkPolicy(c)
 	at := slices.IndexFunc(v.nodes, func(n meta.Node) bool { return n.ID == nodes[0] })
 	l.follower = follower{node: v.nodes[at], required: required}
+	l.held, l.moved = 0, 0
 	return l.follower, true
 }
 
 // sendWithRetries sends the upload to f, and resumes after a broken connection.
 func (l *relay) sendWithRetries(ctx context.Context, f follower, from relaySource) error {
+	ctx, abort := context.WithCancel(ctx)
+	defer abort()
+	l.mu.Lock()
+	l.abort = abort
+	l.mu.Unlock()
 	var furthest int64
 	for tries := 1; ; tries++ {
 		opening, cancel := context.WithTimeout(ctx, hintTimeout)

@@ -84,6 +84,8 @@ type Condition struct {
 	NeverAnswered bool
 	// Down is set for an unreachable node that pushes should not wait for. Its copies still count.
 	Down bool
+	// RoundTrip is the shortest recent Latency, so it does not rise with the load. It is 0 for this node.
+	RoundTrip time.Duration
 }
 
 // Config has what a Replicator needs. Meta, Bytes and Peers are required.
