@@ -30,6 +30,9 @@ const moved = "If NODE has a new address, list the present addresses of all node
 
 // causeOf returns the cause of a failed request to a node.
 func causeOf(err error) unreachableCause {
+	if errors.Is(err, errCatchingUp) {
+		return catchingUpCause()
+	}
 	if c, ok := refusalOf(err); ok {
 		return c
 	}
@@ -61,6 +64,11 @@ func causeOf(err error) unreachableCause {
 	return unreachableCause{
 		text: "the connection breaks", remedy: "Read the log of NODE, and check proxies and firewalls on the way",
 	}
+}
+
+// catchingUpCause is the cause of a node that answers with errCatchingUp.
+func catchingUpCause() unreachableCause {
+	return unreachableCause{text: errCatchingUp.Error(), remedy: "Wait. Over a slow link, that takes minutes"}
 }
 
 // remove is the remedy for a node that is lost.
@@ -129,7 +137,7 @@ func (s NodeStatus) trouble(n meta.Node) string {
 		return ""
 	}
 	text := fmt.Sprintf("%s at %s: %s. %s", n.Name, s.dialed, s.cause.text, s.cause.remedyFor(n))
-	if s.NeverAnswered {
+	if s.NeverAnswered && *s.cause != catchingUpCause() {
 		text += ". The node has never responded, so it has no vote and gets no copies. To give it up, run " +
 			"skerry cluster remove " + plain.Command(n.Name)
 	}

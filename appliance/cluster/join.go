@@ -175,7 +175,7 @@ func (c *Cluster) applicant() (peer.Member, error) {
 func temporary(err error) bool {
 	var remote *peer.RemoteError
 	switch {
-	case errors.Is(err, tls.ErrBusy), errors.Is(err, peer.ErrJoinsPaused):
+	case errors.Is(err, tls.ErrBusy), errors.Is(err, peer.ErrJoinsPaused), errors.Is(err, errCatchingUp):
 		return true
 	case errors.Is(err, tls.ErrOtherCluster), errors.Is(err, tls.ErrRefused):
 		return false

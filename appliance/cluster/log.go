@@ -157,6 +157,7 @@ func (c *Cluster) catchUp(ctx context.Context) error {
 // this node, so awaitMetadata shows the nodes in the settings where this node is.
 func (c *Cluster) awaitMetadata(ctx context.Context) error {
 	c.Log.InfoContext(ctx, "waiting for the metadata of the cluster")
+	defer c.answerCatchingUp(ctx)()
 	for {
 		c.Waiting(ctx, "its peers to send the metadata")
 		round, cancel := context.WithTimeout(ctx, pollEvery)
@@ -169,7 +170,7 @@ func (c *Cluster) awaitMetadata(ctx context.Context) error {
 		if !late {
 			return fmt.Errorf("wait for the metadata of the cluster: %w", err)
 		}
-		if c.Peers != nil {
+		if now, _ := c.Node.Leadership(); c.Peers != nil && now.Leader.ID == "" {
 			c.tryAddress(ctx, c.configuredNodes(ctx))
 		}
 	}

@@ -124,7 +124,7 @@ func (c *Cluster) resume(ctx context.Context) error {
 // causeFor returns the cause of a failed request to n. If n is a pod, the remedy is that for pods.
 func (c *Cluster) causeFor(n meta.Node, err error) unreachableCause {
 	why, set := causeOf(err), c.pods.last.Load()
-	if set == nil || why.answers || errors.Is(err, tls.ErrBusy) {
+	if set == nil || why.answers || errors.Is(err, tls.ErrBusy) || errors.Is(err, errCatchingUp) {
 		return why
 	}
 	number, ours := set.Number(n.Name)

@@ -120,6 +120,7 @@ func PeerErrors() []peer.Sentinel {
 		{Code: "place", Err: meta.ErrPlace, Status: http.StatusConflict},
 		{Code: "in-use-unknown", Err: usage.ErrUnknown},
 		corruptSentinel(),
+		catchingUpSentinel(),
 	}
 }
 
