@@ -7,7 +7,6 @@ import (
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
-	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/process"
 	"skerry.dev/skerry/appliance/scans"
 	"skerry.dev/skerry/appliance/scans/scan"
@@ -40,12 +39,12 @@ func (a *Appliance) roomForScans() (int64, error) {
 		return 0, err
 	}
 	room := min(usage.Free, usage.Total*int64(a.cfg.DiskHigh-1)/100-usage.Used)
-	switch {
-	case room <= 0 || usage.ByInodes:
+	if room <= 0 || usage.ByInodes {
 		return 0, fmt.Errorf("%w; an administrator can run skerry disk on node %s", scan.ErrRoom, a.cfg.Node)
-	case !process.Fits():
-		return 0, fmt.Errorf("node %s has less than %s of free memory; add memory, or raise its limit",
-			a.cfg.Node, human.Size(process.MemoryMax))
+	}
+	var here process.Machine
+	if err := here.Check(scan.Memory); err != nil {
+		return 0, fmt.Errorf("%w; add memory to node %s, or raise its limit", err, a.cfg.Node)
 	}
 	return room, nil
 }

@@ -39,6 +39,8 @@ type UpstreamStatus struct {
 	Reason   string `json:"reason,omitempty"` // explains the states LineUnasked, LineFailing and LineRefused
 	// Saved is how many bytes did not have to come in this month, because layers came as deltas.
 	Saved int64 `json:"savedBytes"`
+	// DeltaNote says why the responding node gets layers in full, although the upstream has deltas.
+	DeltaNote string `json:"deltaNote,omitempty"`
 	// FailingSince is the time since which all requests of a node to the upstream have failed, and LastError is the error
 	// of the last one. Both are absent unless the state is LineFailing.
 	FailingSince *time.Time `json:"failingSince,omitempty"`
@@ -52,6 +54,8 @@ type DeltaStatus struct {
 	Made  int64 `json:"made"`
 	Sent  int64 `json:"sent"`  // how often one of them was sent
 	Bytes int64 `json:"bytes"` // of those that are still on the disk
+	// Note says why the node has recently sent a layer in full, if a person can change that.
+	Note string `json:"note,omitempty"`
 }
 
 // A MirrorOperator estimates the cost of mirrors and imports.

@@ -49,6 +49,9 @@ func mirrorCommand() *cli.Command {
 	}
 }
 
+// asSender introduces [api.DeltaStatus.Note].
+const asSender = "for a site or a downstream cache, "
+
 func mirrorStatus(c *cli.Context) error {
 	client, err := cmdutil.Connect(c)
 	if err != nil {
@@ -58,11 +61,17 @@ func mirrorStatus(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if s.Deltas != nil && s.Deltas.Note != "" {
+		defer cmdutil.PrintNotes(c, []string{asSender + s.Deltas.Note})
+	}
 	return cmdutil.Show(c, s.Upstreams, func(w io.Writer) {
 		cmdutil.Row(w, "NAME", "STATE", "RATE", "SPEED", "THIS MONTH", "SAVED", "FORECAST", "LIMIT", "NOTE")
 		for _, u := range s.Upstreams {
 			cmdutil.Row(w, u.Name, u.State, rate(u.Rate), rate(u.Speed), human.Size(u.Used), human.Size(u.Saved),
 				human.Size(u.Forecast), sizeOrDash(u.Monthly), upstreamNote(u))
+			if u.DeltaNote != "" {
+				cmdutil.Row(w, "", "", "", "", "", "", "", "", u.DeltaNote)
+			}
 			for _, why := range u.Failing {
 				cmdutil.Row(w, "", "", "", "", "", "", "", "", "not mirrored: "+strings.ReplaceAll(why, "\n", "; "))
 			}
@@ -91,9 +100,12 @@ func lineNote(l api.LineStatus, what string) string {
 	return ""
 }
 
-// deltaRow adds the deltas of this node to the status, if it has made any.
+// deltaRow adds the deltas of this node to the status.
 func deltaRow(w io.Writer, d *api.DeltaStatus) {
-	if d != nil {
+	if d != nil && d.Note != "" {
+		cmdutil.Row(w, "Deltas", asSender+d.Note)
+	}
+	if d != nil && d.Made > 0 {
 		cmdutil.Row(w, "Deltas", fmt.Sprintf("%s made since the start, sent %s; %s on this disk",
 			humanize.Comma(d.Made), english.Plural(int(d.Sent), "time", ""), human.Size(d.Bytes)))
 	}
@@ -116,6 +128,9 @@ func upstreamRows(w io.Writer, all []api.UpstreamStatus) {
 		finding := u.State == api.LineFailing || u.State == api.LineRefused // these states are among the findings
 		if note := upstreamNote(u); note != "" && !finding {
 			cmdutil.Row(w, "Upstream", u.Name, u.State, note)
+		}
+		if u.DeltaNote != "" {
+			cmdutil.Row(w, "Upstream", u.Name, u.State, u.DeltaNote)
 		}
 	}
 }

@@ -3,15 +3,10 @@ package process
 import (
 	"io/fs"
 	"math"
-	"os"
 	"path"
 	"strconv"
 	"strings"
 )
-
-// Fits reports whether a process may reach its limit of memory without harm to the registry. It considers the machine,
-// and each cgroup that the registry is in.
-func Fits() bool { return freeMemory(os.DirFS("/")) >= MemoryMax }
 
 // A cgroupFiles has the names of the files of one version of cgroups.
 type cgroupFiles struct{ dir, limit, usage, prefix string }

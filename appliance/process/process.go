@@ -23,8 +23,6 @@ import (
 )
 
 const (
-	// MemoryMax is the usual limit of the memory of a process.
-	MemoryMax = 512 << 20
 	// Crashed is the exit code after a panic.
 	Crashed = 2
 	// starvedMax is how much longer than its CPU time a process may take. A busy machine gives it nearly no time.
@@ -39,11 +37,13 @@ type Job struct {
 	Input func(context.Context, io.Writer) error
 	// Output reads the standard output.
 	Output func(io.Reader) error
+	// Log, if not nil, gets the standard error.
+	Log io.Writer
 
-	CPU        time.Duration
-	Memory     int64 // in bytes; pages of files do not count, because the kernel can drop them
-	MemoryGoal int64 // of the garbage collector
-	Yields     bool  // the process pauses while this program is busy
+	Machine Machine
+	CPU     time.Duration
+	Memory  Memory
+	Yields  bool // the process pauses while this program is busy
 	// Renews starts the limits of time again whenever Output has read something. So the process ends only if it makes no
 	// progress, and it must limit its work itself.
 	Renews bool
@@ -51,24 +51,32 @@ type Job struct {
 
 // An ExitError says that a process has failed.
 type ExitError struct {
-	Code   int    // -1 after a signal
-	Said   string // the first line of its standard error
-	status string
+	Code    int    // -1 after a signal
+	Said    string // the first line of its standard error
+	Status  string // such as "exit status 2"
+	command string
 }
 
-func (e *ExitError) Error() string { return strings.TrimSuffix(e.status+": "+e.Said, ": ") }
+func (e *ExitError) Error() string {
+	return strings.TrimSuffix(fmt.Sprintf("skerry %s has failed: %s: %s", e.command, e.Status, e.Said), ": ")
+}
 
 // Run runs the process to its end, and returns its CPU time. It returns an error that matches [plain.ErrLimit] if the
-// process has reached a limit, and an [*ExitError] if it has failed. An error of Input or Output ends the process.
+// process has reached a limit, [ErrMemory] if the machine lacks memory, and an [*ExitError] if the process has failed.
+// An error of Input or Output ends the process.
 func (j Job) Run(ctx context.Context) (time.Duration, error) {
+	memory, err := j.Machine.budget(j.Memory)
+	if err != nil {
+		return 0, err
+	}
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 
 	var said firstLineWriter
-	cmd := j.command(ctx)
-	cmd.Stderr = &said
+	cmd := j.command(ctx, memory.goal)
+	cmd.Stderr = io.MultiWriter(&said, cmp.Or(j.Log, io.Discard))
 	runtime.LockOSThread() // the kernel sends Pdeathsig when the starting thread ends
 	defer runtime.UnlockOSThread()
 	in, out, err := start(cmd)
@@ -77,7 +85,7 @@ func (j Job) Run(ctx context.Context) (time.Duration, error) {
 	}
 	output := &activityReader{from: out}
 	helpers.Go(func() {
-		stop(j.watch(ctx, output, func() (time.Duration, int64) { return usage(cmd.Process.Pid) }))
+		stop(j.watch(ctx, output, memory, func() (time.Duration, int64) { return usage(cmd.Process.Pid) }))
 	})
 	helpers.Go(func() { j.feed(ctx, in, stop) })
 	if j.Yields {
@@ -94,18 +102,22 @@ func (j Job) Run(ctx context.Context) (time.Duration, error) {
 	if state == nil {
 		return 0, err
 	}
-	if err != nil {
-		err = &ExitError{state.ExitCode(), said.line, fmt.Sprintf("skerry %s has failed: %v", j.Args[0], err)}
+	switch {
+	case err == nil:
+	case memory.lowered() && strings.Contains(said.line, "out of memory"): // the kernel has refused an allocation
+		err = shortOf(memory.limit)
+	default:
+		err = &ExitError{Code: state.ExitCode(), Said: said.line, Status: err.Error(), command: j.Args[0]}
 	}
 	return state.UserTime() + state.SystemTime(), cmp.Or(context.Cause(ctx), err, unread)
 }
 
-func (j Job) command(ctx context.Context) *exec.Cmd {
+func (j Job) command(ctx context.Context, memoryGoal int64) *exec.Cmd {
 	// This is the running program, with the same formats, even after an upgrade has replaced its file.
 	cmd := exec.CommandContext(ctx, "/proc/self/exe", j.Args...)
 	cmd.Args[0] = os.Args[0]
 	cmd.Env = []string{
-		fmt.Sprint("GOMEMLIMIT=", j.MemoryGoal), "GOMAXPROCS=1", "GOTRACEBACK=none", fips.WorkerVariable(),
+		fmt.Sprint("GOMEMLIMIT=", memoryGoal), "GOMAXPROCS=1", "GOTRACEBACK=none", fips.WorkerVariable(),
 	}
 	cmd.ExtraFiles = j.Files
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}

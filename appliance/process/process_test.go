@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -38,6 +39,10 @@ func TestMain(m *testing.M) {
 		b := bytes.Repeat([]byte{1}, 2*memory)
 		<-time.After(time.Minute)
 		os.Exit(int(b[0]) - 1)
+	case "ask":
+		_, _ = os.Stdout.Write(make([]byte, 1<<47))
+	case "goal":
+		_, _ = os.Stderr.WriteString(os.Getenv("GOMEMLIMIT"))
 	case "echo":
 		_, _ = io.Copy(os.Stdout, os.Stdin)
 	case "die":
@@ -48,7 +53,8 @@ func TestMain(m *testing.M) {
 
 func job(does string) process.Job {
 	return process.Job{
-		Args: []string{"child", does}, CPU: time.Hour, Memory: memory, MemoryGoal: memory,
+		Args: []string{"child", does}, CPU: time.Hour,
+		Memory: process.Memory{Need: memory / 2, Goal: memory, Max: memory},
 		Output: func(r io.Reader) error {
 			_, err := io.Copy(io.Discard, r)
 			return err
@@ -77,6 +83,35 @@ func TestTheProcessEndsAtItsLimits(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), c.want) || errors.Is(err, plain.ErrLimit) != (c.does != "die") {
 			t.Errorf("%s: %v", c.does, err)
 		}
+	}
+}
+
+func TestASmallMachineLowersTheLimitAndDoesNotBlameTheInput(t *testing.T) {
+	for _, c := range []struct {
+		does string
+		free int64 // in MiB
+		want string
+	}{
+		{"echo", 113, "113 MiB, but 114 MiB are needed"},
+		{"grow", 150, "needs more than 150 MiB"},
+		{"ask", 150, "needs more than 150 MiB"},
+	} {
+		j := job(c.does)
+		j.Machine.Free = func() int64 { return c.free << 20 }
+		_, err := j.Run(t.Context())
+		if !errors.Is(err, process.ErrMemory) || errors.Is(err, plain.ErrLimit) || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestAProcessStartsWithWhatItNeeds(t *testing.T) {
+	var goal strings.Builder
+	j := job("goal")
+	j.Log = &goal
+	j.Machine.Free = func() int64 { return j.Memory.Need + process.Reserve }
+	if _, err := j.Run(t.Context()); err != nil || goal.String() != strconv.Itoa(memory/2*3/4) {
+		t.Errorf("the goal of its garbage collector is %q; %v", &goal, err)
 	}
 }
 

@@ -33,16 +33,21 @@ func (r *activityReader) Read(p []byte) (int, error) {
 
 // watch returns an error as soon as a process is over a limit, or when ctx ends. The kernel's limits do not fit: Go
 // reserves far more addresses than it uses, and the systemd unit forbids setrlimit.
-func (j Job) watch(ctx context.Context, output *activityReader, usage func() (cpu time.Duration, memory int64)) error {
+func (j Job) watch(
+	ctx context.Context, output *activityReader, memory *budget, usage func() (cpu time.Duration, used int64),
+) error {
 	var cpuBefore time.Duration
 	for began := time.Now(); wait.For(ctx, watchEvery); {
-		cpu, memory := usage()
+		cpu, used := usage()
 		if j.Renews && output.arrived.Swap(false) {
 			began, cpuBefore = time.Now(), cpu
 		}
+		if err := memory.check(used); err != nil {
+			return err
+		}
 		switch {
-		case memory > j.Memory:
-			return plain.Limitf("more than %d MiB of memory", j.Memory>>20)
+		case cpu-cpuBefore > j.CPU && memory.thrashes():
+			return shortOf(memory.limit)
 		case cpu-cpuBefore > j.CPU:
 			return plain.Limitf("more than %v of CPU time", j.CPU.Round(time.Second))
 		case time.Since(began) > j.CPU+starvedMax:

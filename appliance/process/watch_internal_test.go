@@ -22,7 +22,7 @@ func TestOnlyAProcessThatRenewsItsLimitsOutlivesThem(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			began, output := time.Now(), &activityReader{}
 			j := Job{Args: []string{"child"}, CPU: time.Minute, Renews: c.renews}
-			err := j.watch(t.Context(), output, func() (cpu time.Duration, memory int64) {
+			err := j.watch(t.Context(), output, new(budget), func() (cpu time.Duration, memory int64) {
 				if time.Since(began) <= writes {
 					output.from = strings.NewReader("more")
 					_, _ = output.Read(make([]byte, 1))

@@ -12,6 +12,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/process"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/blobstore/durable"
 	"skerry.dev/skerry/kube/resource"
@@ -99,7 +100,7 @@ func (r *scanRound) chooseDatabase(ctx context.Context) (database, error) {
 	if noRoom(err) && r.store.drop(r.resultSet.Database) {
 		err = r.unpack(ctx, next)
 	}
-	if noRoom(err) || ctx.Err() != nil {
+	if noRoom(err) || errors.Is(err, process.ErrMemory) || ctx.Err() != nil {
 		return database{}, errors.Join(err, ctx.Err())
 	}
 	r.failures.record(next.task(), err)

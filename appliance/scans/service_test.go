@@ -13,6 +13,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/process"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
@@ -117,6 +118,34 @@ func TestLowMemoryPausesScans(t *testing.T) {
 		w.settle()
 		w.want(everything, pay, "team/pay[2] Pending unknown", "ScansPaused")
 		w.wantJobs("")
+	})
+}
+
+func TestAWorkerWithoutMemoryLeavesNoMark(t *testing.T) {
+	for job, problem := range map[string]string{"read": "ScanLayersUnread", "match": "ScansPaused"} {
+		t.Run(job, func(t *testing.T) {
+			scanned(t, func(w *world) {
+				w.worker.fail(job, process.ErrMemory)
+				w.push("team/pay:2", "zlib")
+				w.settle()
+				w.want(everything, pay, "team/pay[2] Pending unknown", problem)
+				w.worker.fail("", nil)
+				w.settle()
+				w.want(everything, pay, "team/pay[2] Covered none known")
+			})
+		})
+	}
+}
+
+func TestALackOfMemoryDoesNotRejectADatabase(t *testing.T) {
+	scanned(t, func(w *world) {
+		w.worker.fail("unpack", process.ErrMemory)
+		w.pushDatabase(time.Now(), spring, bash)
+		w.settle()
+		w.want(everything, pay, "ScansPaused")
+		w.worker.fail("", nil)
+		w.settle()
+		w.want(api.ScanQuery{ID: bash.ID}, "team/pay[1] Covered 1 low")
 	})
 }
 

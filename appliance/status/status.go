@@ -133,6 +133,9 @@ func (p *Parts) addServices(ctx context.Context, s *api.Status) {
 	s.Proxies = proxies()
 	s.FIPS = p.fipsStatus()
 	s.Upstreams = p.Cache.UpstreamStatus()
+	for i, u := range s.Upstreams {
+		s.Upstreams[i].DeltaNote = p.Cache.DeltaNote(u.Registry)
+	}
 	s.Zones = p.Cache.ZoneStatus()
 	s.Deltas = p.Deltas.Status()
 	s.Updates = p.Updates.Status(ctx)

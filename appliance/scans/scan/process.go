@@ -24,6 +24,9 @@ const (
 	ExitRoom     = 4
 )
 
+// Memory is the [process.Memory.Need] of a worker. ADR 218 has the measurements.
+const Memory = 128 << 20
+
 // A Request begins the input of the process, as a gob. It has one job. The bytes of the layer follow it, or a gob for
 // each image. The output is the gob of [Links], of each [Progress], or of each [Record].
 type Request struct {
@@ -58,16 +61,16 @@ type Links map[string][]string
 type Progress struct{ Database *Database }
 
 // Process is the [Worker] that starts a process for each job.
-type Process struct{}
+type Process struct{ Machine process.Machine }
 
 var _ Worker = Process{}
 
 // Read implements [Worker].
-func (Process) Read(ctx context.Context, job ReadJob) error {
+func (p Process) Read(ctx context.Context, job ReadJob) error {
 	request := Request{Read: &job, Awaited: job.Awaited}
 	for failures := 0; ; {
 		var links Links
-		err := request.send(ctx, job.Layer, func(answers *gob.Decoder) error { return answers.Decode(&links) })
+		err := p.send(ctx, request, job.Layer, func(answers *gob.Decoder) error { return answers.Decode(&links) })
 		switch gap := blame(err); {
 		case gap != nil && request.Failure == nil:
 			if failures++; failures == 2 {
@@ -95,16 +98,16 @@ func blame(err error) *Gap {
 }
 
 // Unpack implements [Worker].
-func (Process) Unpack(ctx context.Context, job UnpackJob) (Database, error) {
+func (p Process) Unpack(ctx context.Context, job UnpackJob) (Database, error) {
 	var database Database
-	err := Request{Unpack: &job, Awaited: job.Awaited}.send(ctx, job.Layer, func(answers *gob.Decoder) error {
-		var p Progress
-		for p.Database == nil {
-			if err := answers.Decode(&p); err != nil {
+	err := p.send(ctx, Request{Unpack: &job, Awaited: job.Awaited}, job.Layer, func(answers *gob.Decoder) error {
+		var last Progress
+		for last.Database == nil {
+			if err := answers.Decode(&last); err != nil {
 				return err
 			}
 		}
-		database = *p.Database
+		database = *last.Database
 		return nil
 	})
 	if gap := blame(err); gap != nil {
@@ -114,7 +117,7 @@ func (Process) Unpack(ctx context.Context, job UnpackJob) (Database, error) {
 }
 
 // Match implements [Worker].
-func (Process) Match(ctx context.Context, job MatchJob, each func(Record) error) error {
+func (p Process) Match(ctx context.Context, job MatchJob, each func(Record) error) error {
 	request := Request{Match: &job, Awaited: job.Awaited}
 	input := func(_ context.Context, w io.Writer) error {
 		images := gob.NewEncoder(w)
@@ -125,7 +128,7 @@ func (Process) Match(ctx context.Context, job MatchJob, each func(Record) error)
 		}
 		return nil
 	}
-	return request.run(ctx, time.Hour, input, func(r io.Reader) error { return readRecords(r, each) })
+	return p.run(ctx, request, time.Hour, input, func(r io.Reader) error { return readRecords(r, each) })
 }
 
 func readRecords(r io.Reader, each func(Record) error) error {
@@ -145,7 +148,7 @@ func readRecords(r io.Reader, each func(Record) error) error {
 }
 
 // send runs a process that reads a layer, and decodes its answer.
-func (r Request) send(ctx context.Context, layer Blob, decode func(*gob.Decoder) error) error {
+func (p Process) send(ctx context.Context, r Request, layer Blob, decode func(*gob.Decoder) error) error {
 	input := func(ctx context.Context, w io.Writer) error {
 		content, err := layer.Open(ctx)
 		if err != nil {
@@ -156,15 +159,17 @@ func (r Request) send(ctx context.Context, layer Blob, decode func(*gob.Decoder)
 		return err
 	}
 	cpu := time.Minute + 4*time.Microsecond*time.Duration(layer.Size)
-	return r.run(ctx, cpu, input, func(r io.Reader) error { return decode(gob.NewDecoder(r)) })
+	return p.run(ctx, r, cpu, input, func(r io.Reader) error { return decode(gob.NewDecoder(r)) })
 }
 
-func (r Request) run(
-	ctx context.Context, cpu time.Duration, input func(context.Context, io.Writer) error, output func(io.Reader) error,
+func (p Process) run(
+	ctx context.Context, r Request, cpu time.Duration,
+	input func(context.Context, io.Writer) error, output func(io.Reader) error,
 ) error {
 	job := process.Job{
 		Args: []string{Command}, Output: output, Renews: r.Read == nil, // a large job may last while it advances
-		CPU: cpu, Memory: process.MemoryMax, MemoryGoal: process.MemoryMax * 3 / 4, Yields: !r.Awaited,
+		Machine: p.Machine, CPU: cpu, Yields: !r.Awaited,
+		Memory: process.Memory{Need: Memory, Goal: process.MemoryMax * 3 / 4, Max: process.MemoryMax},
 	}
 	for _, dir := range r.Directories() {
 		f, err := os.Open(*dir)

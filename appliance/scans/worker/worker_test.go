@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/iotest"
@@ -135,6 +136,34 @@ func TestAFaultOfTheMachineIsNeverStored(t *testing.T) {
 		if left, _ := os.ReadDir(job.Inventories); err == nil || !strings.Contains(err.Error(), want) || len(left) > 0 {
 			t.Errorf("%v, want %s; files: %v", err, want, left)
 		}
+	}
+}
+
+func TestALackOfMemoryIsNeverStored(t *testing.T) {
+	// The memory runs out when the process has started.
+	var measured atomic.Int32
+	var small scan.Process
+	small.Machine.Free = func() int64 {
+		if measured.Add(1)%2 == 0 {
+			return 0
+		}
+		return 380 << 20
+	}
+	layer := scantest.Blob(nil)
+	layer.Open = func(ctx context.Context) (io.ReadCloser, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	dir := directory(t)
+	readErr := small.Read(t.Context(), scan.ReadJob{Layer: layer, Inventories: dir, Awaited: true})
+	_, unpackErr := small.Unpack(t.Context(), scan.UnpackJob{Layer: layer, Dir: dir, Awaited: true})
+	for _, err := range []error{readErr, unpackErr} {
+		if err == nil || !strings.Contains(err.Error(), "this work needs more") || errors.Is(err, scan.ErrDatabase) {
+			t.Errorf("got %v, want a lack of memory", err)
+		}
+	}
+	if left, _ := os.ReadDir(dir); len(left) > 0 || measured.Load() != 4 {
+		t.Errorf("%d processes have left the files %v", measured.Load()/2, left)
 	}
 }
 

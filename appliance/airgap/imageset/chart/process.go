@@ -7,15 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/exec"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
-	"skerry.dev/skerry/appliance/fips"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/process"
 )
 
 // Command is the only argument of the process that renders a chart.
@@ -24,6 +20,7 @@ const Command = "internal-render-chart"
 // Limits of one chart. kube-prometheus-stack, one of the largest, takes about 1 s of CPU and 100 MB.
 const (
 	timeMax          = 2 * time.Minute
+	memoryBytesMin   = 32 << 20 // enough for a small chart
 	memoryBytesMax   = 1 << 30
 	renderedBytesMax = 64 << 20
 )
@@ -52,44 +49,42 @@ type processOutput struct {
 }
 
 // Render renders a chart in a process of its own. It returns [plain.ErrLimit] if the chart takes too much time or
-// memory.
+// memory, and [process.ErrMemory] if the machine lacks memory.
 func Render(ctx context.Context, q Request) (Result, error) {
 	return q.within(ctx, timeMax, memoryBytesMax)
 }
 
 func (q Request) within(ctx context.Context, duration time.Duration, memoryBytes int) (Result, error) {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
 	ctx, cancel := context.WithTimeoutCause(ctx, duration, plain.Limitf("rendering is over the limit of %s", duration))
 	defer cancel()
 	in, err := json.Marshal(q)
 	if err != nil {
 		return Result{}, fmt.Errorf("values: %w", err)
 	}
-	program, err := os.Executable()
-	if err != nil {
-		return Result{}, err
-	}
 	var out bytes.Buffer
 	var log logTail
-	cmd := exec.CommandContext(ctx, program, Command)
-	cmd.Env = []string{"GOMEMLIMIT=" + strconv.Itoa(memoryBytes/2), "GOTRACEBACK=none", fips.WorkerVariable()}
-	cmd.Stdin = bytes.NewReader(in)
-	cmd.Stdout = &out
-	cmd.Stderr = &log
-	if err := cmd.Start(); err != nil {
-		return Result{}, fmt.Errorf("start a process for rendering: %w", err)
+	job := process.Job{
+		Args: []string{Command}, Log: &log, CPU: time.Hour, // ctx ends earlier
+		Memory: process.Memory{Need: memoryBytesMin, Goal: int64(memoryBytes / 2), Max: int64(memoryBytes)},
+		Input: func(_ context.Context, w io.Writer) error {
+			_, err := w.Write(in)
+			return err
+		},
+		Output: func(r io.Reader) error {
+			_, err := out.ReadFrom(r)
+			return err
+		},
 	}
-	go func() { // ends when within returns
-		if outgrows(ctx, cmd.Process.Pid, memoryBytes) {
-			stop(plain.Limitf("rendering is over the limit of %s of memory", plain.Bytes(memoryBytes)))
-		}
-	}()
-	err = cmd.Wait()
-	if ctx.Err() != nil {
+	_, err = job.Run(ctx)
+	switch exit, crashed := errors.AsType[*process.ExitError](err); {
+	case ctx.Err() != nil:
 		return Result{}, context.Cause(ctx)
-	} else if err != nil {
-		return Result{}, fmt.Errorf("rendering has crashed (%w): %s", err, log.cause())
+	case crashed:
+		return Result{}, fmt.Errorf("rendering has crashed (%s): %s", exit.Status, log.cause())
+	case errors.Is(err, plain.ErrLimit):
+		return Result{}, plain.Limitf("rendering is over the limit of %s of memory", plain.Bytes(memoryBytes))
+	case err != nil:
+		return Result{}, fmt.Errorf("render the chart: %w", err)
 	}
 	var a processOutput
 	if err := json.Unmarshal(out.Bytes(), &a); err != nil {
@@ -99,25 +94,6 @@ func (q Request) within(ctx context.Context, duration time.Duration, memoryBytes
 		return Result{}, errors.New(a.Error)
 	}
 	return a.Result, nil
-}
-
-// outgrows returns true as soon as a process has more resident memory than bytesMax, and false when ctx ends. A limit
-// of the kernel does not fit, because Go reserves far more addresses than it uses.
-func outgrows(ctx context.Context, pid, bytesMax int) bool {
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return false
-		case <-tick.C:
-		}
-		var pages, resident int
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid)) // the process may have ended
-		if _, err := fmt.Sscan(string(text), &pages, &resident); err == nil && resident > bytesMax/os.Getpagesize() {
-			return true
-		}
-	}
 }
 
 // A logTail keeps the end of the log of the process.
@@ -142,9 +118,7 @@ func (t *logTail) cause() (line string) {
 
 // Main is the process that [Render] starts. It reads a request, writes the answer, and returns the exit code.
 func Main(in io.Reader, out io.Writer) int {
-	// The kernel ends the process if its parent was killed. Without this limit, the parent's limit still holds.
-	seconds := uint64(timeMax.Seconds()) * 8
-	_ = syscall.Setrlimit(syscall.RLIMIT_CPU, &syscall.Rlimit{Cur: seconds, Max: seconds})
+	process.Demote(true)
 	var q Request
 	var a processOutput
 	err := json.NewDecoder(in).Decode(&q)

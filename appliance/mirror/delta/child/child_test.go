@@ -21,6 +21,8 @@ import (
 // describes is the digest of an old layer for which the process only describes itself.
 const describes = "describe"
 
+var process child.Process
+
 // TestMain is also the child process.
 func TestMain(m *testing.M) {
 	if len(os.Args) < 3 || os.Args[1] != child.Command {
@@ -62,19 +64,19 @@ func TestTheProcessReportsItsResult(t *testing.T) {
 	content := deltatest.Gzip(1, deltatest.Content(2, 50_000))
 	old, next := layer(t, deltatest.Gzip(1, deltatest.Content(1, 50_000))), layer(t, content)
 	var d, rebuilt bytes.Buffer
-	if _, err := child.Make(t.Context(), &d, old, next); err != nil {
+	if _, err := process.Make(t.Context(), &d, old, next); err != nil {
 		t.Fatal(err)
 	}
-	_, err := child.Apply(t.Context(), &rebuilt, old, layer(t, d.Bytes()).File, next.Size, true)
+	_, err := process.Apply(t.Context(), &rebuilt, old, layer(t, d.Bytes()).File, next.Size, true)
 	if err != nil || !bytes.Equal(rebuilt.Bytes(), content) {
 		t.Errorf("the layer is not rebuilt: %v", err)
 	}
-	_, err = child.Apply(t.Context(), io.Discard, old, layer(t, d.Bytes()[:20]).File, next.Size, false)
+	_, err = process.Apply(t.Context(), io.Discard, old, layer(t, d.Bytes()[:20]).File, next.Size, false)
 	if !errors.Is(err, delta.ErrDamaged) {
 		t.Errorf("a short delta: %v", err)
 	}
 	next.Digest = old.Digest
-	if _, err := child.Make(t.Context(), io.Discard, old, next); !errors.Is(err, child.ErrLayer) {
+	if _, err := process.Make(t.Context(), io.Discard, old, next); !errors.Is(err, child.ErrLayer) {
 		t.Errorf("a damaged layer: %v", err)
 	}
 }
@@ -83,7 +85,7 @@ func TestTheProcessWritesNoMoreThanTheLayerHas(t *testing.T) {
 	old := layer(t, []byte("abc"))
 	old.Digest = describes
 	var out bytes.Buffer
-	_, err := child.Apply(t.Context(), &out, old, old.File, old.Size, true)
+	_, err := process.Apply(t.Context(), &out, old, old.File, old.Size, true)
 	if !errors.Is(err, delta.ErrLimit) || out.Len() > 3 {
 		t.Errorf("%d bytes, %v", out.Len(), err)
 	}
@@ -97,9 +99,9 @@ func TestTheProcessYieldsUnlessAClientWaits(t *testing.T) {
 	old := layer(t, make([]byte, 1000))
 	old.Digest = describes
 	var made, applied, awaited strings.Builder
-	_, makeErr := child.Make(t.Context(), &made, old, old)
-	_, applyErr := child.Apply(t.Context(), &applied, old, old.File, old.Size, false)
-	_, awaitedErr := child.Apply(t.Context(), &awaited, old, old.File, old.Size, true)
+	_, makeErr := process.Make(t.Context(), &made, old, old)
+	_, applyErr := process.Apply(t.Context(), &applied, old, old.File, old.Size, false)
+	_, awaitedErr := process.Apply(t.Context(), &awaited, old, old.File, old.Size, true)
 	if err := errors.Join(makeErr, applyErr, awaitedErr); err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ const (
 	exitLayer   = 6
 )
 
-// Main is the process that [Make] and [Apply] start. It returns the exit code.
+// Main is the process that [Process] starts. It returns the exit code.
 func Main(args []string) int {
 	process.Demote(len(args) > 0 && args[0] == taskAwaited)
 	return Work(args)

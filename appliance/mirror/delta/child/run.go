@@ -19,6 +19,15 @@ import (
 // ErrLayer is returned if the file of a layer does not match its digest.
 var ErrLayer = errors.New("the layer on this disk is corrupt")
 
+// These are the [process.Memory.Need] of both tasks. ADR 218 has the measurements.
+const (
+	MakeMemory  = 192 << 20
+	ApplyMemory = 128 << 20
+)
+
+// A Process starts a process for each task.
+type Process struct{ Machine process.Machine }
+
 // A Layer is the open file of a layer.
 type Layer struct {
 	File   *os.File
@@ -27,30 +36,34 @@ type Layer struct {
 }
 
 // jobFor returns the job for a layer of that size. The slowest pair that was measured needs 0.25 s for each MB.
-func jobFor(size int64, files []*os.File, args ...string) process.Job {
+func (p Process) jobFor(size, need int64, files []*os.File, args ...string) process.Job {
 	return process.Job{
-		Args: append([]string{Command}, args...), Files: files,
-		CPU: 10*time.Second + 2*time.Microsecond*time.Duration(size), Memory: process.MemoryMax, MemoryGoal: 170 << 20,
+		Args: append([]string{Command}, args...), Files: files, Machine: p.Machine,
+		CPU:    10*time.Second + 2*time.Microsecond*time.Duration(size),
+		Memory: process.Memory{Need: need, Goal: 170 << 20, Max: process.MemoryMax},
 	}
 }
 
 // Make is [delta.Make] in a process. It also returns the CPU time. Besides the errors of package delta, it may return
-// [ErrLayer]. It returns [delta.ErrLimit] if the process has reached a limit.
-func Make(ctx context.Context, out io.Writer, old, layer Layer) (time.Duration, error) {
+// [ErrLayer] or [process.ErrMemory]. It returns [delta.ErrLimit] if the process has reached a limit.
+func (p Process) Make(ctx context.Context, out io.Writer, old, layer Layer) (time.Duration, error) {
 	files := []*os.File{old.File, layer.File}
-	job := jobFor(max(old.Size, layer.Size), files, taskMake, old.Digest.String(), layer.Digest.String())
+	job := p.jobFor(max(old.Size, layer.Size), MakeMemory, files, taskMake, old.Digest.String(), layer.Digest.String())
 	job.Yields = true
 	return run(ctx, job, out, layer.Size)
 }
 
-// Apply is like [Make], for [delta.Apply]. It reads the delta from the present offset of its file. If a client waits
+// Apply is like Make, for [delta.Apply]. It reads the delta from the present offset of its file. If a client waits
 // for the layer, awaited must be true. The process then keeps the usual priority, so that busy cores do not starve it.
-func Apply(ctx context.Context, out io.Writer, old Layer, d *os.File, size int64, awaited bool) (time.Duration, error) {
+func (p Process) Apply(
+	ctx context.Context, out io.Writer, old Layer, d *os.File, size int64, awaited bool,
+) (time.Duration, error) {
 	task := taskApply
 	if awaited {
 		task = taskAwaited
 	}
-	job := jobFor(max(old.Size, size), []*os.File{old.File, d}, task, old.Digest.String(), strconv.FormatInt(size, 10))
+	files := []*os.File{old.File, d}
+	job := p.jobFor(max(old.Size, size), ApplyMemory, files, task, old.Digest.String(), strconv.FormatInt(size, 10))
 	return run(ctx, job, out, size)
 }
 

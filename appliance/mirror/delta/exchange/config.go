@@ -38,7 +38,9 @@ type Config struct {
 	Compare func(ctx context.Context, d digest.Digest)
 	// Usage returns the usage of this node's disk.
 	Usage func() (blobstore.Usage, error)
-	// Fits reports whether there is memory for a child process, as process.Fits does.
+	// Process makes and applies deltas. Its zero value is ready.
+	Process child.Process
+	// Fits is not used.
 	Fits func() bool
 }
 

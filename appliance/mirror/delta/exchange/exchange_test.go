@@ -25,6 +25,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/delta/child"
 	"skerry.dev/skerry/appliance/mirror/delta/deltatest"
 	"skerry.dev/skerry/appliance/mirror/delta/exchange"
+	"skerry.dev/skerry/appliance/process"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/replicate"
 	"skerry.dev/skerry/blobstore"
@@ -34,11 +35,22 @@ import (
 // namesTask is an old layer from which every delta rebuilds the name of the task of the process.
 const namesTask = "task"
 
+// greedy is an old layer for which the process takes more memory than it has announced.
+const greedy = "greedy"
+
+// smallMachine is the free memory of a machine with 512 MB.
+const smallMachine = 380 << 20
+
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == child.Command {
 		if os.Args[3] == digest.FromString(namesTask).String() {
 			_, _ = os.Stdout.WriteString(os.Args[2]) // the test sees a failure
 			os.Exit(0)
+		}
+		if os.Args[3] == digest.FromString(greedy).String() {
+			b := bytes.Repeat([]byte{1}, child.ApplyMemory)
+			<-time.After(time.Minute)
+			os.Exit(int(b[0]))
 		}
 		os.Exit(child.Work(os.Args[2:]))
 	}
@@ -51,11 +63,13 @@ type repository struct {
 	content   map[digest.Digest][]byte
 	manifests []meta.HeldManifest
 	opened    atomic.Int64
-	cramped   atomic.Bool
+	free      atomic.Int64 // memory
 }
 
 func newRepository() *repository {
-	return &repository{blobs: map[digest.Digest]meta.Blob{}, content: map[digest.Digest][]byte{}}
+	r := &repository{blobs: map[digest.Digest]meta.Blob{}, content: map[digest.Digest][]byte{}}
+	r.free.Store(smallMachine)
+	return r
 }
 
 func (r *repository) Blob(_ meta.RepoName, d digest.Digest) (meta.Blob, error) {
@@ -126,7 +140,7 @@ func (r *repository) config(uploads exchange.Uploads, diskBytes int64) exchange.
 		},
 		Compare: func(context.Context, digest.Digest) {},
 		Usage:   func() (blobstore.Usage, error) { return blobstore.Usage{Total: diskBytes}, nil },
-		Fits:    func() bool { return !r.cramped.Load() },
+		Process: child.Process{Machine: process.Machine{Free: r.free.Load}},
 	}
 }
 
@@ -201,7 +215,7 @@ func TestWhichOldLayersAreNamed(t *testing.T) {
 	}
 }
 
-func TestAReceiverNeedsMemoryAndWaitsOnlyWhileThatPays(t *testing.T) {
+func TestAReceiverWaitsOnlyWhileThatPays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRepository()
 		r.image("amd64", "a=1")
@@ -215,26 +229,31 @@ func TestAReceiverNeedsMemoryAndWaitsOnlyWhileThatPays(t *testing.T) {
 				t.Errorf("waited %v for a layer that takes %v", waited, patience)
 			}
 		}
-		if r.cramped.Store(true); len(r.ask(t, 0)) > 0 {
-			t.Error("asked without memory")
-		}
 	})
 }
 
-func TestOnlyAnUrgentRebuildHasTheUsualPriority(t *testing.T) {
+func openStore(t *testing.T) *blobstore.Store {
+	t.Helper()
 	store, err := blobstore.Open(blobstore.Config{Dir: t.TempDir(), Reserve: -1, Soft: 100, High: 100, Critical: 100})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer store.Close()
-	upload := func() *blobstore.Upload {
-		u, err := store.Create("test", digest.SHA256, 100)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = u.Cancel() })
-		return u
+	t.Cleanup(func() { _ = store.Close() })
+	return store
+}
+
+func upload(t *testing.T, store *blobstore.Store) *blobstore.Upload {
+	t.Helper()
+	u, err := store.Create("test", digest.SHA256, 100)
+	if err != nil {
+		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = u.Cancel() })
+	return u
+}
+
+func TestOnlyAnUrgentRebuildHasTheUsualPriority(t *testing.T) {
+	store := openStore(t)
 	r := newRepository()
 	r.image("amd64", "a="+namesTask)
 	r.image("amd64", "a=claimed")
@@ -260,11 +279,11 @@ func TestOnlyAnUrgentRebuildHasTheUsualPriority(t *testing.T) {
 		if _, _, _, err := d.Open(t.Context(), 0, int(c.urgency)); err != nil {
 			t.Fatal(err)
 		}
-		layer := upload()
-		err := d.Rebuild(t.Context(), layer, upload(), int(c.urgency))
+		layer := upload(t, store)
+		err := d.Rebuild(t.Context(), layer, upload(t, store), int(c.urgency))
 		if errors.Is(err, replicate.ErrUrgent) {
-			layer = upload()
-			err = d.Rebuild(t.Context(), layer, upload(), int(c.urgency))
+			layer = upload(t, store)
+			err = d.Rebuild(t.Context(), layer, upload(t, store), int(c.urgency))
 		}
 		if layer.Check(digest.FromString(c.task)) != nil {
 			t.Errorf("%+v: another task has run (%v)", c, err)
@@ -358,7 +377,7 @@ func TestASenderKeepsDeltasWithinLimits(t *testing.T) {
 	want("purged", v1, v3, http.StatusOK, true)
 	want("unlike", unlike, v2, 0, true)
 	want("remembered", unlike, v2, 0, false)
-	r.cramped.Store(true)
+	r.free.Store(0)
 	want("without memory", v2, v3, 0, false)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -14,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/mirror/delta"
 	"skerry.dev/skerry/appliance/mirror/delta/child"
+	"skerry.dev/skerry/appliance/process"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/replicate"
 	"skerry.dev/skerry/appliance/wait"
@@ -28,6 +30,8 @@ const (
 	// remembered.
 	distrustFor = 24 * time.Hour
 	sendersMax  = 256
+	// memoryWaitMax is how long a delta that has arrived waits for memory, which another process may hold.
+	memoryWaitMax = 30 * time.Second
 )
 
 // errWrong is the error for a delta that is wrong as the sender has made it.
@@ -39,6 +43,8 @@ type Receiver struct {
 	distrusted lru.Cache[string, time.Time] // when a sender has sent a wrong delta
 	// Each of these admits one process. So a client does not wait for the large layer of a mirror.
 	forClients, forOthers chan struct{}
+	running               atomic.Int32 // processes
+	shortage              shortage
 	failures              prometheus.Counter
 }
 
@@ -57,6 +63,31 @@ func NewReceiver(cfg Config) *Receiver {
 // Collectors returns the metrics of the Receiver.
 func (r *Receiver) Collectors() []prometheus.Collector { return []prometheus.Collector{r.failures} }
 
+// Note returns why the layers of a sender come in full, or "".
+func (r *Receiver) Note(sender string) string {
+	if until, is := r.distrustedUntil(sender); is {
+		return "deltas are off until " + until.UTC().Format(timeLayout) + ", because the upstream has sent a wrong one"
+	}
+	if err := r.expectMemory(); err != nil {
+		return fmt.Sprintf("deltas are off, because %v; %s", err, memoryRemedy)
+	}
+	return r.shortage.note()
+}
+
+func (r *Receiver) distrustedUntil(sender string) (until time.Time, is bool) {
+	at, known := r.distrusted.Get(sender)
+	return at.Add(distrustFor), known && time.Since(at) < distrustFor
+}
+
+// expectMemory returns [process.ErrMemory] if a further rebuild is unlikely to start. A running rebuild leaves its
+// memory to the next one.
+func (r *Receiver) expectMemory() error {
+	if r.running.Load() > 0 {
+		return nil
+	}
+	return r.cfg.Process.Machine.Check(child.ApplyMemory)
+}
+
 // Wanted is a layer that a repository claims, and the way to its upstream.
 type Wanted struct {
 	Repo   meta.RepoName
@@ -74,11 +105,15 @@ type Wanted struct {
 
 // Plan returns the download of a layer as a delta, or nil if the whole layer must come.
 func (r *Receiver) Plan(ctx context.Context, w Wanted) replicate.Delta {
-	if at, is := r.distrusted.Get(w.Sender); is && time.Since(at) < distrustFor {
+	if _, is := r.distrustedUntil(w.Sender); is {
 		return nil
 	}
 	olds := r.baseCandidates(ctx, w)
-	if len(olds) == 0 || !r.cfg.Fits() {
+	if len(olds) == 0 {
+		return nil
+	}
+	if err := r.expectMemory(); err != nil {
+		r.recordShortage(ctx, w, err)
 		return nil
 	}
 	d := &download{r: r, w: w, olds: olds, request: remote.DeltaRequest{Format: delta.Format, Layer: w.Layer.Digest}}
@@ -86,6 +121,13 @@ func (r *Receiver) Plan(ctx context.Context, w Wanted) replicate.Delta {
 		d.request.Old = append(d.request.Old, old.Digest)
 	}
 	return d
+}
+
+// recordShortage reports a layer that comes in full for lack of memory. That is no fault of the delta or its sender.
+func (r *Receiver) recordShortage(ctx context.Context, w Wanted, err error) {
+	r.shortage.record(err)
+	r.cfg.Log.WarnContext(ctx, "delta not used, so the whole layer is downloaded", "repo", w.Repo,
+		"digest", w.Layer.Digest, "from", w.Sender, "err", err)
 }
 
 // A download implements [replicate.Delta]. It is not safe for concurrent use.
@@ -176,13 +218,24 @@ func (d *download) Rebuild(ctx context.Context, layer, received *blobstore.Uploa
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	d.awaitMemory(ctx)
 	if err := d.applyInTime(ctx, layer, received, awaited); err != nil {
 		return err
 	}
+	d.r.shortage.record(nil)
 	d.w.Saved(layer.Size() - received.Size())
 	d.r.cfg.Log.InfoContext(ctx, "layer rebuilt from a delta", "repo", d.w.Repo, "digest", d.w.Layer.Digest,
 		"bytes", layer.Size(), "delta_bytes", received.Size())
 	return nil
+}
+
+// awaitMemory returns when a process can start, or when that is no longer worth waiting for.
+func (d *download) awaitMemory(ctx context.Context) {
+	for range min(d.remainingWait(), memoryWaitMax) / time.Second {
+		if d.r.cfg.Process.Machine.Check(child.ApplyMemory) == nil || !wait.For(ctx, time.Second) {
+			return
+		}
+	}
 }
 
 // applyInTime is like apply. If a low priority makes it too slow, it asks for another call with the usual priority.
@@ -202,9 +255,6 @@ func (d *download) applyInTime(ctx context.Context, layer, received *blobstore.U
 
 // apply runs the child process, and verifies its output.
 func (d *download) apply(ctx context.Context, layer, received *blobstore.Upload, awaited bool) error {
-	if !d.r.cfg.Fits() {
-		return errMemory
-	}
 	old, err := d.r.cfg.openLayer(ctx, d.old)
 	if err != nil {
 		return err
@@ -215,11 +265,15 @@ func (d *download) apply(ctx context.Context, layer, received *blobstore.Upload,
 		return err
 	}
 	defer func() { _ = f.Close() }()
-	if _, err = child.Apply(ctx, layer, old, f, d.w.Layer.Size, awaited); err == nil {
+	d.r.running.Add(1)
+	defer d.r.running.Add(-1)
+	if _, err = d.r.cfg.Process.Apply(ctx, layer, old, f, d.w.Layer.Size, awaited); err == nil {
 		err = layer.Check(d.w.Layer.Digest)
 	}
 	switch {
 	case err == nil, ctx.Err() != nil, errors.Is(err, blobstore.ErrFull):
+	case errors.Is(err, process.ErrMemory):
+		d.r.recordShortage(ctx, d.w, err)
 	case errors.Is(err, child.ErrLayer):
 		d.r.cfg.Compare(ctx, d.old.Digest)
 	case errors.Is(err, blobstore.ErrDigest), errors.Is(err, delta.ErrDamaged), errors.Is(err, delta.ErrLimit):

@@ -57,6 +57,7 @@ type Sender struct {
 	mu   sync.Mutex // guards jobs
 	jobs map[deltaKey]*job
 
+	shortage   shortage
 	made, sent atomic.Int64
 	results    *prometheus.CounterVec
 	seconds    prometheus.Counter
@@ -214,12 +215,10 @@ func (s *Sender) Run(ctx context.Context) error {
 	}
 }
 
-var errMemory = errors.New("less than 512 MiB of memory are free")
-
 // make makes a delta, and keeps it.
 func (s *Sender) make(ctx context.Context, j *job) error {
-	if !s.cfg.Fits() {
-		return errMemory
+	if err := s.cfg.Process.Machine.Check(child.MakeMemory); err != nil { // before layers are copied from elsewhere
+		return err
 	}
 	old, err := s.cfg.openLayer(ctx, j.old)
 	if err != nil {
@@ -232,7 +231,7 @@ func (s *Sender) make(ctx context.Context, j *job) error {
 	}
 	defer func() { _ = layer.File.Close() }()
 	return s.cache.put(deltaKey{old.Digest, layer.Digest}, func(out io.Writer) error {
-		cpu, err := child.Make(ctx, out, old, layer)
+		cpu, err := s.cfg.Process.Make(ctx, out, old, layer)
 		s.seconds.Add(cpu.Seconds())
 		return err
 	})
@@ -241,6 +240,7 @@ func (s *Sender) make(ctx context.Context, j *job) error {
 // finish records the result of a job, and wakes its requests.
 func (s *Sender) finish(ctx context.Context, j *job, err error) {
 	p := deltaKey{j.old.Digest, j.layer.Digest}
+	s.shortage.record(err)
 	switch {
 	case err == nil:
 		s.made.Add(1)
@@ -264,12 +264,13 @@ func (s *Sender) finish(ctx context.Context, j *job, err error) {
 	close(j.done)
 }
 
-// Status returns what this node has done as a sender since its start, or nil if it has made no delta.
+// Status returns what this node has done as a sender since its start, or nil if there is nothing to report.
 func (s *Sender) Status() *api.DeltaStatus {
-	if s.made.Load() == 0 {
+	note := s.shortage.note()
+	if s.made.Load() == 0 && note == "" {
 		return nil
 	}
-	return &api.DeltaStatus{Made: s.made.Load(), Sent: s.sent.Load(), Bytes: s.cache.bytes.Load()}
+	return &api.DeltaStatus{Made: s.made.Load(), Sent: s.sent.Load(), Bytes: s.cache.bytes.Load(), Note: note}
 }
 
 // Collectors returns the metrics of the Sender.
