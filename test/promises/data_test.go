@@ -80,20 +80,29 @@ func TestDataOfEarlierReleases(t *testing.T) {
 					t.Errorf("%s: %s", question, difference)
 				}
 			}
-			if !strings.HasPrefix(have.Version, "1.0.0") { // release 1.1.0 also reports this version
-				laterFeaturesWork(r)
-			}
-			if _, rotated := have.Shown["fingerprints"]; rotated {
-				syncAndRotationWork(r)
-			}
-			if have.Secrets["renewed"] != "" {
-				revocationsHold(r, have.Secrets)
-			}
+			additionsWork(r, have)
 			works(r, have)
 			r.Stop()
 			r.Restart()
 			r.want(200, ann, "GET", "/v2/team/late/manifests/v1", "", nil)
 		})
+	}
+}
+
+// additionsWork uses what only the data of later releases has.
+func additionsWork(r *registry, have inventory) {
+	r.t.Helper()
+	if !strings.HasPrefix(have.Version, "1.0.0") { // release 1.1.0 also reports this version
+		laterFeaturesWork(r)
+	}
+	if _, rotated := have.Shown["fingerprints"]; rotated {
+		syncAndRotationWork(r)
+	}
+	if have.Secrets["renewed"] != "" {
+		revocationsHold(r, have.Secrets)
+	}
+	if _, gated := have.Shown["skerry get block"]; gated {
+		gateAndRulesHold(r)
 	}
 }
 
@@ -158,13 +167,7 @@ func (r *registry) shown() map[string]any {
 	r.t.Helper()
 	admin := r.User + ":" + r.Password
 	all := map[string]any{"fingerprints": keyFingerprints(r)}
-	command := func(args ...string) {
-		var v any
-		if err := json.Unmarshal([]byte(r.run("", append(args, "-o", "json")...)), &v); err != nil {
-			r.t.Fatalf("skerry %s -o json: %v", strings.Join(args, " "), err)
-		}
-		all["skerry "+strings.Join(args, " ")] = v
-	}
+	command := func(args ...string) { all["skerry "+strings.Join(args, " ")] = r.decoded(args...) }
 	get := func(path string) any {
 		var v any
 		if err := json.Unmarshal(r.want(200, admin, "GET", path, "", nil).body, &v); err != nil {
@@ -184,8 +187,7 @@ func (r *registry) shown() map[string]any {
 		all["skerry "+args] = shape(all["skerry "+args])
 	}
 	for _, k := range slices.Concat(resource.Kinds(), resource.Views()) {
-		command("get", k.Short)
-		forget(all["skerry get "+k.Short])
+		all["skerry get "+k.Short] = r.objects(k.Short)
 	}
 	for _, repo := range list(get("/v2/_catalog"), "repositories") {
 		for _, tag := range list(get("/v2/"+repo.(string)+"/tags/list"), "tags") {
@@ -193,6 +195,23 @@ func (r *registry) shown() map[string]any {
 			r.content(get, admin, "/v2/"+repo.(string), tag.(string), all)
 		}
 	}
+	return all
+}
+
+// decoded returns the JSON output of a command.
+func (r *registry) decoded(args ...string) (v any) {
+	r.t.Helper()
+	if err := json.Unmarshal([]byte(r.run("", append(args, "-o", "json")...)), &v); err != nil {
+		r.t.Fatalf("skerry %s -o json: %v", strings.Join(args, " "), err)
+	}
+	return v
+}
+
+// objects returns the objects of a kind, without the fields that change by themselves.
+func (r *registry) objects(kind string) any {
+	r.t.Helper()
+	all := r.decoded("get", kind)
+	forget(all)
 	return all
 }
 

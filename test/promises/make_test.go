@@ -67,8 +67,11 @@ func fill(t *testing.T, data string) inventory {
 	fleet(r, admin)
 	syncAndRotate(r)
 	revokeCredentials(r, have.Secrets)
+	blockAndDelegate(r, admin)
 
 	have.Shown = r.shown()
+	judgeImages(r, admin) // the inventory takes only blobs that are text
+	have.Shown["skerry get scanner"] = r.objects("scanner")
 	uploadFiles(r, 1, splitFiles) // too large for the inventory
 	r.image(ann, "team/late", "v1", "pushed right before the process was killed")
 	r.Kill()

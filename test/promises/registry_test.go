@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/cli"
+	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -23,6 +24,10 @@ const asProgram = "TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
 	skerry.UseDisk()
+	if len(os.Args) > 1 && os.Args[1] == scan.Command { // a worker gets no variables, and must not run the tests
+		fmt.Fprintln(os.Stderr, "the test binary cannot scan; set PROGRAM")
+		os.Exit(1)
+	}
 	if os.Getenv(asProgram) != "" {
 		os.Exit(cli.Main())
 	}

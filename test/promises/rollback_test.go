@@ -90,13 +90,23 @@ func TestCommandsWarnOfTheEndOfTheRollback(t *testing.T) {
 }
 
 func TestFeaturesOfTheLastReleaseKeepTheRollback(t *testing.T) {
-	for _, release := range []string{"1.3", "1.4"} {
+	for _, release := range []string{"1.3", "1.4", "1.5"} {
 		r := upgraded(t, release+".0")
 		r.warns("key rotate token", "")
 		r.warns("upload shared/notes:v1 README.md", "")
 		if s := r.status().Rollback; s.To != release || time.Until(*s.Until).Round(time.Hour) != 24*time.Hour {
 			t.Errorf("the rollback is %+v, want one to %s for a day", s, release)
 		}
+	}
+}
+
+func TestBlocksAndTeamRulesKeepTheRollbackToTheirRelease(t *testing.T) {
+	r := upgraded(t, "1.5.0")
+	r.warns("block team/app:one --reason test --yes", "")
+	r.warns("tag protect team/* v* --namespace team", "")
+	r.warns(`patch scanner cluster -p {"spec":{"gate":{"repositories":["team/*"]}}}`, "")
+	if s := r.status().Rollback; !s.Possible {
+		t.Errorf("the rollback is %+v", s)
 	}
 }
 
