@@ -45,6 +45,12 @@ func (s *Store) Pulled(repo RepoName, tag Tag, d digest.Digest) {
 	s.pulls.add(pullKey{repo, tag, d}, pullRecord{s.now().UnixMilli(), 1})
 }
 
+// Checked is [Store.Pulled] for a client that only checks its copy. The checks of a reference count as one pull at
+// most, until the notes are written.
+func (s *Store) Checked(repo RepoName, tag Tag, d digest.Digest) {
+	s.pulls.add(pullKey{repo, tag, d}, pullRecord{last: s.now().UnixMilli()})
+}
+
 func (p *pendingPulls) add(k pullKey, r pullRecord) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,6 +96,7 @@ func (p *pendingPulls) empty() bool {
 // takes effect, its pulls may count twice, because it is worse to lose the time of the last pull.
 func (s *Store) writePulls(ctx context.Context) error {
 	notes := s.pulls.take()
+	countChecks(notes)
 	keys := slices.SortedFunc(maps.Keys(notes), func(a, b pullKey) int { // neighbours are on the same pages
 		return cmp.Or(cmp.Compare(a.repo, b.repo), cmp.Compare(a.tag, b.tag), cmp.Compare(a.digest, b.digest))
 	})
@@ -111,6 +118,22 @@ func (s *Store) writePulls(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// countChecks leaves no note with the count 0, for which countPulls would reject its entire batch. containerd checks a
+// tag and then pulls the digest, which is only one pull.
+func countChecks(notes map[pullKey]*pullRecord) {
+	for k, r := range notes {
+		if r.count > 0 {
+			continue
+		}
+		if byDigest := notes[pullKey{k.repo, "", k.digest}]; byDigest != nil && k.tag != "" {
+			*byDigest = byDigest.with(*r)
+			delete(notes, k)
+		} else {
+			r.count = 1
+		}
+	}
 }
 
 // beginCounting records that pulls are counted from now on, unless that is known.

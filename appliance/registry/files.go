@@ -150,11 +150,8 @@ func packedError(q *fileRequest, dir fileset.File) *httpError {
 // countFile records that a client gets a file. The download is a pull, unless it is a range after the first byte.
 func (h *frontHandler) countFile(r *http.Request, q *fileRequest) {
 	h.auditFile(r, q, http.StatusOK)
-	if first, _ := firstRange(r); first == 0 && pulls(r) {
-		h.meta.Pulled(q.repo, q.tag, q.found)
-		if h.notePull != nil {
-			h.notePull(r, q.caller.Name, q.repo, q.tag, q.found)
-		}
+	if first, _ := firstRange(r); first == 0 {
+		h.countUse(r, q.caller.Name, q.repo, q.tag, q.found)
 	}
 }
 

@@ -25,12 +25,7 @@ func (h *frontHandler) getManifest(w http.ResponseWriter, r *http.Request, t tar
 		return h.explainMiss(r, t, caller.Name, err)
 	}
 	h.notifyPulled(t.repo, m.Digest)
-	if pulls(r) {
-		h.meta.Pulled(t.repo, t.tag, m.Digest)
-		if h.notePull != nil {
-			h.notePull(r, caller.Name, t.repo, t.tag, m.Digest)
-		}
-	}
+	h.countUse(r, caller.Name, t.repo, t.tag, m.Digest)
 	d := m.Digest.String()
 	// One array for all values saves allocations, because every pull comes here.
 	values := [...]string{m.MediaType, d, `"` + d + `"`, strconv.FormatInt(size, 10)}

@@ -4,6 +4,11 @@ import (
 	"context"
 	"net/http"
 	"slices"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/meta"
 )
 
 // internalRequestKey is the key of a context value that marks requests of the registry itself.
@@ -19,14 +24,26 @@ func Own(h http.Handler) http.Handler {
 
 func isOwn(r *http.Request) bool { return r.Context().Value(internalRequestKey{}) != nil }
 
-// pullsManifest reports whether a request for a manifest must be recorded if pulls are. Unlike in [pulls], no header of
-// the client prevents that.
+// pullsManifest reports whether a request for a manifest must be recorded if pulls are. Unlike in countUse, no header
+// of the client prevents that.
 func pullsManifest(r *http.Request, t target) bool {
 	return t.kind == kindManifest && r.Method == http.MethodGet && !isOwn(r)
 }
 
-// pulls reports whether a request for a manifest is the pull of a client. HEAD only asks for a digest.
-func pulls(r *http.Request) bool { return r.Method == http.MethodGet && !onlyChecks(r) }
+// countUse records a successful request for a manifest or a file. A HEAD is use, because containerd and docker send
+// nothing else if they have the image (ADR 211). Only a GET causes an event.
+func (h *frontHandler) countUse(r *http.Request, actor string, repo meta.RepoName, tag meta.Tag, d digest.Digest) {
+	switch {
+	case onlyChecks(r):
+	case r.Method == http.MethodGet:
+		h.meta.Pulled(repo, tag, d)
+		if h.notePull != nil {
+			h.notePull(r, actor, repo, tag, d)
+		}
+	case r.Header[remote.HeadPoll] == nil:
+		h.meta.Checked(repo, tag, d)
+	}
+}
 
 // onlyChecks reports whether a request only asks what the registry has. Programs that load or compare images send
 // only-if-cached.

@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
 
@@ -22,7 +23,8 @@ func TestOnlyPullsOfClientsCount(t *testing.T) {
 	w.must(w.meta.SetQuotas(t.Context(), nil, "")) // so the registry does not wait for a day
 	byTag, byDigest := "/v2/a/manifests/v1", "/v2/a/manifests/"+d.String()
 
-	w.do("HEAD", byTag, nil).want(200)
+	w.do("HEAD", byTag, nil, head{remote.HeadPoll, "true"}).want(200)
+	w.do("HEAD", byTag, nil, head{"Cache-Control", "only-if-cached"}).want(200)
 	w.do("GET", byTag, nil, head{"Cache-Control", "only-if-cached"}).want(200)
 	w.do("GET", "/v2/a/manifests/v2", nil).want(404)
 	own := httptest.NewRecorder()
@@ -36,6 +38,16 @@ func TestOnlyPullsOfClientsCount(t *testing.T) {
 	w.do("GET", byDigest, nil).want(200)
 	w.wantPulls("v1", d, 3)
 	w.wantPulls("", d, 3)
+
+	// containerd's first pull counts once. So do all its later pulls of one period.
+	w.do("HEAD", byTag, nil).want(200)
+	w.do("GET", byDigest, nil).want(200)
+	w.wantPulls("v1", d, 4)
+	for n, path := range []string{byTag, byDigest} {
+		w.do("HEAD", path, nil).want(200)
+		w.do("HEAD", path, nil).want(200)
+		w.wantPulls("v1", d, int64(5+n))
+	}
 }
 
 func TestPullsAreAuditedIfWanted(t *testing.T) {

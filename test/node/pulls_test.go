@@ -69,6 +69,30 @@ func TestCopiesAreNoPulls(t *testing.T) {
 	wantPulls(t, []byte(n.want(http.StatusOK, http.MethodGet, pullsPath, "", nil)), 1)
 }
 
+func TestTheCheckOfACacheIsUseAndThatOfAnImportIsNot(t *testing.T) {
+	t.Parallel()
+	far, near, proxy := startCache(t, "freshFor: 1ns")
+	if err := countPulls(t, far.a); err != nil {
+		t.Fatal(err)
+	}
+	far.push("team/app", "v1", []byte("an image"))
+	importTag := func() {
+		q := api.ImportRequest{Source: proxy.host + "/team/app:v1", Repository: "copy/app"}
+		if _, err := near.client().Import(t.Context(), q, func(api.ImportReport) {}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	check := func() { near.want(http.StatusOK, http.MethodHead, "/v2/plant/team/app/manifests/v1", "", nil) }
+	for _, step := range []struct {
+		run   func()
+		pulls int64
+	}{{check, 1}, {check, 2}, {importTag, 3}, {importTag, 3}} {
+		step.run()
+		far.a.Parts().Meta.SavePulls(t.Context())
+		wantPulls(t, []byte(far.want(http.StatusOK, http.MethodGet, pullsPath, "", nil)), step.pulls)
+	}
+}
+
 func TestPullsFromEachNodeCount(t *testing.T) {
 	t.Parallel()
 	addresses := freeAddresses(t, 2)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // A streamSource is the [Source] with the part of a volume that one stream lists.
@@ -157,6 +159,7 @@ func (t Target) serves(ctx context.Context, repository string, d digest.Digest) 
 	if err != nil || d.Validate() != nil {
 		return false
 	}
+	r.Header.Set(remote.HeadPoll, "true")
 	answer, err := t.ask(r)
 	if err != nil {
 		return false
