@@ -3,6 +3,7 @@ package inventory
 import (
 	"encoding/json"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -47,30 +48,67 @@ func readStrayComposer(name, text string) (*File, error) {
 	return nil, nil
 }
 
-// VendorDirs has the directories into which Composer has installed packages.
-type VendorDirs map[string]bool
-
-// VendorDirsOf finds these directories among the files of [Merge].
-func VendorDirsOf(files []*File) VendorDirs {
-	dirs := VendorDirs{}
-	for _, f := range files {
-		if f.Kind == Composer {
-			dirs[path.Dir(path.Dir(f.Path))] = true
-		}
+// readComposerLock returns a gap, because a lock file does not say what is installed. It lists the locked packages for
+// [VendorDirs.Supersede].
+func readComposerLock(name, text string) (*File, error) {
+	var lock struct {
+		Packages []struct{ Name, Version string }
+		Dev      []struct{ Name, Version string } `json:"packages-dev"`
 	}
-	return dirs
+	f, err := noReader(name, nil)
+	if json.Unmarshal([]byte(text), &lock) != nil {
+		return f, err
+	}
+	if len(lock.Packages) == 0 {
+		lock.Packages = lock.Dev
+	}
+	for _, p := range lock.Packages {
+		f.Components = append(f.Components, p.Name+" "+p.Version)
+	}
+	return f, err
 }
 
-// Supersede reports whether f is a composer.lock that is no gap. Either its packages are installed beside it, or it is
-// part of an installed library, and Composer ignores it.
+// VendorDirs describes what Composer has installed.
+type VendorDirs struct {
+	dirs      map[string]bool // the vendor directories
+	libraries map[string]bool // the directories of the packages
+	packages  map[string]bool // their names and versions
+}
+
+// VendorDirsOf finds the vendor directories among the files of [Merge].
+func VendorDirsOf(files []*File) VendorDirs {
+	v := VendorDirs{map[string]bool{}, map[string]bool{}, map[string]bool{}}
+	for _, f := range files {
+		if f.Kind != Composer {
+			continue
+		}
+		dir := path.Dir(path.Dir(f.Path))
+		v.dirs[dir] = true
+		for _, p := range f.Packages {
+			v.libraries[path.Join(dir, p.Name)] = true
+			v.packages[p.Name+" "+p.Version] = true
+		}
+	}
+	return v
+}
+
+// Supersede reports whether f is a composer.lock that is no gap. Either its packages are installed, or it is part of an
+// installed library, and Composer ignores it.
 func (v VendorDirs) Supersede(f *File) bool {
 	if path.Base(f.Path) != "composer.lock" {
 		return false
 	}
-	for dir := path.Dir(f.Path); dir != "."; dir = path.Dir(dir) {
-		if v[dir] && path.Base(dir) == "vendor" {
+	project := path.Dir(f.Path)
+	for dir := project; dir != "."; dir = path.Dir(dir) {
+		if v.libraries[dir] || v.dirs[dir] && path.Base(dir) == "vendor" {
 			return true
 		}
 	}
-	return v[path.Join(path.Dir(f.Path), "vendor")]
+	switch {
+	case v.dirs[path.Join(project, "vendor")]:
+		return true
+	case len(f.Components) == 0: // also in the inventories of 1.5.0
+		return v.dirs[project]
+	}
+	return !slices.ContainsFunc(f.Components, func(locked string) bool { return !v.packages[locked] })
 }

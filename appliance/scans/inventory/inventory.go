@@ -54,7 +54,7 @@ type File struct {
 	Owned    bool   // it has an owner; the first readers stored no name
 	Vendor   string // of that package, if the same layer lists it
 
-	Components []string // of Bitnami
+	Components []string // of Bitnami, or the packages of a composer.lock
 }
 
 // A Kind is a kind of file. The kinds of languages have Trivy's names.

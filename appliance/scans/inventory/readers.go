@@ -75,6 +75,8 @@ func (w *walker) parserFor(name string) fileParser {
 		return unassessed("package list of another root directory")
 	case base == ".bitnami_components.json" && unreadEcosystem(dir, base) != "":
 		return ofText(readBitnami)
+	case base == "composer.lock" && unreadEcosystem(dir, base) != "":
+		return ofText(readComposerLock)
 	case unreadEcosystem(dir, base) != "":
 		return noReader
 	}

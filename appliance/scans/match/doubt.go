@@ -10,7 +10,6 @@ import (
 	apk "github.com/knqyf263/go-apk-version"
 	deb "github.com/knqyf263/go-deb-version"
 
-	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/scans/inventory"
 )
 
@@ -27,8 +26,6 @@ func (k packageKey) doubt() string {
 		return "no version"
 	case !k.validVersion():
 		return inventory.UnreadableVersion
-	case k.composerPatch():
-		return "patch release that cannot be compared reliably"
 	case k.system.Family == "alma" && k.Module == "" && strings.Contains(k.Version, ".module_el"):
 		return "modular package without its module" // Trivy skips it
 	}
@@ -39,15 +36,6 @@ const (
 	thirdParty     = "third-party package"
 	unknownRelease = "no advisories for this release"
 )
-
-var patchSuffix = lazy.Regexp(`(?i)\d-?(p|pl|patch)[.\d-]*$`)
-
-// composerPatch reports whether the version is a patch release, such as 2.4.6-p9. For Composer, that is after 2.4.6 and
-// before 2.4.6-p10. Trivy orders both pairs the other way, so it can miss findings.
-func (k packageKey) composerPatch() bool {
-	ofComposer := k.kind == inventory.Composer || k.kind == inventory.Packagist
-	return ofComposer && patchSuffix().MatchString(k.Version)
-}
 
 // validVersion asks the parser that Trivy uses.
 func (k packageKey) validVersion() bool {
@@ -63,8 +51,9 @@ func (k packageKey) validVersion() bool {
 		_, err = pep440.Parse(k.Version)
 	case inventory.Ruby:
 		_, err = gem.NewVersion(k.Version)
-	case inventory.Go, inventory.Rust, inventory.Cargo, inventory.DotNet, inventory.NuGet, inventory.Composer,
-		inventory.Packagist:
+	case inventory.DotNet, inventory.NuGet, inventory.Composer, inventory.Packagist:
+		_, err = version.Parse(orderingOf(k.kind)(k.Version))
+	case inventory.Go, inventory.Rust, inventory.Cargo:
 		_, err = version.Parse(k.Version)
 	default: // RPM and Maven compare any text, even ${project.version}
 		return strings.ContainsAny(k.Version, "0123456789")

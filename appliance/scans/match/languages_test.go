@@ -1,6 +1,8 @@
 package match_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"skerry.dev/skerry/appliance/scans/scantest"
@@ -96,14 +98,51 @@ func TestThePackagesOfComposerAreMatched(t *testing.T) {
 	c.check()
 }
 
-func TestAVulnerablePatchReleaseOfComposerIsNeverClean(t *testing.T) {
-	const id = "CVE-2099-0004"
-	c := &table{t: t, job: newJob(t, scantest.Rated(id, 1), scantest.Row{
-		"composer::PHP", "a/b", id, `{"VulnerableVersions":[">=1.0.0, <1.0.1",">=2.4.6-p1, <2.4.6-p10"]}`,
-	})}
-	for _, version := range []string{"2.4.6-p9", "1.0.0-p1", "v1.0.0-patch1", "1.0.0-PL.2", "1.0.0p1"} {
-		c.add(version, "Covered a/b?", files{text("vendor/composer/installed.json",
-			`[{"name":"a/b","version":"`+version+`"},{"name":"a/clean","version":"1.0.0"}]`)})
+func TestALockFileIsNoGapIfItsPackagesWereRead(t *testing.T) {
+	const listing, gap = `{"packages":[{"name":"a/b","version":"%s"}]}`, "Incomplete NoReader"
+	same, other := fmt.Sprintf(listing, "1.0"), fmt.Sprintf(listing, "2.0")
+	c := newTable(t)
+	for _, vendor := range []string{"srv/", "srv/lib/third/", "opt/php/", ""} {
+		installed := files{text(vendor+"composer/installed.json", same)}
+		c.add("/"+vendor, "Covered", files{text("srv/composer.lock", same)}, installed)
+		c.add("another version in /"+vendor, gap, files{text("srv/composer.lock", other)}, installed)
+		c.add("a library in /"+vendor, "Covered", files{text(vendor+"a/b/tools/composer.lock", other)}, installed)
+		c.add("no library in /"+vendor, gap, files{text(vendor+"a/c/composer.lock", other)}, installed)
 	}
 	c.check()
+}
+
+// Each list is ascending, and = joins equal versions. Each version is matched against each one as the fix.
+func TestPreReleasesHaveTheOrderOfTheirPackageManager(t *testing.T) {
+	for language, ascending := range map[string]string{
+		"composer": "1.9 2.0.0-alpha 2.0.0-a2=2.0-ALPHA.2 2.0.0-beta.1 2.0.0-beta9=v2.0.0b9=2.0.0.beta09 2.0.0-beta10 " +
+			"2.0.0-RC.1=2.0.0-rc1 2.0.0-RC1.1 2.0.0=2.0-stable 2.0.0-p9=2.0.0-PL.9 2.0.0-patch10 2.0.0.1",
+		"nuget": "2.0.0-1 2.0.0-beta 2.0.0-beta.9 2.0.0-Beta.10 2.0.0-beta10 2.0.0-beta9 2.0.0-RC.1=2.0.0-rc.1 " +
+			"2.0.0-rc.1.5 2.0.0=2.0.0.0 2.0.0.1",
+	} {
+		ranks := map[string]int{}
+		rows := []scantest.Row{scantest.Rated("CVE-2099-4", 1)}
+		nameOf := func(fix string) string { return fmt.Sprintf("p%x", fix) }
+		for rank, equal := range strings.Fields(ascending) {
+			for fix := range strings.SplitSeq(equal, "=") {
+				ranks[fix] = rank
+				ranges := `{"VulnerableVersions":[">=1.0, <` + fix + `"]}`
+				rows = append(rows, scantest.Row{language + "::Test", nameOf(fix), "CVE-2099-4", ranges})
+			}
+		}
+		c := &table{t: t, job: newJob(t, rows...)}
+		for version := range ranks {
+			for fix := range ranks {
+				want, file := "Covered", scantest.Composer(nameOf(fix), version)
+				if language == "nuget" {
+					file = scantest.DotNet(nameOf(fix) + "/" + version)
+				}
+				if ranks[version] < ranks[fix] {
+					want += " " + nameOf(fix) + "<" + fix
+				}
+				c.add(language+" "+version+" against "+fix, want, files{file})
+			}
+		}
+		c.check()
+	}
 }

@@ -99,6 +99,10 @@ func (m *Matcher) matchLibrary(ctx context.Context, it packageKey) (r libraryRes
 }
 
 func (m *Matcher) matchNamed(ctx context.Context, it packageKey) (libraryResult, error) {
+	if order := orderingOf(it.kind); order != nil {
+		found, err := order.detect(it)
+		return libraryResult{findings: m.findingsOf(found)}, err
+	}
 	names := []string{it.Name}
 	if it.kind == inventory.Python { // Trivy does not treat a dot as a hyphen
 		names = slices.Compact(append(names, m.spellings[spelling("pip", it.Name)]...))
