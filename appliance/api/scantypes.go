@@ -58,6 +58,8 @@ type ScanCoverage struct {
 	Unassessed int `json:"unassessed,omitempty"`
 	// Gaps counts the images for each reason of a gap. The status omits it.
 	Gaps map[string]int `json:"gaps,omitempty"`
+	// IgnoredGaps is the part of Gaps that the allowlist accepts.
+	IgnoredGaps map[string]int `json:"ignoredGaps,omitempty"`
 	// ExcludedRepositories counts the repositories that the Scanner does not select.
 	ExcludedRepositories int `json:"excludedRepositories"`
 }
@@ -108,6 +110,7 @@ type Severities struct {
 type ScanGap struct {
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
+	Ignored string `json:"ignored,omitempty"` // the reason in the allowlist
 }
 
 // ScanUse is what the registry knows about the use of an image.

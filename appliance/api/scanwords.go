@@ -117,6 +117,14 @@ func (i *ScannedImage) CoverageText() string {
 	return i.Coverage + " (" + strings.Join(i.GapReasons(), ", ") + ")"
 }
 
+// Text returns the message of a gap, and why the allowlist accepts the gap.
+func (g ScanGap) Text() string {
+	if g.Ignored == "" {
+		return g.Message
+	}
+	return g.Message + " (ignored: " + g.Ignored + ")"
+}
+
 // GapReasons returns each reason of the gaps once.
 func (i *ScannedImage) GapReasons() (reasons []string) {
 	for _, gap := range i.Gaps {

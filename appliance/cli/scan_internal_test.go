@@ -64,6 +64,8 @@ func TestTheExitCodesOfAScan(t *testing.T) {
 		{"a:1 --fail-on low --allow NoReader,EndOfLife", twoGaps, exitOK},
 		{"a:1 --fail-on low --allow incomplete", twoGaps, exitOK},
 		{"a:1 --fail-on low --allow NoReader", fresh + "," + gaps, exitFound}, // from an older registry
+		{"--fail-on low", fresh + `,"images":{"incomplete":1,"gaps":{"NoReader":1},"ignoredGaps":{"NoReader":1}}`, exitOK},
+		{"--fail-on low", fresh + `,"images":{"incomplete":2,"gaps":{"NoReader":2},"ignoredGaps":{"NoReader":1}}`, exitFound},
 		{"--search log4j", fresh + `,"searched":"package"`, exitOK},
 		{"--search log4j", pending + `,"searched":"package"`, exitFail},
 		{"--search log4j", fresh, exitFail}, // an older registry has ignored it

@@ -103,8 +103,8 @@ func (g scanGate) gapFailures(images api.ScanCoverage) (all []string) {
 		return []string{fmt.Sprintf(failure, cmdutil.Count(images.Incomplete, "image"), "incomplete")}
 	}
 	for _, reason := range slices.Sorted(maps.Keys(images.Gaps)) {
-		if !g.AllowsGap(reason) {
-			all = append(all, fmt.Sprintf(failure, cmdutil.Count(images.Gaps[reason], "image"), reason))
+		if n := images.Gaps[reason] - images.IgnoredGaps[reason]; n > 0 && !g.AllowsGap(reason) {
+			all = append(all, fmt.Sprintf(failure, cmdutil.Count(n, "image"), reason))
 		}
 	}
 	return all

@@ -115,7 +115,7 @@ func scanPlatformRows(w io.Writer, p api.ScannedPlatform, wide bool) {
 	}
 	cmdutil.Row(w, "Findings", p.Summary())
 	for _, gap := range p.Gaps {
-		cmdutil.Row(w, "Not checked", gap.Message)
+		cmdutil.Row(w, "Not checked", gap.Text())
 	}
 	if p.FixedOnly {
 		cmdutil.Row(w, "Note", "this distribution lists only the vulnerabilities that it has fixed")

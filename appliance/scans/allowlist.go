@@ -16,7 +16,7 @@ import (
 // notesMax limits the notes about the allowlist in one report.
 const notesMax = 10
 
-// An allowlist decides which findings of one report are ignored, and remembers the entries that had no effect.
+// An allowlist decides which findings and gaps of one report are ignored, and remembers the entries without effect.
 type allowlist struct {
 	all  []*allowlistEntry
 	byID map[string][]*allowlistEntry // those in force, by the IDs of the findings that a search for their ID returns
@@ -35,7 +35,11 @@ func newAllowlist(spec resource.ScannerSpec, now time.Time, resolve func(string)
 	for _, entry := range spec.Ignore {
 		e := &allowlistEntry{ScanIgnore: entry, idle: spec.Idle(entry, now)}
 		l.all = append(l.all, e)
-		if e.idle != "" || resolve == nil {
+		forGap := scan.IsReason(e.ID)
+		if forGap && e.idle == "" && e.Package != "" {
+			e.idle = "can match nothing, because an incomplete scan has no package; remove that field"
+		}
+		if e.idle != "" || resolve == nil || forGap {
 			continue
 		}
 		ids, err := resolve(e.ID)
@@ -98,6 +102,17 @@ func (l allowlist) reason(repo meta.RepoName, h *results.Hit) string {
 		return ""
 	}
 	return reasonOfUpdate(h, parts)
+}
+
+// reasonOfGap returns why a repository may have a kind of gap, or "".
+func (l allowlist) reasonOfGap(repo meta.RepoName, kind string) string {
+	for _, e := range l.all {
+		if e.idle == "" && strings.EqualFold(e.ID, kind) && e.Covers(repo) {
+			e.used = true
+			return e.Reason
+		}
+	}
+	return ""
 }
 
 // reasonOfUpdate returns the reasons of the entries if they accept all CVEs of an update, and otherwise "".

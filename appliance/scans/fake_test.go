@@ -178,6 +178,9 @@ func (m *fakeMatch) result(i scan.Image) *scan.Result {
 			return &scan.Result{Digest: i.Digest, Coverage: scan.Pending}
 		}
 		for word := range strings.FieldsSeq(string(text)) {
+			if word == "conda" {
+				gap(scan.NoReader)
+			}
 			if _, known := m.numbers[word]; !known {
 				m.numbers[strings.Clone(word)] = uint32(len(m.numbers))
 				parts := strings.Split(word+"@@", "@")

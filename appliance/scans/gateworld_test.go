@@ -15,6 +15,7 @@ import (
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -90,7 +91,7 @@ func (w *gateWorld) openStore(commands [][]byte) {
 		w.must(err)
 	}
 	w.store = meta.NewStore(db, w.log, meta.StoreConfig{})
-	w.cfg.Meta = w.store
+	w.cfg.Meta, w.cfg.Resolve = w.store, catalog.New(catalog.Config{Meta: w.store}).Resolve
 	var err error
 	w.registry, err = registry.Handler(w.Context(), registry.Config{
 		Meta: w.store, Blobs: struct{ registry.Blobs }{}, Secret: "secret", Auth: machines{},

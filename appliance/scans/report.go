@@ -189,11 +189,20 @@ func (r *reportBuilder) countCoverage(i *api.ScannedImage) {
 		return
 	}
 	for _, reason := range i.GapReasons() {
-		if r.Images.Gaps == nil {
-			r.Images.Gaps = map[string]int{}
+		r.Images.Gaps = increment(r.Images.Gaps, reason)
+		if r.allowlist.reasonOfGap(i.Repository, reason) != "" {
+			r.Images.IgnoredGaps = increment(r.Images.IgnoredGaps, reason)
 		}
-		r.Images.Gaps[reason]++
 	}
+}
+
+// increment raises one of the counts, which may be nil.
+func increment(counts map[string]int, key string) map[string]int {
+	if counts == nil {
+		counts = map[string]int{}
+	}
+	counts[key]++
+	return counts
 }
 
 // rollUp joins the results of the platforms of an image.
@@ -221,6 +230,7 @@ func (r *reportBuilder) rollUp(repo meta.RepoName, top rootImage) (api.ScannedIm
 		i.Coverage = api.Incomplete
 		i.Gaps = []api.ScanGap{{
 			Reason: string(scan.PlatformsAbsent), Message: "the registry has no platform of this image; pull or import one",
+			Ignored: r.allowlist.reasonOfGap(repo, string(scan.PlatformsAbsent)),
 		}}
 	}
 	return i, nil
@@ -245,6 +255,9 @@ func (r *reportBuilder) platform(i image, to *api.ScannedImage) (p api.ScannedPl
 	}
 	if r.Details && entry.Variant != 0 {
 		r.explainAbsence(i, &p)
+	}
+	for n, gap := range p.Gaps {
+		p.Gaps[n].Ignored = r.allowlist.reasonOfGap(i.repo, gap.Reason)
 	}
 	to.Unassessed = max(to.Unassessed, entry.Unassessed())
 	p.Digest = i.digest

@@ -37,9 +37,11 @@ func (r *reportBuilder) failureOf(i image, policy scan.Policy) (string, error) {
 	return strings.ToValidUTF8(text[:min(len(text), meta.FailureMax)], ""), nil
 }
 
-// rejectedGaps returns the gaps of a platform that a policy does not allow.
+// rejectedGaps returns the gaps of a platform that neither a policy nor the allowlist accepts.
 func rejectedGaps(p api.ScannedPlatform, policy scan.Policy) []api.ScanGap {
-	return slices.DeleteFunc(slices.Clone(p.Gaps), func(g api.ScanGap) bool { return policy.AllowsGap(g.Reason) })
+	return slices.DeleteFunc(slices.Clone(p.Gaps), func(g api.ScanGap) bool {
+		return g.Ignored != "" || policy.AllowsGap(g.Reason)
+	})
 }
 
 // findingsText names the first of the findings that fail. total is their number, because the list may be truncated.
@@ -76,8 +78,8 @@ func gapsText(gaps []api.ScanGap) string {
 		}
 	}
 	text := "the scan is incomplete (" + strings.Join(reasons, ", ") + ")"
-	if gaps[0].Message == "" {
-		return text
+	if gaps[0].Message != "" {
+		text += fmt.Sprintf(": %.200s", gaps[0].Message)
 	}
-	return fmt.Sprintf("%s: %.200s", text, gaps[0].Message)
+	return text + "; spec.ignore of the scanner can accept " + strings.Join(reasons, " and ") + " for this repository"
 }

@@ -36,10 +36,15 @@ func CheckAllow(text string) error {
 	for _, reason := range Reasons() {
 		gaps = append(gaps, string(reason))
 	}
-	if !hasFold(gaps, text) && !hasFold([]string{allowStale, allowIncomplete}, text) {
+	if !IsReason(text) && !hasFold([]string{allowStale, allowIncomplete}, text) {
 		return fmt.Errorf("%.100q: expected stale, incomplete, or one of the gaps %s", text, strings.Join(gaps, ", "))
 	}
 	return nil
+}
+
+// IsReason reports whether text is the reason of a gap, in any case of letters.
+func IsReason(text string) bool {
+	return slices.ContainsFunc(Reasons(), func(r Reason) bool { return strings.EqualFold(string(r), text) })
 }
 
 // Rejects reports whether a finding fails. An unrated one counts as high.
