@@ -30,7 +30,7 @@ func (s Site) containerd() Plan {
 }
 
 // hosts returns containerd's host files below dir. They are a default for all registries unless Named is set, and a
-// directory for each upstream that is named or offline. containerd sends the upstream's name in the query parameter ns.
+// directory for each upstream that is named or closed. containerd sends the upstream's name in the query parameter ns.
 func (s Site) hosts(dir string) (files []File) {
 	add := func(name string, hosts []byte) {
 		if s.CA != nil {
@@ -42,8 +42,8 @@ func (s Site) hosts(dir string) (files []File) {
 		add("_default", s.hostsTOML(false))
 	}
 	for _, u := range s.Upstreams {
-		if s.Named || u.Offline {
-			add(u.Registry, s.hostsTOML(u.Offline))
+		if s.Named || u.closed() {
+			add(u.Registry, s.hostsTOML(u.closed()))
 		}
 	}
 	return files
@@ -54,8 +54,8 @@ func (s Site) hosts(dir string) (files []File) {
 // error in place of "not found". The CA must not be at the top of the default, where it would count for all registries.
 func (s Site) endpointHosts(in string) (files []File) {
 	for _, e := range s.Endpoints {
-		offline := slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return u.Offline && u.Registry == e.Host })
-		if s.Named || offline || s.CA == nil && !e.Plain {
+		closed := slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return u.closed() && u.Registry == e.Host })
+		if s.Named || closed || s.CA == nil && !e.Plain {
 			continue
 		}
 		dir, ca := path.Join(in, e.Host), ""
@@ -70,11 +70,11 @@ func (s Site) endpointHosts(in string) (files []File) {
 }
 
 // hostsTOML returns a hosts.toml that lists the endpoints as hosts. If no host has an image, containerd asks the
-// server, which by default is the registry in the image's name. For an offline upstream, the server is the first
+// server, which by default is the registry in the image's name. For a closed upstream, the server is the first
 // endpoint. That endpoint is also listed as a host, because some releases of containerd require a host in each file.
-func (s Site) hostsTOML(offline bool) []byte {
+func (s Site) hostsTOML(closed bool) []byte {
 	server := ""
-	if offline {
+	if closed {
 		server = fmt.Sprintf("\nserver = %q\n%s", s.Endpoints[0].URL(), s.hostFields("", s.Endpoints[0], "skerry.crt"))
 	}
 	return []byte(Mark + server + s.mirrors("skerry.crt"))

@@ -53,7 +53,7 @@ func (s Site) registriesConf() []byte {
 	}
 	for _, u := range tables {
 		fmt.Fprintf(&b, "\n[[registry]]\nprefix = %q\nlocation = %[1]q\n", u.Registry)
-		if u.Offline {
+		if u.closed() {
 			b.WriteString("blocked = true\n") // blocks the upstream, but not its mirrors
 		}
 		for _, e := range s.Endpoints {

@@ -55,10 +55,15 @@ type Upstream struct {
 	// Offline is true if the upstream is unreachable. A runtime that supports it then never contacts the upstream, and
 	// reports a missing image at once instead of waiting for a connection.
 	Offline bool
+	// NoFallback keeps runtimes from the upstream like Offline, but the site still fetches from it.
+	NoFallback bool
 	// ShortNames is true if the site also fetches names without a registry from this upstream.
 	ShortNames bool
 	Cache      bool // false if the site only holds images of the registry, without an Upstream object
 }
+
+// closed reports whether runtimes must not contact the upstream.
+func (u Upstream) closed() bool { return u.Offline || u.NoFallback }
 
 // Fetches reports whether the site can fetch absent images of a repository, such as quay.io/team/app.
 func (s Site) Fetches(repository string) bool {
@@ -184,7 +189,7 @@ func (s Site) Plan(r Runtime) Plan {
 		s, notes = s.withoutIPv6Registries()
 	}
 	p := s.planFor(r)
-	p.Notes = append(p.Notes, notes...)
+	p.Notes = slices.Concat(p.Notes, notes, s.fallbackNotes(r))
 	return p
 }
 

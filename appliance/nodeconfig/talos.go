@@ -37,9 +37,9 @@ func (s Site) talos() Plan {
 	}
 	var named []string
 	for _, u := range s.Upstreams {
-		if (s.Named || u.Offline) && !slices.Contains(named, u.Registry) { // Talos refuses two documents with one name
+		if (s.Named || u.closed()) && !slices.Contains(named, u.Registry) { // Talos refuses two documents with one name
 			named = append(named, u.Registry)
-			add(talosDocument{Kind: mirror, Name: u.Registry, Endpoints: endpoints, SkipFallback: u.Offline})
+			add(talosDocument{Kind: mirror, Name: u.Registry, Endpoints: endpoints, SkipFallback: u.closed()})
 		}
 	}
 	for _, e := range s.Endpoints {

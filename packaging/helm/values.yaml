@@ -75,6 +75,9 @@ machines:
   # Registries whose images the machines pull through Skerry, such as [docker.io, quay.io]. "*" is all. Not for cri-o.
   # "*" needs containerd 1.7. A hosts.toml that you have written is never replaced.
   mirrors: []
+  # Never pull from these registries directly, even if Skerry denies an image or is down. Not with "*".
+  # Skerry's own image must then be on the machines, or come from another registry.
+  noFallback: false
   # An existing namespace that allows hostPath volumes and has the pullSecrets. "" is the namespace of the release.
   namespace: ""
   # For your own certificate: one of its host names, and a ConfigMap of the release's namespace with the key ca.crt.

@@ -20,6 +20,7 @@ func chartValues(t *testing.T, packaging string) {
 		// After --reuse-values, the values that an earlier chart did not have are missing.
 		{"machines=null,priorityClassName=null,podLabels=null", "priorityClassName: system-cluster-critical"},
 		{"machines.enabled=true,machines.runtime=rke2", "path: /var/lib/rancher/rke2/agent/etc/containerd/certs.d"},
+		{"machines.enabled=true,machines.mirrors={far.test},machines.noFallback=true", "- --no-fallback"},
 		{"machines.enabled=true", "serviceAccountName: images-machines"},
 		{"triggers={team,*}", `"*" is not a valid namespace`},
 		{"triggers=team", "array"},

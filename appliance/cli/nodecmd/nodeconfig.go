@@ -22,7 +22,7 @@ func ConfigCommand() *cli.Command {
 		Usage:     "configure container runtimes to pull through this registry",
 		ArgsUsage: "[containerd|podman|docker|k3s|rke2|k0s|talos|openshift]... | install-config",
 		Description: "Prints the configuration files for the container runtimes of a machine. With them, a runtime\n" +
-			"pulls images from this registry first, and from the upstream if the registry is unreachable.\n" +
+			"pulls images from this registry first, and from the upstream if that fails or is denied.\n" +
 			"The command also says whether a restart is needed. The files for podman also work for buildah,\n" +
 			"skopeo and CRI-O. For openshift, it prints objects for oc apply, and for talos a patch for\n" +
 			"talosctl. Without arguments, it finds the installed runtimes. With install-config, it prints the\n" +
@@ -43,6 +43,10 @@ func ConfigCommand() *cli.Command {
 				Name: "upstream",
 				Usage: "configure only the upstream `NAME`, or a registry whose images are here (repeatable; default: all, " +
 					"for containerd and K3s also future ones)",
+			},
+			&cli.BoolFlag{
+				Name:  "no-fallback",
+				Usage: "never pull from the upstreams, even if this registry denies an image or is down",
 			},
 			&cli.BoolFlag{Name: "no-cluster-catalogs", Usage: "print no ClusterCatalog, for OpenShift before 4.18"},
 			&cli.BoolFlag{Name: "install", Usage: "write the files on this machine, and keep a copy of the old files"},
@@ -84,7 +88,7 @@ func nodeConfig(c *cli.Context) error {
 	if err := addHere(c, client, &site); err != nil {
 		return err
 	}
-	if err := cmp.Or(hostsAlone(site), site.Check(runtimes...)); err != nil {
+	if err := cmp.Or(applyNoFallback(c, site.Upstreams), hostsAlone(site), site.Check(runtimes...)); err != nil {
 		return err
 	}
 	if slices.Contains(runtimes, nodeconfig.K0s) {
@@ -96,6 +100,18 @@ func nodeConfig(c *cli.Context) error {
 		return installNodeConfig(c, machine, site, runtimes)
 	}
 	return printPlans(c, site, runtimes)
+}
+
+// applyNoFallback applies --no-fallback to the upstreams.
+func applyNoFallback(c *cli.Context, all []nodeconfig.Upstream) error {
+	if c.Bool("no-fallback") && len(all) == 0 {
+		return errors.New("--no-fallback has no effect, because the registry has no upstream: " +
+			"first run skerry upstream create")
+	}
+	for i := range all {
+		all[i].NoFallback = c.Bool("no-fallback")
+	}
+	return nil
 }
 
 // printPlans prints the plan of each runtime.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -30,6 +31,7 @@ func SyncCommand() *cli.Command {
 			&cli.StringFlag{Name: "root", Usage: "find the machine's files below `DIR`"},
 			&cli.StringFlag{Name: "runtime", Value: "containerd", Usage: "configure `NAME`: containerd, k3s, rke2 or cri-o"},
 			&cli.StringSliceFlag{Name: "mirror", Usage: "pull images of `REGISTRY` through Skerry; * is all (repeatable)"},
+			&cli.BoolFlag{Name: "no-fallback", Usage: "never pull directly from the registries that --mirror names"},
 			&cli.StringFlag{Name: "host", Usage: "the registry's host `NAME` (default: skerry.NAMESPACE.svc)"},
 			&cli.StringFlag{Name: "ca-config-map", Value: "image-registry-ca", Usage: "read ca.crt from the ConfigMap `NAME`"},
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:8080", Usage: "respond to readiness probes at `ADDRESS`"},
@@ -67,6 +69,7 @@ func syncerOf(c *cli.Context) (nodesync.Syncer, error) {
 		CAConfigMap: c.String("ca-config-map"),
 		Host:        c.String("host"),
 		Mirrors:     c.StringSlice("mirror"),
+		NoFallback:  c.Bool("no-fallback"),
 		Machine:     nodeconfig.Machine{Root: filepath.Clean(c.String("root"))},
 		MachineName: c.String("machine"),
 		Runtime:     runtimes[c.String("runtime")],
@@ -79,6 +82,8 @@ func syncerOf(c *cli.Context) (nodesync.Syncer, error) {
 		return s, cmdutil.Usagef("runtime %q: expected containerd, k3s, rke2 or cri-o", c.String("runtime"))
 	case s.Runtime == nodeconfig.Podman && len(s.Mirrors) > 0:
 		return s, cmdutil.Usagef("--mirror is not for cri-o: run skerry node-config on the machine instead")
+	case s.NoFallback && (len(s.Mirrors) == 0 || slices.Contains(s.Mirrors, nodesync.AllRegistries)):
+		return s, cmdutil.Usagef("--no-fallback needs the name of each registry in --mirror, and not *")
 	case s.Host != "" && (!cmdutil.HostPattern().MatchString(s.Host) || strings.Contains(s.Host, ":")):
 		return s, cmdutil.Usagef("host %q: expected a host name without a port", s.Host)
 	}

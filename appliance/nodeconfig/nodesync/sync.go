@@ -45,6 +45,7 @@ type Syncer struct {
 	CAConfigMap string   // has the registry's CA as ca.crt; if it is missing, the system's CAs apply
 	Host        string   // the registry's host name; "" means the name of its Service
 	Mirrors     []string // the registries whose images are pulled through this one
+	NoFallback  bool     // the runtime never contacts the named Mirrors itself
 
 	Machine     nodeconfig.Machine
 	MachineName string // of its Node object
@@ -135,7 +136,8 @@ func (s Syncer) site(ctx context.Context, address netip.AddrPort) (site nodeconf
 	site.Named = !slices.Contains(s.Mirrors, AllRegistries)
 	for _, registry := range s.Mirrors {
 		if registry != AllRegistries {
-			site.Upstreams = append(site.Upstreams, nodeconfig.Upstream{Name: registry, Registry: registry})
+			site.Upstreams = append(site.Upstreams,
+				nodeconfig.Upstream{Name: registry, Registry: registry, NoFallback: s.NoFallback})
 		}
 	}
 	return site, nil

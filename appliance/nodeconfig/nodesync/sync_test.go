@@ -168,6 +168,18 @@ func TestMirrorsComeAndGo(t *testing.T) {
 	}
 }
 
+func TestTheFallbackComesAndGoes(t *testing.T) {
+	w := newWorld(t)
+	w.Mirrors = []string{"far.test"}
+	for _, w.NoFallback = range []bool{false, true, false} {
+		w.sync("")
+		got := w.read(certs + "far.test/hosts.toml")
+		if strings.Contains(got, `server = "https://`+w.endpoint()) != w.NoFallback {
+			t.Errorf("with NoFallback %t: %s", w.NoFallback, got)
+		}
+	}
+}
+
 func TestNotReadyUnlessContainerdReadsTheFiles(t *testing.T) {
 	const v2, v3, imports = "version = 2\n", "version = 3\n", "imports = ['conf.d/*.toml', 'config.toml']\n"
 	const list = "/etc/containerd/certs.d:/etc/docker/certs.d"

@@ -93,6 +93,10 @@ After helm upgrade --reuse-values, a value that the earlier chart did not have i
 {{- if and .mirrors (eq $runtime "cri-o") }}{{ fail "machines.mirrors is not for cri-o: run skerry node-config on the machines instead" }}{{ end -}}
 {{- $args := append $container.args (print "--runtime=" $runtime) -}}
 {{- range .mirrors }}{{ $args = append $args (print "--mirror=" .) }}{{ end -}}
+{{- if .noFallback -}}
+{{- if or (not .mirrors) (has "*" .mirrors) }}{{ fail "machines.noFallback needs the name of each registry in machines.mirrors, and not *" }}{{ end -}}
+{{- $args = append $args "--no-fallback" -}}
+{{- end -}}
 {{- with .host }}{{ $args = append $args (print "--host=" .) }}{{ end -}}
 {{- $_ := set $container "args" $args -}}
 {{- $_ := mergeOverwrite $pod.nodeSelector (.nodeSelector | default dict) -}}

@@ -1,0 +1,46 @@
+package nodeconfig
+
+import (
+	"slices"
+	"strings"
+)
+
+// fallbackNotes says what [Upstream.NoFallback] costs, and what the files of a runtime cannot prevent.
+func (s Site) fallbackNotes(r Runtime) (notes []string) {
+	var registries []string
+	for _, u := range s.Upstreams {
+		if u.NoFallback && !slices.Contains(registries, u.Registry) {
+			registries = append(registries, u.Registry)
+		}
+	}
+	if len(registries) == 0 {
+		return nil
+	}
+	names := strings.Join(registries, ", ")
+	switch r {
+	case Docker:
+		notes = append(notes, "docker's classic image store still pulls denied images from the upstream: "+
+			"use the containerd image store, or block "+names+" in a firewall")
+	case K3s, RKE2:
+		note := string(r) + " still pulls denied images from the upstream: start it with --disable-default-registry-endpoint"
+		if !s.Named {
+			note += ", which also applies to registries that have no cache here"
+		}
+		notes = append(notes, note)
+	case InstallConfig:
+		notes = append(notes, "these fields still allow pulls of denied releases from the upstream: "+
+			"block "+names+" in a firewall")
+	default:
+	}
+	return append(notes,
+		"without the fallback, pulls from "+names+" fail while this registry is down or lacks the image: "+
+			"if Skerry's own image is among them, keep it on the machines",
+		"other registries keep their fallback: run this again after you add an upstream")
+}
+
+// forbidsFallback reports whether a repository, such as quay.io/team/app, is of an upstream with NoFallback.
+func (s Site) forbidsFallback(repository string) bool {
+	return slices.ContainsFunc(s.Upstreams, func(u Upstream) bool {
+		return u.NoFallback && strings.HasPrefix(repository, u.Registry+"/")
+	})
+}
