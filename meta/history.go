@@ -17,6 +17,8 @@ type TagEvent struct {
 	Time       time.Time
 	Actor      string
 	Change     Change
+	// Denied is Waiting, Failed or Blocked if pulls of the manifest are denied. Only the control API sets it.
+	Denied string `json:"denied,omitempty"`
 }
 
 // A Change is the kind of a change of a tag.

@@ -17,7 +17,10 @@ type Prune struct {
 	// minutes and pods may start meanwhile. If it returns nil, nothing is in use. If it returns an error, the run ends.
 	InUse func(context.Context) (InUse, error)
 	// Held reports whether a manifest stays although no tag refers to it. If nil, no such manifest stays.
-	Held   func(Loose) bool
+	Held func(Loose) bool
+	// Class, if not nil, sorts the images of a tag into classes. Each class has KeepTagRevisions places of its own. The
+	// class 0 has the usable images, and at least one place. The manifest may be deleted. An error ends the run.
+	Class  func(RepoName, digest.Digest) (int, error)
 	DryRun bool      // report what would be removed, but change nothing
 	At     time.Time // time that a dry run assumes; zero means now
 	Actor  string
@@ -55,6 +58,8 @@ type PrunedItem struct {
 	Part bool `json:"part,omitempty"`
 	// ImageBytes is the size of a deleted image's blobs, for all platforms. It is 0 for parts and revisions.
 	ImageBytes int64 `json:"imageBytes,omitempty"`
+	// Denied is as in [TagEvent]. Only a dry run has it.
+	Denied string `json:"denied,omitempty"`
 }
 
 // Prune applies retention to every repository, in the order of their names.
@@ -155,6 +160,9 @@ func (s *Store) decidePrune(ctx context.Context, p Prune, name RepoName, report 
 		s.requestScan()
 		report.Problems = append(report.Problems, view.problems...)
 		return d, nil
+	}
+	if err := view.classify(p); err != nil {
+		return d, err
 	}
 	now := s.now()
 	if p.DryRun && !p.At.IsZero() {

@@ -43,6 +43,7 @@ type tagView struct {
 
 type tagEventView struct {
 	generation int64
+	class      int // see [Prune].Class
 	eventRecord
 }
 
@@ -131,6 +132,24 @@ type prunedManifest struct {
 	item   PrunedItem
 }
 
+// classify sets the classes of the revisions, for the tags that have too many.
+func (sh *repoView) classify(p Prune) (err error) {
+	for _, t := range sh.tags {
+		if p.Class == nil || len(t.events) <= max(1, p.KeepTagRevisions) {
+			continue
+		}
+		for at, e := range t.events {
+			if e.Change == changeDelete {
+				continue
+			}
+			if t.events[at].class, err = p.Class(sh.name, unpackDigest(e.Digest)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // decide applies the rules of p. u reports what is in use. Changes after young are kept.
 func (sh *repoView) decide(p Prune, u InUse, young time.Time) prunePlan {
 	cutoff := young.UnixMilli()
@@ -184,10 +203,12 @@ func (sh *repoView) heldBy(held func(Loose) bool) (all [][]byte) {
 // decideTag decides which events of a tag's history are dropped. named are the digests of the remaining ones.
 func (sh *repoView) decideTag(t tagView, revisions int, cutoff int64) (dropped prunedRevisions, named [][]byte) {
 	dropped.tag = t.tag
-	i := -1 // position of the revision; deletions do not count
+	i := -1                // position of the revision; deletions do not count
+	taken := map[int]int{} // the places in each class
 	for _, e := range t.events {
 		if e.Change != changeDelete {
 			i++
+			taken[e.class]++
 		}
 		m := sh.manifests[string(e.Digest)]
 		why := ""
@@ -197,7 +218,8 @@ func (sh *repoView) decideTag(t tagView, revisions int, cutoff int64) (dropped p
 			why = "deletion is old"
 		case !m.exists():
 			why = "manifest is gone"
-		case i < revisions || m.used:
+		case taken[e.class] <= revisions || m.used:
+		case e.class == 0 && taken[0] == 1:
 		default:
 			why = fmt.Sprintf("revision %d is not among the newest %d, old and not in use", i, revisions)
 		}

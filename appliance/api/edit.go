@@ -89,6 +89,8 @@ type ChangedImage struct {
 	Tags       []meta.Tag    `json:"tags"` // the deleted or restored tags
 	// Kept is set if only the tags were deleted, because another tag or a multi-platform image needs the image.
 	Kept bool `json:"kept,omitempty"`
+	// Denied is as in [TaggedImage]. Only the dry run of a deletion has it.
+	Denied string `json:"denied,omitempty"`
 }
 
 // A RefusedImage is an image that was left unchanged.

@@ -137,6 +137,8 @@ type TaggedImage struct {
 	Pulls      int64     `json:"pulls"`
 	// Uncounted is set while the registry has not begun to store pulls. LastPulled and Pulls then say nothing.
 	Uncounted bool `json:"pullsUncounted,omitempty"`
+	// Denied is Waiting, Failed or Blocked if pulls of the image, or of one of its platforms, are denied.
+	Denied string `json:"denied,omitempty"`
 }
 
 // An Image is the full description of one image.
@@ -232,6 +234,7 @@ type TagChange struct {
 	Digest digest.Digest `json:"digest"`
 	Time   time.Time     `json:"time"`
 	By     string        `json:"by,omitempty"`
+	Denied string        `json:"denied,omitempty"` // as in [TaggedImage]
 }
 
 // A Referrer is an artifact that refers to an image.

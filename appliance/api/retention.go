@@ -89,6 +89,7 @@ type RetainedTag struct {
 	Delete     bool          `json:"delete"`
 	Rule       string        `json:"rule"` // the policy and the number of the rule in it
 	Reason     string        `json:"reason"`
+	Denied     string        `json:"denied,omitempty"` // as in [TaggedImage]
 }
 
 func (h *handler) retentionRoute() route {

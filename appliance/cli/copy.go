@@ -118,7 +118,7 @@ func tagRevertCommand() *cli.Command {
 		Usage:     "revert a tag to an earlier image",
 		ArgsUsage: "REPOSITORY:TAG [REVISION]",
 		Description: "REVISION is a number from the first column of skerry tag history. Without it, the tag gets the\n" +
-			"image that it had before the present one.",
+			"newest earlier image that has not failed the gate and is not blocked.",
 		Flags:        cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		BashComplete: completeRevision,
 		Action: func(c *cli.Context) error {
@@ -142,6 +142,7 @@ func tagRevertCommand() *cli.Command {
 			if err != nil {
 				return cmdutil.NameNotFound(err, "tag", q.Image, "ls")
 			}
+			cmdutil.PrintNotes(c, i.Notes)
 			return cmdutil.Show(c, i, func(w io.Writer) { taggedRows(w, i) })
 		},
 	}

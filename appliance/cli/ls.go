@@ -245,11 +245,12 @@ func listTags(c *cli.Context, client *api.Client, f api.Filter, repo string) err
 	}
 	noteIfEmpty(c, len(all), "images")
 	return cmdutil.Show(c, all, func(w io.Writer) {
-		cmdutil.Row(w, "TAG", "DIGEST", "SIZE", "PUSHED", "LAST PULL", "PLATFORMS")
+		var table imageTable
 		for _, t := range all {
-			cmdutil.Row(w, shortTag(c, t.Tag), shortDigest(c, t.Digest), human.Size(t.Bytes), human.ShortAge(t.Pushed),
+			table.add(t.Denied, shortTag(c, t.Tag), shortDigest(c, t.Digest), human.Size(t.Bytes), human.ShortAge(t.Pushed),
 				pullAge(t.LastPulled, t.Uncounted), platforms(c, t))
 		}
+		table.print(w, "TAG", "DIGEST", "SIZE", "PUSHED", "LAST PULL", "PLATFORMS")
 	})
 }
 

@@ -80,7 +80,7 @@ func prunedRows(w io.Writer, r meta.PruneReport) {
 	for _, i := range r.Revisions {
 		formerTags[name(i)] = i.Tag
 	}
-	cmdutil.Row(w, "REPOSITORY", "TAG", "DIGEST", "SIZE", "WHY")
+	var table imageTable
 	parts := 0
 	for _, i := range r.Manifests {
 		if i.Part {
@@ -94,8 +94,9 @@ func prunedRows(w io.Writer, r meta.PruneReport) {
 		if formerTags[name(i)] != "" {
 			why = "the tag has enough newer images, and this one is old and not in use"
 		}
-		cmdutil.Row(w, i.Repo, formerTags[name(i)], i.Digest, size, why)
+		table.add(i.Denied, i.Repo, formerTags[name(i)], i.Digest, size, why)
 	}
+	table.print(w, "REPOSITORY", "TAG", "DIGEST", "SIZE", "WHY")
 	verb := "deleted"
 	if r.DryRun {
 		verb = "would delete"

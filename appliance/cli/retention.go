@@ -51,14 +51,15 @@ func retentionRows(w io.Writer, r api.RetentionReport) {
 		frees = "This would free "
 		count = "Would delete %d of %d tags that a rule matches."
 	}
-	cmdutil.Row(w, "IMAGE", "RESULT", "RULE", "WHY")
+	var table imageTable
 	for _, t := range r.Images {
 		result := "stays"
 		if t.Delete {
 			result = deleted
 		}
-		cmdutil.Row(w, string(t.Repository)+":"+string(t.Tag), result, t.Rule, t.Reason)
+		table.add(t.Denied, string(t.Repository)+":"+string(t.Tag), result, t.Rule, t.Reason)
 	}
+	table.print(w, "IMAGE", "RESULT", "RULE", "WHY")
 	cmdutil.Row(w, fmt.Sprintf(count, r.Deleted, len(r.Images)))
 	cmdutil.Row(w, r.DescribeImages())
 	if r.Deleted == 0 {

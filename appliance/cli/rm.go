@@ -154,6 +154,9 @@ func changedRows(w io.Writer, r api.ImagesReport, verb string) {
 		}
 		for _, name := range names {
 			cells := []any{did, name, i.Digest}
+			if i.Denied != "" {
+				cells = append(cells, "denied: "+i.Denied)
+			}
 			if i.Kept {
 				cells = append(cells, "the tag only: the image is still needed")
 			}

@@ -257,10 +257,11 @@ func layerRows(c *cli.Context, w io.Writer, all []api.Layer) {
 func aboutRows(c *cli.Context, w io.Writer, i api.Image) {
 	if len(i.History) > 0 {
 		cmdutil.Row(w)
-		cmdutil.Row(w, "HISTORY", "DIGEST", "WHEN", "BY")
+		var table imageTable
 		for _, e := range i.History {
-			cmdutil.Row(w, e.Change, shortDigest(c, e.Digest), human.ShortAge(e.Time), e.By)
+			table.add(e.Denied, e.Change, shortDigest(c, e.Digest), human.ShortAge(e.Time), e.By)
 		}
+		table.print(w, "HISTORY", "DIGEST", "WHEN", "BY")
 	}
 	if len(i.Referrers) > 0 {
 		cmdutil.Row(w)

@@ -69,10 +69,11 @@ func tagHistory(c *cli.Context) error {
 		return cmdutil.NameNotFound(err, "tag", repo+":"+tag, plain.Command("ls", repo))
 	}
 	return cmdutil.Show(c, history, func(w io.Writer) {
-		cmdutil.Row(w, "GENERATION", "CHANGE", "DIGEST", "WHEN", "WHO")
+		var table imageTable
 		for _, e := range history {
-			cmdutil.Row(w, e.Generation, e.Change, e.Digest, human.Time(e.Time), e.Actor)
+			table.add(e.Denied, e.Generation, e.Change, e.Digest, human.Time(e.Time), e.Actor)
 		}
+		table.print(w, "GENERATION", "CHANGE", "DIGEST", "WHEN", "WHO")
 	})
 }
 

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -41,8 +42,8 @@ type repositoryPage struct {
 	Applying    *rulesView     // nil unless the reader works in the team
 
 	Signed   map[digest.Digest]string
-	Commands []shellCommand // for each of Images, the command that pulls it
-	Folded   bool           // the tags of signatures are left out
+	Commands []*shellCommand // for each of Images, the command that pulls it
+	Folded   bool            // the tags of signatures are left out
 	Cached   bool
 	Scan     *scanView // nil while scans are off
 }
@@ -165,14 +166,20 @@ func (pr *pageRequest) listImages(p *repositoryPage) error {
 	return err
 }
 
-// pullCommand returns the usual command that pulls an image of a list.
-func (pr *pageRequest) pullCommand(i api.TaggedImage) shellCommand {
+// FirstCommand returns the command for the first image that can be pulled, or nil.
+func (p repositoryPage) FirstCommand() *shellCommand { return cmp.Or(p.Commands...) }
+
+// pullCommand returns the usual command that pulls an image of a list, or nil if the image is denied.
+func (pr *pageRequest) pullCommand(i api.TaggedImage) *shellCommand {
+	if i.Denied != "" {
+		return nil
+	}
 	name := string(i.Repository) + ":" + string(i.Tag)
 	if i.Tag == "" {
 		name = string(i.Repository) + "@" + i.Digest.String()
 	}
 	image := api.Image{Repository: i.Repository, Tag: i.Tag, Digest: i.Digest, Type: i.Type, Kind: i.Kind}
-	return shellCommand{"the pull command for " + name, pr.pullCommands(image, name)[0].Text}
+	return &shellCommand{"the pull command for " + name, pr.pullCommands(image, name)[0].Text}
 }
 
 // usage returns the counts and sizes of a repository. It returns [meta.ErrNotFound] if the repository has no image.

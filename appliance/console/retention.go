@@ -14,6 +14,9 @@ func decisionsOf(r api.RetentionReport) (out jobReport) {
 		for _, t := range r.Images {
 			if t.Delete == deleted {
 				name := string(t.Repository) + ":" + string(t.Tag)
+				if l := verdictLabel(t.Denied); l != nil {
+					t.Reason = l.Text + "; " + t.Reason
+				}
 				out.add(reportRow{imagesRoot + name, name, []string{result, t.Rule, t.Reason}})
 			}
 		}

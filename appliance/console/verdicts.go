@@ -1,6 +1,7 @@
 package console
 
 import (
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/plain/human"
@@ -13,8 +14,9 @@ const (
 	deniedMax = 200
 )
 
-// VerdictLabel returns the label of a verdict, or nil if there is no verdict.
-func (imagePage) VerdictLabel(v api.Verdict) *label {
+// verdictLabel returns the label for the state of a verdict, or nil if there is none.
+func verdictLabel(state string) *label {
+	v := api.Verdict{State: admission.State(state)}
 	switch v.State {
 	case api.VerdictPassed:
 		return &label{"pf-m-green", "ok", v.Title()}

@@ -50,6 +50,11 @@ func TestVerdictsNeedNoScanningNode(t *testing.T) {
 	wantPageText(t, bob, "images/web/app:1", "linux/arm64: Failed the gate: CVE-1.* an exception.* node b is down"+
 		".* linux/amd64 shown here Passed the gate", "Waiting")
 	wantPageText(t, ann, "images/vault/app:3", "Waiting for a scan Until it passes", "Passed")
+	wantPageText(t, bob, "images/web/app?sort=name", "pull .*app:amd .* 1 .* Failed the gate .* arm .* Failed", "app:arm")
+	wantPageText(t, bob, "images/web/app:arm", "History of this tag .* Failed the gate", "podman pull")
+	wantPageText(t, bob, "images/web/app:amd", "podman pull", "Failed")
+	wantPageText(t, bob, "images/?q=arm", "web/app:arm .* Failed the gate", "Waiting")
+	wantPageText(t, ann, "images/vault/app", "(Waiting for a scan.*){12}", "podman pull")
 	wantPageText(t, bob, "security/", "failed the gate .* web/app:arm .* CVE-1", "waiting")
 	wantPageText(t, ann, "security/", "waiting for a scan .* newest 10 of 12. Show more", "web/app:amd")
 	wantPageText(t, ann, "security/?view=denied", "(vault/app:.*){12}", "newest")
@@ -68,5 +73,6 @@ func TestBlockedImagesAreListedWithoutAScanner(t *testing.T) {
 	wantPageText(t, bob, "security/", "scans are off", "Blocked images")
 	w.grant("registry-viewer", meta.SubjectUser, "bob", "web")
 	wantPageText(t, bob, "security/", "web/app:1 .* incident", "vault")
+	wantPageText(t, bob, "images/web/app", "Blocked", "podman pull")
 	wantPageText(t, bob, "images/web/app:1", "Blocked: incident Only administrators", "vault")
 }

@@ -62,6 +62,7 @@ type gateModel struct {
 	gateFacts
 	random *mathrand.Rand
 	backup gateFacts
+	builds int      // the number of the last tag in buildsRepo
 	trace  []string // the names of the steps
 }
 
@@ -71,6 +72,7 @@ type gateModel struct {
 //  2. An image is served only if it was there before the gate, or the gate has accepted it at some moment.
 //  3. A blocked image is never served.
 //  4. When the faults end, no image waits, and each one that the gate accepts is served.
+//  5. Retention and the pruner delete the newest served image only if a newer one can be pulled.
 func TestGateAgreesWithAModel(t *testing.T) {
 	for seed := range *gateSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -96,7 +98,8 @@ func (m *gateModel) step() {
 	if !m.noQuorum.Load() {
 		steps = append(steps, m.pushImage, m.pushImage, m.pushImage, m.pushImage, m.pushImage, m.pushImage,
 			m.newDatabase, m.newDatabase, m.newDatabase, m.changeGate, m.addException, m.toggleBlock,
-			m.toggleDeleted, m.toggleDeleted, m.collect, m.makeBackup, m.restoreBackup)
+			m.toggleDeleted, m.toggleDeleted, m.collect, m.makeBackup, m.restoreBackup,
+			m.pushSeries, m.pushSeries, m.retain, m.retain, m.prune, m.prune)
 	}
 	step := pick(m.random, steps...)
 	name := runtime.FuncForPC(reflect.ValueOf(step).Pointer()).Name()
@@ -137,10 +140,28 @@ func (m *gateModel) stepClock() { m.clockError.Store(int64(pick(m.random, 0, 0, 
 
 func (m *gateModel) somePackage() string { return fmt.Sprint("p", m.random.IntN(4)) }
 
-func (m *gateModel) pushImage() {
-	repo := pick[meta.RepoName](m.random, "prod/a", "prod/b", "lab/a")
+func (m *gateModel) someRepository() meta.RepoName {
+	return pick[meta.RepoName](m.random, "prod/a", buildsRepo, "lab/a")
+}
+
+func (m *gateModel) pushImage() { m.pushTo(m.someRepository()) }
+
+// pushSeries fills a count.
+func (m *gateModel) pushSeries() {
+	repo := m.someRepository()
+	for range 3 {
+		m.pushTo(repo)
+	}
+}
+
+func (m *gateModel) pushTo(repo meta.RepoName) {
+	name := string(repo) + ":latest"
+	if repo == buildsRepo {
+		m.builds++
+		name = fmt.Sprint(repo, ":build-", m.builds)
+	}
 	packages := []string{m.somePackage(), pick(m.random, "x", "y")}
-	pushed := modelImage{repo, m.push(string(repo)+":latest", packages...)}
+	pushed := modelImage{repo, m.push(name, packages...)}
 	if at := slices.IndexFunc(m.images, func(i gatedImage) bool { return i.modelImage == pushed }); at >= 0 {
 		m.images[at].deleted = false
 		return
@@ -290,7 +311,7 @@ func (m *gateModel) checkPull(i *gatedImage) (status int) {
 	return status
 }
 
-// finish ends all faults, and checks the last law.
+// finish ends all faults, and checks law 4.
 func (m *gateModel) finish() {
 	m.heal()
 	if m.built.IsZero() {

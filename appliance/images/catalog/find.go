@@ -79,7 +79,11 @@ func (c *Catalog) Find(ctx context.Context, v api.Viewer, text string, limit int
 	err = c.eachRepository(limited, v, api.RepositoriesQuery{}, sortKey{}, func(repo meta.RepoName) (bool, error) {
 		here, err := look(limited, repo, text, limit+1-len(found))
 		for _, i := range here {
-			i.PushedBy = actor(v, i.PushedBy)
+			denied, err := c.checker.Denial(repo, i.Digest)
+			if err != nil {
+				return false, err
+			}
+			i.PushedBy, i.Denied = actor(v, i.PushedBy), denied
 			found = append(found, i)
 		}
 		if meta.Absent(err) { // deleted meanwhile

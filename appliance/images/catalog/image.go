@@ -81,14 +81,26 @@ func (c *Catalog) History(
 	if err := checkVisible(ctx, v, repo); err != nil {
 		return nil, err
 	}
-	events, err := c.Meta.History(repo, tag)
+	events, err := c.history(v, repo, tag)
 	if errors.Is(err, meta.ErrRepositoryUnknown) {
 		err = unknown(v, repo)
 	}
-	for i := range events {
-		events[i].Actor = actor(v, events[i].Actor)
-	}
 	return events, err
+}
+
+// history returns the changes of a tag as a viewer sees them.
+func (c *Catalog) history(v api.Viewer, repo meta.RepoName, tag meta.Tag) ([]meta.TagEvent, error) {
+	events, err := c.Meta.History(repo, tag)
+	if err != nil {
+		return nil, err
+	}
+	for i, e := range events {
+		events[i].Actor = actor(v, e.Actor)
+		if events[i].Denied, err = c.checker.Denial(repo, e.Digest); err != nil {
+			return nil, err
+		}
+	}
+	return events, nil
 }
 
 // configure reads the configurations of images. If one cannot be read, the rest of the answer is still useful.
@@ -128,7 +140,7 @@ func (c *Catalog) addTagged(v api.Viewer, i *api.Image) error {
 	if i.Tag == "" {
 		return nil
 	}
-	events, err := c.Meta.History(i.Repository, i.Tag)
+	events, err := c.history(v, i.Repository, i.Tag)
 	if err != nil && !meta.Absent(err) {
 		return err
 	}
@@ -136,8 +148,8 @@ func (c *Catalog) addTagged(v api.Viewer, i *api.Image) error {
 		return err
 	}
 	for _, e := range events {
-		by := actor(v, e.Actor)
-		i.History = append(i.History, api.TagChange{Change: e.Change, Digest: e.Digest, Time: e.Time, By: by})
+		i.History = append(i.History,
+			api.TagChange{Change: e.Change, Digest: e.Digest, Time: e.Time, By: e.Actor, Denied: e.Denied})
 	}
 	last, err := c.Meta.ResolveTag(i.Repository, i.Tag) // the history lacks repeated pushes, and has undeletes
 	if meta.Absent(err) {

@@ -83,11 +83,16 @@ type imageDescriber struct {
 	pulls func(meta.Tag, digest.Digest) (meta.Pulls, error)
 	known map[digest.Digest]imageSummary
 	read  int // bytes of manifests
+
+	denials map[digest.Digest]string // nil if the repository denies no image
 }
 
 func (c *Catalog) newDescriber(repo meta.RepoName, images int) *imageDescriber {
 	d := &imageDescriber{Catalog: c, pulls: c.Meta.PullsIn(repo), known: make(map[digest.Digest]imageSummary, images)}
 	d.tags = c.Meta.TagsIn(repo, d.needsManifest)
+	if c.checker.MayDeny(repo) {
+		d.denials = map[digest.Digest]string{}
+	}
 	return d
 }
 
@@ -127,7 +132,14 @@ func (d *imageDescriber) describe(ctx context.Context, i *api.TaggedImage) ([]pl
 			return nil, fmt.Errorf("read image %s in %s: %w", t.Digest, i.Repository, err)
 		}
 	}
+	if _, known := d.denials[t.Digest]; !known && d.denials != nil {
+		d.denials[t.Digest], err = d.checker.Denial(i.Repository, t.Digest)
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+	}
 	s := d.known[t.Digest]
+	i.Denied = d.denials[t.Digest]
 	i.Digest = t.Digest
 	i.Type = s.kind
 	i.Bytes = s.bytes

@@ -14,7 +14,6 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/naming"
-	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
@@ -176,68 +175,4 @@ func (c *imageCopier) linkBlob(d digest.Digest) error {
 	c.seen[d] = true
 	c.image.Blobs++
 	return nil
-}
-
-// RevertTag implements [api.EditOperator].
-func (e *Editor) RevertTag(r *http.Request, q api.RevertRequest) (i api.CopiedImage, err error) {
-	s, err := parseOne(q.Image)
-	if err == nil && s.tag == "" {
-		err = fmt.Errorf("%w: image %s: expected REPOSITORY:TAG", api.ErrInvalid, q.Image)
-	}
-	repo, t := meta.RepoName(s.repo), meta.Tag(s.tag)
-	if err == nil {
-		_, err = e.allow(r, repo, registry.Pull, registry.Push)
-	}
-	if err == nil {
-		err = e.Confirm(r.Context())
-	}
-	if err != nil {
-		return i, err
-	}
-	history, err := e.Meta.History(repo, t)
-	if err != nil {
-		return i, fmt.Errorf("history of %s:%s: %w", repo, t, err)
-	}
-	d, err := imageAtRevision(history, q.Revision)
-	if err != nil {
-		return i, fmt.Errorf("%w: %s:%s %w", api.ErrConflict, repo, t, err)
-	}
-	m, err := e.Meta.Manifest(repo, d)
-	if errors.Is(err, meta.ErrNotFound) {
-		return i, fmt.Errorf("%w: image %s@%s was deleted; if skerry deleted lists it, restore it with skerry undelete %s@%s",
-			api.ErrConflict, repo, d, repo, d)
-	}
-	if err != nil {
-		return i, err
-	}
-	i = api.CopiedImage{Repository: repo, Tag: t, Digest: d, Was: presentImage(history)}
-	err = e.setTag(r, repo, t, m, &i.Was)
-	return i, err
-}
-
-// presentImage returns to which image a tag points, or "" if the tag is deleted.
-func presentImage(history []meta.TagEvent) digest.Digest {
-	if history[0].Change == meta.ChangeDelete {
-		return ""
-	}
-	return history[0].Digest
-}
-
-// imageAtRevision returns to which image a tag pointed at a revision; with 0, before it got its present image.
-func imageAtRevision(history []meta.TagEvent, revision int64) (digest.Digest, error) {
-	now := presentImage(history)
-	for _, at := range history {
-		switch {
-		case at.Change == meta.ChangeDelete:
-			if at.Generation == revision {
-				return "", fmt.Errorf("was deleted at revision %d; choose another one from skerry tag history", revision)
-			}
-		case revision == 0 && at.Digest != now, at.Generation == revision:
-			return at.Digest, nil
-		}
-	}
-	if revision == 0 {
-		return "", errors.New("has pointed to no other image before")
-	}
-	return "", fmt.Errorf("has no revision %d; skerry tag history lists the revisions", revision)
 }

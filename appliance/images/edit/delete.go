@@ -10,6 +10,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/registry"
@@ -58,7 +59,20 @@ func (e *Editor) DeleteImages(
 		return cmp.Or(cmp.Compare(a.Repository, b.Repository), slices.Compare(a.Tags, b.Tags))
 	})
 	report.Until = e.Now().Add(e.Grace())
-	return report, nil
+	if q.DryRun {
+		err = e.markDenied(report.Images)
+	}
+	return report, err
+}
+
+func (e *Editor) markDenied(images []api.ChangedImage) (err error) {
+	gate := admission.New(e.Meta.DB)
+	for at, i := range images {
+		if images[at].Denied, err = gate.Denial(i.Repository, i.Digest); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // plan decides what goes, without changing anything.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/objects"
@@ -35,6 +36,7 @@ type retentionRun struct {
 	rules []resource.RetentionRule
 	guard func(context.Context) (meta.InUse, error)
 	dates *newest.Dates
+	gate  *admission.Checker
 	now   time.Time // now, clock and wrong are read for each repository
 	clock meta.ClockState
 	wrong error     // why ages cannot be told; nil if they can
@@ -70,7 +72,7 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 	run := &retentionRun{
 		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Keep.FromRetention(usedWithin), since: since,
 		chosen: map[meta.RepoName]map[meta.Tag]bool{}, dates: newest.NewDates(e.Meta.DB, e.Open),
-		explain: e.explainerForAdmin(r),
+		explain: e.explainerForAdmin(r), gate: admission.New(e.Meta.DB),
 	}
 	if q.Scope != nil {
 		run.explain = e.explainerFor(r)
@@ -230,6 +232,7 @@ type candidate struct {
 	push   meta.LastPush
 	image  time.Time // the last push of its image, by any name
 	pulled time.Time // zero if there was none, or if the rule does not ask
+	class  admission.Class
 }
 
 // applyRules applies the rules to the tags of a repository. The decisions of the results are parts of all.
@@ -279,6 +282,9 @@ func (n *retentionRun) candidates(
 			c.Tag = t
 			c.Digest = i.Digest
 			c.Rule = rules[at].Name
+			if err := n.classify(&c); err != nil {
+				return nil, err
+			}
 			if rules[at].Pulled > 0 {
 				pulls, err := pullsOf(t, i.Digest)
 				if err != nil {

@@ -8,14 +8,37 @@ import (
 	"slices"
 	"time"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/meta"
 )
 
-// amongNewest returns the tags of one repository that a count keeps, each with the reason. These are the last written
-// tags, the last pushed tags, and the newest of the arrived tags (ADR 162). It sorts tags, the last written first.
+// amongNewest returns the tags of one repository that a count keeps, each with the reason. Each class of images has its
+// own places. It sorts tags, the last written first.
 func (n *retentionRun) amongNewest(ctx context.Context, tags []candidate, count int) (map[meta.Tag]string, error) {
+	reasons, err := n.newestOf(ctx, tags, count)
+	if err != nil || !slices.ContainsFunc(tags, candidate.isDenied) {
+		return reasons, err
+	}
+	for class, words := range map[admission.Class]string{
+		admission.Pullable: "admitted", admission.PartlyPullable: "partly denied", admission.NotPullable: "denied",
+	} {
+		others := func(c candidate) bool { return c.class != class }
+		kept, err := n.newestOf(ctx, slices.DeleteFunc(slices.Clone(tags), others), count)
+		if err != nil {
+			return nil, err
+		}
+		for tag, reason := range kept {
+			reasons[tag] = cmp.Or(reasons[tag], reason+", counting only "+words+" images")
+		}
+	}
+	return reasons, nil
+}
+
+// newestOf is amongNewest without classes. It keeps the last written tags, the last pushed tags, and the newest of the
+// arrived tags (ADR 162).
+func (n *retentionRun) newestOf(ctx context.Context, tags []candidate, count int) (map[meta.Tag]string, error) {
 	if count == 0 || !slices.ContainsFunc(tags, candidate.arrived) {
 		return lastWritten(tags, count, fmt.Sprintf("among the newest %d", count)), nil
 	}
@@ -71,9 +94,9 @@ func firstBy(tags []candidate, count int, by func(meta.LastPush) time.Time) (fir
 	return first
 }
 
-// lastReceived returns the positions of the count pushed tags whose images the registry got last. A copy within the
-// registry writes a new tag, but keeps this order. tags must have the last written first.
-func lastReceived(tags []candidate, count int) []int {
+// lastReceived returns the positions of the pushed tags whose images the registry got last, count of each class. A copy
+// within the registry writes a new tag, but keeps this order. tags must have the last written first.
+func lastReceived(tags []candidate, count int) (last []int) {
 	var pushed []int
 	for at, c := range tags {
 		if !c.arrived() && !c.push.Restored && !c.isSignature() {
@@ -81,8 +104,25 @@ func lastReceived(tags []candidate, count int) []int {
 		}
 	}
 	slices.SortFunc(pushed, func(a, b int) int { return cmp.Or(cmp.Compare(tags[b].push.Image, tags[a].push.Image), a-b) })
-	return pushed[:min(count, len(pushed))]
+	taken := map[admission.Class]int{}
+	for _, at := range pushed {
+		if class := tags[at].class; taken[class] < count {
+			last = append(last, at)
+			taken[class]++
+		}
+	}
+	return last
 }
+
+// classify sets the class and the denial of a tag's image.
+func (n *retentionRun) classify(c *candidate) (err error) {
+	if c.Denied, err = n.gate.Denial(c.Repository, c.Digest); c.Denied != "" {
+		c.class, err = n.gate.Class(c.Repository, c.Digest)
+	}
+	return err
+}
+
+func (c candidate) isDenied() bool { return c.class != admission.Pullable }
 
 func (c candidate) arrived() bool { return auth.Arrived(c.push.Actor) && !c.push.Restored }
 

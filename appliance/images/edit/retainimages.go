@@ -42,6 +42,7 @@ func (r ruleResult) due() iter.Seq2[*candidate, *api.RetainedTag] {
 //	was pulled by any name, and the rule counts pulls      all its tags
 //	is among the last that the registry got                its pushed tags, up to the count
 //	has a tag that the count keeps                         its last written tag of each shape
+//	was admitted last, and a newer denied one stays        its last written tag of each shape
 //	is the previous one of a tag that stays, and would go  its last written tag of each shape
 //
 // The review follows the plan, and is no part of the rules, because then it can only keep more. A plan keeps all tags
@@ -67,6 +68,7 @@ func (n *retentionRun) review(p *deletion.Plan, pushes map[meta.Tag]meta.LastPus
 			return false, err
 		}
 		v.keepCounted(r)
+		v.keepLastAdmitted(r)
 	}
 	err := v.keepPrevious() // first, so that no tag waits for a confirmation that would not delete it
 	if err == nil && v.postpone() {
@@ -112,6 +114,27 @@ func (v imageReview) keepCounted(r ruleResult) {
 	v.keepNames(r, images)
 }
 
+// keepLastAdmitted keeps the image that machines still run, because they cannot pull the newer ones.
+func (v imageReview) keepLastAdmitted(r ruleResult) {
+	images := map[digest.Digest]string{}
+	var newer *candidate // of the best class among the denied tags that stay
+	for at, c := range r.tags {
+		switch {
+		case c.isSignature() || c.push.Restored:
+			continue
+		case newer != nil && c.class < newer.class:
+			images[c.Digest] = fmt.Sprintf("it is the last admitted image before %s, which is denied", newer.Tag)
+			newer = &r.tags[at]
+		case newer == nil && !r.decisions[at].Delete:
+			newer = &r.tags[at]
+		}
+		if !c.isDenied() {
+			break
+		}
+	}
+	v.keepNames(r, images)
+}
+
 // keepNames keeps the last written tag of each shape for some images, each with its reason. It returns the tags that
 // were due. Keeping all tags would let an unchanged image collect a tag from each build.
 func (v imageReview) keepNames(r ruleResult, images map[digest.Digest]string) (kept []meta.Tag) {
@@ -144,8 +167,14 @@ func (v imageReview) keepPrevious() error {
 		if err != nil {
 			return err
 		}
-		if d, err := imageAtRevision(history, 0); err == nil && v.plan.Deletes(d) && !v.rescued[d] {
-			images[d] = cmp.Or(images[d], fmt.Sprintf("it is the previous image of %s, which skerry tag revert needs", t))
+		previous, err := previousImages(v.gate, v.plan.Repo, history)
+		if err != nil {
+			return err
+		}
+		for _, d := range previous {
+			if v.plan.Deletes(d) && !v.rescued[d] {
+				images[d] = cmp.Or(images[d], fmt.Sprintf("it is the previous image of %s, which skerry tag revert needs", t))
+			}
 		}
 	}
 	for _, r := range v.results {

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/clock"
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/images/edit"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/registry"
@@ -37,7 +38,9 @@ func (r *Registry) NewJobs(pods *atomic.Pointer[sites.Set], protect func(*sites.
 	r.w.Must(r.Meta.Founded(r.w.T.Context()))
 	j.effective.Store(new(objects.Effective))
 	var anyCluster struct{ objects.Kubernetes }
-	stored := objects.New(objects.Config{Meta: r.Meta, Kubernetes: anyCluster, Now: r.w.Now})
+	settings := new(config.Live)
+	settings.Set(config.Config{})
+	stored := objects.New(objects.Config{Live: settings, Meta: r.Meta, Kubernetes: anyCluster, Now: r.w.Now})
 	users := imageUsers{pods: pods, protect: protect}
 	j.Keep = &keep.List{
 		Kubernetes: users, Rollouts: users, GraphData: stored.GraphData, ScanDatabase: stored.ScanDatabase,

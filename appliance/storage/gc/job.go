@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/kube/usage"
 )
 
 // jobMetrics has the metrics of a maintenance task that runs from time to time.
@@ -43,8 +42,7 @@ func (j *jobMetrics) Collectors() []prometheus.Collector {
 // observe counts a run that started at begun and ends now. It ignores dry runs, and runs that were canceled, were
 // requested with invalid parameters, or have to wait. err is a pointer so that ended can be deferred.
 func (j *jobMetrics) observe(rehearsal bool, begun time.Time, err *error) {
-	if rehearsal || errors.Is(*err, context.Canceled) || errors.Is(*err, api.ErrInvalid) ||
-		errors.Is(*err, usage.ErrUnknown) {
+	if rehearsal || errors.Is(*err, context.Canceled) || errors.Is(*err, api.ErrInvalid) || mustWait(*err) {
 		return
 	}
 	j.duration.Set(time.Since(begun).Seconds())

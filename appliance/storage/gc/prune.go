@@ -1,12 +1,16 @@
 package gc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/storage/keep"
@@ -18,6 +22,9 @@ import (
 
 // prunerActor is the actor of the pruner's deletes in the history.
 const prunerActor = "pruner"
+
+var errReadOnly = fmt.Errorf("%w: the registry is read-only until an administrator turns read-only mode off",
+	api.ErrConflict)
 
 // lastPrune has the last run of the pruner, and a forecast of the next one, for the status.
 type lastPrune struct {
@@ -67,14 +74,29 @@ func (g *Collector) retention(ctx context.Context, q api.PruneRequest) (r meta.P
 		}
 		r.Held = held.loose
 	}
-	r.InUse = g.Keep.FromPruning(r.KeepYoungerThan)
+	gate := admission.New(g.Meta.DB)
+	r.Class = func(repo meta.RepoName, d digest.Digest) (int, error) {
+		class, err := gate.Class(repo, d)
+		return int(class), err
+	}
+	guard := g.Keep.FromPruning(r.KeepYoungerThan)
+	r.InUse = func(ctx context.Context) (meta.InUse, error) {
+		if !q.DryRun && g.Objects.ReadOnly() { // the mode also stops a run that has begun
+			return nil, errReadOnly
+		}
+		return guard(ctx)
+	}
 	_, err = r.InUse(ctx) // fails early, even if there is nothing to prune
 	return r, err
 }
 
-// pruneOnce applies the rules, and also keeps the components of releases and catalogs.
+// pruneOnce applies the rules, and also keeps the components of releases and catalogs, and the passes of caches.
 func (g *Collector) pruneOnce(ctx context.Context, rules meta.Prune, s keep.Search) (meta.PruneReport, error) {
-	rules.InUse = g.Keep.WithComponents(rules.InUse, s)
+	var usedSince time.Time // with a wrong clock, all passes are kept (I13)
+	if g.Cluster.Clock.Wrong() == nil {
+		usedSince = g.Meta.Clock().Before(cmp.Or(rules.At, g.Cluster.Clock.Now()), keep.PassesFor)
+	}
+	rules.InUse = g.Keep.WithComponents(g.Keep.WithPasses(rules.InUse, usedSince), s)
 	if _, err := rules.InUse(ctx); err != nil { // a later error would name an unrelated repository
 		return meta.PruneReport{}, err
 	}
@@ -108,6 +130,9 @@ func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string)
 		return meta.PruneReport{}, err
 	}
 	rules.Actor = actor
+	if gate, err := g.Meta.Gate(); err != nil || len(gate) > 0 { // only then do pulls keep images
+		g.Meta.SavePulls(ctx)
+	}
 	begun := ruleruns.Begin(g.Meta, actor)
 	if q.Held {
 		report, err = g.pruneHeld(ctx, rules)
@@ -118,7 +143,7 @@ func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string)
 		err = g.pruneAttachments(ctx, rules, &report)
 	}
 	if q.DryRun {
-		return report, err
+		return report, cmp.Or(err, g.markDenied(report.Manifests))
 	}
 	if len(report.Manifests) > 0 {
 		if err := begun.Save(ctx, g.Meta); err != nil {
@@ -129,7 +154,7 @@ func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string)
 	g.metrics.prunedRevisions.Add(float64(len(report.Revisions)))
 	g.metrics.prunedManifests.Add(float64(len(report.Manifests)))
 	run := resource.PrunerRun{At: time.Now(), Summary: summary, Err: err}
-	if errors.Is(err, usage.ErrUnknown) {
+	if mustWait(err) {
 		run.Err = nil // the rest is postponed, and the status says so
 	}
 	g.Pruned.set(run)
@@ -144,4 +169,19 @@ func (g *Collector) Prune(ctx context.Context, q api.PruneRequest, actor string)
 		err = fmt.Errorf("pruning stopped early; it %s: %w", summary, err)
 	}
 	return report, err
+}
+
+func (g *Collector) markDenied(images []meta.PrunedItem) (err error) {
+	gate := admission.New(g.Meta.DB)
+	for at, i := range images {
+		if images[at].Denied, err = gate.Denial(i.Repo, i.Digest); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mustWait reports whether a run is postponed, and has not failed. The status reports the cause.
+func mustWait(err error) bool {
+	return errors.Is(err, usage.ErrUnknown) || errors.Is(err, errReadOnly)
 }

@@ -18,8 +18,8 @@ import (
 // A scheduledJob deletes images on the schedule of the ImagePruner. It belongs to one goroutine.
 type scheduledJob struct {
 	name objects.Job
-	// run does the job, and logs the result. If it is not known which images are in use, run returns true, and is called
-	// again with retry set.
+	// run does the job, and logs the result. If the job has to wait, run returns true, and is called again
+	// with retry set.
 	run  func(ctx context.Context, retry bool) (postponed bool)
 	late *atomic.Bool // set while a missed run waits
 
@@ -141,7 +141,7 @@ func (g *Collector) pruningJob() *scheduledJob {
 	run := func(ctx context.Context, retry bool) bool {
 		_, err := g.Prune(ctx, api.PruneRequest{}, prunerActor)
 		switch {
-		case errors.Is(err, usage.ErrUnknown):
+		case mustWait(err):
 			if !retry {
 				g.Log.WarnContext(ctx, "pruning postponed", "err", err)
 			}

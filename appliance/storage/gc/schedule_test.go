@@ -75,7 +75,9 @@ func (n *node) start() {
 	c.Follow(n.store.DB, false)
 	log := slog.New(slog.DiscardHandler)
 	var anyCluster struct{ objects.Kubernetes } // the default pruner runs only with one
-	o := objects.New(objects.Config{Meta: n.store, Kubernetes: anyCluster})
+	live := new(config.Live)
+	live.Set(config.Config{CollectFirst: 10 * time.Minute})
+	o := objects.New(objects.Config{Live: live, Meta: n.store, Kubernetes: anyCluster})
 	kept := &keep.List{Kubernetes: n, Rollouts: n, GraphData: o.GraphData, ScanDatabase: o.ScanDatabase}
 	kept.Mirrors = keep.Mirrors{Meta: n.store, Effective: o.Effective}
 	kept.Components = func(keep.Search) keep.Guard {
@@ -88,12 +90,10 @@ func (n *node) start() {
 		Confirm:  func(context.Context) error { return nil },
 		Grace:    func() time.Duration { return day },
 		Retained: func(ctx context.Context, err error) { n.gc.Retained(ctx, err) },
-		ReadOnly: func() bool { return false },
+		ReadOnly: o.ReadOnly,
 	})
 	nodes := new(cluster.Cluster)
 	nodes.Clock = &cluster.Clock{Clock: c}
-	live := new(config.Live)
-	live.Set(config.Config{CollectFirst: 10 * time.Minute})
 	n.gc = gc.New(gc.Config{
 		Live: live, Log: log, Cluster: nodes, Objects: o, Meta: n.store, Keep: kept, Retain: editor.Retain,
 	})
@@ -222,6 +222,12 @@ func TestScheduledDeletion(t *testing.T) {
 			n.after(day+time.Hour, nothing)
 			n.unreachable.Store(false)
 			n.after(time.Minute, both)
+		},
+		"deletes nothing in read-only mode": func(n *node) {
+			n.gc.Live.Set(config.Config{ReadOnly: true})
+			n.after(day+time.Hour, nothing)
+			n.gc.Live.Set(config.Config{})
+			n.after(day, both)
 		},
 		"no run after a step forward": func(n *node) {
 			n.clockStep.Store(int64(3 * day))

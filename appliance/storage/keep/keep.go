@@ -6,12 +6,12 @@
 //	retention             kept; stops if stale    kept              kept                kept
 //	garbage collection    kept, as last known     kept              -                   -
 //	delete by operator    kept, as last known     kept at a centre  -                   -
-//	delete by client      kept, as last known     -                 -                   -
+//	delete by client      only their parts        -                 -                   -
 //
 // Components are the images that an OpenShift release or an operator catalog in this registry lists. The database of
 // the Scanner is kept like the graph data. Retention and eviction also keep the tags of [Mirrors.Selected]. The pruner
 // deletes no tags, except the attached tags of the images that it deletes. The images of [NextImage] are kept from
-// pruning and retention, and in a mirror also from eviction.
+// pruning and retention, and in a mirror also from eviction. The pruner keeps those of [List.WithPasses].
 //
 // If a source fails, the result is an error, and never a shorter list. A nil [meta.InUse] names no image.
 //

@@ -8,6 +8,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -52,14 +53,39 @@ func (m Mirrors) Selected(repo meta.RepoName, local iter.Seq[meta.Tag]) (map[met
 			}
 		}
 		if mirror.Newest > 0 {
-			names = resource.ByVersion(names)
-			names = names[:min(len(names), mirror.Newest)]
+			var err error
+			if names, err = m.highest(repo, names, mirror.Newest); err != nil {
+				return nil, err
+			}
 		}
 		for _, name := range slices.Concat(names, recorded) {
 			selected[meta.Tag(name)] = true
 		}
 	}
 	return selected, nil
+}
+
+// highest returns the highest versions among local tags, count of each [admission.Class].
+func (m Mirrors) highest(repo meta.RepoName, tags []string, count int) (kept []string, err error) {
+	gate, taken := admission.New(m.Meta.DB), map[admission.Class]int{}
+	for _, name := range resource.ByVersion(tags) {
+		if taken[admission.Pullable] == count { // no machine needs lower versions
+			break
+		}
+		class := admission.Pullable
+		tag, err := m.Meta.ResolveTag(repo, meta.Tag(name))
+		if err == nil {
+			class, err = gate.Class(repo, tag.Digest)
+		}
+		if err != nil && !meta.Absent(err) {
+			return nil, err
+		}
+		if taken[class] < count {
+			kept = append(kept, name)
+			taken[class]++
+		}
+	}
+	return kept, nil
 }
 
 // Record stores the tags that a mirror with newest has selected at its upstream. If they have changed, it also deletes
