@@ -28,6 +28,7 @@ func (a *Appliance) blocksOperator() blocks.Operator {
 	return blocks.Operator{
 		Meta: a.meta, Objects: a.syncer.Operator(), Confirm: a.cluster.ConfirmRead, Unconfirmed: a.cluster.Unconfirmed,
 		InCluster: a.kubernetes.Needed, InRollouts: a.inRollouts, AtSites: a.sites.Copies, Rollouts: a.sites.Rollouts,
+		Fallback: a.objects.FallbackWarning,
 	}
 }
 

@@ -5,13 +5,14 @@ import (
 	"crypto/rand"
 	"fmt"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/images/webhook"
 	"skerry.dev/skerry/appliance/images/whole"
 	kubeapi "skerry.dev/skerry/appliance/kubernetes/api"
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/mirror/delta/exchange"
 	"skerry.dev/skerry/appliance/mirror/importer"
-	"skerry.dev/skerry/appliance/process"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
@@ -49,6 +50,8 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 		Changeable: func() error { return a.server.UnderLeader() },
 		Missed:     a.access.ExplainMiss,
 		MayTag:     a.policy.MayTag,
+		Scanner:    a.scans.Progress,
+		Awaited:    a.cache.FetchForScan,
 		Streams:    a.kubernetes.Pushes(),
 		InUse:      a.keep.FromDeletion,
 		Secret:     string(secret),
@@ -58,7 +61,7 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 		Version: Version(), ConsoleOff: a.cfg.ConsoleOff, Log: a.log, Meta: a.meta, Authority: a.access.Authority,
 		Kubernetes: a.kubernetes, Objects: a.objects, Editor: a.editor(), Importer: a.importer,
 		Namespaces: a.catalog.Namespaces, Audit: a.access.RecordControl, Blob: a.storage.ReadBlob,
-		Confirm: a.cluster.Confirm, Lead: a.cluster.WhileLeading, Done: a.server.Closing(),
+		Confirm: a.cluster.Confirm, Lead: a.cluster.WhileLeading, Done: a.server.Closing(), MayTag: a.mayFollow,
 	})
 	return err
 }
@@ -73,6 +76,7 @@ func (a *Appliance) openMirror(secret []byte) (err error) {
 		Storage: a.storage, Blobs: a.storage.Copies.Store(), Copies: a.storage.Copies, GC: a.gc,
 		Kubernetes: a.kubernetes.Reader(), Now: a.cluster.Clock.Now, ReadIndex: a.cluster.Node.ReadIndex,
 		Authenticate: a.access.Authority.Authenticate, Admit: a.policy.Admit, Audit: a.access.Audit.RecordImport,
+		MayImport: a.policy.MayImport, Scanner: a.scans.Progress,
 	})
 	if err != nil {
 		return err
@@ -89,7 +93,7 @@ func (a *Appliance) openMirror(secret []byte) (err error) {
 func (a *Appliance) openDeltas() {
 	cfg := exchange.Config{
 		Log: a.log, Meta: a.meta, Uploads: a.storage.Bytes(), Open: a.storage.OpenOnce, ReadBlob: a.storage.ReadBlob,
-		Compare: a.storage.Comparer.Compare, Usage: a.storage.Usage, Fits: process.Fits,
+		Compare: a.storage.Comparer.Compare, Usage: a.storage.Usage,
 	}
 	a.sender = exchange.NewSender(cfg)
 	a.receiver = exchange.NewReceiver(cfg)
@@ -98,6 +102,11 @@ func (a *Appliance) openDeltas() {
 // importTag imports a tag of an image stream from its upstream.
 func (a *Appliance) importTag(ctx context.Context, repo meta.RepoName, tag meta.Tag) error {
 	return a.cache.ImportTag(ctx, repo, tag)
+}
+
+// mayFollow returns why a tag must not follow its image stream to an image of the repository from.
+func (a *Appliance) mayFollow(ctx context.Context, from, to meta.RepoName, tag meta.Tag, d digest.Digest) error {
+	return a.cache.MayFollow(ctx, from, to, tag, d)
 }
 
 // streamImageLacks returns why an image of a stream cannot be pulled, or "".

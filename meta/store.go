@@ -130,3 +130,6 @@ func (s *Store) replicate(ctx context.Context, t *commandType, body commandBody,
 	}
 	return err
 }
+
+// Now returns the time that the next command would get.
+func (s *Store) Now() time.Time { return s.now() }

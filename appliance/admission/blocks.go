@@ -7,18 +7,25 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
-// A blockList has all blocks. It is immutable.
+// examinedMax limits the manifests for which a block list remembers whether their image ID is blocked.
+const examinedMax = 16384
+
+// A blockList has all blocks. It is immutable, except for examined.
 type blockList struct {
 	generation uint64 // of the objects in the metadata; the list is at least as new
 	all        []resource.BlockObject
 	reasons    map[digest.Digest]string // for each denied digest
+	idReasons  map[digest.Digest]string // for each denied image ID
+	// examined has the results of blockedIDOf.
+	examined lru.Cache[digest.Digest, digest.Digest]
 }
 
-// CheckBlock returns a [*DeniedError] if a digest is blocked. It is fast enough for each pull.
+// CheckBlock returns a [*DeniedError] if a manifest or its image ID is blocked. It is fast enough for each pull.
 func (c *Checker) CheckBlock(d digest.Digest) error {
 	v, err := c.blockVerdict(d)
 	if err != nil {
@@ -29,7 +36,14 @@ func (c *Checker) CheckBlock(d digest.Digest) error {
 
 // CheckPayload is [Checker.CheckBlock] for an arriving manifest, whose digest may have a rarer algorithm.
 func (c *Checker) CheckPayload(d digest.Digest, payload []byte) error {
-	err := c.CheckBlock(d)
+	list, err := c.blockList()
+	if err != nil {
+		return err
+	}
+	if id := list.blockedIDIn(d, payload); id != "" {
+		return &DeniedError{Verdict{Blocked, d, list.idReasons[id]}, id}
+	}
+	err = c.CheckBlock(d)
 	if err == nil && d.Algorithm() != digest.Canonical {
 		err = c.CheckBlock(digest.FromBytes(payload))
 	}
@@ -54,7 +68,11 @@ func (c *Checker) blockVerdict(d digest.Digest) (Verdict, error) {
 	if reason, blocked := list.reasons[d]; blocked {
 		return Verdict{Blocked, d, reason}, nil
 	}
-	return Verdict{Digest: d}, nil
+	id, err := list.blockedIDOf(c.db, d)
+	if id != "" {
+		return Verdict{Blocked, d, list.idReasons[id]}, nil
+	}
+	return Verdict{Digest: d}, err
 }
 
 // blockList reads the blocks again only if one of them has changed. Concurrent calls may store an older list last. The
@@ -67,6 +85,7 @@ func (c *Checker) blockList() (*blockList, error) {
 	next := &blockList{generation: generation}
 	if last != nil && !c.blocksChangedSince(last.generation) {
 		next.all, next.reasons = last.all, last.reasons
+		next.idReasons, next.examined = last.idReasons, last.examined
 	} else if err := next.read(c.db); err != nil {
 		return nil, fmt.Errorf("read the blocked images: %w", err)
 	}
@@ -84,7 +103,8 @@ func (l *blockList) read(db *meta.DB) error {
 	if err != nil {
 		return err
 	}
-	l.reasons = map[digest.Digest]string{}
+	l.reasons, l.idReasons = map[digest.Digest]string{}, map[digest.Digest]string{}
+	l.examined = lru.New[digest.Digest, digest.Digest](examinedMax)
 	for _, r := range stored {
 		b, err := resource.ReadBlock(r.Doc)
 		if err != nil { // one unreadable object must not stop all pulls (I8), and its name has the digest
@@ -94,6 +114,9 @@ func (l *blockList) read(db *meta.DB) error {
 		l.all = append(l.all, b)
 		for _, d := range b.Spec.Denied() {
 			l.reasons[d] = b.Spec.Reason
+		}
+		for _, id := range b.Spec.DeniedIDs() {
+			l.idReasons[id] = b.Spec.Reason
 		}
 	}
 	return nil

@@ -17,7 +17,9 @@ import (
 const BlocksHeader = "Skerry-Blocks"
 
 // Denied reports whether the gate or a block has caused err.
-func Denied(err error) bool { return errors.As(err, new(*DeniedError)) }
+func Denied(err error) bool {
+	return errors.As(err, new(*DeniedError)) || errors.Is(err, ErrOvertaken) || errors.Is(err, ErrPlatformMissing)
+}
 
 // Describe returns the verdict for operators, for example "9c1e07f3a2b4 is blocked: backdoor".
 func (v Verdict) Describe() string {
@@ -131,5 +133,9 @@ func (c *Checker) Outdated(err error) bool {
 		return held.Outdated()
 	}
 	denied, is := errors.AsType[*DeniedError](err)
-	return is && denied.State == Blocked && c.CheckBlock(denied.Digest) == nil
+	if !is || denied.State != Blocked {
+		return false
+	}
+	list, err := c.blockList()
+	return err == nil && !list.hasID(denied.imageID) && c.CheckBlock(denied.Digest) == nil
 }

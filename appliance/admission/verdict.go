@@ -40,7 +40,7 @@ func (v Verdict) Err() error {
 	if v.Admitted() {
 		return nil
 	}
-	return &DeniedError{v}
+	return &DeniedError{Verdict: v}
 }
 
 func (v Verdict) worseThan(other Verdict) bool {
@@ -49,7 +49,10 @@ func (v Verdict) worseThan(other Verdict) bool {
 }
 
 // A DeniedError means that a manifest is not admitted.
-type DeniedError struct{ Verdict }
+type DeniedError struct {
+	Verdict
+	imageID digest.Digest // set if an arriving manifest is blocked for its image ID
+}
 
 // Error implements error. The text is for clients, which add the name of the image.
 func (e *DeniedError) Error() string {

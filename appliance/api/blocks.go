@@ -37,7 +37,11 @@ type Blocked struct {
 	Reason    string            `json:"reason,omitempty"`
 	Result    string            `json:"result"` // of the Block object, such as [ResultCreated]
 	DryRun    bool              `json:"dryRun,omitempty"`
-	// Affected lists the images of all repositories that have the digest or one of the platforms.
+	// ImageIDs has the digests of the configurations. All images with one of them are denied.
+	ImageIDs []digest.Digest `json:"imageIDs,omitempty"`
+	// Unconfirmed lists the nodes that may still serve the image.
+	Unconfirmed []string `json:"unconfirmed,omitempty"`
+	// Affected lists the images of all repositories that have the digest, a platform or an image ID.
 	Affected []AffectedImage `json:"affected"`
 	// Sites lists the sites that have an affected image, or may have one. It means nothing if SitesError is set.
 	Sites      []SiteCopy `json:"sites"`
@@ -57,6 +61,7 @@ type AffectedImage struct {
 	Digest     digest.Digest `json:"digest"`
 	Tags       []meta.Tag    `json:"tags"`
 	Absent     bool          `json:"absent,omitempty"` // it was deleted, or has never been stored
+	Copy       bool          `json:"copy,omitempty"`   // it is denied only for an image ID
 	Use        ScanUse       `json:"use"`
 }
 
@@ -89,6 +94,8 @@ type StillBlocked struct {
 	// Block and Image are the digest and the name in the other block.
 	Block digest.Digest `json:"block"`
 	Image string        `json:"image,omitempty"`
+	// Original is set if that block denies only the image ID. It is the digest to unblock.
+	Original digest.Digest `json:"original,omitempty"`
 }
 
 const (

@@ -22,6 +22,7 @@ func blockCommand() *cli.Command {
 		Description: "Shows who uses the image, and asks. Then only administrators can pull the image or its platforms,\n" +
 			"and nobody can push them. Nothing is deleted, and running containers are not stopped.\n" +
 			"   skerry block prod/app:4.2 --reason backdoor\n" +
+			"The block also denies copies with the same image ID. DIGEST can be that ID.\n" +
 			"A full digest need not be stored in this registry. skerry get blocks lists the blocked images.",
 		Flags: cmdutil.ConnectFlags(
 			&cli.StringFlag{Name: "reason", Usage: "show `TEXT` to clients whose pulls are denied"},
@@ -62,7 +63,7 @@ func blockImage(c *cli.Context) error {
 		}
 		blockResultRows(w, b)
 	})
-	if err == nil && b.SitesError != "" {
+	if err == nil && (b.SitesError != "" || len(b.Unconfirmed) > 0) {
 		return cmdutil.ErrFound
 	}
 	return err
@@ -119,8 +120,8 @@ func unblockImage(c *cli.Context) error {
 			cmdutil.Row(w, "Unblocked "+d.String())
 		}
 		for _, s := range u.StillBlocked {
-			cmdutil.Row(w, fmt.Sprintf("The block of %s still denies %s. To allow it, run skerry unblock %[2]s",
-				cmp.Or(s.Image, s.Block.String()), shortDigest(c, s.Digest)))
+			cmdutil.Row(w, fmt.Sprintf("The block of %s still denies %s. To allow it, run skerry unblock %s",
+				cmp.Or(s.Image, s.Block.String()), shortDigest(c, s.Digest), shortDigest(c, cmp.Or(s.Original, s.Digest))))
 		}
 	})
 	if err == nil && !slices.Contains(u.Unblocked, u.Digest) {

@@ -20,6 +20,9 @@ import (
 // blockEffectRows shows what a block denies, and who uses it.
 func blockEffectRows(c *cli.Context, w io.Writer, b api.Blocked) {
 	cmdutil.Row(w, "Digest", b.Digest)
+	for _, id := range b.ImageIDs {
+		cmdutil.Row(w, "Image ID", id)
+	}
 	if len(b.Platforms) > 0 {
 		cmdutil.Row(w)
 		cmdutil.Row(w, "PLATFORM", "DIGEST")
@@ -58,6 +61,8 @@ func affectedName(c *cli.Context, i api.AffectedImage, b api.Blocked) string {
 	switch {
 	case i.Absent:
 		return name + " (deleted)"
+	case i.Copy:
+		return name + " (same image ID)"
 	case i.Digest != b.Digest:
 		return name + " (shares a platform)"
 	}

@@ -3,12 +3,14 @@ package files
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/oci/manifest"
 )
@@ -30,7 +32,8 @@ type merger struct {
 func (m merger) merge(ctx context.Context, files fileset.Set) (r revision, err error) {
 	var payload []byte
 	if m.Tag != "" {
-		if r.was, payload, err = m.To.ReadTag(ctx, m.Repository, m.Tag); err != nil {
+		r.was, payload, err = m.To.ReadTag(ctx, m.Repository, m.Tag)
+		if err = m.unlessReplaced(err); err != nil {
 			return r, err
 		}
 	}
@@ -67,6 +70,17 @@ func (m merger) merge(ctx context.Context, files fileset.Set) (r revision, err e
 	}
 	r.top = encodeIndex(head, r.parts)
 	return r, nil
+}
+
+// unlessReplaced returns the error of a read. Blocked files may be replaced, but a merge would publish them again.
+func (m merger) unlessReplaced(err error) error {
+	switch {
+	case !errors.Is(err, bundle.ErrBlocked):
+		return err
+	case m.Replace:
+		return nil
+	}
+	return fmt.Errorf("%s:%s: %w, so no files were added; upload all files again with --replace", m.Repository, m.Tag, err)
 }
 
 // addFiles replaces the parts that the files concern, and returns their layers.
@@ -136,8 +150,8 @@ func (m merger) read(ctx context.Context, p part) ([]fileLayer, error) {
 	if layers, known := m.stored[p.Digest]; known {
 		return layers, nil
 	}
-	payload, err := m.To.Tagged(ctx, m.Repository, p.Digest.String())
-	switch {
+	payload, err := m.To.Unblocked(ctx, m.Repository, p.Digest)
+	switch err = m.unlessReplaced(err); {
 	case err != nil:
 		return nil, err
 	case payload == nil && m.Replace:

@@ -38,6 +38,8 @@ type Config struct {
 	Storage *storage.Store
 	Meta    *meta.Store
 
+	// MayTag is that of [imagestream.Config].
+	MayTag imagestream.TagCheck
 	// Import imports a tag of an image stream from its upstream.
 	Import func(ctx context.Context, repo meta.RepoName, tag meta.Tag) error
 	// Lacks returns why an image of a stream cannot be pulled, or "". After an error, that is unknown.

@@ -20,6 +20,7 @@ func (i *Integration) keepStreams(ctx context.Context) error {
 	return imagestream.New(imagestream.Config{
 		Streams: i.streams, Pulls: i.pulls, Blob: i.Storage.ReadBlob, Import: i.Import, Host: i.Objects.ImageHost,
 		Log: i.Log, Metrics: i.metrics, Busy: i.Busy, Migrated: auth.FromStreamsLoad, Admission: admission.New(i.Meta.DB),
+		MayTag: i.MayTag,
 	}).Run(ctx)
 }
 

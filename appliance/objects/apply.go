@@ -175,7 +175,7 @@ func (o *Objects) applyOnce(ctx context.Context, d resource.Document, dryRun boo
 	if err != nil {
 		return applied, err
 	}
-	opened := o.gateWarnings(k, next)
+	opened := append(o.gateWarnings(k, next), o.gatedCacheWarnings(k, d.Name, old.Doc, next)...)
 	if applied.Result != "unchanged" && !dryRun {
 		if err := errors.Join(o.beforeChange(ctx, k, old.Doc, next), o.startSchedule(ctx, d)); err != nil {
 			return applied, err

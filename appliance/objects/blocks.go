@@ -27,6 +27,19 @@ func (o *Objects) completeBlock(spec *resource.BlockSpec, old []byte) error {
 	if spec.Platforms == nil {
 		spec.Platforms = stored.Spec.Platforms
 	}
+	if spec.ImageIDs == nil {
+		spec.ImageIDs = stored.Spec.ImageIDs
+	}
+	if err := o.completePlatforms(spec); err != nil {
+		return err
+	}
+	if old != nil || spec.ImageIDs != nil { // no upgrade and no sync widens a stored block
+		return nil
+	}
+	return AddImageIDs(o.Meta.DB, spec)
+}
+
+func (o *Objects) completePlatforms(spec *resource.BlockSpec) error {
 	if spec.Platforms != nil {
 		return nil
 	}
@@ -41,14 +54,21 @@ func (o *Objects) completeBlock(spec *resource.BlockSpec, old []byte) error {
 }
 
 // blockWarnings returns the warnings for a completed Block.
-func (o *Objects) blockWarnings(spec *resource.BlockSpec) ([]string, error) {
+func (o *Objects) blockWarnings(spec *resource.BlockSpec) (all []string, err error) {
+	if node, is := NodeWithout(o.Meta.DB, meta.BlockedCopies); is {
+		all = append(all, fmt.Sprintf("the block denies only these digests, and no copies with the same image ID, because "+
+			"node %s runs %s; upgrade all nodes, and then run skerry block %s", node.Name, node.Version, spec.Digest))
+	}
 	if spec.Platforms != nil {
-		return nil, nil
+		return all, nil
 	}
 	if _, found, err := PlatformsToBlock(o.Meta.DB, spec.Digest); found || err != nil {
-		return nil, err
+		return all, err
 	}
-	return []string{UnknownPlatforms}, nil
+	if copies, _, err := WithImageID(o.Meta.DB, spec.Digest); len(copies) > 0 || err != nil {
+		return all, err
+	}
+	return append(all, UnknownPlatforms), nil
 }
 
 // PlatformsToBlock returns the entries of an index, and those of the indexes within it. found is false if no repository

@@ -24,7 +24,7 @@ func (o *Objects) requireFeature(ctx context.Context, k resource.Kind, doc []byt
 	case resource.ScannerKind:
 		f, err = scannerFeature(doc)
 	case resource.BlockKind:
-		f = meta.Blocks
+		f, err = blockFeature(doc)
 	default:
 		return nil
 	}

@@ -86,10 +86,13 @@ func (o *Objects) placeScanner(d resource.Document, old []byte) error {
 // scannerFeature returns the newest feature that a Scanner uses.
 func scannerFeature(doc []byte) (meta.Feature, error) {
 	spec, err := resource.ReadScanner(doc)
-	if spec.Gate != nil {
-		return meta.Gates, err
+	switch {
+	case spec.Gate == nil:
+		return meta.Scanners, err
+	case spec.Gate.Pushes:
+		return meta.GatedPushes, err
 	}
-	return meta.Scanners, err
+	return meta.Gates, err
 }
 
 // gateWarnings returns a warning if the next version of an object of kind k lets in images that the gate denies now.

@@ -3,12 +3,14 @@ package registry
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/admission"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
@@ -33,7 +35,7 @@ func (h *frontHandler) lookUpFor(
 ) (m meta.Manifest, size int64, err error) {
 	if t.digest != "" {
 		if blocked := h.admission.CheckBlock(t.digest); blocked != nil {
-			if err := h.unlessAdministrator(w, r, caller, blocked); err != nil {
+			if err := h.unlessExempt(w, r, caller, blocked); err != nil {
 				return m, 0, err
 			}
 			return h.findManifest(t, stat) // lookUp would fetch it again
@@ -43,20 +45,38 @@ func (h *frontHandler) lookUpFor(
 		return m, 0, err
 	}
 	if blocked := h.admission.CheckBlock(m.Digest); blocked != nil {
-		return m, size, h.unlessAdministrator(w, r, caller, blocked)
+		return m, size, h.unlessExempt(w, r, caller, blocked)
 	}
 	h.announceDenials(w, r, t.repo)
 	// The response to HEAD has no text. containerd would stop there, and the pod's event would lack the findings.
-	if !m.Unpassed || r.Method == http.MethodHead || h.holds(r, caller, auth.Push, t.repo) {
+	if !m.Unpassed || r.Method == http.MethodHead {
 		return m, size, nil
 	}
-	return m, size, h.awaitPass(r, t.repo, m.Digest)
+	if !h.exempt(r, caller, auth.Push, t.repo) {
+		return m, size, h.awaitPass(r, t.repo, m.Digest)
+	}
+	if m.Failure != "" { // for skerry copy, which may take the image out of the gate
+		outcome.Warn(r.Context(), fmt.Sprintf("%s@%s has failed the vulnerability gate: %s", t.repo, m.Digest, m.Failure))
+	}
+	return m, size, nil
 }
 
-// unlessAdministrator returns an error of CheckBlock, except to an administrator, who may examine a blocked image.
-// A cache or a bundle would pass the image on, so these are denied even with an administrator's credentials.
-func (h *frontHandler) unlessAdministrator(w http.ResponseWriter, r *http.Request, caller Caller, err error) error {
-	if !admission.Denied(err) || auth.FromSkerry(r) || !h.holds(r, caller, auth.Administer, "") {
+// exempt reports whether a caller gets a denied image because of a permission. Users who may push skip the gate, to
+// sign and repair images. Administrators may examine blocked images. Bundles, caches, mirrors and imports are never
+// exempt, whatever their credentials are, because they pass the image on to machines.
+func (h *frontHandler) exempt(r *http.Request, caller Caller, action auth.Action, repo meta.RepoName) bool {
+	switch {
+	case auth.FromSkerry(r):
+		return false
+	case h.auth == nil, auth.IsLocal(r):
+		return true
+	}
+	return caller.Rights != nil && caller.Rights.Holds(r.Context(), action, string(repo))
+}
+
+// unlessExempt returns an error of CheckBlock, unless the caller is exempt from blocks.
+func (h *frontHandler) unlessExempt(w http.ResponseWriter, r *http.Request, caller Caller, err error) error {
+	if !admission.Denied(err) || !h.exempt(r, caller, auth.Administer, "") {
 		return err
 	}
 	w.Header().Set(admission.Header, string(admission.Blocked))
@@ -69,24 +89,18 @@ func (h *frontHandler) awaitPass(r *http.Request, repo meta.RepoName, d digest.D
 	if auth.FromSkerry(r) {
 		limit = skerryVerdictWait
 	}
-	if h.cluster != nil {
+	switch v, _ := h.admission.Manifest(repo, d); { // Await reports the error
+	case v.State == admission.Failed && h.cluster != nil:
 		// Another node may have served the image already. Without a quorum, the local verdict holds.
-		if v, err := h.admission.Manifest(repo, d); err == nil && v.State == admission.Failed {
-			_, _ = h.cluster.ConfirmRead(ctx)
-		}
+		_, _ = h.cluster.ConfirmRead(ctx)
+	case v.State == admission.Waiting && h.awaited != nil:
+		h.awaited(repo, d)
 	}
 	v, err := h.admission.Await(ctx, repo, d, limit)
 	if err != nil {
 		return err
 	}
 	return v.Err()
-}
-
-func (h *frontHandler) holds(r *http.Request, caller Caller, action auth.Action, repo meta.RepoName) bool {
-	if h.auth == nil || auth.IsLocal(r) {
-		return true
-	}
-	return caller.Rights != nil && caller.Rights.Holds(r.Context(), action, string(repo))
 }
 
 // announceBlocks tells a load that it should check its images. Loads send HEAD with only-if-cached.
@@ -111,10 +125,14 @@ func deniedState(err error) admission.State {
 	return ""
 }
 
-// admissionError returns the response for a manifest that is not admitted.
-func admissionError(e *admission.DeniedError) *httpError {
-	if e.State == admission.Waiting {
-		return &httpError{status: http.StatusServiceUnavailable, code: codeUnavailable, message: e.Error(), cause: e}
+// admissionError returns the response for a manifest that is not admitted, or that the gate keeps from a tag.
+func admissionError(err error) *httpError {
+	cause := admission.Cause(err)
+	switch {
+	case deniedState(cause) == admission.Waiting:
+		return &httpError{status: http.StatusServiceUnavailable, code: codeUnavailable, message: cause.Error(), cause: cause}
+	case errors.Is(cause, admission.ErrOvertaken):
+		return &httpError{status: http.StatusConflict, code: codeDenied, message: cause.Error()}
 	}
-	return &httpError{status: http.StatusForbidden, code: codeDenied, message: e.Error()}
+	return &httpError{status: http.StatusForbidden, code: codeDenied, message: cause.Error()}
 }

@@ -165,14 +165,13 @@ func translate(t target, err error) *httpError {
 		foreign   *remote.Error
 		refused   *trust.RefusedError
 		quota     *meta.QuotaError
-		verdict   *admission.DeniedError
 		store     *blobstore.ReasonError
 	)
 	switch {
 	case errors.As(err, &f):
 		return f
-	case errors.As(err, &verdict):
-		return admissionError(verdict)
+	case admission.Denied(err):
+		return admissionError(err)
 	case errors.As(err, &store): // even if the blob came from another registry
 		return storeError(store, err)
 	case errors.As(err, &foreign):
@@ -304,6 +303,9 @@ func adviseRetry(head http.Header, f *httpError, err error) {
 	}
 	if f.status == http.StatusServiceUnavailable {
 		head["Retry-After"] = []string{retryAfter}
+	}
+	if rejected, is := errors.AsType[*admission.RejectedError](err); is && rejected.Scanning() {
+		head.Set(admission.ScanHeader, "true")
 	}
 	if errors.Is(err, ErrCopies) {
 		head.Set(headCopied, copiedValue(err))

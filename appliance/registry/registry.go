@@ -152,6 +152,10 @@ type Config struct {
 	Missed func(*http.Request, Miss) string
 	// MayTag returns an error if a pushed manifest must not have these tags. If nil, it may have all.
 	MayTag func(r *http.Request, repo meta.RepoName, tags []meta.Tag, d digest.Digest, payload []byte) error
+	// Scanner reports on the scan for which a push waits. It may be nil.
+	Scanner admission.Scanner
+	// Awaited, if not nil, is called when a pull begins to wait for the scan of a manifest. It must not wait.
+	Awaited func(meta.RepoName, digest.Digest)
 	// Streams is nil without a Kubernetes cluster.
 	Streams Streams
 	// InUse returns the images that the Kubernetes cluster uses. They do not go along with a deleted image. If InUse or
@@ -177,6 +181,7 @@ type frontHandler struct {
 	majority        func() error
 	missed          func(*http.Request, Miss) string
 	mayTag          func(*http.Request, meta.RepoName, []meta.Tag, digest.Digest, []byte) error
+	awaited         func(meta.RepoName, digest.Digest)
 	streams         Streams
 	inUse           func(context.Context) (meta.InUse, error)
 	manifestMax     int64
@@ -226,6 +231,7 @@ func Handler(ctx context.Context, cfg Config) (http.Handler, error) {
 		majority:        cfg.Changeable,
 		missed:          cfg.Missed,
 		mayTag:          cfg.MayTag,
+		awaited:         cfg.Awaited,
 		streams:         cfg.Streams,
 		inUse:           cfg.InUse,
 		manifestMax:     cfg.ManifestBytesMax,
@@ -234,6 +240,7 @@ func Handler(ctx context.Context, cfg Config) (http.Handler, error) {
 		fileIndexes:     newFileIndexCache(),
 		rangeReaders:    readings,
 	}
+	h.mover = admission.NewMover(cfg.Meta, h.admission, cfg.Scanner)
 	var err error
 	if h.app, err = newApp(ctx, h.namespace, cfg.Secret); err != nil {
 		return nil, fmt.Errorf("create the registry handler: %w", err)

@@ -37,6 +37,7 @@ type namespace struct {
 	metrics  *Metrics
 
 	admission *admission.Checker
+	mover     *admission.Mover
 }
 
 // A repository is one repository, used by one actor. The caller must have authorized the actor. Both the front and App
@@ -66,10 +67,11 @@ type manifestPush struct {
 	tags      []meta.Tag
 	was       *digest.Digest // see [meta.PutManifest]
 	waitLimit time.Duration  // see [copyWaitLimit]
+	stored    func()         // if not nil, it is called before the push waits for a scan
 }
 
-// push stores a manifest and sets its tags, with one command in the log. The command checks that everything referenced
-// is linked. push returns the parsed manifest.
+// push stores a manifest and sets its tags. That is one command in the log, unless the gate guards a tag. The command
+// checks that everything referenced is linked. push returns the parsed manifest.
 func (r repository) push(ctx context.Context, p manifestPush) (Manifest, error) {
 	if err := r.admission.CheckPayload(p.digest, p.payload); err != nil {
 		return Manifest{}, err
@@ -79,27 +81,47 @@ func (r repository) push(ctx context.Context, p manifestPush) (Manifest, error) 
 		return m, err
 	}
 	c := meta.PutManifest{
-		Repo: r.name, Digest: p.digest, MediaType: m.MediaType, Payload: p.payload, Tags: p.tags, Actor: r.actor,
-		Blobs: m.Blobs, Manifests: m.Manifests, Unlimited: r.exemptFromQuotas(), Was: p.was,
+		Repo: r.name, Digest: p.digest, MediaType: m.MediaType, Payload: p.payload, Actor: r.actor,
+		Blobs: m.Blobs, Manifests: m.Manifests, Unlimited: r.exemptFromQuotas(),
 		Subject: m.Subject, ArtifactType: m.ArtifactType, Annotations: m.Annotations,
 	}
 	if err := r.classifyReferences(ctx, m, &c); err != nil {
 		return m, err
 	}
-	put := func() error { return tagChanged(r.meta.PutManifest(ctx, c)) }
-	err = r.putWhenReplicated(ctx, c.Blobs, p.waitLimit, put)
-	if errors.Is(err, ErrCopies) {
-		err = r.orClaimed(c.Blobs, err)
-	}
-	if err == nil {
-		err = deletion.Recall(ctx, r.meta, r.name, c.Manifests, r.actor)
-	}
+	err = r.mover.Move(ctx, admission.Move{
+		Repo: r.name, Tags: p.tags, Digest: p.digest, Payload: p.payload, Actor: r.actor,
+		Limit: p.waitLimit, Confirm: r.catchUp,
+		Put: func(tags []meta.Tag, was *digest.Digest) error {
+			c.Tags, c.Was = tags, was
+			return r.put(ctx, p, c)
+		},
+	})
 	if err != nil {
 		return m, fmt.Errorf("put manifest %s@%s: %w", r.name, p.digest, err)
 	}
 	r.metrics.manifestPushed.Inc()
 	r.log.InfoContext(ctx, "manifest pushed", "repo", r.name, "digest", p.digest, "tags", p.tags, "actor", r.actor)
 	return m, nil
+}
+
+// put proposes one command of a push. The client's condition replaces the condition of c.
+func (r repository) put(ctx context.Context, p manifestPush, c meta.PutManifest) error {
+	if p.was != nil && len(c.Tags) > 0 {
+		c.Was = p.was
+	}
+	err := r.putWhenReplicated(ctx, c.Blobs, p.waitLimit, func() error { return r.meta.PutManifest(ctx, c) })
+	switch {
+	case errors.Is(err, ErrCopies):
+		return r.orClaimed(c.Blobs, err)
+	case err != nil && p.was != nil:
+		return tagChanged(err)
+	case err != nil:
+		return err
+	}
+	if p.stored != nil {
+		p.stored()
+	}
+	return deletion.Recall(ctx, r.meta, r.name, c.Manifests, r.actor)
 }
 
 // classifyReferences decides whether ambiguous references are blobs or manifests, by what the repository has. The

@@ -33,11 +33,12 @@ type TagPush struct {
 }
 
 // pushToStream is [repository.push] for a client that may use the image stream as soon as it has the response. stored
-// is called before the wait for the stream.
+// is called before the wait for a scan or for the stream, and may be called again.
 func (h *frontHandler) pushToStream(
 	w http.ResponseWriter, r *http.Request, to repository, p manifestPush, stored func(),
 ) (Manifest, error) {
 	ctx := r.Context()
+	p.stored = stored
 	if h.streams == nil || len(p.tags) == 0 || to.exemptFromQuotas() || !h.streams.Synced(to.name) {
 		return to.push(ctx, p)
 	}
@@ -49,7 +50,6 @@ func (h *frontHandler) pushToStream(
 		return Manifest{}, err
 	}
 	m, err := to.push(ctx, p)
-	stored()
 	if err == nil && !h.streams.Await(ctx, tags) {
 		w.Header().Add("Warning",
 			`299 - "the image stream does not have this push yet; an administrator can run skerry kube status"`)

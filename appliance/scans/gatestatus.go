@@ -1,6 +1,7 @@
 package scans
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -9,6 +10,9 @@ import (
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
+
+// deniedNamesMax is how many denied tags the status names.
+const deniedNamesMax = 10
 
 // passedCounts counts the platforms that have passed the gate, by what it would say of them today.
 type passedCounts struct {
@@ -26,10 +30,13 @@ func (s *Service) gateStatus(spec resource.ScannerSpec) *api.GateStatus {
 		return nil
 	}
 	status := &api.GateStatus{Repositories: inEffect, Changing: !slices.Equal(inEffect, spec.Gated())}
-	unpassed, err := admission.New(s.Meta.DB).Unpassed()
-	if err != nil {
+	checker := admission.New(s.Meta.DB)
+	unpassed, err := checker.Unpassed()
+	tags, tagsErr := checker.DeniedTags(unpassed)
+	if err := cmp.Or(err, tagsErr); err != nil {
 		status.Error = err.Error()
 	}
+	status.DeniedTags, status.DeniedTagNames = len(tags), tags[:min(len(tags), deniedNamesMax)]
 	for _, u := range unpassed {
 		if u.State == admission.Failed {
 			status.Failed++

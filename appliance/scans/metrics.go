@@ -1,14 +1,18 @@
 package scans
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"skerry.dev/skerry/appliance/api"
 )
 
 type collector struct {
 	service                        *Service
 	stale, built, images, critical *prometheus.Desc
+	denied                         *prometheus.Desc
 }
 
 // Collectors returns the metrics. Only the scanning node has them.
@@ -23,12 +27,14 @@ func (s *Service) Collectors() []prometheus.Collector {
 			"Images by the coverage of their vulnerability scan.", []string{"coverage"}, nil),
 		critical: prometheus.NewDesc("skerry_scan_critical_images_in_use",
 			"Images in use that have a fixable critical vulnerability which is not ignored.", nil, nil),
+		denied: prometheus.NewDesc("skerry_scan_gate_denied_images",
+			"Images that the gate denies, by their verdict: waiting or failed.", []string{"verdict"}, nil),
 	}}
 }
 
 // Describe implements [prometheus.Collector].
 func (c collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.stale, c.built, c.images, c.critical} {
+	for _, d := range []*prometheus.Desc{c.stale, c.built, c.images, c.critical, c.denied} {
 		to <- d
 	}
 }
@@ -42,6 +48,12 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(value), labels...)
 	}
 	s := c.service.Status(context.Background())
+	if s != nil {
+		if gate := cmp.Or(s.Gate, new(api.GateStatus)); gate.Error == "" {
+			gauge(c.denied, gate.Waiting, "waiting")
+			gauge(c.denied, gate.Failed, "failed")
+		}
+	}
 	if s == nil || s.Error != "" { // the counts are unknown, not 0
 		gauge(c.stale, 1)
 		return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -27,6 +28,7 @@ type reportRequest struct {
 	Details      bool            `json:"details,omitempty"` // a client waits for the findings of Digests
 	Totals       bool            `json:"totals,omitempty"`  // no items are needed; not with Digests or a search
 	Admin        bool            `json:"admin,omitempty"`
+	ForPush      bool            `json:"forPush,omitempty"` // only the progress of the platforms in Digests is needed
 
 	// Fetch, if set, replaces the query. The scanning node sends it to the node that downloads for the repository.
 	Fetch *absentLayer `json:"fetch,omitempty"`
@@ -36,8 +38,9 @@ func (r reportRequest) isSearch() bool { return r.ID != "" || r.Package != "" ||
 
 type reportResponse struct {
 	api.ScanReport
-	CriticalInUse int          `json:"criticalInUse"`
-	Passed        passedCounts `json:"passed,omitzero"` // only for Totals
+	CriticalInUse int                `json:"criticalInUse"`
+	Passed        passedCounts       `json:"passed,omitzero"`   // only for Totals
+	Progress      admission.Progress `json:"progress,omitzero"` // only for ForPush
 }
 
 // An unavailableError is [meta.ErrUnavailable] without its text, which is about changes.
@@ -151,7 +154,7 @@ func (s *Service) ask(ctx context.Context, q reportRequest) (a reportResponse, e
 		return a, err
 	}
 	if here {
-		return s.buildReport(ctx, spec, q)
+		return s.respond(ctx, spec, q)
 	}
 	if a, err = s.forward(ctx, spec.Node, q); err == nil {
 		return a, nil
@@ -196,5 +199,5 @@ func (s *Service) AnswerNode(ctx context.Context, text []byte) (any, error) {
 	if !here {
 		return nil, errors.Join(fmt.Errorf("node %s does not scan", s.Node), err)
 	}
-	return s.buildReport(ctx, spec, q)
+	return s.respond(ctx, spec, q)
 }

@@ -31,6 +31,8 @@ type Config struct {
 	Confirm func(ctx context.Context) error
 	// Lead runs jobs each time this node leads the cluster, until ctx ends.
 	Lead func(ctx context.Context, jobs ...func(context.Context) error) error
+	// MayTag, if not nil, has the rules for a tag that tracks another one.
+	MayTag imagestream.TagCheck
 	// ReadOnly reports whether nothing may be changed now.
 	ReadOnly  func() bool
 	Images    Images

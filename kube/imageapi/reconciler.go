@@ -2,6 +2,7 @@ package imageapi
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -33,6 +34,8 @@ type specReconciler struct {
 	busy map[meta.RepoName]bool                 // whose images are imported now
 	done chan meta.RepoName
 	now  func() time.Time
+	// behind has the streams with a tag that the gate keeps from the tag that it tracks.
+	behind map[meta.RepoName][]HeldError
 
 	mu   sync.Mutex               // guards had and held
 	had  map[string]importDigests // the results of imports, by tag and source
@@ -52,7 +55,7 @@ func (a *API) reconcileSpecs(ctx context.Context) error {
 	k := &specReconciler{
 		API: a, due: map[meta.RepoName]map[string]time.Time{}, busy: map[meta.RepoName]bool{},
 		done: make(chan meta.RepoName, importsMax), now: time.Now, had: map[string]importDigests{},
-		held: map[streamTag]HeldError{},
+		held: map[streamTag]HeldError{}, behind: map[meta.RepoName][]HeldError{},
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(importsMax)
@@ -68,6 +71,11 @@ func (a *API) reconcileSpecs(ctx context.Context) error {
 			a.Log.WarnContext(ctx, "image streams not read", "err", err)
 			wait.For(ctx, epochEvery)
 			continue
+		}
+		for repo, held := range k.behind {
+			if slices.ContainsFunc(held, HeldError.Outdated) {
+				repos = append(repos, repo)
+			}
 		}
 		for _, repo := range repos {
 			k.syncStream(ctx, repo)
@@ -110,6 +118,7 @@ func (r *specReconciler) changedSince(at uint64) (repos []meta.RepoName, last ui
 func (r *specReconciler) syncStream(ctx context.Context, repo meta.RepoName) {
 	before := r.due[repo]
 	delete(r.due, repo)
+	delete(r.behind, repo)
 	if _, err := r.Meta.Resource(meta.StreamKind, "", string(repo)); err != nil { // without an object, there is no spec
 		return
 	}
@@ -162,9 +171,17 @@ func (r *specReconciler) track(ctx context.Context, s *imagev1.ImageStream, t im
 		now != nil && (now.Image == source.Image || !source.Created.After(now.Created.Time)) {
 		return
 	}
-	err := r.Meta.FollowTag(ctx, meta.FollowTag{
-		Repo: repo, Tag: meta.Tag(t.Name), Digest: digest.Digest(source.Image), Actor: reconcilerActor, Limited: true,
-	})
+	tag, d := meta.Tag(t.Name), digest.Digest(source.Image)
+	var err error
+	if r.MayTag != nil {
+		err = r.MayTag(ctx, repo, repo, tag, d)
+	}
+	if held, is := errors.AsType[HeldError](err); is {
+		r.behind[repo] = append(r.behind[repo], held)
+	}
+	if err == nil {
+		err = r.Meta.FollowTag(ctx, meta.FollowTag{Repo: repo, Tag: tag, Digest: d, Actor: reconcilerActor, Limited: true})
+	}
 	if err != nil {
 		r.Log.WarnContext(ctx, "tag does not follow another one", "repo", repo, "tag", t.Name, "source", name, "err", err)
 	}

@@ -145,7 +145,14 @@ func (s *Syncer) admit(ctx context.Context, live *imagev1.ImageStream, a resolve
 		s.imports.Add(a)
 		return false
 	}
-	return true
+	if s.MayTag == nil {
+		return true
+	}
+	err := s.MayTag(ctx, giver, a.repo, a.tag, a.digest)
+	if err != nil {
+		s.conclude(ctx, a, err)
+	}
+	return err == nil
 }
 
 // outranks reports whether the tag stays as it is, although its stream has the image there, or none.

@@ -8,14 +8,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/meta"
-
-	"github.com/opencontainers/go-digest"
 )
 
 // group is the API group for image streams.
@@ -38,6 +37,8 @@ type Config struct {
 	Import func(ctx context.Context, repo meta.RepoName, tag meta.Tag) error
 	// Admission has the gate and the blocks.
 	Admission Admission
+	// MayTag, if not nil, has the rules of the target for a tag that follows its stream.
+	MayTag TagCheck
 	// Host returns the name of this registry in the cluster, with a port unless that is 443.
 	Host func() string
 	// Busy reports whether clients keep this machine busy. Then a backlog is sent slowly. If nil, it never is.
@@ -48,6 +49,9 @@ type Config struct {
 	// Metrics may be shared by consecutive Syncers.
 	Metrics *Metrics
 }
+
+// A TagCheck returns why a tag in the repository to must not get an image of from, which may be the same repository.
+type TagCheck func(ctx context.Context, from, to meta.RepoName, tag meta.Tag, d digest.Digest) error
 
 // Admission knows which images the registry denies. It must be safe for concurrent use.
 type Admission interface {

@@ -2,6 +2,8 @@ package resource
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -40,6 +42,8 @@ type BlockSpec struct {
 	Image     string          `json:"image,omitempty"`
 	Reason    string          `json:"reason,omitempty"`
 	BlockedBy string          `json:"blockedBy,omitempty"`
+	// ImageIDs is by the digests of [BlockSpec.Denied]. Other entries have no effect.
+	ImageIDs map[digest.Digest]digest.Digest `json:"imageIDs,omitzero"`
 }
 
 // SwaggerDoc explains the object.
@@ -59,6 +63,8 @@ func (BlockSpec) SwaggerDoc() map[string]string {
 		"image":     "the name by which the image was blocked. The block applies to all names.",
 		"reason":    "why the image is blocked. Clients get this text with the denial.",
 		"blockedBy": "who has blocked the image",
+		"imageIDs": "the image ID of the digest, or of each platform. All images with these IDs are denied. " +
+			"If omitted, the registry adds them to a new block.",
 	}
 }
 
@@ -77,6 +83,16 @@ func NewBlock(spec BlockSpec) BlockObject {
 // Denied returns the digests of the image and of its platforms.
 func (s BlockSpec) Denied() []digest.Digest { return append([]digest.Digest{s.Digest}, s.Platforms...) }
 
+// DeniedIDs returns the image IDs of the image and of its platforms.
+func (s BlockSpec) DeniedIDs() (all []digest.Digest) {
+	for _, d := range s.Denied() {
+		if id := s.ImageIDs[d]; id != "" && !slices.Contains(all, id) {
+			all = append(all, id)
+		}
+	}
+	return all
+}
+
 // ReadBlock decodes a stored Block.
 func ReadBlock(doc []byte) (o BlockObject, err error) {
 	if err := Unmarshal(doc, &o); err != nil {
@@ -89,7 +105,7 @@ func ReadBlock(doc []byte) (o BlockObject, err error) {
 func (d Document) Block() *BlockSpec { return &d.object.(*BlockObject).Spec }
 
 func blockFields() []Field {
-	return fields(Honoured, "", "spec.", "digest platforms image reason blockedBy")
+	return fields(Honoured, "", "spec.", "digest platforms image reason blockedBy imageIDs")
 }
 
 func validateBlock(o *BlockObject, p *problems) {
@@ -103,6 +119,13 @@ func validateBlock(o *BlockObject, p *problems) {
 	for i, d := range spec.Platforms {
 		if d.Validate() != nil {
 			p.add("spec.platforms["+itoa(i)+"]", invalid, d)
+		}
+	}
+	for _, d := range slices.Sorted(maps.Keys(spec.ImageIDs)) {
+		for _, either := range []digest.Digest{d, spec.ImageIDs[d]} {
+			if either.Validate() != nil {
+				p.add("spec.imageIDs", invalid, either)
+			}
 		}
 	}
 	switch {

@@ -14,6 +14,7 @@ type ScanGate struct {
 	FailOn       string   `json:"failOn,omitempty"`
 	Fixable      bool     `json:"fixable,omitempty"`
 	Allow        []string `json:"allow,omitempty"`
+	Pushes       bool     `json:"pushes,omitempty"`
 }
 
 // SwaggerDoc explains the fields.
@@ -24,6 +25,7 @@ func (ScanGate) SwaggerDoc() map[string]string {
 		"failOn":  "the lowest severity at which an image fails: low, medium, high or critical. It is required.",
 		"fixable": "true: only findings that have a fix count",
 		"allow":   "what else does not fail an image: stale, incomplete, or single gaps such as NoReader",
+		"pushes":  "true: a tag that machines can pull moves only to an image that has passed. The push waits for the scan.",
 	}
 }
 

@@ -92,7 +92,8 @@ func (ScannerSpec) SwaggerDoc() map[string]string {
 // SwaggerDoc explains the fields.
 func (ScanIgnore) SwaggerDoc() map[string]string {
 	return map[string]string{
-		"id":           "the ID of a vulnerability or an alias, such as CVE-2022-22965",
+		"id": "the ID of a vulnerability or an alias, such as CVE-2022-22965, " +
+			"or the reason of an incomplete scan, such as NoPackages",
 		"repositories": "patterns of repositories, such as team/*. At least one is required.",
 		"package":      "the name of a package, not of its source. If empty, the entry applies to all packages.",
 		"reason":       "why the finding is accepted. All users who can pull the image can read it.",
@@ -186,7 +187,7 @@ func (d Document) ScanOn(node string) string {
 func scannerFields() []Field {
 	return fields(Honoured, "", "spec.", `database node repositories staleAfter deleteOldDatabases
 		ignore[].id ignore[].repositories ignore[].package ignore[].reason ignore[].expires
-		gate.repositories gate.failOn gate.fixable gate.allow`)
+		gate.repositories gate.failOn gate.fixable gate.allow gate.pushes`)
 }
 
 func (s ScannerSpec) checkPatterns(p *problems, check func(string) error) {

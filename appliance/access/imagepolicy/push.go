@@ -1,10 +1,12 @@
 package imagepolicy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
@@ -43,10 +45,7 @@ func (p *Policy) MayTagFrom(r *http.Request, from, repo meta.RepoName, tags []me
 	if err := p.Cluster.Confirm(ctx); err != nil { // the signature may have been pushed to another node
 		return err
 	}
-	image := trust.Image{Repository: "localhost/" + string(repo), Digest: m.Digest, Origin: naming.Origin(string(repo))}
-	if name, cached := p.Upstream(repo); cached {
-		image.Repository = name
-	}
+	image := p.localImage(repo, m.Digest)
 	for _, tag := range tags {
 		if trust.Attached(string(tag), m.Payload) {
 			continue
@@ -62,6 +61,38 @@ func (p *Policy) MayTagFrom(r *http.Request, from, repo meta.RepoName, tags []me
 		}
 	}
 	return nil
+}
+
+// MayImport returns an error if the policy applies to pushes, and a scope that names the target rejects the tag of an
+// import. The default scope does not apply, because the import has met the scope of its source. The signatures are
+// searched in the repository from, and then with more. They may name the source instead of the target.
+func (p *Policy) MayImport(
+	ctx context.Context, from meta.RepoName, i meta.Import, more ...func() ([]trust.Signature, error),
+) error {
+	data, err := p.Objects.ConfigMap(resource.ImagePolicy)
+	if err != nil && !errors.Is(err, meta.ErrNotFound) {
+		return err
+	}
+	if !forPushes(data) || i.Tag == "" || trust.Attached(string(i.Tag), i.Payload) {
+		return nil
+	}
+	image := p.localImage(i.Repo, i.Digest)
+	image.Tag, image.Origin = string(i.Tag), cmp.Or(i.Origin.Name, image.Origin)
+	if rules, _ := parse(data); rules != nil && !rules.Names(image) { // Admit reports the error
+		return nil
+	}
+	stored := func() ([]trust.Signature, error) { return p.signatures(ctx, from, i.Digest) }
+	_, err = p.Admit(image, slices.Insert(more, 0, stored)...)
+	return err
+}
+
+// localImage returns the name by which the policy knows an image of this registry.
+func (p *Policy) localImage(repo meta.RepoName, d digest.Digest) trust.Image {
+	image := trust.Image{Repository: "localhost/" + string(repo), Digest: d, Origin: naming.Origin(string(repo))}
+	if name, cached := p.Upstream(repo); cached {
+		image.Repository = name
+	}
+	return image
 }
 
 // forPushes reports whether the policy applies to pushes. A stored ConfigMap may have a mistake in the key or in its

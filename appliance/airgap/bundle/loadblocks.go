@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/plain/human"
@@ -25,7 +26,11 @@ const (
 	ignoreBlocks blockCheck = iota
 	stopAtBlocks            // a request fails with errHasBlocks if the registry has blocks
 	checkBlocks
+	rejectBlocked // a read of a blocked manifest fails with [ErrBlocked]
 )
+
+// ErrBlocked means that an administrator of the registry has blocked a manifest.
+var ErrBlocked = errors.New("an administrator has blocked this content")
 
 var errHasBlocks = errors.New("the registry has blocked images")
 
@@ -124,6 +129,18 @@ func (j *loadJob) withoutBlocked(ctx context.Context, into string, all []parsedM
 		}
 	}
 	return append(withoutRefused(all, withOrphans(all, causes)), indexes...), nil
+}
+
+// blockedPlatform returns the rejection of a platform of the step's index, or nil. The plan misses a platform that is
+// blocked for its image ID, because the registry has not seen its manifest.
+func (p *loadStep) blockedPlatform() error {
+	for _, needed := range p.needs {
+		listed := func(entry ocispec.Descriptor) bool { return entry.Digest == needed.manifest.Digest }
+		if needed.blocked != nil && !p.BareIndexes && slices.ContainsFunc(p.manifest.lists, listed) {
+			return needed.blocked
+		}
+	}
+	return nil
 }
 
 // withOrphans returns the blocked manifests, and the children without a name that no other index lists.

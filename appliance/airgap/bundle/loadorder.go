@@ -49,6 +49,8 @@ type loadStep struct {
 	settled chan struct{} // closed when all earlier steps of the repository are also done
 
 	result   LoadReport
+	gated    []gatedTag
+	blocked  error               // set if the registry has rejected the manifest, or one of its platforms, as blocked
 	damage   string              // why the image is damaged or incomplete, or ""
 	quiet    bool                // the manifest is attached to a damaged image, and only that image is reported
 	referrer *ocispec.Descriptor // see [loadStep.noteReferrer]

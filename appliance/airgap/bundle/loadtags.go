@@ -3,7 +3,6 @@ package bundle
 import (
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
@@ -84,6 +83,9 @@ func (j *loadJob) repeatIfRaced(set func() error) (err error) {
 // put pushes a manifest with the tags that must be set. It does nothing if the registry already has the manifest and
 // its tags, unless w.push is set.
 func (p *loadStep) put(ctx context.Context, repository string, w *pendingManifest) error {
+	if p.blocked = p.blockedPlatform(); p.blocked != nil {
+		return p.blocked
+	}
 	m := w.Manifest
 	if p.To.foreign != nil && len(m.Tags) == 0 { // even a child, because a collector may not follow indexes
 		m.Tags = []string{p.useKeepTag(m.Digest)}
@@ -116,6 +118,9 @@ func (p *loadStep) put(ctx context.Context, repository string, w *pendingManifes
 	}
 	for _, t := range tags {
 		if err := p.pushWithTags(ctx, repository, m, p.payload, t); err != nil {
+			if isBlockRefusal(err) {
+				p.blocked = err
+			}
 			return err
 		}
 	}
@@ -149,7 +154,7 @@ func (p *loadStep) pushWithTags(ctx context.Context, repository string, m Manife
 		p.result.Tags += len(tags)
 		p.notePinnedMoves(repository, m, t)
 		return nil
-	case len(tags) == 0 || !errors.As(err, &refused) || refused.Status != http.StatusForbidden && !p.To.rejects(err):
+	case len(tags) == 0 || !errors.As(err, &refused) || !p.To.forbidsTag(refused):
 		return err
 	case len(tags) > 1: // the registry may allow some of the tags
 		for i := range tags {
@@ -162,6 +167,10 @@ func (p *loadStep) pushWithTags(ctx context.Context, repository string, m Manife
 	}
 	if p.To.put(ctx, repository, m, payload, tagUpdate{}, p.from.Made()) != nil {
 		return err // the registry refuses the manifest, not only the tag
+	}
+	if refused.byGate() {
+		p.gated = append(p.gated, gatedTag{repository, m, payload, t})
+		return nil
 	}
 	p.result.Untagged = append(p.result.Untagged, Refusal{Name: repository + ":" + tags[0], Why: refused.Words})
 	return nil

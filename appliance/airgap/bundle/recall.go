@@ -27,7 +27,8 @@ func (j *loadJob) recalled() []Named {
 	return nil
 }
 
-// setRecalledTags sets the recalled tags of the source on the images that the registry already has.
+// setRecalledTags sets the recalled tags of the source on the images that the registry already has. Then it
+// sets the tags that wait for the gate.
 func (p *loadStep) setRecalledTags(ctx context.Context) error {
 	for _, n := range p.recalled() {
 		into := p.Into(n.Repository)
@@ -40,7 +41,7 @@ func (p *loadStep) setRecalledTags(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return p.setGatedTags(ctx)
 }
 
 // tag adds a tag to an image in the registry, if Admit allows it. If the registry lacks the image, tag reports it as
@@ -100,6 +101,9 @@ func (t Target) readUpTo(ctx context.Context, repository, what string, bytesMax 
 		return nil, "", err
 	}
 	defer answer.Body.Close()
+	if t.blocks == rejectBlocked && saysBlocked(answer) {
+		return nil, "", ErrBlocked
+	}
 	switch answer.StatusCode {
 	case http.StatusOK:
 		text, err := plain.ReadAll(answer.Body, what, bytesMax)

@@ -98,13 +98,20 @@ func (t Target) PushManifest(ctx context.Context, repository, tag string, payloa
 	return err
 }
 
-// ReadTag is like [Target.Tagged], and also returns the digest for [Target.ReplaceTag].
+// Unblocked is [Target.Tagged] for a manifest whose content is published again. It returns [ErrBlocked] even to an
+// administrator.
+func (t Target) Unblocked(ctx context.Context, repository string, d digest.Digest) ([]byte, error) {
+	t.blocks = rejectBlocked
+	return t.Tagged(ctx, repository, d.String())
+}
+
+// ReadTag is like [Target.Unblocked], and also returns the digest for [Target.ReplaceTag], even with [ErrBlocked].
 func (t Target) ReadTag(ctx context.Context, repository, tag string) (digest.Digest, []byte, error) {
 	d, err := t.resolveTag(ctx, repository, tag)
 	if err != nil || d == "" {
 		return "", nil, err
 	}
-	payload, err := t.Tagged(ctx, repository, d.String())
+	payload, err := t.Unblocked(ctx, repository, d)
 	if err == nil && payload == nil {
 		err = fmt.Errorf("%s:%s was deleted while it was read; run the command again", repository, tag)
 	}

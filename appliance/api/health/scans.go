@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -56,6 +57,16 @@ func gate(s *api.GateStatus, now time.Time) (all []problem.Problem) {
 	if s.Waiting > 0 && now.Sub(s.WaitingSince).Abs() > gateWaitMax {
 		all = append(all, problem.GateImagesWait.New("Run: skerry scan "+s.WaitingLongest).About(scanner).
 			Titled(many(s.Waiting, "image waits", "images wait")+" for a scan, and cannot be pulled."))
+	}
+	if s.DeniedTags > 0 {
+		names := strings.Join(s.DeniedTagNames, ", ")
+		if s.DeniedTags > len(s.DeniedTagNames) {
+			names += " and others"
+		}
+		all = append(all, problem.GateTagsDenied.
+			New("The gate denies "+names+". Push a fixed image, or run: skerry tag revert "+cmp.Or(s.DeniedTagNames...)).
+			Titled(many(s.DeniedTags, "tag that machines could pull has", "tags that machines could pull have")+
+				" moved to a failed image."))
 	}
 	return all
 }

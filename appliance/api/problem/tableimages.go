@@ -114,10 +114,20 @@ var (
 		"Free memory or disk space. Scans resume within 10 minutes, and earlier results are kept.")
 	ScanLayersUnread = row("ScanLayersUnread", Warning, Scans,
 		"Some layers could not be scanned.",
-		"Check the storage. Skerry retries the layers. Their images are pending or incomplete meanwhile.")
+		"Check the storage and the free memory. Skerry retries the layers. "+
+			"Their images are pending or incomplete meanwhile.")
 	GateImagesWait = row("GateImagesWait", Warning, Scans,
 		"New images wait for their scan, and cannot be pulled.",
 		"Run `skerry scan` with the image in the message. Check the scanning node, the database and the upstream.")
+	GateTagsDenied = row("GateTagsDenied", Warning, Scans,
+		"Tags that machines could pull now point to failed images.",
+		"Push a fixed image, or run `skerry tag revert`. To prevent this, set `pushes: true` in the gate.")
+	CachedTagsHeld = row("CachedTagsHeld", Warning, Scans,
+		"Cached tags have not followed their upstream for a day, because the next image is denied.",
+		"Machines get the previous image. Run `skerry scan` with the next one, and accept its findings or wait for a fix.")
+	BlockedAtUpstream = row("BlockedAtUpstream", Warning, Scans,
+		"This registry serves cached images that their upstream has blocked.",
+		"Run the `skerry block` command in the message, or delete the image with `skerry rm`.")
 	GateNotInEffect = row("GateNotInEffect", Warning, Scans,
 		"The gate may differ from what the Scanner says.",
 		"Skerry passes the existing images first. If this lasts, check the quorum and the free disk space.")

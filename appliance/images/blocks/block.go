@@ -36,6 +36,8 @@ type Operator struct {
 	AtSites func(context.Context, []api.AffectedImage) ([]api.SiteCopy, error)
 	// Rollouts is [api.SitesOperator.Rollouts].
 	Rollouts func(ctx context.Context, name string) (api.Rollouts, error)
+	// Fallback is [objects.Objects.FallbackWarning].
+	Fallback func(selected func(upstream string) bool) []string
 }
 
 var _ api.BlocksOperator = Operator{}
@@ -59,7 +61,7 @@ func (o Operator) Block(ctx context.Context, q api.BlockRequest, actor string) (
 		return result, err
 	}
 	if err := o.addPlatforms(&result); err != nil {
-		return result, fmt.Errorf("read the platforms of %s: %w", name, err)
+		return result, err
 	}
 	block, err := o.storedBlock(name.digest)
 	existed := err == nil
@@ -75,23 +77,38 @@ func (o Operator) Block(ctx context.Context, q api.BlockRequest, actor string) (
 	block.Spec.Reason = cmp.Or(q.Reason, block.Spec.Reason, "no reason was given")
 	result.Reason = block.Spec.Reason
 	mergePlatforms(&block.Spec, &result)
+	if err := objects.AddImageIDs(o.Meta.DB, &block.Spec); err != nil {
+		return result, err
+	}
 
-	o.addUse(ctx, &result, repos, block.Spec.Denied()) // first, because rollouts drop a blocked image
+	o.addUse(ctx, &result, repos, block.Spec) // first, because rollouts drop a blocked image
+	o.warnOfFallback(&result, name)
 	if result.Result, err = o.apply(ctx, block, q.DryRun, actor); err != nil {
 		return result, err
 	}
 	if existed || !q.DryRun {
-		o.warnOfUnconfirmed(ctx, name.digest)
+		result.Unconfirmed = o.warnOfUnconfirmed(ctx, name.digest)
 	}
 	return result, nil
 }
 
 // warnOfUnconfirmed names the nodes that may lack the block of d (I16). They serve pulls even without a quorum (I8).
-func (o Operator) warnOfUnconfirmed(ctx context.Context, d digest.Digest) {
-	if nodes := slices.Concat(o.Unconfirmed(ctx)); len(nodes) > 0 {
+func (o Operator) warnOfUnconfirmed(ctx context.Context, d digest.Digest) []string {
+	nodes := slices.Concat(o.Unconfirmed(ctx))
+	if len(nodes) > 0 {
 		outcome.Warn(ctx, fmt.Sprintf("these nodes have not confirmed the block, and may serve the image until they "+
 			"reach the leader again: %s; to check again, run skerry block --dry-run %s", strings.Join(nodes, ", "), d))
 	}
+	return nodes
+}
+
+// warnOfFallback names the upstreams from which machines can still get the image. An unknown image may be in any.
+func (o Operator) warnOfFallback(result *api.Blocked, name imageName) {
+	unknown := len(result.Affected) == 0 && name.repo == ""
+	result.Warnings = append(result.Warnings, o.Fallback(func(upstream string) bool {
+		cached := func(i api.AffectedImage) bool { return i.Repository.Namespace() == upstream }
+		return unknown || name.repo.Namespace() == upstream || slices.ContainsFunc(result.Affected, cached)
+	})...)
 }
 
 // begin parses the name in a request. It also lets this node catch up, because a stale tag would mean another image.
@@ -110,11 +127,9 @@ func (o Operator) begin(ctx context.Context, image string) (imageName, error) {
 // checkVersions rejects a block that an older node would ignore. The apply also does that, but not in a dry run, so the
 // user would confirm in vain.
 func (o Operator) checkVersions() error {
-	for _, n := range o.Meta.Nodes() {
-		if !n.Gone() && n.Level < meta.Blocks.About().Level {
-			return fmt.Errorf("%w: node %s (%s) cannot block images; upgrade all nodes, or delete the image with skerry rm",
-				meta.ErrLevel, n.Name, n.Version)
-		}
+	if n, older := objects.NodeWithout(o.Meta.DB, meta.Blocks); older {
+		return fmt.Errorf("%w: node %s (%s) cannot block images; upgrade all nodes, or delete the image with skerry rm",
+			meta.ErrLevel, n.Name, n.Version)
 	}
 	return nil
 }

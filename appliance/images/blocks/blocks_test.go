@@ -43,6 +43,7 @@ func newWorld(t *testing.T) *world {
 		InCluster:   func(context.Context) (_ meta.InUse, stale, err error) { return w.pods, w.outage, nil },
 		InRollouts:  func() (map[string]meta.InUse, error) { return map[string]meta.InUse{"base": w.rollout}, nil },
 		AtSites:     func(context.Context, []api.AffectedImage) ([]api.SiteCopy, error) { return nil, w.outage },
+		Fallback:    func(func(string) bool) []string { return nil },
 		Rollouts: func(context.Context, string) (api.Rollouts, error) {
 			return api.Rollouts{Withdrawals: w.withdrawn}, w.outage
 		},

@@ -1,6 +1,7 @@
 package blocks
 
 import (
+	"fmt"
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
@@ -21,15 +22,30 @@ func (o Operator) repositories(name imageName) (all []meta.RepoName, err error) 
 	return all, err
 }
 
-// addPlatforms adds the platforms of the image, or a warning if they are unknown.
+// addPlatforms adds the platforms of the image, or a warning if they are unknown. It rejects the digest of a blob whose
+// block would deny nothing.
 func (o Operator) addPlatforms(result *api.Blocked) error {
 	platforms, found, err := objects.PlatformsToBlock(o.Meta.DB, result.Digest)
 	if err != nil {
-		return err
+		return fmt.Errorf("read the platforms of %s: %w", result.Image, err)
 	}
 	result.Platforms = platforms
-	if !found {
+	if found {
+		return nil
+	}
+	images, isBlob, err := objects.WithImageID(o.Meta.DB, result.Digest)
+	node, mixed := objects.NodeWithout(o.Meta.DB, meta.BlockedCopies)
+	switch {
+	case err != nil:
+		return fmt.Errorf("search for the image ID %s: %w", result.Digest, err)
+	case !isBlob:
 		result.Warnings = append(result.Warnings, objects.UnknownPlatforms)
+	case len(images) == 0:
+		return fmt.Errorf("%w: %s is a layer or a shared configuration, which cannot be blocked; "+
+			"block each image that has it", api.ErrInvalid, result.Digest)
+	case mixed:
+		return fmt.Errorf("%w: node %s (%s) cannot block an image ID; upgrade all nodes, or block these digests: %s",
+			meta.ErrLevel, node.Name, node.Version, images)
 	}
 	return nil
 }

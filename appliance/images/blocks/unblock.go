@@ -1,12 +1,14 @@
 package blocks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/objects"
@@ -64,19 +66,35 @@ func (o Operator) unblock(ctx context.Context, q api.UnblockRequest, actor strin
 	result.Digest = name.digest
 	own := slices.IndexFunc(all, func(b resource.BlockObject) bool { return b.Spec.Digest == name.digest })
 	if own < 0 {
-		result.Unblocked = []digest.Digest{name.digest}
-		return result, o.removePlatform(ctx, all, name.digest, actor)
+		if err := o.removePlatform(ctx, all, name.digest, actor); err != nil {
+			return result, err
+		}
+		if all, err = o.storedBlocks(); err != nil {
+			return result, err
+		}
+		return result, o.addRemaining(&result, []digest.Digest{name.digest}, all)
 	}
 	block := all[own]
 	others := slices.Delete(all, own, own+1)
-	for _, d := range block.Spec.Denied() {
-		remaining := denialsOf(d, others)
-		if len(remaining) == 0 {
-			result.Unblocked = append(result.Unblocked, d)
-		}
-		result.StillBlocked = append(result.StillBlocked, remaining...)
+	if err := o.addRemaining(&result, block.Spec.Denied(), others); err != nil {
+		return result, err
 	}
 	return result, o.Objects.DeleteObject(ctx, api.ObjectName{Kind: resource.BlockKind, Name: block.Name}, actor)
+}
+
+// addRemaining adds to the result which of the digests the remaining blocks deny.
+func (o Operator) addRemaining(result *api.Unblocked, digests []digest.Digest, remaining []resource.BlockObject) error {
+	for _, d := range digests {
+		denials, err := o.denialsOf(d, remaining)
+		if err != nil {
+			return err
+		}
+		if len(denials) == 0 {
+			result.Unblocked = append(result.Unblocked, d)
+		}
+		result.StillBlocked = append(result.StillBlocked, denials...)
+	}
+	return nil
 }
 
 func (o Operator) storedBlocks() ([]resource.BlockObject, error) {
@@ -126,24 +144,35 @@ func (o Operator) resolveBlocked(name imageName, all []resource.BlockObject) (di
 func (o Operator) notBlockedError(name imageName, all []resource.BlockObject) error {
 	var platforms []api.BlockedPlatform
 	if name.digest.Validate() == nil {
+		if denials, _ := o.denialsOf(name.digest, all); len(denials) > 0 { // only for a better error
+			return fmt.Errorf("%w: %s has no block of its own, but its image ID is blocked; to allow all copies, "+
+				"run skerry unblock %s", meta.ErrNotFound, name, denials[0].Original)
+		}
 		platforms, _, _ = objects.PlatformsToBlock(o.Meta.DB, name.digest) // only for a better error
 	}
 	for _, p := range platforms {
-		if len(denialsOf(p.Digest, all)) > 0 {
+		if denials, _ := o.denialsOf(p.Digest, all); len(denials) > 0 {
 			return fmt.Errorf("%w: %s has no block of its own, but a platform is blocked; to allow that platform in all "+
-				"images, run skerry unblock %s", meta.ErrNotFound, name, p.Digest)
+				"images, run skerry unblock %s", meta.ErrNotFound, name, cmp.Or(denials[0].Original, p.Digest))
 		}
 	}
 	return fmt.Errorf("%w: %s is not blocked; skerry get blocks lists the blocked images", meta.ErrNotFound, name)
 }
 
-func denialsOf(d digest.Digest, all []resource.BlockObject) (denials []api.StillBlocked) {
+// denialsOf returns the blocks that deny a manifest or an image ID.
+func (o Operator) denialsOf(d digest.Digest, all []resource.BlockObject) (denials []api.StillBlocked, err error) {
+	id, err := admission.StoredImageID(o.Meta.DB, d)
 	for _, b := range all {
-		if slices.Contains(b.Spec.Denied(), d) {
-			denials = append(denials, api.StillBlocked{Digest: d, Block: b.Spec.Digest, Image: b.Spec.Image})
+		denial, denied := api.StillBlocked{Digest: d, Block: b.Spec.Digest, Image: b.Spec.Image}, b.Spec.Denied()
+		sameID := slices.IndexFunc(denied, func(other digest.Digest) bool { return b.Spec.ImageIDs[other] == cmp.Or(id, d) })
+		if slices.Contains(denied, d) {
+			denials = append(denials, denial)
+		} else if sameID >= 0 {
+			denial.Original = denied[sameID]
+			denials = append(denials, denial)
 		}
 	}
-	return denials
+	return denials, err
 }
 
 // removePlatform removes a platform from all blocks. After an error it stays denied, and the command can be repeated.
@@ -154,6 +183,7 @@ func (o Operator) removePlatform(ctx context.Context, all []resource.BlockObject
 			continue
 		}
 		b.Spec.Platforms = slices.DeleteFunc(b.Spec.Platforms, func(p digest.Digest) bool { return p == d })
+		delete(b.Spec.ImageIDs, d)
 		if _, err := o.apply(ctx, b, dryRun, actor); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package blocks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,6 +11,8 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -18,26 +21,46 @@ const useTimeout = 20 * time.Second
 
 // addUse adds the affected images with their use, and the sites. A failure must not prevent the block, so the result
 // reports what is unknown (I15).
-func (o Operator) addUse(ctx context.Context, result *api.Blocked, repos []meta.RepoName, denied []digest.Digest) {
+func (o Operator) addUse(ctx context.Context, result *api.Blocked, repos []meta.RepoName, spec resource.BlockSpec) {
 	ctx, cancel := context.WithTimeout(ctx, useTimeout)
 	defer cancel()
 	users, unknown := o.readUsers(ctx)
 	result.Warnings = append(result.Warnings, unknown...)
+	denied, copies := o.addImageIDs(result, spec)
 	for _, repo := range repos {
-		images, err := users.affectedIn(repo, denied)
+		images, err := users.affectedIn(repo, denied, copies)
 		if err != nil {
 			result.Warnings = append(result.Warnings, fmt.Sprintf("the use in %s is unknown: %v", repo, err))
 		}
 		result.Affected = append(result.Affected, images...)
 	}
 	sought := slices.Clone(result.Affected)
-	for _, d := range denied { // sites may have an image that is no longer here
+	for _, d := range slices.Concat(denied, copies) { // sites may have an image that is no longer here
 		sought = append(sought, api.AffectedImage{Digest: d})
 	}
 	var err error
 	if result.Sites, err = o.AtSites(ctx, sought); err != nil {
 		result.SitesError = err.Error()
 	}
+}
+
+// addImageIDs adds the IDs to the result. It returns the manifests that a block names, and the others with these IDs.
+func (o Operator) addImageIDs(result *api.Blocked, spec resource.BlockSpec) (named, copies []digest.Digest) {
+	named = spec.Denied()
+	for _, id := range spec.DeniedIDs() {
+		images, _, err := objects.WithImageID(o.Meta.DB, id)
+		if err != nil {
+			result.Warnings = append(result.Warnings, "the copies are denied, but cannot be listed: "+err.Error())
+		}
+		if id != spec.Digest || len(images) > 0 {
+			result.ImageIDs = append(result.ImageIDs, id)
+		}
+		if id == spec.Digest && len(images) > 0 {
+			named = named[1:]
+		}
+		copies = append(copies, images...)
+	}
+	return named, slices.DeleteFunc(copies, func(d digest.Digest) bool { return slices.Contains(named, d) })
 }
 
 // imageUsers has what is known about the use of images at one moment.
@@ -63,12 +86,14 @@ func (o Operator) readUsers(ctx context.Context) (u imageUsers, unknown []string
 	return u, unknown
 }
 
-// affectedIn returns the images of a repository that have one of the denied manifests, of which the first is the
+// affectedIn returns the images of a repository that have one of the denied manifests or copies. denied begins with the
 // blocked image. A platform without a tag is not listed beside its index; its use counts for the index.
-func (u imageUsers) affectedIn(repo meta.RepoName, denied []digest.Digest) (all []api.AffectedImage, err error) {
+func (u imageUsers) affectedIn(
+	repo meta.RepoName, denied, copies []digest.Digest,
+) (all []api.AffectedImage, err error) {
 	parts := map[digest.Digest][]digest.Digest{} // the denied manifests of each image
 	inIndex := map[digest.Digest]bool{}
-	for _, d := range denied {
+	for _, d := range slices.Concat(denied, copies) {
 		indexes, err := u.db.Containing(repo, d)
 		if err != nil && !meta.Absent(err) {
 			return nil, err
@@ -78,7 +103,7 @@ func (u imageUsers) affectedIn(repo meta.RepoName, denied []digest.Digest) (all 
 			parts[image] = append(parts[image], d)
 		}
 	}
-	root := denied[0]
+	root := cmp.Or(denied...)                                   // none for a block by image ID
 	if _, err := u.db.DeletedManifest(repo, root); err == nil { // Containing ignores it; describe reports other errors
 		parts[root] = denied
 		for _, d := range denied[1:] {
@@ -90,6 +115,7 @@ func (u imageUsers) affectedIn(repo meta.RepoName, denied []digest.Digest) (all 
 		if err != nil {
 			return all, err
 		}
+		image.Copy = !slices.ContainsFunc(parts[d], func(part digest.Digest) bool { return slices.Contains(denied, part) })
 		onlyPlatform := inIndex[d] && len(image.Tags) == 0
 		if relevant && !onlyPlatform {
 			all = append(all, image)

@@ -60,7 +60,9 @@ func rolesAndRules(db *meta.DB) (all []nameUser, err error) {
 			return q.Repository == repo || q.Namespace == repo.Namespace()
 		}})
 	}
-	return all, errors.Join(bindingsErr, rulesErr, quotasErr)
+	gate, gateErr := db.Gate()
+	all = append(all, nameUser{"the vulnerability gate", gate.Covers})
+	return all, errors.Join(bindingsErr, rulesErr, quotasErr, gateErr)
 }
 
 // A selectingObject has the fields with which several kinds select repositories.

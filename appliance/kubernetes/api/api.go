@@ -37,7 +37,8 @@ type Config struct {
 	Namespaces func(context.Context, api.Viewer) ([]catalog.Namespace, error)
 	// Audit records a request for a change, and its result.
 	Audit func(r *http.Request, actor string, err error)
-	// Blob, Confirm and Lead are those of [imageapi.Config].
+	// MayTag, Blob, Confirm and Lead are those of [imageapi.Config].
+	MayTag  imagestream.TagCheck
 	Blob    imagestream.BlobReader
 	Confirm func(ctx context.Context) error
 	Lead    func(ctx context.Context, jobs ...func(context.Context) error) error
@@ -86,7 +87,7 @@ type API struct {
 // New returns an API.
 func New(cfg Config) *API {
 	return &API{cfg, imageapi.New(imageapi.Config{
-		Meta: cfg.Meta, Log: cfg.Log, Host: cfg.Objects.ImageHost, Blob: cfg.Blob,
+		Meta: cfg.Meta, Log: cfg.Log, Host: cfg.Objects.ImageHost, Blob: cfg.Blob, MayTag: cfg.MayTag,
 		Confirm: cfg.Confirm, Lead: cfg.Lead, ReadOnly: cfg.Objects.ReadOnly,
 		Images: imageEditor{cfg.Editor}, Upstreams: upstreamImporter{cfg.Importer, cfg.Objects},
 	})}

@@ -35,6 +35,8 @@ type Cache struct {
 	imports     singleflight.Group           // by repository, tag and digest
 	polls       singleflight.Group           // by node ID
 	prefetched  chan repoBlob                // blobs whose images are to be fetched completely
+	awaited     *manifestQueue               // images whose pulls wait for the scan
+	suspects    *manifestQueue               // cached manifests that the upstream may have blocked
 	absent      lru.Cache[string, time.Time] // images that no stream names, and when that was checked
 	kubeSilent  atomic.Int64                 // when the Kubernetes cluster last did not answer, in Unix nanoseconds
 }
@@ -47,6 +49,7 @@ func New(cfg Config) (c *Cache, err error) {
 	c.mirrors.cfg = &c.Config
 	c.credentials = newCredentials(&c.Config)
 	c.absent = lru.New[string, time.Time](absentMax)
+	c.awaited, c.suspects = newManifestQueue(), newManifestQueue()
 	c.lookups = newLookupCache()
 	if c.Client, err = c.newClient(c.credentials.transport); err != nil {
 		return nil, err
@@ -87,6 +90,8 @@ func (c *Cache) Run(ctx context.Context) error {
 	g.Go(func() error { return c.prefetchLoop(ctx) })
 	g.Go(func() error { return c.Evictor.pullsLoop(ctx) })
 	g.Go(func() error { return c.Links.usageLoop(ctx) })
+	g.Go(func() error { return c.awaited.run(ctx, c.fetchAwaited) })
+	g.Go(func() error { return c.suspects.run(ctx, c.checkUpstreamBlock) })
 	g.Go(func() error { return c.probeLoop(ctx) })
 	g.Go(func() error { return c.outageLoop(ctx) })
 	g.Go(func() error { return c.absencesLoop(ctx) })

@@ -7,8 +7,10 @@ import (
 	"io"
 
 	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
@@ -64,6 +66,37 @@ func (c *Cache) Complete(ctx context.Context, repo meta.RepoName, d digest.Diges
 		return errDiskTooFull
 	}
 	return c.Download(ctx, repo, d, remote.ForMirror, io.Discard)
+}
+
+// FetchForScan starts the downloads of the layers of an image whose pull waits for the scan. They follow the rules of a
+// pull, unlike those of [Cache.Complete]. They outlast the request, because its client waits only some seconds.
+func (c *Cache) FetchForScan(repo meta.RepoName, d digest.Digest) {
+	if len(c.absentLayers(repo, d)) > 0 {
+		c.awaited.add(repoManifest{repo, d})
+	}
+}
+
+func (c *Cache) absentLayers(repo meta.RepoName, d digest.Digest) (all []digest.Digest) {
+	m, _ := c.Meta.Manifest(repo, d) // the pull reports the error
+	for _, l := range manifest.Stored(m.Payload).Layers {
+		if b, err := c.Meta.Blob(repo, l.Digest); err == nil && b.Remote {
+			all = append(all, l.Digest)
+		}
+	}
+	return all
+}
+
+// fetchAwaited downloads the absent layers of an image. After a failure, the next pull tries again.
+func (c *Cache) fetchAwaited(ctx context.Context, image repoManifest) {
+	const layersAtOnce = 3 // like containerd
+	var g errgroup.Group
+	g.SetLimit(layersAtOnce)
+	for _, d := range c.absentLayers(image.repo, image.digest) {
+		g.Go(func() error { return c.Download(ctx, image.repo, d, remote.ForClient, io.Discard) })
+	}
+	if err := g.Wait(); err != nil && ctx.Err() == nil {
+		c.Log.WarnContext(ctx, "cannot fetch an image for its scan", "repo", image.repo, "digest", image.digest, "err", err)
+	}
 }
 
 // closed returns why the registry of a repository must not be contacted in the background now, or nil.

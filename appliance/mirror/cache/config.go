@@ -9,6 +9,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
@@ -58,6 +59,10 @@ type Config struct {
 	Authenticate func(*http.Request) (*auth.Principal, error)
 	// Admit asks the image policy whether an image may come in. If the policy needs signatures, it calls find.
 	Admit func(i trust.Image, find ...func() ([]trust.Signature, error)) (trust.Verdict, error)
+	// MayImport, if not nil, asks the image policy about the target of an import. from may have the signatures.
+	MayImport func(ctx context.Context, from meta.RepoName, i meta.Import, more ...func() ([]trust.Signature, error)) error
+	// Scanner reports on the scan for which an import waits. It may be nil.
+	Scanner admission.Scanner
 	// Audit records the import of a manifest, or its refusal.
 	Audit func(ctx context.Context, i meta.Import, signed trust.Verdict, err error)
 }

@@ -152,6 +152,9 @@ func (c *Cache) copyLocal(ctx context.Context, w Wanted, from meta.RepoName) err
 		}
 		return err
 	}
+	if err := c.MayFollow(ctx, from, w.Repo, w.Named, w.Digest); err != nil {
+		return err
+	}
 	return c.Meta.FollowTag(ctx, meta.FollowTag{
 		Repo: w.Repo, Tag: w.Named, Digest: w.Digest, From: from, Actor: w.by(), Limited: w.Limited,
 	})
@@ -177,6 +180,9 @@ func (c *Cache) ImportWanted(ctx context.Context, w Wanted, all ...meta.Origin) 
 		if stored, err := c.Meta.Manifest(w.Repo, w.Digest); err == nil {
 			w.Read = stored
 		}
+	}
+	if w.Tag != "" && w.Actor != "" && !w.Follows {
+		return c.importForUser(ctx, w, all)
 	}
 	return c.importFromFirst(ctx, w, all)
 }

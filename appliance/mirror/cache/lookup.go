@@ -229,6 +229,7 @@ func (c *Cache) follows(ctx context.Context, of cachedRepo, tag meta.Tag, absent
 		stale = err
 		return nil
 	})
+	c.NoteTag(ctx, of.At, tag, next, err)
 	if err != nil || now.Digest == next.Digest {
 		return cmp.Or(err, stale)
 	}

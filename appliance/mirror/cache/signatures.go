@@ -49,24 +49,54 @@ func (c *Cache) trusted(ctx context.Context, i meta.Import) (trust.Verdict, erro
 	}
 	var manifests []graph.Node
 	v, err := c.Admit(image, func() (all []trust.Signature, err error) {
-		all, manifests, err = c.signatures(ctx, i, image)
+		all, manifests, err = c.signatures(ctx, i, func(found []trust.Signature) bool {
+			_, err := c.Admit(image, func() ([]trust.Signature, error) { return found, nil })
+			return err == nil
+		})
 		return all, err
 	})
 	if err == nil && cached {
 		c.keepSignatures(ctx, i, manifests)
 	}
+	if err == nil && !cached {
+		err = c.trustedAtTarget(ctx, i)
+	}
 	return v, err
+}
+
+// trustedAtTarget asks the image policy whether an imported image may get its tag here.
+func (c *Cache) trustedAtTarget(ctx context.Context, i meta.Import) error {
+	if c.MayImport == nil {
+		return nil
+	}
+	enough := func(found []trust.Signature) bool {
+		return c.MayImport(ctx, i.Repo, i, func() ([]trust.Signature, error) { return found, nil }) == nil
+	}
+	return c.MayImport(ctx, i.Repo, i, func() ([]trust.Signature, error) {
+		all, _, err := c.signatures(ctx, i, enough)
+		return all, err
+	})
+}
+
+// trustedCopy is trustedAtTarget for an image of a repository here.
+func (c *Cache) trustedCopy(ctx context.Context, from, to meta.RepoName, tag meta.Tag, d digest.Digest) error {
+	m, err := c.Meta.Manifest(from, d)
+	switch {
+	case c.MayImport == nil:
+		return nil
+	case meta.Absent(err):
+		return meta.ErrNotFound
+	case err != nil:
+		return err
+	}
+	return c.MayImport(ctx, from, meta.Import{Repo: to, Tag: tag, Digest: d, Payload: m.Payload})
 }
 
 // signatures searches an origin and its mirrors until the signatures suffice for the image. It also returns their
 // manifests. With an error, there may be more signatures.
 func (c *Cache) signatures(
-	ctx context.Context, i meta.Import, image trust.Image,
+	ctx context.Context, i meta.Import, enough func([]trust.Signature) bool,
 ) (all []trust.Signature, manifests []graph.Node, err error) {
-	enough := func(found []trust.Signature) bool {
-		_, err := c.Admit(image, func() ([]trust.Signature, error) { return found, nil })
-		return err == nil
-	}
 	err = c.Ask(ctx, i.Origin, func(r remote.Repository) error {
 		search := imagepolicy.Search{
 			Source: c.graphOf(r, i.Repo), Enough: enough,
@@ -78,7 +108,7 @@ func (c *Cache) signatures(
 				return content, err
 			},
 		}
-		found, err := search.Run(ctx, image.Digest)
+		found, err := search.Run(ctx, i.Digest)
 		if len(found) > 0 {
 			all, manifests = found, search.Found
 		}

@@ -86,6 +86,9 @@ func (c *Cache) recheck(ctx context.Context, within time.Duration, w Wanted) err
 			return nil // the follower decides
 		}
 	}
+	if now != "" && c.trustedCopy(ctx, w.Repo, w.Repo, w.Tag, now) != nil {
+		return nil //nolint:nilerr // the follower reports it
+	}
 	err = c.Meta.FollowTag(ctx, meta.FollowTag{
 		Repo: w.Repo, Tag: w.Tag, Digest: now, Was: w.Digest, Actor: importer,
 	})

@@ -76,6 +76,7 @@ type Cache interface {
 	OrderOf(ctx context.Context, at meta.Origin, size int64) cache.Order
 	NoteMirror(ctx context.Context, repo meta.RepoName, failed error)
 	NoteAttachments(ctx context.Context, repo meta.RepoName, g graph.Graph)
+	NoteTag(ctx context.Context, at meta.Origin, tag meta.Tag, next remote.TagState, failure error)
 }
 
 // Links has the limits for downloads from upstreams and into zones. [cache.Links] implements it.

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -74,6 +75,9 @@ func (i *imageTransfer) tagParts(ctx context.Context) error {
 		return err
 	}
 	if err := i.setTag(ctx, i.as, i.arrived[0]); err != nil {
+		if errors.As(err, new(*admission.RejectedError)) { // without a record, the pruner takes it for an import by digest
+			return cmp.Or(i.hold(ctx, i.as, i.root), err)
+		}
 		return err
 	}
 	if err := i.fetchBlobs(ctx); err != nil { // blobs may have been evicted while no tag protected them

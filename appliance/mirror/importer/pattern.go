@@ -89,12 +89,19 @@ func (im *Importer) runPattern(
 	if err != nil {
 		return sum, err
 	}
-	requests := make([]api.ImportRequest, len(names))
-	for n, name := range names {
-		requests[n] = p.request(q, name)
+	var database, others []api.ImportRequest // the others may wait for their scan with that database
+	for _, name := range names {
+		one := p.request(q, name)
+		if i, _, err := im.newTransfer(one); err == nil && im.admission.HasDatabase(i.repo) {
+			database = append(database, one)
+		} else {
+			others = append(others, one)
+		}
 	}
 	run := &runReport{report: sum, progress: progress}
-	err = im.importRepositories(ctx, requests, prepare, run)
+	if err = im.importRepositories(ctx, database, prepare, run); err == nil {
+		err = im.importRepositories(ctx, others, prepare, run)
+	}
 	if err == nil && len(run.report.Lacking) == 0 {
 		run.report.Lacking = unmatchedTags(q, run.report.Images)
 	}

@@ -202,5 +202,8 @@ func (i *transfer) resolveTag(ctx context.Context, name string, found *findings)
 		}
 		return err
 	})
+	if i.scheduled {
+		i.Cache.NoteTag(ctx, i.at, meta.Tag(name), remote.TagState{Digest: d}, err)
+	}
 	return d, err
 }

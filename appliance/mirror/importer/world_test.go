@@ -285,6 +285,8 @@ func (*store) UpstreamOf(meta.RepoName) (string, bool) { return source, true }
 
 func (*store) NoteAttachments(context.Context, meta.RepoName, graph.Graph) {}
 
+func (*store) NoteTag(context.Context, meta.Origin, meta.Tag, remote.TagState, error) {}
+
 func (s *store) NoteMirror(_ context.Context, _ meta.RepoName, err error) {
 	s.failure.Store(err != nil)
 }

@@ -195,6 +195,8 @@ func (importerDeps) OrderOf(context.Context, meta.Origin, int64) cache.Order { r
 // NoteAttachments implements [importer.Cache]. The simulated sites have no caches.
 func (importerDeps) NoteAttachments(context.Context, meta.RepoName, graph.Graph) {}
 
+func (importerDeps) NoteTag(context.Context, meta.Origin, meta.Tag, remote.TagState, error) {}
+
 // ImportWanted implements [importer.Cache].
 func (id importerDeps) ImportWanted(ctx context.Context, w cache.Wanted, at ...meta.Origin) error {
 	m := manifest.Stored(w.Read.Payload)
