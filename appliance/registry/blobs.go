@@ -78,7 +78,7 @@ func (h *frontHandler) headBlob(w http.ResponseWriter, r *http.Request, t target
 // headClaimed answers HEAD for a blob that is in another registry. A client that may push gets 404, so that it pushes
 // the blob. Other clients get the headers, because GET will fetch the blob.
 func (h *frontHandler) headClaimed(w http.ResponseWriter, r *http.Request, t target, b meta.Blob) error {
-	if _, err := h.allow(discardWriter{}, r, Access{t.repo, Push}); err == nil {
+	if _, err := h.allow(discardWriter{}, r, Access{t.repo, Push}); err == nil && !fromOllama(r) {
 		return unknown(t)
 	}
 	blobHeaders(w.Header(), b, true)
@@ -120,6 +120,9 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 		return err
 	}
 	r.notifyPulled(t.repo, t.digest)
+	if fromOllama(req) {
+		r.announceLocation(w, b)
+	}
 	if b.Remote && r.tryForward(w, req) || r.trySendDelta(w, req, b) {
 		return nil
 	}
@@ -127,7 +130,8 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 		return r.sendSmall(w, req, b)
 	}
 	r.recheck(req, b)
-	if r.redirect != nil && !b.Remote && !severalRanges(req) {
+	// ollama would follow a redirect to a store on the same host, whose response has no Location.
+	if r.redirect != nil && !b.Remote && !severalRanges(req) && !fromOllama(req) {
 		sent, err := r.redirectToStore(w, req, b)
 		if sent || err != nil {
 			return err

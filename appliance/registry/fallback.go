@@ -45,6 +45,9 @@ func (h *frontHandler) serveFallback(w http.ResponseWriter, r *http.Request, t t
 	ns := t.called != ""
 	if !ns {
 		t.called, t.others = t.repo, h.otherPlaces(t.repo)
+		if fromOllama(r) {
+			t.others = h.modelPlaces(t.repo)
+		}
 	}
 	if errors.Is(err, ErrUnauthorized) {
 		r = asAnonymous(r) // otherwise a wrong password would count twice
@@ -109,14 +112,14 @@ func (h *frontHandler) serveForAny(w http.ResponseWriter, r *http.Request, t tar
 }
 
 // mayFallBack reports whether another repository may answer a request that failed with err. Without the parameter
-// ns, only GET may be answered so. Clients use HEAD to find out what they need not push.
+// ns, only GET may be answered so. Clients use HEAD to find out what they need not push, except for ollama.
 func (h *frontHandler) mayFallBack(r *http.Request, t target, err error) bool {
 	switch {
 	case t.kind != kindManifest && t.kind != kindBlob && t.kind != kindTags:
 		return false
 	case admission.Denied(err):
 		return false
-	case r.Method != http.MethodGet && (r.Method != http.MethodHead || t.called == ""):
+	case r.Method != http.MethodGet && (r.Method != http.MethodHead || t.called == "" && !fromOllama(r)):
 		return false
 	case errors.Is(err, ErrUnauthorized), errors.Is(err, ErrDenied):
 		return !h.hasTarget(t) && !h.origins.Asks(t.repo)

@@ -1,0 +1,30 @@
+package registry
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/meta"
+)
+
+// This file has what the client ollama needs beyond the distribution specification (ADR 207).
+
+func fromOllama(r *http.Request) bool { return strings.HasPrefix(r.UserAgent(), "ollama/") }
+
+// modelPlaces returns the other repositories that may have a model. ollama cannot name them, because its names have
+// only two parts. As for Docker Hub, only names below library/ reach the upstream, because anybody can register others.
+func (h *frontHandler) modelPlaces(repo meta.RepoName) []meta.RepoName {
+	official := strings.HasPrefix(string(repo), "library/")
+	places := slices.DeleteFunc(h.origins.Places(remote.Ollama, repo), func(place meta.RepoName) bool {
+		return place == repo || !official && h.origins.Asks(place)
+	})
+	return append(places, h.otherPlaces(repo)...) // these include the upstreams with short names
+}
+
+// announceLocation sets the header from which ollama takes the URL for its ranges, even after the status 200. Those
+// requests have another user agent, so the URL must name the repository that has the blob.
+func (r repository) announceLocation(w http.ResponseWriter, b meta.Blob) {
+	w.Header().Set("Location", "/v2/"+string(r.name)+"/blobs/"+b.Digest.String())
+}
