@@ -76,6 +76,17 @@ func decodeCompose(text []byte) (composeProject, error) {
 	}
 }
 
+// isMerged reports whether the project has the form that docker compose config prints: it has a name, and each service
+// has its networks spelled out. Compose has then omitted the inactive services, but has kept the key profiles.
+func (p composeProject) isMerged() bool {
+	for _, s := range p.Services {
+		if s["networks"].Kind != yamlv3.MappingNode && !s.has("network_mode") && !s.has("provider") {
+			return false
+		}
+	}
+	return p.Name != ""
+}
+
 func (s composeService) has(key string) bool {
 	_, has := s[key]
 	return has
@@ -92,7 +103,7 @@ func (s composeService) decode(key, expected string, into any) error {
 // mergeAdvice is the remedy for the parts of a project that are in other files.
 const mergeAdvice = "give the output of docker compose config instead"
 
-// readCompose adds the images of the Compose file at path.
+// readCompose adds the images of the Compose file at path, which is "-" for standard input.
 func (ic *imageCollector) readCompose(path string, text []byte, env Env) error {
 	project, err := decodeCompose(text)
 	if err != nil {
@@ -100,6 +111,11 @@ func (ic *imageCollector) readCompose(path string, text []byte, env Env) error {
 	}
 	if env, err = env.forProject(filepath.Dir(path), project.Name); err != nil {
 		return err
+	}
+	if path == "-" || project.isMerged() {
+		for _, s := range project.Services {
+			delete(s, "profiles")
+		}
 	}
 	for _, entry := range project.Include {
 		if paths := dig(entry, "path"); paths != nil {
