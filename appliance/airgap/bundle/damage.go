@@ -217,7 +217,8 @@ type BaseError struct{ Missing []digest.Digest }
 // Error implements error.
 func (e *BaseError) Error() string {
 	return fmt.Sprintf("%d blobs are neither in what is to be loaded nor in the registry, the first is %s: "+
-		"load the bundle first that this one builds on, or make one without --base", len(e.Missing), e.Missing[0])
+		"load the bundle first that this one builds on, or make one without --base or with a new inventory",
+		len(e.Missing), e.Missing[0])
 }
 
 // linkBaseBlobs looks in the registry for the blobs that the source leaves out, and links them where they are needed.
@@ -255,11 +256,17 @@ func (j *loadJob) missingBlobs(
 		}
 	}
 	slices.Sort(missing)
-	if from, is := j.from.(interface{ Based() bool }); is && from.Based() && len(missing) > 0 {
+	if j.hasBase() && len(missing) > 0 {
 		return nil, j.baseError(ctx, missing)
 	}
 	j.findPartial(missing)
 	return missing, nil
+}
+
+// hasBase reports whether the source was made for an inventory.
+func (j *loadJob) hasBase() bool {
+	from, is := j.from.(interface{ Based() bool })
+	return is && from.Based()
 }
 
 // baseError returns a [*BaseError], unless the registry declines to tell whether it has the first missing blob.
@@ -300,10 +307,14 @@ func (j *loadJob) linkAll(ctx context.Context, repos []*repoLoad, d digest.Diges
 // mountFromAny links a blob from any repository of the registry. It returns false if none has the blob.
 func (j *loadJob) mountFromAny(ctx context.Context, s *repoLoad, d digest.Digest) (bool, error) {
 	if j.To.foreign == nil {
-		return j.To.mount(ctx, s.name, d, "")
+		// Skerry tries only a few of the repositories with the blob, and an account may not pull from these.
+		worthSearching := j.hasBase() && !j.To.Local && j.To.Untagged != nil
+		if mounted, err := j.To.mount(ctx, s.name, d, ""); mounted || err != nil || !worthSearching {
+			return mounted, err
+		}
 	}
 	from, err := j.repoWithBlob(ctx, d) // a foreign registry mounts a blob only from a repository that the client names
-	if err != nil {
+	if from == "" || err != nil {
 		return false, err
 	}
 	return j.To.mount(ctx, s.name, d, from)

@@ -43,8 +43,8 @@ const (
 	listPage, listPages = 1000, 10_000
 )
 
-// Have lists the blobs of the tagged images in the registry. It leaves out blobs that are damaged or only cached from
-// an upstream.
+// Have lists the blobs of the images that the registry keeps, with or without a tag. It leaves out blobs that are
+// damaged or only cached from an upstream.
 func (t Target) Have(ctx context.Context) (h Have, err error) {
 	h = Have{Version: version, Created: time.Now().UTC().Truncate(time.Second)}
 	repositories, err := t.Repositories(ctx)

@@ -3,48 +3,86 @@ package bundle
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"net/http"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// A blobSearch finds the blobs that the tagged images of a registry keep. It visits each manifest and each blob once,
-// even if several repositories have it.
+// A blobSearch finds the blobs of the images that a registry keeps. It visits a manifest in each of its repositories,
+// because one of them may be a cache, or lack a platform.
 type blobSearch struct {
 	Target
-	manifests map[digest.Digest]bool
-	blobs     map[digest.Digest]string // a repository that keeps each blob
-	skipped   []Refusal                // the images and repositories that the registry did not show
-	unread    []string                 // their repositories
+	visited map[string]bool          // by REPOSITORY@DIGEST
+	blobs   map[digest.Digest]string // a repository that keeps each blob
+	skipped []Refusal                // the images and repositories that the registry did not show
+	unread  []string                 // their repositories
 }
 
-// search reads all tagged images of the repositories.
+// search reads the tagged images of the repositories, and the untagged images that the registry keeps.
 func (t Target) search(ctx context.Context, repositories []string) (*blobSearch, error) {
-	s := &blobSearch{Target: t, manifests: map[digest.Digest]bool{}, blobs: map[digest.Digest]string{}}
-	for _, r := range repositories {
-		tags, err := t.Tags(ctx, r)
-		if err := s.skip(r, r, err); err != nil {
+	s := &blobSearch{Target: t, visited: map[string]bool{}, blobs: map[digest.Digest]string{}}
+	for _, repository := range repositories {
+		if err := s.visitTags(ctx, repository); err != nil {
 			return nil, err
 		}
-		for _, tag := range tags {
-			d, err := t.resolveTag(ctx, r, tag)
-			if err == nil && d != "" { // d is "" if the tag has been deleted meanwhile
-				err = s.visitManifest(ctx, r, d, 0)
-			}
-			if err := s.skip(r, r+":"+tag, err); err != nil {
-				return nil, err
+	}
+	return s, s.visitUntagged(ctx)
+}
+
+func (s *blobSearch) visitTags(ctx context.Context, repository string) error {
+	tags, err := s.Tags(ctx, repository)
+	if err := s.skip(repository, repository, err); err != nil {
+		return err
+	}
+	for _, tag := range tags {
+		d, err := s.resolveTag(ctx, repository, tag)
+		if err == nil && d != "" { // d is "" if the tag has been deleted meanwhile
+			err = s.visitManifest(ctx, repository, d, 0)
+		}
+		if err := s.skip(repository, repository+":"+tag, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *blobSearch) visitUntagged(ctx context.Context) error {
+	if s.Untagged == nil {
+		return nil
+	}
+	images, incomplete, err := s.Untagged(ctx)
+	if err != nil {
+		return fmt.Errorf("list the untagged images: %w", err)
+	}
+	if incomplete != "" {
+		s.skipped = append(s.skipped, Refusal{Name: "untagged images", Why: incomplete})
+	}
+	for _, repository := range slices.Sorted(maps.Keys(images)) {
+		for _, d := range images[repository] {
+			if err := s.skip(repository, repository+"@"+d.String(), s.visitManifest(ctx, repository, d, 0)); err != nil {
+				return err
 			}
 		}
 	}
-	return s, nil
+	return nil
+}
+
+// isDenial reports whether a role, a block or the gate has denied a read.
+func isDenial(err error) bool {
+	refused, is := errors.AsType[*RefusedError](err)
+	return is && (refused.Status == http.StatusForbidden || refused.head.Get(admission.Header) != "")
 }
 
 // skip records why a name of a repository was not read, if the search can go on. Otherwise it returns err.
 func (s *blobSearch) skip(repository, name string, err error) error {
-	if !s.unreadable(err) && !isBlockRefusal(err) && !errors.Is(err, remote.ErrTruncated) {
+	if !s.unreadable(err) && !isDenial(err) && !errors.Is(err, remote.ErrTruncated) {
 		return err
 	}
 	s.skipped = append(s.skipped, Refusal{Name: name, Why: err.Error()})
@@ -60,7 +98,7 @@ func (s *blobSearch) repoWithBlob(ctx context.Context, d digest.Digest) (string,
 		return s.blobs[d], nil
 	}
 	for _, repository := range s.unread {
-		if is, err := s.blobIfShown(ctx, repository, d); is == kept || err != nil {
+		if is, err := s.blobIfShown(ctx, repository, d); is == kept || err != nil && !isDenial(err) {
 			return repository, err
 		}
 	}
@@ -68,14 +106,15 @@ func (s *blobSearch) repoWithBlob(ctx context.Context, d digest.Digest) (string,
 }
 
 func (s *blobSearch) visitManifest(ctx context.Context, repository string, d digest.Digest, depth int) error {
-	if s.manifests[d] || depth > depthMax {
+	name := repository + "@" + d.String()
+	if s.visited[name] || depth > depthMax {
 		return nil
 	}
 	payload, _, err := s.read(ctx, repository, "manifests/"+d.String())
 	if payload == nil || err != nil { // an index need not have all its children
 		return err
 	}
-	s.manifests[d] = true
+	s.visited[name] = true
 	refs := referencesOf(manifest.Stored(payload))
 	for _, b := range slices.Concat(refs.blobs, refs.optional) {
 		if s.blobs[b.Digest] != "" {

@@ -32,6 +32,9 @@ type Target struct {
 	// Changer returns the recorded author and reason of the last change of a tag. If it is nil, an older bundle may move a
 	// tag that a newer bundle has set.
 	Changer func(ctx context.Context, repository, tag string) (string, error)
+	// Untagged returns the images without a tag that the registry keeps, by repository, and why the list is incomplete.
+	// It is nil if the registry cannot list them.
+	Untagged func(context.Context) (images map[string][]digest.Digest, incomplete string, err error)
 	// Waits, if not nil, is called while a manifest waits for a cluster's copies. It must be safe for concurrent use.
 	Waits func(why error, pause time.Duration)
 

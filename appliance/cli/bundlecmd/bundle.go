@@ -303,6 +303,10 @@ func bundleHave(c *cli.Context) error {
 	for _, one := range have.Skipped {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Skipped: %s: %s\n", one.Name, plain.Line(one.Why))
 	}
+	if to.Untagged == nil {
+		cmdutil.PrintNotes(c, []string{"this registry cannot list untagged images, so a bundle carries them again; " +
+			"the images from skerry bundle load have tags"})
+	}
 	_, err = fmt.Fprintf(c.App.Writer, "wrote %s, with %s\n", args[0], cmdutil.Count(len(have.Blobs), "blob"))
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/opencontainers/go-digest"
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
@@ -165,6 +166,10 @@ func BundleTarget(client *api.Client) bundle.Target {
 	return bundle.Target{
 		HTTP: &http.Client{Transport: registryTransport{client}}, Base: "https://" + remote.ThisRegistry,
 		Local: client.Base == LocalBase,
+		Untagged: func(ctx context.Context) (map[string][]digest.Digest, string, error) {
+			list, err := client.Untagged(ctx)
+			return list.Images, list.Incomplete, err
+		},
 		Changer: func(ctx context.Context, repository, tag string) (string, error) {
 			history, err := client.History(ctx, repository, tag)
 			if IsForbidden(err) {
