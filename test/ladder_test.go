@@ -160,24 +160,26 @@ var doors = map[string][]string{
 	"filippo.io/age":                         {"appliance/trust/encryption"},
 	"github.com/BurntSushi/toml":             {"appliance/nodeconfig"},
 	"github.com/KimMachineGun/automemlimit/": {"appliance/daemon"},
-	"github.com/Masterminds/semver/":         {"appliance/airgap/imageset", "kube/imageapi", "kube/resource"},
-	"github.com/ProtonMail/":                 {"appliance/openshift/release", "appliance/openshift/release/releasetest"},
-	"github.com/aquasecurity/":               {"appliance/scans/inventory", "appliance/scans/match"},
-	"github.com/knqyf263/":                   {"appliance/scans/match"},
-	module + "/appliance/scans/worker":       {""}, // it links Trivy
-	"github.com/chromedp/":                   {"test/console"},
-	"github.com/compose-spec/":               {"appliance/airgap/imageset"},
-	"github.com/coreos/go-oidc/":             {"appliance/auth"},
-	"github.com/go-asn1-ber/":                {"appliance/auth/ldap"},
-	"github.com/go-ldap/":                    {"appliance/auth/ldap"},
-	"github.com/go-jose/go-jose/":            {"appliance/auth", "kube", "test/peers"}, // our tokens; a cluster's; mocks
-	"cloud.google.com/":                      {"blobstore/object", "blobstore/object/gcs"},
-	"github.com/Azure/":                      {"blobstore/object", "blobstore/object/azure"},
-	"github.com/aws/":                        {"blobstore/object/s3"},
-	"github.com/aws/aws-sdk-go/":             {}, // it has no support
-	"github.com/caddyserver/certmagic":       {"tls"},
-	"github.com/mholt/acmez/":                {"tls"},
-	"github.com/miekg/dns":                   {"tls"},
+	"github.com/Masterminds/semver/": {
+		"appliance/airgap/imageset", "appliance/oci/olm", "kube/imageapi", "kube/resource",
+	},
+	"github.com/ProtonMail/":           {"appliance/openshift/release", "appliance/openshift/release/releasetest"},
+	"github.com/aquasecurity/":         {"appliance/scans/inventory", "appliance/scans/match"},
+	"github.com/knqyf263/":             {"appliance/scans/match"},
+	module + "/appliance/scans/worker": {""}, // it links Trivy
+	"github.com/chromedp/":             {"test/console"},
+	"github.com/compose-spec/":         {"appliance/airgap/imageset"},
+	"github.com/coreos/go-oidc/":       {"appliance/auth"},
+	"github.com/go-asn1-ber/":          {"appliance/auth/ldap"},
+	"github.com/go-ldap/":              {"appliance/auth/ldap"},
+	"github.com/go-jose/go-jose/":      {"appliance/auth", "kube", "test/peers"}, // our tokens; a cluster's; mocks
+	"cloud.google.com/":                {"blobstore/object", "blobstore/object/gcs"},
+	"github.com/Azure/":                {"blobstore/object", "blobstore/object/azure"},
+	"github.com/aws/":                  {"blobstore/object/s3"},
+	"github.com/aws/aws-sdk-go/":       {}, // it has no support
+	"github.com/caddyserver/certmagic": {"tls"},
+	"github.com/mholt/acmez/":          {"tls"},
+	"github.com/miekg/dns":             {"tls"},
 	"github.com/distribution/distribution/": { // handlers; notifications; storage drivers
 		"appliance/registry", "appliance/images/webhook", "blobstore/object", "blobstore/object/*",
 	},

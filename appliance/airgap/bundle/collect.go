@@ -196,7 +196,8 @@ func (b *bundleCollector) collect(ctx context.Context, one reference, platforms 
 	if err := c.collectReference(ctx, one); err != nil {
 		return f, err
 	}
-	if one.from != "" && at.Name != one.from {
+	renamed := one.base != nil && one.base.name != one.name
+	if renamed || one.from != "" && at.Name != one.from {
 		for _, m := range f.Manifests {
 			f.mirrored[m.Digest] = Place{at.Name, at.Insecure}
 		}
@@ -208,16 +209,12 @@ func (b *bundleCollector) collect(ctx context.Context, one reference, platforms 
 // locateListed is like locate, but also accepts a made image, which no registry has.
 func (b *bundleCollector) locateListed(ctx context.Context, one reference) (remote.Repository, error) {
 	switch {
-	case one.made.content[one.digest] == nil:
-		return b.locate(ctx, one)
-	case one.base == "":
+	case one.base != nil:
+		return b.locate(ctx, *one.base)
+	case one.made.content[one.digest] != nil:
 		return b.repository(one.from, one.name), nil
 	}
-	base, err := parseReference(one.base)
-	if err != nil {
-		return remote.Repository{}, err
-	}
-	return b.locate(ctx, base)
+	return b.locate(ctx, one)
 }
 
 // merge combines the results that belong to the same repository.

@@ -28,7 +28,7 @@ type Comparison struct {
 	Damaged []Refusal `json:"damaged,omitempty"`
 	// Partial lists the indexes of which the source has only some platforms.
 	Partial []Partial `json:"partial,omitempty"`
-	// Dropped lists the operator catalogs that would lose packages.
+	// Dropped lists the operator catalogs that would lose packages or updates.
 	Dropped []Dropped `json:"dropped,omitempty"`
 	// Unknown lists the names that a registry of another vendor does not show. A load would push them.
 	Unknown []Refusal `json:"unknown,omitempty"`
@@ -57,7 +57,13 @@ func (l Loader) diff(ctx context.Context, from Source) (c Comparison, err error)
 	if err := o.compareAll(ctx, &c); err != nil {
 		return c, err
 	}
-	c.Dropped = o.compareCatalogs(ctx, c.Names)
+	changes, err := o.catalogChanges(ctx)
+	if err != nil {
+		return c, err
+	}
+	dropped, notes := o.compareCatalogs(ctx, withMovedTags(changes, c.Names))
+	c.Dropped = dropped
+	c.Notes = append(c.Notes, notes...)
 	for _, b := range from.Blobs() {
 		there := o.wanted[b.Digest] == nil
 		for _, s := range o.wanted[b.Digest] {

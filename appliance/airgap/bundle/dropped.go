@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/opencontainers/go-digest"
 
@@ -17,53 +16,73 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// Dropped lists the packages that an operator catalog offers now, and would not offer after a load.
+// Dropped lists what an operator catalog offers before a load, and does not offer after it.
 type Dropped struct {
-	Catalog  string   `json:"catalog"` // as repository:tag
-	Packages []string `json:"packages,omitempty"`
-	Unknown  string   `json:"unknown,omitempty"` // why the catalogs could not be compared
+	Catalog  string     `json:"catalog"` // as repository:tag
+	Packages []string   `json:"packages,omitempty"`
+	Stranded []Stranded `json:"stranded,omitempty"`
+	Unknown  string     `json:"unknown,omitempty"` // why the catalogs could not be compared
 }
 
-// compareCatalogs compares the catalogs whose tags would move.
-func (j *loadJob) compareCatalogs(ctx context.Context, changes []Difference) (all []Dropped) {
+// Stranded lists the versions of an operator from which the new catalog has no update.
+type Stranded struct {
+	Package  string   `json:"package"`
+	Channel  string   `json:"channel"`
+	Versions []string `json:"versions"` // the lowest first
+}
+
+// compareCatalogs returns what the changes take from clusters, and notes about catalogs that get no more updates.
+func (j *loadJob) compareCatalogs(ctx context.Context, changes []catalogChange) (all []Dropped, notes []string) {
 	for _, change := range changes {
-		if change.Was == "" {
+		old, err := j.packages(ctx, change.old)
+		if errors.Is(err, fs.ErrNotExist) || err == nil && len(old) == 0 {
+			continue // it is no catalog, or a cache has only a part of it, so no cluster has run it
+		}
+		var next map[string]olm.Package
+		if err == nil {
+			next, err = j.packages(ctx, change.next)
+		}
+		d := compareOffers(old, next)
+		d.Catalog = change.next.tagged()
+		switch {
+		case err != nil:
+			all = append(all, Dropped{Catalog: d.Catalog, Unknown: err.Error()})
+		case change.renamed && len(d.Packages) < len(old):
+			notes = append(notes, fmt.Sprintf("%s gets no updates from this bundle, because targetCatalog or targetTag "+
+				"names %s: if subscriptions to these operators use the old catalog, change their spec.source",
+				change.old.tagged(), d.Catalog))
+		case !change.renamed && len(d.Packages)+len(d.Stranded) > 0:
+			all = append(all, d)
+		}
+	}
+	return all, notes
+}
+
+func compareOffers(old, next map[string]olm.Package) (d Dropped) {
+	for _, name := range slices.Sorted(maps.Keys(old)) {
+		if _, offered := next[name]; !offered {
+			d.Packages = append(d.Packages, name)
 			continue
 		}
-		repository, _, _ := strings.Cut(change.Name, ":")
-		packages, err := droppedPackages(change, func(kind string, d digest.Digest) (io.ReadCloser, error) {
-			return j.openAnywhere(ctx, repository, kind, d)
-		})
-		if err != nil {
-			all = append(all, Dropped{Catalog: change.Name, Unknown: err.Error()})
-		} else if len(packages) > 0 {
-			all = append(all, Dropped{Catalog: change.Name, Packages: packages})
+		for _, channel := range slices.Sorted(maps.Keys(old[name].Channels)) {
+			if versions := old[name].Stranded(channel, next[name]); len(versions) > 0 {
+				d.Stranded = append(d.Stranded, Stranded{Package: name, Channel: channel, Versions: versions})
+			}
 		}
 	}
-	return all
+	return d
 }
 
-func droppedPackages(change Difference, open Opener) ([]string, error) {
-	old, err := open.Catalog(change.Was)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil // a cache has only a part of the image, so no cluster has run it
-	}
-	if old == nil {
+// packages returns the packages of a catalog, or none for another image.
+func (j *loadJob) packages(ctx context.Context, image Named) (map[string]olm.Package, error) {
+	open := Opener(func(kind string, d digest.Digest) (io.ReadCloser, error) {
+		return j.openAnywhere(ctx, image.Repository, kind, d)
+	})
+	walk, err := open.Catalog(image.Digest)
+	if walk == nil {
 		return nil, err
 	}
-	packages, err := olm.List(old)
-	if err != nil {
-		return nil, err
-	}
-	next, err := open.Catalog(change.Will)
-	if next != nil {
-		_, err = olm.Read(next, func(d olm.Document) {
-			if d.Defines() {
-				delete(packages, d.Owner())
-			}
-		})
-	}
-	return slices.Sorted(maps.Keys(packages)), err
+	return olm.Packages(walk)
 }
 
 // openAnywhere reads from the registry, or else from the source. An incremental source has only a part of an image.
@@ -84,6 +103,11 @@ func (j *loadJob) openAnywhere(ctx context.Context, repository, kind string, d d
 	for _, b := range j.from.Blobs() {
 		if b.Digest == d {
 			return j.from.Open(b)
+		}
+	}
+	if j.inventory != nil { // a comparison has found the blobs that a load would mount
+		if other := j.inventory.blobs[d]; other != "" && other != repository {
+			return j.openAnywhere(ctx, other, kind, d)
 		}
 	}
 	if answer.StatusCode == http.StatusNotFound {

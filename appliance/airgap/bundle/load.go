@@ -58,6 +58,8 @@ type LoadReport struct {
 	Partial []Partial `json:"partial,omitempty"`
 	// Lacking lists the tags whose images are in neither the source nor the registry. An earlier archive has them.
 	Lacking []string `json:"lacking,omitempty"`
+	// Dropped lists the operator catalogs that have lost packages or updates. They do not make a load incomplete.
+	Dropped []Dropped `json:"dropped,omitempty"`
 	// Notes has the checks that the registry did not allow, and advice. They do not make a load incomplete.
 	Notes []string `json:"notes,omitempty"`
 }
@@ -90,7 +92,11 @@ func (l Loader) load(ctx context.Context, from Source) (LoadReport, error) {
 	if err := o.plan(ctx); err != nil {
 		return LoadReport{}, err
 	}
-	err := o.run(ctx)
+	changes, err := o.catalogChanges(ctx)
+	if err != nil {
+		return LoadReport{}, err
+	}
+	err = o.run(ctx)
 	if errors.As(err, new(*BaseError)) {
 		return LoadReport{}, err
 	}
@@ -101,6 +107,9 @@ func (l Loader) load(ctx context.Context, from Source) (LoadReport, error) {
 	}
 	if err == nil {
 		err = o.holdPins(ctx)
+	}
+	if err == nil {
+		o.reportCatalogs(ctx, changes)
 	}
 	o.report.Partial = o.partialIndexes()
 	return o.report, registryFull(err, o.total.Load()-o.done.Load())

@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -28,8 +29,10 @@ const madeName = "unfinished-content.json"
 type Made struct {
 	// Image is the name, as HOST/PATH:TAG. The blobs that are not in Blobs are fetched from this repository. An artifact
 	// with a subject needs no name: it comes along if its subject does.
-	Image     string
-	Base      string   // the image whose layers it shares, so that they are found on a mirror; may be empty
+	Image string
+	// Base, if not empty, is the image from whose repository these blobs are fetched instead, as REPOSITORY@DIGEST.
+	// Without Manifests, Image is only another name for Base.
+	Base      string
 	Manifests [][]byte // the last one is the image; an index comes after its children
 	Blobs     [][]byte
 	Remark    string // for the list of images that the command prints; may be empty
@@ -100,8 +103,15 @@ func (w Wanted) references() (all []reference, m madeImages, err error) {
 		r.listed = true
 		r.digest = top
 		r.remark = one.Remark
-		r.base = one.Base
 		r.or = nil
+		if one.Base != "" {
+			base, err := parseReference(one.Base)
+			if err != nil {
+				return nil, m, err
+			}
+			r.base, r.from = &base, base.from
+			r.digest = cmp.Or(top, base.digest)
+		}
 		all = append(all, r)
 	}
 	return all, m, nil
@@ -109,6 +119,9 @@ func (w Wanted) references() (all []reference, m madeImages, err error) {
 
 // add stores the content of an image. It returns the digest of the image, and that of its subject or "".
 func (m madeImages) add(one Made) (top, subject digest.Digest, err error) {
+	if len(one.Manifests) == 0 && one.Base != "" {
+		return "", "", nil
+	}
 	for _, b := range one.Blobs {
 		m.content[digest.FromBytes(b)] = b
 	}

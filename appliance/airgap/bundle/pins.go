@@ -41,7 +41,9 @@ func (c *requestCollector) settlePins(ctx context.Context) {
 	}
 }
 
-func (r reference) isPin() bool { return r.digest != "" && r.made.content[r.digest] == nil }
+func (r reference) isPin() bool {
+	return r.digest != "" && r.base == nil && r.made.content[r.digest] == nil
+}
 
 // rootManifest returns the image of a reference to one image, or nil if it is left out.
 func (c *repoContent) rootManifest() *Manifest {

@@ -30,7 +30,7 @@ type reference struct {
 	blocked  func(image string) bool // see [Wanted]; may be nil
 	made     madeImages
 	remark   string          // see [Made]
-	base     string          // see [Made]
+	base     *reference      // see [Made]
 	policies []*trust.Policy // see [Wanted]
 }
 

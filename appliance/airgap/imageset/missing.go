@@ -87,7 +87,7 @@ func (f *File) entriesFor(catalog string) []operator {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(f.openshift.Mirror.Operators), func(o operator) bool {
-		return qualifiedName(o.Catalog) != catalog
+		return o.loadedName() != catalog
 	})
 }
 

@@ -182,7 +182,10 @@ func (o operator) needs(ctx context.Context, s *Set, files Files, n *Needs, by m
 	if strings.HasPrefix(o.Catalog, "oci:") {
 		return errors.New("a catalog in a directory is not read: name one in a registry")
 	}
-	name := qualifiedName(o.Catalog)
+	if _, err := o.target(); err != nil && o.hasTarget() {
+		return err
+	}
+	name := o.loadedName()
 	if err := s.add(o.Platforms, name); err != nil {
 		return err
 	}

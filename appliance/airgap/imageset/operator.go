@@ -45,12 +45,9 @@ type channelSpec struct {
 // isWhole reports whether the entry asks for the catalog as it is.
 func (o operator) isWhole() bool { return o.Full && len(o.Packages) == 0 }
 
-// add adds the catalog image, the selected operator bundles, and their related images to s. It also adds its selections
+// add adds the selected operator bundles and their related images to s. It also adds its selections
 // to those in union. The notes in s name the parts of the catalog that a reader of the entry may expect in vain.
 func (o operator) add(s *Set, all catalog, union map[string]selection) error {
-	if o.TargetName != "" || o.TargetCatalog != "" || o.TargetTag != "" {
-		s.note("%s: targetName, targetCatalog and targetTag: the catalog keeps its name", o.Catalog)
-	}
 	if o.TargetCatalogSourceTemplate != "" {
 		s.note("%s: targetCatalogSourceTemplate: edit the CatalogSource that skerry node-config openshift prints",
 			o.Catalog)
@@ -59,7 +56,7 @@ func (o operator) add(s *Set, all catalog, union map[string]selection) error {
 	if err != nil {
 		return err
 	}
-	images := []string{o.Catalog}
+	var images []string
 	some := false
 	for _, name := range slices.Sorted(maps.Keys(selected)) {
 		union[name] = union[name].with(selected[name])

@@ -191,7 +191,6 @@ func TestNotesAboutCatalogs(t *testing.T) {
 	lost := stable("1.0.0") + `{"schema":"olm.channel","package":"a","name":"fast","entries":[{"name":"x"}]}`
 	for _, c := range []operatorRow{
 		{"no template", "", "targetCatalogSourceTemplate: t.yaml", "1.2.0 2.0.0", "edit the CatalogSource"},
-		{"the catalog keeps its name", "", "targetCatalog: b", "1.2.0 2.0.0", "keeps its name"},
 		{"an entry without a bundle", lost, "", "1.0.0", "lists x, but the catalog has no such bundle"},
 	} {
 		c.run(t)

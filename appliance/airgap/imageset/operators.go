@@ -14,21 +14,39 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// A catalogRequest has the entries of mirror.operators that name one catalog. They share one filtered catalog, because
-// a tag names one image.
-type catalogRequest []operator
+// A catalogRequest has the entries of mirror.operators that have the same catalog and target. They share one filtered
+// catalog, because a tag names one image.
+type catalogRequest struct {
+	entries []operator
+	target  catalogTarget
+}
 
-// byCatalog groups the entries of mirror.operators, in the order of the file.
-func byCatalog(operators []operator) (all []catalogRequest) {
-	for _, o := range operators {
-		if i := slices.IndexFunc(all, func(c catalogRequest) bool { return sameImage(c[0].Catalog, o.Catalog) }); i >= 0 {
-			o.Catalog = all[i][0].Catalog
-			all[i] = append(all[i], o)
-		} else {
-			all = append(all, catalogRequest{o})
+func (r catalogRequest) hasTarget() bool { return slices.ContainsFunc(r.entries, operator.hasTarget) }
+
+// withEntry adds an entry of mirror.operators to its request, or appends a request for it.
+func withEntry(all []catalogRequest, o operator) ([]catalogRequest, error) {
+	if strings.HasPrefix(o.Catalog, "oci:") {
+		return nil, errors.New("a catalog in a directory is not read: name one in a registry")
+	}
+	target, err := o.target()
+	if err != nil {
+		return nil, err
+	}
+	for i, r := range all {
+		switch catalog := r.entries[0].Catalog; {
+		case !r.target.overlaps(target):
+		case sameImage(catalog, o.Catalog):
+			o.Catalog = catalog
+			all[i].entries = append(r.entries, o)
+			if o.hasTarget() {
+				all[i].target = target
+			}
+			return all, nil
+		case o.hasTarget() || r.hasTarget():
+			return nil, fmt.Errorf("it would get the same name as %s: change targetCatalog or targetTag", catalog)
 		}
 	}
-	return all
+	return append(all, catalogRequest{[]operator{o}, target}), nil
 }
 
 // sameImage reports whether two names differ only in their spelling.
@@ -40,15 +58,21 @@ func sameImage(a, b string) bool {
 
 // resolveOperators adds the catalogs, the selected operator bundles, and their related images. If from is not nil, the
 // catalogs are filtered.
-func resolveOperators(ctx context.Context, s *Set, entries []operator, files Files, from Extender) error {
+func resolveOperators(ctx context.Context, s *Set, entries []operator, files Files, from Extender) (err error) {
+	var requests []catalogRequest
+	for _, o := range entries {
+		if requests, err = withEntry(requests, o); err != nil {
+			return fmt.Errorf("mirror.operators: %s: %w", o.Catalog, err)
+		}
+	}
 	var all []*catalogSelection
-	for _, wanted := range byCatalog(entries) {
+	for _, wanted := range requests {
 		c, err := wanted.read(ctx, s, files, from)
 		if err == nil {
-			err = c.add(ctx, s, wanted)
+			err = c.add(ctx, s, wanted.entries)
 		}
 		if err != nil {
-			return fmt.Errorf("mirror.operators: %s: %w", wanted[0].Catalog, err)
+			return fmt.Errorf("mirror.operators: %s: %w", wanted.entries[0].Catalog, err)
 		}
 		all = append(all, c)
 	}
@@ -59,32 +83,38 @@ func resolveOperators(ctx context.Context, s *Set, entries []operator, files Fil
 // A catalogSelection is a catalog with its selected operators.
 type catalogSelection struct {
 	catalogIndex
-	image    string   // as the file names it
-	source   string   // the image that was read
-	from     Extender // nil if the catalog remains unchanged
-	selected map[string]selection
-	told     []string // the notes before any image was found missing
+	image     string            // as the file names it
+	source    string            // the image that was read
+	from      Extender          // nil if the catalog remains unchanged
+	target    *catalogTarget    // nil if the catalog keeps its name
+	platforms []bundle.Platform // of the catalog; empty means all
+	selected  map[string]selection
+	told      []string // the notes before any image was found missing
 }
 
 func (r catalogRequest) read(ctx context.Context, s *Set, files Files, from Extender) (*catalogSelection, error) {
-	c := &catalogSelection{image: r[0].Catalog, source: r[0].Catalog, selected: map[string]selection{}}
-	if strings.HasPrefix(c.image, "oci:") {
-		return nil, errors.New("a catalog in a directory is not read: name one in a registry")
-	}
+	first := r.entries[0]
+	c := &catalogSelection{image: first.Catalog, source: first.Catalog, selected: map[string]selection{}}
 	repository, tag, d, err := remote.Cut(c.image)
 	if err != nil {
 		return nil, err
 	}
-	if from != nil && !s.Blocked(c.image) && !slices.ContainsFunc(r, operator.isWhole) {
+	changeable := from != nil && !s.Blocked(c.image)
+	if changeable && r.hasTarget() {
+		c.target = &r.target
+	}
+	if changeable && !slices.ContainsFunc(r.entries, operator.isWhole) {
+		c.from = from
+	}
+	if c.from != nil || c.target != nil {
 		// The digest makes sure that documents and layers come from one image, even if the tag moves meanwhile.
 		top, _, err := from.Manifest(ctx, c.image)
 		if err != nil {
 			return nil, err
 		}
 		c.source = repository + "@" + top.Digest.String()
-		c.from = from
 	}
-	platforms, err := platformsOf(r[0].Platforms)
+	platforms, err := platformsOf(first.Platforms)
 	if err != nil {
 		return nil, err
 	}
@@ -94,12 +124,34 @@ func (r catalogRequest) read(ctx context.Context, s *Set, files Files, from Exte
 	if c.unread != "" {
 		s.note("%s: files such as %.200q: unlike oc-mirror, Skerry reads only .json, .yaml and .yml", c.image, c.unread)
 	}
-	s.Record(c.image, olm.Record{Catalog: true, Pinned: tag == "" && d != ""})
+	if c.target == nil {
+		s.Record(c.image, olm.Record{Catalog: true, OwnName: true, Pinned: tag == "" && d != ""})
+	}
 	return c, nil
 }
 
+// addWhole adds the unchanged catalog, for the platforms of all entries.
+func (c *catalogSelection) addWhole(s *Set, entries []operator) error {
+	var union Set
+	for _, o := range entries {
+		if err := union.add(o.Platforms, c.image); err != nil {
+			return err
+		}
+	}
+	c.platforms = union.Platforms[c.image]
+	if c.target == nil {
+		s.Add(c.image, c.platforms)
+	} else {
+		c.target.publish(s, bundle.Made{Base: c.source}, c.platforms)
+	}
+	return nil
+}
+
 // add adds the catalog and the operators that the entries select. It leaves out operators with an invalid image name.
-func (c *catalogSelection) add(ctx context.Context, s *Set, entries catalogRequest) error {
+func (c *catalogSelection) add(ctx context.Context, s *Set, entries []operator) error {
+	if err := c.addWhole(s, entries); err != nil {
+		return err
+	}
 	for _, o := range entries {
 		if err := o.add(s, c.packages, c.selected); err != nil {
 			return err
@@ -176,8 +228,7 @@ func (c *catalogSelection) filteredPackages(s *Set) (_ map[string]filteredPackag
 	return offers, whole && len(offers) == len(c.packages)
 }
 
-// filter replaces the catalog in s with one that offers only the selection. A digest cannot name the filtered catalog.
-// A catalog with a digest therefore stays in s, and the filtered catalog gets a tag.
+// filter replaces the catalog in s with one that offers only the selection.
 func (c *catalogSelection) filter(ctx context.Context, s *Set) error {
 	offers, whole := c.filteredPackages(s)
 	if whole {
@@ -191,19 +242,40 @@ func (c *catalogSelection) filter(ctx context.Context, s *Set) error {
 	if err != nil {
 		return fmt.Errorf("filter the catalog: %w", err)
 	}
-	made.Image = c.image
 	made.Remark = fmt.Sprintf("filtered: %d of %d packages", len(offers), len(c.packages))
+	var name string
+	if c.target == nil {
+		name = c.replaceWhole(s, made)
+	} else {
+		c.target.publish(s, made, c.platforms)
+		name = c.target.names[0]
+	}
+	s.note("%s: the vendor's signature, because it does not fit a filtered catalog: if a policy demands a signature, "+
+		"sign the catalog yourself, or take the whole catalog with full: true and without packages", name)
+	return nil
+}
+
+// replaceWhole gives the vendor's name to a filtered catalog, and returns that name. A digest cannot name the filtered
+// catalog. A catalog with a digest therefore stays in s, and the filtered catalog gets a tag.
+func (c *catalogSelection) replaceWhole(s *Set, made bundle.Made) string {
+	made.Image = c.image
 	s.Images = slices.DeleteFunc(s.Images, func(other string) bool { return sameImage(c.image, other) })
 	if repository, tag, d, _ := remote.Cut(c.image); d != "" { // read has checked the name
 		made.Image = repository + ":" + cmp.Or(tag, olm.FilteredTag(d))
-		s.Platforms[made.Image] = s.Platforms[c.image]
 		s.Add(c.source, s.Platforms[c.image])
 		s.note("%s: the digest still names the whole catalog: give the cluster %s", c.image, made.Image)
 	}
 	delete(s.Records, c.image)
-	s.Record(made.Image, olm.Record{Catalog: true, Filtered: true})
+	s.Record(made.Image, olm.Record{Catalog: true, OwnName: true, Filtered: true})
+	s.putMade(made, s.Platforms[c.image])
+	return made.Image
+}
+
+// putMade adds a made image, and replaces an earlier one of the same name.
+func (s *Set) putMade(made bundle.Made, platforms []bundle.Platform) {
+	if s.Platforms == nil {
+		s.Platforms = map[string][]bundle.Platform{}
+	}
+	s.Platforms[made.Image] = platforms
 	s.Made = append(slices.DeleteFunc(s.Made, func(m bundle.Made) bool { return m.Image == made.Image }), made)
-	s.note("%s: the vendor's signature, because it does not fit a filtered catalog: if a policy demands a signature, "+
-		"sign the catalog yourself, or take the whole catalog with full: true and without packages", made.Image)
-	return nil
 }

@@ -20,6 +20,7 @@ import (
 	"skerry.dev/skerry/appliance/airgap/imageset"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release"
@@ -27,6 +28,7 @@ import (
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 const (
@@ -163,25 +165,61 @@ func showKeys(w io.Writer, r imageset.Releases) {
 	}
 }
 
-// graphDataStep returns what the administrator must do so that the update service uses the graph data that a load has
-// brought. It returns "" if there are none, if they are older than those here, or if the service uses them already.
-func graphDataStep(c *cli.Context, from bundle.Source, r bundle.LoadReport) string {
-	repository := strings.TrimPrefix(c.String("to")+"/"+payload.GraphDataRepository, "/")
+// updateGraphStep returns what the administrator must do so that the update service uses the graph data and the
+// releases that a load has brought. It returns "" if nothing is to do.
+func updateGraphStep(c *cli.Context, from bundle.Source, r bundle.LoadReport) string {
+	into := bundle.Loader{Prefix: c.String("to")}.Into
+	repository, d := into(payload.GraphDataRepository), graphDataIn(from)
 	name := repository + ":" + payload.GraphDataTag
-	d := graphDataIn(from)
-	if d == "" || slices.Contains(r.Kept, name) || slices.ContainsFunc(slices.Concat(r.Refused, r.Damaged),
+	if slices.Contains(r.Kept, name) || slices.ContainsFunc(slices.Concat(r.Refused, r.Damaged),
 		func(one bundle.Refusal) bool { return one.Name == name }) {
+		d = ""
+	}
+	releases := signedReleaseRepositories(from)
+	if d == "" && len(releases) == 0 {
 		return ""
 	}
 	spec, err := appliedUpdateGraph(c)
-	if f := new(api.Failure); errors.As(err, &f) && f.Code == http.StatusNotFound {
+	if f := new(api.Failure); d != "" && errors.As(err, &f) && f.Code == http.StatusNotFound {
 		return firstGraphStep(c)
 	}
-	if in, used := spec.Data(); string(in) == repository && used == d {
+	var fields []string
+	purpose := "to offer the new releases: "
+	if in, used := spec.Data(); d != "" && (string(in) != repository || used != d) {
+		fields = append(fields, fmt.Sprintf(`"graphData": "%s@%s"`, repository, d))
+		purpose = "to use the new graph data: "
+	}
+	all := slices.Clone(spec.Repositories)
+	for _, one := range releases {
+		if !slices.Contains(all, into(one)) {
+			all = append(all, into(one))
+		}
+	}
+	if err == nil && len(all) > len(spec.Repositories) { // a patch replaces the list, so the old list must be known
+		fields = append(fields, `"repositories": ["`+strings.Join(all, `", "`)+`"]`)
+	}
+	if len(fields) == 0 {
 		return ""
 	}
-	return "to use the new graph data: " + plain.Command("skerry", "patch", "updategraph", resource.SingleName, "-p",
-		fmt.Sprintf(`{"spec": {"graphData": "%s@%s"}}`, repository, d))
+	return purpose + plain.Command("skerry", "patch", "updategraph", resource.SingleName, "-p",
+		`{"spec": {`+strings.Join(fields, ", ")+`}}`)
+}
+
+// signedReleaseRepositories returns the repositories of a source that have GPG signatures of releases.
+func signedReleaseRepositories(from bundle.Source) (names []string) {
+	isSignature := func(m bundle.Manifest) bool {
+		if len(m.Tags) > 0 || m.Child || m.Pinned {
+			return false
+		}
+		text, _ := from.Document(m.Digest) // the load has reported a corrupt manifest
+		return manifest.Stored(text).ArtifactType == payload.SignatureType
+	}
+	for _, r := range from.Repositories() {
+		if _, err := meta.ParseRepoName(r.Name); err == nil && slices.ContainsFunc(r.Manifests, isSignature) {
+			names = append(names, r.Name)
+		}
+	}
+	return names
 }
 
 // graphDataIn returns the digest of the graph data in a source, or "".

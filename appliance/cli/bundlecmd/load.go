@@ -145,6 +145,7 @@ func (r loadResult) print(w io.Writer) {
 	printPolicyRefusals(w, r.Refused)
 	printRefusedTags(w, r.Untagged)
 	printMissingBase(w, r.Lacking)
+	printDropped(w, r.Dropped)
 }
 
 func (r loadResult) printNextSteps(c *cli.Context, w io.Writer, from bundle.Source) {
@@ -157,7 +158,7 @@ func (r loadResult) printNextSteps(c *cli.Context, w io.Writer, from bundle.Sour
 	if r.Manifests > 0 {
 		nextStep(w, from, c.String("to"))
 	}
-	if step := graphDataStep(c, from, r.LoadReport); step != "" {
+	if step := updateGraphStep(c, from, r.LoadReport); step != "" {
 		cmdutil.Row(w, "Next", step)
 	}
 }

@@ -46,6 +46,8 @@ type Entry struct {
 	Name     string   `json:"name"     yaml:"name"`
 	Replaces string   `json:"replaces" yaml:"replaces"`
 	Skips    []string `json:"skips"    yaml:"skips"`
+	// SkipRange has further versions that can update to this one.
+	SkipRange string `json:"skipRange" yaml:"skipRange"`
 }
 
 // A Property is a fact about an operator bundle.
@@ -157,7 +159,7 @@ func (d Document) size() int {
 	const overhead = 64
 	n := overhead + len(d.Schema) + len(d.Name) + len(d.Package) + len(d.DefaultChannel) + len(d.Image)
 	for _, e := range d.Entries {
-		n += overhead + len(e.Name) + len(e.Replaces)
+		n += overhead + len(e.Name) + len(e.Replaces) + len(e.SkipRange)
 		for _, skipped := range e.Skips {
 			n += overhead + len(skipped)
 		}

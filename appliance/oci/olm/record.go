@@ -1,6 +1,7 @@
 package olm
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strconv"
@@ -18,6 +19,8 @@ const (
 	catalogKey    = "dev.skerry.catalog"
 	pinnedKey     = "dev.skerry.catalog.pinned"
 	filteredKey   = "dev.skerry.catalog.filtered"
+	ownNameKey    = "dev.skerry.catalog.own-name"
+	renamedKey    = "dev.skerry.catalog.renamed-from"
 	registriesKey = "dev.skerry.registries"
 )
 
@@ -29,6 +32,11 @@ type Record struct {
 	Catalog  bool // the image is a file-based catalog
 	Pinned   bool // the catalog was selected by its digest, so it needs no tag
 	Filtered bool // the catalog no longer matches the vendor's cache in its image
+	// OwnName is set if the file has asked for the catalog under the vendor's name. Before release 1.6, each catalog got
+	// that name, and no record had this field.
+	OwnName bool
+	// RenamedFrom is the vendor's name, as REPOSITORY:TAG, if the file has asked for another name.
+	RenamedFrom string
 	// Registries lists the hosts that oc-mirror has removed from the name of the image, or from those of its operators.
 	Registries []string
 }
@@ -41,13 +49,8 @@ func (r Record) Manifest(image ocispec.Descriptor) []byte {
 	text, err := json.Marshal(ocispec.Manifest{
 		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest, ArtifactType: RecordType,
 		Config: empty, Layers: []ocispec.Descriptor{empty},
-		Subject: &ocispec.Descriptor{MediaType: image.MediaType, Digest: image.Digest, Size: image.Size},
-		Annotations: map[string]string{
-			catalogKey:    strconv.FormatBool(r.Catalog),
-			pinnedKey:     strconv.FormatBool(r.Pinned),
-			filteredKey:   strconv.FormatBool(r.Filtered),
-			registriesKey: strings.Join(slices.Compact(slices.Sorted(slices.Values(r.Registries))), " "),
-		},
+		Subject:     &ocispec.Descriptor{MediaType: image.MediaType, Digest: image.Digest, Size: image.Size},
+		Annotations: r.annotations(),
 	})
 	if err != nil {
 		panic("a manifest can always be encoded: " + err.Error())
@@ -55,10 +58,28 @@ func (r Record) Manifest(image ocispec.Descriptor) []byte {
 	return text
 }
 
+func (r Record) annotations() map[string]string {
+	all := map[string]string{
+		catalogKey:    strconv.FormatBool(r.Catalog),
+		pinnedKey:     strconv.FormatBool(r.Pinned),
+		filteredKey:   strconv.FormatBool(r.Filtered),
+		registriesKey: strings.Join(slices.Compact(slices.Sorted(slices.Values(r.Registries))), " "),
+	}
+	if r.OwnName {
+		all[ownNameKey] = "true"
+	}
+	if r.RenamedFrom != "" {
+		all[renamedKey] = r.RenamedFrom
+	}
+	return all
+}
+
 // Add merges the annotations of a record's manifest into r. An image can get a record from each bundle that has it.
 func (r *Record) Add(annotations map[string]string) {
 	r.Catalog = r.Catalog || annotations[catalogKey] == "true"
 	r.Pinned = r.Pinned || annotations[pinnedKey] == "true"
 	r.Filtered = r.Filtered || annotations[filteredKey] == "true"
+	r.OwnName = r.OwnName || annotations[ownNameKey] == "true"
+	r.RenamedFrom = cmp.Or(r.RenamedFrom, annotations[renamedKey])
 	r.Registries = append(r.Registries, strings.Fields(annotations[registriesKey])...)
 }
