@@ -75,6 +75,7 @@ type Appliance struct {
 	kubernetes *kubernetes.Integration
 	sites      *node.Sites
 	keep       *keep.List
+	components *components.Finder
 	gc         *gc.Collector
 	backups    *backup.Keeper
 	access     *access.Control
@@ -259,6 +260,7 @@ func openStores(
 
 // openServices opens the parts that work with the data.
 func (a *Appliance) openServices(ctx context.Context) error {
+	a.components = components.New(a.meta.DB, a.storage.OpenOnce)
 	a.kubernetes = kubernetes.New(kubernetes.Config{
 		Dir: a.dir, Log: a.log, Cluster: a.cluster, Objects: a.objects, Storage: a.storage, Meta: a.meta,
 		Import: a.importTag, Busy: a.traffic.Busy, CA: a.CA, ServiceCA: a.tls.ServiceCA, Verifier: a.releaseVerifier,
@@ -267,7 +269,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	a.openSites()
 	a.keep = &keep.List{
 		Kubernetes: a.kubernetes, Rollouts: a.sites, GraphData: a.objects.GraphData, ScanDatabase: a.objects.ScanDatabase,
-		Components: components.New(a.meta.DB, a.storage.OpenOnce).Guard,
+		Components: a.components.Guard,
 		Mirrors:    keep.Mirrors{Meta: a.meta, Effective: a.objects.Effective},
 	}
 	a.gc = gc.New(gc.Config{

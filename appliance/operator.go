@@ -43,7 +43,7 @@ type operator struct {
 var _ api.Operator = operator{}
 
 func (a *Appliance) operator() operator {
-	inCluster := a.kubernetes.Operator()
+	inCluster := a.kubernetes.Operator(a.components.List)
 	o := operator{
 		a:                a,
 		AccessOperator:   a.access.Operator(),

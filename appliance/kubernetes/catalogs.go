@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -12,10 +11,22 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/meta"
 )
+
+// A recordedCatalog is a catalog with its record, which is zero if another tool has brought the catalog.
+type recordedCatalog struct {
+	api.Catalog
+	record olm.Record
+}
+
+// A catalogSearch collects the catalogs of all repositories.
+type catalogSearch struct {
+	operator
+	catalogs   []recordedCatalog
+	registries []string // see [api.CatalogSetup]
+}
 
 // Catalogs implements [api.CatalogsOperator].
 func (o operator) Catalogs(ctx context.Context) (api.CatalogSetup, error) {
@@ -24,22 +35,29 @@ func (o operator) Catalogs(ctx context.Context) (api.CatalogSetup, error) {
 	if err != nil {
 		return found, err
 	}
+	s := catalogSearch{operator: o}
 	for _, repo := range repos {
-		if err := cmp.Or(o.addCatalogs(ctx, repo, &found), ctx.Err()); err != nil {
+		if err := cmp.Or(s.add(ctx, repo), ctx.Err()); err != nil {
 			return found, fmt.Errorf("look for operator catalogs in %s: %w", repo, err)
 		}
 	}
-	slices.SortFunc(found.Catalogs, func(a, b api.Catalog) int {
+	slices.SortFunc(s.catalogs, func(a, b recordedCatalog) int {
 		return cmp.Or(cmp.Compare(a.Repository, b.Repository), cmp.Compare(a.Image(), b.Image()))
 	})
-	slices.Sort(found.Registries)
-	found.Registries = slices.Compact(found.Registries)
-	return found, nil
+	for _, c := range s.catalogs {
+		c.RenamedTo = s.renamedTo(c)
+		if err := s.locateOperators(ctx, &c); err != nil {
+			c.Problem = err.Error()
+		}
+		found.Catalogs = append(found.Catalogs, c.Catalog)
+	}
+	found.Registries = slices.Compact(slices.Sorted(slices.Values(s.registries)))
+	return found, ctx.Err()
 }
 
-// addCatalogs adds the catalogs and the records of one repository.
-func (i *Integration) addCatalogs(ctx context.Context, repo meta.RepoName, found *api.CatalogSetup) error {
-	images, err := i.Meta.HeldManifests(repo, false)
+// add adds the catalogs and the records of one repository.
+func (s *catalogSearch) add(ctx context.Context, repo meta.RepoName) error {
+	images, err := s.Meta.HeldManifests(repo, false)
 	if err != nil && !meta.Absent(err) {
 		return err
 	}
@@ -50,18 +68,35 @@ func (i *Integration) addCatalogs(ctx context.Context, repo meta.RepoName, found
 	for _, image := range images {
 		var record olm.Record
 		if subjects[image.Digest] {
-			if record, err = i.record(repo, image.Digest); err != nil {
+			if record, err = s.record(repo, image.Digest); err != nil {
 				return err
 			}
 		}
-		catalogs, err := i.catalogsOf(ctx, repo, image, record)
+		catalogs, err := s.catalogsOf(ctx, repo, image, record)
 		if err != nil {
 			return err
 		}
-		found.Catalogs = append(found.Catalogs, catalogs...)
-		found.Registries = append(found.Registries, record.Registries...)
+		for _, c := range catalogs {
+			s.catalogs = append(s.catalogs, recordedCatalog{c, record})
+		}
+		s.registries = append(s.registries, record.Registries...)
 	}
 	return nil
+}
+
+// renamedTo returns the catalogs that a release before 1.6 would have loaded under the name of old. It returns none if
+// a later bundle has asked for that name.
+func (s *catalogSearch) renamedTo(old recordedCatalog) (images []string) {
+	if old.record.OwnName {
+		return nil
+	}
+	for _, c := range s.catalogs {
+		prefix, fits := strings.CutSuffix("/"+old.Image(), "/"+c.record.RenamedFrom) // of bundle load --to
+		if fits && c.Image() != old.Image() && strings.HasPrefix("/"+c.Image(), prefix+"/") {
+			images = append(images, c.Image())
+		}
+	}
+	return images
 }
 
 // record merges the records that are attached to an image.
@@ -103,18 +138,17 @@ func (i *Integration) catalogsOf(
 	return all, nil
 }
 
-// catalogLabels returns the labels of a tagged image if its repository has index or catalog in its name. This finds
-// the catalogs that other tools have pushed. To read all images would take minutes.
+// catalogLabels returns the labels of a tagged image that is named like a catalog. This finds the catalogs that other
+// tools have pushed.
 func (i *Integration) catalogLabels(
 	ctx context.Context, repo meta.RepoName, image meta.HeldManifest,
 ) (labels map[string]string, err error) {
-	name := path.Base(string(repo))
-	if len(image.Tags) == 0 || !strings.Contains(name, "index") && !strings.Contains(name, "catalog") {
+	if !slices.ContainsFunc(image.Tags, func(t meta.Tag) bool { return olm.HasUsualName(string(repo), string(t)) }) {
 		return nil, nil
 	}
-	err = i.withImage(repo, image.Tags[0], func(_ meta.Tag, m manifest.Manifest) error {
-		labels, _ = i.labels(ctx, repo, m) // an image without its configuration is useless for a cluster
-		return nil
-	})
+	first, err := i.firstImage(repo, image.Digest, nestedMax)
+	if err == nil && first.Config != nil {
+		labels, _ = i.labels(ctx, repo, first.Manifest) // an image without its configuration is useless for a cluster
+	}
 	return labels, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
@@ -34,51 +35,28 @@ func (i *Integration) repositories() (all []meta.RepoName, err error) {
 	return all, nil
 }
 
-// eachImage calls f with the image of each wanted tag of a repository. For an index, it takes the first image that is
-// here. It leaves out manifests without a configuration.
-func (i *Integration) eachImage(
-	ctx context.Context, repo meta.RepoName, wanted func(meta.Tag) bool, f func(meta.Tag, manifest.Manifest) error,
-) (err error) {
-	for last, more := "", true; more && ctx.Err() == nil; {
-		var tags []meta.Tag
-		if tags, more, err = i.Meta.Tags(repo, last, namesPage); err != nil && !meta.Absent(err) {
-			return err
-		}
-		for _, tag := range tags {
-			last = string(tag)
-			if !wanted(tag) {
-				continue
-			}
-			if err := i.withImage(repo, tag, f); err != nil {
-				return err
-			}
-		}
-	}
-	return ctx.Err()
+// A storedImage is the manifest of one platform.
+type storedImage struct {
+	manifest.Manifest
+	digest digest.Digest
 }
 
-func (i *Integration) withImage(repo meta.RepoName, tag meta.Tag, f func(meta.Tag, manifest.Manifest) error) error {
-	m, err := i.Meta.TagManifest(repo, tag)
-	if meta.Absent(err) {
-		return nil // deleted in the meantime
+// firstImage returns the image d, or the first image of the index d that is here. Without one, its Config is nil.
+func (i *Integration) firstImage(repo meta.RepoName, d digest.Digest, depth int) (storedImage, error) {
+	m, err := i.Meta.Manifest(repo, d)
+	if meta.Absent(err) || depth < 0 {
+		return storedImage{}, nil
 	}
 	if err != nil {
-		return err
+		return storedImage{}, err
 	}
-	if image := i.firstImage(repo, m, nestedMax); image.Config != nil {
-		return f(tag, image)
-	}
-	return nil
-}
-
-func (i *Integration) firstImage(repo meta.RepoName, m meta.Manifest, depth int) manifest.Manifest {
-	doc := manifest.Stored(m.Payload)
-	for _, child := range doc.Manifests {
-		if m, err := i.Meta.Manifest(repo, child.Digest); err == nil && depth > 0 {
-			return i.firstImage(repo, m, depth-1)
+	image := storedImage{manifest.Stored(m.Payload), d}
+	for _, child := range image.Manifests {
+		if i.has(repo, child.Digest) {
+			return i.firstImage(repo, child.Digest, depth-1)
 		}
 	}
-	return doc
+	return image, nil
 }
 
 // labels returns the labels of an image. An image has none if its configuration is absent, too large or invalid.

@@ -11,15 +11,18 @@ import (
 )
 
 // Operator returns the part of the control API that is about the Kubernetes cluster.
-func (i *Integration) Operator() interface {
+func (i *Integration) Operator(components Components) interface {
 	api.CatalogsOperator
 	api.StreamsOperator
 } {
-	return operator{i}
+	return operator{i, components}
 }
 
 // operator implements the part of the control API that is about the Kubernetes cluster.
-type operator struct{ *Integration }
+type operator struct {
+	*Integration
+	components Components
+}
 
 // Streams implements [api.StreamsOperator].
 func (o operator) Streams(ctx context.Context) (s api.Streams, err error) {

@@ -14,9 +14,9 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/lazy"
-	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/storage/gc"
 	"skerry.dev/skerry/meta"
 )
 
@@ -49,45 +49,71 @@ func (o operator) Releases(ctx context.Context) ([]api.Release, error) {
 	}
 	found := []api.Release{}
 	for _, repo := range repos {
-		usual := releaseRepository().MatchString(string(repo))
-		wanted := func(tag meta.Tag) bool {
-			return releaseTag().MatchString(string(tag)) || usual && !companionTag().MatchString(string(tag))
+		candidates, err := o.releaseCandidates(repo)
+		if err != nil {
+			return nil, fmt.Errorf("look for releases of OpenShift in %s: %w", repo, err)
 		}
-		err := o.eachImage(ctx, repo, wanted, func(tag meta.Tag, image manifest.Manifest) error {
-			r := api.Release{Repository: repo, Tag: tag, Sources: []api.ReleaseSource{}}
-			is, err := o.readRelease(ctx, &r, image, repos)
+		for _, r := range candidates {
+			is, err := o.readRelease(ctx, &r, repos)
 			if is && err == nil {
 				err = o.readSignatures(ctx, &r)
 			}
 			if err != nil {
-				return fmt.Errorf("tag %s: %w; run skerry status, or delete the tag", tag, err)
+				return nil, fmt.Errorf("look for releases of OpenShift in %s: %w; run skerry status, or delete the image",
+					r.Image(), err)
 			}
 			if is {
 				found = append(found, r)
 			}
-			return nil
-		})
-		if err != nil {
-			return nil, fmt.Errorf("look for releases of OpenShift in %s: %w", repo, err)
 		}
 	}
-	return found, nil
+	return found, ctx.Err()
+}
+
+// releaseCandidates returns the images of a repository whose names are usual for releases, sorted. An image without a
+// tag counts if it was loaded by its digest into a repository for release images.
+func (i *Integration) releaseCandidates(repo meta.RepoName) (all []api.Release, err error) {
+	images, err := i.Meta.HeldManifests(repo, false)
+	if err != nil && !meta.Absent(err) {
+		return nil, err
+	}
+	usual := releaseRepository().MatchString(string(repo))
+	for _, image := range images {
+		r := api.Release{Repository: repo, Digest: image.Digest, Sources: []api.ReleaseSource{}}
+		if len(image.Tags) == 0 && strings.HasSuffix(string(repo), "-release") {
+			pinned, err := gc.IsPinned(i.Meta.DB, repo, image.Digest)
+			if err != nil {
+				return nil, err
+			}
+			if pinned {
+				all = append(all, r)
+			}
+		}
+		for _, r.Tag = range image.Tags {
+			if releaseTag().MatchString(string(r.Tag)) || usual && !companionTag().MatchString(string(r.Tag)) {
+				all = append(all, r)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b api.Release) int { return strings.Compare(a.Image(), b.Image()) })
+	return all, nil
 }
 
 // readRelease reports whether an image is a release, and completes r if so. repos are all repositories.
-func (i *Integration) readRelease(
-	ctx context.Context, r *api.Release, image manifest.Manifest, repos []meta.RepoName,
-) (bool, error) {
-	if len(image.Layers) == 0 {
-		return false, nil
+func (i *Integration) readRelease(ctx context.Context, r *api.Release, repos []meta.RepoName) (bool, error) {
+	image, err := i.firstImage(r.Repository, r.Digest, nestedMax)
+	if err != nil || image.Config == nil || len(image.Layers) == 0 {
+		return false, err
 	}
 	last := image.Layers[len(image.Layers)-1].Digest
 	for _, d := range []digest.Digest{image.Config.Digest, last} {
-		if b, err := i.Meta.Blob(r.Repository, d); meta.Absent(err) || b.Remote {
+		b, err := i.Meta.Blob(r.Repository, d)
+		if meta.Absent(err) || b.Remote {
 			return false, nil
 		}
+		r.Cached = b.Fetched
 	}
-	if labels, err := i.labels(ctx, r.Repository, image); err != nil || labels[payload.Label] == "" {
+	if labels, err := i.labels(ctx, r.Repository, image.Manifest); err != nil || labels[payload.Label] == "" {
 		return false, err
 	}
 	layer, err := i.Storage.ReadBlob(ctx, r.Repository, last, releaseLayerMax)
@@ -107,18 +133,10 @@ func (i *Integration) readRelease(
 	return true, ctx.Err()
 }
 
-// readSignatures sets the digest and the GPG signatures of a release. It takes the verified signatures, or else the
+// readSignatures sets the GPG signatures of a release. It takes the verified signatures, or else the
 // oldest ones, so that a pusher cannot crowd out the signature of the vendor.
 func (i *Integration) readSignatures(ctx context.Context, r *api.Release) error {
-	m, err := i.Meta.TagManifest(r.Repository, r.Tag)
-	if meta.Absent(err) {
-		return nil // deleted in the meantime
-	}
-	if err != nil {
-		return err
-	}
-	r.Digest = m.Digest
-	attached, err := i.signatureLayers(r.Repository, m.Digest)
+	attached, err := i.signatureLayers(r.Repository, r.Digest)
 	if err != nil {
 		return err
 	}
@@ -133,7 +151,7 @@ func (i *Integration) readSignatures(ctx context.Context, r *api.Release) error 
 		case meta.Absent(err), errors.Is(err, plain.ErrLimit):
 		case err != nil:
 			return fmt.Errorf("GPG signature: %w", err)
-		case len(valid) < payload.SignaturesMax && verified(signature, m.Digest):
+		case len(valid) < payload.SignaturesMax && verified(signature, r.Digest):
 			valid = append(valid, signature)
 		case len(others) < payload.SignaturesMax:
 			others = append(others, signature)

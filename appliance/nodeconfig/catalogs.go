@@ -1,8 +1,6 @@
 package nodeconfig
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -13,6 +11,14 @@ import (
 const defaultSourcesNote = "turn off the default catalogs of a disconnected cluster, because one failing source " +
 	"blocks all subscriptions: oc patch operatorhub cluster --type merge " +
 	`-p '{"spec":{"disableAllDefaultSources":true}}'`
+
+const defaultClusterCatalogsNote = "also turn off the default ClusterCatalogs, because OLM v1 resolves nothing while " +
+	"one is unreachable: oc patch clustercatalog openshift-redhat-operators openshift-certified-operators " +
+	"openshift-community-operators openshift-redhat-marketplace --type merge " +
+	`-p '{"spec":{"availabilityMode":"Unavailable"}}'`
+
+// firstPriority is the priority of the first ClusterCatalog. Those of OpenShift and oc-mirror have at most 0.
+const firstPriority = 1000
 
 var (
 	// oldCatalogTag matches the catalogs for OpenShift 4.0 to 4.17, which have no ClusterCatalogs.
@@ -28,43 +34,29 @@ func (s Site) catalogObjects() (objects []object, notes []string) {
 		return nil, nil
 	}
 	host := s.Endpoints[0].Host
-	names, notes := catalogNames(s.Catalogs)
-	for _, image := range slices.Sorted(slices.Values(s.Catalogs)) {
-		objects = append(objects, catalogSource(names[image], host, image))
-	}
-	for _, image := range slices.Sorted(slices.Values(s.ClusterCatalogs)) {
-		if !oldCatalogTag().MatchString(image) {
-			objects = append(objects, clusterCatalog(names[image], host, image))
+	catalogs, notes := s.namedCatalogs()
+	var clusterCatalogs []object
+	var ranking []string
+	for _, c := range catalogs {
+		if slices.Contains(s.ClusterCatalogs, c.image) && !oldCatalogTag().MatchString(c.image) {
+			clusterCatalogs = append(clusterCatalogs, clusterCatalog(c.name, host, c.image, firstPriority-len(ranking)))
+			ranking = append(ranking, c.name)
 		}
 	}
-	if len(objects) > len(s.Catalogs) {
-		notes = append(notes, "OpenShift before 4.18 has no kind ClusterCatalog: add --no-cluster-catalogs for it")
+	slices.SortFunc(catalogs, func(a, b namedCatalog) int { return strings.Compare(a.image, b.image) })
+	for _, c := range catalogs {
+		objects = append(objects, catalogSource(c.name, host, c.image))
 	}
-	return objects, append(notes, defaultSourcesNote)
-}
-
-// catalogNames returns a unique object name for each image. Subscriptions refer to these names, so a name gets a hash
-// only if it is invalid for a Service, or if an earlier catalog has it.
-func catalogNames(images []string) (names map[string]string, notes []string) {
-	const nameMax, hashBytes = 63, 4
-	dashes := strings.NewReplacer("_", "-", ".", "-", ":", "-", "@", "-")
-	names = map[string]string{}
-	owners := map[string]string{}
-	for _, image := range images {
-		name := "skerry-" + strings.ToLower(dashes.Replace(path.Base(image)))
-		owner := owners[name]
-		if owner != "" || len(name) > nameMax || strings.HasSuffix(name, "-") {
-			sum := sha256.Sum256([]byte(image))
-			name = fmt.Sprintf("%.*s-%x", nameMax-1-2*hashBytes, name, sum[:hashBytes])
-		}
-		if owner != "" {
-			notes = append(notes, fmt.Sprintf("the source for %s is %s, because %s has the name %s: check spec.source of "+
-				"your subscriptions", image, name, owner, names[owner]))
-		}
-		names[image] = name
-		owners[name] = image
+	notes = append(notes, defaultSourcesNote)
+	if len(ranking) > 0 {
+		notes = append(notes, defaultClusterCatalogsNote,
+			"OpenShift before 4.18 has no kind ClusterCatalog: add --no-cluster-catalogs for it")
 	}
-	return names, notes
+	if len(ranking) > 1 {
+		notes = append(notes, "OLM v1 takes a package from the first of these catalogs that has it, so delete those that "+
+			"the cluster no longer needs: "+strings.Join(ranking, ", "))
+	}
+	return append(objects, clusterCatalogs...), notes
 }
 
 // catalogSource returns the object that makes the Operator Lifecycle Manager read a catalog from this registry. The
@@ -85,13 +77,14 @@ func catalogSource(name, host, image string) object {
 }
 
 // clusterCatalog returns the object that version 1 of the Operator Lifecycle Manager reads instead of a CatalogSource.
-func clusterCatalog(name, host, image string) object {
+// That version rejects a choice between catalogs of equal priority.
+func clusterCatalog(name, host, image string, priority int) object {
 	source := map[string]any{"ref": host + "/" + image}
 	if !strings.Contains(image, "@") { // the API server rejects an interval for a digest
 		source["pollIntervalMinutes"] = 10
 	}
 	o := newObject("olm.operatorframework.io/v1", "ClusterCatalog", "", name)
-	o.Spec = map[string]any{"source": map[string]any{"type": "Image", "image": source}}
+	o.Spec = map[string]any{"priority": priority, "source": map[string]any{"type": "Image", "image": source}}
 	return o
 }
 

@@ -3,6 +3,7 @@ package nodeconfig
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 
 	"skerry.dev/skerry/appliance/oci/naming"
@@ -36,6 +37,10 @@ type mirrorRule struct {
 	Policy  string   `yaml:"mirrorSourcePolicy,omitempty"`
 }
 
+const otherSetsNote = "other mirror sets, such as those of oc-mirror, hide this registry where they name a longer " +
+	"source. First load all images that the cluster needs, then apply these objects, and then delete the old sets, " +
+	"which drains the nodes. To list them: oc get imagedigestmirrorsets,imagetagmirrorsets,imagecontentsourcepolicies"
+
 // openshift returns the plan for an OpenShift cluster, which consists of API objects. Any change of the mirrors may
 // drain all nodes, so the same site must always give the same bytes. Zones are ignored, because the objects apply to
 // the nodes of all zones.
@@ -47,6 +52,7 @@ func (s Site) openshift() Plan {
 		Notes: []string{
 			"without the ImageTagMirrorSet, images are pulled through the registry by digest only, and nothing is drained",
 			"credentials are in the cluster's pull secret: secret/pull-secret in openshift-config",
+			otherSetsNote,
 		},
 	}
 	if s.CA != nil {
@@ -60,7 +66,8 @@ func (s Site) openshift() Plan {
 		docs = append(docs, encode(o))
 	}
 	byDigest, byTag := s.releaseRules()
-	for _, o := range mirrorSets(slices.Concat(s.rules(), byDigest, s.catalogRules()), append(s.rules(), byTag...)) {
+	byDigest = slices.Concat(s.withOperatorPrefixes(s.rules()), byDigest, s.catalogRules())
+	for _, o := range mirrorSets(byDigest, append(s.rules(), byTag...)) {
 		docs = append(docs, encode(o))
 	}
 	catalogs, notes := s.catalogObjects()
@@ -94,4 +101,20 @@ func (s Site) rules() (all []mirrorRule) {
 	}
 	slices.SortFunc(all, func(a, b mirrorRule) int { return cmp.Compare(a.Source, b.Source) })
 	return all
+}
+
+// withOperatorPrefixes adds the other places of operators to the digest rules for whole registries.
+func (s Site) withOperatorPrefixes(rules []mirrorRule) []mirrorRule {
+	for _, registry := range slices.Sorted(maps.Keys(s.OperatorPrefixes)) {
+		prefixes := slices.Compact(slices.Sorted(slices.Values(s.OperatorPrefixes[registry])))
+		more := s.rule(registry, prefixes...)
+		at := slices.IndexFunc(rules, func(r mirrorRule) bool { return r.Source == registry })
+		if at >= 0 {
+			known := func(mirror string) bool { return slices.Contains(rules[at].Mirrors, mirror) }
+			rules[at].Mirrors = append(rules[at].Mirrors, slices.DeleteFunc(more.Mirrors, known)...)
+		} else if len(prefixes) > 0 && !s.Named {
+			rules = append(rules, more)
+		}
+	}
+	return rules
 }

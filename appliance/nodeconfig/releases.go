@@ -13,6 +13,7 @@ type Release struct {
 	Components map[string][]string
 	Digest     string   // of the release image
 	Signatures [][]byte // its GPG signatures
+	Cached     bool     // a cache has fetched it
 }
 
 // vendorReleases is the vendor's repository for the release images of OpenShift.
@@ -86,15 +87,18 @@ func (s Site) rule(source string, repositories ...string) mirrorRule {
 	return rule
 }
 
-// releaseRules returns the rules for releases that lie under other names (ADR 83). Only pulls by digest go to those
-// names, because any pusher can make a release. A runtime uses only the longest source that matches, so both kinds of
-// rules repeat the mirrors of the whole registry. These rules never have NeverContactSource.
+// releaseRules returns the rules for the repositories of releases (ADR 83). Only pulls by digest go to other names,
+// because any pusher can make a release. A runtime uses only the longest source that matches, so both kinds of rules
+// repeat the mirrors of the whole registry. These rules never have NeverContactSource.
 func (s Site) releaseRules() (digests, tags []mirrorRule) {
-	places := s.releasePlaces()
-	for _, source := range slices.Sorted(maps.Keys(places)) {
+	places, contested := s.releasePlaces(), s.contestedSources()
+	sources := slices.AppendSeq(slices.Clone(contested), maps.Keys(places))
+	slices.Sort(sources)
+	for _, source := range slices.Compact(sources) {
 		other := s.elsewhere(source, places[source])
 		below := s.below(source)
-		if len(other) == 0 {
+		needed := len(other) > 0 || len(below) > 0 && slices.Contains(contested, source)
+		if !needed {
 			continue
 		}
 		digests = append(digests, s.rule(source, append(other, below...)...))
@@ -103,6 +107,24 @@ func (s Site) releaseRules() (digests, tags []mirrorRule) {
 		}
 	}
 	return digests, tags
+}
+
+// contestedSources returns the repositories that the mirror sets of the installer and of oc-mirror name. Their rules
+// would hide a rule for the whole registry, but are joined with a rule for the same source. The list must not change
+// with the content of a cache, or with the next major version.
+func (s Site) contestedSources() (sources []string) {
+	for _, r := range s.Releases {
+		if r.Cached {
+			continue
+		}
+		for source := range r.Components {
+			sources = append(sources, source, published(source))
+		}
+	}
+	if slices.Contains(sources, vendorReleases) {
+		sources = append(sources, vendorComponents()...)
+	}
+	return sources
 }
 
 // installConfig returns the fields for install-config.yaml, or a plan without files if the site can serve no release.

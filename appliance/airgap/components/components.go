@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/storage/gc"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/meta"
@@ -29,7 +30,7 @@ const (
 )
 
 var (
-	usualRepository = lazy.Regexp(`(release|openshift|ocp|okd|index|catalog)[^/]*$`)
+	usualRepository = lazy.Regexp(`(release|openshift|ocp|okd)[^/]*$`)
 	usualTag        = lazy.Regexp(`^\d+\.\d+\.\d+(-.+)?-(x86_64|aarch64|ppc64le|s390x|multi)$`)
 )
 
@@ -100,7 +101,7 @@ func (f *Finder) searchIn(ctx context.Context, repo meta.RepoName, s keep.Search
 		return err
 	}
 	for _, d := range candidates {
-		images, err := f.list(ctx, repo, d)
+		images, err := f.List(ctx, repo, d)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -123,9 +124,10 @@ func (f *Finder) candidates(repo meta.RepoName, all bool) (digests []digest.Dige
 	if err != nil && !meta.Absent(err) {
 		return nil, err
 	}
-	all = all || usualRepository().MatchString(string(repo))
+	all = all || usualRepository().MatchString(string(repo)) || olm.HasUsualName(string(repo), "")
+	usual := func(t meta.Tag) bool { return usualTag().MatchString(string(t)) || olm.HasUsualName("", string(t)) }
 	for _, m := range manifests {
-		if all || slices.ContainsFunc(m.Tags, func(t meta.Tag) bool { return usualTag().MatchString(string(t)) }) {
+		if all || slices.ContainsFunc(m.Tags, usual) {
 			digests = append(append(digests, m.Digest), m.Children...)
 		} else if gc.IsImportActor(m.Actor) {
 			digests = append(digests, m.Digest)

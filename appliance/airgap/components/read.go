@@ -28,8 +28,8 @@ var (
 	errUpstream = errors.New("only an upstream has the blob")
 )
 
-// list returns the components of a manifest. An ordinary image has none.
-func (f *Finder) list(ctx context.Context, repo meta.RepoName, d digest.Digest) ([]string, error) {
+// List returns the components of a manifest. An ordinary image has none.
+func (f *Finder) List(ctx context.Context, repo meta.RepoName, d digest.Digest) ([]string, error) {
 	if _, is := f.ordinary.Get(d); is {
 		return nil, nil
 	}

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/nodeconfig"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -18,7 +19,7 @@ import (
 var errNoRelease = errors.New("the registry has no release of OpenShift, and no upstream for quay.io: " +
 	"load a release with skerry bundle load, or leave out --upstream")
 
-// addCatalogs adds the operator catalogs to site, and the source registries of archives of oc-mirror.
+// addCatalogs adds the operator catalogs to site, and the registries of their operators.
 func addCatalogs(c *cli.Context, client *api.Client, site *nodeconfig.Site) error {
 	setup, err := client.Catalogs(c.Context)
 	for _, host := range setup.Registries {
@@ -30,8 +31,12 @@ func addCatalogs(c *cli.Context, client *api.Client, site *nodeconfig.Site) erro
 		}
 	}
 	slices.SortStableFunc(setup.Catalogs, func(a, b api.Catalog) int { return a.Since.Compare(b.Since) })
+	site.RenamedCatalogs = map[string][]string{}
+	site.OperatorPrefixes = map[string][]string{}
 	for _, catalog := range setup.Catalogs {
 		image := catalog.Image()
+		site.RenamedCatalogs[image] = catalog.RenamedTo
+		addOperatorSources(c, catalog, site)
 		if catalog.Filtered {
 			site.FilteredCatalogs = append(site.FilteredCatalogs, image)
 		}
@@ -41,6 +46,25 @@ func addCatalogs(c *cli.Context, client *api.Client, site *nodeconfig.Site) erro
 		}
 	}
 	return err
+}
+
+// addOperatorSources adds the places of a catalog's operators to site. It warns of operators that get no mirror.
+func addOperatorSources(c *cli.Context, catalog api.Catalog, site *nodeconfig.Site) {
+	const remedy = "Load them with skerry bundle load, or keep the mirror sets of the tool that has brought them"
+	if catalog.Problem != "" {
+		warnf(c, "the operators of %s may get no mirrors: %s. %s", catalog.Image(), plain.Line(catalog.Problem), remedy)
+	}
+	for _, s := range catalog.Sources {
+		site.OperatorPrefixes[s.Registry] = append(site.OperatorPrefixes[s.Registry], s.Prefixes...)
+		if s.Missing > 0 && !site.Fetches(s.Registry+"/") {
+			warnf(c, "no mirror leads to %s from %s that %s offers. %s", cmdutil.Count(s.Missing, "image"), s.Registry,
+				catalog.Image(), remedy)
+		}
+	}
+}
+
+func warnf(c *cli.Context, format string, args ...any) {
+	_, _ = fmt.Fprintf(c.App.ErrWriter, "Warning: "+format+".\n", args...)
 }
 
 // addUpdates adds the update service of the registry to site.
@@ -55,22 +79,19 @@ func addUpdates(c *cli.Context, client *api.Client, site *nodeconfig.Site) error
 
 // addReleases adds the releases of OpenShift in the registry to site. It warns of releases that are not complete.
 func addReleases(c *cli.Context, client *api.Client, site *nodeconfig.Site) error {
-	warn := func(format string, args ...any) {
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "Warning: "+format+".\n", args...)
-	}
 	releases, err := client.Releases(c.Context)
 	if f := new(api.Failure); errors.As(err, &f) && f.Code == http.StatusNotFound {
-		warn("the server is too old to find releases of OpenShift. If oc-mirror or oc adm release mirror has brought " +
+		warnf(c, "the server is too old to find releases of OpenShift. If oc-mirror or oc adm release mirror has brought "+
 			"a release, its mirrors are missing here: upgrade the server before you apply this")
 		return nil
 	}
 	for _, r := range releases {
 		if r.Problem != "" {
-			warn("%s:%s gets no mirrors: %s. Load the release again, or delete the tag", r.Repository, r.Tag, r.Problem)
+			warnf(c, "%s gets no mirrors: %s. Load the release again, or delete the tag", r.Image(), r.Problem)
 		}
 		release := nodeconfig.Release{
 			Repository: string(r.Repository), Components: map[string][]string{}, Digest: r.Digest.String(),
-			Signatures: r.Signatures,
+			Signatures: r.Signatures, Cached: r.Cached,
 		}
 		for _, s := range r.Sources {
 			release.Components[s.Name] = nil
@@ -78,8 +99,8 @@ func addReleases(c *cli.Context, client *api.Client, site *nodeconfig.Site) erro
 				release.Components[s.Name] = append(release.Components[s.Name], string(repository))
 			}
 			if s.Missing > 0 && !site.Fetches(s.Name) {
-				warn("%s:%s lacks %d of its %d components from %s. Load the release again",
-					r.Repository, r.Tag, s.Missing, s.Components, s.Name)
+				warnf(c, "%s lacks %d of its %d components from %s. Load the release again",
+					r.Image(), s.Missing, s.Components, s.Name)
 			}
 		}
 		site.Releases = append(site.Releases, release)

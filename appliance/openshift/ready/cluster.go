@@ -14,7 +14,6 @@ import (
 	"skerry.dev/skerry/appliance/openshift/release"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/kube"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
 )
@@ -44,12 +43,13 @@ func ReadCluster(c *kube.Cluster) func(context.Context) ([]usage.Use, usage.Setu
 // A cluster has the settings of the Kubernetes cluster, and the ways by which it pulls the needed images.
 type cluster struct {
 	usage.Setup
-	mirrors      resource.Mirrors
+	mirrorSets   []mirrorSet
 	architecture string // of its releases; "" if the cluster is no OpenShift
 
 	hosts      []string                   // the names of this registry that the machines use
 	mirrored   map[string][]meta.RepoName // by such a name, the repositories that are pulled through mirrors
 	unmirrored []string                   // needed repositories from which no mirror leads to the image here
+	hidden     map[string][]string        // such repositories, by the mirror set that hides this registry
 	skipped    map[string][]string        // the images that are not checked, by the reason
 }
 
@@ -63,8 +63,10 @@ func (k *readinessCheck) checkCluster(ctx context.Context) error {
 		k.addProblem("the Kubernetes cluster is not checked: %v; see skerry status", err)
 		return ctx.Err()
 	}
-	c := &cluster{Setup: setup, mirrored: map[string][]meta.RepoName{}, skipped: map[string][]string{}}
-	if c.mirrors, err = resource.ReadMirrors(setup.MirrorSets...); err != nil {
+	c := &cluster{
+		Setup: setup, mirrored: map[string][]meta.RepoName{}, skipped: map[string][]string{}, hidden: map[string][]string{},
+	}
+	if c.mirrorSets, err = readMirrorSets(setup.MirrorSets); err != nil {
 		return err
 	}
 	k.cluster = c
@@ -145,7 +147,8 @@ func (k *readinessCheck) pull(ctx context.Context, name string) (p pullResult, e
 // mirror leads to the image, host is "", and the result is that of all usual places.
 func (k *readinessCheck) simulatePull(ctx context.Context, i image) (host string, f lookupResult, err error) {
 	f.why = whole.Absent
-	for _, to := range k.cluster.mirrors.Of(i.repository(), i.digest == "") {
+	rules, _ := k.cluster.rulesFor(i.repository())
+	for _, to := range rules.Of(i.repository(), i.digest == "") {
 		at, path, _ := strings.Cut(to, "/")
 		if !k.Ours(at) {
 			continue
@@ -215,7 +218,13 @@ func (k *readinessCheck) record(u usage.Use, p pullResult) {
 func (k *readinessCheck) recordRoute(i image, host string, f lookupResult) {
 	c := k.cluster
 	if host == "" {
-		c.unmirrored = appendUnique(c.unmirrored, i.repository())
+		sets := k.hidingSets(i)
+		for _, set := range sets {
+			c.hidden[set] = appendUnique(c.hidden[set], i.repository())
+		}
+		if len(sets) == 0 {
+			c.unmirrored = appendUnique(c.unmirrored, i.repository())
+		}
 		return
 	}
 	c.hosts = appendUnique(c.hosts, host)

@@ -40,6 +40,10 @@ func (k *readinessCheck) checkSettings(ctx context.Context) {
 		k.addProblem("no mirror of the cluster leads to this registry for %s: %s. If a mirror has another name of this "+
 			"registry, add that name to the setting names", listFirstNames(c.unmirrored), applyNodeConfig)
 	}
+	for _, set := range slices.Sorted(maps.Keys(c.hidden)) {
+		k.addProblem("%s hides this registry for %s, because machines use only the longest source: load all missing "+
+			"images, and then run oc delete %[1]s, which drains the nodes", set, listFirstNames(c.hidden[set]))
+	}
 	for _, host := range c.hosts {
 		trusted := c.ProxyCA + "\n" + c.MachineCA + "\n" + c.RegistryCAs[naming.CAKey(host)]
 		if name, _ := naming.Split(host); !strings.HasSuffix(name, ".svc") && !k.trusts(trusted, host) {

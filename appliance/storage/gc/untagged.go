@@ -52,6 +52,15 @@ func (g *Collector) Untagged(ctx context.Context, v api.Viewer) (api.UntaggedIma
 	return list, nil
 }
 
+// IsPinned reports whether a user has imported or loaded an image by its digest.
+func IsPinned(db *meta.DB, repo meta.RepoName, d digest.Digest) (bool, error) {
+	tag, err := heldKind.Get(db, string(repo), d.String())
+	if errors.Is(err, meta.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil && len(tag) == 0, err
+}
+
 // strictestPruning returns what the pruner would delete if no image were young or in use, and no tag kept a history.
 // If the components are unknown, it returns [api.ErrConflict], and a report in which they are not protected.
 func (g *Collector) strictestPruning(ctx context.Context) (meta.PruneReport, error) {
