@@ -42,6 +42,8 @@ type Registries struct {
 	Insecure []string
 	// Mirrors, if not nil, has other places for the images of other registries.
 	Mirrors *Mirrors
+	// Manifests, if not nil, keeps the manifests of other registries for later bundles.
+	Manifests *ManifestCache
 	// Spool keeps the layers that Files has read.
 	Spool Spool
 	// Waits, if not nil, is called before the pause that follows a temporary error. It must be safe for concurrent use.
@@ -64,7 +66,7 @@ func (r Registries) source(at remote.Repository) *source.Registry {
 		_, err := withRetries(ctx, r, at, func() (struct{}, error) { return struct{}{}, f(at) })
 		return err
 	}
-	return &source.Registry{Client: r.Client, Ask: ask, Remember: rememberBytes}
+	return &source.Registry{Client: r.Manifests.wrap(r.Client), Ask: ask, Remember: rememberBytes}
 }
 
 // A bundleCollector reads the manifests for one bundle. It is safe for concurrent use.

@@ -92,6 +92,7 @@ func bundleCreate(c *cli.Context) error {
 	m := cmdutil.NewMeter(c, "create")
 	from.Waits = m.ShowWait
 	from.Spool = bundle.SpoolIn(dir)
+	from.Manifests = bundle.UserManifestCache()
 	var result createResult
 	creator := bundle.Creator{From: from, Progress: m.Show, Named: func(ctx context.Context) (bundle.Wanted, error) {
 		file.Catalogs = from
@@ -122,6 +123,9 @@ func bundleCreate(c *cli.Context) error {
 		creator.Have, q.Base = have, &base
 	}
 	x, err := creator.Create(c.Context, dir, q)
+	if err != nil && c.Context.Err() == nil {
+		defer cmdutil.PrintNotes(c, rateLimitNotes(from.Client, from.Manifests)) // below the images that are left out
+	}
 	lacking := new(bundle.LackingError)
 	if err != nil && !errors.As(err, &lacking) {
 		return m.Fail(err)
