@@ -262,6 +262,8 @@ func TestDataOfARegistry(t *testing.T) {
 	plain, compressed := packed(t, dir)
 	wants(t, plain, want)
 	wants(t, compressed, want)
+	write(t, dir, "isc_2002-01-01T00:00:00Z", "")
+	plain, _ = packed(t, dir)
 	parts := t.TempDir()
 	if err := os.Rename(plain, filepath.Join(parts, "mirror_000001.tar")); err != nil {
 		t.Fatal(err)

@@ -81,6 +81,9 @@ func (c *collector) openFile(at searchLocation) (fresh bool, err error) {
 		return false, err
 	}
 	from := &directory{dir}
+	if mirrorPart().MatchString(filepath.Base(at.name)) {
+		return c.openMirrorParts(from, at)
+	}
 	names, err := pieces(filepath.Base(at.name), from.names, func(name string) bool {
 		f, err := from.file(name)
 		return err == nil && f.detectType() == likeArchive

@@ -33,6 +33,7 @@ type publisher struct {
 	*contents
 	config  mirrorConfig
 	filters map[filterID]filterFiles
+	wanted  wantedNames
 }
 
 // A filterID identifies a filtered catalog by the full catalog and by its own tag.
@@ -45,13 +46,16 @@ type filterID struct {
 // they are also in an incremental archive.
 type filterFiles map[string][]*file
 
-// publish changes the links to those that oc-mirror would push, and adds records for the cluster to c.
-func (t *tree) publish(c *contents, top string, links []manifestLink) {
+// publish changes the links to those that oc-mirror would push, and adds records for the cluster to c. It returns
+// the links that belong to the archive's configuration.
+func (t *tree) publish(c *contents, top string, links []manifestLink, incremental bool) []manifestLink {
 	config, err := t.mirrorConfig(top, c.when)
 	if err != nil {
 		c.addNote("the ImageSetConfiguration is unreadable (%.200v), so its additionalImages %s", err, noMirrors)
 	}
-	p := publisher{c, config, t.filters(top)}
+	p := &publisher{contents: c, config: config, filters: t.filters(top)}
+	p.wanted = wantedNames{names: map[cacheName]bool{}, unknown: err != nil || config.isEmpty()}
+	p.wantConfigured(links)
 	tags := map[string][]*manifestLink{}
 	for i, l := range links {
 		if l.Tag != "" {
@@ -62,6 +66,8 @@ func (t *tree) publish(c *contents, top string, links []manifestLink) {
 		p.retagCatalogs(tags[repository])
 	}
 	p.otherImages(tags)
+	p.wantReleases(links, t.signedReleases(top), incremental)
+	return p.withoutLeftovers(links, incremental)
 }
 
 const noMirrors = "get no mirrors: apply an Upstream with offline: true for each of their registries"
@@ -88,7 +94,7 @@ func (t *tree) filters(top string) map[filterID]filterFiles {
 }
 
 // retagCatalogs moves the vendor's tags of one repository to the filtered catalogs, which lose their own tags.
-func (p publisher) retagCatalogs(tags []*manifestLink) {
+func (p *publisher) retagCatalogs(tags []*manifestLink) {
 	var full, filtered []*manifestLink
 	for _, l := range tags {
 		switch {
@@ -99,7 +105,14 @@ func (p publisher) retagCatalogs(tags []*manifestLink) {
 		}
 	}
 	for _, l := range full {
+		if !p.wanted.has(l.Named) && !p.wanted.unknown {
+			l.Tag = "" // the catalog of another configuration, whose operators are not here
+			continue
+		}
 		from := p.filterOf(l, full, filtered)
+		if entry := p.config.operator(l.Named); entry != nil && (from != nil || entry.isWhole()) {
+			l.set = p.when.Unix() // the tag must move even if the archive returns to an earlier catalog
+		}
 		if from == nil {
 			p.recordCatalog(l, false, nil)
 			continue
@@ -110,6 +123,7 @@ func (p publisher) retagCatalogs(tags []*manifestLink) {
 		}
 		l.Digest = from.Digest
 		l.set = max(l.set, from.set)
+		p.wanted.add(l.Repository, l.Tag)
 		p.recordCatalog(l, true, files)
 	}
 	if len(full) > 0 {
@@ -119,7 +133,7 @@ func (p publisher) retagCatalogs(tags []*manifestLink) {
 	}
 }
 
-func (p publisher) isCatalog(l *manifestLink) bool {
+func (p *publisher) isCatalog(l *manifestLink) bool {
 	for id := range p.filters {
 		if id.full == l.Digest {
 			return true
@@ -127,50 +141,6 @@ func (p publisher) isCatalog(l *manifestLink) bool {
 	}
 	walk, _ := p.opener().Catalog(l.Digest) // the load reports an unreadable image
 	return walk != nil || p.config.operator(l.Named) != nil
-}
-
-// filterOf returns the filtered catalog for the tag l, or nil. The archive also has the tags of all earlier filters.
-// The right one has the configured packages, and is the newest of these.
-func (p publisher) filterOf(l *manifestLink, full, filtered []*manifestLink) *manifestLink {
-	entry := p.config.operator(l.Named)
-	if entry != nil && entry.Full && len(entry.Packages) == 0 {
-		return nil
-	}
-	files := func(f *manifestLink) filterFiles { return p.filters[filterID{l.Digest, f.Tag}] }
-	candidates := those(filtered, func(f *manifestLink) bool { return files(f) != nil })
-	if len(candidates) == 0 {
-		candidates = those(filtered, func(f *manifestLink) bool { return len(full) == 1 || p.extends(f, l) })
-	}
-	if fitting := those(candidates, func(f *manifestLink) bool { return files(f).matches(entry) }); len(fitting) > 0 {
-		candidates = fitting
-	}
-	if len(candidates) > 0 {
-		return slices.MaxFunc(candidates, func(a, b *manifestLink) int { return cmp.Compare(a.set, b.set) })
-	}
-	if entry != nil || len(filtered) > 0 && p.files[l.Digest] != nil {
-		p.addNote("%s:%s: no filtered catalog found, so it may offer operators without their images: create the archive "+
-			"with oc-mirror 4.18 or newer, or use skerry bundle create", l.Repository, l.Tag)
-	}
-	return nil
-}
-
-func those(all []*manifestLink, keep func(*manifestLink) bool) []*manifestLink {
-	return slices.DeleteFunc(slices.Clone(all), func(l *manifestLink) bool { return !keep(l) })
-}
-
-// extends reports whether an image starts with the layers of base.
-func (p publisher) extends(image, base *manifestLink) bool {
-	upper, _ := p.opener().Image(image.Digest) // an unreadable image has no layers
-	lower, _ := p.opener().Image(base.Digest)
-	n := len(lower.Layers)
-	same := func(a, b ocispec.Descriptor) bool { return a.Digest == b.Digest }
-	return n > 0 && len(upper.Layers) > n && slices.EqualFunc(upper.Layers[:n], lower.Layers, same)
-}
-
-// matches reports whether the filter has exactly the packages of an entry, which may be nil.
-func (f filterFiles) matches(entry *mirrorOperator) bool {
-	absent := func(p struct{ Name string }) bool { return f[p.Name] == nil }
-	return entry != nil && len(f) > 0 && len(f) == len(entry.Packages) && !slices.ContainsFunc(entry.Packages, absent)
 }
 
 // walk is an [olm.Walk].
@@ -190,11 +160,12 @@ func (f filterFiles) walk(each func(string, io.Reader) error) error {
 }
 
 // recordCatalog records a catalog with the registries of its operators.
-func (p publisher) recordCatalog(l *manifestLink, filtered bool, files filterFiles) {
+func (p *publisher) recordCatalog(l *manifestLink, filtered bool, files filterFiles) {
+	packages, err := p.list(l.Digest, files)
+	p.wantOperators(packages, err)
 	if p.files[l.Digest] == nil {
 		return // an earlier archive has brought the record
 	}
-	packages, err := p.list(l.Digest, files)
 	if err != nil {
 		p.addNote("%s:%s is unreadable (%.200v), so its operators %s", l.Repository, l.Tag, err, noMirrors)
 	}
@@ -208,23 +179,29 @@ func (p publisher) recordCatalog(l *manifestLink, filtered bool, files filterFil
 	p.record(l, record)
 }
 
-func (p publisher) list(catalog digest.Digest, files filterFiles) (olm.Listing, error) {
+func (p *publisher) list(catalog digest.Digest, files filterFiles) (olm.Listing, error) {
+	walk, err := p.catalogFiles(catalog, files)
+	if err != nil {
+		return nil, err
+	}
+	return olm.List(walk)
+}
+
+func (p *publisher) catalogFiles(catalog digest.Digest, files filterFiles) (olm.Walk, error) {
 	if len(files) > 0 {
-		return olm.List(files.walk)
+		return files.walk, nil
 	}
 	walk, err := p.opener().Catalog(catalog)
 	if walk == nil {
 		return nil, cmp.Or(err, fmt.Errorf("it lacks the label %s", olm.ConfigsLabel))
 	}
-	return olm.List(walk)
+	return walk, nil
 }
 
 // otherImages records the registries of the additional images. tags has the tags of each repository.
-func (p publisher) otherImages(tags map[string][]*manifestLink) {
+func (p *publisher) otherImages(tags map[string][]*manifestLink) {
 	for _, image := range p.config.AdditionalImages {
-		host, repository, tag := cachedName(image.Name)
-		repository = cmp.Or(image.TargetRepo, repository)
-		tag = cmp.Or(image.TargetTag, tag)
+		host, repository, tag := image.cached()
 		if image.TargetRepo != "" || image.TargetTag != "" {
 			p.addNote("%.300s is renamed, so pull it from this registry as %.300s:%.200s", image.Name, repository, tag)
 		}
@@ -234,12 +211,12 @@ func (p publisher) otherImages(tags map[string][]*manifestLink) {
 			}
 		}
 	}
-	if len(p.config.Helm.Repositories)+len(p.config.Helm.Local) > 0 {
+	if p.config.hasCharts() {
 		p.addNote("the images of Helm charts %s", noMirrors)
 	}
 }
 
-func (p publisher) record(l *manifestLink, r olm.Record) {
+func (p *publisher) record(l *manifestLink, r olm.Record) {
 	if subject, err := p.subject(l.Digest); err == nil { // the load reports an absent or unreadable image
 		p.attach(l.Repository, r.Manifest(subject), ocispec.DescriptorEmptyJSON.Data)
 	}

@@ -59,7 +59,7 @@ func (t *tree) registryAt(at, top string) *contents {
 	c.had = t.had
 	links := t.registryLinks(c, at)
 	if !c.when.IsZero() {
-		t.publish(c, top, links)
+		links = t.publish(c, top, links, !before.IsZero())
 	}
 	var untagged []bundle.Named
 	tagged := map[bundle.Named]bool{} // by repository and digest

@@ -2,7 +2,6 @@ package archive
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"path"
 	"path/filepath"
@@ -140,28 +139,6 @@ func (t *tree) checkSearchable() error {
 		return errors.New("this is a bundle: load it separately")
 	}
 	return errors.New("this is a bundle in an archive: unpack the archive, and load the directory of the bundle")
-}
-
-// unpackMirror adds the files in the tree's mirror_*.tar to it, because oc-mirror splits one archive into these.
-func (t *tree) unpackMirror(turns *streamSlots) error {
-	var parts []*file
-	for name, f := range t.files {
-		if is, _ := path.Match("mirror_*.tar", name); is && !f.used { // the pattern is valid
-			parts, f.used = append(parts, f), true
-		}
-	}
-	slices.SortFunc(parts, func(x, y *file) int { return x.place - y.place })
-	for _, f := range parts {
-		err := f.from.outer().chargeArchive()
-		if err == nil {
-			err = t.unpack([]*file{f}, turns)
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", path.Base(f.name), err)
-		}
-	}
-	t.resolve()
-	return nil
 }
 
 // split returns the files at the top of a tree, and the files of each directory.

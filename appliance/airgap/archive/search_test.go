@@ -105,7 +105,8 @@ func TestAnArchiveIsSearchedLikeADirectory(t *testing.T) {
 		},
 		"oc-mirror": {append(laidOut(t, "m/working-dir/catalog/", two, ref, "copy"),
 			"m/mirror_000001.tar", string(tarOf(t, registry[:2]...)),
-			"m/mirror_000002.tar", string(tarOf(t, registry[2:]...)), "m/b.tar", b), "a b"},
+			"m/mirror_000002.tar", string(tarOf(t, append([]string{"isc_2002-01-01T00:00:00Z", ""}, registry[2:]...)...)),
+			"m/b.tar", b), "a b"},
 		"two registries": {
 			append(inRegistry(t, "x/", "r.example/a", one), inRegistry(t, "y/", "r.example/b", two)...), "a b",
 		},

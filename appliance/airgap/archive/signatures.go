@@ -32,15 +32,21 @@ func signed(name string) digest.Digest {
 	return d
 }
 
-// releaseSignatures adds the signatures of oc-mirror to their releases in c, in the form that a bundle has. It skips
-// those of other releases, because the directory also has the signatures of all earlier archives.
-func (t *tree) releaseSignatures(c *contents, top string) {
+// signedReleases returns the signatures in oc-mirror's working directory, by their releases.
+func (t *tree) signedReleases(top string) map[digest.Digest][]*file {
 	files := map[digest.Digest][]*file{}
 	for name, f := range t.files {
 		if d := signed(name); d != "" && strings.HasPrefix(name, top+mirrorSignatures) {
 			files[d] = append(files[d], f)
 		}
 	}
+	return files
+}
+
+// releaseSignatures adds the signatures of oc-mirror to their releases in c, in the form that a bundle has. It skips
+// those of other releases, because the directory also has the signatures of all earlier archives.
+func (t *tree) releaseSignatures(c *contents, top string) {
+	files := t.signedReleases(top)
 	releases := map[string]bundle.Named{}
 	for _, n := range c.named {
 		if files[n.Digest] != nil && c.files[n.Digest] != nil {
