@@ -2,6 +2,7 @@ package nodeconfig_test
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +46,32 @@ func TestNoTagMirrorLeadsADefaultSourceToAFilteredCatalog(t *testing.T) {
 		digests, tags, _ := strings.Cut(string(site.Plan(nodeconfig.OpenShift).Files[0].Content), "ImageTagMirrorSet")
 		if rule := "source: " + host + "/"; strings.Contains(digests, rule) != want || strings.Contains(tags, rule) {
 			t.Errorf("%s:\n%s%s", image, digests, tags)
+		}
+	}
+}
+
+func TestACatalogWithItsHostTakesOverTheSource(t *testing.T) {
+	const name, full = "redhat/index:v1", "r.test/redhat/index:v1"
+	for _, c := range []struct {
+		catalogs []string
+		first    string // the image of the source without a hash
+		count    int
+	}{
+		{[]string{name, full}, full, 1},
+		{[]string{full, name}, full, 1},
+		{[]string{"mirror/" + name, full}, full, 1},
+		{[]string{"to/" + name, "to/" + full}, "to/" + full, 1},
+		{[]string{name, "team/index:v1", full}, full, 2},
+		{[]string{name, "team/" + full}, name, 2},
+		{[]string{"a/" + name, "b/" + name, full}, "a/" + name, 3},
+	} {
+		site := threeNodes()
+		site.Catalogs, site.ClusterCatalogs = c.catalogs, c.catalogs
+		text := string(site.Plan(nodeconfig.OpenShift).Files[0].Content)
+		first := regexp.MustCompile(`(?s)name: skerry-index-v1\n.*?image: [^/]+/(\S+)`).FindStringSubmatch(text)
+		priorities := slices.Compact(regexp.MustCompile(`priority: \d+`).FindAllString(text, -1))
+		if first == nil || first[1] != c.first || len(priorities) != c.count {
+			t.Errorf("%v:\n%s", c.catalogs, text)
 		}
 	}
 }

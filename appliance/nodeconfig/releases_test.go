@@ -29,7 +29,7 @@ func TestPlansForReleasesUnderOtherNames(t *testing.T) {
 }
 
 // A changed mirror set drains the nodes of a cluster.
-func TestReleasesInReachChangeNoMirrorSet(t *testing.T) {
+func TestCachedReleasesInReachChangeNoMirrorSet(t *testing.T) {
 	const release4, art = "openshift-release-dev/ocp-release", "openshift-release-dev/ocp-v4.0-art-dev"
 	for name, c := range map[string]struct {
 		registry string
@@ -45,9 +45,26 @@ func TestReleasesInReachChangeNoMirrorSet(t *testing.T) {
 		site.Named, site.Upstreams = true, []nodeconfig.Upstream{{Name: "far", Registry: c.registry}}
 		want := describe(site.Plan(nodeconfig.OpenShift))
 		site.Releases = c.releases
+		site.Releases[0].Cached = true
 		if got := describe(site.Plan(nodeconfig.OpenShift)); !bytes.Equal(got, want) {
 			t.Errorf("a release %s changes the plan:\n%s", name, got)
 		}
+	}
+}
+
+func TestTheRulesForLoadedReleasesJoinOldSetsAndNeverChange(t *testing.T) {
+	const images = "quay.io/openshift-release-dev/ocp-release"
+	site := threeNodes()
+	site.Releases = release(images, components)
+	first := describe(site.Plan(nodeconfig.OpenShift))
+	for _, source := range []string{images, components} {
+		if n := bytes.Count(first, []byte("source: "+source+"\n")); n != 2 {
+			t.Errorf("%s has %d rules, want one for digests and one for tags", source, n)
+		}
+	}
+	site.Releases[0].Components = map[string][]string{components5: {components5}}
+	if got := describe(site.Plan(nodeconfig.OpenShift)); !bytes.Equal(got, first) {
+		t.Errorf("the next major version changes the plan:\n%s", got)
 	}
 }
 

@@ -259,15 +259,16 @@ func (c *catalogSelection) filter(ctx context.Context, s *Set) error {
 // catalog. A catalog with a digest therefore stays in s, and the filtered catalog gets a tag.
 func (c *catalogSelection) replaceWhole(s *Set, made bundle.Made) string {
 	made.Image = c.image
+	platforms := s.Platforms[c.image]
 	s.Images = slices.DeleteFunc(s.Images, func(other string) bool { return sameImage(c.image, other) })
 	if repository, tag, d, _ := remote.Cut(c.image); d != "" { // read has checked the name
 		made.Image = repository + ":" + cmp.Or(tag, olm.FilteredTag(d))
-		s.Add(c.source, s.Platforms[c.image])
+		s.Add(c.source, platforms)
 		s.note("%s: the digest still names the whole catalog: give the cluster %s", c.image, made.Image)
 	}
 	delete(s.Records, c.image)
 	s.Record(made.Image, olm.Record{Catalog: true, OwnName: true, Filtered: true})
-	s.putMade(made, s.Platforms[c.image])
+	s.putMade(made, platforms)
 	return made.Image
 }
 

@@ -98,7 +98,17 @@ func TestReleaseUnderTheNamesOfOCMirror(t *testing.T) {
 	w.want(api.ReadyRequest{}, runsAll)
 	w.publish("4.20.2", "4.20.1") // under the names of the vendor, to which these mirrors do not lead
 	w.want(to("4.20.2"), "path 4.20.1 4.20.2", runsAll, "Release 4.20.2 4/4", "Signatures 1/1",
-		"problem no mirror of the cluster leads to this registry for "+home+", "+components)
+		"problem imagedigestmirrorset/release hides this registry for "+components,
+		"problem imagedigestmirrorset/release-images hides this registry for "+home)
+}
+
+func TestARuleForTagsHidesARuleForDigests(t *testing.T) {
+	w := newWorld(t)
+	w.turnOn("stable-4.20 4.20.1")
+	w.runs(w.publish("4.20.1"), "stable-4.20")
+	w.setup.MirrorSets = append(w.setup.MirrorSets, []byte(`{"kind": "ImageTagMirrorSet", "metadata": {"name": "old"},
+		"spec": {"imageTagMirrors": [{"source": "`+home+`", "mirrors": ["old.test/release"]}]}}`))
+	w.want(api.ReadyRequest{}, runsAll, "problem imagetagmirrorset/old hides this registry for "+home)
 }
 
 func TestImagesOfACluster(t *testing.T) {

@@ -41,7 +41,7 @@ func (k *readinessCheck) checkSettings(ctx context.Context) {
 			"registry, add that name to the setting names", listFirstNames(c.unmirrored), applyNodeConfig)
 	}
 	for _, set := range slices.Sorted(maps.Keys(c.hidden)) {
-		k.addProblem("%s hides this registry for %s, because machines use only the longest source: load all missing "+
+		k.addProblem("%s hides this registry for %s: machines use only the longest source, so load all missing "+
 			"images, and then run oc delete %[1]s, which drains the nodes", set, listFirstNames(c.hidden[set]))
 	}
 	for _, host := range c.hosts {

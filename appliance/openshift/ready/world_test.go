@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"path"
 	"strings"
 	"testing"
 	"time"
@@ -144,7 +145,8 @@ func (w *world) runs(r releasetest.Release, channel string) {
 }
 
 func mirrorSet(source, mirror string) []byte {
-	return fmt.Appendf(nil, `{"spec": {"imageDigestMirrors": [{"source": %q, "mirrors": [%q]}]}}`, source, mirror)
+	return fmt.Appendf(nil, `{"kind": "ImageDigestMirrorSet", "metadata": {"name": %q},
+		"spec": {"imageDigestMirrors": [{"source": %q, "mirrors": [%q]}]}}`, path.Base(mirror), source, mirror)
 }
 
 // summary returns the answer for an administrator, with one line for each item.
@@ -156,8 +158,8 @@ func (w *world) summary(q api.ReadyRequest) string {
 		w.t.Errorf("ready is %v with %v and %v", r.Ready, r.Missing, r.Problems)
 	}
 	var lines []string
-	for _, path := range r.Paths {
-		lines = append(lines, "path "+strings.Join(path, " "))
+	for _, versions := range r.Paths {
+		lines = append(lines, "path "+strings.Join(versions, " "))
 	}
 	for _, p := range r.Parts {
 		lines = append(lines, fmt.Sprintf("%s %d/%d", p.Name, p.Here, p.Needed))
