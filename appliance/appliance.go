@@ -223,7 +223,7 @@ func openDisk(
 		Settings: cfg, Version: Version(), Live: &a.live, Dir: a.dir, Log: log, Clock: clock, Kube: a.kube,
 		Offline: offline, Listener: a.publicListener, Polled: a.nodesPolled,
 		Usage: a.storage.Usage, Pressure: a.storage.LastPressure,
-		Location: a.storage.SharedLocation, Waiting: a.waitFor,
+		Location: a.storage.SharedLocation, OwnsBucket: a.storage.MayOwnBucket, Waiting: a.waitFor,
 	})
 	return a, nil
 }
@@ -402,7 +402,7 @@ func (a *Appliance) MetricsAddr() net.Addr {
 func (a *Appliance) Run(ctx context.Context) error {
 	a.storage.ExpectCheck()
 	asked := ctx.Done() // a node that leaves its cluster goes on after this until it has left
-	ctx, end := context.WithCancel(context.WithoutCancel(ctx))
+	ctx, end := context.WithCancel(cluster.Automatic(context.WithoutCancel(ctx)))
 	defer end()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
@@ -433,7 +433,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	g.Go(func() error { return a.objects.Run(ctx) })
 	g.Go(func() error { return a.directory.Run(ctx) })
 	if !a.cfg.Isolated {
-		g.Go(func() error { return a.joinFile.Run(ctx) })
+		g.Go(func() error { return a.joinFile.Run(cluster.Requested(ctx)) })
 		g.Go(func() error { return a.importer.Run(ctx) })
 		g.Go(func() error { return a.sites.Run(ctx) })
 		g.Go(func() error { return a.webhooks.Run(ctx) })
@@ -443,7 +443,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 		g.Go(func() error { return a.tls.Run(ctx) })
 	}
 	g.Go(func() error { return a.kubernetes.Run(ctx) })
-	g.Go(func() error { return a.jobs.Run(ctx) })
+	g.Go(func() error { return a.jobs.Run(cluster.Requested(ctx)) })
 	g.Go(func() error { return a.scans.Run(ctx) })
 	g.Go(func() error { return a.reporter.Run(ctx) })
 	g.Go(func() error { return a.kubeAPI.Run(ctx) })
@@ -482,6 +482,9 @@ func (a *Appliance) Close() error {
 	}
 	if a.storage != nil {
 		errs = append(errs, a.storage.Close())
+	}
+	if a.cluster != nil {
+		errs = append(errs, a.cluster.SetAside())
 	}
 	err := datadir.NamedError(errors.Join(errs...))
 	if a.dir != nil {
