@@ -57,6 +57,8 @@ type ImportReport struct {
 	Notes []string `json:"notes,omitempty"`
 	// Also lists other images that Source may mean. It is set only if Source names no registry.
 	Also []string `json:"also,omitempty"`
+	// Waiting is why the import pauses. Only a progress report has it.
+	Waiting string `json:"waiting,omitempty"`
 }
 
 // An ImportedImage is an image that was imported completely.

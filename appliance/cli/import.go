@@ -68,7 +68,12 @@ func importImages(c *cli.Context) error {
 	q.Filter.TagRegex = c.String("tag-regex")
 	q.Filter.Semver = c.String("semver")
 	m := cmdutil.NewMeter(c, "import")
-	r, err := client.Import(c.Context, q, func(p api.ImportReport) { m.Show(p.Bytes, p.TotalBytes) })
+	r, err := client.Import(c.Context, q, func(p api.ImportReport) {
+		m.Show(p.Bytes, p.TotalBytes)
+		if p.Waiting != "" {
+			m.ShowWait(errors.New(p.Waiting), remote.NotablePause)
+		}
+	})
 	if err != nil {
 		return m.Fail(err)
 	}

@@ -4,7 +4,10 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -26,6 +29,19 @@ func Configure(t *http.Transport) {
 	t.OnProxyConnectResponse = checkTunnel
 	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		return Dial(ctx, &net.Dialer{Timeout: dialTimeout, KeepAlive: keepAlive}, network, address)
+	}
+}
+
+// LimitUnacknowledged lets the connections of a new transport fail if sent bytes get no acknowledgement within limit.
+// Only the kernel can tell a dead upload from a slow one, and by default it waits for a quarter of an hour.
+func LimitUnacknowledged(t *http.Transport, limit time.Duration) {
+	control := func(_, _ string, c syscall.RawConn) error {
+		return c.Control(func(fd uintptr) { // without the option, the default applies
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(limit.Milliseconds()))
+		})
+	}
+	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		return Dial(ctx, &net.Dialer{Timeout: dialTimeout, KeepAlive: keepAlive, Control: control}, network, address)
 	}
 }
 

@@ -8,10 +8,10 @@ import (
 )
 
 // A request body must bring progressBytes within progressWindow; otherwise the request ends. A timeout for the whole
-// body would not let slow links push large layers.
+// body would not let slow links push large layers. Many uploads may share a line of 64 kbit/s.
 const (
 	progressWindow = time.Minute
-	progressBytes  = 60 << 10 // 1 KiB/s
+	progressBytes  = 8 << 10
 )
 
 // A deadlineBody is a request body that fails if it makes no progress. Its errors are *bodyReadError, which

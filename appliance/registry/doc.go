@@ -40,7 +40,7 @@
 //     is the only file that touches them. If a process has several handlers, the log entries of App go to the logger
 //     of the latest one.
 //   - There is no time limit for a request body, but it must make progress. [Handler] ends a request whose body
-//     brings less than 1 KiB/s for a minute. The server's ReadTimeout must be 0, because it would break long
+//     brings less than 8 KiB in a minute. The server's ReadTimeout must be 0, because it would break long
 //     uploads.
 //   - The handler must see the path as the client sent it. [net/http.ServeMux] would clean the path and redirect.
 package registry

@@ -20,8 +20,8 @@ const (
 	failuresMax = 3
 	pauseFirst  = time.Second
 	pauseMax    = time.Minute
-	// busyMax is the longest pause that a host can demand.
-	busyMax = time.Hour
+	// demandMax is the longest pause that a host can demand.
+	demandMax = time.Hour
 	// hostsMax is how many hosts and keys are remembered.
 	hostsMax = 1024
 )
@@ -82,12 +82,16 @@ func (k backoffKeys) forFailure(status int, err error) backoffKey {
 // backoffState has the failures of a key since the last good answer.
 type backoffState struct {
 	failures int
+	rounds   int       // the failures that came after the end of a pause
 	since    time.Time // of the first failure
 	last     Error
 	until    time.Time // when the requests may be sent again
 	// ofDelta means that the last failure was that of a delta. Then the whole layer may be asked for at once. If that
 	// fails too, the failures count together, so a short outage does not replace a delta by the whole layer.
 	ofDelta bool
+
+	probed   time.Time // when a job was last allowed to pass the pause
+	mayProbe bool      // the next request passes the pause
 }
 
 // paused returns the failure because of which a request must not be sent yet, or nil.
@@ -97,6 +101,11 @@ func (p *backoff) paused(of backoffKeys) (e *Error) {
 	for _, q := range []backoffKey{of.host, of.rate, of.object} {
 		h, _ := p.hosts.Get(q)
 		if h.ofDelta && !of.delta {
+			continue
+		}
+		if h.mayProbe {
+			h.mayProbe = false
+			p.hosts.Add(q, h)
 			continue
 		}
 		if left := time.Until(h.until); left > 0 && (e == nil || left > e.RetryAfter) {
@@ -114,9 +123,13 @@ func (p *backoff) failed(of backoffKeys, e *Error) {
 	defer p.mu.Unlock()
 	q, now := of.forFailure(e.Status, e.Err), time.Now()
 	h, _ := p.hosts.Get(q)
-	if now.Sub(h.until) > pauseMax { // earlier failures say nothing about this one
+	if h.failures == 0 || now.Sub(h.until) > pauseMax { // earlier failures say nothing about this one
 		h = backoffState{since: now}
 	}
+	if h.failures > 0 && !now.Before(h.until) {
+		h.rounds++
+	}
+	e.rounds = h.rounds
 	h.failures++
 	beyond := h.failures - failuresMax
 	if e.Status == http.StatusTooManyRequests {
@@ -125,15 +138,35 @@ func (p *backoff) failed(of backoffKeys, e *Error) {
 	if e.Demanded = e.RetryAfter > 0; !e.Demanded && beyond >= 0 {
 		e.RetryAfter = min(pauseFirst<<min(beyond, 6), max(now.Sub(h.since), pauseFirst), pauseMax)
 	}
+	if !e.Demanded && now.Sub(h.probed) < pauseMax { // the pause must be over when that job starts again
+		e.RetryAfter = min(e.RetryAfter, restartFirst/2)
+	}
+	if q == of.host {
+		e.probe = func() { p.allowProbe(q) }
+	}
 	e.general = q.path == ""
 	if h.failures >= failuresMax {
 		e.since = h.since
 	}
-	e.RetryAfter = min(e.RetryAfter, busyMax)
+	e.RetryAfter = min(e.RetryAfter, demandMax)
 	h.last = *e
 	h.until = now.Add(e.RetryAfter)
 	h.ofDelta = of.delta && q == of.object
 	p.hosts.Add(q, h)
+}
+
+// allowProbe lets one request in probeEvery pass the pause of a host, with either scheme. It is for a job that has no
+// other source. The pause remains for pulls, which have a stale tag or another source to go on with.
+func (p *backoff) allowProbe(of backoffKey) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, host, _ := strings.Cut(of.host, "://")
+	for _, q := range []backoffKey{{host: "https://" + host}, {host: "http://" + host}} {
+		if h, known := p.hosts.Get(q); known && !h.last.Demanded && time.Since(h.probed) >= probeEvery {
+			h.probed, h.mayProbe = time.Now(), true
+			p.hosts.Add(q, h)
+		}
+	}
 }
 
 // answered records that a request was answered, which ends the pauses for it. The pause after a 429 stays, because the
@@ -144,7 +177,10 @@ func (p *backoff) answered(of backoffKeys) {
 	for _, q := range []backoffKey{of.host, of.rate, of.object} {
 		h, known := p.hosts.Get(q)
 		throttled := h.last.Status == http.StatusTooManyRequests && time.Now().Before(h.until)
-		if known && !throttled {
+		if throttled {
+			h.failures, h.last.since = 0, time.Time{}
+			p.hosts.Add(q, h)
+		} else if known {
 			p.hosts.Remove(q)
 		}
 	}
@@ -154,7 +190,7 @@ func (p *backoff) answered(of backoffKeys) {
 func retryAfter(h http.Header) time.Duration {
 	v := h.Get("Retry-After")
 	if seconds, err := strconv.Atoi(v); err == nil {
-		return time.Duration(min(max(seconds, 0), int(busyMax.Seconds()))) * time.Second
+		return time.Duration(min(max(seconds, 0), int(demandMax.Seconds()))) * time.Second
 	}
 	if at, err := http.ParseTime(v); err == nil {
 		return max(time.Until(at), 0)

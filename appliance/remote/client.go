@@ -50,12 +50,13 @@ type Client struct {
 	backoff   backoff
 	statuses  hostStatuses
 	sessions  lru.Cache[sessionKey, session]
-	logins    wait.Locks[sessionKey]       // held while a job opens the session
-	slots     lru.Cache[string, *slotPool] // by registry
+	logins    wait.Locks[sessionKey]      // held while a job opens the session
+	traffic   lru.Cache[string, *traffic] // by registry
 	passwords lru.Cache[hostLogin, *passwordState]
 	admitted  lru.Cache[string, Login]  // for each repository, the login of the last successful request
 	formats   lru.Cache[string, string] // for each registry, the format of its deltas; "" if it has none
 	referring lru.Cache[string, bool]   // the repositories that have responded to the referrers API
+	tagOf     lru.Cache[string, string] // by NAME@DIGEST, for the registries that send no digest
 }
 
 // New returns a Client. It connects to no registry yet.
@@ -79,8 +80,9 @@ func New(cfg Config) (*Client, error) {
 		cfg: cfg, sessions: lru.New[sessionKey, session](sessionsMax), admitted: lru.New[string, Login](sessionsMax),
 		formats: lru.New[string, string](hostsMax), referring: lru.New[string, bool](hostsMax),
 	}
+	c.tagOf = lru.New[string, string](sessionsMax)
 	c.passwords = lru.New[hostLogin, *passwordState](hostsMax)
-	c.slots = lru.New[string, *slotPool](hostsMax)
+	c.traffic = lru.New[string, *traffic](hostsMax)
 	c.statuses.hosts = lru.New[string, hostStatus](hostsMax)
 	c.backoff.hosts = lru.New[backoffKey, backoffState](hostsMax)
 	return c, nil
@@ -123,6 +125,13 @@ func Parse(repository string) (string, error) {
 func (c *Client) Manifest(
 	ctx context.Context, r Repository, d digest.Digest,
 ) (mediaType string, payload []byte, err error) {
+	if tag, known := c.tagOf.Get(r.Name + "@" + d.String()); known { // Ollama's registry serves manifests only by tag
+		mediaType, payload, err = c.manifest(ctx, r, tag)
+		moved := err == nil && digest.FromBytes(payload) != d
+		if !moved && !Missing(err) {
+			return mediaType, payload, err
+		}
+	}
 	if mediaType, payload, err = c.manifest(ctx, r, d.String()); err != nil {
 		return "", nil, err
 	}
@@ -298,7 +307,9 @@ func (c *Client) ask(
 			break
 		}
 	}
-	return nil, c.conclude(ctx, q, &tried)
+	e := c.conclude(ctx, q, &tried)
+	e.ofBlob = strings.HasPrefix(what, "blobs/")
+	return nil, e
 }
 
 // tryLogin sends a request with one login, and records the result for the status.

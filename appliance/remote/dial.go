@@ -14,26 +14,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/outbound"
 )
 
-const (
-	// dialMax is the timeout for connecting. dialMax plus answerMax is less than the timeouts of clients. So if a registry
-	// does not answer, there is still time to try the next source.
-	dialMax = 10 * time.Second
-	// answerMax is how long a registry may take to begin its answer, unless the request is for a blob.
-	answerMax = 15 * time.Second
-	// headerBytesMax is the size of the largest header of an answer.
-	headerBytesMax = 256 << 10
-)
-
-// BlobMax is how long a registry may take to begin its answer to a request for a blob. Registries that are caches
-// themselves, such as Nexus, fetch the whole layer first. Some discard the partial layer if the client hangs up, so
-// that a client with less patience never gets the layer.
-const BlobMax = 10 * time.Minute
+// headerBytesMax is the size of the largest header of an answer.
+const headerBytesMax = 256 << 10
 
 // errHidden is returned for an address that no registry has.
 var errHidden = errors.New("its name leads to an address of this machine alone, or of its cloud's metadata service")
@@ -233,6 +220,12 @@ func (t *Transport) CloseIdleConnections() { t.pool.Load().closeIdle() }
 func forBlob(r *http.Request) bool {
 	r = firstRequest(r)
 	return r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/blobs/")
+}
+
+// forLogin reports whether a request is for the root of the API or for a token, and not for an object.
+func forLogin(r *http.Request) bool {
+	below, is := strings.CutPrefix(firstRequest(r).URL.Path, "/v2/")
+	return !is || !strings.Contains(below, "/") && below != "_catalog"
 }
 
 // firstRequest returns the request that was redirected to r, or r itself.

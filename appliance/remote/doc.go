@@ -15,9 +15,9 @@
 // A [Job] works on several images at once with [Overlap]. The Client limits the concurrent requests of all jobs to one
 // registry.
 //
-// The Client repeats a request only with a new token or with fewer slots, and a [Transport] only for a blob that does
-// not begin. Callers repeat requests with a [Retry], after the failures that are [Temporary]. [Client.Outage] tells
-// since when a registry fails.
+// Callers repeat requests with a [Retry]. The file patience.go has the whole rule for waiting. The Client itself repeats
+// only a part of a request: a token, a page of a list, or a blob that does not begin. [Client.Outage] tells since when
+// a registry fails.
 //
 // Callers must not compare statuses to find out whether an object exists. [Nonexistent], [Missing] and [Absent] do
 // that, and none of them is true for a rejected login.

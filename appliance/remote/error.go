@@ -45,6 +45,7 @@ type Error struct {
 	By         string        // the host that has failed, if the registry redirected the request to another host
 	Status     int           // the HTTP status of the answer; 0 if there was no valid answer
 	RetryAfter time.Duration // how long the registry will not be asked again; 0 means that it may be asked at once
+	Renewal    time.Time     // when the registry accepts requests again after a 429; zero if it does not say
 	Demanded   bool          // the registry itself has set RetryAfter
 	Verdict    string        // set if the gate or a block of another Skerry denies the image; Err has the reason
 	Err        error         // the cause; may be nil
@@ -60,6 +61,12 @@ type Error struct {
 	ofName      bool      // nothing shows that a login is wrong, so a 401 or a 403 concerns the repository
 	despite     *Error    // the failure of another login or mirror, which may have the object; may be nil
 	since       time.Time // when the failures began, if there were several in a row
+	rounds      int       // how many pauses have passed since then
+
+	overload bool     // see [traffic.showsOverload]
+	ofBlob   bool     // the request, or the one that needed this login, is for a blob
+	traffic  *traffic // of the registry; may be nil
+	probe    func()   // lets one request pass the pause of the host; nil if the host does not pause
 }
 
 // Error implements error.
@@ -78,6 +85,8 @@ func (e *Error) Error() string {
 		text += fmt.Sprintf(" returned %d %s", e.Status, http.StatusText(e.Status))
 	case errors.As(e.Err, new(*outbound.ProxyError)):
 		text += " was not reached"
+	case errors.As(e.Err, new(brokenBodyError)), errors.Is(e.Err, errDrips):
+		text += " did not send its whole response"
 	default:
 		text += " did not respond as a registry"
 	}
@@ -85,7 +94,8 @@ func (e *Error) Error() string {
 		text += ": " + e.Err.Error()
 	}
 	if e.RetryAfter > 0 {
-		text += fmt.Sprintf("; a new attempt is possible in %v", (e.RetryAfter + time.Second - 1).Truncate(time.Second))
+		left := max(e.RetryAfter, time.Until(e.Renewal))
+		text += fmt.Sprintf("; a new attempt is possible in %v", (left + time.Second - 1).Truncate(time.Second))
 	}
 	if e.despite != nil {
 		text += "; the image may exist, because " + e.despite.Error()

@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"sync/atomic"
-
-	"skerry.dev/skerry/appliance/trace"
 )
 
 // errPlain is returned instead of sending a login, or fetching an image, over an unencrypted connection.
@@ -15,8 +13,8 @@ var errPlain = errors.New("registry uses plain HTTP; to allow that, mark it as i
 // A guardTransport checks every request before it is sent: to a registry, to its token service, and to the hosts that
 // it redirects to.
 type guardTransport struct {
-	patience *backoff
-	slots    *slotPool
+	backoff  *backoff
+	traffic  *traffic
 	host     string // of the registry
 	insecure bool
 	login    Login
@@ -43,7 +41,19 @@ func (g *guardTransport) secrets() []string { return append(g.login.secrets(), g
 
 // RoundTrip implements [http.RoundTripper]. It returns an [Error] if the host is busy or fails.
 func (g *guardTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	return withNames(r, g.send)
+	// A login is several requests in a row. Under a limit on requests, it would never succeed as a whole.
+	forToken := forLogin(r) && r.URL.Path != "/v2/" && r.Body == nil
+	for retry := new(Retry); ; {
+		answer, err := withNames(r, g.send)
+		if !forToken || !mayBeRateLimit(err) || !retry.Within(r.Context(), err, tokenMax) {
+			return answer, err
+		}
+	}
+}
+
+func mayBeRateLimit(err error) bool {
+	e, is := errors.AsType[*Error](err)
+	return is && (e.Status == http.StatusTooManyRequests || e.Status == http.StatusServiceUnavailable)
 }
 
 // send sends a request, unless the host is pausing or must not see the login.
@@ -56,7 +66,7 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 		return nil, priorityError{&Error{From: r.URL.Host, Status: http.StatusUnauthorized, Err: why}}
 	}
 	q := backoffKeysOf(r, g.login)
-	if e := g.patience.paused(q); e != nil {
+	if e := g.backoff.paused(q); e != nil {
 		return nil, ranked(r, e)
 	}
 	g.tokens.note(r)
@@ -67,7 +77,8 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 	if r.URL.Host != g.host {
 		next = g.sent
 	}
-	answer, err := trace.RoundTrip(next, r, r.URL.Host)
+	g.traffic.watchUpload(r)
+	answer, err := g.traffic.roundTrip(next, r)
 	if err != nil {
 		if abandoned(r.Context()) { //nolint:contextcheck // the context of the request
 			return nil, err
@@ -78,6 +89,7 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 		// During the pause, requests with other logins get this error, too.
 		return nil, g.failed(r, q, &Error{From: r.URL.Host, Err: redactError(err, g.secrets())})
 	}
+	acceptMissingRoot(r, answer)
 	if r.URL.Path == "/v2/" && (answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusUnauthorized) {
 		g.deltas(answer.Header.Get(HeadDeltas))
 		g.challenged.CompareAndSwap(false, answer.StatusCode == http.StatusUnauthorized)
@@ -86,18 +98,19 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 	if isIntercepted(r, answer) {
 		g.intercepted.Store(true)
 	}
-	answer.Body = transientErrorBody{answer.Body}
 	if link := g.link(); link != nil {
 		answer.Body = link.Count(answer.Body)
 	}
 	if !temporaryStatus(answer.StatusCode) {
-		g.patience.answered(q)
+		g.backoff.answered(q)
+		g.traffic.recordResponse(r, answer.StatusCode)
 		return answer, nil
 	}
 	why := reasonIn(answer.Body, g.secrets())
 	_ = answer.Body.Close()
 	e := &Error{From: r.URL.Host, Status: answer.StatusCode, RetryAfter: retryAfter(answer.Header), Err: why}
 	e.Verdict = answer.Header.Get(verdictHeader)
+	e.Renewal = renewalOf(answer)
 	return nil, g.failed(r, q, e)
 }
 
@@ -107,9 +120,17 @@ func (g *guardTransport) failed(r *http.Request, q backoffKeys, e *Error) error 
 		e.general = true
 		return e
 	}
-	g.patience.failed(q, e)
-	if e.Status == http.StatusTooManyRequests {
-		g.slots.throttled(e.RetryAfter)
+	// A web page of another host says nothing about the limits of the registry. The storage of its blobs does.
+	thirdParty := redirected(r) != "" && !forBlob(r)
+	e.traffic = g.traffic
+	e.overload = !thirdParty && g.traffic.showsOverload(r, e)
+	if e.overload && e.Status != http.StatusTooManyRequests && e.RetryAfter == 0 {
+		g.traffic.slots.overloaded(r, e)
+		return ranked(r, e) // neither the host nor the object has failed, so neither pauses
+	}
+	g.backoff.failed(q, e)
+	if e.overload {
+		g.traffic.slots.overloaded(r, e)
 	}
 	if r.Response == nil && !e.general && (e.Status == 0 || e.RetryAfter > 0) {
 		g.doubted.Store(true)

@@ -224,8 +224,14 @@ func (c *Client) page(
 		next, err = readPage(r, what, answer, take)
 		return err
 	}
-	err = c.askDocument(ctx, r, http.MethodGet, strings.TrimSuffix(what, "?"), accepted(), read)
-	return next, err
+	// Under a limit on requests, a list that starts again would never reach its last page.
+	for retry := new(Retry); ; {
+		err = c.askDocument(ctx, r, http.MethodGet, strings.TrimSuffix(what, "?"), accepted(), read)
+		limited := InJob(ctx) && Overloaded(err) && c.trafficOf(r.Name).advanced.within(lately)
+		if !limited || !retry.Again(ctx, err) {
+			return next, err
+		}
+	}
 }
 
 // readPage returns the results of [Client.page] for a response.

@@ -21,6 +21,7 @@ import (
 type Pusher struct {
 	client   *Client
 	actions  string
+	job      Job                        // holds the slots
 	mu       sync.Mutex                 // held during a login, so that concurrent requests share it
 	sessions lru.Cache[string, session] // by repository and scopes
 }
@@ -43,7 +44,16 @@ var errPushStalled = errors.New("the registry accepted no data and did not respo
 // connection fails, or if the status is 401 or [Temporary]. A 401 after an accepted login is [Nonexistent]. Do returns
 // all other responses, with a body that is in memory. The body of a failure is its reason as plain text. Do does not
 // close the request's body, and does not read it after it has returned.
-func (p *Pusher) Do(r Repository, q *http.Request) (*http.Response, error) {
+func (p *Pusher) Do(r Repository, q *http.Request) (answer *http.Response, err error) {
+	send := func(ctx context.Context) (err error) {
+		answer, err = p.send(r, q.WithContext(ctx)) //nolint:bodyclose // the caller closes it
+		return err
+	}
+	err = p.client.trafficOf(r.Name).slots.use(q.Context(), &slot{job: &p.job, lane: blobLane}, send)
+	return answer, err
+}
+
+func (p *Pusher) send(r Repository, q *http.Request) (*http.Response, error) {
 	s, err := p.session(r, q)
 	if err != nil {
 		return nil, err

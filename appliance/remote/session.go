@@ -201,11 +201,11 @@ func (c *Client) logIn(ctx context.Context, q request, login Login, scopes ...st
 		auth = authn.FromConfig(login.auth)
 	}
 	g := &guardTransport{
-		patience: &c.backoff, host: host, insecure: r.Insecure, login: login, via: c.via(), next: next, sent: sent,
-		slots:  c.slotsOf(host),
-		link:   func() *Link { return c.cfg.Link(host) },
-		deltas: func(format string) { c.formats.Add(host, format) },
-		knows:  func(realm string) bool { return r.Logins.maySendLogin(login, host, realm) },
+		backoff: &c.backoff, host: host, insecure: r.Insecure, login: login, via: c.via(), next: next, sent: sent,
+		traffic: c.trafficOf(host),
+		link:    func() *Link { return c.cfg.Link(host) },
+		deltas:  func(format string) { c.formats.Add(host, format) },
+		knows:   func(realm string) bool { return r.Logins.maySendLogin(login, host, realm) },
 	}
 	guarded := transport.NewUserAgent(catalogAuthTransport{g}, c.cfg.Agent)
 	logged, err := transport.NewWithContext(ctx, at.Registry, auth, guarded, scopes)

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -9,90 +10,175 @@ import (
 	"skerry.dev/skerry/appliance/wait"
 )
 
-// RequestsMax is how many requests all jobs together send to one registry at once.
+// RequestsMax is how many requests all jobs together send to one registry at once. A further job still sends one.
 const RequestsMax = 8
 
-// reducedFor is how long a registry has fewer slots after a 429. It exceeds the three pauses that lead to a single
-// slot, so a request that always gets 429 fails in the end.
-const reducedFor = 5 * pauseMax
+const (
+	// After a reduction, one slot returns with the first success after growFirst. That time doubles with each further
+	// reduction, up to growMax, so a fixed limit is tried rarely.
+	growFirst, growMax = time.Second, 30 * time.Second
+	// reducedFor is how long after the last reduction all slots return.
+	reducedFor = 5 * time.Minute
+	// rejectedMax is how many failed objects a lane remembers.
+	rejectedMax = 64
+)
+
+// A lane is a kind of request that has a limit of its own, because registries limit manifests and blobs separately.
+type lane int
+
+const (
+	documentLane lane = iota
+	blobLane
+	lanes
+)
 
 // A slot is the right to one request.
 type slot struct {
 	job      *Job
-	download bool
+	lane     lane
+	download bool      // the request may take hours
 	rank     time.Time // the earliest gets the next free slot
 	granted  chan struct{}
-	reduced  bool // the limit was reduced while the slot was held; guarded by slotPool.mu
 }
 
 // A slotPool has the slots of one registry. The zero value has [RequestsMax]. It is safe for concurrent use.
 //
-// A 429 can mean too many requests at once, or too many in an hour, and the response does not show which. So the pool
-// pauses and halves its slots. If a single request still gets 429, concurrency is not the cause. Then the pool does
-// nothing, and the caller gets the error with the pause of [backoff].
+// An overload can mean too many requests at once, or too many in a second, and the response does not show which. So the
+// lane pauses, and halves its slots. The pool never ends a request; [Retry] does.
 type slotPool struct {
 	mu      sync.Mutex // guards all fields
 	held    []*slot
 	waiting []*slot // sorted by rank
+	lanes   [lanes]laneLimit
+}
 
+// A laneLimit is what overloads have left of the slots of a lane.
+type laneLimit struct {
 	pausedUntil  time.Time
 	reducedUntil time.Time
 	reducedTo    int
+	growAt       time.Time
+	growEvery    time.Duration
+	rejected     []string // the paths that have failed last
 }
 
-// acquire waits until s is granted. The caller must release s, unless acquire returns the error of ctx.
-func (p *slotPool) acquire(ctx context.Context, s *slot) error {
+// slots returns the limit without the pause.
+func (l *laneLimit) slots() int {
+	if time.Now().Before(l.reducedUntil) {
+		return l.reducedTo
+	}
+	return RequestsMax
+}
+
+func (l *laneLimit) paused() bool { return time.Now().Before(l.pausedUntil) }
+
+func (l *laneLimit) reduce(to int) {
+	now := time.Now()
+	if now.After(l.reducedUntil) {
+		l.growEvery = 0
+	}
+	l.growEvery = min(max(2*l.growEvery, growFirst), growMax)
+	l.reducedTo, l.reducedUntil, l.growAt = to, now.Add(reducedFor), now.Add(l.growEvery)
+}
+
+func (l *laneLimit) grow() {
+	if now := time.Now(); l.slots() < RequestsMax && now.After(l.growAt) {
+		l.reducedTo++
+		l.growAt = now.Add(l.growEvery)
+	}
+}
+
+// failsAgain records the failure of a path, and reports whether that path has failed before.
+func (l *laneLimit) failsAgain(path string) bool {
+	if slices.Contains(l.rejected, path) {
+		return true
+	}
+	l.rejected = append(l.rejected[max(len(l.rejected)-rejectedMax+1, 0):], path)
+	return false
+}
+
+// use calls request while it holds s.
+func (p *slotPool) use(ctx context.Context, s *slot, request func(context.Context) error) error {
+	s.rank, s.granted = time.Now(), make(chan struct{})
+	if t := turnOf(ctx); t != nil {
+		s.rank = t.began
+	}
+	p.enqueue(s)
+	err := wait.Closed(ctx, s.granted)
+	if err == nil {
+		err = request(context.WithValue(ctx, slotKey{}, s))
+	}
+	p.release(s, err == nil)
+	return err
+}
+
+func (p *slotPool) enqueue(s *slot) {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	at := len(p.waiting)
 	for at > 0 && p.waiting[at-1].rank.After(s.rank) {
 		at--
 	}
 	p.waiting = slices.Insert(p.waiting, at, s)
 	p.grantLocked()
-	p.mu.Unlock()
-
-	err := wait.Closed(ctx, s.granted)
-	if err != nil {
-		p.release(s)
-	}
-	return err
 }
 
-// release removes a held or a waiting slot. It reports whether the limit was reduced while s was held.
-func (p *slotPool) release(s *slot) (reduced bool) {
+// release removes a held or a waiting slot.
+func (p *slotPool) release(s *slot, succeeded bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	isReleased := func(other *slot) bool { return other == s }
 	p.held = slices.DeleteFunc(p.held, isReleased)
 	p.waiting = slices.DeleteFunc(p.waiting, isReleased)
+	if succeeded {
+		p.lanes[s.lane].grow()
+	}
 	p.grantLocked()
-	return s.reduced
 }
 
-// throttled records that any request, also that of a pull, has got a 429 with this pause.
-func (p *slotPool) throttled(pause time.Duration) {
+// inUse reports whether a slot of the lane is held.
+func (p *slotPool) inUse(of lane) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if pause > pauseMax { // a quota is used up, and the requests that it does not count may go on
-		pause = pauseFirst
-	}
-	now := time.Now()
-	switch {
-	case now.Before(p.pausedUntil), len(p.held) > p.limitLocked(): // the last reduction has had no effect yet
-	case len(p.held) <= 1:
+	return p.heldLocked(of) > 0
+}
+
+// overloaded records that any request, also that of a pull, has failed by an overload.
+func (p *slotPool) overloaded(r *http.Request, e *Error) {
+	of := laneOf(r)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l, held := &p.lanes[of], p.heldLocked(of)
+	if held == 0 { // the responses to pulls must not stop the jobs for ever
 		return
-	default:
-		p.reducedTo = (len(p.held) + 1) / 2
-		p.reducedUntil = now.Add(reducedFor)
-		for _, s := range p.held {
-			s.reduced = true
-		}
 	}
-	// Without a held slot, the 429 is that of a pull. Such responses must not stop the jobs for ever.
-	if until := now.Add(pause); until.After(p.pausedUntil) && len(p.held) > 0 {
-		p.pausedUntil = until
+	// A quota is used up. The requests that it does not count may go on, and [backoff] holds back the others.
+	lasts := !e.since.IsZero() && time.Since(e.since) > lately && held == 1
+	if e.RetryAfter > pauseMax || lasts {
+		return
+	}
+	mayBeDamaged := e.Status != http.StatusTooManyRequests && l.failsAgain(r.URL.Path)
+	reducing := l.paused() || held > l.slots() // the last reduction has had no effect yet
+	if !mayBeDamaged && !reducing {
+		l.reduce((held + 1) / 2)
+	}
+	// The lane pauses a little longer than the request, so that the request keeps its rank.
+	pause := max(e.RetryAfter, retryFirst) + 10*time.Millisecond
+	if until := time.Now().Add(pause); until.After(l.pausedUntil) {
+		l.pausedUntil = until
 		time.AfterFunc(pause, p.resume)
 	}
+}
+
+// laneOf returns the lane of a request. The request of a shared download does not know the slot of its job.
+func laneOf(r *http.Request) lane {
+	if s, is := r.Context().Value(slotKey{}).(*slot); is {
+		return s.lane
+	}
+	if forBlob(r) {
+		return blobLane
+	}
+	return documentLane
 }
 
 func (p *slotPool) resume() {
@@ -101,20 +187,19 @@ func (p *slotPool) resume() {
 	p.grantLocked()
 }
 
-func (p *slotPool) limitLocked() int {
-	if time.Now().Before(p.reducedUntil) {
-		return p.reducedTo
+func (p *slotPool) heldLocked(of lane) (n int) {
+	for _, s := range p.held {
+		if s.lane == of {
+			n++
+		}
 	}
-	return RequestsMax
+	return n
 }
 
-// grantLocked gives the free slots to the waiting requests.
+// grantLocked gives slots to waiting requests, first to those whose job has none.
 func (p *slotPool) grantLocked() {
-	if time.Now().Before(p.pausedUntil) {
-		return
-	}
-	for limit := p.limitLocked(); len(p.held) < limit; {
-		at := slices.IndexFunc(p.waiting, func(s *slot) bool { return p.admitsLocked(s, limit) })
+	for {
+		at := p.nextLocked()
 		if at < 0 {
 			return
 		}
@@ -125,23 +210,42 @@ func (p *slotPool) grantLocked() {
 	}
 }
 
-// admitsLocked reports whether s may take a free slot. A download can hold its slot for hours. So the downloads of one
-// job take 6 of 8 slots, and those of all background jobs together take 7.
-func (p *slotPool) admitsLocked(s *slot, limit int) bool {
-	if !s.download {
-		return true
+// nextLocked returns the position of the waiting request that gets a slot now, or -1. A download can hold its slot for
+// hours. So a job without a slot may exceed [RequestsMax], and the downloads of one job take 6 of 8 slots.
+func (p *slotPool) nextLocked() int {
+	var open [lanes]bool
+	var downloadsMax [lanes]int
+	for of := range lanes {
+		limit := p.lanes[of].slots()
+		full := limit < RequestsMax && p.heldLocked(of) >= limit
+		open[of] = !full && !p.lanes[of].paused()
+		downloadsMax[of] = max(limit*3/4, 1)
 	}
-	var ofJob, inBackground int
-	for _, other := range p.held {
-		if other.download && other.job == s.job {
-			ofJob++
+	next := -1
+	for at, s := range p.waiting {
+		if !open[s.lane] {
+			continue
 		}
-		if other.download && other.job.Background {
-			inBackground++
+		held, downloads := p.heldByLocked(s.job)
+		if held == 0 {
+			return at
+		}
+		fits := !s.download || downloads < downloadsMax[s.lane]
+		if next < 0 && fits && len(p.held) < RequestsMax {
+			next = at
 		}
 	}
-	if s.job.Background && inBackground >= max(limit-1, 1) {
-		return false
+	return next
+}
+
+func (p *slotPool) heldByLocked(job *Job) (all, downloads int) {
+	for _, s := range p.held {
+		if s.job == job {
+			all++
+		}
+		if s.job == job && s.download {
+			downloads++
+		}
 	}
-	return ofJob < max(limit*3/4, 1)
+	return all, downloads
 }

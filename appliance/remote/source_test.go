@@ -22,7 +22,7 @@ func sourceOf(c *remote.Client, all ...remote.Repository) *source.Registry {
 		for _, r := range all {
 			var retry remote.Retry
 			err := f(r)
-			for retry.Again(ctx, err, remote.ShortFailure) {
+			for retry.Again(ctx, err) {
 				err = f(r)
 			}
 			if err == nil {

@@ -3,7 +3,6 @@ package remote
 import (
 	"bufio"
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"time"
@@ -12,15 +11,8 @@ import (
 // A link that changes its address, or a firewall that loses its state, kills all connections without a reset. This
 // file detects that, and replaces them.
 
-const (
-	// suspectAfter is how long a failed request must have waited, so that the other connections are replaced, too.
-	suspectAfter = 2 * time.Second
-	// silenceMax is how long a download may receive nothing. Then its request is sent again, or its body fails.
-	silenceMax = 45 * time.Second
-)
-
-// errStalled ends a download that receives nothing.
-var errStalled = errors.New("the connection stalled: no data was received")
+// suspectAfter is how long a failed request must have waited, so that the other connections are replaced, too.
+const suspectAfter = 2 * time.Second
 
 // A pool has the connections of a [Transport].
 type pool struct{ soon, late *http.Transport } // late is for blobs
@@ -147,21 +139,18 @@ func (a *blobAttempt) abandon() {
 	}
 }
 
-// A blobBody fails if a read receives nothing within silenceMax.
+// A blobBody is a body whose first byte has arrived.
 type blobBody struct {
 	from   *bufio.Reader
 	err    error // of the first byte
 	body   io.Closer
 	cancel context.CancelCauseFunc
-	silent *time.Timer
 }
 
 // awaitBody returns when the first byte of body has arrived, or when body has ended.
 func awaitBody(body io.ReadCloser, cancel context.CancelCauseFunc) *blobBody {
 	b := &blobBody{from: bufio.NewReaderSize(body, 1), body: body, cancel: cancel} // larger reads bypass the buffer
 	_, b.err = b.from.Peek(1)
-	b.silent = time.AfterFunc(silenceMax, func() { cancel(errStalled) })
-	b.silent.Stop()
 	return b
 }
 
@@ -170,12 +159,7 @@ func (b *blobBody) Read(p []byte) (int, error) {
 	if b.err != nil {
 		return 0, b.err
 	}
-	b.silent.Reset(silenceMax)
-	n, err := b.from.Read(p)
-	if !b.silent.Stop() {
-		err = errStalled
-	}
-	return n, err
+	return b.from.Read(p)
 }
 
 // Close implements [io.Closer].

@@ -74,9 +74,10 @@ func stall(t *testing.T, diesAfter time.Duration) {
 	network := NewNetwork()
 	network.dial = f.dial
 	network.Log = slog.New(slog.NewTextHandler(&log, nil))
-	client := &http.Client{Transport: network.Over(&http.Transport{}, "")}
+	over := network.Over(&http.Transport{}, "")
 	fetch := func() bool {
-		answer, err := client.Get("http://registry.test/v2/app/blobs/sha256:0")
+		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://registry.test/v2/app/blobs/sha256:0", nil)
+		answer, err := new(traffic).roundTrip(over, r)
 		if err != nil {
 			return false
 		}

@@ -68,7 +68,7 @@ func (f *foreignRegistry) send(repository string, r *http.Request, optional bool
 		if statusOf(err) == 0 && remote.Temporary(err) { // a push would not reach the registry either
 			return f.send(repository, r, false)
 		}
-		if !retry.Again(r.Context(), err, remote.ShortFailure) {
+		if !retry.Within(r.Context(), err, remote.ShortFailure) {
 			return answer, err
 		}
 	}

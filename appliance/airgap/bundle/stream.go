@@ -7,22 +7,11 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/remote"
 )
-
-const (
-	// stalledAfter is how long a connection may deliver no byte before it counts as dead.
-	stalledAfter = time.Minute
-	// beginMax is the timeout for the first byte. It is longer than the timeout of the remote client, because the client's
-	// error is more specific.
-	beginMax = remote.BlobMax + time.Minute
-)
-
-var errStalled = errors.New("the connection stalled: no data arrived for too long")
 
 // permanentError marks an error that a retry cannot fix, such as a failed write to the local disk.
 type permanentError struct{ error }
@@ -80,7 +69,7 @@ func (r Registries) stream(
 
 // streamRange downloads a part of a blob. It resumes after temporary errors.
 func (r Registries) streamRange(ctx context.Context, rest blobRange, to blobSink) error {
-	p := r.newRetryPolicy(rest.from)
+	retry := r.newRetry()
 	for rest.Length > 0 {
 		before := rest.Offset
 		err := r.Client.WithSlot(ctx, rest.from.Name, func(ctx context.Context) error {
@@ -89,14 +78,7 @@ func (r Registries) streamRange(ctx context.Context, rest blobRange, to blobSink
 		if err == nil {
 			return nil
 		}
-		advanced := rest.Offset > before
-		if advanced {
-			p = r.newRetryPolicy(rest.from)
-		}
-		if advanced && errors.Is(err, io.ErrUnexpectedEOF) { // perhaps without a length, so that nothing has broken
-			continue
-		}
-		if errors.As(err, new(permanentError)) || !p.waitToRetry(ctx, err) {
+		if errors.As(err, new(permanentError)) || !retry.Resume(ctx, rest.Offset-before, err) {
 			return fmt.Errorf("fetch %s: %w", rest.Digest, cmp.Or(ctx.Err(), err))
 		}
 	}
@@ -105,20 +87,15 @@ func (r Registries) streamRange(ctx context.Context, rest blobRange, to blobSink
 
 // streamSome makes one request for streamRange, and advances rest.
 func (r Registries) streamSome(ctx context.Context, rest *blobRange, to blobSink) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stalled := time.AfterFunc(beginMax, func() { cancel(errStalled) })
-	defer stalled.Stop()
 	body, err := r.openRange(ctx, *rest)
 	if err != nil {
-		return errors.Join(err, context.Cause(ctx))
+		return err
 	}
 	defer body.Close()
 	for rest.Length > 0 {
 		buf := to.buffer()
 		got, err := body.Read(buf[:min(rest.Length, int64(len(buf)))])
 		if got > 0 {
-			stalled.Reset(stalledAfter)
 			rest.advance(int64(got))
 			if err := to.filled(got); err != nil {
 				return permanentError{err}
@@ -128,7 +105,7 @@ func (r Registries) streamSome(ctx context.Context, rest *blobRange, to blobSink
 			if errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF
 			}
-			return &remote.Error{From: rest.from.Name, Err: errors.Join(err, context.Cause(ctx))}
+			return &remote.Error{From: rest.from.Name, Err: err}
 		}
 	}
 	return nil

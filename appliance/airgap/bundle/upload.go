@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // resumeMin is the size in bytes from which a blob is sent in a resumable upload. For a smaller blob, the extra
@@ -26,6 +28,58 @@ type upload struct {
 	location string
 	size     int64 // of the blob, in bytes
 	has      int64 // the number of bytes that the registry has received
+}
+
+// upload is [Target.push] for a Skerry. After a failure of the line, it continues with what the registry has kept. Then
+// a small blob also gets a resumable upload, because the line may never be up for long enough.
+func (t Target) upload(
+	ctx context.Context, repository string, b Blob, open func(at int64) (io.ReadCloser, error),
+) error {
+	var failed error
+	if b.Size < resumeMin {
+		if failed = t.pushWhole(ctx, repository, b, open); !remote.Temporary(failed) {
+			return failed
+		}
+	}
+	retry := remote.Retry{Command: true, Waits: t.Waits}
+	var most int64 // that the registry has had
+	for restarted := false; ; {
+		u, err := t.begin(ctx, repository, b, nil)
+		if u == nil {
+			return err
+		}
+		at := u.has
+		if remote.Temporary(failed) && !retry.Resume(ctx, max(at-most, 0), failed) {
+			return failed
+		}
+		most = max(most, at)
+		switch failed = u.finish(ctx, b, open); {
+		case remote.Temporary(failed):
+		case restarted:
+			return failed
+		case at > 0 && wrongBytes(failed): // the kept beginning was damaged, and the registry has dropped it
+			restarted, most = true, 0
+		case statusOf(failed) == http.StatusNotFound: // the commit was repeated, because its response was lost
+			restarted = true
+		default:
+			return failed
+		}
+	}
+}
+
+// finish sends the rest of the blob, and commits it.
+func (u *upload) finish(ctx context.Context, b Blob, open func(at int64) (io.ReadCloser, error)) error {
+	body, err := open(u.has)
+	if err != nil {
+		return err
+	}
+	if u.has < b.Size {
+		err = u.add(ctx, nil, body, b.Size-u.has)
+	}
+	if err = errors.Join(err, closeSent(body)); err != nil {
+		return err
+	}
+	return u.commit(ctx, b)
 }
 
 // begin starts or resumes an upload. It returns nil and no error if no upload is needed: the registry has mounted the

@@ -69,7 +69,7 @@ func (u Updates) get(ctx context.Context, q request) ([]byte, http.Header, error
 				u.From.Waits(fmt.Errorf("%s: %w", redactURL(q.at), err), pause)
 			}
 		}
-		if !retry.Again(ctx, why, most) {
+		if !retry.Within(ctx, why, most) {
 			return text, header, cmp.Or(ctx.Err(), err)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"skerry.dev/skerry/appliance/build"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/outbound"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/tls"
@@ -64,6 +65,20 @@ func ConnectFlags(more ...cli.Flag) []cli.Flag {
 
 // Connect returns a client of the registry that the flags, the variables or the current context name.
 func Connect(c *cli.Context) (*api.Client, error) {
+	return connect(c, func(t *http.Transport) http.RoundTripper { return t })
+}
+
+// ConnectForJob is [Connect] for a long command. Its requests to a server outlast outages and limits, so it must be
+// safe to repeat them. m shows why the command waits.
+func ConnectForJob(c *cli.Context, m *Meter) (*api.Client, error) {
+	return connect(c, func(t *http.Transport) http.RoundTripper {
+		outbound.LimitUnacknowledged(t, remote.UnacknowledgedMax)
+		return remote.Repeating(t, m.ShowWait)
+	})
+}
+
+// connect is [Connect]. wrap completes the transport to a server.
+func connect(c *cli.Context, wrap func(*http.Transport) http.RoundTripper) (*api.Client, error) {
 	if err := UseContext(c); err != nil {
 		return nil, err
 	}
@@ -88,7 +103,7 @@ func Connect(c *cli.Context) (*api.Client, error) {
 	}
 	remote.UseHTTP1(transport) // bundles and files have several blobs on their way
 	return &api.Client{
-		HTTP: &http.Client{Transport: warningTransport{transport}},
+		HTTP: &http.Client{Transport: warningTransport{wrap(transport)}},
 		Base: strings.TrimSuffix(c.String("server"), "/"),
 		User: name, Password: password, Version: build.Version(),
 	}, nil

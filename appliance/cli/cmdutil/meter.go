@@ -13,13 +13,11 @@ import (
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/plain/screen"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // meterEvery is the minimum time between two progress lines in JSON.
 const meterEvery = time.Second
-
-// waitShown is the shortest pause after an error that a meter shows.
-const waitShown = 4 * time.Second
 
 // A Meter shows the progress of a transfer on standard error. On a terminal it draws a bar. Elsewhere, or with --output
 // json, it writes lines of JSON. It is safe for concurrent use.
@@ -92,7 +90,7 @@ func (m *Meter) ShowWait(why error, pause time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	reason := plain.Line(why.Error())
-	if pause < waitShown || reason == m.waiting {
+	if pause < remote.NotablePause || reason == m.waiting {
 		return
 	}
 	m.waiting = reason

@@ -148,13 +148,11 @@ func (c *Cache) source(rb meta.RemoteBlob, use remote.Priority) *replicate.Upstr
 				return c.Client.Range(ctx, r, part)
 			})
 		},
-		Retry: func() func(context.Context, error) bool {
-			var retry remote.Retry
-			return func(ctx context.Context, err error) bool { return retry.Again(ctx, err, remote.ShortFailure) }
-		},
-		Kept:     func(ctx context.Context) error { return c.Meta.FetchedBlob(ctx, rb.Repo, rb.Digest, rb.Size) },
-		Recorded: func() bool { return c.isStored(rb.Repo, rb.Digest) },
+		OfTheLine: func(err error) bool { return anyFailure(err, remote.OfTheLine) },
+		Kept:      func(ctx context.Context) error { return c.Meta.FetchedBlob(ctx, rb.Repo, rb.Digest, rb.Size) },
+		Recorded:  func() bool { return c.isStored(rb.Repo, rb.Digest) },
 	}
+	from.Retry = func() replicate.Retry { return &remote.Retry{Shared: from.OfJob} }
 	if c.Deltas != nil && rb.Size >= exchange.LayerMin {
 		from.Delta = func(ctx context.Context, urgency int) (replicate.Delta, error) { return c.delta(ctx, rb, urgency) }
 	}
@@ -166,7 +164,7 @@ func (c *Cache) source(rb meta.RemoteBlob, use remote.Priority) *replicate.Upstr
 func (c *Cache) fetch(
 	ctx context.Context, at meta.Origin, urgency int, get func(remote.Repository) (io.ReadCloser, error),
 ) (body io.ReadCloser, err error) {
-	err = c.askPastJobs(ctx, at, urgency, func(r remote.Repository) error {
+	err = c.Ask(ctx, at, func(r remote.Repository) error {
 		host := hostOf(r.Name)
 		if err := c.Links.later(host, urgency); err != nil {
 			return err

@@ -33,22 +33,35 @@ func (c *Cache) Download(
 	return c.waitUntilStored(ctx, repo, d)
 }
 
-// download fetches a blob, and waits for its file. A job takes its slot before the transfer exists, because a pull that
-// joins the transfer must not wait for a slot.
+// download fetches a blob, and waits for its file. A pull may join the transfer, and must wait neither for a slot nor
+// for the end of an outage. So a job takes its slot before the transfer exists, and starts another transfer after a
+// failure. That one continues where the last one stopped.
 func (c *Cache) download(ctx context.Context, rb meta.RemoteBlob, from *replicate.Upstream, progress io.Writer) error {
 	from.OfJob = remote.InJob(ctx)
-	var f io.ReadCloser
-	err := c.Client.WithDownloadSlot(ctx, c.firstSource(ctx, rb.Origin), func(ctx context.Context) (err error) {
+	var f io.ReadSeekCloser
+	var read int64
+	follow := func(ctx context.Context) (err error) {
 		if f, err = c.Blobs.OpenFrom(ctx, rb.Blob, from); err != nil {
 			return blame(rb.Origin, err)
 		}
-		_, err = io.Copy(progress, f)
+		var n int64
+		if _, err = f.Seek(read, io.SeekStart); err == nil {
+			n, err = io.Copy(progress, f)
+		}
+		read += n
 		return blame(rb.Origin, errors.Join(err, f.Close()))
-	})
-	if err != nil {
-		return err
 	}
-	return replicate.AwaitPublished(ctx, f)
+	for retry := new(remote.Retry); ; {
+		before := read
+		err := c.Client.WithDownloadSlot(ctx, c.firstSource(ctx, rb.Origin), follow)
+		if err == nil {
+			return replicate.AwaitPublished(ctx, f)
+		}
+		resume := func(why error) bool { return retry.Resume(ctx, read-before, why) }
+		if !from.OfJob || !anyFailure(err, resume) {
+			return err
+		}
+	}
 }
 
 // firstSource returns the repository that is asked first for the blobs of an origin: a mirror, or the origin itself.

@@ -57,9 +57,9 @@ func (m *mirrorSets) ofCluster(ctx context.Context) resource.Mirrors {
 }
 
 // Ask calls f with the mirrors of an origin and with the origin itself, until f succeeds. If a registry is temporarily
-// unable to answer, Ask repeats the calls for some seconds. If all calls fail, it returns the first error.
+// unable to answer, Ask repeats the calls by [remote.Retry]. If all calls fail, it returns the first error.
 func (c *Cache) Ask(ctx context.Context, at meta.Origin, f func(remote.Repository) error) error {
-	return c.askWithRetries(ctx, at, c.mirrors.all(ctx).Of(at.Name, false), remote.ShortFailure, f)
+	return c.askWithRetries(ctx, at, c.mirrors.all(ctx).Of(at.Name, false), true, f)
 }
 
 // AskNames is like [Cache.Ask], for tags and lists. It uses only mirrors that are up to date for tags.
@@ -70,17 +70,13 @@ func (c *Cache) AskNames(ctx context.Context, at meta.Origin, f func(remote.Repo
 // askNames is [Cache.AskNames]. If here is true, this registry has an older answer to serve. Then the calls are not
 // repeated, so that the client gets that answer at once.
 func (c *Cache) askNames(ctx context.Context, at meta.Origin, here bool, f func(remote.Repository) error) error {
-	most := remote.ShortFailure
-	if here {
-		most = 0
-	}
-	return c.askWithRetries(ctx, at, c.mirrors.all(ctx).Of(at.Name, true), most, f)
+	return c.askWithRetries(ctx, at, c.mirrors.all(ctx).Of(at.Name, true), !here, f)
 }
 
-// askWithRetries calls askEach again while one of the registries has a temporary failure that has not lasted longer
-// than most. It also does so once after the pull secrets have arrived late.
+// askWithRetries calls askEach. If repeat is true, it does so again while one of the registries is worth waiting
+// for. It also does so once after the pull secrets have arrived late.
 func (c *Cache) askWithRetries(
-	ctx context.Context, at meta.Origin, names []string, most time.Duration, f func(remote.Repository) error,
+	ctx context.Context, at meta.Origin, names []string, repeat bool, f func(remote.Repository) error,
 ) error {
 	var retry remote.Retry
 	awaited := false
@@ -88,7 +84,7 @@ func (c *Cache) askWithRetries(
 		var temporary []error
 		err := c.askEach(ctx, at, names, func(r remote.Repository) error {
 			err := f(r)
-			if remote.Temporary(err) {
+			if repeat && remote.Temporary(err) {
 				temporary = append(temporary, err)
 			}
 			return err
@@ -99,11 +95,32 @@ func (c *Cache) askWithRetries(
 				continue
 			}
 		}
-		again := func(why error) bool { return retry.Again(ctx, why, most) }
-		if !worthTryingNext(err) || !slices.ContainsFunc(temporary, again) {
+		again := func(why error) bool { return retry.Again(ctx, why) }
+		switch {
+		case !worthTryingNext(err), len(temporary) == 0:
 			return err
+		case !slices.ContainsFunc(temporary, again):
+			return &sourcesError{err, temporary}
 		}
 	}
+}
+
+// A sourcesError is the error of the first source, with the temporary failures of all sources.
+type sourcesError struct {
+	error
+	temporary []error
+}
+
+// Unwrap returns the error of the first source.
+func (e *sourcesError) Unwrap() error { return e.error }
+
+// anyFailure reports whether f is true for the failure of any source. A dead mirror must not hide that its origin is
+// worth waiting for.
+func anyFailure(err error, f func(error) bool) bool {
+	if all, is := errors.AsType[*sourcesError](err); is {
+		return slices.ContainsFunc(all.temporary, f)
+	}
+	return f(err)
 }
 
 // askEach calls f with each of the named repositories, until f succeeds or its error is none of a registry.

@@ -1,43 +1,22 @@
 package cache
 
 import (
-	"context"
-	"errors"
 	"io"
 	"time"
 
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/replicate"
-	"skerry.dev/skerry/appliance/wait"
-	"skerry.dev/skerry/meta"
 )
 
-// A registry may admit only a few connections. If background downloads hold them for hours, a pull gets 429. These
+// A registry may admit only a few connections. If background downloads hold them for hours, a pull is rejected. These
 // downloads then close their connections, and resume later. The pull repeats its request meanwhile.
 
-// giveWayFor is how long background downloads pause after a client's download has got a 429.
+// giveWayFor is how long background downloads pause after a client's download was rejected.
 const giveWayFor = 30 * time.Second
-
-// askPastJobs is [Cache.Ask] for a download. Ask gives up early if a registry has failed for some time. But if a
-// background job has caused these 429s, a client gets its blob after the job has given way.
-func (c *Cache) askPastJobs(ctx context.Context, at meta.Origin, urgency int, f func(remote.Repository) error) error {
-	const patience = 20 * time.Second // less than the timeout of containerd
-	for began := time.Now(); ; {
-		err := c.Ask(ctx, at, f)
-		e, _ := errors.AsType[*remote.Error](err)
-		if remote.Priority(urgency) != remote.ForClient || !remote.Throttled(err) || !c.Client.HasBackgroundJob(e.From) {
-			return err
-		}
-		pause := max(e.RetryAfter, time.Second)
-		if time.Since(began)+pause > patience || !wait.For(ctx, pause) {
-			return err
-		}
-	}
-}
 
 // noteFailure records the failure of a request for a blob.
 func (l *Links) noteFailure(host string, urgency int, err error) {
-	if remote.Priority(urgency) == remote.ForClient && remote.Throttled(err) {
+	if remote.Priority(urgency) == remote.ForClient && remote.Overloaded(err) {
 		l.throttled.Add(host, time.Now())
 	}
 }

@@ -90,8 +90,10 @@ func (im *Importer) Import(
 		i.actor = actor
 		i.plan = counted
 	}
+	feed := &progressFeed{send: progress, last: api.ImportReport{Images: []api.ImportedImage{}}}
+	ctx, progress = remote.Job{Waits: feed.waits}.Begin(ctx), feed.report
 	if q.IsPattern() {
-		return im.runPattern(remote.Job{}.Begin(ctx), q, prepare, progress)
+		return im.runPattern(ctx, q, prepare, progress)
 	}
 	return im.run(ctx, q, func(i *transfer) {
 		prepare(i)
@@ -102,13 +104,13 @@ func (im *Importer) Import(
 // ImportAsPush is [Importer.Import] for image streams, whose users need not be administrators. It returns a
 // [*meta.QuotaError] if a push of the image would be refused.
 func (im *Importer) ImportAsPush(ctx context.Context, q api.ImportRequest, actor string) (api.ImportReport, error) {
-	return im.run(ctx, q, func(i *transfer) {
+	return im.run(remote.Job{}.Begin(ctx), q, func(i *transfer) {
 		i.actor, i.limited = actor, true
 		i.follows = actor == meta.ActorStream
 	})
 }
 
-// run imports what q asks for. prepare completes the transfer before it begins.
+// run imports what q asks for, in the [remote.Job] of ctx. prepare completes the transfer before it begins.
 func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*transfer)) (api.ImportReport, error) {
 	name, also, err := im.Upstreams.Search(ctx, q.Source)
 	if err != nil {
@@ -122,7 +124,7 @@ func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*
 	prepare(i)
 	i.pinned = from.digest != "" && !i.limited // the revisions of an image stream are pruned as in OpenShift
 	i.report.Also = also
-	err = i.importAll(remote.Job{}.Begin(ctx), from, q.Tag)
+	err = i.importAll(ctx, from, q.Tag)
 	if admission.Denied(err) && !i.limited { // an image stream shows the error itself
 		i.report.Lacking, err = append(i.report.Lacking, describeDenial(name, err)), nil
 	}

@@ -19,13 +19,13 @@ import (
 // A mirrorResult says when a mirror must run again.
 type mirrorResult struct {
 	pause   time.Duration
-	failed  bool
+	failed  error    // nil after a success
 	denials []denial // a change of one of them ends the pause
 }
 
 // mirror copies the new images of a mirrored repository.
 func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource.Mirror) mirrorResult {
-	ctx, stop := context.WithCancel(remote.Job{Background: true}.Begin(asked))
+	ctx, stop := context.WithCancel(remote.Job{}.Begin(asked))
 	defer stop()
 	go im.whileOpen(ctx, stop, repo) // ends with ctx
 	at, is := im.Cache.UpstreamOf(repo)
@@ -59,7 +59,7 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	if err != nil {
 		im.failures.Inc()
 		im.Log.WarnContext(ctx, "mirror not updated", "repo", repo, "err", err)
-		return mirrorResult{pause: min(m.Every, mirrorAgain), failed: true, denials: i.denials}
+		return mirrorResult{pause: min(m.Every, mirrorAgain), failed: err, denials: i.denials}
 	}
 	if left := i.report.Lacking; len(left) > 0 {
 		im.Log.WarnContext(ctx, "images left out of mirror", "repo", repo, "count", len(left), "first", left[0])

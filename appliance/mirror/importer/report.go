@@ -81,3 +81,32 @@ func (c countingWriter) Write(p []byte) (int, error) {
 	c.to.count(int64(len(p)), 0)
 	return len(p), nil
 }
+
+// A progressFeed adds the reasons for long pauses to the progress reports of an import. It is safe for concurrent use.
+type progressFeed struct {
+	send func(api.ImportReport) // never called concurrently; may be nil
+
+	mu   sync.Mutex // guards last; held during send
+	last api.ImportReport
+}
+
+func (f *progressFeed) report(r api.ImportReport) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.last = r
+	if f.send != nil {
+		f.send(r)
+	}
+}
+
+// waits implements the Waits of a [remote.Job].
+func (f *progressFeed) waits(why error, pause time.Duration) {
+	if f.send == nil || pause < remote.NotablePause {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r := f.last
+	r.Waiting = why.Error()
+	f.send(r)
+}

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// mirrorLook is the pause between two checks whether a mirror is due. mirrorAgain is the pause after a mirror has
-	// failed.
+	// mirrorLook is the pause between two checks whether a mirror is due. mirrorAgain is the longest pause after a
+	// mirror has failed.
 	mirrorLook  = 5 * time.Second
 	mirrorAgain = 5 * time.Minute
 	// Verdicts arrive one by one, and each run requests all tags. So after a run, a mirror ignores them for restShare
@@ -28,6 +28,7 @@ type nextRun struct {
 	settings string
 	at       time.Time
 	failed   bool
+	restart  remote.Restart
 	denials  []denial // if one of them is outdated, the mirror is due at rested
 	rested   time.Time
 }
@@ -130,12 +131,14 @@ func (s *schedule) run(ctx context.Context, upstream string, m dueMirror) {
 	generation, began := s.Meta.ResourceGeneration(), time.Now()
 	result := s.mirror(ctx, m.repo, m.Mirror)
 	s.mu.Lock()
-	if result.failed && s.connectionsChanged(generation) {
+	restart := s.turns[m.mirrorKey].restart
+	result.pause = restart.After(result.failed, result.pause)
+	if result.failed != nil && s.connectionsChanged(generation) {
 		result.pause = min(result.pause, mirrorLook)
 	}
 	s.turns[m.mirrorKey] = nextRun{
-		settings: m.Settings, at: time.Now().Add(result.pause), failed: result.failed, denials: result.denials,
-		rested: time.Now().Add(min(restShare*time.Since(began), restMax)),
+		settings: m.Settings, at: time.Now().Add(result.pause), failed: result.failed != nil, restart: restart,
+		denials: result.denials, rested: time.Now().Add(min(restShare*time.Since(began), restMax)),
 	}
 	s.running[upstream] = slices.DeleteFunc(s.running[upstream], func(repo meta.RepoName) bool { return repo == m.repo })
 	s.mu.Unlock()

@@ -179,10 +179,21 @@ type syncSchedule struct {
 	due     time.Time
 	backoff time.Duration // 0 after a success
 	took    time.Duration // by the sync of the last round
+	every   time.Duration // the regular interval
+	restart remote.Restart
+}
+
+// downloadFailed brings the next regular sync forward if the cause is temporary, because that sync ends the rest.
+func (s *syncSchedule) downloadFailed(cause error) {
+	pause := s.restart.After(cause, s.every)
+	if pause < s.every && pause < time.Until(s.due) {
+		s.due = time.Now().Add(pause)
+	}
 }
 
 // set plans the next regular sync after one has ended. Sites that start together drift apart by a tenth.
 func (s *syncSchedule) set(every time.Duration, failed bool) {
+	s.every = every
 	pause := every
 	s.backoff = min(max(againFirst, 2*s.backoff), every)
 	if failed {
@@ -206,7 +217,11 @@ func (a *Agent) round(ctx context.Context, next *syncSchedule) (pause time.Durat
 	}
 	a.mu.Lock()
 	regular := a.term.hurry || !time.Now().Before(next.due)
-	a.term.resting = (a.downloads.ended() || a.term.resting) && !regular
+	failed, cause := a.downloads.ended()
+	if failed {
+		next.downloadFailed(cause)
+	}
+	a.term.resting = (failed || a.term.resting) && !regular
 	a.term.hurry = false
 	p, err := a.pass(ctx)
 	asks := p != nil && p.login.URL != "" && (regular || next.backoff == 0 && isUrgentReport(a.term.reported, p.report))

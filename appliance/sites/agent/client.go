@@ -16,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/outbound"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/tls"
@@ -65,7 +66,26 @@ func newClient(t http.RoundTripper, l Login) *client {
 // do sends a request, with body as JSON unless it is nil, and returns the answer. If the centre refuses the request,
 // the error wraps an [*api.Failure]. If the site refuses the certificate of the centre, it wraps [tls.ErrCertificate].
 // limit is how long the request may make no progress.
-func (c *client) do(ctx context.Context, path string, body any, limit time.Duration) (answer []byte, err error) {
+//
+// A site sends several requests in a row. So do repeats one that a proxy's limit has rejected, or the series would fail
+// at the same place each time.
+func (c *client) do(ctx context.Context, path string, body any, limit time.Duration) ([]byte, error) {
+	for retry := new(remote.Retry); ; {
+		answer, err := c.doOnce(ctx, path, body, limit)
+		limited, is := errors.AsType[proxyLimitError](err)
+		if !is || !retry.Again(ctx, &remote.Error{Status: limited.Code}) {
+			return answer, err
+		}
+	}
+}
+
+// A proxyLimitError is a 429 or a 503 that is not from the centre itself.
+type proxyLimitError struct{ *api.Failure }
+
+// Unwrap returns the failure.
+func (e proxyLimitError) Unwrap() error { return e.Failure }
+
+func (c *client) doOnce(ctx context.Context, path string, body any, limit time.Duration) (answer []byte, err error) {
 	ctx, stall := wait.WithStallLimit(ctx, limit)
 	defer stall.Stop()
 	method, doc := http.MethodGet, []byte(nil)
@@ -102,11 +122,20 @@ func (c *client) do(ctx context.Context, path string, body any, limit time.Durat
 	if resp.StatusCode == http.StatusOK {
 		return answer, nil
 	}
+	return nil, fmt.Errorf("the centre %s refuses: %w", c.login.URL, refusalIn(resp, answer))
+}
+
+// refusalIn returns an error that wraps the [*api.Failure] of a response.
+func refusalIn(resp *http.Response, body []byte) error {
 	f := new(api.Failure)
-	_ = json.Unmarshal(answer, f) // a proxy may answer in another format
+	_ = json.Unmarshal(body, f) // a proxy may answer in another format
+	byProxy := f.Message == ""
 	f.Code = resp.StatusCode
 	f.Message = fmt.Sprintf("%.500s", cmp.Or(f.Message, resp.Status))
-	return nil, fmt.Errorf("the centre %s refuses: %w", c.login.URL, f)
+	if busy := f.Code == http.StatusTooManyRequests || f.Code == http.StatusServiceUnavailable; busy && byProxy {
+		return proxyLimitError{f}
+	}
+	return f
 }
 
 // sync sends the report of a pass, and takes the answer. It returns the interval of the syncs.

@@ -23,6 +23,7 @@ type downloader struct {
 	done     chan struct{}      // closed when the download has ended; nil if none was started since the last stop
 	names    []string           // the rollouts of the download
 	failed   bool               // a download has ended without all its images
+	cause    error              // the last temporary failure of that download; may be nil
 	queue    map[sites.Ref]bool // the images of the download that have no result yet
 	failures map[sites.Ref]downloadFailure
 	full     map[string]diskShortage // by keyOf
@@ -53,7 +54,7 @@ func (d *downloader) reset() {
 	d.stop()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.failed = false
+	d.failed, d.cause = false, nil
 	d.failures = nil
 	d.full = nil
 }
@@ -64,12 +65,12 @@ func (d *downloader) running() bool {
 	return d.names != nil
 }
 
-// ended reports once that a download has ended without all its images.
-func (d *downloader) ended() (failed bool) {
+// ended reports once that a download has ended without all its images. cause is its temporary failure, or nil.
+func (d *downloader) ended() (failed bool, cause error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	failed, d.failed = d.failed, false
-	return failed
+	return failed, d.cause
 }
 
 // failure returns why an image cannot be fetched, or "" if it may still come.
@@ -148,6 +149,7 @@ func (a *Agent) scheduleDownload(ctx context.Context, p *reconcilePass) {
 	d.cancel = cancel
 	d.done = done
 	d.names = []string{j.Name}
+	d.cause = nil
 	go func() { // stop waits for it
 		defer close(done)
 		ok := a.download(ctx, j, images, p.l.Wanted.Spec.Platforms)
@@ -173,7 +175,7 @@ func (d *downloader) tries(j *rolloutJob) int {
 
 // download fetches images, several at once, and reports whether all have come.
 func (a *Agent) download(ctx context.Context, j *rolloutJob, images []sites.Image, platforms []string) (ok bool) {
-	ctx = remote.Job{Background: true}.Begin(ctx)
+	ctx = remote.Job{}.Begin(ctx)
 	if !a.room(ctx, j, images, platforms) {
 		return false
 	}
@@ -222,6 +224,7 @@ func (d *downloader) record(ref sites.Ref, err error) {
 		delete(d.failures, ref)
 	case remote.Temporary(err):
 		d.failures[ref] = downloadFailure{err.Error(), tries + 1}
+		d.cause = err
 	default:
 		d.failures[ref] = downloadFailure{err.Error(), tries + triesMax}
 	}

@@ -55,7 +55,8 @@ func (r *Replicator) begin(ctx context.Context, tr *transfer) (u *blobstore.Uplo
 			return u, nil, nil
 		}
 	}
-	if ctx.Err() != nil || putOff(err) > 0 {
+	interrupted := tr.from.OfTheLine != nil && tr.from.OfTheLine(err)
+	if ctx.Err() != nil || putOff(err) > 0 || interrupted {
 		first.discard()
 		return nil, nil, errors.Join(err, ctx.Err())
 	}
@@ -100,7 +101,7 @@ func (r *Replicator) viaDelta(ctx context.Context, tr *transfer, d Delta) (*blob
 	defer func() { _ = received.Cancel() }() // has no effect after Close
 	if whole, err := r.pullDelta(ctx, tr, d, received); whole != nil || err != nil {
 		if received.Size() > 0 && !errors.Is(err, errLie) && !errors.Is(err, errWhole) && !isLocalDiskError(err) {
-			_ = received.Close() // if the whole blob does not come either, the next transfer continues the delta
+			_ = received.Close() // unless the whole blob comes instead, the next transfer continues the delta
 		}
 		return nil, whole, err
 	}

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -66,6 +68,48 @@ func TestReadersGetOnlyVerifiedBytesOfADelta(t *testing.T) {
 			if asked := f.asked.Load(); err != nil || !bytes.Equal(got, f.sends) || asked != c.asked {
 				t.Errorf("%s: read %d bytes (%v); the whole blob was asked for %d times", c.name, len(got), err, asked)
 			}
+		}
+	})
+}
+
+// A cutDelta breaks in its middle, and cannot be opened at the next attempt.
+type cutDelta struct {
+	rebuilder
+	offsets *[]int64
+}
+
+func (d cutDelta) Open(_ context.Context, offset int64, _ int) (io.ReadCloser, int64, bool, error) {
+	var half io.Reader = bytes.NewReader(make([]byte, mib/8))
+	switch *d.offsets = append(*d.offsets, offset); len(*d.offsets) {
+	case 1:
+		half = io.MultiReader(half, iotest.ErrReader(errGone))
+	case 2:
+		return nil, 0, false, errGone
+	}
+	return io.NopCloser(half), mib / 4, false, nil
+}
+
+func TestAnOutageDoesNotReplaceADelta(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newCluster(t, timing(), "").nodes[0]
+		f := n.claim("app", "quay.example/app", content(1, mib))
+		delta := cutDelta{offsets: new([]int64), rebuilder: func(_ context.Context, blob *blobstore.Upload, _ int) error {
+			_, err := blob.Write(f.sends)
+			return err
+		}}
+		from := f.upstream()
+		from.Delta = func(context.Context, int) (replicate.Delta, error) { return delta, nil }
+		from.OfTheLine = func(err error) bool { return errors.Is(err, errGone) }
+		if _, err := n.Store().OpenFrom(t.Context(), f.Blob, from); !errors.Is(err, errGone) {
+			t.Fatalf("in the outage: %v", err)
+		}
+		r, err := n.Store().OpenFrom(t.Context(), f.Blob, from)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Close()
+		if f.asked.Load() > 0 || !slices.Equal(*delta.offsets, []int64{0, mib / 8, mib / 8}) {
+			t.Errorf("%d requests for the whole blob; the delta was opened at %v", f.asked.Load(), *delta.offsets)
 		}
 	})
 }

@@ -21,6 +21,8 @@ type remoteReader struct {
 	open    func(off int64) (*blobBody, error)
 	failed  func(meta.Node)                   // called if a node fails in the middle of the blob
 	wrong   func(from []meta.Node, err error) // called if the bytes do not match the digest
+	// resume is [Retry.Resume] for an upstream, and nil for nodes.
+	resume func(gained int64, err error) bool
 
 	body   *blobBody
 	off    int64 // of the reader
@@ -29,6 +31,7 @@ type remoteReader struct {
 	hashed int64       // how many bytes were read in order from the beginning
 	from   []meta.Node // the nodes that sent them
 	fails  int         // failures since the last byte
+	gained int64       // bytes since the last failure
 	closed bool
 }
 
@@ -82,7 +85,8 @@ func (r *Replicator) newStream(ctx context.Context, c meta.BlobCopies, from *Ups
 	s.wrong = func(from []meta.Node, err error) { r.blame(ctx, from, c.Digest, err) }
 	if from != nil {
 		s.open = func(off int64) (*blobBody, error) { return r.askSized(ctx, from, c, off) }
-		s.failed = func(meta.Node) {}
+		retry := from.retry()
+		s.resume = func(gained int64, err error) bool { return retry.Resume(ctx, gained, err) }
 		s.wrong = func(_ []meta.Node, err error) {
 			r.log.ErrorContext(ctx, "another registry sent wrong bytes", "from", from.Name, "digest", c.Digest, "err", err)
 		}
@@ -145,24 +149,45 @@ func (r *remoteReader) Read(p []byte) (int, error) {
 			return 0, nil
 		}
 		if err := r.connect(); err != nil {
+			if r.foreign && r.resume(0, err) {
+				continue
+			}
 			return 0, err
 		}
 		n, err := r.body.Read(p[:min(int64(len(p)), r.copies.Size-r.off)])
 		if n > 0 {
 			r.fails = 0
+			r.gained += int64(n)
 			if err := r.advance(p[:n]); err != nil {
 				return 0, err
 			}
 			return n, nil
 		}
-		if err != nil {
-			r.failed(r.body.node)
-			r.disconnect()
-			if r.fails++; r.fails > roundsMax {
-				return 0, fmt.Errorf("read blob %s: %w", r.copies.Digest, errors.Join(ErrNoSource, err))
-			}
+		if err := r.afterFailure(err); err != nil {
+			return 0, fmt.Errorf("read blob %s: %w", r.copies.Digest, err)
 		}
 	}
+}
+
+// afterFailure closes the connection after a read has failed with err. It returns nil if reading may continue.
+func (r *remoteReader) afterFailure(err error) error {
+	if err == nil {
+		return nil
+	}
+	node, gained := r.body.node, r.gained
+	r.disconnect()
+	r.gained = 0
+	if r.foreign {
+		if r.resume(gained, err) {
+			return nil
+		}
+		return err
+	}
+	r.failed(node)
+	if r.fails++; r.fails > roundsMax {
+		return errors.Join(ErrNoSource, err)
+	}
+	return nil
 }
 
 // advance counts the bytes that were read. If it returns an error, the caller must not use them.

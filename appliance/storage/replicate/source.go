@@ -17,7 +17,7 @@ import (
 // errLie is returned if the answer of a node cannot be the requested blob.
 var errLie = errors.New("wrong bytes")
 
-// stallBytes is the least number of bytes that a transfer must receive within Config.Stall.
+// stallBytes is the least number of bytes that a transfer from a node must receive within Config.Stall.
 const stallBytes = 64 << 10
 
 // A blobBody is a blob that another node or an upstream sends.
@@ -178,10 +178,9 @@ type stallReader struct {
 	cancel context.CancelFunc
 	stall  time.Duration // the limit for receiving stallBytes
 	pause  time.Duration // the limit for receiving anything
-	first  time.Duration // a longer limit for the first byte; 0 after that
 	left   int64         // how many bytes may follow
 
-	timer *time.Timer
+	timer *time.Timer   // nil for an upstream, which has no least speed (I19)
 	spent time.Duration // the time spent waiting for the current stallBytes
 	since int64         // how many of them have come
 }
@@ -194,22 +193,28 @@ func (r *Replicator) guard(from io.Reader, cancel context.CancelFunc, n int64) *
 	return g
 }
 
-// Read implements [io.Reader]. Only the time in this method counts, so that a slow reader does not look like a slow
-// source.
+// Read implements [io.Reader].
 func (r *stallReader) Read(p []byte) (n int, err error) {
-	begun := time.Now()
-	r.timer.Reset(max(min(r.stall-r.spent, r.pause), r.first, 1))
-	n, err = r.from.Read(p)
-	r.timer.Stop()
-	if r.first == 0 {
-		r.spent += time.Since(begun)
-	}
-	r.first = 0
-	if r.since += int64(n); r.since >= stallBytes {
-		r.spent, r.since = 0, 0
+	if r.timer == nil {
+		n, err = r.from.Read(p)
+	} else {
+		n, err = r.readInTime(p)
 	}
 	if r.left -= int64(n); r.left < 0 {
 		return n, fmt.Errorf("more bytes than announced: %w", errLie)
+	}
+	return n, err
+}
+
+// readInTime counts only its own time, so that a slow reader does not look like a slow source.
+func (r *stallReader) readInTime(p []byte) (int, error) {
+	begun := time.Now()
+	r.timer.Reset(max(min(r.stall-r.spent, r.pause), 1))
+	n, err := r.from.Read(p)
+	r.timer.Stop()
+	r.spent += time.Since(begun)
+	if r.since += int64(n); r.since >= stallBytes {
+		r.spent, r.since = 0, 0
 	}
 	return n, err
 }

@@ -21,15 +21,18 @@ type Upstream struct {
 	// Open opens the blob at an offset. size is the size of the whole blob, or negative if it is unknown. Then readers
 	// must wait until the whole blob is verified. ctx also limits reading. The caller must close the body. The body may
 	// implement [Paced], and the error may be a [*LaterError]. urgency is the lowest of all who want the blob.
+	// Open and the body must end by themselves if the upstream is silent.
 	Open func(ctx context.Context, offset int64, urgency int) (body io.ReadCloser, size int64, err error)
 	// Range opens a part of the blob for a client. It fails if the upstream does not support ranges. It may be nil.
 	Range func(ctx context.Context, offset, length int64) (io.ReadCloser, error)
 	// Delta returns a shorter way to the blob, or nil if there is none. The only error is a [*LaterError]. If that way
 	// fails, the transfer continues with Open. Delta may be nil.
 	Delta func(ctx context.Context, urgency int) (Delta, error)
-	// Retry returns a function for a series of bodies that break without progress. That function pauses and returns true
-	// if the blob must be opened again after err. If Retry is nil, such a body ends the transfer.
-	Retry func() (again func(ctx context.Context, err error) bool)
+	// OfTheLine reports whether a failure says nothing about a delta. The transfer then ends, and the next one continues
+	// the delta. It may be nil.
+	OfTheLine func(error) bool
+	// Retry returns the rule for one download. If it is nil, a download continues only after progress.
+	Retry func() Retry
 	// Kept records that this node holds the blob durably, and where the blob came from. The blob is pinned until Kept
 	// returns.
 	Kept func(ctx context.Context) error
@@ -41,6 +44,12 @@ type Upstream struct {
 	OfJob bool
 	// Retried means that the caller asks again later, so that the transfer may end if the blob may not come yet.
 	Retried bool
+}
+
+// A Retry decides whether a download from an upstream continues.
+type Retry interface {
+	// Resume pauses and returns true if the blob must be opened again after a request that has gained so many bytes.
+	Resume(ctx context.Context, gained int64, err error) bool
 }
 
 // A Paced body limits when and how fast it may be read.
@@ -57,13 +66,8 @@ func (e *LaterError) Error() string {
 	return fmt.Sprintf("not to be fetched for %v", e.After.Round(time.Second))
 }
 
-const (
-	// upstreamMax is how long an upstream may take to answer, and then to send the first byte. A registry that is a cache
-	// itself may fetch the whole blob first. Upstream.Open has shorter limits for everything else.
-	upstreamMax = 11 * time.Minute
-	// upstreamSoon is the time without an answer after which another transfer may run instead of this one.
-	upstreamSoon = 10 * time.Second
-)
+// upstreamSoon is the time without an answer after which another transfer may run instead of this one.
+const upstreamSoon = 10 * time.Second
 
 // OpenFrom opens a blob for a client that may read it only from one upstream, even if this registry has it from
 // elsewhere. The blob is kept here, even if the client goes away. Until it is complete, all such clients share one
@@ -113,27 +117,20 @@ func (r *Replicator) askUpstream(
 	ctx context.Context, from *Upstream, c meta.BlobCopies, offset int64, urgency func() int,
 ) (*blobBody, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	late := time.AfterFunc(upstreamMax, cancel)
 	raw, size, err := from.Open(ctx, offset, urgency())
-	silent := !late.Stop()
 	if c.Size == anySize {
 		c.Size = size
 	}
 	if err == nil && size >= 0 && size != c.Size {
 		err = errors.Join(fmt.Errorf("%s has %d bytes instead of %d: %w", from.Name, size, c.Size, errLie), raw.Close())
 	}
-	if err != nil && silent {
-		err = fmt.Errorf("%s does not respond: %w", from.Name, blobstore.ErrUnavailable)
-	}
 	if err != nil {
 		cancel()
 		return nil, err
 	}
-	guarded := r.guard(raw, cancel, c.Size-offset)
-	guarded.first = upstreamMax
 	b := &blobBody{
-		stallReader: guarded, node: meta.Node{Name: from.Name}, cancel: cancel, close: raw.Close,
-		unsized: size < 0,
+		stallReader: &stallReader{from: raw, left: c.Size - offset}, node: meta.Node{Name: from.Name},
+		cancel: cancel, close: raw.Close, unsized: size < 0,
 	}
 	b.pace(ctx, urgency, turnMax)
 	return b, nil
@@ -206,7 +203,7 @@ func (r *Replicator) pullRest(ctx context.Context, tr *transfer, u *blobstore.Up
 		}
 	}
 	err := r.pullFrom(ctx, tr, u, downloadTarget{tr.from, tr.copies, first})
-	some := u.Size() >= stallBytes && !tr.hidden
+	some := u.Size() > 0 && !tr.hidden
 	if err != nil && some && !errors.Is(err, errLie) && !isLocalDiskError(err) {
 		_ = u.Close() // keeps the upload; if that fails, the next transfer starts from the beginning
 	}
@@ -240,11 +237,11 @@ func (r *Replicator) pullPart(
 	return true, err
 }
 
-// pullFrom appends what the upstream sends. If a connection breaks, it continues with the next one: always after some
-// progress, and otherwise as Upstream.Retry says. It does not repeat a failed Upstream.Open, because the upstream does
-// so itself. While the upstream must not be asked, pullFrom waits.
+// pullFrom appends what the upstream sends. If a connection breaks, it continues as Upstream.Retry says. It does not
+// repeat the first Upstream.Open, because the upstream does so itself. While the upstream must not be asked, pullFrom
+// waits.
 func (r *Replicator) pullFrom(ctx context.Context, tr *transfer, u *blobstore.Upload, p downloadTarget) error {
-	again := tr.from.retry()
+	retry, begun := tr.from.retry(), false
 	for {
 		before := u.Size()
 		answered, err := r.pullPart(ctx, tr, u, &p)
@@ -263,36 +260,27 @@ func (r *Replicator) pullFrom(ctx context.Context, tr *transfer, u *blobstore.Up
 			r.transfers.yieldSlot(tr, func() { pause(ctx, min(later.After, turnEvery)) })
 			continue
 		}
-		switch {
-		case u.Size()-before >= stallBytes:
-			again = tr.from.retry()
-		case answered && again(ctx, err):
-		case errors.Is(err, context.Canceled): // by the stallReader
-			return fmt.Errorf("%s makes no progress: %w", tr.from.Name, blobstore.ErrUnavailable)
-		default:
+		begun = begun || answered
+		if !begun || !retry.Resume(ctx, u.Size()-before, err) {
 			return err
 		}
-		r.logResumed(ctx, tr, u.Size(), err)
+		r.log.InfoContext(ctx, "download interrupted, resuming",
+			"digest", tr.copies.Digest, "from", tr.from.Name, "offset", u.Size(), "err", err)
 	}
 }
 
-// logResumed logs that a download from an upstream continues after err.
-func (r *Replicator) logResumed(ctx context.Context, tr *transfer, offset int64, err error) {
-	log := r.log.With("digest", tr.copies.Digest, "from", tr.from.Name, "offset", offset)
-	if errors.Is(err, context.Canceled) { // by the stallReader
-		log.WarnContext(ctx, "download stalled, retrying on a new connection")
-		return
-	}
-	log.InfoContext(ctx, "download interrupted, resuming", "err", err)
-}
-
-// retry returns the result of Retry, or a function that never retries.
-func (from *Upstream) retry() func(context.Context, error) bool {
+// retry returns the result of Retry, or its default.
+func (from *Upstream) retry() Retry {
 	if from.Retry == nil {
-		return func(context.Context, error) bool { return false }
+		return afterProgress{}
 	}
 	return from.Retry()
 }
+
+type afterProgress struct{}
+
+// Resume implements [Retry].
+func (afterProgress) Resume(_ context.Context, gained int64, _ error) bool { return gained > 0 }
 
 // keep records a blob of an upstream in the metadata, however long that takes. Clients that may read the blob only from
 // this upstream must find it here. Until it is recorded, they read it from the transfer.

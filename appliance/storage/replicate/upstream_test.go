@@ -193,6 +193,12 @@ func TestABlobOfAnotherRegistryComesOnceAndStays(t *testing.T) {
 	})
 }
 
+type retryIf bool
+
+func (r retryIf) Resume(_ context.Context, _ int64, err error) bool {
+	return bool(r) && errors.Is(err, errGone)
+}
+
 func TestABodyThatBreaksEarlyIsOpenedAgainIfTheUpstreamSaysSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newCluster(t, timing(), "").nodes[0]
@@ -200,9 +206,7 @@ func TestABodyThatBreaksEarlyIsOpenedAgainIfTheUpstreamSaysSo(t *testing.T) {
 			f := n.claim(meta.RepoName("repo"+strings.Repeat("x", i)), "quay.example/repo", content(uint64(i), 1000))
 			f.cut = 10
 			from := f.upstream()
-			from.Retry = func() func(context.Context, error) bool {
-				return func(_ context.Context, err error) bool { return again && errors.Is(err, errGone) }
-			}
+			from.Retry = func() replicate.Retry { return retryIf(again) }
 			var got []byte
 			r, err := n.Store().OpenFrom(t.Context(), f.Blob, from)
 			if err == nil {

@@ -1,30 +1,19 @@
 package remote
 
 import (
-	"context"
 	"crypto/x509"
 	"errors"
-	"io"
 	"net"
 	"net/http"
 	"strings"
-	"time"
-
-	"skerry.dev/skerry/appliance/wait"
-)
-
-const (
-	// retryFirst is the first pause before a request is repeated. Each pause doubles, up to retryMax. A registry that
-	// fails again and again gets longer pauses, see [backoff.failed].
-	retryFirst, retryMax = 250 * time.Millisecond, time.Second
-	// ShortFailure is how long a request is repeated if somebody waits for the answer. Clients do not repeat requests
-	// themselves.
-	ShortFailure = 5 * time.Second
 )
 
 // Temporary reports whether the same request may succeed soon. That is so after the answers 408, 429 and most of 5xx,
 // and after a connection has failed, broken or timed out. All callers repeat requests by this rule.
 func Temporary(err error) bool {
+	if errors.As(err, new(Lasting)) {
+		return false
+	}
 	var e *Error
 	if errors.As(err, &e) && e.Status != 0 {
 		return temporaryStatus(e.Status)
@@ -45,41 +34,26 @@ func OfOneObject(err error) bool {
 	return errors.As(err, &e) && (e.By != "" || !e.general && e.Status != http.StatusUnauthorized && !e.Unasked())
 }
 
-// A Retry decides whether one request is repeated. The zero value is ready for the first failure.
-type Retry struct {
-	// Waits, if not nil, is called before each pause.
-	Waits func(why error, pause time.Duration)
-
-	first time.Time     // of the first failure
-	pause time.Duration // the last one, without the demands of the registry
+// Overloaded reports whether a registry has rejected a request because of too many other requests.
+func Overloaded(err error) bool {
+	e, is := errors.AsType[*Error](err)
+	return is && e.overload && e.Status != 0
 }
 
-// Again pauses and returns true if the request must be repeated after err. It returns false at once if err is not
-// [Temporary], or if the failure would have lasted longer than most. The time counts from the first failure, even if
-// another request had that failure. So nobody waits for a registry that is known to be away.
-func (r *Retry) Again(ctx context.Context, err error, most time.Duration) bool {
-	if !Temporary(err) || ctx.Err() != nil {
-		return false
+// failureOf returns what [Retry] must know about err. The result is a copy, and always has a traffic.
+func failureOf(err error) *Error {
+	e := Error{Err: err}
+	if known, is := errors.AsType[*Error](err); is {
+		e = *known
 	}
-	if r.first.IsZero() {
-		r.first = time.Now()
+	if broken, is := errors.AsType[brokenBodyError](err); is {
+		e.traffic = broken.traffic
+		e.overload = timedOut(err) && e.traffic.transferred.within(lately)
 	}
-	r.pause = min(max(2*r.pause, retryFirst), retryMax)
-	first, pause := r.first, r.pause
-	var e *Error
-	if errors.As(err, &e) {
-		pause = max(pause, e.RetryAfter)
-		if !e.since.IsZero() && e.since.Before(first) {
-			first = e.since
-		}
+	if e.traffic == nil {
+		e.traffic = new(traffic)
 	}
-	if time.Since(first)+pause > most {
-		return false
-	}
-	if r.Waits != nil {
-		r.Waits(err, pause)
-	}
-	return wait.For(ctx, pause)
+	return &e
 }
 
 // A transientError is the failure of a connection that the next connection may not have.
@@ -112,16 +86,4 @@ func isPermanent(err error) bool {
 func untrusted(err error) bool {
 	return errors.As(err, new(x509.UnknownAuthorityError)) || errors.As(err, new(x509.HostnameError)) ||
 		errors.As(err, new(x509.CertificateInvalidError))
-}
-
-// A transientErrorBody returns its failures as transientError.
-type transientErrorBody struct{ io.ReadCloser }
-
-// Read implements [io.Reader].
-func (b transientErrorBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	if err != nil && err != io.EOF {
-		err = transientError{err}
-	}
-	return n, err
 }

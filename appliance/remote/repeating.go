@@ -1,0 +1,82 @@
+package remote
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+)
+
+// Repeating returns the transport for a long command that talks to one Skerry over a line. It applies the slots and the
+// [Retry] of jobs. If a request cannot be repeated because its body is a stream, it returns a [Temporary] error, and
+// the caller must resume. It changes nothing before the server has responded once, so a wrong address fails at once.
+func Repeating(over http.RoundTripper, waits func(why error, pause time.Duration)) http.RoundTripper {
+	return &repeatingTransport{over: over, job: Job{Waits: waits}}
+}
+
+type repeatingTransport struct {
+	over    http.RoundTripper
+	job     Job
+	traffic traffic
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (t *repeatingTransport) RoundTrip(r *http.Request) (answer *http.Response, err error) {
+	repeatable := r.Body == nil || r.Body == http.NoBody || r.GetBody != nil
+	attempt := func(ctx context.Context) (err error) {
+		answer, err = t.send(r.Clone(ctx)) //nolint:bodyclose // the caller closes it
+		return err
+	}
+	for retry := (Retry{Command: true, Waits: t.job.Waits}); ; {
+		err = t.traffic.slots.use(r.Context(), &slot{job: &t.job, lane: blobLane}, attempt)
+		if !repeatable || !Temporary(err) {
+			return answer, err
+		}
+		if !retry.Again(r.Context(), err) {
+			return nil, Lasting{err} // the caller must not wait once more
+		}
+	}
+}
+
+func (t *repeatingTransport) send(r *http.Request) (answer *http.Response, err error) {
+	if r.GetBody != nil {
+		if r.Body, err = r.GetBody(); err != nil {
+			return nil, err
+		}
+	}
+	t.traffic.watchUpload(r)
+	answer, err = t.over.RoundTrip(r)
+	if err == nil && !isOfLineOrLimit(answer) {
+		t.traffic.recordResponse(r, answer.StatusCode)
+		return answer, nil
+	}
+	if !t.traffic.responded.since(time.Time{}) || r.Context().Err() != nil {
+		return answer, err
+	}
+	e := &Error{From: r.URL.Host, traffic: &t.traffic}
+	switch {
+	case err == nil:
+		e.Status, e.Err = answer.StatusCode, reasonIn(answer.Body, nil)
+		e.RetryAfter = retryAfter(answer.Header)
+		e.Demanded = e.RetryAfter > 0
+		_ = answer.Body.Close() // only the reason counts
+	case isPermanent(err):
+		return nil, err
+	default:
+		e.Err = transientError{err}
+	}
+	e.general = r.ContentLength == 0 || r.GetBody != nil
+	if e.overload = t.traffic.showsOverload(r, e); e.overload {
+		t.traffic.slots.overloaded(r, e)
+	}
+	return nil, e
+}
+
+// isOfLineOrLimit reports whether a response is a temporary failure of the way to a Skerry. Its own 5xx are JSON, and
+// tell the caller what to do.
+func isOfLineOrLimit(answer *http.Response) bool {
+	if answer.StatusCode < http.StatusInternalServerError {
+		return temporaryStatus(answer.StatusCode)
+	}
+	return temporaryStatus(answer.StatusCode) && !strings.Contains(answer.Header.Get("Content-Type"), "json")
+}

@@ -1,0 +1,107 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"skerry.dev/skerry/appliance/trace"
+)
+
+var (
+	// errStalled ends a request that receives nothing.
+	errStalled = errors.New("the connection stalled: no data was received")
+	// errDrips ends a response that would never be complete. It is not [Temporary].
+	errDrips = fmt.Errorf("the line or the registry is too slow: less than %d KiB arrived in %v", dripBytes>>10, dripTime)
+)
+
+// timedOut reports whether a connection has failed by silence.
+func timedOut(err error) bool {
+	late, is := errors.AsType[net.Error](err)
+	return is && late.Timeout() || errors.Is(err, errStalled)
+}
+
+// roundTrip sends a request, and ends it or its body after a silence. The body records its progress, and its errors are
+// [Temporary].
+func (t *traffic) roundTrip(over http.RoundTripper, r *http.Request) (*http.Response, error) {
+	ctx, cancel := context.WithCancelCause(r.Context())
+	b := &timedBody{traffic: t, cancel: cancel, limit: documentSilenceMax}
+	if forBlob(r) && ctx.Value(documentKey{}) == nil {
+		b.limit = BlobMax
+	}
+	b.silent = time.AfterFunc(b.limit, func() { cancel(errStalled) })
+	if ctx.Value(pushKey{}) != nil { // see [Pusher.Do]
+		b.silent.Stop()
+	}
+	answer, err := trace.RoundTrip(over, r.WithContext(ctx), r.URL.Host)
+	b.silent.Stop()
+	if err != nil {
+		if errors.Is(context.Cause(ctx), errStalled) {
+			err = errStalled
+		}
+		cancel(nil)
+		return nil, err
+	}
+	b.body = answer.Body
+	b.blob = forBlob(r) && answer.StatusCode < http.StatusMultipleChoices
+	answer.Body, answer.Request = b, r
+	return answer, nil
+}
+
+// A timedBody fails if it receives nothing, or drips. Only the time in Read counts, so that a slow reader does not look
+// like a slow line.
+type timedBody struct {
+	body    io.ReadCloser
+	blob    bool
+	traffic *traffic
+	cancel  context.CancelCauseFunc
+	silent  *time.Timer
+	limit   time.Duration // for the next read
+	drip    dripMeter
+	err     error // of the last read
+}
+
+// Read implements [io.Reader].
+func (b *timedBody) Read(p []byte) (int, error) {
+	if b.err != nil {
+		return 0, b.err
+	}
+	began := time.Now()
+	b.silent.Reset(b.limit)
+	n, err := b.body.Read(p)
+	if !b.silent.Stop() {
+		err = errStalled
+	}
+	b.limit = min(b.limit, silenceMax)
+	if n > 0 && b.blob {
+		b.traffic.recordBytes()
+	}
+	switch {
+	case err == io.EOF: //nolint:errorlint // io.Reader: the end is this very value
+	case err != nil:
+		err = brokenBodyError{transientError{err}, b.traffic}
+	case b.drip.add(int64(n), min(time.Since(began), b.limit)): // the first byte may take longer
+		err = errDrips
+	}
+	b.err = err
+	return n, err
+}
+
+// Close implements [io.Closer].
+func (b *timedBody) Close() error {
+	defer b.cancel(nil)
+	return b.body.Close()
+}
+
+// A brokenBodyError is the failure of a connection in the middle of a response.
+type brokenBodyError struct {
+	error
+	traffic *traffic
+}
+
+// Unwrap returns the cause.
+func (e brokenBodyError) Unwrap() error { return e.error }

@@ -1,0 +1,127 @@
+package remote
+
+import (
+	"cmp"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"skerry.dev/skerry/appliance/oci/naming"
+)
+
+// lately is how long after their last progress other requests count as advancing. TLS delivers 16 KiB at once, which
+// takes seconds on a thin line. It is less than dialMax, so the timeouts of an outage do not look like an overload.
+const lately = 8 * time.Second
+
+// A traffic has the slots and the progress of all requests to one registry. It is safe for concurrent use.
+type traffic struct {
+	slots slotPool
+
+	responded   moment // any response that is no temporary failure, also that of a login
+	advanced    moment // such a response about an object, or any of its bytes
+	transferred moment // bytes of a blob
+}
+
+// trafficOf returns the traffic of a registry, given as its host or as one of its repositories.
+func (c *Client) trafficOf(repository string) *traffic {
+	host, _, _ := strings.Cut(repository, "/")
+	host = naming.Host(host)
+	if known, is := c.traffic.Get(host); is {
+		return known
+	}
+	fresh := new(traffic)
+	known, _, _ := c.traffic.PeekOrAdd(host, fresh)
+	return cmp.Or(known, fresh)
+}
+
+// recordResponse records a response that is no temporary failure. A redirect, a challenge and the start of an upload
+// are no progress, because a request that always fails gets them again at each attempt.
+func (t *traffic) recordResponse(r *http.Request, status int) {
+	t.responded.set()
+	switch status {
+	case http.StatusOK, http.StatusCreated, http.StatusPartialContent, http.StatusNotFound:
+		if !forLogin(r) {
+			t.advanced.set()
+		}
+	}
+}
+
+// recordBytes records that bytes of a blob have moved.
+func (t *traffic) recordBytes() {
+	t.advanced.set()
+	t.transferred.set()
+}
+
+// jobsTransfer reports whether jobs are moving blobs.
+func (t *traffic) jobsTransfer() bool {
+	return t.transferred.within(silenceMax) && t.slots.inUse(blobLane)
+}
+
+// showsOverload reports whether a failure is probably caused by other requests. nginx responds with 503 at its limits,
+// and the queue of a full line lets new connections time out.
+func (t *traffic) showsOverload(r *http.Request, e *Error) bool {
+	if body, is := r.Body.(*uploadBody); is && body.counted.Load() { // the progress may be its own
+		return false
+	}
+	switch e.Status {
+	case http.StatusTooManyRequests:
+		return true
+	case http.StatusServiceUnavailable:
+		return e.Verdict == "" && t.advanced.within(lately)
+	}
+	return timedOut(e.Err) && t.transferred.within(lately)
+}
+
+// An uploadBody records the progress of an upload. Its first seconds do not count, because a registry may still reject
+// the request.
+type uploadBody struct {
+	io.ReadCloser
+	traffic *traffic
+	began   time.Time
+	counted atomic.Bool
+}
+
+// watchUpload lets the body of r, if it has one, count as progress.
+func (t *traffic) watchUpload(r *http.Request) {
+	if r.ContentLength > 0 {
+		r.Body = &uploadBody{ReadCloser: r.Body, traffic: t, began: time.Now()}
+	}
+}
+
+// Read implements [io.Reader].
+func (b *uploadBody) Read(p []byte) (int, error) {
+	if time.Since(b.began) > suspectAfter {
+		b.counted.Store(true)
+		b.traffic.recordBytes()
+	}
+	return b.ReadCloser.Read(p)
+}
+
+// A moment is when something last happened. The zero value means never. It is safe for concurrent use.
+type moment struct{ at atomic.Pointer[time.Time] }
+
+func (m *moment) set() {
+	if !m.within(time.Millisecond) { // saves an allocation for most reads
+		m.at.Store(new(time.Now()))
+	}
+}
+
+func (m *moment) within(d time.Duration) bool {
+	at := m.at.Load()
+	return at != nil && time.Since(*at) < d
+}
+
+func (m *moment) since(t time.Time) bool {
+	at := m.at.Load()
+	return at != nil && !at.Before(t)
+}
+
+// orLater returns the later one of m and t.
+func (m *moment) orLater(t time.Time) time.Time {
+	if at := m.at.Load(); at != nil && at.After(t) {
+		return *at
+	}
+	return t
+}
