@@ -65,7 +65,7 @@ func ConnectFlags(more ...cli.Flag) []cli.Flag {
 
 // Connect returns a client of the registry that the flags, the variables or the current context name.
 func Connect(c *cli.Context) (*api.Client, error) {
-	return connect(c, func(t *http.Transport) http.RoundTripper { return t })
+	return connect(c, func(t *http.Transport) http.RoundTripper { return warningTransport{t} })
 }
 
 // ConnectForJob is [Connect] for a long command. Its requests to a server outlast outages and limits, so it must be
@@ -73,7 +73,7 @@ func Connect(c *cli.Context) (*api.Client, error) {
 func ConnectForJob(c *cli.Context, m *Meter) (*api.Client, error) {
 	return connect(c, func(t *http.Transport) http.RoundTripper {
 		outbound.LimitUnacknowledged(t, remote.UnacknowledgedMax)
-		return remote.Repeating(t, m.ShowWait)
+		return remote.Repeating(warningTransport{t}, m.ShowWait)
 	})
 }
 
@@ -103,7 +103,7 @@ func connect(c *cli.Context, wrap func(*http.Transport) http.RoundTripper) (*api
 	}
 	remote.UseHTTP1(transport) // bundles and files have several blobs on their way
 	return &api.Client{
-		HTTP: &http.Client{Transport: warningTransport{wrap(transport)}},
+		HTTP: &http.Client{Transport: wrap(transport)},
 		Base: strings.TrimSuffix(c.String("server"), "/"),
 		User: name, Password: password, Version: build.Version(),
 	}, nil
