@@ -18,6 +18,7 @@
 //	corruption/   flipped bits, lost blocks and read errors in each file of a data directory
 //	vm/           the package on a virtual machine: upgrade, late disk and power cuts
 //	years/        eleven years without a visit, in simulated time
+//	lines/        each job on each kind of bad line
 //	promises/     what later releases keep: names, and data directories of earlier releases
 //	bench/        the same work against Skerry and its peers
 //	tally/        runs the stages of make test and counts

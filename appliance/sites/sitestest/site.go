@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -61,15 +62,19 @@ func (s *Site) Join(byDisk bool) {
 func (s *Site) Restart() {
 	s.stop()
 	l := newCentreLink(s)
-	s.Agent = agent.New(agent.Config{
+	s.Agent = agent.New(s.agentConfig(l, l, agentDisk{s}))
+	s.run(s.Agent.Lead)
+}
+
+func (s *Site) agentConfig(line agent.Line, over http.RoundTripper, disk agent.Disk) agent.Config {
+	return agent.Config{
 		Meta: s.Meta, Log: slog.New(slog.DiscardHandler), Version: "test", Now: s.w.Now, Confirm: s.confirm,
-		Line: l, Transport: l, Disk: agentDisk{s},
+		Line: line, Transport: over, Disk: disk,
 		Writable: func() error { return nil },
 		InUse:    func(context.Context) (meta.InUse, error) { return s.inUse(), nil },
 		Admit:    func(context.Context, string, sites.Image) error { return nil },
 		Trusted:  func(string) ([]byte, error) { return nil, nil },
-	})
-	s.run(s.Agent.Lead)
+	}
 }
 
 // Restore stops the site, and gives it the data of a backup. The caller must then call [Site.Restart].

@@ -37,18 +37,25 @@ type Upstream struct {
 // NewUpstream gives the registry an empty upstream.
 func (j *Jobs) NewUpstream() *Upstream {
 	u := &Upstream{Registry: newRegistry(j.w), client: j}
+	u.connect(v2Handler{u.Registry}, singleNode{jobs: j})
+	return u
+}
+
+// connect creates the cache and the importer.
+func (u *Upstream) connect(over http.RoundTripper, blobs cache.Blobs) {
+	j := u.client
 	u.Configure("[]", false)
 	log := slog.New(slog.DiscardHandler)
 	node := singleNode{jobs: j}
 	c, err := cache.New(cache.Config{
 		Inbound: new(remote.Link), Log: log, Meta: j.Meta, Now: j.w.Now, ReadIndex: j.confirm,
-		Objects: node, Nodes: node, Leadership: node, Zones: node, Storage: node, Blobs: node, GC: node, Kubernetes: node,
+		Objects: node, Nodes: node, Leadership: node, Zones: node, Storage: node, Blobs: blobs, GC: node, Kubernetes: node,
 		Admit: func(trust.Image, ...func() ([]trust.Signature, error)) (v trust.Verdict, err error) { return v, nil },
 		Audit: func(context.Context, meta.Import, trust.Verdict, error) {},
 	})
 	j.w.Must(err)
 	c.Client, err = remote.New(remote.Config{
-		Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) { return v2Handler{u.Registry}, nil },
+		Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) { return over, nil },
 	})
 	j.w.Must(err)
 	j.w.Must(j.Meta.BeginEvictions(j.w.T.Context()))
@@ -57,7 +64,6 @@ func (j *Jobs) NewUpstream() *Upstream {
 		Log: log, Meta: j.Meta, Objects: node, Cluster: node, Upstreams: c, Client: c.Client, Cache: c, Links: c.Links,
 		Keep: j.GC.KeepImported,
 	})
-	return u
 }
 
 // Configure sets spec.mirror, which is JSON, and spec.offline.
