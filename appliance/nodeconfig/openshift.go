@@ -94,7 +94,7 @@ func (s Site) trustedCA() object {
 func (s Site) rules() (all []mirrorRule) {
 	for _, u := range s.Upstreams {
 		rule := s.rule(u.Registry, u.Name)
-		if u.Offline {
+		if u.closed() {
 			rule.Policy = "NeverContactSource"
 		}
 		all = append(all, rule)
