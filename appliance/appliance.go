@@ -264,7 +264,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	a.kubernetes = kubernetes.New(kubernetes.Config{
 		Dir: a.dir, Log: a.log, Cluster: a.cluster, Objects: a.objects, Storage: a.storage, Meta: a.meta,
 		Import: a.importTag, Busy: a.traffic.Busy, CA: a.CA, ServiceCA: a.tls.ServiceCA, Verifier: a.releaseVerifier,
-		Lacks: a.streamImageLacks,
+		Lacks: a.streamImageLacks, MayTag: a.mayFollow,
 	})
 	a.openSites()
 	a.keep = &keep.List{
