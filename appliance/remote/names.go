@@ -84,7 +84,9 @@ func (c *Client) statTag(ctx context.Context, r Repository, tag string, request 
 	if err != nil {
 		return TagState{}, err
 	}
-	return TagState{Digest: digest.FromBytes(payload)}, nil
+	d := digest.FromBytes(payload)
+	c.tagOf.Add(r.Name+"@"+d.String(), tag)
+	return TagState{Digest: d}, nil
 }
 
 // needsGET reports whether a failed HEAD must be repeated as a GET. Only that response has the reason, and a plain file
