@@ -161,30 +161,7 @@ func (t Target) push(
 	if t.foreign != nil {
 		return t.foreign.push(ctx, repository, b, open)
 	}
-	if b.Size < resumeMin {
-		return t.pushWhole(ctx, repository, b, open)
-	}
-	for again := false; ; again = true {
-		u, err := t.begin(ctx, repository, b, nil)
-		if u == nil {
-			return err
-		}
-		at := u.has
-		body, err := open(at)
-		if err != nil {
-			return err
-		}
-		if at < b.Size {
-			err = u.add(ctx, nil, body, b.Size-at)
-		}
-		if err = errors.Join(err, closeSent(body)); err == nil {
-			err = u.commit(ctx, b)
-		}
-		if at == 0 || again || !wrongBytes(err) {
-			return err
-		}
-		// The kept beginning was damaged, for example by a power cut. The registry has dropped it, so start again.
-	}
+	return t.upload(ctx, repository, b, open)
 }
 
 // pushWhole sends a blob in one request.
@@ -281,6 +258,9 @@ func (t Target) ask(r *http.Request) (*http.Response, error) {
 	var broken *url.Error
 	if !errors.As(err, &broken) {
 		return answer, err
+	}
+	if remote.Temporary(err) { // the caller resumes
+		return answer, broken.Err
 	}
 	for _, cut := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE} {
 		if errors.Is(err, cut) && r.Context().Err() == nil {

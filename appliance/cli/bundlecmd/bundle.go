@@ -243,7 +243,7 @@ func loader(c *cli.Context, m *cmdutil.Meter, dry bool) (l bundle.Loader, err er
 	if c.IsSet("registry") {
 		return foreignLoader(c, m, dry)
 	}
-	client, err := cmdutil.Connect(c)
+	client, err := cmdutil.ConnectForJob(c, m)
 	if err != nil {
 		return l, err
 	}
