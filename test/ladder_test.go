@@ -15,7 +15,7 @@ const module = "skerry.dev/skerry"
 
 // tags turns on every file that is only built for a special test.
 const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash,identities," +
-	"directories,drains,bench,kube,kubelet,packaging,sites,storage,system,vm"
+	"directories,drains,bench,kube,kubelet,lines,packaging,sites,storage,system,vm"
 
 // wings are the folders of appliance, from top to bottom; "" is the root package, which joins the parts. A package may
 // import its own wing, the wings below it, and the packages beside appliance.
@@ -106,6 +106,7 @@ var ladder = map[string][]string{
 
 	"test/crash/volume":    {"test/skerry"},
 	"test":                 {},
+	"test/airgap":          {},
 	"test/alerts":          {"appliance/scans/scan", "appliance/scans/scantest", "test/skerry"},
 	"test/await":           {},
 	"test/acme":            {"test/skerry", "tls"},
@@ -129,6 +130,7 @@ var ladder = map[string][]string{
 	"test/kubelet":         {"test/kubelet/machine", "test/skerry"},
 	"test/kubelet/machine": {"test/await", "test/skerry"},
 	"test/line":            {},
+	"test/lines":           {},
 	"test/node":            {},
 	"test/refused":         {},
 	"test/rounds":          {},
