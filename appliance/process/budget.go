@@ -89,6 +89,3 @@ func (b *budget) thrashes() bool { return b.goal < b.asked.Goal && b.used > b.go
 func shortOf(limit int64) error {
 	return fmt.Errorf("%w: this work needs more than %d MiB", ErrMemory, (limit+Reserve)>>20)
 }
-
-// Fits reports whether a process may reach [MemoryMax].
-func Fits() bool { return Machine{}.Check(MemoryMax) == nil }

@@ -40,8 +40,6 @@ type Config struct {
 	Usage func() (blobstore.Usage, error)
 	// Process makes and applies deltas. Its zero value is ready.
 	Process child.Process
-	// Fits is not used.
-	Fits func() bool
 }
 
 // Meta is the metadata. [meta.DB] implements it.
