@@ -41,8 +41,8 @@ func (c *Client) RateLimits() map[string]time.Time {
 		if state.last.Status != http.StatusTooManyRequests {
 			continue
 		}
-		if host := Called(state.last.From); !state.until.Before(all[host]) {
-			all[host] = state.until
+		if host := Called(state.last.From); !state.last.Renewal.Before(all[host]) {
+			all[host] = state.last.Renewal
 		}
 	}
 	return all

@@ -81,6 +81,7 @@ func (r *distanceRig) run(command ...string) string {
 	c := exec.CommandContext(r.b.Context(), command[0], command[1:]...)
 	c.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + r.home, "SSL_CERT_FILE=" + r.cert.CA, "SKERRY_CONFIG=/dev/null",
+		"XDG_CACHE_HOME=" + r.b.TempDir(), // each bundle starts without kept manifests
 	}
 	out, err := c.CombinedOutput()
 	if err != nil {

@@ -49,10 +49,7 @@ func (r Registries) layers(
 	ctx context.Context, from remote.Repository, d digest.Digest, platforms []Platform,
 ) ([]ocispec.Descriptor, error) {
 	for range depthMax {
-		payload, err := withRetries(ctx, r, from, func() (payload []byte, err error) {
-			_, payload, err = r.Client.Manifest(ctx, from, d)
-			return payload, err
-		})
+		_, payload, err := r.source(from).Manifest(ctx, d)
 		if err != nil {
 			return nil, err
 		}
