@@ -79,7 +79,7 @@ bundles: build ## carry gigabytes over an air gap while everything is killed; wa
 lines: build ## each job over thin and dropping lines with real TCP, beside the previous release and skopeo (LINE); 15 minutes
 	@$(APT) ip=iproute2 unshare=util-linux skopeo=skopeo
 	@test/cluster/release older $$(cat test/cluster/upgraded-from) env $(BUILD)
-	SKERRY_CONFIG=/dev/null $(TAGGED),lines -exec $(CURDIR)/test/years/isolate -v -run 'Campaign/$(LINE)' -parallel 64 \
+	SKERRY_CONFIG=/dev/null $(TAGGED),lines -exec $(CURDIR)/test/years/isolate -v -run 'Campaign/$(LINE)' -parallel 80 \
 	  -timeout 30m ./test/lines -args -older $(CURDIR)/bin/upgrade/older
 
 # The faults for each kind of file, or for the database in make lost-state.

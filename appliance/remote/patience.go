@@ -31,6 +31,16 @@ const (
 	dripBytes, dripTime = 16 << 10, 5 * time.Minute
 )
 
+// mayBeQueued reports whether a connection that is silent since a time gets longer than silenceMax. If other blobs have
+// moved all that time, its packets may be in the deep queue of a thin line. A new connection would carry them again.
+// t may be nil.
+func (t *traffic) mayBeQueued(silentSince time.Time) bool {
+	if t == nil || time.Since(silentSince) >= awayMax {
+		return false
+	}
+	return t.transferred.within(gapMin) && t.transferred.since(silentSince) && !t.flowing.since(silentSince.Add(gapMin))
+}
+
 // These are the limits of the table at [Retry].
 const (
 	// ShortFailure is how long a request is repeated if a client waits.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -137,6 +138,35 @@ func TestABlobEndsOnlyBySilenceOrDripping(t *testing.T) {
 			resumes := new(remote.Retry).Resume(t.Context(), n, err)
 			if !strings.Contains(fmt.Sprint(err), c.says) || resumes != (name == "silence") {
 				t.Errorf("%v; resumes: %v", err, resumes)
+			}
+		})
+	}
+}
+
+func TestASilentBlobWaitsLongerWhileOthersMove(t *testing.T) {
+	steady := slices.Repeat([]time.Duration{5 * time.Second}, 40)
+	for name, c := range map[string]struct {
+		other []time.Duration
+		want  time.Duration
+	}{
+		"a full line": {steady, 2 * time.Minute},
+		"an outage":   {append([]time.Duration{time.Second, 40 * time.Second}, steady...), 45 * time.Second},
+	} {
+		pauses := [][]time.Duration{c.other, {0, time.Hour}}
+		sends := func(r *http.Request) (*http.Response, error) {
+			body := &timed{r, 5000, pauses[0]}
+			pauses = pauses[1:]
+			return &http.Response{StatusCode: http.StatusOK, Request: r, Body: io.NopCloser(body)}, nil
+		}
+		var always atomic.Bool
+		always.Store(true)
+		withFake(t, name, failingAt("/blobs/", sends, &always), func(t *testing.T, cl *remote.Client, r remote.Repository) {
+			other, _, _ := cl.Blob(t.Context(), r, digest.FromString("other"), 0, -1)
+			silent, _, _ := cl.Blob(t.Context(), r, digest.FromString("silent"), 0, -1)
+			go func() { _, _ = io.Copy(io.Discard, other) }() // ends with the test
+			began := time.Now()
+			if _, err := io.Copy(io.Discard, silent); err == nil || time.Since(began) != c.want {
+				t.Errorf("%v after %v, want an error after %v", err, time.Since(began), c.want)
 			}
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"time"
 
 	"skerry.dev/skerry/appliance/trace"
@@ -25,22 +26,29 @@ func timedOut(err error) bool {
 	return is && late.Timeout() || errors.Is(err, errStalled)
 }
 
+type trafficKey struct{}
+
+// trafficIn returns the traffic that a request belongs to, or nil.
+func trafficIn(r *http.Request) *traffic {
+	t, _ := r.Context().Value(trafficKey{}).(*traffic)
+	return t
+}
+
 // roundTrip sends a request, and ends it or its body after a silence. The body records its progress, and its errors are
 // [Temporary].
 func (t *traffic) roundTrip(over http.RoundTripper, r *http.Request) (*http.Response, error) {
-	ctx, cancel := context.WithCancelCause(r.Context())
-	b := &timedBody{traffic: t, cancel: cancel, limit: documentSilenceMax}
+	ctx, cancel := context.WithCancelCause(context.WithValue(r.Context(), trafficKey{}, t))
+	b := &timedBody{silenceTimer: &silenceTimer{traffic: t, cancel: cancel}, next: documentSilenceMax}
 	if forBlob(r) && ctx.Value(documentKey{}) == nil {
-		b.limit = BlobMax
+		b.next = BlobMax
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: b.connected})
 	}
-	b.silent = time.AfterFunc(b.limit, func() { cancel(errStalled) })
-	if ctx.Value(pushKey{}) != nil { // see [Pusher.Do]
-		b.silent.Stop()
+	if ctx.Value(pushKey{}) == nil { // see [Pusher.Do]
+		b.start(b.next)
 	}
 	answer, err := trace.RoundTrip(over, r.WithContext(ctx), r.URL.Host)
-	b.silent.Stop()
-	if err != nil {
-		if errors.Is(context.Cause(ctx), errStalled) {
+	if expired := b.stop(); err != nil {
+		if expired {
 			err = errStalled
 		}
 		cancel(nil)
@@ -55,14 +63,12 @@ func (t *traffic) roundTrip(over http.RoundTripper, r *http.Request) (*http.Resp
 // A timedBody fails if it receives nothing, or drips. Only the time in Read counts, so that a slow reader does not look
 // like a slow line.
 type timedBody struct {
-	body    io.ReadCloser
-	blob    bool
-	traffic *traffic
-	cancel  context.CancelCauseFunc
-	silent  *time.Timer
-	limit   time.Duration // for the next read
-	drip    dripMeter
-	err     error // of the last read
+	*silenceTimer
+	body io.ReadCloser
+	blob bool
+	next time.Duration // the limit for the next read
+	drip dripMeter
+	err  error // of the last read
 }
 
 // Read implements [io.Reader].
@@ -71,12 +77,12 @@ func (b *timedBody) Read(p []byte) (int, error) {
 		return 0, b.err
 	}
 	began := time.Now()
-	b.silent.Reset(b.limit)
+	b.start(b.next)
 	n, err := b.body.Read(p)
-	if !b.silent.Stop() {
+	if b.stop() {
 		err = errStalled
 	}
-	b.limit = min(b.limit, silenceMax)
+	b.next = min(b.next, silenceMax)
 	if n > 0 && b.blob {
 		b.traffic.recordBytes()
 	}
@@ -84,7 +90,7 @@ func (b *timedBody) Read(p []byte) (int, error) {
 	case err == io.EOF: //nolint:errorlint // io.Reader: the end is this very value
 	case err != nil:
 		err = brokenBodyError{transientError{err}, b.traffic}
-	case b.drip.add(int64(n), min(time.Since(began), b.limit)): // the first byte may take longer
+	case b.drip.add(int64(n), min(time.Since(began), awayMax)): // the first byte may take longer
 		err = errDrips
 	}
 	b.err = err

@@ -75,7 +75,7 @@ func (t *Transport) download(r *http.Request) (*http.Response, error) {
 		first.abandon()
 		second.abandon()
 	}()
-	late := time.After(BlobMax)
+	began, late := time.Now(), time.After(BlobMax)
 	for {
 		select {
 		case <-first.done:
@@ -88,6 +88,9 @@ func (t *Transport) download(r *http.Request) (*http.Response, error) {
 		case <-late:
 			return nil, errStalled
 		case <-time.After(silenceMax):
+			if trafficIn(r).mayBeQueued(began) {
+				continue
+			}
 			t.network.Log.WarnContext(r.Context(), "download stalled, retrying on a new connection",
 				"host", r.URL.Host, "path", firstRequest(r).URL.Path)
 			second.abandon()

@@ -15,6 +15,9 @@ import (
 // takes seconds on a thin line. It is less than dialMax, so the timeouts of an outage do not look like an overload.
 const lately = 8 * time.Second
 
+// gapMin is how long no blob must move, so that the line may have been down. Connections often deliver in bursts.
+const gapMin = 20 * time.Second
+
 // A traffic has the slots and the progress of all requests to one registry. It is safe for concurrent use.
 type traffic struct {
 	slots slotPool
@@ -22,6 +25,7 @@ type traffic struct {
 	responded   moment // any response that is no temporary failure, also that of a login
 	advanced    moment // such a response about an object, or any of its bytes
 	transferred moment // bytes of a blob
+	flowing     moment // the first such bytes after a gap
 }
 
 // trafficOf returns the traffic of a registry, given as its host or as one of its repositories.
@@ -50,6 +54,9 @@ func (t *traffic) recordResponse(r *http.Request, status int) {
 
 // recordBytes records that bytes of a blob have moved.
 func (t *traffic) recordBytes() {
+	if !t.transferred.within(gapMin) {
+		t.flowing.set()
+	}
 	t.advanced.set()
 	t.transferred.set()
 }

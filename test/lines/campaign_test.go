@@ -35,10 +35,11 @@ var realLines = map[string]struct {
 	fault
 	layerSize int
 }{
-	"64k":   {fault{kbit: 64}, 150 << 10},
-	"256k":  {fault{kbit: 256}, 450 << 10},
-	"512k":  {fault{kbit: 512}, 900 << 10},
-	"drops": {fault{kbit: 512, up: 30 * time.Second, down: time.Minute}, 400 << 10},
+	"64k":   {fault{kbit: 64, queue: 64 << 10}, 150 << 10},
+	"deep":  {fault{kbit: 64, queue: 256 << 10}, 170 << 10}, // a packet waits up to 32 seconds
+	"256k":  {fault{kbit: 256, queue: 64 << 10}, 450 << 10},
+	"512k":  {fault{kbit: 512, queue: 64 << 10}, 900 << 10},
+	"drops": {fault{kbit: 512, queue: 64 << 10, up: 30 * time.Second, down: time.Minute}, 400 << 10},
 }
 
 // realJobs prepare their work on a good line. Those of skopeo are the yardsticks.

@@ -12,6 +12,7 @@ import (
 // A fault is what is bad about a line.
 type fault struct {
 	kbit     int           // 0 means no limit
+	queue    int           // the bytes in the buffer of the modem; only the campaign drops packets
 	up, down time.Duration // the line alternates between them; it is always up if down is 0
 	gone     bool          // the line is down until badFor has passed
 	atOnce   int           // how many blobs a client can pull at once without a cache; 0 means all

@@ -16,11 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/wait"
 )
 
-const (
-	shorePort = 5000
-	// queueBytes is the buffer of the modem. At 64 kbit/s, it delays a packet by 8 seconds.
-	queueBytes = 64 << 10
-)
+const shorePort = 5000
 
 var tunCount atomic.Int64
 
@@ -120,7 +116,7 @@ func (l *tun) read(device *os.File, flying [2]chan packet) {
 		}
 		takes := time.Duration(0)
 		if s.kbit > 0 {
-			if takes = max(time.Until(free[direction]), 0) + s.timeFor(n); takes > s.timeFor(queueBytes) {
+			if takes = max(time.Until(free[direction]), 0) + s.timeFor(n); takes > s.timeFor(s.queue) {
 				continue
 			}
 		}

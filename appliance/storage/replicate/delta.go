@@ -55,8 +55,7 @@ func (r *Replicator) begin(ctx context.Context, tr *transfer) (u *blobstore.Uplo
 			return u, nil, nil
 		}
 	}
-	interrupted := tr.from.OfTheLine != nil && tr.from.OfTheLine(err)
-	if ctx.Err() != nil || putOff(err) > 0 || interrupted {
+	if ctx.Err() != nil || putOff(err) > 0 || tr.from.ofTheLine(err) {
 		first.discard()
 		return nil, nil, errors.Join(err, ctx.Err())
 	}

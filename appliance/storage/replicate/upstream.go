@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -269,6 +270,8 @@ func (r *Replicator) pullFrom(ctx context.Context, tr *transfer, u *blobstore.Up
 	}
 }
 
+func (from *Upstream) ofTheLine(err error) bool { return from.OfTheLine != nil && from.OfTheLine(err) }
+
 // retry returns the result of Retry, or its default.
 func (from *Upstream) retry() Retry {
 	if from.Retry == nil {
@@ -334,7 +337,11 @@ func (r *Replicator) fetchedFrom(ctx context.Context, tr *transfer, err error) {
 	case errors.As(err, &later):
 	case ctx.Err() == nil:
 		r.metrics.withheld.Inc()
-		r.log.WarnContext(ctx, "blob not fetched from another registry",
+		level := slog.LevelWarn
+		if tr.from.OfJob && tr.from.ofTheLine(err) { // the job repeats each blob many times, and reports the result
+			level = slog.LevelDebug
+		}
+		r.log.Log(ctx, level, "blob not fetched from another registry",
 			"digest", tr.copies.Digest, "from", tr.from.Name, "err", err)
 	}
 }
