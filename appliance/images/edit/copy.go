@@ -11,6 +11,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/naming"
@@ -68,7 +69,7 @@ func (e *Editor) CopyImage(r *http.Request, q api.CopyRequest) (i api.CopiedImag
 	return i, e.setTag(r, to, i.Tag, m, nil)
 }
 
-// setTag pushes a manifest, which the repository has already, with a tag. was is the condition, or nil.
+// setTag pushes a manifest with a tag. was is the condition, or nil.
 func (e *Editor) setTag(r *http.Request, repo meta.RepoName, t meta.Tag, m meta.Manifest, was *digest.Digest) error {
 	_, err := e.ask(r, registryRequest{
 		method: http.MethodPut, path: string(repo) + "/manifests/" + m.Digest.String(), query: url.Values{"tag": {string(t)}},
@@ -132,7 +133,15 @@ func (c *imageCopier) copyManifest(g *graph.Graph, n graph.Node) error {
 			return err
 		}
 	}
-	_, err := c.ask(c.r, registryRequest{
+	guarded, err := admission.New(c.Meta.DB).GuardsTags(c.to)
+	if err != nil {
+		return err
+	}
+	if guarded && n.Digest == c.image.Digest && c.image.Tag != "" && len(n.Tags) == 0 {
+		c.image.Manifests++ // setTag stores it, and deletes it if it fails the gate
+		return nil
+	}
+	_, err = c.ask(c.r, registryRequest{
 		method: http.MethodPut, path: string(c.to) + "/manifests/" + n.Digest.String(), query: url.Values{"tag": n.Tags},
 		kind: n.MediaType, body: n.Payload,
 	})
