@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/test/line"
 	"skerry.dev/skerry/test/refused"
 	"skerry.dev/skerry/test/skerry"
@@ -75,6 +76,35 @@ func TestNodeConfigPullsThrough(t *testing.T) {
 	}
 	ctr("images", "rm", "--sync", name)
 	pull()
+}
+
+func TestOnlyNoFallbackKeepsABlockedImageFromRuntimes(t *testing.T) {
+	t.Parallel()
+	b, far := newBox(t), skerry.Start(t, skerry.Options{Plain: true})
+	for _, tag := range []string{"good", "blocked"} {
+		if err := far.Push("team/app", tag, ocitest.Tar(t, ocitest.Text("name", tag))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, s := range []*skerry.Server{far, b.Server} {
+		s.Must("role", "grant", "system:image-puller", "--group=system:unauthenticated", "--on=*", "--data", s.Options.Data)
+	}
+	nodeConfig := b.nodeConfig(line.Cache(far.Addr, ""))
+	b.rawManifest("docker://" + b.ref("far/team/app:blocked"))
+	b.skerry("block", "far/team/app:blocked", "--yes")
+	socket := b.containerdWith("ctr", "disabled_plugins = [\"io.containerd.grpc.v1.cri\"]\n", "")
+	pull := func(run func(string, ...string) string, tag string) {
+		name := far.Addr + "/team/app:" + tag
+		run("podman", "pull", "-q", "--tls-verify=false", name)
+		ctr, args := asRoot("ctr", "--address", socket, "images", "pull", "--snapshotter", "native", "--plain-http",
+			"--hosts-dir", b.path("machine/etc/containerd/certs.d"), name)
+		run(ctr, args...)
+	}
+	nodeConfig("--install", "--no-fallback", "podman", "containerd")
+	pull(b.run, "good")
+	pull(b.refuse, "blocked")
+	nodeConfig("--install", "podman", "containerd")
+	pull(b.run, "blocked")
 }
 
 // nodeConfig applies objects, and returns what runs skerry node-config for a machine

@@ -1,0 +1,39 @@
+package nodeconfig_test
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance/nodeconfig"
+)
+
+func TestNoFallbackHasTheFilesOfAnOfflineUpstream(t *testing.T) {
+	closed, offline := threeNodes(), threeNodes()
+	closed.Upstreams[1].NoFallback, offline.Upstreams[1].Offline = true, true
+	remedies := map[nodeconfig.Runtime]string{
+		nodeconfig.Docker: "firewall", nodeconfig.K3s: "--disable-default", nodeconfig.RKE2: "--disable-default",
+	}
+	for _, r := range nodeconfig.Runtimes() {
+		p := closed.Plan(r)
+		notes := strings.Join(p.Notes, "\n")
+		if !reflect.DeepEqual(p.Files, offline.Plan(r).Files) || !strings.Contains(notes, remedies[r]) ||
+			!strings.Contains(notes, "r.team.example:5443 fail while this registry is down") {
+			t.Errorf("%s:\n%s", r, describe(p))
+		}
+	}
+}
+
+// A runtime uses only the longest source that matches.
+func TestNoFallbackCoversTheRulesForReleases(t *testing.T) {
+	site := threeNodes()
+	site.Upstreams = site.Upstreams[:1]
+	site.Upstreams[0].NoFallback = true
+	site.Releases = []nodeconfig.Release{{
+		Repository: "ocp/release", Components: map[string][]string{"quay.io/okd/scos-content": {"ocp/parts"}},
+	}}
+	text := string(site.Plan(nodeconfig.OpenShift).Files[0].Content)
+	if n := strings.Count(text, "source: quay.io"); n <= 2 || strings.Count(text, "NeverContactSource") != n {
+		t.Error(text)
+	}
+}
