@@ -15,6 +15,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/registry"
@@ -220,6 +221,9 @@ func (r *responseRecorder) err() error {
 	if json.Unmarshal(r.body.Bytes(), &said) == nil && len(said.Errors) > 0 {
 		text = said.Errors[0].Message
 	}
+	if r.head.Get(admission.Header) == string(admission.Waiting) {
+		return waitingError(text)
+	}
 	kind := meta.ErrUnavailable
 	switch r.status {
 	case http.StatusUnauthorized, http.StatusForbidden:
@@ -235,6 +239,15 @@ func (r *responseRecorder) err() error {
 	}
 	return fmt.Errorf("%w: %s", kind, text)
 }
+
+// A waitingError is [meta.ErrUnavailable] for an image that waits for its scan. Its text does not blame the metadata.
+type waitingError string
+
+// Error implements error.
+func (e waitingError) Error() string { return string(e) }
+
+// Unwrap returns the kind of the error.
+func (waitingError) Unwrap() error { return meta.ErrUnavailable }
 
 // manifest returns a manifest of a repository as the registry serves it, also from an upstream.
 func (e *Editor) manifest(r *http.Request, repo meta.RepoName, reference string) (m meta.Manifest, err error) {
