@@ -1,6 +1,7 @@
 package imagestream_test
 
 import (
+	"context"
 	"errors"
 	"sync/atomic"
 	"testing"
@@ -14,7 +15,15 @@ import (
 var errDenied = errors.New("the image waits for its scan")
 
 // A gate implements [imagestream.Admission]. While it is closed, no image leaves its repository.
-type gate struct{ closed atomic.Bool }
+// While it guards, no tag moves.
+type gate struct{ closed, guards atomic.Bool }
+
+func (g *gate) mayTag(context.Context, meta.RepoName, meta.RepoName, meta.Tag, digest.Digest) error {
+	if g.guards.Load() {
+		return errDenied
+	}
+	return nil
+}
 
 func (g *gate) MayDeny(meta.RepoName) bool { return g.closed.Load() }
 func (g *gate) Outdated(err error) bool    { return errors.Is(err, errDenied) && !g.closed.Load() }
@@ -54,4 +63,28 @@ func TestOnlyAnImportMovesAnImportedTagBehindTheGate(t *testing.T) {
 	w.tag("shop/app", "up", next)
 	w.run()
 	w.until("the import, which this world lacks, has failed", func() bool { return w.unresolved() == 1 })
+}
+
+func TestATagFollowsOnlyIfItsRepositoryAllowsIt(t *testing.T) {
+	for name, forbid := range map[string]func(*world){
+		"gate or policy": func(w *world) { w.gate.guards.Store(true) },
+		"immutable": func(w *world) {
+			if err := w.SetTagRules(t.Context(), []meta.TagRule{{Repositories: "prod/*", Tags: "*"}}, ""); err != nil {
+				w.t.Fatal(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, one := shop(t)
+			two := w.push("shop/app", "other", "two")
+			w.run()
+			w.watched()
+			w.promote("shop/app", one, "prod/app", "v")
+			w.names("prod/app", "v", one)
+			forbid(w)
+			w.promote("shop/app", two, "prod/app", "v")
+			w.until("the tag is unresolved", func() bool { return w.unresolved() == 1 })
+			w.names("prod/app", "v", one)
+		})
+	}
 }

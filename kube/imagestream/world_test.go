@@ -140,7 +140,7 @@ func (w *world) run() (stop func()) {
 	w.metrics = imagestream.NewMetrics()
 	s := imagestream.New(imagestream.Config{
 		Streams: w.node(), Host: func() string { return "registry.test" }, Busy: func() bool { return w.busy },
-		Log: slog.New(w.log), Metrics: w.metrics, Pulls: w.pulls(), Admission: &w.gate,
+		Log: slog.New(w.log), Metrics: w.metrics, Pulls: w.pulls(), Admission: &w.gate, MayTag: w.gate.mayTag,
 		Blob: func(context.Context, meta.RepoName, digest.Digest, int) ([]byte, error) { return []byte("{}"), nil },
 	})
 	if w.probe > 0 {

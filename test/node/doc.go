@@ -20,6 +20,7 @@
 //	objects     configuration objects              n.apply, n.config, n.wantCondition
 //	cluster     several nodes                      startTwo, startThree, and startCluster for restarts
 //	upstream    other registries and bundles       startCache, newProxy, bundleOf
+//	gate        verdicts and blocks                n.gate, n.judgeAll, n.block, runnable
 //	corruption  nodes with damaged files           startCorruptible
 //	disk        full disks, with the tag system    smallDisk, fillDisk
 //	s3          a fake object store                openS3

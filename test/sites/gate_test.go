@@ -4,8 +4,10 @@ package sites_test
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -86,4 +88,57 @@ func TestAGateOutlivesItsScanningNodeAndTheQuorum(t *testing.T) {
 	nodes[2].Restart()
 	r.awaitOutput("lets in 1 image that the gate has denied", "patch", "scanner", "cluster", "-p", "spec: {gate: null}")
 	r.wantManifest(machine, "bad", http.StatusOK, "")
+}
+
+// pushApp pushes an image of Debian with more files.
+func (r *registry) pushApp(name string, more ...ocitest.File) error {
+	layer := ocitest.NewBlob(ocispec.MediaTypeImageLayerGzip, ocitest.Layer(r.t, append(scantest.Debian(), more...)...))
+	repo, tag, _ := strings.Cut(name, ":")
+	return ocitest.New(ocitest.Config("{}"), layer).TryPush(r.t.Context(), r.Target(), repo, tag)
+}
+
+// The commands run on a node that does not scan. The database is the last repository of the bundle and of the import.
+func TestGuardedTagsWaitForTheScanAndForADatabaseOnItsWay(t *testing.T) {
+	t.Parallel()
+	nodes := start(t, skerry.Options{OwnCPU: true}).grow("two", "three")
+	scanning, r, vendor := nodes[0], nodes[1], start(t, skerry.Options{Plain: true})
+	vendor.Must("role", "grant", "system:image-puller", "--group", "system:unauthenticated", "--on", "*")
+	database := func(to *registry, age time.Duration) {
+		to.PushTyped("trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
+			scantest.Database(t, time.Now().Add(-age), scantest.Advisories()...))
+	}
+	must(t, errors.Join(r.pushApp("team/app:good"), r.pushApp("team/app:bad")))
+	scanning.Must("scanner", "create", "--database", "trivy/db:2")
+	r.Must("patch", "scanner", "cluster", "-p",
+		"spec: {gate: {repositories: [team/*], pushes: true, failOn: critical, allow: [EndOfLife]}}")
+	machine := r.pullToken("machine", "system:image-puller")
+	database(vendor, 0)
+	must(t, vendor.pushApp("team/app:bad", scantest.Spring4Shell(t)))
+	movesOnlyGood := func(args ...string) {
+		t.Helper()
+		r.says(3, "CVE-2022-22965", args...)
+		_, _, want := vendor.Do(http.MethodGet, "/v2/team/app/manifests/good", nil, nil)
+		r.wantManifest(machine, "good", http.StatusOK, string(want))
+		r.wantManifest(machine, "bad", http.StatusOK, "")
+	}
+
+	must(t, vendor.pushApp("team/app:good", scantest.Node("loaded", "1.0.0")))
+	disk := filepath.Join(t.TempDir(), "bundle")
+	vendor.Must("bundle", "create", disk, "team/app:good", "team/app:bad", "trivy/db:2")
+	movesOnlyGood("bundle", "load", disk)
+
+	database(r, 30*24*time.Hour)
+	if err := r.pushApp("team/app:good", scantest.Node("pushed", "1.0.0")); !strings.Contains(fmt.Sprint(err), "stale") {
+		t.Errorf("got %v, want a rejection for the stale database", err)
+	}
+	must(t, vendor.pushApp("team/app:good", scantest.Node("imported", "1.0.0")))
+	r.Must("upstream", "create", "vendor", "--registry", vendor.Addr, "--insecure")
+	movesOnlyGood("import", vendor.Addr+"/*", "*")
+	must(t, r.pushApp("team/app:good", scantest.Node("pushed", "1.0.0")))
+
+	scanning.Kill()
+	r.Await("a new leader", func() error { return r.pushApp("team/app:next", scantest.Node("next", "1.0.0")) })
+	r.says(1, "the scanning node is unavailable", "tag", "create", "team/app:next", "good")
+	r.wantManifest(machine, "good", http.StatusOK, "")
+	r.says(3, "have not confirmed the block", "block", "team/app:bad", "--yes")
 }

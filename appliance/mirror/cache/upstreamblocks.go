@@ -73,7 +73,8 @@ func (c *Cache) checkUpstreamBlock(ctx context.Context, m repoManifest) {
 	ctx, cancel := context.WithTimeout(ctx, importMax)
 	defer cancel()
 	var err error
-	if of, _ := c.cached(m.repo); c.servesCached(m) {
+	if c.servesCached(m) {
+		of, _ := c.cached(m.repo)
 		err = c.Ask(ctx, of.At, func(r remote.Repository) error {
 			_, err := c.Client.Current(ctx, r, m.digest.String())
 			return err
