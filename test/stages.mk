@@ -96,7 +96,7 @@ clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, h
 
 storage: build ## blobs in S3, Google Cloud Storage and Azure, as versitygw, SeaweedFS, Garage, fake-gcs-server and Azurite serve them
 	@$(APT) $(NODEJS) skopeo=skopeo
-	$(call with,GO_STORES AZURITE CONDA_STORES) $(TAGGED),storage -timeout 20m -parallel 4 ./test/storage
+	$(call with,GO_STORES AZURITE CONDA_STORES OLLAMA) $(TAGGED),storage -timeout 20m -parallel 4 ./test/storage
 
 cluster: build ## several nodes in network namespaces: lose, cut, pause and replace them, with clients between them; chaos
 	@$(APT) $(CLIENTS) $(NETNS)

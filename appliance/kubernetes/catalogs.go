@@ -87,7 +87,8 @@ func (s *catalogSearch) add(ctx context.Context, repo meta.RepoName) error {
 // renamedTo returns the catalogs that a release before 1.6 would have loaded under the name of old. It returns none if
 // a later bundle has asked for that name.
 func (s *catalogSearch) renamedTo(old recordedCatalog) (images []string) {
-	if old.record.OwnName {
+	isTarget := old.record.RenamedFrom != "" && !strings.HasSuffix(old.Image(), old.record.RenamedFrom)
+	if old.record.OwnName || isTarget {
 		return nil
 	}
 	for _, c := range s.catalogs {

@@ -77,17 +77,17 @@ func (i *Integration) releaseCandidates(repo meta.RepoName) (all []api.Release, 
 	if err != nil && !meta.Absent(err) {
 		return nil, err
 	}
+	var pins []digest.Digest
+	if strings.HasSuffix(string(repo), "-release") { // other repositories have thousands of pinned components
+		if pins, err = gc.UntaggedPins(i.Meta.DB, repo); err != nil {
+			return nil, err
+		}
+	}
 	usual := releaseRepository().MatchString(string(repo))
 	for _, image := range images {
 		r := api.Release{Repository: repo, Digest: image.Digest, Sources: []api.ReleaseSource{}}
-		if len(image.Tags) == 0 && strings.HasSuffix(string(repo), "-release") {
-			pinned, err := gc.IsPinned(i.Meta.DB, repo, image.Digest)
-			if err != nil {
-				return nil, err
-			}
-			if pinned {
-				all = append(all, r)
-			}
+		if slices.Contains(pins, image.Digest) {
+			all = append(all, r)
 		}
 		for _, r.Tag = range image.Tags {
 			if releaseTag().MatchString(string(r.Tag)) || usual && !companionTag().MatchString(string(r.Tag)) {

@@ -14,11 +14,13 @@ import (
 func fromOllama(r *http.Request) bool { return strings.HasPrefix(r.UserAgent(), "ollama/") }
 
 // modelPlaces returns the other repositories that may have a model. ollama cannot name them, because its names have
-// only two parts. As for Docker Hub, only names below library/ reach the upstream, because anybody can register others.
+// only two parts. As for Docker Hub, a new name reaches the upstream only below library/, because anybody can register
+// other names there.
 func (h *frontHandler) modelPlaces(repo meta.RepoName) []meta.RepoName {
 	official := strings.HasPrefix(string(repo), "library/")
 	places := slices.DeleteFunc(h.origins.Places(remote.Ollama, repo), func(place meta.RepoName) bool {
-		return place == repo || !official && h.origins.Asks(place)
+		isHere := h.hasTarget(target{kind: kindTags, repo: place})
+		return place == repo || !official && !isHere && h.origins.Asks(place)
 	})
 	return append(places, h.otherPlaces(repo)...) // these include the upstreams with short names
 }

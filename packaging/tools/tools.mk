@@ -19,6 +19,7 @@ MORE_CLIENTS = $$(packaging/tools/conda docker-buildx=0.34.1 docker-compose=5.5.
 DOTNET       = $$(packaging/tools/conda dotnet-sdk=10.0.401)/../lib/dotnet
 TALOS        = $$(packaging/tools/conda talosctl=1.12.6)
 KO           = $$(packaging/tools/conda ko=0.18.1)
+OLLAMA       = $$(packaging/tools/conda 'ollama=0.24.0=cpu*')
 REGCTL       = $$(packaging/tools/install packaging/tools/clients)
 CRICTL       = $$(packaging/tools/install test/clients/crictl)
 VERIFIER     = $$(packaging/tools/install test/clients/verifier)

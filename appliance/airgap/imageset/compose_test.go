@@ -135,3 +135,20 @@ func TestMistakesInComposeFilesAndValues(t *testing.T) {
 		}
 	}
 }
+
+func TestTheProfilesOfAMergedFileAreNotAppliedAgain(t *testing.T) {
+	const written = "name: shop\nservices: {a: {image: a, network_mode: host}, b: {image: b, profiles: [backup]}}"
+	merged := strings.Replace(written, "profiles", "networks: {default: null}, profiles", 1)
+	for _, c := range []struct {
+		name, text string
+		images     int
+	}{{"compose.yaml", written, 1}, {"-", written, 2}, {"saved.yaml", merged, 2}} {
+		f, err := imageset.ParseFile(c.name, []byte(c.text), shell)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if set, err := f.Images(t.Context(), nil); err != nil || len(set.Images) != c.images {
+			t.Errorf("%+v: got %v, %v", c, set, err)
+		}
+	}
+}

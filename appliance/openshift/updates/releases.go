@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release"
+	"skerry.dev/skerry/appliance/storage/gc"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
 )
@@ -76,6 +77,13 @@ func (v *View) eachSigned(ctx context.Context, f func(*Release) bool) error {
 		tags, err := v.tagged(ctx, meta.RepoName(name), func(string) bool { return true })
 		if err != nil {
 			return err
+		}
+		pins, err := gc.UntaggedPins(v.s.cfg.Meta, meta.RepoName(name))
+		if err != nil {
+			return err
+		}
+		for _, d := range pins {
+			tags = append(tags, taggedManifest{digest: d})
 		}
 		for _, t := range tags {
 			r, err := v.verify(ctx, meta.RepoName(name), t.digest)

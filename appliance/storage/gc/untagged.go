@@ -52,13 +52,26 @@ func (g *Collector) Untagged(ctx context.Context, v api.Viewer) (api.UntaggedIma
 	return list, nil
 }
 
-// IsPinned reports whether a user has imported or loaded an image by its digest.
-func IsPinned(db *meta.DB, repo meta.RepoName, d digest.Digest) (bool, error) {
-	tag, err := heldKind.Get(db, string(repo), d.String())
-	if errors.Is(err, meta.ErrNotFound) {
-		return false, nil
+// UntaggedPins returns the images of a repository that were imported or loaded by their digests, and have no tag.
+func UntaggedPins(db *meta.DB, repo meta.RepoName) (pins []digest.Digest, err error) {
+	records, err := db.ResourcesIn(string(heldKind), string(repo))
+	if err != nil || len(records) == 0 {
+		return nil, err
 	}
-	return err == nil && len(tag) == 0, err
+	pinned := map[digest.Digest]bool{}
+	for _, r := range records {
+		pinned[digest.Digest(r.Name)] = len(r.Doc) == 0
+	}
+	manifests, err := db.HeldManifests(repo, false)
+	if err != nil && !meta.Absent(err) {
+		return nil, err
+	}
+	for _, m := range manifests {
+		if pinned[m.Digest] && len(m.Tags) == 0 {
+			pins = append(pins, m.Digest)
+		}
+	}
+	return pins, nil
 }
 
 // strictestPruning returns what the pruner would delete if no image were young or in use, and no tag kept a history.

@@ -1,0 +1,40 @@
+package olm_test
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance/oci/olm"
+)
+
+func TestVersionsWithoutAnUpdateAreStranded(t *testing.T) {
+	read := func(channel, entries string) olm.Package {
+		text := `{"schema":"olm.channel","package":"a","name":"` + channel + `","entries":[` + entries + `]}`
+		for name, version := range map[string]string{"nine": "1.9.0-202501", "ten": "1.10.0"} {
+			text += `{"schema":"olm.bundle","package":"a","name":"` + name +
+				`","properties":[{"type":"olm.package","value":{"version":"` + version + `"}}]}`
+		}
+		all, err := olm.Packages(func(each func(string, io.Reader) error) error {
+			return each("configs/a.json", strings.NewReader(text))
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return all["a"]
+	}
+	old := read("stable", `{"name":"ten"},{"name":"nine"}`)
+	for _, c := range []struct{ channel, entries, want string }{
+		{"stable", `{"name":"new"}`, "1.9.0-202501 1.10.0"},
+		{"stable", `{"name":"ten","replaces":"nine"}`, ""},
+		{"stable", `{"name":"new","skips":["nine"]}`, "1.10.0"},
+		{"stable", `{"name":"new","skipRange":">=1.0.0 <2.0.0"}`, ""},
+		{"stable", `{"name":"new","skipRange":">=1.9.0 <2.0.0"}`, "1.9.0-202501"},
+		{"stable", `{"name":"ten","skipRange":"invalid"}`, "1.9.0-202501"},
+		{"stable-2", `{"name":"new","replaces":"ten"}`, "1.9.0-202501"},
+	} {
+		if got := strings.Join(old.Stranded("stable", read(c.channel, c.entries)), " "); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
