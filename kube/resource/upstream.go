@@ -117,6 +117,7 @@ type Upstream struct {
 type Mirror struct {
 	Repository string
 	Tags       func(tag string) bool // reports whether a tag is selected
+	Filter     TagFilter             // from which Tags is compiled
 	Newest     int                   // if not 0, only so many of the highest versions are selected
 	Platforms  []string
 	Every      time.Duration
@@ -150,7 +151,10 @@ func ReadUpstream(doc []byte) (Upstream, error) {
 		if err != nil {
 			return u, err
 		}
-		u.Mirror = append(u.Mirror, Mirror{m.Repository, tags, m.Newest, m.Platforms, every, u.Registry + string(settings)})
+		u.Mirror = append(u.Mirror, Mirror{
+			Repository: m.Repository, Tags: tags, Filter: m.TagFilter, Newest: m.Newest, Platforms: m.Platforms,
+			Every: every, Settings: u.Registry + string(settings),
+		})
 	}
 	return u, nil
 }

@@ -118,6 +118,18 @@ func pullModels(t *testing.T, options skerry.Options) {
 	}
 	o.wantPull(all[1], "someone/tuned", "tuned")
 
+	first.command("patch", "upstream", modelHost, "-p",
+		`{"spec": {"mirror": [{"repository": "someone/mirrored", "tags": ["1b"], "platforms": ["linux/arm64"]}]}}`)
+	list := filepath.Join(disk, "models.txt")
+	if err := os.WriteFile(list, []byte(modelHost+"/someone/mirrored:1b"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	first.until("the model is mirrored", func() bool {
+		_, code := first.Run("ready", "--file", list, "--platform", "linux/arm64", "--data", first.Options.Data)
+		return code == 0
+	})
+	o.wantPull(all[2], "someone/mirrored", "mirrored")
+
 	publish("library")
 	first.command("import", modelHost+"/library/imported:1b", "library/copy")
 	o.wantPull(all[1], "library/copy", "imported")

@@ -259,7 +259,7 @@ func (im *Importer) plannedMirrors(u resource.Upstream) *plannedUpstream {
 		}
 		repo := meta.RepoName(u.Name + "/" + m.Repository)
 		i := im.transferFrom(meta.Origin{Name: at, Via: repo})
-		i.platforms, i.newest = m.Platforms, m.Newest
+		i.platforms, i.newest, i.filter = m.Platforms, m.Newest, m.Filter
 		p.jobs = append(p.jobs, planJob{i, imageSelector{tags: m.Tags}})
 	}
 	return p
