@@ -42,7 +42,7 @@ var ladder = map[string][]string{
 	"": {"appliance/cli", "appliance/scans/scan", "appliance/scans/worker"},
 
 	"appliance/admission": { // of scans, only the terms
-		"appliance/oci/graph", "appliance/scans/scan", "kube/resource", "meta",
+		"appliance/oci/graph", "appliance/scans/scan", "kube/resource", "meta", "meta/record",
 	},
 	"appliance/auth":              {"meta"},
 	"appliance/auth/ldap":         {"tls"},                    // the protocol, without accounts
