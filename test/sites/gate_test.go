@@ -136,6 +136,11 @@ func TestGuardedTagsWaitForTheScanAndForADatabaseOnItsWay(t *testing.T) {
 	movesOnlyGood("import", vendor.Addr+"/*", "*")
 	must(t, r.pushApp("team/app:good", scantest.Node("pushed", "1.0.0")))
 
+	must(t, r.pushApp("lab/app:1", scantest.Spring4Shell(t), scantest.Node("copied", "1.0.0")))
+	r.says(1, "CVE-2022-22965", "copy", "lab/app:1", "team/app:good")
+	_, head, _ := r.Do(http.MethodHead, "/v2/lab/app/manifests/1", nil, nil)
+	r.wantManifest(machine, head.Get("Docker-Content-Digest"), http.StatusNotFound, "")
+
 	scanning.Kill()
 	r.Await("a new leader", func() error { return r.pushApp("team/app:next", scantest.Node("next", "1.0.0")) })
 	r.says(1, "the scanning node is unavailable", "tag", "create", "team/app:next", "good")
