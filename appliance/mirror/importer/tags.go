@@ -22,7 +22,7 @@ import (
 func (i *transfer) importTags(ctx context.Context, fits func(string) bool) error {
 	var names []string
 	err := i.Upstreams.AskNames(ctx, i.at, func(r remote.Repository) (err error) {
-		names, err = i.from.Tags(ctx, r)
+		names, err = i.listTags(ctx, r)
 		if len(names) > 0 && remote.Partial(err) {
 			i.cut = fmt.Sprintf("other tags of %v", err)
 			var found findings
