@@ -34,6 +34,7 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	}
 	i := im.transferFrom(meta.Origin{Name: at, Via: repo})
 	i.platforms, i.newest = m.Platforms, m.Newest
+	i.filter = m.Filter
 	i.use = remote.ForMirror
 	i.scheduled, i.follows = true, true
 	mirrors := keep.Mirrors{Meta: im.Meta, Effective: im.Objects.Effective}
