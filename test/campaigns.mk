@@ -55,7 +55,7 @@ rollout-gate-model: ## a rollout with random verdicts and blocks (SEED, SEEDS); 
 sync-model: ## random commits, reverts, crashes and emergency actions with synced files (SEED, SEEDS); make test-all runs 100 of these 2,000 seeds
 	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./appliance/declare -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),2000)
 
-gate-model: ## random pushes, databases, exceptions, clock steps, restores and lost quorums with a gate (SEEDS); make unit runs 30 of these 2,000 seeds
+gate-model: ## random pushes, databases, exceptions, retention, pruning, clock steps, restores and lost quorums with a gate (SEEDS); make unit runs 30 of these 2,000 seeds
 	$(HEAP) $(TEST) -run 'TestGateAgreesWithAModel$$' -timeout 0 ./appliance/scans -args -gate-seeds $(or $(SEEDS),2000)
 
 clones-model: ## random clones, crashes, restores and lost requests with a bucket and backups (SEED, SEEDS); make test-all runs 200 of these 2,000 seeds

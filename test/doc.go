@@ -18,6 +18,7 @@
 //	corruption/   flipped bits, lost blocks and read errors in each file of a data directory
 //	vm/           the package on a virtual machine: upgrade, late disk and power cuts
 //	years/        eleven years without a visit, in simulated time
+//	airgap/       a disconnected OpenShift site that leaves oc-mirror, from month to month
 //	lines/        each job on each kind of bad line
 //	promises/     what later releases keep: names, and data directories of earlier releases
 //	bench/        the same work against Skerry and its peers
