@@ -203,6 +203,9 @@ func TestNoClientGetsBytesOfAWrongDelta(t *testing.T) {
 	if s.update(2); s.metric("skerry_delta_failures_total") != 1 {
 		t.Error("the wrong delta is not counted")
 	}
+	if note := s.upstreamStatus().DeltaNote; !strings.Contains(note, "deltas are off until") {
+		t.Errorf("the status has the note %q", note)
+	}
 	s.deltasAre(func(http.ResponseWriter, *http.Request) { t.Error("the sender is asked for a delta again") })
 	s.update(3)
 }
