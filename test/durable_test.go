@@ -23,6 +23,8 @@ var writesByHand = map[string]string{
 	"meta/install.go":                   "it syncs the name later, just before CURRENT refers to it",
 	"meta/sumssaved.go":                 "the sums are counted again if the file is damaged",
 	"blobstore/object/pending.go":       "a sync would slow down each push, and a lost record loses no blob",
+
+	"appliance/airgap/bundle/manifestcache.go": "a manifest is downloaded again if its digest differs",
 }
 
 // A file that is renamed, or written in one call, is not on the disk when the call returns.
