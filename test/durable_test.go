@@ -25,6 +25,8 @@ var writesByHand = map[string]string{
 	"blobstore/object/pending.go":       "a sync would slow down each push, and a lost record loses no blob",
 
 	"appliance/airgap/bundle/manifestcache.go": "a manifest is downloaded again if its digest differs",
+	"appliance/config/datadir/setaside.go":     "it moves between two directories, and syncs both",
+	"meta/current.go":                          "it syncs a directory that is already open",
 }
 
 // A file that is renamed, or written in one call, is not on the disk when the call returns.
