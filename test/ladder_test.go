@@ -52,20 +52,20 @@ var ladder = map[string][]string{
 	"appliance/cluster/peer":      {"appliance/cluster/history"}, // plain arguments, joined in appliance
 	"appliance/config/datadir":    {},
 	"appliance/config/setting":    {}, // it knows no setting by name
-	"appliance/console": { // it does nothing that the control API cannot do
-		"appliance/api", "appliance/api/health", "appliance/auth", "appliance/config", "appliance/images/catalog",
-		"appliance/manual", "kube/resource", "meta",
+	"appliance/console": {
+		"appliance/admission", "appliance/api", "appliance/api/health", "appliance/auth", "appliance/config",
+		"appliance/images/catalog", "appliance/manual", "kube/resource", "meta",
 	},
 	"appliance/manual": {"appliance/doc", "packaging"},
 	"appliance/airgap/archive": {
 		"appliance/airgap/bundle", "appliance/oci/layer", "appliance/oci/olm", "appliance/oci/payload",
-		"appliance/oci/sqlite",
+		"appliance/oci/sqlite", "appliance/remote",
 	},
 	"appliance/airgap/bundle": {
 		"appliance/auth", "appliance/oci/graph", "appliance/remote", "appliance/remote/source", "appliance/trust", "meta",
 		"appliance/admission", "appliance/oci/layer", "appliance/oci/olm",
 	},
-	"appliance/airgap/imageset/chart": {},
+	"appliance/airgap/imageset/chart": {"appliance/process"},
 	"appliance/nodeconfig":            {},
 	"appliance/oci/layer":             {},
 	"appliance/oci/ocitest":           {},
