@@ -52,7 +52,7 @@ var ladder = map[string][]string{
 	"appliance/cluster/peer":      {"appliance/cluster/history"}, // plain arguments, joined in appliance
 	"appliance/config/datadir":    {},
 	"appliance/config/setting":    {}, // it knows no setting by name
-	"appliance/console": {
+	"appliance/console": { // it does nothing that the control API cannot do
 		"appliance/admission", "appliance/api", "appliance/api/health", "appliance/auth", "appliance/config",
 		"appliance/images/catalog", "appliance/manual", "kube/resource", "meta",
 	},
