@@ -10,7 +10,7 @@ func clusterSettings(c *config.Config) setting.Table {
 	return setting.Table{
 		{
 			Key: "join", Value: setting.Text(&c.Join),
-			Meaning: "join the cluster of the node at `ADDRESS` if the data directory is new",
+			Meaning: "join the cluster of the node at `ADDRESS` if the data directory is new or unused",
 		},
 		{
 			Key: "token", Value: setting.Text(&c.Token), Secret: true,
@@ -19,7 +19,7 @@ func clusterSettings(c *config.Config) setting.Table {
 		{
 			Key: "peers", Value: setting.List(&c.Peers.Addresses),
 			Meaning: "find the other nodes at `ADDRESS`: list all nodes, or give one DNS name for all of them; nodes with new " +
-				"data directories join the cluster that they find there, or form one together (repeatable)",
+				"or unused data directories join the cluster that they find there, or form one together (repeatable)",
 		},
 		{
 			Key: "expect", Value: setting.Number(&c.Peers.Expect), Default: "the number of peers",
