@@ -22,17 +22,23 @@ import (
 // openSeaweedFS makes a bucket in the SeaweedFS of all tests.
 func openSeaweedFS(t *testing.T) *place {
 	t.Helper()
-	seaweedFS.begin(t, func(dir string) (end func() string) { return runSeaweedFS(t, dir) })
+	seaweedFS.begin(t, func(dir string) (end func() string) { return runSeaweedFS(t, dir, &seaweedFS) })
+	return seaweedBucket(t, &seaweedFS)
+}
+
+// seaweedBucket creates a bucket.
+func seaweedBucket(t *testing.T, server *shared) *place {
+	t.Helper()
 	name := secretName()
-	post(t, http.DefaultClient, seaweedFS.admin+"/buckets/"+name+"/", "")
-	p := startProxy(t, seaweedFS.url, nil)
+	post(t, http.DefaultClient, server.admin+"/buckets/"+name+"/", "")
+	p := startProxy(t, server.url, nil)
 	return &place{proxy: p, cfg: object.Config{Settings: backend.Settings{
 		Kind: "s3", Bucket: name, Endpoint: p.url, KeyID: accessKey, Key: secretKey,
 	}}}
 }
 
 // runSeaweedFS starts all parts of SeaweedFS in one process. It sends no telemetry.
-func runSeaweedFS(t *testing.T, dir string) (end func() string) {
+func runSeaweedFS(t *testing.T, dir string, server *shared, more ...string) (end func() string) {
 	t.Helper()
 	keys := filepath.Join(dir, "s3.json")
 	if err := os.WriteFile(keys, fmt.Appendf(nil,
@@ -57,9 +63,10 @@ func runSeaweedFS(t *testing.T, dir string) (end func() string) {
 		args = append(args, fmt.Sprintf("-%s.port=%d", part, at), fmt.Sprintf("-%s.port.grpc=%d", part, at-1))
 		sockets = append(sockets, fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", part, at-1))
 	}
-	stop := launch(t, addr, "weed", args...)
+	stop := launch(t, addr, "weed", append(args, more...)...)
 	waitForSeaweedFS(t, fmt.Sprintf("http://%s:%d/dir/assign", host, first-6))
-	seaweedFS.url, seaweedFS.admin = "http://"+addr, fmt.Sprintf("http://%s:%d", host, first-2)
+	server.master = fmt.Sprintf("%s:%d.%d", host, first-6, first-7)
+	server.url, server.admin = "http://"+addr, fmt.Sprintf("http://%s:%d", host, first-2)
 	return func() string {
 		log := stop()
 		for _, s := range sockets {

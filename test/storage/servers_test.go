@@ -132,6 +132,7 @@ type shared struct {
 	start   sync.Once
 	url, ca string // "" if it did not start
 	admin   string // where buckets are made, if not at url
+	master  string // of SeaweedFS, for its shell
 	stop    func()
 }
 

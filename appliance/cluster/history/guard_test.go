@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/blobstore"
@@ -67,20 +68,40 @@ func TestAMachineThatIsRevertedWithItsMemoryDeletesNothing(t *testing.T) {
 }
 
 func TestAFullBucketCanBeEmptiedExceptByACopy(t *testing.T) {
+	for _, putError := range []error{blobstore.ErrFull, blobstore.ErrRefused, blobstore.ErrUnavailable} {
+		withRegistry(t, func(w *world, m *machine) {
+			clone := w.add(m.disk)
+			m.push()
+			m.check()
+			w.putError = putError
+			m.push()
+			m.wantApproval("in the same run", nil)
+			m.stop()
+			m.start()
+			m.wantApproval("after a start", history.ErrWaiting)
+			clone.start()
+			w.settle()
+			m.wantApproval("after the wait", nil)
+			clone.wantApproval("the copy", history.ErrForked)
+		})
+	}
+}
+
+func TestWritesThatTimeOutDelayOnlyTheFirstBatch(t *testing.T) {
 	withRegistry(t, func(w *world, m *machine) {
-		clone := w.add(m.disk)
-		m.push()
-		m.check()
-		w.putError = blobstore.ErrFull
-		m.push()
-		m.wantApproval("in the same run", nil)
-		m.stop()
-		m.start()
-		m.wantApproval("after a start", history.ErrWaiting)
-		clone.start()
-		w.settle()
-		m.wantApproval("after the wait", nil)
-		clone.wantApproval("the copy", history.ErrForked)
+		w.putError, w.putDelay = blobstore.ErrUnavailable, 15*time.Second
+		begun := time.Now()
+		for range 10 {
+			m.push()
+			m.wantApproval("a batch", nil)
+		}
+		if took := time.Since(begun); took != w.putDelay {
+			w.Errorf("10 batches wait for %v", took)
+		}
+		w.putError = nil
+		if m.check(); !m.marked.continues(m.log) {
+			w.Error("the bucket has room again, but gets no mark")
+		}
 	})
 }
 

@@ -52,6 +52,7 @@ type world struct {
 	faulty      bool     // requests fail, lose their response, or arrive late
 	late        []func() // requests that are still on their way
 	putError    error
+	putDelay    time.Duration // before putError
 	removeError error
 }
 
@@ -265,6 +266,7 @@ func (m *machine) Marks(context.Context) (names []string, err error) {
 
 func (m *machine) PutMark(_ context.Context, name string) error {
 	if m.w.putError != nil {
+		wait.For(m.w.Context(), m.w.putDelay)
 		return m.w.putError
 	}
 	log := m.read

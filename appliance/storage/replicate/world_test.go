@@ -297,6 +297,9 @@ func (c *cluster) cut(is bool) {
 
 var errDown = errors.New("connection refused")
 
+// fetcherKey is the context key of the node that fetches a blob.
+type fetcherKey struct{}
+
 // Blob is what node sends.
 func (n *node) Blob(
 	ctx context.Context, at meta.Node, d digest.Digest, offset int64, _ int,
@@ -321,7 +324,7 @@ func (n *node) Blob(
 		return nil, 0, err
 	}
 	if serve != nil {
-		return serve(ctx, d, f, size)
+		return serve(context.WithValue(ctx, fetcherKey{}, n), d, f, size)
 	}
 	return f, size, nil
 }
