@@ -43,6 +43,7 @@ func (a *Appliance) peerStatus(context.Context) peer.Status {
 	}
 	a.cluster.AddKeys(&status)
 	if s.Leading {
+		status.CatchingUp = a.cluster.CatchingUp()
 		status.InUse = a.kubernetes.InUseStatus()
 		status.TriggersError = a.kubernetes.TriggersError()
 		status.Evicted = peer.Evictions(a.cache.Evictor.Evicted())

@@ -3,10 +3,15 @@ package cluster
 import (
 	"context"
 	"errors"
+	"io"
+	"slices"
 	"sync"
+	"time"
 
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/tls"
 )
 
 // errCatchingUp is the response of a new member that does not have all metadata yet.
@@ -33,4 +38,37 @@ func (c *Cluster) answerCatchingUp(ctx context.Context) (stop func()) {
 		cancel()
 		serving.Wait()
 	}
+}
+
+// CatchingUp returns the servers that lack entries, and respond to heartbeats but not to polls.
+// Only the leader knows any.
+func (c *Cluster) CatchingUp() (servers []string) {
+	applied := c.Node.Status().AppliedIndex
+	for _, m := range c.Node.Members() {
+		polled := c.statusOf(m.ID)
+		silent := polled.cause != nil || polled.At.IsZero()
+		if silent && time.Since(m.LastContact) < pollEvery && m.LastIndex < applied {
+			servers = append(servers, m.ID)
+		}
+	}
+	return servers
+}
+
+// explainByCatchingUp returns a better cause of a failed poll, or else err. While entries fill a thin link, a new
+// connection takes longer than a poll. And a new member closes its connections when it has caught up.
+func (c *Cluster) explainByCatchingUp(n meta.Node, err error) error {
+	servers := c.CatchingUp()
+	if leader, _ := c.Leader(); !c.PollFailed(leader.ID) {
+		told, _ := c.LastStatus(leader.ID)
+		servers = append(servers, told.catchingUp...)
+	}
+	timeout := errors.Is(err, context.DeadlineExceeded)
+	if timeout && slices.Contains(servers, n.Server) {
+		return errCatchingUp
+	}
+	before, _ := c.LastStatus(n.ID)
+	if (timeout || errors.Is(err, io.EOF)) && before.cause != nil && *before.cause == catchingUpCause() {
+		return tls.ErrBusy // only for this poll
+	}
+	return err
 }

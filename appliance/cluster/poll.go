@@ -18,16 +18,17 @@ const seenWithin = 3 * pollEvery
 
 // A NodeStatus is the state of another node as of the last poll.
 type NodeStatus struct {
-	At, asked time.Time // the times of the last answer, and of the last poll
-	Free      int64
-	Capacity  int64
-	Latency   time.Duration
-	RoundTrip time.Duration // the shortest Latency of the last minutes
-	Version   string
-	behind    uint64    // entries that this node had applied at the poll, and the other one had not
-	clock     time.Time // of the node, at the time of the poll; zero if an older version does not send it
-	shared    time.Time // the time that the node went by then; zero if it sent none
-	detours   []string  // see [Cluster.Detours]
+	At, asked  time.Time // the times of the last answer, and of the last poll
+	Free       int64
+	Capacity   int64
+	Latency    time.Duration
+	RoundTrip  time.Duration // the shortest Latency of the last minutes
+	Version    string
+	behind     uint64    // entries that this node had applied at the poll, and the other one had not
+	clock      time.Time // of the node, at the time of the poll; zero if an older version does not send it
+	shared     time.Time // the time that the node went by then; zero if it sent none
+	detours    []string  // see [Cluster.Detours]
+	catchingUp []string  // see [Cluster.CatchingUp]
 
 	led time.Time // the last poll at which the node had a leader other than this node
 
@@ -146,8 +147,8 @@ func (c *Cluster) Poll(ctx context.Context, n meta.Node) {
 		At: begun, asked: begun, Free: s.Free, Capacity: s.Capacity, Latency: time.Since(begun),
 		Version: s.Version, behind: here - min(here, s.Applied), clock: s.Time, detours: s.Detours,
 		Kubernetes: s.Kubernetes, InUse: s.InUse, Excess: s.Excess, Evicted: s.Evicted, Stuck: s.Stuck,
-		Integrity: s.Integrity,
-		applied:   s.Applied, leader: s.Leader, unreachableLeader: s.UnreachableLeader, unhealthy: s.Unhealthy,
+		Integrity: s.Integrity, catchingUp: s.CatchingUp,
+		applied: s.Applied, leader: s.Leader, unreachableLeader: s.UnreachableLeader, unhealthy: s.Unhealthy,
 		Problems: s.Problems, Local: s.Local, TriggersError: s.TriggersError,
 	}
 	if !s.Time.IsZero() { // the node read its clock about half way through the poll
@@ -182,7 +183,7 @@ func (c *Cluster) pollFailed(ctx context.Context, n meta.Node, begun time.Time, 
 	if last := c.routes.failure(n.Server); last != nil && errors.Is(err, context.DeadlineExceeded) {
 		err = last
 	}
-	why := c.causeFor(n, err)
+	why := c.causeFor(n, c.explainByCatchingUp(n, err))
 	address, _ := c.routeTo(n.Server, n.Address)
 	_, known := c.LastStatus(n.ID)
 	unproven := !known && !c.routed(n.Server) && !c.leftTrace(ctx, n)

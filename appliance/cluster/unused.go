@@ -65,7 +65,7 @@ func (c *Cluster) openUnusedMark() error {
 	if c.Member != nil || c.joins() || c.forms() {
 		return c.markUsed() // an earlier start with other settings may have been interrupted
 	}
-	if _, err := os.Lstat(c.Dir.Join(datadir.TLS)); !errors.Is(err, fs.ErrNotExist) {
+	if prepared, _ := os.ReadDir(c.Dir.Join(datadir.TLS)); len(prepared) > 0 { // hasOriginalCA meets an error again
 		return nil
 	}
 	c.unused.exists.Store(true)
@@ -90,8 +90,8 @@ func (c *Cluster) checkUnusedMark() error {
 func (c *Cluster) hasOriginalCA() bool {
 	dir := c.Dir.Join(datadir.TLS)
 	files, err := os.ReadDir(dir)
-	if err != nil {
-		return errors.Is(err, fs.ErrNotExist) // the node has never used TLS
+	if err != nil || len(files) == 0 {
+		return ignoreError(fs.ErrNotExist, err) == nil // the node has never used TLS
 	}
 	for _, f := range files {
 		if !strings.HasPrefix(f.Name(), "ca.") && !strings.HasPrefix(f.Name(), "leaf.") {

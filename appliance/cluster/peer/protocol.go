@@ -103,6 +103,8 @@ type Status struct {
 
 	// Detours are addresses at which it reaches other nodes, and which the metadata does not have.
 	Detours []string `json:"detours,omitempty"`
+	// CatchingUp has the servers that respond to this leader's heartbeats, and lack entries.
+	CatchingUp []string `json:"catchingUp,omitempty"`
 
 	// Stuck is the reason why it cannot leave the cluster. It is empty unless the node is trying to.
 	Stuck string `json:"stuck,omitempty"`
