@@ -18,8 +18,8 @@ const (
 	farFor = time.Minute
 	// farRoundTrip is more than the round trip within one building.
 	farRoundTrip = 10 * time.Millisecond
-	// farRate is less than the bytes per second of the slowest local network.
-	farRate = 8 << 20
+	// farRate is less than the bytes per second of the slowest local network, or of a very busy node.
+	farRate = 3 << 20
 )
 
 // A route leads from a node that has a blob to another node.
@@ -146,12 +146,13 @@ func (b *barrier) findFarNodes(v clusterView, short []meta.BlobCopies, reports m
 func (l *relay) heldBack(waited time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.held += waited; l.held < farAfter || l.abort == nil || l.ended {
+	due := (l.held+waited)/farAfter > l.held/farAfter
+	l.held += waited
+	if !due || l.abort == nil || l.ended {
 		return
 	}
 	sharing := max(1, len(l.r.relays.slots)) // the other relays may use the same link
 	rate := float64(l.moved) * float64(sharing) / l.held.Seconds()
-	l.held, l.moved = 0, 0
 	v := l.r.currentView()
 	c := meta.BlobCopies{Size: l.size, Holders: []meta.NodeID{v.self}}
 	if l.r.judgeSlowCopy(v, c, l.follower.node.ID, rate) {

@@ -81,7 +81,7 @@ func TestAFarNodeIsFoundByItsZoneOrItsRoundTrip(t *testing.T) {
 }
 
 func TestNoFurtherCopyIsMadeUnlessItHelps(t *testing.T) {
-	for demanded, third := range map[bool]*network{true: thinLine(), false: {rate: 11 * mib}} {
+	for demanded, third := range map[bool]*network{true: thinLine(), false: {rate: 5 * mib}} {
 		synctest.Test(t, func(t *testing.T) {
 			near := lan()
 			c := rooms(t, near, third, "hq", "hq", "other")

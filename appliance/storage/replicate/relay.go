@@ -54,7 +54,7 @@ type relay struct {
 	ended    bool // whether nothing more is sent
 
 	abort context.CancelFunc // makes the follower unfit; nil before the first one
-	held  time.Duration      // how long the client has waited since the follower was last judged
+	held  time.Duration      // how long the client has waited for this follower
 	moved int64              // bytes that the follower has read while the client waited
 
 	unfit []meta.NodeID // nodes that cannot follow; owned by the sending goroutine
