@@ -47,7 +47,9 @@ func (c *Cluster) CatchingUp() (servers []string) {
 	for _, m := range c.Node.Members() {
 		polled := c.statusOf(m.ID)
 		silent := polled.cause != nil || polled.At.IsZero()
-		if silent && time.Since(m.LastContact) < pollEvery && m.LastIndex < applied {
+		quiet := time.Since(m.LastContact)
+		heard := quiet < pollEvery || !m.Voter && quiet < seenWithin
+		if silent && heard && m.LastIndex < applied {
 			servers = append(servers, m.ID)
 		}
 	}
@@ -66,8 +68,10 @@ func (c *Cluster) explainByCatchingUp(n meta.Node, err error) error {
 	if timeout && slices.Contains(servers, n.Server) {
 		return errCatchingUp
 	}
-	before, _ := c.LastStatus(n.ID)
-	if (timeout || errors.Is(err, io.EOF)) && before.cause != nil && *before.cause == catchingUpCause() {
+	before, polled := c.LastStatus(n.ID)
+	justJoined := !polled && c.Clock.Now().Sub(n.Joined) < seenWithin // the leader has just tried its address
+	wasCatchingUp := before.cause != nil && *before.cause == catchingUpCause()
+	if (timeout || errors.Is(err, io.EOF)) && (justJoined || wasCatchingUp) {
 		return tls.ErrBusy // only for this poll
 	}
 	return err
