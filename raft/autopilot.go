@@ -86,7 +86,8 @@ func (n *Node) candidates(members []Member) []voterCandidate {
 		if !c.stable {
 			h, recent := n.heartbeats.contact(m.ID)
 			now, _ := n.leader.state()
-			c.stable = recent && h.index+lagMax >= last && time.Since(h.first) >= n.cfg.Voters.Stable
+			caughtUp := h.index+lagMax >= last && (m.Voter || time.Since(h.lag.reached) <= lagTimeMax)
+			c.stable = recent && caughtUp && time.Since(h.first) >= n.cfg.Voters.Stable
 			// While another node led, this node sent no heartbeats. So the time counts from the start of its leadership.
 			c.failed = time.Since(later(h.sent, now.Since)) > n.cfg.Voters.Failed
 		}

@@ -57,6 +57,26 @@ type heartbeat struct {
 	first  time.Time // time of the first answered heartbeat since the last silence
 	index  uint64    // last index in the log of that node
 	steady time.Time // since when all answers were prompt, successful and the same
+	lag    logLag
+}
+
+// A logLag measures in time how far a follower's log is behind. A few large entries can take minutes over a thin link.
+type logLag struct {
+	reached time.Time // the follower has all entries that this node had then; zero if unknown
+	goal    uint64    // the last index of this node at goalAt
+	goalAt  time.Time
+}
+
+// next returns the successor of l, for the last indexes of the follower and of this node.
+func (l logLag) next(follower, own uint64) logLag {
+	now := time.Now()
+	switch {
+	case follower >= own:
+		return logLag{now, own, now}
+	case follower >= l.goal:
+		return logLag{l.goalAt, own, now}
+	}
+	return l
 }
 
 // steadySilences times heartbeatTransport.silence is how long a follower must be steady to get fewer heartbeats.
@@ -102,7 +122,9 @@ func (c *heartbeatTransport) AppendEntries(id hraft.ServerID, target hraft.Serve
 		return err
 	}
 	if resp.Term <= req.Term {
-		c.last[id] = c.answered(c.last[id], req.Term, sent, resp)
+		h := c.answered(c.last[id], req.Term, sent, resp)
+		h.lag = c.last[id].lag.next(resp.LastLog, c.tail.index.Load())
+		c.last[id] = h
 	}
 	return nil
 }

@@ -37,6 +37,9 @@ type VoterRules struct {
 // lagMax is how many entries the log of a server may lag behind the leader's if it is to get a vote.
 const lagMax = 4096
 
+// lagTimeMax is the same limit in time.
+const lagTimeMax = 5 * time.Second
+
 // A voterCandidate is a member with the facts that decide about its vote.
 type voterCandidate struct {
 	Member

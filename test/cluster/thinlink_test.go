@@ -32,4 +32,8 @@ func TestANodeJoinsOverAThinLinkWithADeepQueue(t *testing.T) {
 	if log := first.Log(); !strings.Contains(log, "catching up") || strings.Contains(log, "firewall") {
 		t.Error("the new node is not shown as catching up")
 	}
+	c.eventually("both vote", c.allVote)
+	if strings.Count(first.Log(), "this node leads") != 1 {
+		t.Error("the new node has got its vote too early, and has caused an election")
+	}
 }
