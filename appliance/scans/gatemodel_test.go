@@ -157,6 +157,7 @@ func (m *gateModel) pushSeries() {
 func (m *gateModel) pushTo(repo meta.RepoName) {
 	name := string(repo) + ":latest"
 	if repo == buildsRepo {
+		m.pass(time.Millisecond) // retention orders tags by their times
 		m.builds++
 		name = fmt.Sprint(repo, ":build-", m.builds)
 	}
