@@ -22,7 +22,9 @@ import (
 func judged(t *testing.T, store *meta.Store, repo meta.RepoName, tag meta.Tag, failure string) digest.Digest {
 	t.Helper()
 	i := ocitest.NewImage(string(tag))
-	put := meta.PutManifest{Repo: repo, Tags: []meta.Tag{tag}, Digest: i.Digest, MediaType: i.MediaType, Payload: i.Payload}
+	put := meta.PutManifest{
+		Repo: repo, Tags: []meta.Tag{tag}, Digest: i.Digest, MediaType: i.MediaType, Payload: i.Payload,
+	}
 	if err := store.PutManifest(t.Context(), put); err != nil {
 		t.Fatal(err)
 	}
