@@ -79,7 +79,8 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 	want := map[string]string{
 		"GET /repositories": "viewers", "GET /tags": "viewers", "GET /image": "viewers", "GET /history": "viewers",
 		"GET /disk": "viewers", "GET /openapi": "viewers", "POST /ready": "viewers", "GET /scan": "viewers",
-		"POST /images/delete": "users", "POST /images/undelete": "users", "POST /images/copy": "users",
+		"GET /images/untagged": "viewers",
+		"POST /images/delete":  "users", "POST /images/undelete": "users", "POST /images/copy": "users",
 		"POST /images/revert": "users", "GET /deleted": "users", "POST /kubernetes/streams": "users",
 		"GET /whoami": "users", "POST /images/hold": "users", "GET /activities": "users",
 		"PUT /users/{name}/password": "delegates", "GET /teams": "delegates", "PUT /teams/{name}": "delegates",

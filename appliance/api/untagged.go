@@ -19,7 +19,7 @@ type UntaggedImages struct {
 const untaggedPath = Prefix + "/images/untagged"
 
 func (h *handler) untaggedRoute() route {
-	return forViewers(h, "GET "+untaggedPath, "List the images without a tag that the pruner keeps",
+	return forViewers(h, "GET "+untaggedPath, "List kept untagged images",
 		func(r *http.Request, v Viewer) (UntaggedImages, error) { return h.Operator.Untagged(r.Context(), v) })
 }
 
