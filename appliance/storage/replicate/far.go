@@ -101,6 +101,7 @@ func (r *Replicator) judgeSlowCopy(v clusterView, c meta.BlobCopies, slow meta.N
 	if !slices.ContainsFunc(ids(rest.ranked(c)), nearer) || !rest.canAccept(c) {
 		return false
 	}
+	r.log.Debug("node is far", "node", slow, "bytes_per_second", int64(rate), "round_trip", distance(slow))
 	r.health.far.note(route{from, slow})
 	return true
 }
@@ -151,7 +152,8 @@ func (l *relay) heldBack(waited time.Duration) {
 	if !due || l.abort == nil || l.ended {
 		return
 	}
-	sharing := max(1, len(l.r.relays.slots)) // the other relays may use the same link
+	// The rate errs on the high side: only the waits count as time, and all relays may use the same link.
+	sharing := max(1, len(l.r.relays.slots))
 	rate := float64(l.moved) * float64(sharing) / l.held.Seconds()
 	v := l.r.currentView()
 	c := meta.BlobCopies{Size: l.size, Holders: []meta.NodeID{v.self}}

@@ -55,7 +55,7 @@ type relay struct {
 
 	abort context.CancelFunc // makes the follower unfit; nil before the first one
 	held  time.Duration      // how long the client has waited for this follower
-	moved int64              // bytes that the follower has read while the client waited
+	moved int64              // bytes that this follower has read
 
 	unfit []meta.NodeID // nodes that cannot follow; owned by the sending goroutine
 }
@@ -140,9 +140,7 @@ func (l *relay) advance(offset, n int64) {
 	if offset/sendsMin != (offset-n)/sendsMin {
 		l.movedAt = time.Now()
 	}
-	if l.size > l.allowed {
-		l.moved += n
-	}
+	l.moved += n
 	l.sent = offset
 	l.allowed = max(l.allowed+n/2, offset+relayLead)
 	if l.size <= l.allowed {
