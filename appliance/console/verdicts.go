@@ -1,7 +1,6 @@
 package console
 
 import (
-	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/catalog"
 	"skerry.dev/skerry/appliance/plain/human"
@@ -16,16 +15,15 @@ const (
 
 // verdictLabel returns the label for the state of a verdict, or nil if there is none.
 func verdictLabel(state string) *label {
-	v := api.Verdict{State: admission.State(state)}
-	switch v.State {
-	case api.VerdictPassed:
-		return &label{"pf-m-green", "ok", v.Title()}
-	case api.VerdictWaiting:
-		return &label{"pf-m-orange", "clock", v.Title()}
-	case api.VerdictFailed:
-		return &label{"pf-m-red", "danger", v.Title()}
-	case api.VerdictBlocked:
-		return &label{"pf-m-red", "lock", v.Title()}
+	switch state {
+	case string(api.VerdictPassed):
+		return &label{"pf-m-green", "ok", api.Verdict{State: api.VerdictPassed}.Title()}
+	case string(api.VerdictWaiting):
+		return &label{"pf-m-orange", "clock", api.Verdict{State: api.VerdictWaiting}.Title()}
+	case string(api.VerdictFailed):
+		return &label{"pf-m-red", "danger", api.Verdict{State: api.VerdictFailed}.Title()}
+	case string(api.VerdictBlocked):
+		return &label{"pf-m-red", "lock", api.Verdict{State: api.VerdictBlocked}.Title()}
 	default:
 		return nil
 	}
