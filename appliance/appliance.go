@@ -43,7 +43,6 @@ import (
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/appliance/teams"
 	"skerry.dev/skerry/kube"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/tls"
 )
@@ -361,22 +360,9 @@ func (a *Appliance) objectsChanged(before, now *objects.Effective) {
 		a.cache.ObjectsChanged()
 	}
 	if before.Verbosity != now.Verbosity && a.cfg.Verbosity != nil {
-		a.cfg.Verbosity(levelOf(now.Verbosity))
+		a.cfg.Verbosity(now.LogLevel())
 	}
 	a.storage.ObjectsChanged(before, now)
-}
-
-// levelOf returns the log level for a verbosity. If it returns nil, the level of the settings of this node applies.
-func levelOf(v resource.Verbosity) *slog.Level {
-	level := slog.LevelDebug
-	switch v {
-	case resource.DebugLog:
-	case resource.WarnLog:
-		level = slog.LevelWarn
-	default:
-		return nil
-	}
-	return &level
 }
 
 // PublicURL returns the URL at which clients reach the registry through a proxy. It returns false if no such URL is

@@ -47,7 +47,8 @@ func (t *traffic) roundTrip(over http.RoundTripper, r *http.Request) (*http.Resp
 		b.start(b.next)
 	}
 	answer, err := trace.RoundTrip(over, r.WithContext(ctx), r.URL.Host)
-	if expired := b.stop(); err != nil {
+	expired := b.stop()
+	if err != nil {
 		if expired {
 			err = errStalled
 		}

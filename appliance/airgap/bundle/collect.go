@@ -63,7 +63,7 @@ func (r Registries) repository(from, name string) remote.Repository {
 // source returns a repository for walks. It repeats requests after temporary failures.
 func (r Registries) source(at remote.Repository) *source.Registry {
 	ask := func(ctx context.Context, f func(remote.Repository) error) error {
-		_, err := withRetries(ctx, r, at, func() (struct{}, error) { return struct{}{}, f(at) })
+		_, err := withRetries(ctx, r, func() (struct{}, error) { return struct{}{}, f(at) })
 		return err
 	}
 	return &source.Registry{Client: r.Manifests.wrap(r.Client), Ask: ask, Remember: rememberBytes}
@@ -393,7 +393,7 @@ func (c *repoContent) addGraph(root Manifest, g graph.Graph) {
 
 // platformMismatch returns a message if the image runs on none of the requested platforms, and "" otherwise.
 func (c *repoCollector) platformMismatch(ctx context.Context, m Manifest, payload []byte) (string, error) {
-	images, err := withRetries(ctx, c.from, c.at, func() ([]ocispec.Descriptor, error) {
+	images, err := withRetries(ctx, c.from, func() ([]ocispec.Descriptor, error) {
 		return c.from.Client.Listed(ctx, c.at, payload)
 	})
 	return lacking(m.name(c.Name), images, c.platforms), err

@@ -50,7 +50,7 @@ func (c *repoCollector) collectTags(ctx context.Context, r reference) error {
 
 // readTag resolves a tag, and reads its image unless an earlier tag has begun that. It does not change c.
 func (c *repoCollector) readTag(ctx context.Context, tag string, begun map[digest.Digest]bool) collectedTag {
-	d, err := withRetries(ctx, c.from, c.at, func() (digest.Digest, error) {
+	d, err := withRetries(ctx, c.from, func() (digest.Digest, error) {
 		return c.from.Client.Current(ctx, c.at, tag)
 	})
 	t := collectedTag{root: Manifest{Digest: d, Tags: []string{tag}}, stale: d != "" && errors.Is(err, remote.ErrStale)}
@@ -93,7 +93,7 @@ func (c *repoCollector) tags(ctx context.Context, pattern string) ([]string, err
 	if !isPattern(pattern) {
 		return []string{pattern}, nil
 	}
-	all, err := withRetries(ctx, c.from, c.at, func() ([]string, error) { return c.source.Tags(ctx, c.at) })
+	all, err := withRetries(ctx, c.from, func() ([]string, error) { return c.source.Tags(ctx, c.at) })
 	switch {
 	case errors.Is(err, remote.ErrTruncated):
 		c.lacking = append(c.lacking, fmt.Sprintf("other tags of %v", err))

@@ -70,7 +70,7 @@ func (w *writer) manifest(ctx context.Context, d digest.Digest) (payload []byte,
 	for _, r := range w.state.Index.Repositories {
 		if r.has(d) {
 			from := w.place(r, d)
-			return withRetries(ctx, w.from, from, func() ([]byte, error) {
+			return withRetries(ctx, w.from, func() ([]byte, error) {
 				_, payload, err := w.from.Client.Manifest(ctx, from, d)
 				return payload, err
 			})

@@ -29,7 +29,7 @@ func (r Registries) Files(
 	}
 	d := ref.digest
 	if d == "" {
-		d, err = withRetries(ctx, r, from, func() (digest.Digest, error) { return r.Client.Resolve(ctx, from, ref.tag) })
+		d, err = withRetries(ctx, r, func() (digest.Digest, error) { return r.Client.Resolve(ctx, from, ref.tag) })
 		if err != nil {
 			return err
 		}

@@ -61,7 +61,7 @@ func (f *foreignRegistry) send(repository string, r *http.Request, optional bool
 		return f.sendOnce(repository, r)
 	}
 	if !optional {
-		return withRetries(r.Context(), f.Registries, f.at(repository), attempt)
+		return withRetries(r.Context(), f.Registries, attempt)
 	}
 	for retry := (remote.Retry{Waits: f.Waits}); ; {
 		answer, err := attempt()
@@ -77,7 +77,7 @@ func (f *foreignRegistry) send(repository string, r *http.Request, optional bool
 // repositories lists the repositories below the prefix.
 func (f *foreignRegistry) repositories(ctx context.Context) ([]string, error) {
 	at := f.at(path.Join(f.prefix, remote.CatalogName))
-	all, err := withRetries(ctx, f.Registries, at, func() ([]string, error) { return f.Client.Catalog(ctx, at) })
+	all, err := withRetries(ctx, f.Registries, func() ([]string, error) { return f.Client.Catalog(ctx, at) })
 	outside := func(name string) bool { return f.prefix != "" && !strings.HasPrefix(name, f.prefix+"/") }
 	return slices.DeleteFunc(all, outside), err
 }
@@ -159,7 +159,7 @@ func (f *foreignRegistry) finishUpload(
 func (f *foreignRegistry) push(
 	ctx context.Context, repository string, b Blob, open func(int64) (io.ReadCloser, error),
 ) error {
-	_, err := withRetries(ctx, f.Registries, f.at(repository), func() (none struct{}, err error) {
+	_, err := withRetries(ctx, f.Registries, func() (none struct{}, err error) {
 		at, err := f.startUpload(ctx, repository, nil)
 		if err != nil {
 			return none, err
@@ -176,7 +176,7 @@ func (f *foreignRegistry) push(
 // link mounts a blob of the repository from. If the registry does not mount the blob, link copies it.
 func (f *foreignRegistry) link(ctx context.Context, repository string, d digest.Digest, from string) error {
 	query := url.Values{"mount": {d.String()}, "from": {from}}
-	_, err := withRetries(ctx, f.Registries, f.at(repository), func() (none struct{}, err error) {
+	_, err := withRetries(ctx, f.Registries, func() (none struct{}, err error) {
 		at, err := f.startUpload(ctx, repository, query)
 		if query != nil && statusOf(err) >= http.StatusBadRequest { // a mount only saves work
 			query = nil

@@ -197,7 +197,7 @@ func (r Registries) Manifest(ctx context.Context, image string) (ocispec.Descrip
 	}
 	d := ref.digest
 	if d == "" {
-		d, err = withRetries(ctx, r, at, func() (digest.Digest, error) { return r.Client.Resolve(ctx, at, ref.tag) })
+		d, err = withRetries(ctx, r, func() (digest.Digest, error) { return r.Client.Resolve(ctx, at, ref.tag) })
 		if err != nil {
 			return ocispec.Descriptor{}, nil, err
 		}

@@ -147,7 +147,7 @@ func (r Registries) firstPlace(
 		}
 	}
 	for _, at := range later {
-		_, err := withRetries(ctx, r, at, func() (struct{}, error) { return struct{}{}, probe(at) })
+		_, err := withRetries(ctx, r, func() (struct{}, error) { return struct{}{}, probe(at) })
 		if err == nil {
 			return at, nil
 		}

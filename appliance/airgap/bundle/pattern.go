@@ -82,7 +82,7 @@ func (r Registries) matchRepositories(ctx context.Context, p repositoryPattern) 
 	if err != nil {
 		return nil, err
 	}
-	paths, err := withRetries(ctx, r, catalog, func() ([]string, error) { return r.Client.Catalog(ctx, catalog) })
+	paths, err := withRetries(ctx, r, func() ([]string, error) { return r.Client.Catalog(ctx, catalog) })
 	listed := len(paths)
 	paths = slices.DeleteFunc(paths, func(name string) bool { return !meta.MatchGlob(p.glob, name) })
 	paths = r.withMatchingTags(ctx, p, paths)

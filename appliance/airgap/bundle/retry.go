@@ -11,7 +11,7 @@ import (
 func (r Registries) newRetry() *remote.Retry { return &remote.Retry{Command: true, Waits: r.Waits} }
 
 // withRetries calls ask, and repeats the call after temporary failures.
-func withRetries[T any](ctx context.Context, r Registries, _ remote.Repository, ask func() (T, error)) (T, error) {
+func withRetries[T any](ctx context.Context, r Registries, ask func() (T, error)) (T, error) {
 	for retry := r.newRetry(); ; {
 		answer, err := ask()
 		if err == nil {

@@ -72,7 +72,7 @@ func (r Registries) Tags(ctx context.Context, repository string) ([]string, erro
 	if err != nil {
 		return nil, err
 	}
-	return withRetries(ctx, r, at, func() ([]string, error) { return r.Client.Tags(ctx, at) })
+	return withRetries(ctx, r, func() ([]string, error) { return r.Client.Tags(ctx, at) })
 }
 
 // Blob returns a small blob that the registry itself has, or nil if the blob does not exist.

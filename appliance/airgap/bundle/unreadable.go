@@ -55,7 +55,7 @@ func (t Target) blobIfShown(ctx context.Context, repository string, d digest.Dig
 	is, err := t.blob(ctx, repository, d)
 	if t.unreadable(err) && !remote.Nonexistent(err) {
 		at := t.foreign.at(repository)
-		is, err = withRetries(ctx, t.foreign.Registries, at, func() (blobPresence, error) {
+		is, err = withRetries(ctx, t.foreign.Registries, func() (blobPresence, error) {
 			_, err := t.foreign.Client.Has(ctx, at, d, -1)
 			return kept, err
 		})
