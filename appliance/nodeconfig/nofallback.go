@@ -27,6 +27,11 @@ func (s Site) fallbackNotes(r Runtime) (notes []string) {
 			note += ", which also applies to registries that have no cache here"
 		}
 		notes = append(notes, note)
+	case OpenShift:
+		if rules, _ := s.releaseRules(); len(rules) > 0 {
+			notes = append(notes, "the rules for releases keep their fallback, because they must agree with those of "+
+				"the installer: block "+names+" in a firewall")
+		}
 	case InstallConfig:
 		notes = append(notes, "these fields still allow pulls of denied releases from the upstream: "+
 			"block "+names+" in a firewall")
@@ -36,11 +41,4 @@ func (s Site) fallbackNotes(r Runtime) (notes []string) {
 		"without the fallback, pulls from "+names+" fail while this registry is down or lacks the image: "+
 			"if Skerry's own image is among them, keep it on the machines",
 		"other registries keep their fallback: run this again after you add an upstream")
-}
-
-// forbidsFallback reports whether a repository, such as quay.io/team/app, is of an upstream with NoFallback.
-func (s Site) forbidsFallback(repository string) bool {
-	return slices.ContainsFunc(s.Upstreams, func(u Upstream) bool {
-		return u.NoFallback && strings.HasPrefix(repository, u.Registry+"/")
-	})
 }

@@ -24,16 +24,16 @@ func TestNoFallbackHasTheFilesOfAnOfflineUpstream(t *testing.T) {
 	}
 }
 
-// A runtime uses only the longest source that matches.
-func TestNoFallbackCoversTheRulesForReleases(t *testing.T) {
+// The Machine Config Operator rejects two policies for one source, and the installer's sets have none.
+func TestNoFallbackNamesTheRulesForReleases(t *testing.T) {
 	site := threeNodes()
 	site.Upstreams = site.Upstreams[:1]
 	site.Upstreams[0].NoFallback = true
 	site.Releases = []nodeconfig.Release{{
 		Repository: "ocp/release", Components: map[string][]string{"quay.io/okd/scos-content": {"ocp/parts"}},
 	}}
-	text := string(site.Plan(nodeconfig.OpenShift).Files[0].Content)
-	if n := strings.Count(text, "source: quay.io"); n <= 2 || strings.Count(text, "NeverContactSource") != n {
+	text := describe(site.Plan(nodeconfig.OpenShift))
+	if strings.Count(text, "NeverContactSource") != 2 || !strings.Contains(text, "releases keep their fallback") {
 		t.Error(text)
 	}
 }

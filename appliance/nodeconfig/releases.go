@@ -89,7 +89,7 @@ func (s Site) rule(source string, repositories ...string) mirrorRule {
 
 // releaseRules returns the rules for the repositories of releases (ADR 83). Only pulls by digest go to other names,
 // because any pusher can make a release. A runtime uses only the longest source that matches, so both kinds of rules
-// repeat the mirrors of the whole registry. Only NoFallback gives them NeverContactSource.
+// repeat the mirrors of the whole registry. These rules never have NeverContactSource.
 func (s Site) releaseRules() (digests, tags []mirrorRule) {
 	places, contested := s.releasePlaces(), s.contestedSources()
 	sources := slices.AppendSeq(slices.Clone(contested), maps.Keys(places))
@@ -101,13 +101,9 @@ func (s Site) releaseRules() (digests, tags []mirrorRule) {
 		if !needed {
 			continue
 		}
-		byDigest, byTag := s.rule(source, append(other, below...)...), s.rule(source, below...)
-		if s.forbidsFallback(source) {
-			byDigest.Policy, byTag.Policy = "NeverContactSource", "NeverContactSource"
-		}
-		digests = append(digests, byDigest)
+		digests = append(digests, s.rule(source, append(other, below...)...))
 		if len(below) > 0 {
-			tags = append(tags, byTag)
+			tags = append(tags, s.rule(source, below...))
 		}
 	}
 	return digests, tags
