@@ -40,6 +40,10 @@ func (g *Collector) Untagged(ctx context.Context, v api.Viewer) (api.UntaggedIma
 	if err != nil { // its text may name a repository that v must not see
 		list.Incomplete = "a release or catalog is unreadable: an administrator can find it with skerry prune --dry-run"
 	}
+	if len(report.Problems) > 0 { // the pruner has not judged all candidates
+		list.Incomplete = "the metadata has unreadable records: an administrator can find them with skerry check"
+		return list, nil
+	}
 	pruned := map[storedManifest]bool{}
 	for _, m := range report.Manifests {
 		pruned[storedManifest{m.Repo, m.Digest}] = true
