@@ -47,7 +47,7 @@ var (
 	ClusterIncomplete = row("ClusterIncomplete", Warning, Cluster,
 		"The nodes have not formed one cluster yet.",
 		"Start all nodes with the same `peers` and cluster secret. Unused registries then [join "+
-			"automatically](cluster.md#set-up-three-nodes).", Degrades)
+			"automatically](cluster.md#set-up-three-nodes).")
 	TwoRegistries = row("TwoRegistries", Warning, Cluster,
 		"The nodes belong to different registries.",
 		"Back up a node that is not ready, because it may have images that the other registry lacks. "+
