@@ -77,3 +77,16 @@ func Despite(err, other error) error {
 	e.despite = open
 	return &e
 }
+
+// DespiteDead returns the 404 of an origin together with the failure of its mirror, which may have the object. The
+// result is [Missing], but not [Nonexistent]. It is nil unless the origin lacks the object, and the mirror is down.
+func DespiteDead(origin, mirror error) error {
+	said, direct := origin.(*Error) //nolint:errorlint // as in Despite
+	dead, is := errors.AsType[*Error](mirror)
+	if !direct || !Missing(origin) || !is || Rejected(mirror) {
+		return nil
+	}
+	e := *said
+	e.despite = dead
+	return &e
+}

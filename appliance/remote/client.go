@@ -128,7 +128,7 @@ func (c *Client) Manifest(
 	if tag, known := c.tagOf.Get(r.Name + "@" + d.String()); known { // Ollama's registry serves manifests only by tag
 		mediaType, payload, err = c.manifest(ctx, r, tag)
 		moved := err == nil && digest.FromBytes(payload) != d
-		if !moved && !Missing(err) {
+		if !moved && !Missing(err) && !Rejected(err) {
 			return mediaType, payload, err
 		}
 	}

@@ -39,6 +39,9 @@ var ErrSchema1 = errors.New("image has the retired format Docker schema 1; conve
 // verdictHeader is the header in which Skerry sends [Error.Verdict].
 const verdictHeader = "Skerry-Verdict"
 
+// PausePrefix comes before the length of the pause in the text of an [Error].
+const PausePrefix = "; a new attempt is possible in "
+
 // An Error describes why a request to another registry failed.
 type Error struct {
 	From       string        // the repository, or the host
@@ -95,7 +98,7 @@ func (e *Error) Error() string {
 	}
 	if e.RetryAfter > 0 {
 		left := max(e.RetryAfter, time.Until(e.Renewal))
-		text += fmt.Sprintf("; a new attempt is possible in %v", (left + time.Second - 1).Truncate(time.Second))
+		text += PausePrefix + (left + time.Second - 1).Truncate(time.Second).String()
 	}
 	if e.despite != nil {
 		text += "; the image may exist, because " + e.despite.Error()

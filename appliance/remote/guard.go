@@ -129,6 +129,7 @@ func (g *guardTransport) failed(r *http.Request, q backoffKeys, e *Error) error 
 		return ranked(r, e) // neither the host nor the object has failed, so neither pauses
 	}
 	g.backoff.failed(q, e)
+	e.general = e.general && !countedAsProgress(r) // otherwise its own bytes would justify the next attempt
 	if e.overload {
 		g.traffic.slots.overloaded(r, e)
 	}

@@ -1,10 +1,13 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net/http"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"skerry.dev/skerry/appliance/wait"
@@ -50,6 +53,8 @@ const (
 	awayMax    = 2 * time.Minute
 	busyMax    = 15 * time.Minute
 	demandsMax = 6
+	// rewindsMax is how often a blob that cannot be resumed starts again at its first byte.
+	rewindsMax = 8
 	// tokenMax is how long the request for a token is repeated within one login.
 	tokenMax = 2500 * time.Millisecond
 	// An object that fails alone is repeated for objectMax. After a 500, it is probably damaged, and gets damagedMax.
@@ -231,6 +236,35 @@ func (r *Retry) sleep(ctx context.Context, why error, pause time.Duration) bool 
 		r.Waits(why, pause)
 	}
 	return wait.For(ctx, pause)
+}
+
+// SoonestFirst sorts the failures of several sources, so that a [Retry] does not wait for the slowest one.
+func SoonestFirst(failures []error) {
+	slices.SortStableFunc(failures, func(a, b error) int {
+		return cmp.Compare(failureOf(a).RetryAfter, failureOf(b).RetryAfter)
+	})
+}
+
+// Rewinds ends a download that never gets further, because its registry sends no ranges or no length. A [Retry] would
+// take its bytes for progress. It is safe for concurrent use.
+type Rewinds struct{ count atomic.Int64 }
+
+// Record takes the offset and the results of [Client.Blob].
+func (r *Rewinds) Record(offset, size int64, err error) {
+	switch {
+	case errors.As(err, new(brokenBodyError)), err == nil && size < 0 && offset == 0:
+		r.count.Add(1)
+	case err == nil && size >= 0:
+		r.count.Store(0)
+	}
+}
+
+// Check returns an error if the download from a repository must not start again.
+func (r *Rewinds) Check(repository string) error {
+	if r.count.Load() < rewindsMax {
+		return nil
+	}
+	return &Error{From: repository, Err: errors.New("it cannot resume a blob, and the line breaks before the blob ends")}
 }
 
 // OfTheLine reports whether err is a [Temporary] failure that says nothing about the requested object. Asking for the

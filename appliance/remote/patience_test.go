@@ -254,3 +254,24 @@ func TestAFailedJobStartsAgainSoonWhileBytesArrive(t *testing.T) {
 		}
 	})
 }
+
+func TestAnUploadThatAlwaysFailsAtItsEndIsGivenUp(t *testing.T) {
+	var always atomic.Bool
+	always.Store(true)
+	takesAll := func(r *http.Request) (*http.Response, error) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		return says(http.StatusBadGateway, "")(r)
+	}
+	f := failingAt("/uploads/", takesAll, &always)
+	withFake(t, "502", f, func(t *testing.T, c *remote.Client, r remote.Repository) {
+		pusher, retry := c.Pusher(false), remote.Retry{Command: true}
+		for range 20 {
+			q, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://r.test/v2/team/app/blobs/uploads/1", nil)
+			q.Body, q.ContentLength = io.NopCloser(&timed{q, 1, []time.Duration{time.Minute, time.Minute}}), 2
+			if _, err := pusher.Do(r, q); !retry.Again(t.Context(), err) { //nolint:bodyclose // there is no response
+				return
+			}
+		}
+		t.Error("the upload is repeated for ever")
+	})
+}

@@ -75,8 +75,11 @@ func (t *repeatingTransport) send(r *http.Request) (answer *http.Response, err e
 // isOfLineOrLimit reports whether a response is a temporary failure of the way to a Skerry. Its own 5xx are JSON, and
 // tell the caller what to do.
 func isOfLineOrLimit(answer *http.Response) bool {
-	if answer.StatusCode < http.StatusInternalServerError {
-		return temporaryStatus(answer.StatusCode)
+	switch answer.StatusCode {
+	case http.StatusRequestTimeout, http.StatusTooManyRequests:
+		return true
+	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return !strings.Contains(answer.Header.Get("Content-Type"), "json")
 	}
-	return temporaryStatus(answer.StatusCode) && !strings.Contains(answer.Header.Get("Content-Type"), "json")
+	return false
 }

@@ -161,6 +161,7 @@ func (p *slotPool) overloaded(r *http.Request, e *Error) {
 	reducing := l.paused() || held > l.slots() // the last reduction has had no effect yet
 	if !mayBeDamaged && !reducing {
 		l.reduce((held + 1) / 2)
+		time.AfterFunc(reducedFor, p.resume)
 	}
 	// The lane pauses a little longer than the request, so that the request keeps its rank.
 	pause := max(e.RetryAfter, retryFirst) + 10*time.Millisecond

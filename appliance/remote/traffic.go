@@ -69,7 +69,7 @@ func (t *traffic) jobsTransfer() bool {
 // showsOverload reports whether a failure is probably caused by other requests. nginx responds with 503 at its limits,
 // and the queue of a full line lets new connections time out.
 func (t *traffic) showsOverload(r *http.Request, e *Error) bool {
-	if body, is := r.Body.(*uploadBody); is && body.counted.Load() { // the progress may be its own
+	if countedAsProgress(r) { // the progress may be its own
 		return false
 	}
 	switch e.Status {
@@ -88,6 +88,11 @@ type uploadBody struct {
 	traffic *traffic
 	began   time.Time
 	counted atomic.Bool
+}
+
+func countedAsProgress(r *http.Request) bool {
+	body, is := r.Body.(*uploadBody)
+	return is && body.counted.Load()
 }
 
 // watchUpload lets the body of r, if it has one, count as progress.

@@ -87,6 +87,25 @@ func TestEveryJobFinishesOnABadLine(t *testing.T) {
 	}
 }
 
+// No large layer fits between two outages, so the import could use the line for ever.
+func TestAJobEndsIfItsBlobsCannotBeResumed(t *testing.T) {
+	noRanges := func(registry http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			r.Header.Del("Range")
+			registry.ServeHTTP(w, r)
+		})
+	}
+	sitestest.Run(t, func(w *sitestest.World) {
+		v := newVoyage(w)
+		work := v.importAll()
+		v.spoil(fault{kbit: 64, up: 30 * time.Second, down: 90 * time.Second, limit: noRanges})
+		mended := time.AfterFunc(3*time.Hour, func() { v.wire.spoil(fault{}) })
+		if err := work(); !mended.Stop() || err == nil {
+			t.Errorf("the import has not given up: %v", err)
+		}
+	})
+}
+
 func (v *voyage) check(work func() error, f fault, want result) {
 	v.spoil(f)
 	began, before := time.Now(), v.wire.carried.Load()

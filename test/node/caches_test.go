@@ -263,6 +263,27 @@ func TestAnImportByDigestNeedsNoMirrorForTags(t *testing.T) {
 	near.want(http.StatusOK, http.MethodGet, blobPath("away.example/org/app", []byte("signature")), "", nil)
 }
 
+func TestADeadMirrorDoesNotStopAnImport(t *testing.T) {
+	t.Parallel()
+	far, near, l := startCache(t, "freshFor: 0s")
+	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
+	near.apply("apiVersion: config.openshift.io/v1\nkind: ImageDigestMirrorSet\nmetadata: {name: dead}\n" +
+		"spec: {imageDigestMirrors: [{source: '" + l.host + "/org', mirrors: ['" + l.host + "/dead']}]}\n")
+	down := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, "/v2/dead/") {
+			l.to.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Retry-After", "3600")
+		w.WriteHeader(http.StatusBadGateway)
+	})
+	l.answer.Store(&down)
+	q := api.ImportRequest{Source: l.host + "/org/app:1"}
+	if r, err := near.client().Import(t.Context(), q, func(api.ImportReport) {}); err != nil || len(r.Images) != 1 {
+		t.Errorf("%+v (%v)", r, err)
+	}
+}
+
 func TestAnImportBringsAllThatBelongsToAnImage(t *testing.T) {
 	t.Parallel()
 	far, near, l := startCache(t, "freshFor: 0s")

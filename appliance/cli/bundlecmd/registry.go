@@ -128,7 +128,7 @@ func listedRegistry(c *cli.Context) (bundle.Target, error) {
 		l, err := foreignLoader(c, cmdutil.NewMeter(c, "have"), true)
 		return l.To, err
 	}
-	client, err := cmdutil.Connect(c)
+	client, err := cmdutil.ConnectForJob(c, cmdutil.NewMeter(c, "have"))
 	if err != nil {
 		return bundle.Target{}, err
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -90,10 +91,11 @@ func (m *Meter) ShowWait(why error, pause time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	reason := plain.Line(why.Error())
-	if pause < remote.NotablePause || reason == m.waiting {
+	cause, _, _ := strings.Cut(reason, remote.PausePrefix)
+	if pause < remote.NotablePause || cause == m.waiting {
 		return
 	}
-	m.waiting = reason
+	m.waiting = cause
 	if m.json {
 		line := progressLine{Doing: m.what, Done: m.done, Total: m.total, Waiting: reason}
 		_ = json.NewEncoder(screen.New(m.err)).Encode(line)

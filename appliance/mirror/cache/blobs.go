@@ -131,11 +131,17 @@ func (c *Cache) source(rb meta.RemoteBlob, use remote.Priority) *replicate.Upstr
 	if rb.Origin.Insecure {
 		name += " (insecure)"
 	}
+	var rewinds remote.Rewinds
 	from := &replicate.Upstream{
 		Name: name, Urgency: int(use), Retried: use == remote.ForImage,
 		Open: func(ctx context.Context, offset int64, urgency int) (body io.ReadCloser, size int64, err error) {
+			if err := rewinds.Check(rb.Origin.Name); err != nil {
+				return nil, 0, err
+			}
 			body, err = c.fetch(ctx, rb.Origin, urgency, func(r remote.Repository) (body io.ReadCloser, err error) {
-				if body, size, err = c.Client.Blob(ctx, r, rb.Digest, offset, rb.Size); err != nil {
+				body, size, err = c.Client.Blob(ctx, r, rb.Digest, offset, rb.Size)
+				rewinds.Record(offset, size, err)
+				if err != nil {
 					return nil, err
 				}
 				return body, checkSize(r, body, size, rb.Size)

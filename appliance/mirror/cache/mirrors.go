@@ -82,8 +82,12 @@ func (c *Cache) askWithRetries(
 	awaited := false
 	for {
 		var temporary []error
+		var ofOrigin error
 		err := c.askEach(ctx, at, names, func(r remote.Repository) error {
 			err := f(r)
+			if r.Name == at.Name {
+				ofOrigin = err
+			}
 			if repeat && remote.Temporary(err) {
 				temporary = append(temporary, err)
 			}
@@ -95,6 +99,14 @@ func (c *Cache) askWithRetries(
 				continue
 			}
 		}
+		// A job looks for signatures that most images lack. A dead mirror must neither fail nor delay each image.
+		if absent := remote.DespiteDead(ofOrigin, err); absent != nil && remote.InJob(ctx) {
+			if retry.Within(ctx, err, remote.ShortFailure) {
+				continue
+			}
+			return absent
+		}
+		remote.SoonestFirst(temporary)
 		again := func(why error) bool { return retry.Again(ctx, why) }
 		switch {
 		case !worthTryingNext(err), len(temporary) == 0:
