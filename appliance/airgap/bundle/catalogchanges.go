@@ -16,6 +16,7 @@ import (
 type catalogChange struct {
 	old, next Named
 	renamed   bool // clusters keep the old catalog, because the next one has another name
+	first     bool // the registry has no catalog of that other name yet
 }
 
 func (n Named) tagged() string { return n.Repository + ":" + n.Tag }
@@ -83,11 +84,12 @@ func (j *loadJob) catalogChanges(ctx context.Context) (changes []catalogChange, 
 		if c.renamedFrom == "" || alsoLoaded {
 			continue
 		}
+		first := old.Digest == ""
 		if old, err = j.present(ctx, c.renamedFrom); err != nil {
 			return nil, err
 		}
 		if old.Digest != "" {
-			changes = append(changes, catalogChange{old: old, next: next, renamed: true})
+			changes = append(changes, catalogChange{old: old, next: next, renamed: true, first: first})
 		}
 	}
 	return changes, nil

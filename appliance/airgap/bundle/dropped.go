@@ -51,6 +51,9 @@ func (j *loadJob) compareCatalogs(ctx context.Context, changes []catalogChange) 
 			notes = append(notes, fmt.Sprintf("%s gets no updates from this bundle, because targetCatalog or targetTag "+
 				"names %s: if subscriptions to these operators use the old catalog, change their spec.source",
 				change.old.tagged(), d.Catalog))
+			if change.first && len(d.Stranded) > 0 { // the old catalog still offers the other packages
+				all = append(all, Dropped{Catalog: d.Catalog, Stranded: d.Stranded})
+			}
 		case !change.renamed && len(d.Packages)+len(d.Stranded) > 0:
 			all = append(all, d)
 		}
