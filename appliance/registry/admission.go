@@ -89,6 +89,9 @@ func (h *frontHandler) awaitPass(r *http.Request, repo meta.RepoName, d digest.D
 	if auth.FromSkerry(r) {
 		limit = skerryVerdictWait
 	}
+	if preferred, has := preferredWait(r.Header); has {
+		limit = min(limit, preferred)
+	}
 	switch v, _ := h.admission.Manifest(repo, d); { // Await reports the error
 	case v.State == admission.Failed && h.cluster != nil:
 		// Another node may have served the image already. Without a quorum, the local verdict holds.

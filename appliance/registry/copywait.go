@@ -35,17 +35,25 @@ func (*CopyingError) Unwrap() error { return ErrCopies }
 // copyWaitLimit returns after how long a client needs a response to its manifest, although the copies advance. For most
 // clients it returns 0, which means no limit, because they would not repeat the manifest (ADR 177).
 func copyWaitLimit(head http.Header) time.Duration {
-	for preference := range strings.SplitSeq(head.Get("Prefer"), ",") { // RFC 7240
-		if value, is := strings.CutPrefix(strings.TrimSpace(preference), "wait="); is {
-			if seconds, err := strconv.ParseUint(value, 10, 16); err == nil {
-				return time.Duration(max(seconds, 1)) * time.Second
-			}
-		}
+	if limit, has := preferredWait(head); has {
+		return max(limit, time.Second)
 	}
 	if agent := head.Get("User-Agent"); strings.Contains(agent, "containerd") || strings.HasPrefix(agent, "buildkit/") {
 		return containerdWait
 	}
 	return 0
+}
+
+// preferredWait returns how long a client wants to wait for a response, if it says so.
+func preferredWait(head http.Header) (limit time.Duration, has bool) {
+	for preference := range strings.SplitSeq(head.Get("Prefer"), ",") { // RFC 7240
+		if value, is := strings.CutPrefix(strings.TrimSpace(preference), "wait="); is {
+			if seconds, err := strconv.ParseUint(value, 10, 16); err == nil {
+				return time.Duration(seconds) * time.Second, true
+			}
+		}
+	}
+	return 0, false
 }
 
 // tooFewCopies returns the httpError for [ErrCopies].

@@ -53,6 +53,7 @@ func (t Target) Have(ctx context.Context) (h Have, err error) {
 	} else if err != nil {
 		return h, err
 	}
+	t.noWait = true
 	found, err := t.search(ctx, repositories)
 	if err != nil {
 		return h, err

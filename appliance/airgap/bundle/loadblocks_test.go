@@ -1,9 +1,11 @@
 package bundle_test
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"testing"
+	"time"
 
 	"skerry.dev/skerry/appliance/admission/admissiontest"
 	"skerry.dev/skerry/appliance/airgap/bundle"
@@ -68,5 +70,19 @@ func TestAHaveListSkipsABlockedImageThatItCannotRead(t *testing.T) {
 	admissiontest.Block(t, far.meta, bad.Digest)
 	if h, err := far.target().Have(t.Context()); err != nil || len(h.Skipped) != 1 || len(h.Blobs) != len(good.blobs) {
 		t.Errorf("got %+v, %v, want the blobs of app:b, and app:a skipped", h, err)
+	}
+}
+
+func TestAHaveListSkipsWhatTheGateDeniesWithoutWaiting(t *testing.T) {
+	far := newSiteWith(t, pushers{}) // it reports no rights, so nobody is exempt
+	admissiontest.Gate(t, far.meta, "prod/*")
+	far.push("prod/app", "a", 1, nil, 100)
+	bad, good := far.push("prod/app", "b", 2, nil, 100), far.push("prod/app", "c", 3, nil, 100)
+	admissiontest.Judge(t, far.meta, "prod/app", bad.Digest, "1 critical")
+	admissiontest.Judge(t, far.meta, "prod/app", good.Digest, "")
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second) // less than a pull waits for a scan
+	defer cancel()
+	if h, err := far.target().Have(ctx); err != nil || len(h.Skipped) != 2 || len(h.Blobs) != len(good.blobs) {
+		t.Errorf("got %+v, %v, want the blobs of prod/app:c, and the others skipped", h, err)
 	}
 }

@@ -43,6 +43,7 @@ type Target struct {
 	// optional means that the requests only save work, so a foreign registry gets little time to recover.
 	optional bool
 	blocks   blockCheck
+	noWait   bool // the gate should deny an image at once, instead of waiting for its scan
 }
 
 // loadedLater reports whether the last change of a tag came from a bundle that is newer than made.
@@ -241,6 +242,9 @@ func (t Target) do(
 // air gap.
 func (t Target) send(r *http.Request) (*http.Response, error) {
 	r.Header.Set("Cache-Control", "only-if-cached")
+	if t.noWait {
+		r.Header.Set("Prefer", "wait=0")
+	}
 	answer, err := t.ask(r)
 	if err == nil && t.blocks == stopAtBlocks && answer.Header.Get(admission.BlocksHeader) != "" {
 		_ = answer.Body.Close() // it is empty
