@@ -23,7 +23,8 @@ func (s Site) namedCatalogs() (all []namedCatalog, notes []string) {
 		if next := successors[image]; next != "" {
 			c.image = next
 			notes = append(notes, fmt.Sprintf("%s takes the place of %s: subscriptions to another source, such as one of "+
-				"oc-mirror, need a new spec.source", next, image))
+				"oc-mirror, need a new spec.source. If you delete only %[1]s, the source returns to the old catalog",
+				next, image))
 		}
 		if names[c.image] != "" {
 			continue
@@ -32,7 +33,8 @@ func (s Site) namedCatalogs() (all []namedCatalog, notes []string) {
 		if owner := owners[c.name]; owner != "" {
 			c.name = catalogName(image, true)
 			notes = append(notes, fmt.Sprintf("the source for %s is %s, because %s has the name %s: check spec.source of "+
-				"your subscriptions", c.image, c.name, owner, names[owner]))
+				"your subscriptions. If you delete %[3]s, its name passes to the next catalog",
+				c.image, c.name, owner, names[owner]))
 		}
 		names[c.image], owners[c.name] = c.name, c.image
 		if len(s.RenamedCatalogs[c.image]) > 0 {

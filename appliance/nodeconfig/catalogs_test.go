@@ -75,3 +75,16 @@ func TestACatalogWithItsHostTakesOverTheSource(t *testing.T) {
 		}
 	}
 }
+
+func TestNotesSayWhichDeletionChangesASource(t *testing.T) {
+	for second, want := range map[string]string{
+		"b/index:v1":        "If you delete a/index:v1, its name passes",
+		"r.test/a/index:v1": "If you delete only r.test/a/index:v1, the source returns",
+	} {
+		site := threeNodes()
+		site.Catalogs = []string{"a/index:v1", second}
+		if notes := strings.Join(site.Plan(nodeconfig.OpenShift).Notes, "\n"); !strings.Contains(notes, want) {
+			t.Errorf("the notes lack %q:\n%s", want, notes)
+		}
+	}
+}
