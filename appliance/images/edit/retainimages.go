@@ -43,6 +43,7 @@ func (r ruleResult) due() iter.Seq2[*candidate, *api.RetainedTag] {
 //	is among the last that the registry got                its pushed tags, up to the count
 //	has a tag that the count keeps                         its last written tag of each shape
 //	was admitted last, and a newer denied one stays        its last written tag of each shape
+//	was admitted last, and its tag is denied now           that tag, while any denied tag stays
 //	is the previous one of a tag that stays, and would go  its last written tag of each shape
 //
 // The review follows the plan, and is no part of the rules, because then it can only keep more. A plan keeps all tags
@@ -69,6 +70,9 @@ func (n *retentionRun) review(p *deletion.Plan, pushes map[meta.Tag]meta.LastPus
 		}
 		v.keepCounted(r)
 		v.keepLastAdmitted(r)
+		if err := v.keepAdmittedRevisions(r); err != nil {
+			return false, err
+		}
 	}
 	err := v.keepPrevious() // first, so that no tag waits for a confirmation that would not delete it
 	if err == nil && v.postpone() {

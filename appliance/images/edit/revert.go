@@ -46,7 +46,8 @@ func (e *Editor) RevertTag(r *http.Request, q api.RevertRequest) (i api.CopiedIm
 	}
 	if d == "" {
 		return i, fmt.Errorf("%w: all earlier images of %s:%s are failed, blocked or deleted; "+
-			"push a fixed image, or choose a revision from skerry tag history", api.ErrConflict, repo, t)
+			"push a fixed image, restore one with skerry undelete, or choose a revision from skerry tag history",
+			api.ErrConflict, repo, t)
 	}
 	m, err := e.Meta.Manifest(repo, d)
 	if errors.Is(err, meta.ErrNotFound) {
@@ -94,7 +95,7 @@ func rejected(v admission.Verdict) bool {
 }
 
 // revertTarget returns the newest earlier image of a tag that skips does not select, or "". notes names the newer ones.
-// After a selected image, it also skips deleted ones, because rules delete the older failed builds.
+// Rules delete failed builds. So it also skips a deleted image that follows a selected one, or that is behind the gate.
 func revertTarget(
 	gate *admission.Checker, repo meta.RepoName, history []meta.TagEvent, skips func(admission.Verdict) bool,
 ) (d digest.Digest, notes []string, err error) {
@@ -106,15 +107,18 @@ func revertTarget(
 		seen[at.Digest] = true
 		v, err := gate.Image(repo, at.Digest)
 		deleted := meta.Absent(err)
+		if deleted {
+			v, err = gate.Arrival(repo, at.Digest)
+		}
 		switch {
-		case err != nil && !deleted:
+		case err != nil:
 			return "", nil, err
 		case at.Digest == presentImage(history):
 			skipping = skips(v)
 		case skips(v):
 			skipping = true
 			notes = append(notes, fmt.Sprintf("skipped revision %d: %s", at.Generation, v.Describe()))
-		case deleted && skipping:
+		case deleted && (skipping || !v.Admitted()):
 			notes = append(notes, fmt.Sprintf("skipped revision %d: %s was deleted", at.Generation, human.Digest(at.Digest)))
 		default:
 			return at.Digest, notes, nil

@@ -128,3 +128,35 @@ func TestAPlainRevertSkipsFailedAndBlockedImages(t *testing.T) {
 		}
 	})
 }
+
+func TestADeniedTagStaysWhileItsHistoryHasTheLastAdmittedImage(t *testing.T) {
+	for _, deny := range []func(*retained, meta.Tag){
+		func(r *retained, tag meta.Tag) { r.judged("CVE-1", tag) },
+		func(r *retained, tag meta.Tag) { admissiontest.Block(r.tb, r.Meta, r.judged("", tag)) },
+	} {
+		behindGate(t, 1, 0, func(_ *testing.T, r *retained) {
+			r.judged("", "0")
+			r.judged("", "1")
+			for _, tag := range []meta.Tag{"1", "1", "0", "2"} {
+				deny(r, tag)
+			}
+			r.wantReasons(map[meta.Tag]string{"0": "not", "1": "its history", "2": "newest"})
+			r.judged("", "3")
+			r.wantReasons(map[meta.Tag]string{"0": "not", "1": "not", "2": "denied", "3": "newest"})
+		})
+	}
+}
+
+func TestAPlainRevertOfADeletedTagSkipsItsFailedImage(t *testing.T) {
+	behindGate(t, 0, 0, func(t *testing.T, r *retained) {
+		r.Auth, r.Registry = permissive{}, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+		good, failed := r.judged("", "1"), r.judged("CVE-1", "1")
+		if err := r.Meta.DeleteManifest(t.Context(), "app", failed, ""); err != nil {
+			t.Fatal(err)
+		}
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", http.NoBody)
+		if i, err := r.RevertTag(request, api.RevertRequest{Image: "app:1"}); i.Digest != good || len(i.Notes) != 1 {
+			t.Errorf("got %+v, %v; want %s and one note", i, err, good)
+		}
+	})
+}
