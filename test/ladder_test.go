@@ -44,6 +44,10 @@ var ladder = map[string][]string{
 	"appliance/admission": { // of scans, only the terms
 		"appliance/oci/graph", "appliance/scans/scan", "kube/resource", "meta", "meta/record",
 	},
+	"appliance/objects": { // of scans, only the terms
+		"appliance/admission", "appliance/api", "appliance/auth", "appliance/config", "appliance/config/datadir",
+		"appliance/oci/graph", "appliance/scans/scan", "kube/resource", "meta", "meta/record", "tls",
+	},
 	"appliance/auth":              {"meta"},
 	"appliance/auth/ldap":         {"tls"},                    // the protocol, without accounts
 	"appliance/cluster/bootstrap": {"appliance/cluster/peer"}, // the decision is a function, without a network

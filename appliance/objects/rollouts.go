@@ -13,7 +13,7 @@ import (
 
 // requireFeature returns [meta.ErrLevel] unless all nodes know the kind and the fields of an object. An older leader
 // would prune the images of rollouts, ignore a pin or an order, or evict the scan database. An older node would serve
-// every image. A dry run only warns if the object would prevent a rollback.
+// every image. A dry run fails likewise, and warns if the object would prevent a rollback.
 func (o *Objects) requireFeature(ctx context.Context, k resource.Kind, doc []byte, dryRun bool) (err error) {
 	var f meta.Feature
 	switch k.Name {
@@ -31,11 +31,19 @@ func (o *Objects) requireFeature(ctx context.Context, k resource.Kind, doc []byt
 	if err != nil {
 		return err
 	}
-	if dryRun {
-		o.Meta.Preview(ctx, f)
-		return nil
+	return o.require(ctx, f, dryRun)
+}
+
+// require is [meta.Store.Require], or its dry run.
+func (o *Objects) require(ctx context.Context, f meta.Feature, dryRun bool) error {
+	if !dryRun {
+		return o.Meta.Require(ctx, f)
 	}
-	return o.Meta.Require(ctx, f)
+	if n, older := NodeWithout(o.Meta.DB, f); older {
+		return fmt.Errorf("%w: upgrade %s (%s)", meta.ErrLevel, n.Name, n.Version)
+	}
+	o.Meta.Preview(ctx, f)
+	return nil
 }
 
 // siteFeature returns the newest feature that a Site uses.

@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -93,6 +94,21 @@ func scannerFeature(doc []byte) (meta.Feature, error) {
 		return meta.GatedPushes, err
 	}
 	return meta.Gates, err
+}
+
+// gapWarnings returns a warning for each ignored gap, if a node does not know such entries.
+func (o *Objects) gapWarnings(spec resource.ScannerSpec) (all []string) {
+	node, older := NodeWithout(o.Meta.DB, meta.GatedPushes) // both came with the same release
+	if !older {
+		return nil
+	}
+	for _, entry := range spec.Ignore {
+		if scan.IsReason(entry.ID) {
+			all = append(all, fmt.Sprintf("spec.ignore: node %s (%s) cannot ignore the gap %s, so the entry has no effect "+
+				"if that node scans; upgrade all nodes", node.Name, node.Version, entry.ID))
+		}
+	}
+	return all
 }
 
 // gateWarnings returns a warning if the next version of an object of kind k lets in images that the gate denies now.

@@ -20,11 +20,8 @@ func (o *Objects) RequireTeamRules(ctx context.Context, team string, dryRun bool
 		return err
 	case cache:
 		return fmt.Errorf("%w: %s", api.ErrInvalid, OnlyCentralRules(team))
-	case dryRun:
-		o.Meta.Preview(ctx, meta.TeamRules)
-		return nil
 	}
-	return o.Meta.Require(ctx, meta.TeamRules)
+	return o.require(ctx, meta.TeamRules, dryRun)
 }
 
 // OnlyCentralRules returns why the namespace of a cache has no rules of its own.

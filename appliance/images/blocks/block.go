@@ -124,8 +124,7 @@ func (o Operator) begin(ctx context.Context, image string) (imageName, error) {
 	return name, nil
 }
 
-// checkVersions rejects a block that an older node would ignore. The apply also does that, but not in a dry run, so the
-// user would confirm in vain.
+// checkVersions rejects a block that an older node would ignore. The apply also does that, but with less advice.
 func (o Operator) checkVersions() error {
 	if n, older := objects.NodeWithout(o.Meta.DB, meta.Blocks); older {
 		return fmt.Errorf("%w: node %s (%s) cannot block images; upgrade all nodes, or delete the image with skerry rm",
