@@ -269,6 +269,7 @@ func TestOnlyAnAdministratorEndsTheRollbackWithARuleOfATeam(t *testing.T) {
 	n := newNode(t)
 	ann := n.teamUser("ann", "registry-admin", "shop")
 	n.noError(n.a.Parts().Meta.DeleteSecret(t.Context(), "upgraded"))
+	n.noError(n.a.Parts().Meta.PutSecret(t.Context(), "upgraded-from", []byte("14"))) // release 1.4
 	ann.applies(403, "prevent a rollback", keepOne("shop/builds", "shop/*"))
 	ann.expect(403, "prevent a rollback", "PUT /teams/shop/tagrules", tagRulesFor("shop/*", 1))
 	admin := teamUser{&api.Client{User: "admin", Password: n.password}, n}
