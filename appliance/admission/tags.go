@@ -113,12 +113,7 @@ func (c *Checker) partsOf(repo meta.RepoName, d digest.Digest, payload []byte) (
 				part.State = Waiting
 			}
 		}
-		if p := entry.Platform; p != nil {
-			part.platform = p.OS + "/" + p.Architecture
-			if p.Architecture != "arm64" || p.Variant != "v8" { // which is the default
-				part.platform += "/" + p.Variant
-			}
-		}
+		part.platform = platformName(entry.Platform)
 		children := manifest.Stored(m.Payload).Manifests
 		if len(children) == 0 {
 			all = append(all, part)
@@ -126,6 +121,17 @@ func (c *Checker) partsOf(repo meta.RepoName, d digest.Digest, payload []byte) (
 		queue = append(queue, children...)
 	}
 	return all, nil
+}
+
+// platformName returns "" for nil.
+func platformName(p *ocispec.Platform) string {
+	switch {
+	case p == nil:
+		return ""
+	case p.Architecture == "arm64" && p.Variant == "v8": // which is the default
+		return p.OS + "/arm64/"
+	}
+	return p.OS + "/" + p.Architecture + "/" + p.Variant
 }
 
 func (p imageParts) worst() (worst Verdict) {

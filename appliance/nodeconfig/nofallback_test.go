@@ -32,7 +32,7 @@ func TestNoFallbackNamesTheRulesForReleases(t *testing.T) {
 	site.Releases = []nodeconfig.Release{{
 		Repository: "ocp/release", Components: map[string][]string{"quay.io/okd/scos-content": {"ocp/parts"}},
 	}}
-	text := describe(site.Plan(nodeconfig.OpenShift))
+	text := string(describe(site.Plan(nodeconfig.OpenShift)))
 	if strings.Count(text, "NeverContactSource") != 2 || !strings.Contains(text, "releases keep their fallback") {
 		t.Error(text)
 	}

@@ -44,10 +44,7 @@ func (h *frontHandler) serveFallback(w http.ResponseWriter, r *http.Request, t t
 	}
 	ns := t.called != ""
 	if !ns {
-		t.called, t.others = t.repo, h.otherPlaces(t.repo)
-		if fromOllama(r) {
-			t.others = h.modelPlaces(t.repo)
-		}
+		t.called, t.others = t.repo, h.placesFor(r, t.repo)
 	}
 	if errors.Is(err, ErrUnauthorized) {
 		r = asAnonymous(r) // otherwise a wrong password would count twice
@@ -79,6 +76,14 @@ func (h *frontHandler) serveFallback(w http.ResponseWriter, r *http.Request, t t
 		}
 	}
 	return err
+}
+
+// placesFor returns the other repositories in which the client of r may mean an image of repo.
+func (h *frontHandler) placesFor(r *http.Request, repo meta.RepoName) []meta.RepoName {
+	if fromOllama(r) {
+		return h.modelPlaces(repo)
+	}
+	return h.otherPlaces(repo)
 }
 
 // otherPlaces returns the other repositories that may have an image of repo.

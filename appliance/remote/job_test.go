@@ -60,8 +60,8 @@ func TestJobsShareTheSlotsOfARegistry(t *testing.T) {
 }
 
 // occupy begins ten endless downloads of a job, and returns how many have got a slot.
-func occupy(ctx context.Context, c *remote.Client, job remote.Job) int64 {
-	ctx = job.Begin(ctx)
+func occupy(ctx context.Context, c *remote.Client) int64 {
+	ctx = remote.Job{}.Begin(ctx)
 	var running atomic.Int64
 	for range 10 {
 		go func() {
@@ -81,7 +81,7 @@ func TestEachJobGetsASlotAndAPullNeedsNone(t *testing.T) {
 		origin.Add("team/app", "1", ocitest.NewImage("app"))
 		c, ctx := clientOf(t, origin), t.Context()
 		mirror := remote.Job{}
-		got := []int64{occupy(ctx, c, mirror), occupy(ctx, c, mirror), occupy(ctx, c, remote.Job{})}
+		got := []int64{occupy(ctx, c), occupy(ctx, c), occupy(ctx, c)}
 		if !slices.Equal(got, []int64{6, 2, 1}) {
 			t.Errorf("two mirrors and an import have %v slots", got)
 		}

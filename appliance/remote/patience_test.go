@@ -230,7 +230,7 @@ func askForAll(ctx context.Context, c *remote.Client, r remote.Repository) {
 func freeDownloads(ctx context.Context, c *remote.Client) int64 {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return occupy(ctx, c, remote.Job{})
+	return occupy(ctx, c)
 }
 
 func TestAFailedJobStartsAgainSoonWhileBytesArrive(t *testing.T) {

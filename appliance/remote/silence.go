@@ -88,7 +88,7 @@ func (b *timedBody) Read(p []byte) (int, error) {
 		b.traffic.recordBytes()
 	}
 	switch {
-	case err == io.EOF: //nolint:errorlint // io.Reader: the end is this very value
+	case err == io.EOF:
 	case err != nil:
 		err = brokenBodyError{transientError{err}, b.traffic}
 	case b.drip.add(int64(n), min(time.Since(began), awayMax)): // the first byte may take longer

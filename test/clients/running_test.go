@@ -6,7 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	goruntime "runtime"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -155,10 +155,10 @@ func (f *fleet) build(repo, tag string, version int) (digest.Digest, error) {
 	f.builds++
 	layer := ocitest.Tar(f.t, scantest.Node("lodash", fmt.Sprintf("%d.0.%d", version, f.builds)))
 	config := fmt.Sprintf(`{"architecture":%q,"os":"linux","rootfs":{"type":"layers","diff_ids":[%q]}}`,
-		goruntime.GOARCH, digest.FromBytes(layer))
+		runtime.GOARCH, digest.FromBytes(layer))
 	image := ocitest.New(ocitest.Config(config), ocitest.NewBlob(ocispec.MediaTypeImageLayer, layer))
 	if f.random.IntN(2) == 0 {
-		image = ocitest.Index(image.On(goruntime.GOARCH))
+		image = ocitest.Index(image.On(runtime.GOARCH))
 	}
 	f.t.Logf("push %s:%s with version %d: %s", repo, tag, version, image.Digest)
 	return image.Digest, image.TryPush(f.t.Context(), f.origin.Target(), repo, tag)

@@ -143,7 +143,8 @@ func (c *crossing) measure(work func(context.Context) error, f fault) measure {
 	c.line.spoil(f)
 	began := time.Now()
 	err := work(ctx)
-	return measure{time.Since(began).Round(time.Second), c.line.carried[toShore].Load() + c.line.carried[toShip].Load(), err}
+	carried := c.line.carried[toShore].Load() + c.line.carried[toShip].Load()
+	return measure{time.Since(began).Round(time.Second), carried, err}
 }
 
 // start starts a registry from which everybody may pull. Its commands use its data directory.
@@ -207,6 +208,7 @@ func (c *crossing) importAll() func(context.Context) error {
 	return c.command(c.program, "import", c.line.far+"/"+repo, "--tags", "*", "--data", ship.Options.Data)
 }
 
+//nolint:contextcheck // commands end with the test
 func (c *crossing) mirror() func(context.Context) error {
 	ship, upstream := c.cache()
 	return func(ctx context.Context) error {
@@ -215,6 +217,7 @@ func (c *crossing) mirror() func(context.Context) error {
 	}
 }
 
+//nolint:contextcheck // commands end with the test
 func (c *crossing) site() func(context.Context) error {
 	ship := c.start("")
 	token := regexp.MustCompile(`sks1\.\S+`).FindString(c.shore.Must("site", "create", "ship"))
@@ -226,6 +229,8 @@ func (c *crossing) site() func(context.Context) error {
 }
 
 // awaitTags waits for all tags. Mirrors and sites set a tag when its image is complete.
+//
+//nolint:contextcheck // requests end with the test
 func awaitTags(ctx context.Context, ship *skerry.Server, repository string) error {
 	for n := 0; n < tagCount; {
 		header := http.Header{"Cache-Control": {"only-if-cached"}, "Accept": {"*/*"}}

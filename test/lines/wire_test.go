@@ -82,6 +82,7 @@ func (w *wire) transport() *http.Transport {
 	return &http.Transport{DialContext: w.dial, DialTLSContext: w.dial, ExpectContinueTimeout: time.Second}
 }
 
+//nolint:contextcheck // a connection outlives the context of its dial
 func (w *wire) dial(context.Context, string, string) (net.Conn, error) {
 	const timeout = 10 * time.Second
 	ctx, down := w.t.Context(), w.downFor()

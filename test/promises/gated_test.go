@@ -29,14 +29,14 @@ func blockAndDelegate(r *registry, admin string) {
 	for _, tag := range []string{"v1", "build-1", "build-2"} {
 		r.image(admin, "yard/app", tag, "yard "+tag)
 	}
-	r.runAs(ann, "tag protect yard/* v*")
-	r.runAs(ann, "retention create builds --repositories yard/* --tags build-* --keep-newest 1 --suspend")
+	r.runAsAnn("tag protect yard/* v*")
+	r.runAsAnn("retention create builds --repositories yard/* --tags build-* --keep-newest 1 --suspend")
 }
 
-// runAs runs a command with an account of the form NAME:PASSWORD.
-func (r *registry) runAs(account, command string) string {
+// runAsAnn runs a command with the account of a team member.
+func (r *registry) runAsAnn(command string) string {
 	r.t.Helper()
-	name, password, _ := strings.Cut(account, ":")
+	name, password, _ := strings.Cut(ann, ":")
 	login := []string{"--server", r.URL, "--ca", r.CA, "--username", name, "--password-file", "/dev/stdin"}
 	return r.run(password, append(strings.Fields(command), login...)...)
 }
@@ -84,10 +84,10 @@ func gateAndRulesHold(r *registry) {
 
 	build := r.want(200, ann, "GET", "/v2/yard/app/manifests/build-2", "", nil).body
 	r.want(403, ann, "PUT", "/v2/yard/app/manifests/v1", manifestType, build)
-	if out := r.runAs(ann, "prune --retention --dry-run"); !strings.Contains(out, "build-1") {
+	if out := r.runAsAnn("prune --retention --dry-run"); !strings.Contains(out, "build-1") {
 		r.t.Errorf("the policy of the namespace would not delete the old build:\n%s", out)
 	}
-	r.runAs(ann, "retention delete builds")
-	r.runAs(ann, "tag unprotect yard/* v*")
+	r.runAsAnn("retention delete builds")
+	r.runAsAnn("tag unprotect yard/* v*")
 	r.want(201, ann, "PUT", "/v2/yard/app/manifests/v1", manifestType, build)
 }

@@ -110,6 +110,11 @@ func (p *loadStep) put(ctx context.Context, repository string, w *pendingManifes
 			return err
 		}
 	}
+	return p.pushUpdates(ctx, repository, m, tags)
+}
+
+// pushUpdates pushes a manifest once for each update of tags, or without a tag if there is none.
+func (p *loadStep) pushUpdates(ctx context.Context, repository string, m Manifest, tags []tagUpdate) error {
 	if len(tags) == 0 {
 		tags = []tagUpdate{{}}
 	}

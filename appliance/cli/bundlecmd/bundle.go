@@ -123,7 +123,7 @@ func bundleCreate(c *cli.Context) error {
 		creator.Have, q.Base = have, &base
 	}
 	x, err := creator.Create(c.Context, dir, q)
-	if err != nil && c.Context.Err() == nil {
+	if err != nil && c.Err() == nil {
 		defer cmdutil.PrintNotes(c, rateLimitNotes(from.Client, from.Manifests)) // below the images that are left out
 	}
 	lacking := new(bundle.LackingError)

@@ -264,9 +264,9 @@ func (m *machine) Marks(context.Context) (names []string, err error) {
 	return names, err
 }
 
-func (m *machine) PutMark(_ context.Context, name string) error {
+func (m *machine) PutMark(ctx context.Context, name string) error {
 	if m.w.putError != nil {
-		wait.For(m.w.Context(), m.w.putDelay)
+		wait.For(ctx, m.w.putDelay)
 		return m.w.putError
 	}
 	log := m.read

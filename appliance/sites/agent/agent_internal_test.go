@@ -120,7 +120,7 @@ func (w *world) follow(docs sites.Documents) api.CentreStatus {
 	if w.scheduleDownload(w.t.Context(), p); w.downloads.done != nil {
 		<-w.downloads.done
 	}
-	w.downloads.ended()
+	_, _ = w.downloads.ended()
 	p, err = w.pass(w.t.Context())
 	w.must(err)
 	return p.status()
