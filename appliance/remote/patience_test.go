@@ -268,7 +268,7 @@ func TestAnUploadThatAlwaysFailsAtItsEndIsGivenUp(t *testing.T) {
 		for range 20 {
 			q, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://r.test/v2/team/app/blobs/uploads/1", nil)
 			q.Body, q.ContentLength = io.NopCloser(&timed{q, 1, []time.Duration{time.Minute, time.Minute}}), 2
-			if _, err := pusher.Do(r, q); !retry.Again(t.Context(), err) { //nolint:bodyclose // there is no response
+			if _, err := pusher.Do(r, q); !retry.Again(t.Context(), err) {
 				return
 			}
 		}

@@ -81,16 +81,10 @@ func (c *Cache) askWithRetries(
 	var retry remote.Retry
 	awaited := false
 	for {
-		var temporary []error
-		var ofOrigin error
+		var seen sourceFailures
 		err := c.askEach(ctx, at, names, func(r remote.Repository) error {
 			err := f(r)
-			if r.Name == at.Name {
-				ofOrigin = err
-			}
-			if repeat && remote.Temporary(err) {
-				temporary = append(temporary, err)
-			}
+			seen.add(err, r.Name == at.Name)
 			return err
 		})
 		if errors.Is(err, remote.ErrUnread) && !awaited {
@@ -100,20 +94,35 @@ func (c *Cache) askWithRetries(
 			}
 		}
 		// A job looks for signatures that most images lack. A dead mirror must neither fail nor delay each image.
-		if absent := remote.DespiteDead(ofOrigin, err); absent != nil && remote.InJob(ctx) {
+		if absent := remote.DespiteDead(seen.ofOrigin, err); absent != nil && remote.InJob(ctx) {
 			if retry.Within(ctx, err, remote.ShortFailure) {
 				continue
 			}
 			return absent
 		}
-		remote.SoonestFirst(temporary)
+		remote.SoonestFirst(seen.temporary)
 		again := func(why error) bool { return retry.Again(ctx, why) }
 		switch {
-		case !worthTryingNext(err), len(temporary) == 0:
+		case !repeat, !worthTryingNext(err), len(seen.temporary) == 0:
 			return err
-		case !slices.ContainsFunc(temporary, again):
-			return &sourcesError{err, temporary}
+		case !slices.ContainsFunc(seen.temporary, again):
+			return &sourcesError{err, seen.temporary}
 		}
+	}
+}
+
+// sourceFailures has the failures of one round through an origin and its mirrors.
+type sourceFailures struct {
+	temporary []error
+	ofOrigin  error
+}
+
+func (f *sourceFailures) add(err error, ofOrigin bool) {
+	if ofOrigin {
+		f.ofOrigin = err
+	}
+	if remote.Temporary(err) {
+		f.temporary = append(f.temporary, err)
 	}
 }
 
