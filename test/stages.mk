@@ -57,6 +57,8 @@ UNRACED  = TestScripts TestWhatIsPrintedHasNamesInLowerCamelCase TestHiddenIsLik
 # It also leaves out tests that change the address of a follower. hashicorp/raft 1.7 and 1.8 then rewrite its ID with the
 # same value, while updateLastAppended reads it without the lock.
 UNRACED += TestNodesFindEachOtherAtNewAddresses TestAddressesChange
+# The race detector ends a huge allocation with an error of its own.
+UNRACED += TestASmallMachineLowersTheLimitAndDoesNotBlameTheInput
 # By default a program under the race detector sleeps for a second at its end, and tests run hundreds. It makes a
 # password cost a second of CPU, and finds nothing in its hash.
 RACED    = CGO_ENABLED=1 $(GO_FLAGS) GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON) \

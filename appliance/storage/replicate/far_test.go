@@ -58,7 +58,11 @@ func TestAFarNodeGetsItsCopyAfterThePush(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := rooms(t, lan(), thinLine(), "hq", "hq", "ship")
 			d := c.nodes[manifestTo].pushWithin(6*time.Second, blob)
-			c.nodes[manifestTo].pushWithin(time.Second, content(2, 4*mib))
+			again := time.Second
+			if manifestTo != 0 { // the node that gets the blob has not learned who is far
+				again = 3 * time.Second
+			}
+			c.nodes[manifestTo].pushWithin(again, content(2, 4*mib))
 			if <-time.After(3 * time.Minute); !c.nodes[2].has(d) {
 				t.Errorf("only %v have the blob", c.disks(d))
 			}
