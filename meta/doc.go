@@ -52,39 +52,6 @@
 // changes since its start, so that clients can watch them ([DB.StreamChanges]). They are neither on the disk nor in
 // the log.
 //
-// # Files
-//
-// These files store the state and apply commands:
-//
-//	database      db · handle · reader · keys · codec · pack · digests · mediatype · json · errors · stats · metrics
-//	commands      store · command · commands · apply · revised · restamp · changed · changelog
-//	durability    checkpoint · current · recover · logposition · snapshot · install · space · direct
-//	integrity     integrity · damage · totals · totalslog · scan · scandb · boltpage · bolttree · startgate · verify
-//	              dbdigest · deletion
-//	repair        repair · salvage · salvagefile · mend · mendcontent · mendmanifest · mendtag
-//	invariants    check · checkmanifest · checknode · checksums
-//	versions      level · features · fleets · upgrade · rollback
-//	time          clock · clocktimes · epoch
-//
-// These files have the records, commands and reads of one subject:
-//
-//	repositories  repo · names · namerange · numbered · moverepo
-//	blobs         blob · link · holder · copies · place
-//	manifests     manifest · push · putif · copymanifest · peek · held · referrer · attached · relatives
-//	              containing
-//	tags          tag · listed · history · tagchanges · movetags · repeattag · lastpush · rule
-//	upstreams     origin · import · follow · adopt · remoteblob · evict · evictable
-//	deleting      deleted · undelete · retention · prune · inuse · freed
-//	garbage       gc · collect · collectearly · collectnow · touch · renew · trash
-//	usage         usage · diskuse · imageuse · sums · sumschange · sumskept · sumspage · sumsrepo · sumssaved
-//	              sumswalk
-//	pulls         pulls · pullnotes · lastpulls
-//	scans         gate · verdicts
-//	quotas        quota · quotametrics · limited · limitrange
-//	access        access · account · accounthash · accountswap · disabledname · token · binding · secret
-//	nodes         node · cluster · putnode · removednodes · resetnodes · lock
-//	objects       resource · stream · streamchange · outbox
-//
 // # Caveats
 //
 // Dir must be on a local file system whose fsync and rename are reliable. While a [Snapshot] is open, the file grows,
