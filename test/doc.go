@@ -2,26 +2,43 @@
 // ladder, tidiness, and, in the packages below it, the running binary judged
 // from outside.
 //
-//	node/         whole nodes and clusters inside the test process
-//	skerry/       starts bin/skerry for a test, and stops, kills and restarts it
-//	await/        polls for a condition, and finds free ports
-//	rounds/       a sample of the rounds for make test, and all for make test-all
-//	peers/        an OIDC issuer, an LDAP directory and their CA
-//	tour/         each feature once, by the manual: from a shell, under the unit and in Kubernetes
+//	acme/         certificates from a real ACME server
+//	airgap/       a disconnected OpenShift site that leaves oc-mirror, from month to month
+//	alerts/       alert rules and the dashboard, by promtool
+//	bench/        the same work against Skerry and its peers
+//	boot/         network boot of virtual machines, by the manual
+//	bundle/       large bundles, while their programs are killed
 //	clients/      pushes and pulls with the clients that people use
+//	cluster/      real nodes in network namespaces, with failing machines and networks
 //	conformance/  the OCI distribution specification, section by section
-//	storage/      blobs in object stores, by the servers that can be had here
+//	console/      the web console in a real browser
+//	corruption/   flipped bits, lost blocks and read errors in each file of a data directory
+//	crash/        kills the process at the worst instants and reopens it
+//	directories/  logins with OpenLDAP and Samba
+//	identities/   the manual's examples for OIDC
 //	kube/         a Kubernetes API server beside it, and OpenShift's API for images
 //	kubelet/      its StatefulSet under a real kubelet, installed by the manual
-//	alerts/       alert rules and the dashboard, by promtool
-//	crash/        kills the process at the worst instants and reopens it
-//	corruption/   flipped bits, lost blocks and read errors in each file of a data directory
+//	lines/        each job on each kind of bad line
+//	node/         whole nodes and clusters inside the test process
+//	packaging/    the packages and the image
+//	promises/     what later releases keep: names, and data directories of earlier releases
+//	routes/       each shape of image through each route between registries
+//	scans/        vulnerability scans, compared with Trivy
+//	sites/        a centre and its sites
+//	storage/      blobs in object stores, by the servers that can be had here
+//	tour/         each feature once, by the manual: from a shell, under the unit and in Kubernetes
 //	vm/           the package on a virtual machine: upgrade, late disk and power cuts
 //	years/        eleven years without a visit, in simulated time
-//	airgap/       a disconnected OpenShift site that leaves oc-mirror, from month to month
-//	lines/        each job on each kind of bad line
-//	promises/     what later releases keep: names, and data directories of earlier releases
-//	bench/        the same work against Skerry and its peers
+//
+// These packages support the tests:
+//
+//	await/        polls for a condition, and finds free ports
+//	clock/        gives a process a wrong clock
+//	line/         a connection that tests can cut, corrupt and measure
+//	peers/        an OIDC issuer, an LDAP directory and their CA
+//	refused/      an address that refuses connections
+//	rounds/       a sample of the rounds for make test, and all for make test-all
+//	skerry/       starts bin/skerry for a test, and stops, kills and restarts it
 //	tally/        runs the stages of make test and counts
 //
 // Tests of all packages share meta/metatest for metadata, appliance/oci/ocitest for

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -13,24 +14,48 @@ var (
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading = regexp.MustCompile(`(?m)^#+ (.+)$`)
 	unword  = regexp.MustCompile(`[^\w\- ]`)
-	named   = regexp.MustCompile("`(Test\\w+)` in `([^`]+)`")
+	named   = regexp.MustCompile("(?m)^- `([\\w/]+)`:|`(Test\\w+)`") // a package, or one of its tests
+	folder  = regexp.MustCompile(`(?m)^//\t(\w+)/ `)
 )
 
 // The tests that the page of the invariants names are there.
 func TestInvariantsNameTheirTests(t *testing.T) {
-	page, err := os.ReadFile("INVARIANTS.md")
+	invariants := strings.Split(filesText(t, "test/INVARIANTS.md"), "\n## I")[1:]
+	if len(invariants) == 0 {
+		t.Fatal("the page has no invariants")
+	}
+	for _, section := range invariants {
+		if !strings.Contains(section, "`Test") {
+			t.Errorf("I%.40s names no test", section)
+		}
+		var dir, code string
+		for _, m := range named.FindAllStringSubmatch(section, -1) {
+			if m[1] != "" {
+				dir, code = m[1], filesText(t, m[1]+"/*_test.go")
+			} else if !strings.Contains(code, "\nfunc "+m[2]+"(") {
+				t.Errorf("%s has no %s", dir, m[2])
+			}
+		}
+	}
+}
+
+func TestThePackageCommentListsEachFolder(t *testing.T) {
+	entries, err := os.ReadDir(".")
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests := named.FindAllStringSubmatch(string(page), -1)
-	if len(tests) < 13 {
-		t.Errorf("%d tests for fourteen invariants", len(tests))
-	}
-	for _, m := range tests {
-		code, err := os.ReadFile(filepath.Join("..", m[2]))
-		if err != nil || !strings.Contains(string(code), "\nfunc "+m[1]+"(") {
-			t.Errorf("%s has no %s (%v)", m[2], m[1], err)
+	var present, listed []string
+	for _, entry := range entries {
+		if entry.IsDir() && entry.Name() != "testdata" {
+			present = append(present, entry.Name())
 		}
+	}
+	for _, m := range folder.FindAllStringSubmatch(filesText(t, "test/doc.go"), -1) {
+		listed = append(listed, m[1])
+	}
+	slices.Sort(listed)
+	if !slices.Equal(listed, present) {
+		t.Errorf("doc.go lists\n%s\nbut the folders are\n%s", listed, present)
 	}
 }
 
