@@ -3,8 +3,9 @@ package test_test
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
-	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,13 +35,14 @@ func TestAlertsReference(t *testing.T) {
 	}
 }
 
-// alertTable returns the alerts with their runbooks, as Markdown.
+// alertTable returns the alerts by severity, as Markdown. Each alert must have a runbook.
 func alertTable(t *testing.T) string {
 	t.Helper()
 	var rules struct {
 		Groups []struct {
 			Rules []struct {
 				Alert       string
+				Labels      map[string]string
 				Annotations map[string]string
 			}
 		}
@@ -48,13 +50,21 @@ func alertTable(t *testing.T) string {
 	if err := yaml.Unmarshal([]byte(filesText(t, "packaging/prometheus/skerry.rules.yaml")), &rules); err != nil {
 		t.Fatal(err)
 	}
-	label := regexp.MustCompile(`\{\{ \$labels\.\w+ }}`)
-	var table strings.Builder
-	table.WriteString("| Alert | Runbook |\n|---|---|\n")
+	alerts := map[string][]string{}
 	for _, group := range rules.Groups {
 		for _, rule := range group.Rules {
-			fmt.Fprintf(&table, "| `%s` | %s |\n", rule.Alert, label.ReplaceAllString(rule.Annotations["runbook"], "NAME"))
+			if rule.Annotations["runbook"] == "" {
+				t.Errorf("%s has no runbook", rule.Alert)
+			}
+			severity := rule.Labels["severity"]
+			alerts[severity] = append(alerts[severity], "`"+rule.Alert+"`")
 		}
+	}
+	var table strings.Builder
+	table.WriteString("| Severity | Alerts |\n|---|---|\n")
+	for _, severity := range slices.Sorted(maps.Keys(alerts)) {
+		slices.Sort(alerts[severity])
+		fmt.Fprintf(&table, "| %s | %s |\n", severity, strings.Join(slices.Compact(alerts[severity]), ", "))
 	}
 	return table.String()
 }

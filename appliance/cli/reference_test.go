@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"flag"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -19,11 +20,13 @@ func TestReferenceIsUpToDate(t *testing.T) {
 		begin = "-run Reference -update -->\n"
 		end   = "<!-- end of settings -->"
 	)
-	var want, stderr bytes.Buffer
+	var stdout, stderr bytes.Buffer
 	args := []string{"skerry", "config", "reference", "-o", "markdown"}
-	if code := cli.Run(t.Context(), args, &want, &stderr); code != 0 {
+	if code := cli.Run(t.Context(), args, &stdout, &stderr); code != 0 {
 		t.Fatalf("exit code %d: %s", code, &stderr)
 	}
+	// The page omits the second and third column, because the flag and the variable follow from the key.
+	want := regexp.MustCompile(`(?m)^(\|[^|]+)\|[^|]+\|[^|]+`).ReplaceAllString(stdout.String(), "$1")
 	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -34,10 +37,10 @@ func TestReferenceIsUpToDate(t *testing.T) {
 		t.Fatalf("%s: the markers of the table are gone", file)
 	}
 	if *update {
-		write(t, file, head+begin+want.String()+end+tail)
+		write(t, file, head+begin+want+end+tail)
 		return
 	}
-	if table != want.String() {
+	if table != want {
 		t.Errorf("%s is out of date: go test ./appliance/cli -run Reference -update", file)
 	}
 }

@@ -12,6 +12,24 @@ import (
 	"time"
 )
 
+// This work is known to grow with the size of a registry:
+//
+//   - The pruner's forecast. It reads all tags. From 5,000 tags and manifests on, the status reuses it for up to an
+//     hour.
+//   - Webhooks. Each reads all tags when it is created, and on a new leader.
+//   - Scans. A push reads its entire repository, and all repositories with absent layers. The status checks the use of
+//     each image with a fixable critical vulnerability, and adds up cached totals of all repositories.
+//   - Rollouts. A push reads all tags of its repository if a rollout names it. Each change also reads a rollout's
+//     repositories with withdrawn images, and those whose imported tags it orders by date.
+//   - Image streams. The first table row after a start or a prune reads all tags. So do watches, changes through the
+//     Kubernetes API, and imagestreamimages. Each read also copies the stream's object, which has at most 1 MiB.
+//   - skerry ls. The first list parses each manifest and opens each configuration. The node then caches sizes and
+//     platforms for 100,000 images, in an estimated 11 MB. A multi-platform image is parsed for each list.
+//   - _catalog. If a role's pattern starts with a wildcard, or if a Kubernetes cluster grants access, the node checks
+//     every name.
+//   - skerry disk. Each call reads all images. It took 0.1 s of CPU with 20,000 tags, and 1.4 s with 200,000.
+//   - skerry prune. Its CPU time is proportional to the number of images, even in one large repository.
+
 const (
 	// grownRepo is the repository with many tags.
 	grownRepo = "large/app"

@@ -157,17 +157,38 @@ func TestTheSizingPageQuotesThePublishedFigures(t *testing.T) {
 		{"memory of an idle node", `\| peak memory` + nextCell},
 		{"CPU time of an idle node in a second, with readiness probes", `\| CPU a second` + nextCell},
 		{"CPU time for a manifest request, without TLS", `a manifest by tag` + nextCell},
+		{"that request with Distribution", `a manifest by tag \| [^|]+` + nextCell},
 		{"CPU time for a pull of 1 GiB over TLS", `the pull of 1 GiB over TLS` + nextCell},
 		{"memory while 1000 machines pull", `1000 \| Skerry \| [^|]+` + nextCell},
 		{"small pushes in a second, by eight clients to one node", `8 clients, a single node` + nextCell},
 		{"small pushes in a second, by eight clients to the leader of three", `8 clients, through the leader` + nextCell},
 		{"failover: pushes resume after the leader dies", `failover: [^|]+` + nextCell},
 		{"metadata for an image with two blobs", `(\d+ B) of disk for each image`},
-		{"traffic between three idle nodes in a day", `a join token` + nextCell},
+		{"traffic between three idle nodes in a day", `idle nodes exchange (\d+ MB) a day`},
 	} {
 		want += fmt.Sprintf("| %s | %s |\n", f.what, published(t, f.pattern))
 	}
 	checkTable(t, "figures", want)
+}
+
+func TestTheProjectsReadmeQuotesTheSizingPage(t *testing.T) {
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sizing, err := os.ReadFile("../../appliance/doc/sizing.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	figures := regexp.MustCompile(`\b[\d.]+ (µs|ms|s|MB)\b`).FindAllString(string(readme), -1)
+	if len(figures) == 0 {
+		t.Error("the README has no figures")
+	}
+	for _, figure := range figures {
+		if !strings.Contains(string(sizing), " "+figure) {
+			t.Errorf("the README cites %s, which the sizing page lacks", figure)
+		}
+	}
 }
 
 // checkTable compares a generated table of the sizing page with want. With -update, it writes the table instead.

@@ -61,7 +61,8 @@ func surface(t *testing.T, released []string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := slices.Concat(commands(t), tables(string(reference)), kinds(), routes(t, released))
+	settings := printed(t, "config", "reference", "-o", "markdown")
+	all := slices.Concat(commands(t), tables(settings), tables(string(reference)), kinds(), routes(t, released))
 	for _, kind := range []string{"command", "flag", "setting", "object", "kind", "metric", "exit code", "route"} {
 		if !slices.ContainsFunc(all, func(line string) bool { return strings.HasPrefix(line, kind+" ") }) {
 			t.Fatalf("no %s was found", kind)
