@@ -158,7 +158,11 @@ func findingRows(w io.Writer, all []problem.Problem) {
 	for _, f := range all {
 		cmdutil.Row(w)
 		cmdutil.Row(w, strings.ToUpper(string(f.Level))+": "+f.Title)
-		cmdutil.Row(w, "   "+string(f.Reason)+" - "+f.Text)
+		lines := f.Lines()
+		cmdutil.Row(w, "   "+string(f.Reason)+" - "+lines[0])
+		for _, line := range lines[1:] {
+			cmdutil.Row(w, "   "+line)
+		}
 		if f.Manual != "" && f.Level != problem.Note {
 			cmdutil.Row(w, "   See: skerry manual "+f.Section())
 		}

@@ -50,6 +50,9 @@ type notice struct {
 	Page   breadcrumb // where to look; zero if the console has no page for the problem
 }
 
+// Lines returns the text as [problem.Problem.Lines] splits it.
+func (n notice) Lines() []string { return problem.Problem{Reason: n.Reason, Text: n.Text}.Lines() }
+
 func noticesOf(findings []problem.Problem) (all []notice) {
 	for _, f := range findings {
 		all = append(all, notice{signOf(f.Level), f.Title, f.Text, f.Reason, f.Section(), pageOf(f.Reason)})

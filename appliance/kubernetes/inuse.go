@@ -172,6 +172,9 @@ func (i *Integration) guard(q peer.InUseQuestion) func(context.Context) (meta.In
 			return known, nil
 		}
 		u, stale, err := i.inUse(ctx, q)
+		if err == nil && stale == nil {
+			stale = i.standby.Check(ctx) // the tags here do not show what the integrated registry serves
+		}
 		if err == nil && stale != nil {
 			err = fmt.Errorf("%w: %w", usage.ErrUnknown, stale)
 		}

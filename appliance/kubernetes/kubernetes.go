@@ -24,6 +24,7 @@ import (
 	"skerry.dev/skerry/kube/imagestream"
 	kubeoperator "skerry.dev/skerry/kube/operator"
 	"skerry.dev/skerry/kube/owner"
+	"skerry.dev/skerry/kube/standby"
 	"skerry.dev/skerry/kube/trigger"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
@@ -62,6 +63,7 @@ type Integration struct {
 	triggers *trigger.Controller // nil if kube is nil
 	usage    *usage.Watch        // nil if kube is nil
 	pods     *disruption.Guard   // nil unless this node is a pod
+	standby  *standby.Watch      // nil unless this node replaces OpenShift's registry
 	owners   *owner.Owners       // nil if kube is nil
 	streams  imagestream.Streams // zero if kube is nil
 	pulls    *imagestream.Pulls  // nil if kube is nil
@@ -100,6 +102,7 @@ func New(cfg Config) *Integration {
 		i.streams = imagestream.Streams{Cluster: i.kube, Meta: i.Meta, Owners: i.owners, Ours: i.Objects.Ours}
 		i.pulls = imagestream.NewPulls(i.streams)
 		i.pods = i.newGuard()
+		i.standby = standby.New(i.kube, i.kube.Pod())
 		i.usage = usage.NewWatch(i.kube)
 		i.triggers = trigger.New(trigger.Config{
 			Cluster: i.kube, Tags: tagReader{i.Meta.DB}, Hosts: i.Objects.ImageHosts, Log: i.Log,
@@ -116,10 +119,13 @@ func (i *Integration) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return i.kube.Run(ctx) })
 	g.Go(func() error { return i.pulls.Run(ctx) })
+	g.Go(func() error { return i.standby.Run(ctx) })
 	if i.pods != nil {
 		g.Go(func() error { return i.pods.Run(ctx) })
 	}
-	operator := kubeoperator.Config{Cluster: i.kube, Registry: i.Registry(), Data: i.Dir.Origin, Log: i.Log}
+	operator := kubeoperator.Config{
+		Cluster: i.kube, Registry: i.Registry(), Standby: i.standby, Data: i.Dir.Origin, Log: i.Log,
+	}
 	g.Go(func() error { return kubeoperator.ReportLeaderless(ctx, operator, i.leaderless) })
 	// The leader runs these jobs for all nodes.
 	fromCluster := kubeoperator.New(operator)

@@ -16,6 +16,9 @@ func (i *Integration) CreateStream(ctx context.Context, repo meta.RepoName, q ap
 	if i.kube == nil {
 		return errNoKubernetes
 	}
+	if err := i.standby.Check(ctx); err != nil {
+		return fmt.Errorf("%w: %w", api.ErrConflict, err)
+	}
 	err := imagestream.Create(ctx, i.kube, repo, imagestream.Wish(q))
 	if errors.Is(err, imagestream.ErrRefused) {
 		return fmt.Errorf("%w: %w", api.ErrInvalid, err)

@@ -20,16 +20,17 @@ func (i *Integration) keepStreams(ctx context.Context) error {
 	return imagestream.New(imagestream.Config{
 		Streams: i.streams, Pulls: i.pulls, Blob: i.Storage.ReadBlob, Import: i.Import, Host: i.Objects.ImageHost,
 		Log: i.Log, Metrics: i.metrics, Busy: i.Busy, Migrated: auth.FromStreamsLoad, Admission: admission.New(i.Meta.DB),
-		MayTag: i.MayTag,
+		MayTag: i.MayTag, Standby: i.standby,
 	}).Run(ctx)
 }
 
-// StreamProblems returns missing permissions, and the changes and tags that are stuck. Only the leader knows what is
-// stuck. It reads only memory.
+// StreamProblems returns the state of a migration, missing permissions, and the changes and tags that are stuck. Only
+// the leader knows what is stuck. It reads only memory.
 func (i *Integration) StreamProblems() (all []problem.Problem) {
 	if i.kube == nil {
 		return nil
 	}
+	all = i.standby.Problems()
 	if missing := i.kube.Status().MissingPermissions; missing != "" {
 		all = append(all, problem.PermissionsMissing.
 			New("It may not "+missing+". Apply the manifests or the chart of this version."))
@@ -39,7 +40,7 @@ func (i *Integration) StreamProblems() (all []problem.Problem) {
 		all = append(all, problem.StreamChangesRejected.New("Run: skerry kube status").
 			Titled("The cluster rejects "+english.Plural(rejected, "change", "")+" of image streams."))
 	}
-	if unresolved > 0 {
+	if unresolved > 0 && !i.standby.Active() { // in standby, each push is missing until the next load
 		all = append(all, problem.StreamTagsBehind.New("Run: skerry kube check").
 			Titled(english.Plural(unresolved, "tag", "")+" cannot follow an image stream."))
 	}

@@ -53,6 +53,9 @@ func (t *sender) checkMarker(ctx context.Context) error {
 		t.raised = time.Now()
 	}
 	m, err := t.readMarker(ctx)
+	if err == nil && gap {
+		err = t.followUnseenDeletions(ctx)
+	}
 	if err == nil && gap && m.behind() {
 		t.Log.InfoContext(ctx, "restoring missing tags of image streams", "marker", m.inCluster, "expected", m.Counter)
 		err = t.resync(ctx, nil)

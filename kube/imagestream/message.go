@@ -22,6 +22,10 @@ func (t *sender) sendMessage(ctx context.Context, m meta.Message) error {
 	// Once, because the caller sends other messages before it repeats this one.
 	ctx, cancel := context.WithTimeout(kube.Once(ctx), callMax)
 	defer cancel()
+	// The message is dropped, and the tag follows its stream. At the switch, the message would overwrite newer pushes.
+	if waiting, err := t.inStandby(ctx); waiting || err != nil {
+		return err
+	}
 	name := nameOf(m.Repo)
 	if m.Change == meta.ChangeDelete {
 		return t.remove(ctx, name, tagKey{m.Repo, m.Tag})

@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube"
+	"skerry.dev/skerry/kube/standby"
 	"skerry.dev/skerry/meta"
 )
 
@@ -25,7 +26,7 @@ func resource(plural string) kube.Resource {
 	return kube.Resource{Group: group, Version: "v1", Resource: plural}
 }
 
-// Config has what a [Syncer] needs. Import, Busy and Migrated are optional.
+// Config has what a [Syncer] needs. Import, Busy, Migrated and Standby are optional.
 type Config struct {
 	Streams
 	// Pulls is that of this node. Its pulls stop waiting for a tag when an attempt to follow has failed.
@@ -45,7 +46,9 @@ type Config struct {
 	Busy func() bool
 	// Migrated reports whether an actor loads only images that the cluster has already. If nil, none does.
 	Migrated func(actor string) bool
-	Log      *slog.Logger
+	// Standby knows whether the streams still belong to another registry. If nil, they never do.
+	Standby Standby
+	Log     *slog.Logger
 	// Metrics may be shared by consecutive Syncers.
 	Metrics *Metrics
 }
@@ -98,6 +101,9 @@ func New(cfg Config) *Syncer {
 	if cfg.Import == nil {
 		cfg.Import = func(context.Context, meta.RepoName, meta.Tag) error { return meta.ErrNotFound }
 	}
+	if cfg.Standby == nil {
+		cfg.Standby = (*standby.Watch)(nil)
+	}
 	s := &Syncer{
 		Config: cfg, notes: map[meta.RepoName]map[meta.Tag]dirtyTag{}, posted: map[tagKey]unconfirmedChanges{},
 		unresolved: map[tagKey]unresolvedTag{}, probe: probeEvery, again: retryFirst,
@@ -121,6 +127,10 @@ func (s *Syncer) Run(ctx context.Context) error {
 	g.Go(func() error { return t.followChanges(ctx, index) })
 	g.Go(func() error { return t.express.Run(ctx, callsMax) })
 	s.persist(ctx, s.streams.Known)
+	s.persist(ctx, func() (bool, error) { // no event may be created before that is known
+		_, err := s.inStandby(ctx)
+		return err == nil, err
+	})
 	g.Go(func() error { return t.run(ctx) })
 	g.Go(func() error { return s.moved.Run(ctx, followersMax) })
 	g.Go(func() error { return s.imports.Run(ctx, importsMax) })

@@ -80,6 +80,9 @@ func (s *Syncer) conclude(ctx context.Context, a resolveAttempt, failure error) 
 	if ctx.Err() != nil || a.digest != "" && !s.postponeTag(a, failure) {
 		return
 	}
+	if s.Standby.Active() { // each image is missing until it is loaded
+		return
+	}
 	s.Log.WarnContext(ctx, "tag does not follow its image stream", "repo", a.repo, "tag", a.tag, "err", failure)
 	known, exists := s.streams.Get(nameOf(a.repo))
 	if !a.loud || !exists {

@@ -43,6 +43,7 @@ type world struct {
 	seenSkew time.Duration              // how far the clock for deletions of projects is ahead
 	replaced atomic.Int64               // how often a name has got another project
 	busy     bool
+	standby  standbySwitch
 	gate     gate
 	log      slog.Handler
 
@@ -141,7 +142,8 @@ func (w *world) run() (stop func()) {
 	s := imagestream.New(imagestream.Config{
 		Streams: w.node(), Host: func() string { return "registry.test" }, Busy: func() bool { return w.busy },
 		Log: slog.New(w.log), Metrics: w.metrics, Pulls: w.pulls(), Admission: &w.gate, MayTag: w.gate.mayTag,
-		Blob: func(context.Context, meta.RepoName, digest.Digest, int) ([]byte, error) { return []byte("{}"), nil },
+		Standby: &w.standby,
+		Blob:    func(context.Context, meta.RepoName, digest.Digest, int) ([]byte, error) { return []byte("{}"), nil },
 	})
 	if w.probe > 0 {
 		s.ProbeEvery(w.probe)

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/kube/standby"
 )
 
 // These annotations have the same meaning as in OpenShift.
@@ -27,6 +28,7 @@ type observedState struct {
 	claimed   bool                         // whether the Config has registryNote
 	version   string                       // the resource version of the Config
 	shared    bool                         // whether OpenShift's operator runs, and so distributes the certificates
+	migration standby.Facts
 	openshift bool
 	mode      string // of imports
 	nodeCA    *resource.NodeCA
@@ -125,10 +127,12 @@ func (s observedState) desired() (w desiredState) {
 	if s.service != nil {
 		w.came.Internal = s.service.address(s.set.Metadata.Namespace)
 	}
-	switch s.state() {
-	case resource.Unmanaged:
+	switch {
+	case s.migration.Standby():
+		s.standBy(&w)
+	case s.state() == resource.Unmanaged:
 		s.addExistingRoutes(&w)
-	case resource.Removed:
+	case s.state() == resource.Removed:
 		w.remove = s.obsoleteRoutes(nil, nil)
 		// If an administrator has started the pods again after the removal, they stay. Otherwise the process that was to stop
 		// them may have been stopped first, so stop them now.
@@ -150,13 +154,7 @@ func (s observedState) managed(w *desiredState) {
 		replicas = s.set.replicas()
 	}
 	if s.set.replicas() > 0 { // otherwise the registry was switched off, and this process is about to end
-		workload, err := s.workload(replicas)
-		if err != nil {
-			w.wrong = append(w.wrong, err.Error())
-		} else {
-			w.apply = append(w.apply, workload)
-			w.exactly = s.replacePatches()
-		}
+		s.addWorkload(w, replicas)
 		if replicas != s.spec.Replicas {
 			w.followSpec("replicas", replicas)
 		}
@@ -169,10 +167,23 @@ func (s observedState) managed(w *desiredState) {
 	w.remove = s.obsoleteRoutes(made, kept)
 }
 
+// addWorkload adds the settings of the Config for the pods.
+func (s observedState) addWorkload(w *desiredState, replicas int32) {
+	workload, err := s.workload(replicas)
+	if err != nil {
+		w.wrong = append(w.wrong, err.Error())
+		return
+	}
+	w.apply = append(w.apply, workload)
+	w.exactly = s.replacePatches()
+}
+
 // serviceProblem returns why clients cannot reach the pods, or "". In place of OpenShift's registry, no other Service
 // is enough, because workloads have the name in their images.
 func (s observedState) serviceProblem() string {
 	switch {
+	case s.migration.Pinned(): // no apply removes the pin
+		return s.migration.ServiceFault()
 	case s.openshift && s.home == resource.SecretNamespace && (s.service == nil || s.service.name != operatorName):
 		return "the Service image-registry is missing, or does not select the pods; apply packaging/openshift again"
 	case s.service == nil:

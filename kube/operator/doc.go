@@ -14,6 +14,7 @@
 // of the registry into the status.
 //
 // If OpenShift's operator runs too, the two share the objects. shared.go says when, and which of them writes what.
+// standby.go has the rules for the time in which OpenShift's own registry still serves.
 //
 // Package resource knows what the objects mean and what their status says, because that is the same with and without a
 // cluster.

@@ -69,7 +69,7 @@ func (r *leaderlessReporter) round(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lookMax)
 	defer cancel()
 	config, err := r.checkManaged(ctx)
-	if err != nil || config == nil {
+	if err != nil || config == nil || r.migration.Standby() {
 		return err
 	}
 	return r.step(ctx, config)

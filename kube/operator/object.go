@@ -170,7 +170,7 @@ func (o *Operator) apply(ctx context.Context, all, gone []object) (trouble []str
 
 // amend changes whole fields of the StatefulSet, and the Config. It must be called before apply, which may add pods,
 // because these must get the new fields from the beginning.
-func (o *Operator) amend(ctx context.Context, s observedState, w desiredState) (trouble []string) {
+func (o *Operator) amend(ctx context.Context, s observedState, w *desiredState) (trouble []string) {
 	patch := func(k kind, namespace, name string, form types.PatchType, what any) (version string) {
 		b, err := json.Marshal(what)
 		now := new(unstructured.Unstructured)
@@ -202,8 +202,11 @@ func (o *Operator) amend(ctx context.Context, s observedState, w desiredState) (
 	}
 	if len(w.follow) > 0 { // with the resource version, so that a concurrent change of the Config is not lost
 		_ = unstructured.SetNestedField(w.follow, s.version, "metadata", "resourceVersion")
-		k, _ := resource.KindOf(resource.ConfigKind)
-		patch(kindOf(k), "", resource.SingleName, types.MergePatchType, w.follow)
+		version := patch(configs(), "", resource.SingleName, types.MergePatchType, w.follow)
+		if _, scaled, _ := unstructured.NestedFieldNoCopy(w.follow, "spec", "replicas"); scaled && version == "" {
+			// With agreedNote, the next round would scale the StatefulSet back to the Config's old number.
+			w.apply = slices.DeleteFunc(w.apply, func(a object) bool { return a.kind == statefulSets() })
+		}
 	}
 	return trouble
 }

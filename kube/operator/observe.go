@@ -51,7 +51,7 @@ func (o *Operator) ownSet(ctx context.Context) (*statefulSet, error) {
 // observe reads everything that a decision depends on.
 func (o *Operator) observe(ctx context.Context, set *statefulSet, in importResult) (s observedState, err error) {
 	s = observedState{
-		set: set, data: o.cfg.Data, home: o.cfg.Cluster.Home(), shared: o.shared,
+		set: set, data: o.cfg.Data, home: o.cfg.Cluster.Home(), shared: o.shared, migration: o.migration,
 		openshift: o.cfg.Cluster.Serves(configGroup), ca: string(o.cfg.Registry.CA()),
 	}
 	if s.spec, err = o.inForce(); err != nil {
@@ -262,7 +262,8 @@ func (o *Operator) observePods(ctx context.Context, s *observedState) error {
 }
 
 // observeService finds the Service through which clients reach the pods. The Service that gives the pods their names
-// does not count, even if there is no other.
+// does not count, even if there is no other. In place of OpenShift's registry, only its Service counts, because another
+// one would capture the routes and the host name of images.
 func (o *Operator) observeService(ctx context.Context, s *observedState) error {
 	found, err := o.list(ctx, services(), s.set.Metadata.Namespace, metav1.ListOptions{})
 	if err != nil {
@@ -277,6 +278,9 @@ func (o *Operator) observeService(ctx context.Context, s *observedState) error {
 		}
 		if len(v.Spec.Selector) == 0 || len(v.Spec.Ports) == 0 || !within(v.Spec.Selector, labels) ||
 			v.Name == s.set.Spec.ServiceName {
+			continue
+		}
+		if s.set.replacesRegistry() && v.Name != operatorName {
 			continue
 		}
 		rank := 0

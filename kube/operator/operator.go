@@ -16,6 +16,7 @@ import (
 
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/kube/standby"
 )
 
 const (
@@ -47,10 +48,11 @@ type Registry interface {
 	CA() []byte
 }
 
-// Config has what an [Operator] needs. All fields are required.
+// Config has what an [Operator] needs. Only Standby may be nil.
 type Config struct {
 	Cluster  *kube.Cluster
 	Registry Registry
+	Standby  *standby.Watch
 	Data     string // the data directory of the registry, which determines its volume
 	Log      *slog.Logger
 }
@@ -65,10 +67,11 @@ type Operator struct {
 	last    *object                  // the last step of a removal, until it is done
 	written map[string]writtenStatus // by kind
 
-	shared        bool   // whether the round shares the Config with OpenShift's operator
-	outdated      bool   // whether something changed during the round
-	followed      bool   // whether the round has called Follow of the Registry
-	prunerWarning string // why the CronJob does not follow the ImagePruner, or empty
+	migration     standby.Facts // as of the start of the round
+	shared        bool          // whether the round shares the Config with OpenShift's operator
+	outdated      bool          // whether something changed during the round
+	followed      bool          // whether the round has called Follow of the Registry
+	prunerWarning string        // why the CronJob does not follow the ImagePruner, or empty
 }
 
 // New returns an Operator. It does nothing until [Operator.Run] is called.
@@ -146,7 +149,8 @@ func (o *Operator) applyConfig(ctx context.Context) (*unstructured.Unstructured,
 		return nil, err
 	}
 	applied, err := o.follow(ctx)
-	if errors.Is(err, ErrNotStored) && config != nil { // the status must still show the cause, such as a full disk
+	// The status must still show the cause, such as a full disk.
+	if errors.Is(err, ErrNotStored) && config != nil && !o.migration.Standby() {
 		_, failed := o.tellHealth(ctx, config)
 		return config, errors.Join(err, failed)
 	}
@@ -175,7 +179,8 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	}
 	w := s.desired()
 	o.outdated = o.outdated || asks(config) // the question came during this round
-	failed := slices.Concat(w.wrong, o.amend(ctx, s, w), o.apply(ctx, w.apply, w.remove))
+	notAmended := o.amend(ctx, s, &w)
+	failed := slices.Concat(w.wrong, notAmended, o.apply(ctx, w.apply, w.remove))
 	w.came.Trouble, w.came.Failed = lines(in.missing, failed), lines(failed)
 	w.came.Trust = lines(o.apply(ctx, w.trust, nil))
 	w.came.Server = o.cfg.Cluster.Status().Server
@@ -189,9 +194,12 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	if err := o.cfg.Registry.Note(ctx, w.came); err != nil {
 		return config, err
 	}
-	if o.shared {
+	switch {
+	case o.migration.Standby():
+		err = o.removeCondition(ctx, config)
+	case o.shared:
 		err = o.writeCondition(ctx, config, w.came.Hazards)
-	} else {
+	default:
 		err = o.writeStatuses(ctx, in, s.release)
 	}
 	if err != nil {
@@ -236,7 +244,7 @@ func (o *Operator) finishRemoval(ctx context.Context, s observedState, last *obj
 }
 
 // checkManaged returns the cluster's Config, or nil if there is none yet. It returns a [notManagedError] if the Config
-// is not for this registry, and another error while that is unknown. It sets o.shared.
+// is not for this registry, and another error while that is unknown. It sets o.shared and o.migration.
 func (o *Operator) checkManaged(ctx context.Context) (*unstructured.Unstructured, error) {
 	k, _ := resource.KindOf(resource.ConfigKind)
 	switch c := o.cfg.Cluster; {
@@ -258,6 +266,9 @@ func (o *Operator) checkManaged(ctx context.Context) (*unstructured.Unstructured
 	} else if whose := config.GetAnnotations()[registryNote]; whose != "" && whose != o.cfg.Cluster.Home() {
 		return nil, notManagedError(fmt.Sprintf("they are for the registry in namespace %s (annotation %s)",
 			whose, registryNote))
+	}
+	if o.migration, err = o.cfg.Standby.Read(ctx); err != nil {
+		return nil, err
 	}
 	o.shared, err = o.checkShared(ctx, config)
 	return config, err

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -63,7 +62,12 @@ func (o *Operator) replacesRegistry(ctx context.Context) (bool, error) {
 	if err != nil || set == nil {
 		return false, err
 	}
-	return set.Metadata.Name == operatorName, nil
+	return set.replacesRegistry(), nil
+}
+
+// replacesRegistry reports whether this is the StatefulSet of packaging/openshift.
+func (s *statefulSet) replacesRegistry() bool {
+	return s.Metadata.Namespace == resource.SecretNamespace && s.Metadata.Name == operatorName
 }
 
 // stateAt returns the field managementState below a path of a Config.
@@ -94,19 +98,18 @@ func (o *Operator) hazards(ctx context.Context, config *unstructured.Unstructure
 		all = append(all, "spec.storage.managementState is Managed, so OpenShift's operator can delete the old volume, "+
 			"or the bucket with Skerry's blobs; set it to Unmanaged")
 	}
-	gap, policyErr := o.cfg.Cluster.PolicyGap(ctx, guardPolicy)
+	gap, err := o.cfg.Cluster.PolicyGap(ctx, guardPolicy)
 	if gap != "" {
 		all = append(all, gap+"; apply packaging/openshift again")
 	}
-	second, deploymentErr := o.get(ctx, deployments(), resource.SecretNamespace, operatorName)
-	if second != nil {
-		all = append(all, "the Deployment image-registry exists, so OpenShift's own registry can get requests for Skerry; "+
-			"run oc delete -n openshift-image-registry deployment/image-registry")
+	if o.migration.SelectsBoth() {
+		all = append(all, "the Deployment image-registry exists, and the Service selects both registries; "+
+			"skerry status shows how to choose one")
 	}
-	if err := errors.Join(policyErr, deploymentErr); apierrors.IsForbidden(err) {
+	if apierrors.IsForbidden(err) {
 		all = append(all, fmt.Sprintf("cannot %v; apply packaging/openshift again", err))
 	} else if err != nil {
-		all = append(all, "cannot check the admission policy and the Deployment image-registry: "+failure(err))
+		all = append(all, "cannot check the admission policy: "+failure(err))
 	}
 	return all
 }

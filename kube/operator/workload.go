@@ -115,7 +115,9 @@ func (s observedState) workload(replicas int32) (object, error) {
 	}
 	own := map[string]string{}
 	maps.Copy(own, notes)
-	own[agreedNote] = strconv.Itoa(int(replicas))
+	if !s.migration.Standby() { // without the annotation, the Config takes over the number after the switch
+		own[agreedNote] = strconv.Itoa(int(replicas))
+	}
 	return s.ofSet(map[string]any{"metadata": annotated(own), "spec": spec}), nil
 }
 

@@ -77,3 +77,25 @@ roleRef:
   name: skerry:guard
 subjects:
   - {kind: ServiceAccount, name: registry, namespace: openshift-image-registry}
+---
+# The status reports the fence of a migration, also one that was left behind.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: skerry:guard
+rules:
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingwebhookconfigurations]
+    resourceNames: [migration.skerry.dev]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: skerry:guard
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: skerry:guard
+subjects:
+  - {kind: ServiceAccount, name: registry, namespace: openshift-image-registry}

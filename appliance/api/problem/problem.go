@@ -1,6 +1,9 @@
 package problem
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // A Level is the seriousness of a problem, or of the state as a whole.
 type Level string
@@ -57,6 +60,14 @@ func (p Problem) Section() string {
 		return row.Section()
 	}
 	return p.Manual
+}
+
+// Lines returns the text as it must be shown. Only a problem with [Steps] has several lines.
+func (p Problem) Lines() []string {
+	if p.Reason.Row().Has(Steps) {
+		return strings.Split(p.Text, "\n")
+	}
+	return []string{p.Text}
 }
 
 // Titled returns the problem with a more exact title than that of its row.

@@ -28,6 +28,8 @@ const (
 	StopsPushes
 	// Unknown means that the other problems of the topic could not be checked.
 	Unknown
+	// Steps means that the text has several lines, with commands to copy. Other texts are shown as one line.
+	Steps
 )
 
 // A Topic is a group of problems. Its value is the anchor of the group in problems.md.

@@ -37,7 +37,7 @@ var (
 			"missing, add the component `packaging/openshift/override`. Meanwhile, the history of image streams grows.")
 	OperatorConflict = row("OperatorConflict", Warning, Kubernetes,
 		"OpenShift's registry operator can damage this registry.",
-		"Repeat the [three steps of the installation](openshift.md#replace-the-integrated-registry). Until then, "+
+		"Complete the [installation](openshift.md#replace-the-integrated-registry), as the message says. Until then, "+
 			"do not delete the `Config` or set it to `Removed`, because the operator can then empty the bucket.")
 	TriggersFail = row("TriggersFail", Warning, Kubernetes,
 		"Workloads are not updated to new images of their tags.",

@@ -1,0 +1,25 @@
+package problem
+
+// These are the reasons about the migration from OpenShift's integrated registry.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	Standby = row("Standby", Note, Kubernetes,
+		"Skerry is in standby. OpenShift's integrated registry serves the cluster.",
+		"Take the [next step](openshift-migration.md#load-the-images).", Steps)
+	PushesPaused = row("PushesPaused", Warning, Kubernetes,
+		"Skerry is in standby, and the fence pauses all pushes.",
+		"[Switch](openshift-migration.md#switch), or delete the fence.", Steps)
+	ServiceMisdirected = row("ServiceMisdirected", Critical, Kubernetes,
+		"Pulls fail, because the Service selects both registries or none.",
+		"Give the Service to one registry, with a command from the message.", Steps)
+	MigrationAtRisk = row("MigrationAtRisk", Warning, Kubernetes,
+		"The migration from the integrated registry is at risk.",
+		"Complete the [preparation](openshift-migration.md#start-skerry-in-standby), as the message says.", Steps)
+	MigrationUnfinished = row("MigrationUnfinished", Note, Kubernetes,
+		"Skerry serves the cluster. The integrated registry still exists.",
+		"[Finish the migration](openshift-migration.md#finish).", Steps)
+	MigrationLeftovers = row("MigrationLeftovers", Warning, Kubernetes,
+		"The migration has left objects behind.",
+		"Run the [remaining commands](openshift-migration.md#finish).", Steps)
+)
