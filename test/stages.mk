@@ -92,8 +92,9 @@ PROXIES      = /usr/sbin/nginx=nginx /usr/lib/nginx/modules/ngx_stream_module.so
                /usr/sbin/haproxy=haproxy caddy=caddy
 
 clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, helm, cosign, oc, flux, trivy and oras-go against bin/skerry
-	@$(APT) $(CLIENTS) $(FILE_CLIENTS) $(PROXIES) $(DOCKER) /usr/sbin/update-ca-certificates=ca-certificates umoci=umoci
-	$(call with,CRANE REGCTL DISTRIBUTION TRAEFIK OC MORE_CLIENTS TALOS KO CRICTL VERIFIER) \
+	@$(APT) $(CLIENTS) $(FILE_CLIENTS) $(PROXIES) $(DOCKER) $(NODEJS) \
+	  /usr/sbin/update-ca-certificates=ca-certificates umoci=umoci
+	$(call with,CRANE REGCTL DISTRIBUTION TRAEFIK OC MORE_CLIENTS TALOS KO CRICTL VERIFIER SCHEMA_TOOLS) \
 	sigstore=$(SIGSTORE) && SIGSTORE_SKOPEO=$$sigstore/skopeo $(TAGGED),clients -timeout 20m ./test/clients
 
 storage: build ## blobs in S3, Google Cloud Storage and Azure, as versitygw, SeaweedFS, Garage, fake-gcs-server and Azurite serve them
@@ -101,7 +102,7 @@ storage: build ## blobs in S3, Google Cloud Storage and Azure, as versitygw, Sea
 	$(call with,GO_STORES AZURITE CONDA_STORES OLLAMA) $(TAGGED),storage -timeout 20m -parallel 4 ./test/storage
 
 cluster: build ## several nodes in network namespaces: lose, cut, pause and replace them, with clients between them; chaos
-	@$(APT) $(CLIENTS) $(NETNS)
+	@$(APT) $(CLIENTS) $(NETNS) /usr/sbin/keepalived=keepalived curl=curl jq=jq
 	$(call with,CRANE) $(TAGGED),cluster $(AS_ROOT_WITH_PATH) -timeout 30m -parallel 4 ./test/cluster
 
 UPGRADE_FILES = $(call files_with,'^//go:build cluster && upgrades')
@@ -113,8 +114,9 @@ upgrades: build ## clusters with two versions; the older one is UPGRADE_FROM, or
 	  ./test/cluster
 
 kube: build ## users, roles and objects of a real Kubernetes API server, and what happens without it
-	@$(APT) $(CLIENTS)
-	$(call with,PLANE STANDINS CRANE OC) $(TAGGED),kube $(AS_ROOT_WITH_PATH) -timeout 25m -parallel 4 ./test/kube
+	@$(APT) $(CLIENTS) rsync=rsync aws=awscli
+	$(call with,PLANE STANDINS CRANE OC GO_STORES) \
+	$(TAGGED),kube $(AS_ROOT_WITH_PATH) -timeout 25m -parallel 4 ./test/kube
 
 kubelet: build ## the StatefulSet under a real kubelet, with containerd, kube-proxy and CoreDNS: good days and bad days
 	@$(APT) $(PODS) $(TOUR)
