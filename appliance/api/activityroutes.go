@@ -64,6 +64,9 @@ func shortActions() map[string]string {
 		"POST /kubernetes/streams":       "Create an image stream",
 		"POST /kubernetes/streams/adopt": "Adopt repositories",
 		"POST /kubernetes/streams/retry": "Retry image streams",
+
+		"GET /kubernetes/streams/stored":      "List stored images",
+		"GET /kubernetes/streams/quick-check": "Check streams quickly",
 	}
 	maps.Copy(all, shortSiteActions())
 	return all

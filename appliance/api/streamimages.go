@@ -18,6 +18,9 @@ type StreamImages struct {
 	// Pushed are the images for which the stream names no other registry. Imported are the others.
 	Pushed   []digest.Digest `json:"pushed,omitempty"`
 	Imported []digest.Digest `json:"imported,omitempty"`
+	// Stored has the images and platforms that the repository is known to have completely. It is set only in
+	// [StoredImages].
+	Stored []digest.Digest `json:"stored,omitempty"`
 }
 
 // StreamImages is [StreamsOperator.StreamImages].

@@ -22,6 +22,10 @@ type StreamsOperator interface {
 	RetryStreams(ctx context.Context) (int, error)
 	// StreamImages returns the images of all streams in a namespace, or in all namespaces if that is empty.
 	StreamImages(ctx context.Context, namespace string) ([]StreamImages, error)
+	// StoredImages returns a page of all streams. from is "", or the Continue of the previous page.
+	StoredImages(ctx context.Context, from string) (StoredImages, error)
+	// QuickCheck checks a page of the streams in a namespace, or in all namespaces if that is empty.
+	QuickCheck(ctx context.Context, namespace, from string) (QuickCheck, error)
 	// CheckStream checks every reference of an image stream. The result is zero if there is no such stream.
 	CheckStream(ctx context.Context, repo meta.RepoName) (StreamCheck, error)
 	// Adopt gives the repositories of former projects to the present ones. It skips names that no project has.
@@ -82,12 +86,21 @@ type StreamRequest struct {
 const streamsPath = Prefix + "/kubernetes/streams"
 
 func (h *handler) streamRoutes() []route {
+	nextPage := parameter{"continue", "the field continue of the previous page"}
 	return []route{
 		h.forAdmins("GET "+streamsPath, "Show the state of the image streams", answer(h.streams)),
 		h.forAdmins("GET "+streamsPath+"/images", "List the images of the image streams",
 			answer(func(r *http.Request, _ string, _ noBody) ([]StreamImages, error) {
 				return h.Operator.StreamImages(r.Context(), r.URL.Query().Get("namespace"))
 			}), parameter{"namespace", "only the streams of this namespace"}),
+		h.forAdmins("GET "+streamsPath+"/stored", "List the stored images of a page of image streams",
+			answer(func(r *http.Request, _ string, _ noBody) (StoredImages, error) {
+				return h.Operator.StoredImages(r.Context(), r.URL.Query().Get("continue"))
+			}), nextPage),
+		h.forAdmins("GET "+streamsPath+"/quick-check", "Check a page of image streams without asking other registries",
+			answer(func(r *http.Request, _ string, _ noBody) (QuickCheck, error) {
+				return h.Operator.QuickCheck(r.Context(), r.URL.Query().Get("namespace"), r.URL.Query().Get("continue"))
+			}), parameter{"namespace", "only the streams of this namespace"}, nextPage),
 		h.forAdmins("GET "+streamsPath+"/check", "Check that all images of an image stream can be pulled",
 			answer(func(r *http.Request, _ string, _ noBody) (StreamCheck, error) {
 				repo, err := meta.ParseRepoName(r.URL.Query().Get("repository"))

@@ -4,16 +4,23 @@ import (
 	"context"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/meta"
 )
 
 // streamsAtOnce is how many image streams are checked concurrently.
 const streamsAtOnce = 8
+
+// A tag follows its stream a moment after its image has arrived: within 5 seconds in a very large registry. So a stream
+// with an outdated tag is checked again, after pauses that double from the first to the last.
+const recheckFirst, recheckLast = 50 * time.Millisecond, 3200 * time.Millisecond
 
 func kubeCheckCommand() *cli.Command {
 	return &cli.Command{
@@ -34,15 +41,22 @@ func kubeCheck(c *cli.Context) error {
 	if len(namespaces) == 0 {
 		namespaces = []string{""}
 	}
-	var streams []api.StreamImages
+	sum := api.StreamCheck{Findings: []api.StreamFinding{}}
+	var undecided []meta.RepoName
 	for _, namespace := range namespaces {
-		more, err := client.StreamImages(c.Context, namespace)
+		quick, err := quickCheck(c.Context, client, namespace)
 		if err != nil {
 			return err
 		}
-		streams = append(streams, more...)
+		sum.Streams += quick.Streams
+		sum.References += quick.References
+		undecided = append(undecided, quick.Undecided...)
 	}
-	sum := checkStreams(c.Context, client, streams)
+	for _, r := range checkStreams(c.Context, client, undecided) {
+		sum.Streams += r.Streams
+		sum.References += r.References
+		sum.Findings = append(sum.Findings, r.Findings...)
+	}
 	if err := c.Err(); err != nil {
 		return err
 	}
@@ -62,27 +76,51 @@ func kubeCheck(c *cli.Context) error {
 	return err
 }
 
-// checkStreams checks each stream, and adds up the results. A stream that cannot be checked is a finding (I15).
-func checkStreams(ctx context.Context, client *api.Client, streams []api.StreamImages) api.StreamCheck {
+// quickCheck is [api.Client.QuickCheck]. If that fails, as it does before 1.6.0, all streams are undecided.
+func quickCheck(ctx context.Context, client *api.Client, namespace string) (api.QuickCheck, error) {
+	quick, err := client.QuickCheck(ctx, namespace)
+	if err == nil {
+		return quick, nil
+	}
+	streams, err := client.StreamImages(ctx, namespace)
+	for _, s := range streams {
+		quick.Undecided = append(quick.Undecided, s.Repository)
+	}
+	return quick, err
+}
+
+// checkStreams returns the result for each stream.
+func checkStreams(ctx context.Context, client *api.Client, streams []meta.RepoName) []api.StreamCheck {
 	results := make([]api.StreamCheck, len(streams))
-	var calls errgroup.Group
-	calls.SetLimit(streamsAtOnce)
-	for i, s := range streams {
-		calls.Go(func() (err error) {
-			if results[i], err = client.CheckStream(ctx, s.Repository); err != nil {
-				results[i].Findings = []api.StreamFinding{{Repository: s.Repository, State: "Unknown", Problem: err.Error()}}
+	for pause := recheckFirst; ; pause *= 2 {
+		var calls errgroup.Group
+		calls.SetLimit(streamsAtOnce)
+		for i, repo := range streams {
+			if pause == recheckFirst || hasOutdatedTag(results[i]) {
+				calls.Go(func() error {
+					results[i] = checkStream(ctx, client, repo)
+					return nil
+				})
 			}
-			return nil
-		})
+		}
+		_ = calls.Wait() // the errors are in the results
+		if pause > recheckLast || !slices.ContainsFunc(results, hasOutdatedTag) || !wait.For(ctx, pause) {
+			return results
+		}
 	}
-	_ = calls.Wait() // the errors are in the results
-	sum := api.StreamCheck{Findings: []api.StreamFinding{}}
-	for _, r := range results {
-		sum.Streams += r.Streams
-		sum.References += r.References
-		sum.Findings = append(sum.Findings, r.Findings...)
+}
+
+// checkStream checks one stream. A stream that cannot be checked is a finding (I15).
+func checkStream(ctx context.Context, client *api.Client, repo meta.RepoName) api.StreamCheck {
+	result, err := client.CheckStream(ctx, repo)
+	if err != nil {
+		result.Findings = []api.StreamFinding{{Repository: repo, State: "Unknown", Problem: err.Error()}}
 	}
-	return sum
+	return result
+}
+
+func hasOutdatedTag(c api.StreamCheck) bool {
+	return slices.ContainsFunc(c.Findings, func(f api.StreamFinding) bool { return f.State == "Outdated" })
 }
 
 func streamFindingRows(w io.Writer, all []api.StreamFinding) {

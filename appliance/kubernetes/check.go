@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/kube/owner"
@@ -111,32 +112,43 @@ func findingOf(
 
 // StreamImages implements [api.StreamsOperator].
 func (o operator) StreamImages(ctx context.Context, namespace string) ([]api.StreamImages, error) {
-	if err := o.needStreams(ctx); err != nil {
+	if err := o.needStreamsOf(ctx, namespace); err != nil {
 		return nil, err
-	}
-	if namespace != "" {
-		if err := o.refresh(ctx, namespace); err != nil && !errors.Is(err, kube.ErrNamespaces) {
-			return nil, err
-		}
 	}
 	all := []api.StreamImages{}
 	err := o.streams.Each(ctx, namespace, func(l imagestream.Listed) error {
-		images := api.StreamImages{Repository: l.Repo, Locked: owner.IsLocked(o.owners.Lock(l.Repo))}
-		seen := map[digest.Digest]bool{}
-		for _, r := range l.References() {
-			switch {
-			case seen[r.Digest]:
-			case l.Imported(r.Digest):
-				images.Imported = append(images.Imported, r.Digest)
-			default:
-				images.Pushed = append(images.Pushed, r.Digest)
-			}
-			seen[r.Digest] = true
-		}
-		all = append(all, images)
+		all = append(all, o.imagesOf(l))
 		return nil
 	})
 	return all, unasked(err)
+}
+
+// needStreamsOf is needStreams, and also needs the project of a namespace, unless that is "".
+func (o operator) needStreamsOf(ctx context.Context, namespace string) error {
+	if err := o.needStreams(ctx); err != nil || namespace == "" {
+		return err
+	}
+	if err := o.refresh(ctx, namespace); !errors.Is(err, kube.ErrNamespaces) {
+		return err
+	}
+	return nil
+}
+
+// imagesOf returns the images that a stream lists.
+func (o operator) imagesOf(l imagestream.Listed) api.StreamImages {
+	images := api.StreamImages{Repository: l.Repo, Locked: owner.IsLocked(o.owners.Lock(l.Repo))}
+	seen := map[digest.Digest]bool{}
+	for _, r := range l.References() {
+		switch {
+		case seen[r.Digest]:
+		case l.Imported(r.Digest):
+			images.Imported = append(images.Imported, r.Digest)
+		default:
+			images.Pushed = append(images.Pushed, r.Digest)
+		}
+		seen[r.Digest] = true
+	}
+	return images
 }
 
 // CheckStream implements [api.StreamsOperator].
@@ -159,7 +171,7 @@ func (o operator) CheckStream(ctx context.Context, repo meta.RepoName) (c api.St
 	checked := map[digest.Digest]*imagestream.Obstacle{}
 	for _, r := range l.References() {
 		c.References++
-		found, obstacle := l.Locate(ctx, r)
+		found, obstacle := o.locate(ctx, l, r)
 		if obstacle == nil || obstacle.Kind == imagestream.Outdated { // the image may be the cause
 			if _, done := checked[r.Digest]; !done {
 				checked[r.Digest] = o.checkImage(ctx, repo, found)
@@ -171,6 +183,23 @@ func (o operator) CheckStream(ctx context.Context, repo meta.RepoName) (c api.St
 		}
 	}
 	return c, ctx.Err()
+}
+
+// locate is [imagestream.Listed.Locate], and also asks the image policy about a tag that a pull would have to create.
+func (o operator) locate(
+	ctx context.Context, l imagestream.Listed, r imagestream.Reference,
+) (imagestream.Found, *imagestream.Obstacle) {
+	found, obstacle := l.Locate(ctx, r)
+	if obstacle != nil || found.Giver == "" || !l.Untagged(r) {
+		return found, obstacle
+	}
+	switch err := o.MayTag(ctx, found.Giver, l.Repo, r.Tag, r.Digest); {
+	case trust.Refused(err):
+		return found, &imagestream.Obstacle{Kind: imagestream.Missing, Why: err.Error()}
+	case err != nil:
+		return found, &imagestream.Obstacle{Kind: imagestream.Unknown, Why: err.Error()}
+	}
+	return found, nil
 }
 
 // checkImage returns why a platform or a blob of an image cannot be pulled, or nil.

@@ -22,6 +22,16 @@ type Listed struct {
 	Repo    meta.RepoName
 	streams Streams
 	live    *imagev1.ImageStream
+	items   map[digest.Digest][]historyItem // by image, so that no reference needs a search of the whole stream
+}
+
+func (s Streams) newListed(live *imagev1.ImageStream) Listed {
+	l := Listed{repoOf(live), s, live, map[digest.Digest][]historyItem{}}
+	for _, item := range itemsOf(live, func(digest.Digest) bool { return true }) {
+		d := digest.Digest(item.Image)
+		l.items[d] = append(l.items[d], item)
+	}
+	return l
 }
 
 // A Reference is an image that a stream lists under a tag.
@@ -34,32 +44,49 @@ type Reference struct {
 // Each calls f for every stream of a namespace, or of all namespaces if that is "". f must be quick, because the list
 // expires. After an error, f has not seen all streams.
 func (s Streams) Each(ctx context.Context, namespace string, f func(Listed) error) error {
-	for options := (metav1.ListOptions{Limit: listPage}); ; {
-		asked, cancel := context.WithTimeout(ctx, callMax)
-		page, err := s.Cluster.Objects(resource("imagestreams")).Namespace(namespace).List(asked, options)
-		cancel()
+	for from := ""; ; {
+		page, next, err := s.Page(ctx, namespace, from)
 		if err != nil {
-			return fmt.Errorf("list image streams: %w", err)
+			return err
 		}
-		for i := range page.Items {
-			live, err := decode(&page.Items[i])
-			if err == nil {
-				err = f(Listed{repoOf(live), s, live})
-			}
-			if err != nil {
+		for _, l := range page {
+			if err := f(l); err != nil {
 				return err
 			}
 		}
-		if options.Continue = page.GetContinue(); options.Continue == "" {
+		if from = next; from == "" {
 			return nil
 		}
 	}
 }
 
+// Page returns some streams of a namespace, or of all namespaces if that is "". from is "" for the first page, and then
+// the previous next, which expires after some minutes. next is "" on the last page.
+func (s Streams) Page(ctx context.Context, namespace, from string) (page []Listed, next string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, callMax)
+	defer cancel()
+	list, err := s.Cluster.Objects(resource("imagestreams")).Namespace(namespace).
+		List(ctx, metav1.ListOptions{Limit: listPage, Continue: from})
+	if err != nil {
+		return nil, "", fmt.Errorf("list image streams: %w", err)
+	}
+	for i := range list.Items {
+		live, err := decode(&list.Items[i])
+		if err != nil {
+			return nil, "", err
+		}
+		page = append(page, s.newListed(live))
+	}
+	return page, list.GetContinue(), nil
+}
+
 // Get returns one stream, or [meta.ErrNotFound].
 func (s Streams) Get(ctx context.Context, repo meta.RepoName) (Listed, error) {
 	live, err := read(ctx, s.Cluster, repo)
-	return Listed{repo, s, live}, err
+	if err != nil {
+		return Listed{}, err
+	}
+	return s.newListed(live), nil
 }
 
 // References returns the images of all tags, each tag with its newest image first.
@@ -75,7 +102,9 @@ func (l Listed) References() (all []Reference) {
 }
 
 // Imported reports whether the stream names another registry for an image.
-func (l Listed) Imported(d digest.Digest) bool { return len(l.streams.upstreamsOf(l.live, d)) > 0 }
+func (l Listed) Imported(d digest.Digest) bool {
+	return len(l.streams.withoutOurs(sourcesAmong(l.live, l.items[d]))) > 0
+}
 
 // Behind returns the tags that do not serve the image of the stream to its project. It leaves out tags with a newer
 // change in the outbox. It does not ask the cluster.
@@ -127,7 +156,7 @@ func (l Listed) Locate(ctx context.Context, r Reference) (Found, *Obstacle) {
 	if err := s.Owners.Lock(l.Repo); owner.IsLocked(err) {
 		return Found{}, &Obstacle{Locked, err.Error()}
 	}
-	found, err := s.find(ctx, l.live, namedBy(l.live, r.Digest), r.Digest)
+	found, err := l.find(ctx, r.Digest)
 	if err != nil {
 		return found, &Obstacle{Unknown, err.Error()}
 	}
@@ -146,6 +175,28 @@ func (l Listed) Locate(ctx context.Context, r Reference) (Found, *Obstacle) {
 			"the image is only in %s until 24 hours after the upgrade of the last node", found.Giver)}
 	}
 	return found, nil
+}
+
+// Untagged reports whether a pull of a reference may first have to create its tag here.
+func (l Listed) Untagged(r Reference) bool {
+	if r.History {
+		return false
+	}
+	now, _ := l.streams.tagHere(tagKey{l.Repo, r.Tag}) // Locate reports an error
+	return now.Digest == ""
+}
+
+// find is [Streams.find] without a search of the whole stream.
+func (l Listed) find(ctx context.Context, d digest.Digest) (found Found, err error) {
+	found = Found{Digest: d, Sources: sourcesAmong(l.live, l.items[d])}
+	for _, item := range l.items[d] {
+		if tag, err := meta.ParseTag(item.tag); err == nil && item.age == 0 {
+			found.Tag = tag
+			break
+		}
+	}
+	found.Giver, err = l.streams.sourceRepo(ctx, l.live, d, map[meta.RepoName]bool{})
+	return found, err
 }
 
 // outdated returns an obstacle if a tag does not serve an image that is available. A pull creates a missing tag.

@@ -48,7 +48,12 @@ func (s Streams) Upstreams(ctx context.Context, repo meta.RepoName, part digest.
 
 // upstreamsOf is sourcesOf without the repositories of this registry.
 func (s Streams) upstreamsOf(live *imagev1.ImageStream, images ...digest.Digest) []Source {
-	return slices.DeleteFunc(sourcesOf(live, images...), func(at Source) bool {
+	return s.withoutOurs(sourcesOf(live, images...))
+}
+
+// withoutOurs removes the repositories of this registry.
+func (s Streams) withoutOurs(all []Source) []Source {
+	return slices.DeleteFunc(all, func(at Source) bool {
 		host, _, _ := strings.Cut(at.Repository, "/")
 		return s.Ours(host)
 	})
@@ -56,25 +61,44 @@ func (s Streams) upstreamsOf(live *imagev1.ImageStream, images ...digest.Digest)
 
 // sourcesOf returns the repositories that have one of the images, according to the history of all tags. Secure ones
 // come first, then those of newer entries. The stream itself is not included.
-func sourcesOf(s *imagev1.ImageStream, images ...digest.Digest) (all []Source) {
+func sourcesOf(s *imagev1.ImageStream, images ...digest.Digest) []Source {
+	return sourcesAmong(s, itemsOf(s, func(d digest.Digest) bool { return slices.Contains(images, d) }))
+}
+
+// A historyItem is an entry in the history of a tag.
+type historyItem struct {
+	*imagev1.TagEvent
+	tag string
+	age int // 0 for the image that the tag names now
+}
+
+// itemsOf returns the entries with the wanted images from the history of all tags, the newest first.
+func itemsOf(s *imagev1.ImageStream, wanted func(digest.Digest) bool) (all []historyItem) {
+	for _, t := range s.Status.Tags {
+		for age := range t.Items {
+			if wanted(digest.Digest(t.Items[age].Image)) {
+				all = append(all, historyItem{&t.Items[age], t.Tag, age})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b historyItem) int { return cmp.Compare(a.age, b.age) })
+	return all
+}
+
+// sourcesAmong is sourcesOf for some entries of the stream.
+func sourcesAmong(s *imagev1.ImageStream, items []historyItem) (all []Source) {
 	own := []string{s.Status.PublicDockerImageRepository}
 	// If the cluster has no registry of its own, the status repeats the spec, which names the upstream.
 	if s.Status.DockerImageRepository != s.Spec.DockerImageRepository {
 		own = append(own, s.Status.DockerImageRepository)
 	}
-	longest := 0
-	for _, t := range s.Status.Tags {
-		longest = max(longest, len(t.Items))
-	}
-	for age := range longest {
-		for _, t := range s.Status.Tags {
-			if age >= len(t.Items) || !slices.Contains(images, digest.Digest(t.Items[age].Image)) {
-				continue
-			}
-			at := Source{repositoryOf(t.Items[age].DockerImageReference), insecure(s, t.Tag)}
-			if at.Repository != "" && !slices.Contains(own, at.Repository) && !slices.Contains(all, at) {
-				all = append(all, at)
-			}
+	for _, item := range items {
+		repository := repositoryOf(item.DockerImageReference)
+		if repository == "" || slices.Contains(own, repository) {
+			continue
+		}
+		if at := (Source{repository, insecure(s, item.tag)}); !slices.Contains(all, at) {
+			all = append(all, at)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Source) int { return cmp.Compare(rank(a), rank(b)) })

@@ -56,6 +56,9 @@ bench-load: build ## skerry bundle load beside skopeo sync, both into Debian's D
 	far=$(DEBIAN_DISTRIBUTION) && \
 	$(GO) run -buildvcs=false ./test/bench -bundle -distribution $$far/registry $(BENCH)
 
+bench-migration: ## the last bundle load --streams and kube check beside the first load (BENCH='-images 20000')
+	$(TAGGED),bench -v -run TestMigrationTimes -timeout 1h ./appliance/cli -args $(BENCH)
+
 bench-start: build ## the CPU and memory to start a command or a delta worker (BEFORE: the path of an earlier program)
 	@$(APT) /usr/bin/time=time
 	$(TAGGED),bench -run '^$$' -bench CommandStart -benchtime 100x ./test/bench

@@ -72,6 +72,10 @@ func (r *replacement) migration() {
 		return strings.Contains(out, "StreamTagsBehind")
 	})
 	r.prints("kube check", 3, "4 problems", "built/app:v (history)", "Missing")
+	defer r.images.Fail()
+	r.images.Fail(plane.Fault{Verb: "get", Resource: "imagestreams", Status: http.StatusInternalServerError})
+	r.prints("kube check", 3, "Unknown")
+	r.images.Fail()
 	r.prints("kube check nowhere", 1, "no such project")
 	r.prints("bundle load --streams "+dir, 0, "kube check")
 	r.becomes(r.t, "the tags follow without a pull", func() bool {
@@ -81,9 +85,8 @@ func (r *replacement) migration() {
 	r.gets(shipped, "shipped/app/manifests/"+one, http.StatusOK, "")
 	r.gets(built, "built/app/manifests/"+leftover, http.StatusNotFound, "")
 
-	defer r.images.Fail()
 	r.images.Fail(plane.Fault{Verb: "get", Resource: "imagestreams", Status: http.StatusInternalServerError})
-	r.prints("kube check", 3, "Unknown")
+	r.prints("kube check", 0, "4 references") // complete streams need only the list
 	r.images.Fail(plane.Fault{Verb: "list", Resource: "imagestreams", Status: http.StatusInternalServerError})
 	r.prints("kube check", 1, "list image streams")
 	r.prints("kube status", 0, "unknown: list image streams")

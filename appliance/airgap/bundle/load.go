@@ -34,6 +34,7 @@ type Loader struct {
 	Progress func(done, total int64)
 
 	earlier map[digest.Digest]string // for each blob, a repository that probably has it from an earlier load; may be nil
+	suspect map[digest.Digest]bool   // manifests to push in any case, because a HEAD shows no corruption; may be nil
 }
 
 // A LoadReport describes the changes that a load has made.
@@ -219,6 +220,7 @@ func (j *loadJob) plan(ctx context.Context) error {
 func (j *loadJob) queueManifest(s *repoLoad, m parsedManifest) {
 	w := &pendingManifest{Manifest: m.Manifest, lists: m.manifests, blobs: m.blobs, subject: m.subject}
 	w.push = len(m.Optional) > 0 // an earlier push without these blobs does not keep them
+	w.push = w.push || j.suspect[m.Digest]
 	if m.attached {
 		w.attachedTo = m.attachedTo()
 	}

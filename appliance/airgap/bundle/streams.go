@@ -16,6 +16,8 @@ type Stream struct {
 	Locked     bool            // the repository belongs to an earlier project of the same name
 	Pushed     []digest.Digest // images that no other registry has
 	Imported   []digest.Digest // images that can also be pulled through
+	Stored     []digest.Digest // images and platforms that the registry has just found complete; the load skips them
+	Examined   bool            // the registry has set Stored, so its copies of other images may be corrupt
 }
 
 // A StreamsReport is the result of [Loader.LoadStreams]. An image counts once for each stream that lists it.
@@ -83,6 +85,7 @@ func (l Loader) loadStreams(ctx context.Context, from Volume, streams []Stream) 
 
 // loadStream loads one stream, and adds the result to r. It returns only the errors that also affect other streams.
 func (l Loader) loadStream(ctx context.Context, s *streamSource, r *StreamsReport) error {
+	l.suspect = s.suspect
 	o := newLoadJob(l, s)
 	err := o.plan(ctx)
 	if err == nil {
@@ -126,7 +129,7 @@ func (r *StreamsReport) countImages(s *streamSource, j *loadJob) {
 				"or convert it from its old registry with skopeo copy --format v2s2, which changes its digest"})
 		case pushed && damaged[name] != "":
 			r.Failed = append(r.Failed, Refusal{Name: name, Why: damaged[name]})
-		case pushed, repo.present[d] && repo.bad[d] == "":
+		case pushed, s.stored[d], repo.present[d] && repo.bad[d] == "":
 			r.Images++
 		default:
 			r.Upstream++

@@ -24,6 +24,17 @@ type streamSource struct {
 	blobs     []Blob
 	newBytes  int64 // the size of the blobs that no earlier stream has
 	schema1   []digest.Digest
+	stored    map[digest.Digest]bool   // the set of Stored
+	served    map[digest.Digest][]byte // the manifests that the registry has, and the volume lacks
+	suspect   map[digest.Digest]bool   // see [Loader]
+}
+
+// Document implements [Source].
+func (s *streamSource) Document(d digest.Digest) ([]byte, error) {
+	if payload := s.served[d]; payload != nil {
+		return payload, nil
+	}
+	return s.Volume.Document(d)
 }
 
 // Repositories implements [Source].
@@ -59,8 +70,14 @@ type streamPlan struct {
 
 // source returns the source for a stream. The source of a locked stream is empty.
 func (p *streamPlan) source(ctx context.Context, s Stream) (*streamSource, error) {
-	p.current = &streamSource{Volume: p.Volume, Stream: s}
+	p.current = &streamSource{
+		Volume: p.Volume, Stream: s, stored: map[digest.Digest]bool{}, served: map[digest.Digest][]byte{},
+		suspect: map[digest.Digest]bool{},
+	}
 	p.roots, p.visited, p.offered = map[digest.Digest]bool{}, map[digest.Digest]bool{}, map[digest.Digest]bool{}
+	for _, d := range s.Stored {
+		p.current.stored[d], p.listed[d], p.visited[d] = true, true, true
+	}
 	all := slices.Concat(s.Pushed, s.Imported) // pushed images come first, because the first visit decides
 	for _, d := range all {
 		p.roots[d] = true
@@ -71,8 +88,8 @@ func (p *streamPlan) source(ctx context.Context, s Stream) (*streamSource, error
 	return p.current, ctx.Err()
 }
 
-// add selects a manifest after its children, and reports whether the manifest is selected. An imported image needs all
-// its blobs, and an imported index needs one such image.
+// add selects a manifest after its children, and reports whether the manifest is selected or stored. An imported image
+// needs all its blobs, and an imported index needs one such image.
 func (p *streamPlan) add(ctx context.Context, m ocispec.Descriptor, pushed bool, depth int) bool {
 	s := p.current
 	if selected, is := p.visited[m.Digest]; is || depth > depthMax || ctx.Err() != nil {
@@ -80,6 +97,10 @@ func (p *streamPlan) add(ctx context.Context, m ocispec.Descriptor, pushed bool,
 	}
 	p.listed[m.Digest] = true
 	refs, err := p.read(m.Digest)
+	if err != nil && pushed && !s.Locked { // with the registry's manifest, the load can still check and repair the blobs
+		s.served[m.Digest] = p.to.served(ctx, s.Repository, m.Digest)
+		refs, err = p.read(m.Digest)
+	}
 	some := len(refs.manifests) == 0
 	for _, child := range refs.manifests {
 		some = p.add(ctx, child, pushed, depth+1) || some
@@ -88,7 +109,7 @@ func (p *streamPlan) add(ctx context.Context, m ocispec.Descriptor, pushed bool,
 	switch {
 	case s.Locked:
 	case err != nil:
-		selected = pushed && !p.to.serves(ctx, s.Repository, m.Digest)
+		selected = pushed
 	default:
 		blobs := p.find(refs.blobs)
 		if selected = pushed || some && len(blobs) == len(refs.blobs); selected {
@@ -96,6 +117,7 @@ func (p *streamPlan) add(ctx context.Context, m ocispec.Descriptor, pushed bool,
 		}
 	}
 	if selected {
+		s.suspect[m.Digest] = pushed && s.Examined
 		s.manifests = append(s.manifests,
 			Manifest{Digest: m.Digest, MediaType: refs.typeOf(m.MediaType), Child: !p.roots[m.Digest]})
 	}
@@ -105,7 +127,7 @@ func (p *streamPlan) add(ctx context.Context, m ocispec.Descriptor, pushed bool,
 
 // read parses a manifest, and records whether it has schema 1.
 func (p *streamPlan) read(d digest.Digest) (references, error) {
-	payload, err := p.Document(d)
+	payload, err := p.current.Document(d)
 	if err != nil {
 		return references{}, err
 	}
@@ -147,9 +169,22 @@ func (p *streamPlan) offer(all []Blob) {
 
 // unlisted counts the volume's manifests that no stream lists.
 func (p *streamPlan) unlisted() int {
-	rest := slices.DeleteFunc(p.revisions(), func(d digest.Digest) bool { return p.listed[d] })
+	rest := p.revisionsExcept(p.listed)
 	slices.Sort(rest)
 	return len(slices.Compact(rest))
+}
+
+// served returns the verified manifest that a pull gets, or nil.
+func (t Target) served(ctx context.Context, repository string, d digest.Digest) []byte {
+	if !t.serves(ctx, repository, d) {
+		return nil
+	}
+	t.blocks, t.noWait = ignoreBlocks, true // the load asks for blocks later
+	payload, err := t.Tagged(ctx, repository, d.String())
+	if err != nil || d.Algorithm().FromBytes(payload) != d {
+		return nil
+	}
+	return payload
 }
 
 // serves reports whether a pull of a manifest succeeds. Unlike [Target.has], it lets the registry link an image that

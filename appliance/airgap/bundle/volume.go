@@ -68,12 +68,23 @@ func (v Volume) path(d digest.Digest) string {
 	return filepath.Join(v.dir, "blobs", d.Algorithm().String(), d.Encoded()[:2], d.Encoded(), "data")
 }
 
-// revisions returns the manifests that were pushed or pulled through. It omits unreadable directories.
-func (v Volume) revisions() (all []digest.Digest) {
-	links, _ := fs.Glob(os.DirFS(v.dir), "repositories/*/*/_manifests/revisions/*/*/link") // the pattern is valid
-	for _, link := range links {
-		parts := strings.Split(link, "/")
-		all = append(all, digest.Digest(parts[5]+":"+parts[6]))
+// revisionsExcept returns the manifests that were pushed or pulled through, except for the known ones, whose own
+// directories it does not read. It omits unreadable directories.
+func (v Volume) revisionsExcept(known map[digest.Digest]bool) (all []digest.Digest) {
+	top := os.DirFS(v.dir)
+	repositories, _ := fs.Glob(top, "repositories/*/*") // the pattern is valid
+	for _, repository := range repositories {
+		revisions, _ := fs.Glob(top, repository+"/_manifests/revisions/*/*") // valid for each valid name
+		for _, revision := range revisions {
+			parts := strings.Split(revision, "/")
+			d := digest.Digest(parts[5] + ":" + parts[6])
+			if known[d] {
+				continue
+			}
+			if _, err := fs.Stat(top, revision+"/link"); err == nil { // a deletion leaves the directory
+				all = append(all, d)
+			}
+		}
 	}
 	return all
 }

@@ -46,7 +46,7 @@ func bundleLoadStreams(c *cli.Context) error {
 		cmdutil.Row(w, "Pull-through", cmdutil.Count(r.Upstream, "imported image")+" without a complete copy in the volume")
 		cmdutil.Row(w, "Skipped", cmdutil.Count(r.Unlisted, "manifest")+" that no image stream lists")
 		if len(r.Failed) > 0 {
-			cmdutil.Row(w, "Failed", fmt.Sprintf("%d, listed above: restore the files and repeat the load, "+
+			cmdutil.Row(w, "Failed", fmt.Sprintf("%d, listed above: copy the volume again and repeat the load, "+
 				"or push the images again",
 				len(r.Failed)))
 		}
@@ -82,7 +82,10 @@ func streamsToLoad(c *cli.Context) (streams []bundle.Stream, err error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := client.StreamImages(c.Context, "")
+	all, unlisted := client.StoredImages(c.Context)
+	if unlisted != nil { // that list only saves work, and a registry before 1.6.0 does not have it
+		all, err = client.StreamImages(c.Context, "")
+	}
 	var f *api.Failure
 	switch {
 	case errors.As(err, &f) && f.Code == http.StatusNotFound:
@@ -93,10 +96,16 @@ func streamsToLoad(c *cli.Context) (streams []bundle.Stream, err error) {
 		return nil, fmt.Errorf("list the image streams: %w", err)
 	case len(all) == 0:
 		return nil, errors.New("no image streams found, so nothing was loaded: check the cluster with skerry kube status")
+	case unlisted != nil:
+		cmdutil.PrintNotes(c, []string{
+			"the load asks for each image, because the registry did not list its stored images: " + unlisted.Error(),
+		})
 	}
 	for _, s := range all {
-		streams = append(streams,
-			bundle.Stream{Repository: string(s.Repository), Locked: s.Locked, Pushed: s.Pushed, Imported: s.Imported})
+		streams = append(streams, bundle.Stream{
+			Repository: string(s.Repository), Locked: s.Locked, Pushed: s.Pushed, Imported: s.Imported,
+			Stored: s.Stored, Examined: unlisted == nil,
+		})
 	}
 	return streams, nil
 }

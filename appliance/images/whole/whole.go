@@ -26,7 +26,8 @@ const Absent = "it is not here"
 // A Checker checks images. It is safe for concurrent use.
 type Checker struct {
 	Meta *meta.DB
-	// Stat finds a blob on any node. It must return [blobstore.ErrNotFound] if no node has the blob.
+	// Stat finds a blob on any node. It must return [blobstore.ErrNotFound] if no node has the blob. A result without a
+	// time need not have a size.
 	Stat func(ctx context.Context, d digest.Digest) (blobstore.Info, error)
 	// Read reads a small blob. If nil, the platform of an image without an index is not checked.
 	Read func(ctx context.Context, repo meta.RepoName, d digest.Digest, bytesMax int) ([]byte, error)
@@ -159,8 +160,18 @@ func (c imageCheck) blob(ctx context.Context, part ocispec.Descriptor) (string, 
 	case b.Remote:
 		return fmt.Sprintf("its blob %s is only in the upstream", d), nil
 	}
-	if _, err = c.Stat(ctx, d); errors.Is(err, blobstore.ErrNotFound) {
-		return fmt.Sprintf("its blob %s is lost", d), nil
+	return c.damage(ctx, b)
+}
+
+// damage returns why the bytes of a blob of the metadata cannot be served, or "".
+func (c Checker) damage(ctx context.Context, b meta.Blob) (string, error) {
+	switch info, err := c.Stat(ctx, b.Digest); {
+	case errors.Is(err, blobstore.ErrNotFound):
+		return fmt.Sprintf("its blob %s is lost", b.Digest), nil
+	case err != nil:
+		return "", err
+	case !info.Time.IsZero() && info.Size != b.Size:
+		return fmt.Sprintf("its blob %s is corrupt: it has %d bytes instead of %d", b.Digest, info.Size, b.Size), nil
 	}
-	return "", err
+	return "", nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -152,5 +153,41 @@ func TestADeniedPlatformCannotBePulled(t *testing.T) {
 		if err != nil || !strings.Contains(why, want) || (why == "") != (want == "") {
 			t.Errorf("%s: %q, %v; want %q", arch, why, err, want)
 		}
+	}
+}
+
+func TestAnInventoryHasOnlyImagesThatNeedNoLoad(t *testing.T) {
+	s := store{t, metatest.Open(t), map[digest.Digest]string{}}
+	amd, lost, blocked := s.push("amd64"), s.push("s390x"), s.push("riscv64")
+	delete(s.bytes, digest.FromString(`{"os":"linux","architecture":"s390x"}`))
+	admissiontest.Block(t, s.meta, blocked)
+	checker := whole.Checker{Meta: s.meta.DB, Stat: s.stat, Admission: admission.New(s.meta.DB)}
+	inventory := checker.Inventory(repo)
+	for name, d := range map[string]digest.Digest{
+		"absent": digest.FromString("other"), "lost file": lost, "blocked": blocked, "cached": s.cache("ppc64le"),
+		"sparse index": s.index("arm64", "amd64"), "absent attestation": s.index("unknown", "amd64"),
+		"blocked platform": s.index("riscv64", "amd64"),
+	} {
+		if inventory.Has(t.Context(), d) {
+			t.Errorf("%s: it counts as stored", name)
+		}
+	}
+	if got := inventory.Stored(); !slices.Equal(got, []digest.Digest{amd}) {
+		t.Errorf("stored: %v, want only the complete platform", got)
+	}
+	if !inventory.Has(t.Context(), s.index("amd64")) {
+		t.Error("a complete index does not count as stored")
+	}
+
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if checker.Inventory(repo).Has(ended, amd) || checker.Inventory("other/app").Has(t.Context(), amd) {
+		t.Error("an image counts as stored after the deadline, or in another repository")
+	}
+	checker.Stat = func(context.Context, digest.Digest) (blobstore.Info, error) {
+		return blobstore.Info{}, blobstore.ErrUnavailable
+	}
+	if checker.Inventory(repo).Has(t.Context(), amd) {
+		t.Error("an image counts as stored although the storage does not answer")
 	}
 }
