@@ -11,8 +11,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/test/await"
 )
 
 const loadStreams, checkStreams = "bundle load --streams . ", "kube check "
@@ -34,7 +37,8 @@ func newLiveMigration(t *testing.T, fill func(liveMigration)) liveMigration {
 		"contexts": [{"name": "a", "context": {"cluster": "a"}}],
 		"clusters": [{"name": "a", "cluster": {"server": "`+server.URL+`"}}]}`)
 	m.process = launch(t, t.TempDir(), nil, "--kubeconfig", file)
-	m.eventually("the tags wait for their images", func() bool {
+	slowly := await.Within(3 * time.Minute).Every(100 * time.Millisecond) // the benchmark has many streams
+	slowly.Until(t, "the tags wait for their images", func() bool {
 		return strings.Contains(fmt.Sprint(m.status("problems")), "StreamTagsBehind")
 	})
 	t.Cleanup(func() {
