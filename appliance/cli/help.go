@@ -38,7 +38,7 @@ func commandGroups() []commandGroup {
 		{"Set rules for images", []*cli.Command{quotaCommand(), retentionCommand(), webhookCommand()}},
 		{"Manage configuration objects", []*cli.Command{
 			getCommand(), applyCommand(), diffCommand(), withHarbor(exportCommand()), createCommand(), editCommand(),
-			patchCommand(), withFiles(deleteCommand()), explainCommand(), secretCommand(), configMapCommand(),
+			patchCommand(), withFiles(deleteCommand()), withSchema(explainCommand()), secretCommand(), configMapCommand(),
 		}},
 		{"Set up clients", []*cli.Command{
 			loginCommand(), logoutCommand(), contextCommand(),

@@ -13,7 +13,8 @@
 //     ConfigMaps. SwaggerDoc methods of the types have the text for skerry explain.
 //  2. Add that function to the table in kind.go. If the kind has fields that limit something, list them in
 //     emptylimits.go.
-//  3. Run go test ./kube/resource -run Reference -update, which adds the fields to the manual.
+//  3. Run go test ./kube/resource -run 'Reference|Schema' -update, which adds the fields to the manual. Check the
+//     new lines of testdata/schema.golden.
 //  4. Decide which of these functions must know the kind, and add the decisions to test/kinds_test.go. requireFeature
 //     in appliance/objects rejects objects that an older node would ignore. In appliance/declare, rank orders a sync,
 //     and reasonToKeep and mayRemove limit what it deletes. storedRemains in appliance/keys lists stolen secrets.

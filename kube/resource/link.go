@@ -169,12 +169,8 @@ func validateLink(l *UpstreamLink, p *problems) {
 		return
 	}
 	validateLinkLimits(l.LinkLimits, p)
-	if l.WhenSpent != "" {
-		oneOf(p, "spec.link.whenSpent", l.WhenSpent, onlyClients, onlyNothing)
-	}
-	if l.OutsideWindows != "" {
-		oneOf(p, "spec.link.outsideWindows", l.OutsideWindows, onlyClients, onlyNothing)
-	}
+	oneOf(p, "spec.link.whenSpent", l.WhenSpent, "", onlyClients, onlyNothing)
+	oneOf(p, "spec.link.outsideWindows", l.OutsideWindows, "", onlyClients, onlyNothing)
 }
 
 func validateLinkLimits(l LinkLimits, p *problems) {

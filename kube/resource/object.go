@@ -78,6 +78,8 @@ func (o Object) kind() (Kind, error) {
 	case o.Kind == "OAuth", o.Kind == otherLoginKind:
 		return k, fmt.Errorf("kind OAuth is not supported, but skerry apply converts each of its LDAP providers to an %s",
 			LDAPKind)
+	case !ok && similarKind(o.Kind) != "":
+		return k, fmt.Errorf("kind %s of %s is not supported: did you mean %s?", o.Kind, o.APIVersion, similarKind(o.Kind))
 	case !ok:
 		return k, fmt.Errorf("kind %s of %s is not supported; the kinds are %s",
 			o.Kind, o.APIVersion, strings.Join(shortNames(), ", "))
@@ -85,6 +87,15 @@ func (o Object) kind() (Kind, error) {
 		return k, fmt.Errorf("kind %s of %s: expected %s of %s", o.Kind, o.APIVersion, k.Name, k.APIVersion())
 	}
 	return k, nil
+}
+
+// similarKind returns the kind that name is most likely a typo of, or "".
+func similarKind(name string) string {
+	var names []string
+	for _, k := range kindsAndViews() {
+		names = append(names, k.Name)
+	}
+	return similarName(name, names)
 }
 
 // A Document is an object that [Decode] has read and validated.
@@ -153,13 +164,18 @@ func (o Object) decode(doc []byte, read func(doc []byte, v any, p *problems) err
 	}
 	noteBits(d.object, p.rates)
 	d.Name, d.Version = d.object.GetName(), d.object.GetResourceVersion()
-	d.identity(&p)
+	d.validate(&p)
 	d.Name = k.FullName(d.Namespace(), d.Name)
-	if k.funcs.complete != nil {
-		k.funcs.complete(d.object)
-	}
-	k.funcs.validate(d.object, &p)
 	return d, p.err()
+}
+
+// validate completes the object, and reports its errors. d.Name must not have the namespace yet.
+func (d Document) validate(p *problems) {
+	d.identity(p)
+	if d.Kind.funcs.complete != nil {
+		d.Kind.funcs.complete(d.object)
+	}
+	d.Kind.funcs.validate(d.object, p)
 }
 
 // identity validates the name and the namespace.

@@ -166,11 +166,12 @@ func validateNamespace(path, name string, p *problems) {
 
 // validateAmounts checks limits for the known resources.
 func validateAmounts(path string, all corev1.ResourceList, p *problems, known ...corev1.ResourceName) {
+	p.offer(strings.TrimSuffix(path, "."), choices{values: toStrings(known)})
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		q, at := all[name], path+string(name)
 		switch {
 		case !slices.Contains(known, name):
-			p.add(at, "unknown resource; there are %s", strings.ReplaceAll(strings.Trim(fmt.Sprint(known), "[]"), " ", ", "))
+			p.add(at, "unknown resource; there are %s", strings.Join(toStrings(known), ", "))
 		case q.Sign() <= 0 || q.CmpInt64(quotaMax) > 0 || q.CmpInt64(q.Value()) != 0:
 			p.add(at, "%s: expected an integer from 1 to 1Ei, such as 10Gi or 500", &q)
 		}

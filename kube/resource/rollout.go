@@ -211,6 +211,8 @@ func validateRollout(o *RolloutObject, p *problems) {
 	}
 	if n := len(o.Spec.Images); n == 0 || n > RolloutImagesMax {
 		p.add("spec.images", "%d entries: expected from 1 to %d, each with a repository", n, RolloutImagesMax)
+	}
+	if len(o.Spec.Images) > RolloutImagesMax {
 		return
 	}
 	var b naming.Budget

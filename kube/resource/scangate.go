@@ -64,6 +64,8 @@ func (s ScannerSpec) validateGate(p *problems) {
 		p.add("spec.gate.failOn", "%v", err)
 	}
 	checkEach(p, "spec.gate.allow", s.Gate.Allow, scan.CheckAllow)
+	p.offer("spec.gate.failOn", choices{values: scan.FailOnLevels(), anyCase: true})
+	p.offer("spec.gate.allow[0]", choices{values: scan.AllowValues(), anyCase: true})
 }
 
 // scansAll reports whether every repository that matches a pattern is scanned. It takes the pattern for a name, once

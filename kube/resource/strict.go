@@ -23,6 +23,8 @@ type problems struct {
 	rates map[string]string // if not nil, gets the text of each rate by its path
 	// unread has the paths of values that could not be read. They look missing, which must not become a second error.
 	unread []string
+	// offered, if not nil, gets the allowed values of the validated fields by their paths.
+	offered map[string]choices
 }
 
 func (p *problems) add(path, format string, args ...any) {
@@ -284,6 +286,14 @@ func sortedKeys[V any](m map[string]V) []string {
 
 // suggestName returns a hint for an unknown name: the most similar known name, or the list of all known names.
 func suggestName(name string, known []string) string {
+	if best := similarName(name, known); best != "" {
+		return ": did you mean " + best + "?"
+	}
+	return "; there are " + strings.Join(known, ", ")
+}
+
+// similarName returns the known name that name is most likely a typo of, or "".
+func similarName(name string, known []string) string {
 	best, at := "", max(2, len(name)/3)+1
 	for _, k := range known {
 		if len(name) > 2*len(k) { // so that a long name cannot make the comparison slow
@@ -293,10 +303,7 @@ func suggestName(name string, known []string) string {
 			best, at = k, d
 		}
 	}
-	if best == "" {
-		return "; there are " + strings.Join(known, ", ")
-	}
-	return ": did you mean " + best + "?"
+	return best
 }
 
 // distance returns the Levenshtein distance between a and b.

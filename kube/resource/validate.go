@@ -19,13 +19,17 @@ func oneOf[S ~string](p *problems, path string, v S, allowed ...S) {
 	if slices.Contains(allowed, v) {
 		return
 	}
-	var names []string
-	for _, a := range allowed {
-		if a != "" {
-			names = append(names, string(a))
-		}
-	}
+	p.offer(path, choices{values: toStrings(allowed)})
+	names := slices.DeleteFunc(toStrings(allowed), func(name string) bool { return name == "" })
 	p.add(path, "%q: expected %s", v, strings.Join(names, ", "))
+}
+
+func toStrings[S ~string](values []S) []string {
+	all := make([]string, len(values))
+	for i, v := range values {
+		all[i] = string(v)
+	}
+	return all
 }
 
 // matches reports a value that is set and does not match a regular expression.

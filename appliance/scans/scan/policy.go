@@ -19,25 +19,31 @@ type Policy struct {
 	Allow   []string
 }
 
-// failOnLevels returns the values of [Policy.FailOn], the lowest first.
-func failOnLevels() []string { return []string{"low", "medium", "high", "critical"} }
+// FailOnLevels returns the values of [Policy.FailOn], the lowest first.
+func FailOnLevels() []string { return []string{"low", "medium", "high", "critical"} }
 
 // CheckFailOn returns an error unless text is a value of [Policy.FailOn].
 func CheckFailOn(text string) error {
-	if !hasFold(failOnLevels(), text) {
+	if !hasFold(FailOnLevels(), text) {
 		return fmt.Errorf("%.100q: expected low, medium, high or critical", text)
 	}
 	return nil
 }
 
+// AllowValues returns the values of [Policy.Allow].
+func AllowValues() []string { return append([]string{allowStale, allowIncomplete}, gapNames()...) }
+
+func gapNames() (names []string) {
+	for _, reason := range Reasons() {
+		names = append(names, string(reason))
+	}
+	return names
+}
+
 // CheckAllow returns an error unless text is a value of [Policy.Allow].
 func CheckAllow(text string) error {
-	var gaps []string
-	for _, reason := range Reasons() {
-		gaps = append(gaps, string(reason))
-	}
-	if !IsReason(text) && !hasFold([]string{allowStale, allowIncomplete}, text) {
-		return fmt.Errorf("%.100q: expected stale, incomplete, or one of the gaps %s", text, strings.Join(gaps, ", "))
+	if !hasFold(AllowValues(), text) {
+		return fmt.Errorf("%.100q: expected stale, incomplete, or one of the gaps %s", text, strings.Join(gapNames(), ", "))
 	}
 	return nil
 }
@@ -55,7 +61,7 @@ func (p Policy) Rejects(severity string, hasFix bool) bool {
 	if severity == "unrated" {
 		severity = "high"
 	}
-	return slices.Index(failOnLevels(), severity) >= slices.Index(failOnLevels(), strings.ToLower(p.FailOn))
+	return slices.Index(FailOnLevels(), severity) >= slices.Index(FailOnLevels(), strings.ToLower(p.FailOn))
 }
 
 // AllowsGap reports whether a scan may be incomplete for a reason. An empty reason stands for all.
