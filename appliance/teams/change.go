@@ -131,7 +131,8 @@ func (m member) ownPolicy(doc []byte) (*resource.RetentionObject, error) {
 		return nil, fmt.Errorf("%w: only %s can apply a document of more than %d bytes",
 			api.ErrForbidden, registryAdmin, textMax)
 	}
-	if about, err := resource.Identify(plain.Text(doc)); err == nil && about.Kind != resource.RetentionKind {
+	about, _ := resource.Identify(plain.Text(doc)) // Decode reports an error, and also an unknown kind
+	if _, known := resource.KindOf(about.Kind); known && about.Kind != resource.RetentionKind {
 		return nil, m.errAdminsOnly()
 	}
 	d, invalid := resource.Decode(doc)
@@ -180,10 +181,13 @@ func (t *Teams) checkPolicyShares(next *resource.RetentionObject) error {
 
 // DeleteObject implements [api.RulesOperator].
 func (m member) DeleteObject(ctx context.Context, q api.ObjectName, actor string) error {
+	k, known := resource.KindOf(q.Kind)
+	if !known {
+		return fmt.Errorf("%w: unknown kind %.100q; expected %s", meta.ErrNotFound, q.Kind, resource.RetentionKind)
+	}
 	if q.Kind != resource.RetentionKind {
 		return m.errAdminsOnly()
 	}
-	k, _ := resource.KindOf(q.Kind)
 	namespace, _ := k.Place(q.Name)
 	if err := m.checkChanges(namespace); err != nil {
 		return err
