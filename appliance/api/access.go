@@ -168,8 +168,8 @@ func (h *handler) accountRoutes() []route {
 func (h *handler) delegateRoutes() []route {
 	grant := []parameter{
 		{"role", "the name of a role"},
-		{"kind", "User or Group"},
-		{"subject", "the name of the user or the group"},
+		{"kind", "User, Group or Token"},
+		{"subject", "the name of the user, the group or the token"},
 		{"on", "a pattern for repositories"},
 	}
 	return append(h.teamRoutes(),

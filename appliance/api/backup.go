@@ -69,12 +69,15 @@ const (
 )
 
 func (h *handler) backupRoutes() []route {
+	changes := h.archive(func(r *http.Request, w io.Writer) error {
+		return h.Operator.BackupChanges(r.Context(), r.Body, w)
+	})
+	changes.inContent = "text/plain"
 	return []route{
 		h.forAdmins("GET "+backupPath, "Create a backup; it has private keys",
 			h.archive(func(r *http.Request, w io.Writer) error { return h.Operator.Backup(r.Context(), w) })),
 		h.forAdmins("POST "+backupChangesPath,
-			"Create a backup without the blobs that the body lists, each as a line with digest and size",
-			h.archive(func(r *http.Request, w io.Writer) error { return h.Operator.BackupChanges(r.Context(), r.Body, w) })),
+			"Create a backup without the blobs that the body lists, each as a line with digest and size", changes),
 		h.forAdmins("POST "+backupNotePath, "Record the result of a backup",
 			answer(func(r *http.Request, actor string, n BackupNote) (noBody, error) {
 				return noBody{}, h.Operator.NoteBackup(r.Context(), n, actor)

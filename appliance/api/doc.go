@@ -12,5 +12,6 @@
 //
 // Add one entry to the list of routes in the file of the topic, such as clusterRoutes in cluster.go. The entry has the
 // pattern, a summary, the function and the parameters of the query. Its constructor decides which callers have access:
-// forAdmins, forUsers or forViewers. The OpenAPI document takes the schemas from the types of the function.
+// forAdmins, forUsers or forViewers. The OpenAPI document takes the schemas from the types of the function. If the
+// route has required input, add a row to requiredInput.
 package api

@@ -1,8 +1,6 @@
 package api
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -108,7 +106,7 @@ func (h *handler) routes() []route {
 		[]route{
 			h.importRoute(), h.mirrorPlanRoute(), h.admitRoute(), h.retentionRoute(), h.catalogsRoute(),
 			h.catalogSetupRoute(),
-			h.releasesRoute(), h.updateSetupRoute(), h.diagnoseRoute(), h.openAPIRoute(),
+			h.releasesRoute(), h.updateSetupRoute(), h.diagnoseRoute(), h.openAPIRoute(), h.fileSchemaRoute(),
 			h.readyRoute(), h.upstreamRoute(), h.scanRoute(), h.activitiesRoute(), h.untaggedRoute(),
 		},
 	)
@@ -157,10 +155,8 @@ func readJSON(r *http.Request, v any) error {
 	if err != nil || len(body) == 0 {
 		return err
 	}
-	dec := json.NewDecoder(bytes.NewReader(body))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(v); err != nil {
-		return fmt.Errorf("%w: %w", errBadRequest, err)
+	if err := decodeAll(body, v); err != nil {
+		return err
 	}
 	outcome.Of(r.Context()).DryRun = isDryRun(v)
 	nameObject(r.Context(), v)

@@ -29,7 +29,7 @@ func (h *handler) objectRoutes() []route {
 					return nil, err
 				}
 				return h.Operator.Reveal(r.Context(), q, actor)
-			})),
+			})).respondingWith(anyObjectSchema),
 	}
 	for _, k := range append(resource.Kinds(), resource.Views()...) {
 		all = append(all, h.kindRoutes(k)...)
@@ -39,11 +39,12 @@ func (h *handler) objectRoutes() []route {
 
 // kindRoutes returns the routes that read the objects of a kind.
 func (h *handler) kindRoutes(k resource.Kind) []route {
+	schema := objectSchemaPrefix + k.Name
 	get := func(path, summary string, op func(RulesOperator) operation) route {
 		if k.Name == resource.RetentionKind || k.Name == resource.QuotaKind {
-			return h.forMembers("GET "+path, summary+k.Name, op)
+			return h.forMembers("GET "+path, summary+k.Name, op).respondingWith(schema)
 		}
-		return h.forAdmins("GET "+path, summary+k.Name, op(h.Operator))
+		return h.forAdmins("GET "+path, summary+k.Name, op(h.Operator)).respondingWith(schema)
 	}
 	list := get(k.Path(), "List the objects of the kind ",
 		limited(func(o RulesOperator, r *http.Request, _ string, _ noBody) (objectList, error) {
@@ -53,7 +54,7 @@ func (h *handler) kindRoutes(k resource.Kind) []route {
 				list.Items[i] = doc
 			}
 			return list, err
-		}))
+		})).respondingWith(schema + "List")
 	show := func(o RulesOperator) operation {
 		return document(nil, func(r *http.Request, _ string) ([]byte, error) {
 			return o.Object(r.Context(), k.Name, k.FullName(r.PathValue("namespace"), r.PathValue("name")))
@@ -76,7 +77,7 @@ type objectList struct {
 // document returns an operation that responds with the JSON from f, byte for byte. If f decodes a request, in is its
 // type.
 func document(in reflect.Type, f func(r *http.Request, actor string) ([]byte, error)) operation {
-	m := bodyTypes{in, reflect.TypeFor[json.RawMessage](), contentJSON}
+	m := bodyTypes{in: in, out: reflect.TypeFor[json.RawMessage](), content: contentJSON}
 	return operation{m, func(w http.ResponseWriter, r *http.Request, actor string) error {
 		doc, err := f(r, actor)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"unicode"
@@ -41,11 +42,14 @@ type apiParameter struct {
 
 type apiMessage struct {
 	Description string              `json:"description,omitempty"`
+	Required    bool                `json:"required,omitempty"`
 	Content     map[string]apiMedia `json:"content,omitempty"`
 }
 
 type apiMedia struct {
 	Schema *jsonschema.Schema `json:"schema,omitempty"`
+	// Item is the schema of one line. Only OpenAPI 3.2 has a standard field for it.
+	Item *jsonschema.Schema `json:"x-itemSchema,omitempty"`
 }
 
 // openAPIRoute returns the route of the OpenAPI document. The first request makes the document.
@@ -59,17 +63,14 @@ func (h *handler) openAPIRoute() route {
 func newOpenAPI(routes []route) ([]byte, error) {
 	s := newSchemaSet()
 	failed := apiMessage{
-		"The operation failed.", map[string]apiMedia{contentJSON: {s.responseSchema(reflect.TypeFor[Failure]())}},
+		Description: "The operation failed.", Content: jsonContent(s.responseSchema(reflect.TypeFor[Failure]())),
 	}
 	paths := map[string]map[string]apiOperation{}
 	for _, r := range routes {
 		method, path, _ := strings.Cut(r.pattern, " ")
 		op := apiOperation{
-			ID: operationID(method, path), Summary: r.summary, Parameters: r.parameters(path),
+			ID: operationID(method, path), Summary: r.summary, Parameters: r.parameters(path), Body: r.requestBody(s),
 			Responses: map[string]apiMessage{"200": r.success(s), "default": failed},
-		}
-		if r.in != nil && r.in != reflect.TypeFor[noBody]() {
-			op.Body = &apiMessage{Content: map[string]apiMedia{contentJSON: {s.requestSchema(r.in)}}}
 		}
 		if paths[path] == nil {
 			paths[path] = map[string]apiOperation{}
@@ -80,6 +81,7 @@ func newOpenAPI(routes []route) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	describeObjectFields(all)
 	return json.Marshal(openAPI{
 		OpenAPI: "3.1.0",
 		Info: map[string]string{
@@ -94,17 +96,39 @@ func newOpenAPI(routes []route) ([]byte, error) {
 	})
 }
 
+func jsonContent(schema *jsonschema.Schema) map[string]apiMedia {
+	return map[string]apiMedia{contentJSON: {Schema: schema}}
+}
+
+// requestBody describes the body of a request. It returns nil if the route takes none.
+func (r route) requestBody(s *schemaSet) *apiMessage {
+	if r.inContent != "" {
+		return &apiMessage{Content: map[string]apiMedia{r.inContent: {Schema: &jsonschema.Schema{Type: "string"}}}}
+	}
+	if r.in == nil || r.in == reflect.TypeFor[noBody]() {
+		return nil
+	}
+	required := slices.DeleteFunc(requiredInput(r.pattern), func(name string) bool {
+		return slices.ContainsFunc(r.query, func(p parameter) bool { return p.name == name })
+	})
+	return &apiMessage{Required: len(required) > 0, Content: jsonContent(s.requestSchema(r.in, required))}
+}
+
 // success describes the response to a successful request.
 func (r route) success(s *schemaSet) apiMessage {
 	m := apiMessage{Description: "The operation succeeded."}
+	raw := &jsonschema.Schema{Type: "string", Format: "binary"} // a generated client must not parse it as one JSON value
 	switch {
+	case r.outSchema != "":
+		m.Content = jsonContent(schemaRef(r.outSchema))
 	case r.content == contentLines:
-		m.Description = "Each line is one object: the progress, and finally a failure or done."
-		m.Content = map[string]apiMedia{contentLines: {s.responseSchema(r.out)}}
+		m.Description = "The operation has started, and can still fail. Each line is one JSON object with the schema " +
+			"event. The operation has succeeded only if the last line has done: true. A line with failure has the error."
+		m.Content = map[string]apiMedia{contentLines: {Schema: raw, Item: s.responseSchema(r.out)}}
 	case r.content != contentJSON:
-		m.Content = map[string]apiMedia{r.content: {}}
+		m.Content = map[string]apiMedia{r.content: {Schema: raw}}
 	case r.out != reflect.TypeFor[noBody]():
-		m.Content = map[string]apiMedia{contentJSON: {s.responseSchema(r.out)}}
+		m.Content = jsonContent(s.responseSchema(r.out))
 	}
 	return m
 }
@@ -118,7 +142,14 @@ func (r route) parameters(path string) (all []apiParameter) {
 		}
 	}
 	for _, p := range r.query {
-		all = append(all, apiParameter{Name: p.name, In: "query", Description: p.meaning, Schema: text})
+		described := apiParameter{
+			Name: p.name, In: "query", Description: p.meaning, Schema: text,
+			Required: slices.Contains(requiredInput(r.pattern), p.name),
+		}
+		if p.repeatable() {
+			described.Schema = &jsonschema.Schema{Type: "array", Items: text}
+		}
+		all = append(all, described)
 	}
 	return all
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/meta"
 )
 
 // description is the part of the description that these tests read.
@@ -79,8 +78,8 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 	want := map[string]string{
 		"GET /repositories": "viewers", "GET /tags": "viewers", "GET /image": "viewers", "GET /history": "viewers",
 		"GET /disk": "viewers", "GET /openapi": "viewers", "POST /ready": "viewers", "GET /scan": "viewers",
-		"GET /images/untagged": "viewers",
-		"POST /images/delete":  "users", "POST /images/undelete": "users", "POST /images/copy": "users",
+		"GET /images/untagged": "viewers", "GET /schema": "viewers",
+		"POST /images/delete": "users", "POST /images/undelete": "users", "POST /images/copy": "users",
 		"POST /images/revert": "users", "GET /deleted": "users", "POST /kubernetes/streams": "users",
 		"GET /whoami": "users", "POST /images/hold": "users", "GET /activities": "users",
 		"PUT /users/{name}/password": "delegates", "GET /teams": "delegates", "PUT /teams/{name}": "delegates",
@@ -193,19 +192,16 @@ func TestAnswersFitTheirSchemas(t *testing.T) {
 	if err := json.Unmarshal([]byte(text), &d); err != nil {
 		t.Fatal(err)
 	}
-	for name, answer := range map[string]any{
-		"Status": new(api.Status), "DiskUsage": new(api.DiskUsage), "Member": new(api.Member), "User": new(api.User),
-		"Image": new(api.Image), "TagPage": new(api.TagPage), "RepositoryPage": new(api.RepositoryPage),
-		"Token": new(api.Token), "Applied": &api.Applied{}, "CollectReport": new(api.CollectReport),
-		"meta.PruneReport": new(meta.PruneReport), "meta.TagEvent": new(meta.TagEvent), "meta.Deleted": new(meta.Deleted),
-		"Streams": new(api.Streams), "ScrubReport": new(api.ScrubReport), "MirrorPlan": new(api.MirrorPlan),
-		"ImportReport": new(api.ImportReport), "ImagesReport": new(api.ImagesReport), "Failure": new(api.Failure),
-		"ActivityPage": new(api.ActivityPage),
-	} {
-		schema, err := (&jsonschema.Schema{Ref: "#/$defs/" + name, Defs: d.Components.Schemas}).Resolve(nil)
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
+	byName := &jsonschema.Schema{Defs: d.Components.Schemas, Properties: map[string]*jsonschema.Schema{}}
+	for name := range api.ResponseTypes() {
+		byName.Properties[name] = &jsonschema.Schema{Ref: "#/$defs/" + name}
+	}
+	schema, err := byName.Resolve(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, of := range api.ResponseTypes() {
+		answer := reflect.New(of).Interface()
 		for range 2 {
 			b, err := json.Marshal(answer)
 			if err != nil {
@@ -215,7 +211,7 @@ func TestAnswersFitTheirSchemas(t *testing.T) {
 			if err := json.Unmarshal(b, &v); err != nil {
 				t.Fatal(err)
 			}
-			if err := schema.Validate(v); err != nil {
+			if err := schema.Validate(map[string]any{name: v}); err != nil {
 				t.Errorf("%s: %v: %s", name, err, b)
 			}
 			fill(reflect.ValueOf(answer).Elem())
@@ -230,7 +226,7 @@ func fill(v reflect.Value) {
 		*at = time.Now()
 		return
 	case *json.RawMessage:
-		*at = json.RawMessage(`{"any":1}`)
+		*at = json.RawMessage(`{"apiVersion":"skerry.dev/v1","kind":"Upstream","metadata":{"name":"quay.io"}}`)
 		return
 	}
 	switch v.Kind() {
@@ -258,7 +254,7 @@ func fill(v reflect.Value) {
 		v.SetBool(true)
 	case reflect.Int, reflect.Int64, reflect.Int32:
 		v.SetInt(7)
-	case reflect.Uint, reflect.Uint64, reflect.Uint32, reflect.Uint16:
+	case reflect.Uint, reflect.Uint64, reflect.Uint32, reflect.Uint16, reflect.Uint8:
 		v.SetUint(7)
 	case reflect.Float64:
 		v.SetFloat(0.5)

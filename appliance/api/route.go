@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"reflect"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
@@ -24,10 +25,20 @@ type route struct {
 // A parameter is a key in the query of a URL.
 type parameter struct{ name, meaning string }
 
+// repeatable reports whether the operation reads all values of the parameter.
+func (p parameter) repeatable() bool { return strings.HasSuffix(p.meaning, "(repeatable)") }
+
 // bodyTypes describes the bodies of a request and of its response.
 type bodyTypes struct {
-	in, out reflect.Type // nil if the body is not JSON
-	content string       // the media type of the response
+	in, out   reflect.Type // nil if the body is not JSON
+	content   string       // the media type of the response
+	outSchema string       // if set, the name of the schema that describes the response instead of out
+	inContent string       // the media type of a request body that is not JSON
+}
+
+// bodiesOf describes a request with a Q, and a response with an A in the media type content.
+func bodiesOf[Q, A any](content string) bodyTypes {
+	return bodyTypes{in: reflect.TypeFor[Q](), out: reflect.TypeFor[A](), content: content}
 }
 
 // noBody is the type of a request without a body, and of a response without data.
@@ -42,9 +53,15 @@ type operation struct {
 // A serveFunc serves one request of actor. If it returns an error, it must not have written a response.
 type serveFunc func(w http.ResponseWriter, r *http.Request, actor string) error
 
+// respondingWith returns the route with a named schema for its response.
+func (r route) respondingWith(schema string) route {
+	r.outSchema = schema
+	return r
+}
+
 // forAdmins returns a route for callers that [Config.Admit] accepts.
 func (h *handler) forAdmins(pattern, summary string, op operation, query ...parameter) route {
-	return route{pattern, summary, query, op.bodyTypes, h.withAccessCheck(op.serve)}
+	return route{pattern, summary, query, op.bodyTypes, h.withAccessCheck(op.checkingQuery(query))}
 }
 
 // forUsers returns a route for callers that [Config.Admit] accepts or refuses with [ErrForbidden]. The operation must
@@ -56,7 +73,7 @@ func (h *handler) forUsers(pattern, summary string, op operation, query ...param
 			r = r.WithContext(auth.WithEdit(auth.WithLocal(r.Context())))
 		}
 		if err == nil || errors.Is(err, ErrForbidden) {
-			err = op.serve(w, r, actor)
+			err = op.checkingQuery(query)(w, r, actor)
 		}
 		if err != nil {
 			h.fail(w, r, err)
@@ -73,7 +90,7 @@ func (h *handler) forMembers(pattern, summary string, op func(RulesOperator) ope
 		if errors.Is(err, ErrForbidden) && h.Member != nil {
 			o, actor, err = h.Member(r)
 		}
-		h.serveAudited(w, r, actor, err, op(o).serve)
+		h.serveAudited(w, r, actor, err, op(o).checkingQuery(query))
 	}
 	return route{pattern, summary, query, op(nil).bodyTypes, http.HandlerFunc(serve)}
 }
@@ -89,7 +106,7 @@ func forViewers[A any](
 
 // askedByViewers is [forViewers] for a request with a body.
 func askedByViewers[Q, A any](h *handler, pattern, summary string, f func(*http.Request, Viewer, Q) (A, error)) route {
-	m := bodyTypes{reflect.TypeFor[Q](), reflect.TypeFor[A](), contentJSON}
+	m := bodiesOf[Q, A](contentJSON)
 	return route{pattern, summary, nil, m, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v, err := h.View(r)
 		if err == nil {
@@ -132,7 +149,7 @@ func (h *handler) serveAudited(w http.ResponseWriter, r *http.Request, actor str
 
 // answer returns an operation that decodes a Q from the request, calls f, and responds with the result in JSON.
 func answer[Q, A any](f func(r *http.Request, actor string, q Q) (A, error)) operation {
-	m := bodyTypes{reflect.TypeFor[Q](), reflect.TypeFor[A](), contentJSON}
+	m := bodiesOf[Q, A](contentJSON)
 	return operation{m, func(w http.ResponseWriter, r *http.Request, actor string) error {
 		var q Q
 		if err := readJSON(r, &q); err != nil {
@@ -157,7 +174,7 @@ func writeJSON(w http.ResponseWriter, v any) error {
 func withProgress[Q, R any](
 	h *handler, toEvent func(*R) event, f func(r *http.Request, actor string, q Q, progress func(R)) (R, error),
 ) operation {
-	m := bodyTypes{reflect.TypeFor[Q](), reflect.TypeFor[event](), contentLines}
+	m := bodiesOf[Q, event](contentLines)
 	return operation{m, func(w http.ResponseWriter, r *http.Request, actor string) error {
 		var q Q
 		if err := readJSON(r, &q); err != nil {

@@ -1,12 +1,16 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"path"
 	"reflect"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/jsonschema-go/jsonschema"
@@ -16,7 +20,8 @@ import (
 // it.
 type schemaSet struct {
 	types     map[reflect.Type]*jsonschema.Schema // the schema or, for a struct, the reference to its schema
-	inRequest map[reflect.Type]bool               // structs in requests, which may leave out every field
+	inRequest map[reflect.Type]bool               // structs in requests, which need only their required fields
+	required  map[reflect.Type][]string
 	errs      []error
 }
 
@@ -28,6 +33,7 @@ func newSchemaSet() *schemaSet {
 			reflect.TypeFor[[]byte]():          {Type: "string", ContentEncoding: "base64"},
 		},
 		inRequest: map[reflect.Type]bool{},
+		required:  map[reflect.Type][]string{},
 	}
 }
 
@@ -36,15 +42,16 @@ func (s *schemaSet) responseSchema(t reflect.Type) *jsonschema.Schema {
 	s.visit(t, func(t reflect.Type) bool {
 		_, known := s.types[t]
 		if !known {
-			s.types[t] = &jsonschema.Schema{Ref: "#/components/schemas/" + schemaName(t)}
+			s.types[t] = schemaRef(schemaName(t))
 		}
 		return !known
 	})
 	return s.infer(t, s.types)
 }
 
-// requestSchema returns the schema of a type in a request.
-func (s *schemaSet) requestSchema(t reflect.Type) *jsonschema.Schema {
+// requestSchema returns the schema of a type in a request. All routes with that type must require the same fields.
+func (s *schemaSet) requestSchema(t reflect.Type, required []string) *jsonschema.Schema {
+	s.required[t] = required
 	schema := s.responseSchema(t)
 	s.visit(t, func(t reflect.Type) bool {
 		known := s.inRequest[t]
@@ -66,18 +73,16 @@ func (s *schemaSet) visit(t reflect.Type, f func(reflect.Type) bool) {
 		if t.Name() != "" && !f(t) {
 			return
 		}
-		for _, field := range reflect.VisibleFields(t) {
-			if field.IsExported() && !field.Anonymous && field.Tag.Get("json") != "-" {
-				s.visit(field.Type, f)
-			}
+		for _, field := range jsonFields(t) {
+			s.visit(field.Type, f)
 		}
 	default:
 	}
 }
 
-// components returns the schemas of all struct types by name.
+// components returns the schemas of all struct types and of all kinds of objects by name.
 func (s *schemaSet) components() (map[string]*jsonschema.Schema, error) {
-	all := map[string]*jsonschema.Schema{}
+	all := objectSchemas()
 	for t, ref := range s.types {
 		if ref.Ref == "" {
 			continue
@@ -90,8 +95,9 @@ func (s *schemaSet) components() (map[string]*jsonschema.Schema, error) {
 			}
 		}
 		schema := s.infer(t, others)
+		allowNil(schema, t)
 		if s.inRequest[t] {
-			schema.Required = nil
+			schema.Required = s.required[t]
 		}
 		if all[schemaName(t)] != nil {
 			s.errs = append(s.errs, fmt.Errorf("two types have the schema %s", schemaName(t)))
@@ -129,6 +135,49 @@ func loosen(s *jsonschema.Schema) {
 	for _, p := range s.Properties {
 		loosen(p)
 	}
+}
+
+// allowNil adds to the schema of a struct what encoding/json writes for nil values. A field that is always written can
+// be null, and the fields of an embedded pointer can be absent.
+func allowNil(s *jsonschema.Schema, t reflect.Type) {
+	for name, field := range jsonFields(t) {
+		if !slices.Contains(s.Required, name) {
+			continue
+		}
+		kind, property := field.Type.Kind(), s.Properties[name]
+		switch {
+		case kind == reflect.Pointer && property.Ref != "":
+			s.Properties[name] = orNull(property)
+		case (kind == reflect.Map || kind == reflect.Slice) && property.Type != "":
+			property.Type, property.Types = "", []string{"null", property.Type}
+		}
+		if outer := t.Field(field.Index[0]); len(field.Index) > 1 && outer.Type.Kind() == reflect.Pointer {
+			s.Required = slices.DeleteFunc(s.Required, func(required string) bool { return required == name })
+		}
+	}
+}
+
+func orNull(s *jsonschema.Schema) *jsonschema.Schema {
+	return &jsonschema.Schema{AnyOf: []*jsonschema.Schema{s, {Type: "null"}}}
+}
+
+// jsonFields yields the encoded fields of a struct with their JSON names, including embedded fields.
+func jsonFields(t reflect.Type) iter.Seq2[string, reflect.StructField] {
+	return func(yield func(string, reflect.StructField) bool) {
+		for _, field := range reflect.VisibleFields(t) {
+			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			if !field.IsExported() || field.Anonymous || name == "-" {
+				continue
+			}
+			if !yield(cmp.Or(name, field.Name), field) {
+				return
+			}
+		}
+	}
+}
+
+func schemaRef(name string) *jsonschema.Schema {
+	return &jsonschema.Schema{Ref: "#/components/schemas/" + name}
 }
 
 // schemaName returns the name of a struct type. Types of other packages have the package in their names.

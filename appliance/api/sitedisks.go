@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"reflect"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
@@ -140,10 +139,13 @@ func readLargeBody(r *http.Request) ([]byte, error) {
 
 // answerLarge is like answer, for a request with revisions.
 func answerLarge[Q, A any](f func(context.Context, Q) (A, error)) operation {
-	m := bodyTypes{reflect.TypeFor[Q](), reflect.TypeFor[A](), contentJSON}
+	m := bodiesOf[Q, A](contentJSON)
 	return operation{m, func(w http.ResponseWriter, r *http.Request, _ string) error {
 		body, err := readLargeBody(r)
 		if err != nil {
+			return err
+		}
+		if err := rejectDryRun(body); err != nil {
 			return err
 		}
 		var q Q

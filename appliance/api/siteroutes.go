@@ -85,6 +85,9 @@ func (h *handler) forSites(pattern, summary, operation string) route {
 			err = fmt.Errorf("%w: the body is not JSON", errBadRequest)
 		}
 		if err == nil {
+			err = checkQuery(r, nil, nil)
+		}
+		if err == nil {
 			doc, err = h.Operator.AnswerSite(r.Context(), q)
 		}
 		if errors.Is(err, meta.ErrUnavailable) {

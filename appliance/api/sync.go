@@ -1,12 +1,10 @@
 package api
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"reflect"
 
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/plain"
@@ -87,7 +85,7 @@ type Export struct {
 }
 
 func (h *handler) syncRoutes() []route {
-	streamed := bodyTypes{reflect.TypeFor[SyncRequest](), reflect.TypeFor[event](), contentLines}
+	streamed := bodiesOf[SyncRequest, event](contentLines)
 	return []route{
 		h.forAdmins("POST "+syncPath, "Apply, compare or delete many objects", operation{streamed, h.sync}),
 		h.forAdmins("POST "+exportPath, "Export all objects, users, tokens and roles",
@@ -102,13 +100,11 @@ func (h *handler) syncRoutes() []route {
 func (h *handler) sync(w http.ResponseWriter, r *http.Request, actor string) error {
 	var q SyncRequest
 	body, err := plain.ReadAll(r.Body, "the body", 2*SyncBytesMax) // the rest is for the places
-	if err == nil {
-		dec := json.NewDecoder(bytes.NewReader(body))
-		dec.DisallowUnknownFields()
-		err = dec.Decode(&q)
-	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", errBadRequest, err)
+	}
+	if err := decodeAll(body, &q); err != nil {
+		return err
 	}
 	ended := outcome.Of(r.Context())
 	ended.DryRun = q.DryRun

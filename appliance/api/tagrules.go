@@ -56,11 +56,12 @@ func (h *handler) tagRuleRoutes() []route {
 		outcome.Of(r.Context()).Object = ChangedRules(before, q)
 		return noBody{}, o.SetTagRules(r.Context(), change, actor)
 	})
+	was := parameter{"was", "the hash of the rules that the client has read; other stored rules are a conflict"}
 	return []route{
 		h.forAdmins("GET "+central, "List the rules for immutable tags", list(h.Operator)),
-		h.forAdmins("PUT "+central, "Replace the rules for immutable tags", replace(h.Operator)),
+		h.forAdmins("PUT "+central, "Replace the rules for immutable tags", replace(h.Operator), was),
 		h.forMembers("GET "+ofTeam, "List a namespace's rules for immutable tags", list),
-		h.forMembers("PUT "+ofTeam, "Replace a namespace's rules for immutable tags", replace),
+		h.forMembers("PUT "+ofTeam, "Replace a namespace's rules for immutable tags", replace, was),
 	}
 }
 
