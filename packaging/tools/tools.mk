@@ -28,6 +28,9 @@ VERIFIER     = $$(packaging/tools/install test/clients/verifier)
 DISTRIBUTION        = $$(packaging/tools/install test/bench/distribution)
 DEBIAN_DISTRIBUTION = $$(packaging/tools/debian-registry)
 
+# An editor's language server, and a generator of API clients.
+SCHEMA_TOOLS = $$(packaging/tools/npm test/clients/schematools)
+
 # Object stores.
 GO_STORES    = $$(packaging/tools/install test/storage/servers)
 AZURITE      = $$(packaging/tools/npm test/storage/azurite)
