@@ -49,14 +49,14 @@ func pageGroups() []pageGroup {
 	return []pageGroup{
 		{"Start", []string{"tutorial", "everyday", "architecture"}},
 		{"Install", []string{"install", "upgrade", "migration"}},
-		{"Configure", []string{"configuration", "gitops", "certificates", "proxies"}},
+		{"Configure", []string{"configuration", "gitops", "automation", "certificates", "proxies"}},
 		{"Control access", []string{"access", "oidc", "ldap", "keys", "security"}},
 		{"Manage content", []string{"images", "signatures", "scans", "gate", "webhooks", "files"}},
 		{"Operate", []string{"disk", "storage", "backup", "cluster", "monitoring"}},
 		{"Distribute images", []string{"caches", "machines", "sites", "rollouts"}},
 		{"Cross an air gap", []string{"air-gaps", "air-gaps-charts", "air-gaps-openshift"}},
 		{"Work with Kubernetes", []string{
-			"kubernetes-install", "kubernetes-operate", "kubernetes", "openshift", "imagestreams",
+			"kubernetes-install", "kubernetes-operate", "kubernetes", "openshift", "openshift-migration", "imagestreams",
 		}},
 		{"Fix a problem", []string{"troubleshooting", "problems", "node-repair", "cluster-repair"}},
 		{"Look up", []string{"reference", "sizing", "guarantees"}},
