@@ -19,19 +19,34 @@ groups:
             last line has the cause and the remedy. If it runs, see whether the scraper reaches it and may read
             /metrics.
 
-      # The listed reasons have alerts of their own. Nodes of version 1.2 report no reasons.
+      # No reason is left out, because a more specific alert reads another metric and may stay silent.
+      # Nodes of version 1.2 report no reasons.
+      - alert: SkerryProblem
+        expr: >-
+          max by (job, level, reason) (
+            skerry_health_problems{level="critical"} > 0
+            or (skerry_health_findings{level="critical"} > 0 unless on (job, instance) skerry_health_problems))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Skerry reports a problem ({{ $labels.level }} {{ $labels.reason }}).
+          runbook: >-
+            Run skerry status: it has the cause and the section with the remedy. For all reasons, run
+            skerry manual problems.
+
+      # The listed reasons have alerts of their own.
       - alert: SkerryProblem
         expr: >-
           max by (job, level, reason) (
             skerry_health_problems{
-              level!="note",
+              level="warning",
               reason!~"RequestsRefused|WritesRefused|NoQuorum|NodesAway|CopiesMissing|MetadataCorrupt|LogCorrupt",
               reason!~"AuditLogFailing|BackupFailed|BackupOverdue|LDAPRefused|PolicyInvalid|PolicyCertificateEnds",
               reason!~"CollectionFails|PruningFails|ScrubOverdue|CheckpointsFail|QuotaHigh|QuotaUsedUp|ZoneBudgetLow",
               reason!~"StreamChangesRejected|CriticalImagesInUse|SitesAway|SitesDuplicated",
               reason!~"UpstreamFails|MirrorsBehind|BudgetLow|ScanDatabaseStale|RolloutDegraded|SitesHeld|SitesFailed"
             } > 0
-            or (skerry_health_findings > 0 unless on (job, instance) skerry_health_problems))
+            or (skerry_health_findings{level="warning"} > 0 unless on (job, instance) skerry_health_problems))
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -402,7 +417,7 @@ groups:
       - alert: SkerryImagePolicyUnreadable
         expr: max by (job) (skerry_trust_policy_ok == bool 0) > 0
         for: 10m
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
           summary: "Skerry cannot read its image policy."
           runbook: >-

@@ -621,9 +621,9 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: '{alertname="SkerryProblem", reason="ScansUnavailable"}', value: 1}]
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 40m, exp_samples: []}
-      - expr: count by (alertname, level) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 70m
-        exp_samples: [{labels: '{alertname="SkerryProblem", level="critical"}', value: 1}]
+        exp_samples: [{labels: '{alertname="SkerryProblem", severity="critical"}', value: 1}]
 
   - name: events that a webhook has refused, until they are sent again
     interval: 1m
