@@ -25,7 +25,7 @@ type Identity struct {
 
 // A Permission allows actions on the repositories that match the pattern On.
 type Permission struct {
-	Actions []string `json:"actions"` // list, pull, push, delete, grant, administer
+	Actions []string `json:"actions"` // list, pull, push, delete, grant, metrics, administer
 	On      string   `json:"on"`
 	Within  string   `json:"within,omitempty"` // a second pattern that the repositories must match
 	Group   string   `json:"group,omitempty"`  // the group that has the role

@@ -123,6 +123,9 @@ func CheckBinding(b meta.Binding) error {
 	if roleActions(b.Role) == 0 {
 		return nameError(fmt.Sprintf("there is no role %q; there are %s", b.Role, roleNames()))
 	}
+	if b.Role == MetricsRole && b.On != "*" {
+		return nameError(fmt.Sprintf("the role %s is for the entire registry; grant it on '*', not on %q", b.Role, b.On))
+	}
 	switch b.Kind {
 	case meta.SubjectUser, meta.SubjectGroup, meta.SubjectToken:
 	default:

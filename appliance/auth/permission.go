@@ -81,7 +81,7 @@ func (p *Principal) Permissions() (all []Permission) {
 		all = p.owner.limit(all)
 	}
 	for i := range all {
-		all[i].Actions = p.usable(all[i].Actions)
+		all[i].Actions = p.usable(all[i].Actions, all[i].On)
 	}
 	slices.SortFunc(all, func(a, b Permission) int {
 		return cmp.Or(cmp.Compare(a.On, b.On), cmp.Compare(a.Within, b.Within), cmp.Compare(a.Group, b.Group),
@@ -97,6 +97,9 @@ func (p *Principal) Listable() (all []meta.NameRange) {
 		return []meta.NameRange{meta.GlobRange("*")}
 	}
 	for _, permission := range p.Permissions() {
+		if permission.Actions == Scrape {
+			continue
+		}
 		all = append(all, meta.GlobRange(permission.On))
 		if !strings.Contains(permission.On, "/") {
 			all = append(all, meta.GlobRange(permission.On+"/*"))
@@ -106,17 +109,20 @@ func (p *Principal) Listable() (all []meta.NameRange) {
 }
 
 // Throughout returns the actions that the principal may perform on all repositories that a pattern matches.
-func (p *Principal) Throughout(pattern string) Action { return p.usable(p.over(pattern)) }
+func (p *Principal) Throughout(pattern string) Action { return p.usable(p.over(pattern), pattern) }
 
-// usable returns actions without those that a role includes, but that have no effect for the principal.
-func (p *Principal) usable(actions Action) Action {
-	switch {
-	case p.granted("", false)&Administer != 0:
+// usable returns actions without those that a role includes, but that have no effect for the principal on a pattern.
+func (p *Principal) usable(actions Action, on string) Action {
+	if p.granted("", false)&Administer != 0 {
 		return actions
-	case p.IsUser():
-		return actions &^ (Administer | Scrape)
 	}
-	return actions &^ (Administer | Scrape | Delegate)
+	if on != "*" {
+		actions &^= Scrape
+	}
+	if !p.IsUser() {
+		actions &^= Delegate
+	}
+	return actions &^ Administer
 }
 
 // limit returns the parts of a personal token's permissions that its owner p has, too.
@@ -156,8 +162,11 @@ func (g *grants) permissions() (all []Permission) {
 	return all
 }
 
-// Verbs returns the names of the actions.
+// Verbs returns the names of the actions. The name administer includes the metrics.
 func (a Action) Verbs() (all []string) {
+	if a&Administer != 0 {
+		a &^= Scrape
+	}
 	for _, verb := range []struct {
 		action Action
 		name   string
@@ -167,6 +176,7 @@ func (a Action) Verbs() (all []string) {
 		{Push, "push"},
 		{Delete, "delete"},
 		{Delegate, "grant"},
+		{Scrape, "metrics"},
 		{Administer, "administer"},
 	} {
 		if a&verb.action != 0 {

@@ -13,10 +13,11 @@ import (
 func TestWhatEachRoleAllows(t *testing.T) {
 	w := newWorld(t)
 	want := map[string]string{
-		"cluster-admin": "pull push delete catalog administer", "registry-admin": "pull push delete catalog",
+		"cluster-admin": "pull push delete catalog administer metrics", "registry-admin": "pull push delete catalog",
 		"registry-editor": "pull push delete catalog", "registry-viewer": "pull catalog",
 		"system:image-builder": "pull push catalog", "system:image-pusher": "pull push catalog",
 		"system:image-puller": "pull catalog", "system:image-pruner": "delete catalog", "no-such-role": "",
+		"registry-monitoring": "metrics",
 	}
 	for _, r := range auth.Roles() {
 		if _, ok := want[r.Name]; !ok {
@@ -25,6 +26,7 @@ func TestWhatEachRoleAllows(t *testing.T) {
 	}
 	names := map[auth.Action]string{
 		auth.Pull: "pull", auth.Push: "push", auth.Delete: "delete", auth.Catalog: "catalog", auth.Administer: "administer",
+		auth.Scrape: "metrics",
 	}
 	for role, may := range want {
 		secret := w.made("user-of-" + strings.ReplaceAll(role, ":", "-"))
@@ -33,7 +35,7 @@ func TestWhatEachRoleAllows(t *testing.T) {
 		p := w.in(w.login(name, secret))
 		for action, word := range names {
 			repo := "team/app"
-			if action == auth.Administer {
+			if action == auth.Administer || action == auth.Scrape {
 				repo = ""
 			}
 			if got, want := p.Allow(t.Context(), action, repo) == nil, strings.Contains(may, word); got != want {

@@ -22,6 +22,9 @@ const (
 	everything = Pull | Push | Delete | Catalog | Administer | Scrape | Delegate
 )
 
+// MetricsRole is the role that only reads the metrics.
+const MetricsRole = "registry-monitoring"
+
 // A Role is a named set of actions.
 type Role struct {
 	Name    string
@@ -29,7 +32,7 @@ type Role struct {
 	Summary string // a description for users
 }
 
-// Roles returns all roles that can be granted, strongest first. The names and their permissions are those of OpenShift.
+// Roles returns all roles that can be granted, strongest first. The roles for images are those of OpenShift.
 func Roles() []Role {
 	const see = Pull | Catalog
 	return []Role{
@@ -41,6 +44,7 @@ func Roles() []Role {
 		{"system:image-pusher", see | Push, "pull, push"},
 		{"system:image-puller", see, "pull"},
 		{"system:image-pruner", Catalog | Delete, "list names, delete"},
+		{MetricsRole, Scrape, "read the metrics; only on *"},
 	}
 }
 

@@ -22,6 +22,7 @@ func actionsName(a auth.Action) string {
 		{auth.Pull | auth.Delete, "Pull and delete"},
 		{auth.Pull, "Pull"},
 		{auth.Delete, "Delete"},
+		{auth.Scrape, "Metrics"},
 	} {
 		if a&known.actions == known.actions {
 			return known.name
@@ -87,7 +88,7 @@ func (pr *pageRequest) teamRole(team string) string {
 		texts = append(texts, actionsName(entire))
 	}
 	for _, p := range pr.who.Permissions() {
-		if p.Touches(team) && p.Actions&^entire != 0 {
+		if p.Touches(team) && p.Actions&^(entire|auth.Scrape) != 0 {
 			texts = append(texts, permission(p).String())
 		}
 	}

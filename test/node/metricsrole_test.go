@@ -1,0 +1,46 @@
+package node_test
+
+import (
+	"net/http"
+	"testing"
+
+	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/meta"
+)
+
+func TestTheMetricsRoleReadsOnlyTheMetrics(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	n.putFiles("team/app", "1", "x", "private")
+	secret := n.robot("prometheus", auth.MetricsRole+" on *")
+	wantText(t, n.wantAs(http.StatusOK, secret, http.MethodGet, "/metrics", nil).body, "skerry_health_problems")
+	wantText(t, n.wantAs(http.StatusOK, secret, http.MethodGet, api.Prefix+"/whoami", nil).body, `["metrics"]`)
+	wantText(t, n.wantAs(http.StatusOK, secret, http.MethodGet, "/v2/_catalog", nil).body, `[]`)
+	for _, path := range []string{
+		api.Prefix + "/backup", api.Prefix + "/status", api.Prefix + "/users", "/v2/team/app/manifests/1",
+	} {
+		n.wantAs(http.StatusForbidden, secret, http.MethodGet, path, nil)
+	}
+	n.wantAs(http.StatusForbidden, n.robot("ci", "registry-admin on *"), http.MethodGet, "/metrics", nil)
+
+	narrow := api.Grant{Role: auth.MetricsRole, Kind: meta.SubjectToken, Subject: "ci", On: "team"}
+	wantText(t, n.client().Grant(t.Context(), narrow), "grant it on '*'")
+}
+
+func TestTheMetricsRoleNamesTheNodesThatIgnoreIt(t *testing.T) {
+	t.Parallel()
+	a, client := startJoinable(t, appliance.Config{})
+	older := meta.Node{Server: "old", Name: "old", Address: "127.0.0.1:1", Role: meta.RoleFull, Level: 15}
+	if _, err := a.Parts().Meta.PutNode(t.Context(), older, ""); err != nil {
+		t.Fatal(err)
+	}
+	url := client.Base + api.Prefix + "/tokens/prometheus?expires=never&on=*&role=" + auth.MetricsRole
+	resp, err := client.HTTP.Post(url, "application/json", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	wantText(t, resp.Header, "the node old ignores the role")
+}
