@@ -13,8 +13,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// barriers runs axe-core, and returns what it finds.
-const barriers = `axe.run(document, {resultTypes: ["violations"]}).then(r => r.violations.map(
+// barriers runs axe-core, and returns what it finds. The added rule demands that a label contains the visible text,
+// because users of voice control say that text.
+const barriers = `axe.run(document, {
+	resultTypes: ["violations"], rules: {"label-content-name-mismatch": {enabled: true}},
+}).then(r => r.violations.map(
 	v => v.id + ": " + v.help + v.nodes.map(n => "\n  " + n.html.slice(0, 300) + "\n  " + n.failureSummary).join("")))`
 
 func TestConsole(t *testing.T) {
@@ -29,6 +32,7 @@ func TestConsole(t *testing.T) {
 		{"every width", testEveryWidth},
 		{"forms", testForms},
 		{"pages", testPages},
+		{"history of a tag", testHistory},
 		{"manual pages", testManualPages},
 		{"manual without JavaScript", testManualWithoutJavaScript},
 		{"former links of the manual", testFormerLinks},
@@ -104,6 +108,19 @@ func testPages(t *testing.T, r *registry) {
 		{"absent", "/console/images/payments/ledger", mira, true},
 	} {
 		page.by.inspect(t, axe, page.name, page.path, page.missing)
+	}
+}
+
+// testHistory inspects a tag that has moved, because only its page has buttons to revert.
+func testHistory(t *testing.T, r *registry) {
+	for _, step := range []string{"COPY first /", "COPY second /"} {
+		r.push(image{"sensors/collector:moved", []string{"amd64"}, []layer{{step, 1000}}, ""})
+	}
+	admin := r.open()
+	admin.signIn(r.User, r.Password)
+	admin.inspect(t, axeCore(t), "history", "/console/images/sensors/collector:moved", false)
+	if text := get(admin, "read", chromedp.TextContent(chromedp.CSS("main"))); !strings.Contains(text, "Revert") {
+		t.Errorf("the page has no button to revert:\n%s", text)
 	}
 }
 
