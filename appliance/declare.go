@@ -35,9 +35,8 @@ func (a *Appliance) declareProblems() []problem.Problem {
 	return slices.Concat(a.directory.Problems(), a.joinFile.Problems(), a.syncer.Problems())
 }
 
-// ReloadObjects reads objects-dir and site-join-file again. It returns an error if the objects are not in force. It
-// needs a running appliance.
-func (a *Appliance) ReloadObjects(ctx context.Context) (*api.SyncSummary, error) {
-	a.joinFile.Reload()
-	return a.directory.Reload(ctx)
+// ReloadObjects reads objects-dir and site-join-file again, as [declare.Reload] describes. It needs a running
+// appliance.
+func (a *Appliance) ReloadObjects(ctx context.Context) (api.ReloadReport, error) {
+	return declare.Reload(ctx, a.directory, a.joinFile)
 }

@@ -346,6 +346,17 @@ type UndeleteRequest struct {
 type ReloadReport struct {
 	Changes []SettingChange `json:"changes"`
 	Objects *SyncSummary    `json:"objects,omitempty"` // absent without objects-dir, and while its sync waits
+
+	// ObjectsWaitFor is present while the sync of objects-dir waits for other nodes.
+	ObjectsWaitFor *AwaitedNodes `json:"objectsWaitFor,omitempty"`
+	// Unfinished has a sentence for each part of the reload that is not done. A wait for reachable nodes is not listed.
+	Unfinished []string `json:"unfinished,omitempty"`
+}
+
+// AwaitedNodes are the nodes that must reload the same files before objects-dir is synced.
+type AwaitedNodes struct {
+	Nodes       []string `json:"nodes"`
+	Unreachable []string `json:"unreachable,omitempty"` // those of Nodes that do not respond
 }
 
 // A SettingChange is a setting with its old and its new value.

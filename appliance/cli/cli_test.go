@@ -34,6 +34,7 @@ func TestScripts(t *testing.T) {
 			"serving":   serving,
 			"push":      push,
 			"paste":     paste,
+			"json":      printsJSON,
 			"uncomment": uncomment,
 			"wide":      wide,
 			"guide":     guide,

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"io"
 
 	"github.com/urfave/cli/v2"
@@ -20,7 +19,7 @@ func clockCommand() *cli.Command {
 			Description: "Run it if skerry status reports ClockBehind or ClockJumped, and you have checked the clock. Stored\n" +
 				"times in the future are reset to the present, and age-based rules and grace periods resume. The\n" +
 				"command deletes nothing.",
-			Flags:  cmdutil.ConnectFlags(),
+			Flags:  cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 			Action: acceptClock,
 		}},
 	}
@@ -41,6 +40,5 @@ func acceptClock(c *cli.Context) error {
 	if err := client.AcceptClock(c.Context); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(c.App.Writer, "The registry trusts the clock again.")
-	return err
+	return cmdutil.ShowDone(c, resultOf(c, "", "accepted"), "The registry trusts the clock again.")
 }

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/plain/human"
 )
@@ -28,7 +29,7 @@ func clusterCommand() *cli.Command {
 				Name: "secret", Usage: "create a cluster secret and print it", ArgsUsage: " ",
 				Description: "Nodes with the same cluster-secret and the same peers in skerry.yaml form a cluster without\n" +
 					"tokens. Keep the secret safe: a node can join with it and read all data.",
-				Action: clusterSecret,
+				Flags: []cli.Flag{cmdutil.OutputFlag()}, Action: clusterSecret,
 			},
 			{
 				Name: "digest", Usage: "print a digest of the metadata of this node", ArgsUsage: " ",
@@ -38,18 +39,18 @@ func clusterCommand() *cli.Command {
 			},
 			{
 				Name: "drain", Usage: "copy the blobs of a node to other nodes, so that it can be removed", ArgsUsage: "NODE",
-				Flags: cmdutil.ConnectFlags(), Action: clusterChange("NODE", clusterDrain),
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: clusterChange("NODE", clusterDrain),
 				BashComplete: completeNames(nodes),
 			},
 			{
 				Name: "activate", Usage: "use a drained node again", ArgsUsage: "NODE",
-				Flags: cmdutil.ConnectFlags(), Action: clusterChange("NODE", clusterActivate),
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: clusterChange("NODE", clusterActivate),
 				BashComplete: completeNames(nodes),
 			},
 			{
 				Name: "remove", Usage: "remove a node from the cluster permanently", ArgsUsage: "NODE",
 				Description: "A removed node cannot return with its old data directory. It can join again with an empty one.",
-				Flags: cmdutil.ConnectFlags(
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(),
 					&cli.BoolFlag{
 						Name:  "force",
 						Usage: "remove the node even if it has the only replica of some blobs; use this if its disk is lost",
@@ -71,7 +72,7 @@ func clusterTokenCommand() *cli.Command {
 				Description: "Keep the token secret: until it expires, a node can join with it and read all data. To join a\n" +
 					"node:\n" +
 					"   skerry serve --data DIR --join ADDRESS --token TOKEN",
-				Flags: cmdutil.ConnectFlags(
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(),
 					&cli.StringFlag{
 						Name: "expires", Value: "1h", Usage: "let the token expire after this `TIME`, for example 30m, 1h or 2d",
 					},
@@ -84,7 +85,7 @@ func clusterTokenCommand() *cli.Command {
 			},
 			{
 				Name: "delete", Usage: "revoke join tokens", ArgsUsage: "ID…",
-				Flags: cmdutil.ConnectFlags(), Action: clusterRevoke,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: clusterRevoke,
 			},
 		},
 	}
@@ -116,8 +117,8 @@ func clusterMembers(c *cli.Context) error {
 }
 
 func clusterSecret(c *cli.Context) error {
-	_, err := fmt.Fprintln(c.App.Writer, config.NewClusterSecret())
-	return err
+	r := changeResult{Result: api.ResultCreated, Secret: config.NewClusterSecret()}
+	return cmdutil.ShowText(c, r, r.Secret+"\n")
 }
 
 func clusterDigest(c *cli.Context) error {
@@ -199,8 +200,11 @@ func clusterInvite(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(c.App.Writer, token)
-	if err != nil || c.Bool("quiet") {
+	parsed, _ := peer.ParseToken(token) // the token of a newer version may have no known ID, but must be printed
+	r := resultOf(c, parsed.ID, api.ResultCreated)
+	r.Secret, r.Expires = token, expires.UTC().Truncate(time.Second)
+	err = cmdutil.ShowText(c, r, token+"\n")
+	if err != nil || c.Bool("quiet") || cmdutil.WantsData(c) {
 		return err
 	}
 	_, err = fmt.Fprintf(c.App.ErrWriter, "It expires %s. On the new node, with an address of this one:\n\n"+
@@ -250,22 +254,29 @@ func clusterRevoke(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return cmdutil.EachArg(c, func(id string) error {
-		return cmdutil.Succeeded(c, cmdutil.WithListHint(client.RevokeInvitation(c.Context, id), "cluster token list"),
-			"Revoked the join token %s.", id)
+	return deleteEach(c, "Revoked the join token %s.", func(r *changeResult) error {
+		return cmdutil.WithListHint(client.RevokeInvitation(c.Context, r.Name), "cluster token list")
 	})
 }
 
 func clusterDrain(c *cli.Context, client *api.Client, name string) error {
-	return cmdutil.Succeeded(c, client.DrainMember(c.Context, name, false),
+	if err := client.DrainMember(c.Context, name, false); err != nil {
+		return err
+	}
+	return cmdutil.ShowDone(c, resultOf(c, name, "draining"),
 		"Node %s is draining: the other nodes copy its blobs.", name)
 }
 
 func clusterActivate(c *cli.Context, client *api.Client, name string) error {
-	return cmdutil.Succeeded(c, client.DrainMember(c.Context, name, true), "Node %s is in use again.", name)
+	if err := client.DrainMember(c.Context, name, true); err != nil {
+		return err
+	}
+	return cmdutil.ShowDone(c, resultOf(c, name, "active"), "Node %s is in use again.", name)
 }
 
 func clusterRemove(c *cli.Context, client *api.Client, name string) error {
-	return cmdutil.Succeeded(c, client.RemoveMember(c.Context, name, c.Bool("force")),
-		"Removed node %s from the cluster.", name)
+	if err := client.RemoveMember(c.Context, name, c.Bool("force")); err != nil {
+		return err
+	}
+	return cmdutil.ShowDone(c, resultOf(c, name, "removed"), "Removed node %s from the cluster.", name)
 }

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"fmt"
-
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/cli/cmdutil"
@@ -14,7 +12,7 @@ func clusterClaimCommand() *cli.Command {
 		Description: "Run it if skerry status reports RegistryForked, after you have stopped all other copies. This\n" +
 			"registry then deletes in its bucket and its backup directories again. That includes the blobs and\n" +
 			"snapshots that only a copy needs.",
-		Flags: cmdutil.ConnectFlags(), Action: clusterClaim,
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: clusterClaim,
 	}
 }
 
@@ -26,7 +24,7 @@ func clusterClaim(c *cli.Context) error {
 	if err := client.Claim(c.Context); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(c.App.Writer, "This registry replaces its copies. Do not start them again.\n"+
-		"Run skerry check to find blobs that a copy has deleted, and then make a backup.")
-	return err
+	return cmdutil.ShowText(c, resultOf(c, "", "claimed"),
+		"This registry replaces its copies. Do not start them again.\n"+
+			"Run skerry check to find blobs that a copy has deleted, and then make a backup.\n")
 }

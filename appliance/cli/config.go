@@ -36,7 +36,7 @@ func configCommand() *cli.Command {
 					"reads the file that skerry serve reads. It also checks the files and addresses that the settings\n" +
 					"name, so run it on the machine of the node. As root, it checks them as the user of the\n" +
 					"registry, and against the sandbox of the systemd service. The registry does not have to run.",
-				Flags:  serveFlags(),
+				Flags:  append(serveFlags(), cmdutil.OutputFlag()),
 				Action: configValidate,
 			},
 			{
@@ -90,6 +90,12 @@ func configShow(c *cli.Context) error {
 	return cmdutil.Show(c, shown, conf.WriteRows)
 }
 
+// A validation is the result of skerry config validate.
+type validation struct {
+	Valid  bool     `json:"valid"`
+	Errors []string `json:"errors"`
+}
+
 func configValidate(c *cli.Context) error {
 	if c.NArg() > 1 {
 		return cmdutil.Usagef("%s takes at most one file", c.Command.FullName())
@@ -103,7 +109,11 @@ func configValidate(c *cli.Context) error {
 		err = conf.CheckMachine(c.Context, c.App.ErrWriter, err)
 	}
 	if errors.As(err, &mistakes) {
-		return settings.InvalidError{Mistakes: mistakes}
+		var result validation
+		for _, m := range mistakes {
+			result.Errors = append(result.Errors, m.Error())
+		}
+		return errors.Join(settings.InvalidError{Mistakes: mistakes}, cmdutil.ShowText(c, result, ""))
 	}
 	if err != nil {
 		return err
@@ -112,8 +122,7 @@ func configValidate(c *cli.Context) error {
 	if what == "" {
 		what = "no configuration file; the rest"
 	}
-	_, err = fmt.Fprintf(c.App.Writer, "%s: valid\n", what)
-	return err
+	return cmdutil.ShowDone(c, validation{Valid: true}, "%s: valid", what)
 }
 
 // referenceRow is one setting as the reference prints it.

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 
 	"github.com/urfave/cli/v2"
@@ -21,24 +20,24 @@ func contextCommand() *cli.Command {
 			},
 			{
 				Name: "show", Usage: "print the name of the current context", ArgsUsage: " ",
+				Flags: []cli.Flag{cmdutil.OutputFlag()},
 				Action: func(c *cli.Context) error {
 					all, err := cmdutil.ReadContexts()
 					if err != nil {
 						return err
 					}
-					_, err = fmt.Fprintln(c.App.Writer, all.CurrentName())
-					return err
+					return cmdutil.ShowText(c, map[string]string{"name": all.CurrentName()}, all.CurrentName()+"\n")
 				},
 			},
 			{
 				Name: "use", Usage: "make a context the current one", ArgsUsage: "NAME",
 				Description: "The context default is the registry on this machine. To use another context for one command,\n" +
 					"add --context NAME to it.",
-				Action: contextUse, BashComplete: completeContexts,
+				Flags: []cli.Flag{cmdutil.OutputFlag()}, Action: contextUse, BashComplete: completeContexts,
 			},
 			{
 				Name: "delete", Usage: "delete contexts and their credentials", ArgsUsage: "NAME…",
-				Action: contextDelete, BashComplete: completeContexts,
+				Flags: []cli.Flag{cmdutil.OutputFlag()}, Action: contextDelete, BashComplete: completeContexts,
 			},
 		},
 	}
@@ -90,7 +89,10 @@ func contextUse(c *cli.Context) error {
 	} else if _, err := all.Find(args[0]); err != nil {
 		return err
 	}
-	return cmdutil.Succeeded(c, all.Write(), "Commands now use the context %s.", args[0])
+	if err := all.Write(); err != nil {
+		return err
+	}
+	return cmdutil.ShowDone(c, resultOf(c, args[0], "current"), "Commands now use the context %s.", args[0])
 }
 
 func contextDelete(c *cli.Context) error {
@@ -98,11 +100,11 @@ func contextDelete(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return cmdutil.EachArg(c, func(name string) error {
-		if _, err := all.Find(name); err != nil {
+	return deleteEach(c, "Deleted the context %s.", func(r *changeResult) error {
+		if _, err := all.Find(r.Name); err != nil {
 			return err
 		}
-		all.Remove(name)
-		return cmdutil.Succeeded(c, all.Write(), "Deleted the context %s.", name)
+		all.Remove(r.Name)
+		return all.Write()
 	})
 }

@@ -30,14 +30,24 @@ func diagnoseCommand() *cli.Command {
 			"tokens and private keys are hidden, but names of images, users and hosts are not. If a node is\n" +
 			"unreachable, the command prints a warning and the archive has the reason. If no registry runs on --data,\n" +
 			"the archive is built from the files there.",
-		Flags:  cmdutil.ConnectFlags(),
+		Flags:  cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		Action: runDiagnose,
 	}
+}
+
+// A writtenArchive is the result of skerry diagnose.
+type writtenArchive struct {
+	File     string   `json:"file"`
+	Bytes    int64    `json:"bytes"`
+	Warnings []string `json:"warnings"` // about the parts that the archive lacks
 }
 
 func runDiagnose(c *cli.Context) error {
 	if c.NArg() > 1 {
 		return cmdutil.Usagef("%s takes at most one file", c.Command.FullName())
+	}
+	if c.Args().First() == "-" && cmdutil.WantsData(c) {
+		return cmdutil.Usagef("--output and the archive cannot share standard output; give a file instead of -")
 	}
 	if err := cmdutil.RejectTerminalOutput(c, c.Args().First()); err != nil {
 		return err
@@ -58,19 +68,20 @@ func runDiagnose(c *cli.Context) error {
 	if name == "" {
 		name = diagnoseFile(client.Base, time.Now())
 	}
+	problems, unreadable := diagnose.Problems(archive)
 	if name == "-" {
 		_, err = screen.Raw(c.App.Writer).Write(archive)
 	} else if err = durable.WriteInPlace(name, bytes.NewReader(archive), os.O_TRUNC, 0o600); err == nil {
-		_, err = fmt.Fprintf(c.App.Writer, "wrote %s, %s\n", name, human.Size(int64(len(archive))))
+		r := writtenArchive{File: name, Bytes: int64(len(archive)), Warnings: problems}
+		err = cmdutil.ShowDone(c, r, "wrote %s, %s", name, human.Size(r.Bytes))
 	}
 	if err != nil {
 		return err
 	}
-	problems, err := diagnose.Problems(archive)
 	for _, line := range problems {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: %s\n", line)
 	}
-	return err
+	return unreadable
 }
 
 // diagnoseFile returns the default name of an archive about the registry at a URL.

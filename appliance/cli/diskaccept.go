@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/daemon/settings"
@@ -36,8 +37,8 @@ func acceptDisk(c *cli.Context) error {
 	dir := filepath.Join(data, datadir.Storage)
 	disk, err := datadir.LookAtDisk(data)
 	if err == nil && disk.Known() {
-		_, _ = fmt.Fprintf(c.App.Writer, "%s is already this node's disk. Nothing was changed.\n", dir)
-		return nil
+		return cmdutil.ShowDone(c, resultOf(c, dir, api.ResultUnchanged),
+			"%s is already this node's disk. Nothing was changed.", dir)
 	}
 	if err == nil {
 		if err := confirmDisk(c, dir, disk); err != nil {
@@ -52,8 +53,8 @@ func acceptDisk(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("accept %s: %w", dir, err)
 	}
-	_, _ = fmt.Fprintf(c.App.Writer, "The registry uses %s from now on. skerry check lists missing blobs.\n", dir)
-	return nil
+	return cmdutil.ShowDone(c, resultOf(c, dir, "accepted"),
+		"The registry uses %s from now on. skerry check lists missing blobs.", dir)
 }
 
 // confirmDisk asks the user for confirmation, because the blobs on the old disk will count as lost.

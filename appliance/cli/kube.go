@@ -24,7 +24,7 @@ func kubeCommand() *cli.Command {
 			},
 			{
 				Name: "retry", Usage: "send rejected changes again, and restore tags that image streams lack", ArgsUsage: " ",
-				Flags: cmdutil.ConnectFlags(), Action: kubeRetry,
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: kubeRetry,
 			},
 			kubeCheckCommand(), kubeAdoptCommand(),
 		},
@@ -147,8 +147,8 @@ func kubeRetry(c *cli.Context) error {
 		return err
 	}
 	n, err := client.RetryStreams(c.Context)
-	if err == nil {
-		_, err = fmt.Fprintln(c.App.Writer, cmdutil.Count(n, "change"), "to send again")
+	if err != nil {
+		return err
 	}
-	return err
+	return cmdutil.ShowDone(c, map[string]any{"changes": n}, "%s to send again", cmdutil.Count(n, "change"))
 }

@@ -46,7 +46,7 @@ func userTest(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if isData(c) {
+	if cmdutil.WantsData(c) {
 		err = cmdutil.Show(c, r, nil)
 	} else {
 		_, err = io.WriteString(c.App.Writer, stepsText(r))
@@ -150,8 +150,11 @@ func userToLDAP(c *cli.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	err = cmdutil.NameNotFound(client.SetLDAP(c.Context, name, c.String("ldap")), "user", name, "user list")
-	return cmdutil.Succeeded(c, err, "%s now logs in with the password of %s.", name, c.String("ldap"))
+	if err := client.SetLDAP(c.Context, name, c.String("ldap")); err != nil {
+		return cmdutil.NameNotFound(err, "user", name, "user list")
+	}
+	return cmdutil.ShowDone(c, resultOf(c, name, api.ResultConfigured),
+		"%s now logs in with the password of %s.", name, c.String("ldap"))
 }
 
 // withoutOtherLogins leaves out the providers of an OAuth object that are no directories, and names them on standard

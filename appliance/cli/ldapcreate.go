@@ -93,14 +93,11 @@ func createLDAP(c *cli.Context) error {
 	} else if err != nil {
 		return err
 	}
-	if err == nil && !isData(c) {
+	if err == nil && !cmdutil.WantsData(c) {
 		applied = applied[len(applied)-1:]
 	}
 	return errors.Join(showApplied(c, applied), err)
 }
-
-// isData reports whether the output is for a program.
-func isData(c *cli.Context) bool { return c.String("output") == "json" || c.String("output") == "yaml" }
 
 // ldapInputs checks the flags, and reads the files that they name.
 func ldapInputs(c *cli.Context) (q api.LDAPTest, err error) {
@@ -195,7 +192,7 @@ func tryLDAP(c *cli.Context, client *api.Client, name string, q api.LDAPTest) (e
 		return err
 	}
 	out := c.App.Writer
-	if isData(c) {
+	if cmdutil.WantsData(c) {
 		out = c.App.ErrWriter
 	}
 	if _, err = io.WriteString(out, stepsText(r)); err == nil && r.Problem != "" {

@@ -46,6 +46,7 @@ func loginCommand() *cli.Command {
 				Usage: "trust the CA certificate in `FILE` (default: the CAs of the system, of podman and of docker)",
 			},
 			&cli.StringFlag{Name: "context", Usage: "store the credentials as context `NAME` (default: HOST[:PORT])"},
+			cmdutil.OutputFlag(),
 		},
 		Action: login,
 	}
@@ -58,6 +59,7 @@ func logoutCommand() *cli.Command {
 		ArgsUsage: "[CONTEXT]",
 		Description: "Deletes the context with its credentials. Without CONTEXT, this is the current one. The credentials\n" +
 			"of podman and docker are kept.",
+		Flags:        []cli.Flag{cmdutil.OutputFlag()},
 		Action:       logout,
 		BashComplete: completeContexts,
 	}
@@ -117,7 +119,7 @@ func login(c *cli.Context) error {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Commands use this registry now. To go back, run skerry context use %s.\n",
 			plain.Command((&cmdutil.Contexts{Current: current}).CurrentName()))
 	}
-	return nil
+	return cmdutil.ShowText(c, resultOf(c, r.Name, "current"), "")
 }
 
 // loginFailed adds a remedy to the error of the request that checks a login.
@@ -229,5 +231,8 @@ func logout(c *cli.Context) error {
 		return err
 	}
 	all.Remove(name)
-	return cmdutil.Succeeded(c, all.Write(), "Logged out of %s.", name)
+	if err := all.Write(); err != nil {
+		return err
+	}
+	return cmdutil.ShowDone(c, resultOf(c, name, api.ResultDeleted), "Logged out of %s.", name)
 }

@@ -317,7 +317,7 @@ func deleteCommand() *cli.Command {
 		ArgsUsage: "KIND NAME… | KIND/NAME…",
 		Description: "The objects config.imageregistry, imagepruner and image.config are reset to their defaults\n" +
 			"instead.",
-		Flags:        cmdutil.ConnectFlags(),
+		Flags:        cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		BashComplete: completeObjects(),
 		Action: func(c *cli.Context) error {
 			_, named, err := objectArgs(c)
@@ -331,29 +331,36 @@ func deleteCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			errs := make([]error, len(named))
-			for i, o := range named {
-				errs[i] = deleteObject(c, client, o)
-			}
-			return errors.Join(errs...)
+			return deleteObjects(c, client, named)
 		},
 	}
 }
 
-func deleteObject(c *cli.Context, client *api.Client, o objectRef) error {
-	o, err := withNamespace(c, client, o)
-	if err != nil {
-		return err
+// deleteObjects prints the deleted objects, even if others fail.
+func deleteObjects(c *cli.Context, client *api.Client, named []objectRef) error {
+	var deleted []api.Applied
+	var text strings.Builder
+	var errs []error
+	for _, given := range named {
+		o, err := withNamespace(c, client, given)
+		if err == nil {
+			err = client.DeleteObject(c.Context, api.ObjectName{Kind: o.kind.Name, Name: o.name})
+		}
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		object, words := o.kind.Short+"/"+o.name, "deleted"
+		if o.kind.Single() {
+			words = "reset to its defaults"
+		}
+		deleted = append(deleted, api.Applied{Object: object, Result: api.ResultDeleted})
+		cmdutil.Row(&text, object+" "+words)
 	}
-	if err := client.DeleteObject(c.Context, api.ObjectName{Kind: o.kind.Name, Name: o.name}); err != nil {
-		return err
+	if len(deleted) > 0 {
+		errs = append(errs, cmdutil.ShowText(c, deleted, text.String()))
 	}
-	result := "deleted"
-	if o.kind.Single() {
-		result = "reset to its defaults"
-	}
-	_, err = fmt.Fprintf(c.App.Writer, "%s/%s %s\n", o.kind.Short, o.name, result)
-	return err
+	return errors.Join(errs...)
 }
 
 func explainCommand() *cli.Command {

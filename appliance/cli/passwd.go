@@ -23,7 +23,7 @@ func passwdCommand() *cli.Command {
 		Description: "On a terminal, the command asks for the new password. With --generate, it creates a password and\n" +
 			"prints it once. Without a password flag, it also does so if its input or its output is not a terminal.\n" +
 			"An LDAP user becomes a local user.",
-		Flags: passwordFlags(
+		Flags: passwordFlags(cmdutil.OutputFlag(),
 			&cli.BoolFlag{Name: "generate", Usage: "create a random password, and print it once"},
 			&cli.StringFlag{Name: "ldap", Usage: "let the directory `NAME` check the password; tokens and roles are kept"},
 		),
@@ -70,7 +70,9 @@ func userPasswd(c *cli.Context) error {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Log in again with the new password: %s\n",
 			plain.Command("skerry", "login", strings.TrimPrefix(client.Base, "https://"), "--username", args[0]))
 	}
-	return tellSecret(c, made, "New password for "+args[0])
+	r := resultOf(c, args[0], api.ResultConfigured)
+	r.Password = made
+	return showSecret(c, r, "New password for "+args[0])
 }
 
 // renewLogin puts the new password into the contexts that have the login of client. It reports whether there was such a

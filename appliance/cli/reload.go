@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
@@ -14,7 +15,6 @@ import (
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/service"
-	"skerry.dev/skerry/appliance/plain"
 )
 
 func reloadCommand() *cli.Command {
@@ -24,9 +24,11 @@ func reloadCommand() *cli.Command {
 		ArgsUsage: " ",
 		Description: "Lists the changed settings: some take effect immediately, others need a restart. If the file has an\n" +
 			"error, no setting changes and the exit code is 1. In any case, the registry reopens the audit\n" +
-			"log and reads the certificate files again. If it cannot use them, it keeps the old ones, and the\n" +
-			"exit code is 3. It also syncs objects-dir; if that fails, the exit code is 1. If an empty\n" +
-			"subdirectory prevents pruning, it is 3. SIGHUP does the same without a report.",
+			"log and reads the certificate files again. It also reads site-join-file, and syncs objects-dir;\n" +
+			"if the sync fails, the exit code is 1. SIGHUP does the same without a report.\n" +
+			"The exit code is 3 if a part is not done: a file is unusable, the join fails, or the sync keeps\n" +
+			"an object, takes over 30 seconds or waits for an unreachable node. A wait for reachable nodes is\n" +
+			"normal until you have reloaded each of them.",
 		Flags:  cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		Action: reload,
 	}
@@ -45,9 +47,14 @@ func reload(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	problems := fileProblems(c, client)
+	r.Unfinished = append(r.Unfinished, problems...)
 	err = cmdutil.Show(c, r, func(w io.Writer) {
 		if r.Objects != nil {
 			cmdutil.Row(w, fmt.Sprintf("objects-dir: %d changed", r.Objects.Changed))
+		}
+		if r.ObjectsWaitFor != nil {
+			cmdutil.Row(w, "objects-dir: waits for "+strings.Join(r.ObjectsWaitFor.Nodes, ", "))
 		}
 		if len(r.Changes) == 0 {
 			cmdutil.Row(w, "nothing has changed in the settings")
@@ -65,11 +72,14 @@ func reload(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	err = fileProblems(c, client)
-	if r.Objects != nil && r.Objects.Withheld > 0 {
+	for _, text := range problems {
+		cmdutil.Row(c.App.ErrWriter, text)
+	}
+	withheld := r.Objects != nil && r.Objects.Withheld > 0 // version 1.5 does not list this as unfinished
+	if withheld || len(r.Unfinished) > 0 {
 		return cmdutil.ErrFound
 	}
-	return err
+	return nil
 }
 
 // signalService sends SIGHUP to the systemd service, if the command was meant for it. An error in the configuration
@@ -88,19 +98,17 @@ func signalService(c *cli.Context) {
 	}
 }
 
-// fileProblems prints the problems of the audit log and of the certificate files. It returns cmdutil.ErrFound if there
-// are any.
-func fileProblems(c *cli.Context, client *api.Client) error {
+// fileProblems returns the problems of the audit log and of the certificate files. A failed check is a problem (I15).
+func fileProblems(c *cli.Context, client *api.Client) (all []string) {
 	s, err := client.Status(c.Context)
 	if err != nil {
-		return nil //nolint:nilerr // the reload itself has succeeded
+		return []string{"cannot check the audit log and the certificate files: " + err.Error()}
 	}
 	if s.AuditError != "" {
-		_, _ = fmt.Fprintln(c.App.ErrWriter, "problem with the audit log:", plain.Line(s.AuditError))
-		err = cmdutil.ErrFound
+		all = append(all, "problem with the audit log: "+s.AuditError)
 	}
 	if unknown := s.Incomplete(); unknown != nil {
-		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: cannot check the certificate files:", plain.Line(unknown.Error()))
+		all = append(all, "cannot check the certificate files: "+unknown.Error())
 	}
 	var problems []string
 	if s.TLS.Mode != string(config.TLSACME) { // with ACME, the error is about the server and not about files
@@ -113,9 +121,8 @@ func fileProblems(c *cli.Context, client *api.Client) error {
 	}
 	for _, problem := range problems {
 		if problem != "" {
-			_, _ = fmt.Fprintln(c.App.ErrWriter, "problem with the certificate files:", plain.Line(problem))
-			err = cmdutil.ErrFound
+			all = append(all, "problem with the certificate files: "+problem)
 		}
 	}
-	return err
+	return all
 }

@@ -48,7 +48,7 @@ func roleCommand() *cli.Command {
 }
 
 func subjectFlags() []cli.Flag {
-	return cmdutil.ConnectFlags(
+	return cmdutil.ConnectFlags(cmdutil.OutputFlag(),
 		&cli.StringFlag{Name: "user", Usage: "for the user `NAME`: a local user, a client certificate or an OIDC user"},
 		&cli.StringFlag{Name: "group", Usage: "for the group `NAME`"},
 		&cli.StringFlag{Name: "token", Usage: "for the token `NAME`"},
@@ -81,6 +81,12 @@ func grantOf(c *cli.Context) (g api.Grant, err error) {
 	return g, nil
 }
 
+// A grantResult is the result of granting or revoking a role.
+type grantResult struct {
+	api.Grant
+	changeResult
+}
+
 func roleGrant(c *cli.Context) error {
 	g, err := grantOf(c)
 	if err != nil {
@@ -90,7 +96,14 @@ func roleGrant(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	err = cmdutil.Succeeded(c, client.Grant(c.Context, g), "Granted the role %s to %s.", g.Role, g.Subject)
+	result := api.ResultCreated
+	if cmdutil.WantsData(c) && isGranted(c, client, g) {
+		result = api.ResultUnchanged
+	}
+	if err := client.Grant(c.Context, g); err != nil {
+		return err
+	}
+	err = cmdutil.ShowDone(c, grantResult{g, resultOf(c, "", result)}, "Granted the role %s to %s.", g.Role, g.Subject)
 	if err != nil || g.Kind == meta.SubjectToken {
 		return err
 	}
@@ -103,6 +116,14 @@ func roleGrant(c *cli.Context) error {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, remark)
 	}
 	return nil // the role is granted, even if the accounts cannot be listed
+}
+
+// isGranted reports whether g is known to exist.
+func isGranted(c *cli.Context, client *api.Client, g api.Grant) bool {
+	all, err := client.Grants(c.Context)
+	return err == nil && slices.ContainsFunc(all, func(have api.Grant) bool {
+		return have.Role == g.Role && have.Kind == g.Kind && have.Subject == g.Subject && have.On == g.On
+	})
 }
 
 // withoutAccount says who gets the role of a name that no account has.
@@ -126,7 +147,10 @@ func roleRevoke(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return cmdutil.Succeeded(c, cmdutil.WithListHint(client.Revoke(c.Context, g), "role list"),
+	if err := client.Revoke(c.Context, g); err != nil {
+		return cmdutil.WithListHint(err, "role list")
+	}
+	return cmdutil.ShowDone(c, grantResult{g, resultOf(c, "", api.ResultDeleted)},
 		"Revoked the role %s from %s.", g.Role, g.Subject)
 }
 

@@ -1,12 +1,14 @@
 package cli_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/binary"
+	"encoding/json"
 	"encoding/pem"
 	"fmt"
 	"net"
@@ -42,6 +44,18 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	if got != want {
 		ts.Fatalf("%v: exit code %d, want %d", args[1:], got, want)
+	}
+}
+
+// printsJSON checks that the last command has printed one JSON value, whose compact form matches: json PATTERN.
+func printsJSON(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: json PATTERN")
+	}
+	var compact bytes.Buffer
+	ts.Check(json.Compact(&compact, []byte(ts.ReadFile("stdout"))))
+	if !regexp.MustCompile(args[0]).Match(compact.Bytes()) {
+		ts.Fatalf("%s does not match %s", &compact, args[0])
 	}
 }
 

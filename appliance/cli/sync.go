@@ -163,7 +163,7 @@ func withFiles(command *cli.Command) *cli.Command {
 	byName := command.Action
 	command.ArgsUsage += " | -f FILE"
 	command.Description += "\nWith -f, the guards of skerry apply --prune apply. If an object is kept, the exit code is 3."
-	command.Flags = cmdutil.ConnectFlags(append(fileFlags(), pruneKindFlag(),
+	command.Flags = cmdutil.ConnectFlags(append(fileFlags(), pruneKindFlag(), cmdutil.OutputFlag(),
 		&cli.BoolFlag{Name: "dry-run", Usage: "with -f: show what would be deleted, but change nothing"})...)
 	command.Action = func(c *cli.Context) error {
 		if c.IsSet("filename") {
@@ -240,7 +240,8 @@ func exportCommand() *cli.Command {
 		Name:  "export",
 		Usage: "print all objects, users, tokens, roles and tag rules",
 		Description: "skerry apply reads the output, also on another registry. The output has no images, no personal\n" +
-			"tokens, no LDAP accounts, and no objects that a Kubernetes cluster owns.",
+			"tokens, no LDAP accounts, and no objects that a Kubernetes cluster owns. If it lacks a disabled\n" +
+			"user, the exit code is 3.",
 		Flags: cmdutil.ConnectFlags(
 			&cli.BoolFlag{Name: "show-secrets", Usage: "include secret values and hashes; the registry logs this"},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "yaml", Usage: "use this `FORMAT`: yaml or json"},
@@ -266,9 +267,14 @@ func export(c *cli.Context) error {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: not exported:", sentence)
 	}
 	if format == "json" {
-		return cmdutil.Show(c, map[string]any{"apiVersion": "v1", "kind": "List", "items": e.Items}, nil)
+		err = cmdutil.Show(c, map[string]any{"apiVersion": "v1", "kind": "List", "items": e.Items}, nil)
+	} else {
+		err = printDocuments(c.App.Writer, e.Items...)
 	}
-	return printDocuments(c.App.Writer, e.Items...)
+	if err == nil && len(e.Omitted) > 0 {
+		return cmdutil.ErrFound
+	}
+	return err
 }
 
 // printDocuments prints JSON documents as a YAML stream. Each begins with a marker, so that outputs can be joined.

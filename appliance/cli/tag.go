@@ -41,11 +41,12 @@ func tagCommand() *cli.Command {
 					"The rule of a namespace's administrator belongs to that namespace. Other rules are central.",
 				Flags: cmdutil.ConnectFlags(
 					&cli.StringFlag{Name: "except", Usage: "do not protect tags that match `PATTERN`"}, ruleOwnerFlag(),
+					cmdutil.OutputFlag(),
 				), Action: tagProtect,
 			},
 			{
 				Name: "unprotect", Usage: "delete the rule with these patterns", ArgsUsage: "REPOSITORIES TAGS",
-				Flags: cmdutil.ConnectFlags(ruleOwnerFlag()), Action: tagUnprotect,
+				Flags: cmdutil.ConnectFlags(ruleOwnerFlag(), cmdutil.OutputFlag()), Action: tagUnprotect,
 			},
 		},
 	}

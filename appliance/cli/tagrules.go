@@ -63,6 +63,16 @@ func tagRules(c *cli.Context) error {
 	})
 }
 
+// A tagRuleResult is the result of setting or deleting a tag rule.
+type tagRuleResult struct {
+	changeResult
+
+	Repositories string `json:"repositories"`
+	Tags         string `json:"tags"`
+	Except       string `json:"except,omitempty"`
+	Namespace    string `json:"namespace,omitempty"` // the owner; "" for a central rule
+}
+
 func tagProtect(c *cli.Context) error {
 	args, err := cmdutil.WantArgs(c, "REPOSITORIES", "TAGS")
 	if err != nil {
@@ -86,13 +96,24 @@ func tagProtect(c *cli.Context) error {
 		before = slices.Clone(rules)
 		return append(slices.DeleteFunc(rules, same), rule), nil
 	})
-	if err := cmdutil.Succeeded(c, err, "Protected %s.", protectedTags(rule)); err != nil {
+	if err != nil {
 		return err
+	}
+	var text strings.Builder
+	cmdutil.Row(&text, "Protected "+protectedTags(rule)+".")
+	result := api.ResultCreated
+	if slices.Contains(before, rule) {
+		result = api.ResultUnchanged
 	}
 	for _, old := range before {
 		if same(old) && old != rule {
-			cmdutil.Row(c.App.Writer, "This replaces the rule for "+protectedTags(old)+" ("+ownerText(owner)+").")
+			result = api.ResultConfigured
+			cmdutil.Row(&text, "This replaces the rule for "+protectedTags(old)+" ("+ownerText(owner)+").")
 		}
+	}
+	r := tagRuleResult{resultOf(c, "", result), rule.Repositories, rule.Tags, rule.Except, owner}
+	if err := cmdutil.ShowText(c, r, text.String()); err != nil {
+		return err
 	}
 	return errors.Join(noteOtherOwner(c, ownersOf(visible, same), owner), noteUnmatched(c, client, args[0]))
 }
@@ -149,7 +170,11 @@ func tagUnprotect(c *cli.Context) error {
 		}
 		return slices.DeleteFunc(rules, same), nil
 	})
-	err = cmdutil.Succeeded(c, err, "Removed the rule for the tags %s in %s (%s).", args[1], args[0], ownerText(owner))
+	if err != nil {
+		return err
+	}
+	r := tagRuleResult{resultOf(c, "", api.ResultDeleted), args[0], args[1], "", owner}
+	err = cmdutil.ShowDone(c, r, "Removed the rule for the tags %s in %s (%s).", args[1], args[0], ownerText(owner))
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"time"
@@ -28,7 +29,7 @@ func tokenCommand() *cli.Command {
 					"Every user of this registry can create personal tokens, which are called USER/NAME. Such a\n" +
 					"token never has more permissions than its owner. Administrators of a namespace can create\n" +
 					"tokens for it, which are called NAMESPACE/NAME.",
-				Flags: cmdutil.ConnectFlags(
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(),
 					&cli.StringFlag{
 						Name: "expires", Value: "90d", Usage: "let the token expire after this `TIME`: for example 90d, 12h or never",
 					},
@@ -45,6 +46,10 @@ func tokenCommand() *cli.Command {
 					&cli.StringFlag{
 						Name: "expires", Value: "90d", Usage: "let the token expire at this `TIME`: for example 2030-01-31, 90d or never",
 					},
+					&cli.StringFlag{
+						Name: "output", Aliases: []string{"o"}, Value: "yaml",
+						Usage: "use this `FORMAT`: yaml for the object, or json for both the secret and the object",
+					},
 				}, Action: tokenGenerate,
 			},
 			{
@@ -57,11 +62,11 @@ func tokenCommand() *cli.Command {
 				Description: "The old secret stops working immediately. The token keeps its roles, and its lifetime starts\n" +
 					"again. If a file declares the token, the next sync keeps the secret, but restores the file's expiry.\n" +
 					"The first secret of a token from Harbor keeps the robot's expiry.",
-				Flags: cmdutil.ConnectFlags(), Action: tokenRenew, BashComplete: completeNames(tokens),
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: tokenRenew, BashComplete: completeNames(tokens),
 			},
 			{
 				Name: "delete", Usage: "delete tokens and revoke their access immediately", ArgsUsage: "NAME…",
-				Flags: cmdutil.ConnectFlags(), Action: tokenDelete, BashComplete: completeNames(tokens),
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: tokenDelete, BashComplete: completeNames(tokens),
 			},
 		},
 	}
@@ -86,7 +91,9 @@ func tokenCreate(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return tellSecret(c, secret, "Secret for "+args[0])
+	r := resultOf(c, args[0], api.ResultCreated)
+	r.Secret, r.Expires = secret, expires.UTC().Truncate(time.Second)
+	return showSecret(c, r, "Secret for "+args[0])
 }
 
 func tokenRenew(c *cli.Context) error {
@@ -102,7 +109,16 @@ func tokenRenew(c *cli.Context) error {
 	if err != nil {
 		return cmdutil.NameNotFound(err, "token", args[0], "token list")
 	}
-	return tellSecret(c, secret, "New secret for "+args[0])
+	r := resultOf(c, args[0], "renewed")
+	r.Secret = secret
+	return showSecret(c, r, "New secret for "+args[0])
+}
+
+// A generatedToken is the result of skerry token generate -o json.
+type generatedToken struct {
+	Name     string          `json:"name"`
+	Secret   string          `json:"secret"`
+	Document json.RawMessage `json:"document"`
 }
 
 func tokenGenerate(c *cli.Context) error {
@@ -112,6 +128,9 @@ func tokenGenerate(c *cli.Context) error {
 	}
 	if err := auth.CheckName(args[0]); err != nil {
 		return cmdutil.Usage(err)
+	}
+	if !cmdutil.WantsData(c) {
+		return cmdutil.Usagef("output format %q: expected yaml or json", c.String("output"))
 	}
 	spec := resource.TokenSpec{Expires: c.String("expires")}
 	if _, err := spec.Expiry(); err != nil {
@@ -128,6 +147,9 @@ func tokenGenerate(c *cli.Context) error {
 	doc, err := kind.ViewDocument("", args[0], spec)
 	if err != nil {
 		return err
+	}
+	if c.String("output") == "json" {
+		return cmdutil.Show(c, generatedToken{Name: args[0], Secret: secret, Document: doc}, nil)
 	}
 	_, err = fmt.Fprintf(c.App.ErrWriter, "Secret for %s (it will not be shown again):\n%s\n", args[0], secret)
 	if err != nil {
@@ -178,8 +200,7 @@ func tokenDelete(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return cmdutil.EachArg(c, func(name string) error {
-		err := cmdutil.NameNotFound(client.DeleteToken(c.Context, name), "token", name, "token list")
-		return cmdutil.Succeeded(c, err, "Deleted the token %s.", name)
+	return deleteEach(c, "Deleted the token %s.", func(r *changeResult) error {
+		return cmdutil.NameNotFound(client.DeleteToken(c.Context, r.Name), "token", r.Name, "token list")
 	})
 }

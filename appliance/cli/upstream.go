@@ -201,7 +201,7 @@ func setUpUpstream(c *cli.Context, q api.UpstreamSetup) error {
 		return fmt.Errorf("%s\nNothing was stored. To store the settings anyway, add --skip-test", failedTest(r, "use"))
 	}
 	for i, a := range r.Applied {
-		if strings.HasPrefix(a.Object, "configmap/") && !isData(c) {
+		if strings.HasPrefix(a.Object, "configmap/") && !cmdutil.WantsData(c) {
 			r.Applied[i].Changes = nil // entire certificates
 		}
 	}

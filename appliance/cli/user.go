@@ -29,7 +29,7 @@ func userCommand() *cli.Command {
 				Description: "Without a password flag, the command creates a password and prints it once. A new user has\n" +
 					"no permissions until you grant a role to it or to one of its groups (skerry role grant), or\n" +
 					"use --admin.",
-				Flags: passwordFlags(
+				Flags: passwordFlags(cmdutil.OutputFlag(),
 					&cli.BoolFlag{Name: "admin", Usage: "give the user all permissions"},
 					&cli.StringSliceFlag{Name: "group", Usage: "add the user to `GROUP` (repeatable)"},
 				), Action: userAdd,
@@ -48,7 +48,7 @@ func userCommand() *cli.Command {
 				Name: "delete", Usage: "delete users and their granted roles", ArgsUsage: "NAME…",
 				Description: "The command also revokes their personal tokens and join tokens. It lists other credentials that\n" +
 					"they created, which keep working.",
-				Flags: cmdutil.ConnectFlags(), Action: userDelete, BashComplete: completeNames(accounts),
+				Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: userDelete, BashComplete: completeNames(accounts),
 			},
 		},
 	}
@@ -110,17 +110,6 @@ func readSecret(from io.Reader) (string, error) {
 	return password, nil
 }
 
-// tellSecret prints a generated secret, unless it is empty. Only the secret goes to standard output, so that a script
-// can capture it.
-func tellSecret(c *cli.Context, secret, what string) error {
-	if secret == "" {
-		return nil
-	}
-	_, _ = fmt.Fprintf(c.App.ErrWriter, "%s (it will not be shown again):\n", what)
-	_, err := fmt.Fprintln(c.App.Writer, secret)
-	return err
-}
-
 func userAdd(c *cli.Context) error {
 	args, err := cmdutil.WantArgs(c, "NAME")
 	if err != nil {
@@ -144,7 +133,9 @@ func userAdd(c *cli.Context) error {
 	if made == "" { // standard output is only for a password
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Created the user %s.\n", args[0])
 	}
-	return tellSecret(c, made, "Password for "+args[0])
+	r := resultOf(c, args[0], api.ResultCreated)
+	r.Password = made
+	return showSecret(c, r, "Password for "+args[0])
 }
 
 func userList(c *cli.Context) error {
@@ -184,14 +175,13 @@ func userDelete(c *cli.Context) error {
 		return err
 	}
 	users, _ := client.Users(c.Context) // only for a warning, which must not prevent the deletion
-	return cmdutil.EachArg(c, func(name string) error {
-		deleted, err := client.DeleteUser(c.Context, name)
-		err = cmdutil.NameNotFound(err, "user", name, "user list")
-		tellWithdrawal(c, deleted.Revoked, deleted.Warnings)
-		if err == nil && slices.ContainsFunc(users, func(u api.User) bool { return u.Name == name && u.LDAP != "" }) {
-			cmdutil.Row(c.App.ErrWriter, "Warning: "+name+
-				" can log in again if the directory allows it. Disable the user there.")
+	return deleteEach(c, "Deleted the user %s.", func(r *changeResult) error {
+		deleted, err := client.DeleteUser(c.Context, r.Name)
+		r.Revoked, r.Warnings = deleted.Revoked, deleted.Warnings
+		if err == nil && slices.ContainsFunc(users, func(u api.User) bool { return u.Name == r.Name && u.LDAP != "" }) {
+			r.Warnings = append(r.Warnings, r.Name+" can log in again if the directory allows it. Disable the user there.")
 		}
-		return cmdutil.Succeeded(c, err, "Deleted the user %s.", name)
+		tellWithdrawal(c, r.Revoked, r.Warnings)
+		return cmdutil.NameNotFound(err, "user", r.Name, "user list")
 	})
 }

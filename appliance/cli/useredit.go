@@ -19,7 +19,7 @@ func userEditCommand() *cli.Command {
 			"Disabling or demoting revokes the user's join tokens, and lists other credentials that remain.\n" +
 			"A user of an OIDC issuer has no account, and can only be disabled:\n" +
 			"   skerry user edit oidc/dex:ann@example.org --disable",
-		Flags: cmdutil.ConnectFlags(
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag(),
 			&cli.StringSliceFlag{Name: "add-group", Usage: "add the user to `GROUP` (repeatable)"},
 			&cli.StringSliceFlag{Name: "remove-group", Usage: "remove the user from `GROUP` (repeatable)"},
 			&cli.BoolFlag{Name: "admin", Usage: "give the user all permissions; --admin=false revokes them"},
@@ -70,10 +70,13 @@ func userEdit(c *cli.Context) error {
 		return err
 	}
 	tellWithdrawal(c, edited.Revoked, edited.Warnings)
+	r := resultOf(c, args[0], api.ResultConfigured)
+	r.Revoked, r.Warnings = edited.Revoked, append(r.Warnings, edited.Warnings...)
 	if !edited.Changed {
-		return cmdutil.Succeeded(c, nil, "The user %s is unchanged.", args[0])
+		r.Result = api.ResultUnchanged
+		return cmdutil.ShowDone(c, r, "The user %s is unchanged.", args[0])
 	}
-	return cmdutil.Succeeded(c, nil, "Changed the user %s.", args[0])
+	return cmdutil.ShowDone(c, r, "Changed the user %s.", args[0])
 }
 
 // tellWithdrawal prints which credentials of a user were revoked, and which remain.

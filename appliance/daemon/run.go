@@ -254,10 +254,12 @@ func (p *process) reload(ctx context.Context) (api.ReloadReport, error) {
 	}
 	p.pending.set(problem.RestartNeeded.If(strings.Join(waiting, ", ")))
 	p.log.InfoContext(ctx, "reloaded", "file", next.File, "changes", len(changes))
-	if report.Objects, err = p.appliance.ReloadObjects(ctx); err != nil {
+	synced, err := p.appliance.ReloadObjects(ctx)
+	if err != nil {
 		return report, fmt.Errorf("%w: the settings are reloaded, but objects-dir is not synced: %w", api.ErrInvalid, err)
 	}
-	return report, nil
+	synced.Changes = report.Changes
+	return synced, nil
 }
 
 // describe returns the settings in force and the recent log lines. It never waits for a reload or a reopening.

@@ -24,8 +24,6 @@ const (
 	// directorySet is the set of the objects from objects-dir.
 	directorySet = "directory"
 
-	// reloadWait is how long a reload waits for its sync. After that, the sync continues alone.
-	reloadWait = 30 * time.Second
 	// startWait is how long a single node delays its first requests for a sync.
 	startWait = 2 * time.Second
 )
@@ -46,6 +44,9 @@ type roundResult struct {
 	settled bool             // nothing remains to do before a reload
 	summary *api.SyncSummary // nil unless the files are synced
 	err     error
+
+	awaited    []string // the nodes that have other files, if the sync waits for them
+	unfinished []string // the parts of a sync that are not in effect yet
 }
 
 // NewDirectory returns a Directory. It reads nothing before [Directory.Run].
@@ -181,19 +182,20 @@ func (d *Directory) round(ctx context.Context, files directoryFiles) roundResult
 	}
 	current := d.confirm(ctx) == nil // otherwise this node may have missed a manual sync
 	r := d.newRun(files.request)
-	due, done, err := d.due(files.digest)
-	if due {
+	ctx = outcome.WithWarnings(ctx)
+	state, err := d.stateOf(files.digest)
+	if state.due {
 		err = d.locked(ctx, func(ctx context.Context) (err error) {
-			if due, done, err = d.due(files.digest); !due { // another node may have been faster
+			if state, err = d.stateOf(files.digest); !state.due { // another node may have been faster
 				return err
 			}
 			return d.syncFiles(ctx, r)
 		})
 	}
-	if (due || done && current) && (err == nil || errors.Is(err, errRevoked)) {
-		return roundResult{settled: true, summary: &r.summary, err: err}
+	if (state.due || state.done && current) && (err == nil || errors.Is(err, errRevoked)) {
+		return roundResult{settled: true, summary: &r.summary, err: err, unfinished: outcome.Unfinished(ctx)}
 	}
-	return roundResult{err: err}
+	return roundResult{err: err, awaited: state.awaited}
 }
 
 // newRun returns a request of the node itself.
@@ -203,20 +205,32 @@ func (d *Directory) newRun(q api.SyncRequest) *syncRun {
 	}
 }
 
-// due reports whether all nodes have the files with this digest, and no sync has completed them. done is true if one
-// has.
-func (d *Directory) due(sum string) (due, done bool, err error) {
+// A filesState tells how far the cluster is with one version of the files.
+type filesState struct {
+	done    bool     // a sync has completed the files
+	due     bool     // no sync has, and all nodes have the files
+	awaited []string // otherwise the sorted names of the nodes that have other files
+}
+
+// stateOf returns the state of the files with this digest.
+func (d *Directory) stateOf(sum string) (state filesState, err error) {
 	var last syncRecord
 	if err := syncedKind.Load(d.Meta.DB, "", directorySet, &last); err != nil || last.Digest == sum {
-		return false, err == nil, err
+		return filesState{done: err == nil}, err
 	}
 	votes, err := d.votes()
-	return err == nil && len(votes) == 1 && votes[sum] != nil, false, err
+	for other, nodes := range votes {
+		if other != sum {
+			state.awaited = append(state.awaited, nodes...)
+		}
+	}
+	slices.Sort(state.awaited)
+	state.due = len(votes) == 1 && votes[sum] != nil
+	return state, err
 }
 
 // syncFiles syncs the set. The caller must hold the lock.
 func (d *Directory) syncFiles(ctx context.Context, r *syncRun) error {
-	ctx = outcome.WithWarnings(ctx)
 	items, err := itemsOf(r.SyncRequest)
 	if err != nil {
 		return err
@@ -253,41 +267,13 @@ func (d *Directory) AwaitStart(ctx context.Context) {
 	}
 }
 
-// Reload reads the directory again, and returns the result of the sync. If the sync takes long or waits for other
-// nodes, Reload returns no summary and adds a warning to ctx.
-func (d *Directory) Reload(ctx context.Context) (*api.SyncSummary, error) {
-	limited, cancel := context.WithTimeout(ctx, reloadWait)
-	defer cancel()
-	reply := make(chan roundResult, 1)
-	select {
-	case d.reloads <- reply:
-	case <-limited.Done(): // an earlier reload still waits, and reads the files later
-	}
-	if d.live.Now().ObjectsDir == "" {
-		return nil, nil
-	}
-	select {
-	case result := <-reply:
-		if result.err != nil {
-			return nil, errors.New(textOf(result.err))
-		}
-		for _, p := range append(d.Problems(), d.keptMembers()...) {
-			outcome.Warn(ctx, p.Title+" "+p.Text)
-		}
-		return result.summary, nil
-	case <-limited.Done():
-		outcome.Warn(ctx, "the sync of objects-dir continues; skerry status shows a failure")
-		return nil, nil
-	}
-}
-
 // Problems returns why the registry does not follow the directory.
 func (d *Directory) Problems() (all []problem.Problem) {
 	votes, err := d.votes()
 	var last syncRecord
 	err = errors.Join(err, syncedKind.Load(d.Meta.DB, "", directorySet, &last))
 	own := d.documents.Load()
-	syncedByHand := own != nil && *own == last.Manual
+	syncedByHand := d.syncedByHand(last)
 	if text := d.failure.Load(); text != nil && !syncedByHand {
 		all = append(all, d.failureProblem(*text))
 	} else if last.Refused != "" && own != nil {
@@ -314,6 +300,12 @@ func (d *Directory) Problems() (all []problem.Problem) {
 		}
 	}
 	return limited(all)
+}
+
+// syncedByHand reports whether the last sync was a skerry apply with the same objects as this node's files.
+func (d *Directory) syncedByHand(last syncRecord) bool {
+	own := d.documents.Load()
+	return own != nil && *own == last.Manual
 }
 
 func (d *Directory) failureProblem(text string) problem.Problem {

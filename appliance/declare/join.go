@@ -40,21 +40,23 @@ type JoinFile struct {
 	centre Centre
 	joined func() bool // reports whether the registry is a site
 
-	reloads chan struct{}
+	reloads chan chan error // each gets the result of its attempt
 	failure atomic.Pointer[string]
 }
 
 // NewJoinFile returns a JoinFile. It reads nothing before [JoinFile.Run].
 func NewJoinFile(s *Syncer, live *config.Live, centre Centre, joined func() bool) *JoinFile {
-	return &JoinFile{syncer: s, live: live, centre: centre, joined: joined, reloads: make(chan struct{}, 1)}
+	return &JoinFile{syncer: s, live: live, centre: centre, joined: joined, reloads: make(chan chan error, 1)}
 }
 
 // Run tries to join until that succeeds, and again after each reload, until ctx ends. Each attempt reads the file,
 // because the file may come after the start.
 func (j *JoinFile) Run(ctx context.Context) error {
+	var reply chan error
 	for retry := (backoff{}); ; {
 		var again <-chan time.Time
-		if err := j.join(ctx); err == nil || ctx.Err() != nil {
+		err := j.join(ctx)
+		if err == nil || ctx.Err() != nil {
 			j.failure.Store(nil)
 		} else {
 			text := textOf(err)
@@ -64,20 +66,16 @@ func (j *JoinFile) Run(ctx context.Context) error {
 			again = time.After(retry.next(err))
 		}
 		select {
+		case reply <- err:
+		default: // no reload waits
+		}
+		select {
 		case <-ctx.Done():
 			return nil
 		case <-again:
-		case <-j.reloads:
+		case reply = <-j.reloads:
 			retry = backoff{}
 		}
-	}
-}
-
-// Reload starts a new attempt, and does not wait for it.
-func (j *JoinFile) Reload() {
-	select {
-	case j.reloads <- struct{}{}:
-	default: // an attempt is pending already
 	}
 }
 

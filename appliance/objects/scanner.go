@@ -138,6 +138,7 @@ func (o *Objects) syncGate(ctx context.Context, k resource.Kind) {
 		return
 	}
 	if err := admission.SyncGate(ctx, o.Meta); err != nil {
-		outcome.Warn(ctx, "the change of the gate is not in effect yet, and is retried; see skerry status: "+err.Error())
+		outcome.WarnUnfinished(ctx,
+			"the change of the gate is not in effect yet, and is retried; see skerry status: "+err.Error())
 	}
 }

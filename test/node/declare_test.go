@@ -451,7 +451,9 @@ func TestADirectoryIsSyncedOnlyWhenItChanges(t *testing.T) {
 	}
 
 	writeObjects(t, cfg.ObjectsDir, viewDoc("Namespace", "team", "title: Team"))
-	n.reloadObjects()
+	for range 2 { // the second reload has nothing to sync
+		wantText(t, both(n.a.ReloadObjects(t.Context())), "do not follow objects-dir: tagrule/")
+	}
 	n.logsIn("ann", ann, false)
 	awaitProblem(t, n.client(), problem.ObjectsLeftAlone, "--prune-kind tagrule")
 	n.noError(n.client().ChangeTagRules(t.Context(), func([]meta.TagRule) ([]meta.TagRule, error) { return nil, nil }))
@@ -470,15 +472,17 @@ func TestADirectoryWaitsUntilAllNodesAgree(t *testing.T) {
 		teams, err := c.Teams(t.Context())
 		return fmt.Sprint(teams, err)
 	}
-	reload := func(node int, text string) {
+	reload := func(node int, text string) api.ReloadReport {
 		writeObjects(t, dirs[node], title(text))
-		if _, err := nodes[node].ReloadObjects(t.Context()); err != nil {
-			t.Fatal(err)
+		report, err := nodes[node].ReloadObjects(t.Context())
+		if err != nil || len(report.Unfinished) > 0 {
+			t.Fatal(report.Unfinished, err)
 		}
+		return report
 	}
 	reload(0, "first")
 	reload(1, "first")
-	reload(0, "second")
+	wantText(t, reload(0, "second").ObjectsWaitFor, "[n1]")
 	awaitProblem(t, c, problem.ObjectsDirDiffers, "[n0] and [n1]")
 	if !strings.Contains(stored(), "first") {
 		t.Errorf("while the nodes differ: %s", stored())
@@ -508,7 +512,7 @@ func TestASiteJoinsOnceWithItsFile(t *testing.T) {
 
 	// The problem shows when the node has read the file again.
 	site.noError(os.WriteFile(cfg.SiteJoinFile, nil, 0o600))
-	site.reloadObjects()
+	wantText(t, both(site.a.ReloadObjects(t.Context())), "cannot join with site-join-file")
 	awaitProblem(t, site.client(), problem.SiteJoinFails, "expected the URL")
 	site.noError(os.WriteFile(cfg.SiteJoinFile, []byte("skerry site join "+centre.url+" "+token.Token), 0o600))
 	site.reloadObjects()

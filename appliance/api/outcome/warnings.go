@@ -3,6 +3,7 @@ package outcome
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -11,6 +12,9 @@ const WarningHeader = "Skerry-Warning"
 
 // warningsMax limits the warnings of one request or command.
 const warningsMax = 16
+
+// unfinishedPrefix marks the warnings of [WarnUnfinished]. Commands of other versions read it, so it must not change.
+const unfinishedPrefix = "not finished: "
 
 type warnings struct {
 	mu    sync.Mutex // guards texts
@@ -34,7 +38,8 @@ func Warn(ctx context.Context, texts ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, text := range texts {
-		if len(w.texts) < warningsMax && !slices.Contains(w.texts, text) {
+		decidesExit := isUnfinished(text) && !slices.ContainsFunc(w.texts, isUnfinished)
+		if (len(w.texts) < warningsMax || decidesExit) && !slices.Contains(w.texts, text) {
 			w.texts = append(w.texts, text)
 		}
 	}
@@ -50,3 +55,18 @@ func Warnings(ctx context.Context) []string {
 	defer w.mu.Unlock()
 	return slices.Clone(w.texts)
 }
+
+// WarnUnfinished adds a warning that a part of the requested work is not done. The command then exits with 3 (I12).
+func WarnUnfinished(ctx context.Context, text string) { Warn(ctx, unfinishedPrefix+text) }
+
+// Unfinished returns the texts of [WarnUnfinished] that ctx has collected so far.
+func Unfinished(ctx context.Context) (all []string) {
+	for _, warning := range Warnings(ctx) {
+		if text, is := strings.CutPrefix(warning, unfinishedPrefix); is {
+			all = append(all, text)
+		}
+	}
+	return all
+}
+
+func isUnfinished(warning string) bool { return strings.HasPrefix(warning, unfinishedPrefix) }

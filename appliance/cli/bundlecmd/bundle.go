@@ -279,7 +279,7 @@ func bundleHaveCommand() *cli.Command {
 		ArgsUsage: "FILE",
 		Description: "Carry FILE to the other side, and FILE.sig if the list is signed. Run skerry bundle create\n" +
 			"--base FILE there. The list contains only the digests of the blobs.",
-		Flags:  anyRegistryFlags(signingFlags()...),
+		Flags:  anyRegistryFlags(append(signingFlags(), cmdutil.OutputFlag())...),
 		Action: bundleHave,
 	}
 }
@@ -311,6 +311,6 @@ func bundleHave(c *cli.Context) error {
 		cmdutil.PrintNotes(c, []string{"this registry cannot list untagged images, so a bundle carries them again; " +
 			"the images from skerry bundle load have tags"})
 	}
-	_, err = fmt.Fprintf(c.App.Writer, "wrote %s, with %s\n", args[0], cmdutil.Count(len(have.Blobs), "blob"))
-	return err
+	result := map[string]any{"file": args[0], "blobs": len(have.Blobs), "skipped": have.Skipped}
+	return cmdutil.ShowDone(c, result, "wrote %s, with %s", args[0], cmdutil.Count(len(have.Blobs), "blob"))
 }

@@ -74,6 +74,7 @@ func bundleKeyCommand() *cli.Command {
 		Description: "Writes the private key to FILE and the public key to FILE.pub. Give FILE.pub to the other\n" +
 			"side. You can also use an ECDSA, Ed25519 or RSA key from openssl (PEM). Signatures have the\n" +
 			"format of cosign sign-blob.",
+		Flags:  []cli.Flag{cmdutil.OutputFlag()},
 		Action: bundleKey,
 	}
 }
@@ -93,8 +94,8 @@ func bundleKey(c *cli.Context) error {
 	if err := writeKey(args[0]+".pub", public, 0o644); err != nil {
 		return errors.Join(err, durable.Remove(args[0])) // half a pair would be in the way of the next attempt
 	}
-	_, err = fmt.Fprintf(c.App.Writer, "wrote %s, to sign with, and %s.pub, for the other side\n", args[0], args[0])
-	return err
+	files := map[string]string{"privateKeyFile": args[0], "publicKeyFile": args[0] + ".pub"}
+	return cmdutil.ShowDone(c, files, "wrote %s, to sign with, and %s.pub, for the other side", args[0], args[0])
 }
 
 // writeKey writes a new file. It never replaces a file, because a key could not be created again.

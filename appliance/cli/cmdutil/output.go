@@ -37,6 +37,11 @@ func OutputFlag(more ...string) cli.Flag {
 // Untruncated reports whether the user asks for a table in which nothing is shortened.
 func Untruncated(c *cli.Context) bool { return c.String("output") == "wide" || c.Bool("no-trunc") }
 
+// WantsData reports whether the output is for a program.
+func WantsData(c *cli.Context) bool {
+	return c.String("output") == "json" || c.String("output") == "yaml"
+}
+
 // Show prints v in the format that --output selects. For table and wide, it calls table, which must separate the
 // columns with tabs.
 func Show(c *cli.Context, v any, table func(w io.Writer)) error {
@@ -70,19 +75,16 @@ func Show(c *cli.Context, v any, table func(w io.Writer)) error {
 
 // ShowText prints v as JSON or YAML if --output asks for it. Otherwise it prints text, without the layout of a table.
 func ShowText(c *cli.Context, v any, text string) error {
-	if format := c.String("output"); format == "json" || format == "yaml" {
+	if WantsData(c) {
 		return Show(c, v, nil)
 	}
 	_, err := io.WriteString(c.App.Writer, text)
 	return err
 }
 
-// Succeeded prints the line of success of a change, unless the change has returned an error.
-func Succeeded(c *cli.Context, err error, format string, args ...any) error {
-	if err == nil {
-		_, err = fmt.Fprintln(c.App.Writer, plain.Line(fmt.Sprintf(format, args...)))
-	}
-	return err
+// ShowDone prints the result v of a change, or its line of success.
+func ShowDone(c *cli.Context, v any, format string, args ...any) error {
+	return ShowText(c, v, plain.Line(fmt.Sprintf(format, args...))+"\n")
 }
 
 // Row writes a row of a table. It escapes control characters, so that each cell stays in its row and column.

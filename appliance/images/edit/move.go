@@ -65,7 +65,7 @@ func (e *Editor) MoveRepository(r *http.Request, q api.MoveRequest, actor string
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), eventsTimeout) // the move cannot be repeated
 	defer cancel()
 	if err := e.Move.Moved(ctx, from, to, actor); err != nil {
-		outcome.Warn(ctx, "the repository was moved, but webhooks do not get all events: "+err.Error())
+		outcome.WarnUnfinished(ctx, "the repository was moved, but webhooks do not get all events: "+err.Error())
 	}
 	return moved, nil
 }

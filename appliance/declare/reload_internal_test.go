@@ -1,0 +1,26 @@
+package declare
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/config"
+)
+
+func TestAReloadReportsSlowWorkAsUnfinished(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		live := new(config.Live)
+		live.Set(config.Config{ObjectsDir: "objects", SiteJoinFile: "join"})
+		d, j := NewDirectory(nil, live), NewJoinFile(nil, live, nil, nil) // neither runs, so neither replies
+
+		for range 2 { // the second reload finds the requests of the first
+			ctx := outcome.WithWarnings(t.Context())
+			report, err := Reload(ctx, d, j)
+			if err != nil || len(report.Unfinished) != 2 || !slices.Equal(report.Unfinished, outcome.Unfinished(ctx)) {
+				t.Errorf("report %+v, warnings %q, error %v", report, outcome.Warnings(ctx), err)
+			}
+		}
+	})
+}
