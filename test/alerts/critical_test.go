@@ -21,10 +21,7 @@ func TestEachCriticalProblemPagesAndNoOther(t *testing.T) {
 	}
 	failedStatus := problem.Row{Reason: problem.StateUnknown, Level: problem.Critical}
 	for _, job := range []string{"skerry", "image-registry"} {
-		var tests []any
-		for _, row := range append(problem.Rows(), failedStatus) {
-			tests = append(tests, caseOfProblem(job, row))
-		}
+		tests := []any{caseOfProblems(job, append(problem.Rows(), failedStatus))}
 		file := writeFile(t, strings.ReplaceAll(string(shipped), `job="skerry"`, `job="`+job+`"`))
 		text, err := yaml.Marshal(map[string]any{"rule_files": []string{file}, "tests": tests})
 		if err != nil {
@@ -34,20 +31,21 @@ func TestEachCriticalProblemPagesAndNoOther(t *testing.T) {
 	}
 }
 
-// caseOfProblem returns a test for promtool, in which a problem lasts for six minutes.
-func caseOfProblem(job string, row problem.Row) map[string]any {
-	const paging = `count by (reason) (ALERTS{alertstate="firing", severity="critical"})`
+// caseOfProblems returns a test for promtool, in which the problems last for six minutes.
+func caseOfProblems(job string, rows []problem.Row) map[string]any {
+	const paging = `count by (level, reason) (ALERTS{alertstate="firing", severity="critical"})`
 	var want []any
-	if row.Level == problem.Critical {
-		want = append(want, map[string]any{"labels": fmt.Sprintf("{reason=%q}", row.Reason), "value": 1})
+	input := []map[string]string{{"series": fmt.Sprintf("up{job=%q}", job), "values": "1x8"}}
+	for _, row := range rows {
+		labels := fmt.Sprintf("level=%q, reason=%q", row.Level, row.Reason)
+		series := fmt.Sprintf("skerry_health_problems{job=%q, %s}", job, labels)
+		input = append(input, map[string]string{"series": series, "values": "1x6 stale"})
+		if row.Level == problem.Critical {
+			want = append(want, map[string]any{"labels": "{" + labels + "}", "value": 1})
+		}
 	}
-	series := fmt.Sprintf("skerry_health_problems{job=%q, level=%q, reason=%q}", job, row.Level, row.Reason)
 	return map[string]any{
-		"name": row.Reason, "interval": "1m",
-		"input_series": []map[string]string{
-			{"series": fmt.Sprintf("up{job=%q}", job), "values": "1x8"},
-			{"series": series, "values": "1x6 stale"},
-		},
+		"interval": "1m", "input_series": input,
 		"promql_expr_test": []map[string]any{
 			{"expr": paging, "eval_time": "4m"},
 			{"expr": paging, "eval_time": "5m", "exp_samples": want},
