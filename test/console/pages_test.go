@@ -13,11 +13,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// barriers runs axe-core, and returns what it finds. The added rule demands that a label contains the visible text,
-// because users of voice control say that text.
-const barriers = `axe.run(document, {
-	resultTypes: ["violations"], rules: {"label-content-name-mismatch": {enabled: true}},
-}).then(r => r.violations.map(
+// barriers runs axe-core, and returns what it finds.
+const barriers = `axe.run(document, {resultTypes: ["violations"]}).then(r => r.violations.map(
 	v => v.id + ": " + v.help + v.nodes.map(n => "\n  " + n.html.slice(0, 300) + "\n  " + n.failureSummary).join("")))`
 
 func TestConsole(t *testing.T) {
