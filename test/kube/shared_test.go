@@ -43,7 +43,8 @@ func TestThreeNodesBesideOpenShiftsOperator(t *testing.T) {
 	startRegistryOperator(t, c.objects)
 	c.becomes("deployment/image-registry", ".kind", "Deployment", inRegistry)
 	c.Kubectl("apply", "--kustomize", overlay)
-	c.startPods()
+	c.Kubectl("scale", "statefulset/image-registry", "--replicas", "3", inRegistry)
+	c.startPods(3)
 
 	c.omittedStepsAreReported()
 	c.theConfigIsFollowed()
@@ -54,9 +55,8 @@ func TestThreeNodesBesideOpenShiftsOperator(t *testing.T) {
 }
 
 // startPods plays kubelet. Each node gets the host name and the service account of a pod, in its own namespaces.
-func (c *sharedCluster) startPods() {
-	c.Kubectl("scale", "statefulset/image-registry", "--replicas", "3", inRegistry)
-	c.becomes("pod/image-registry-2", ".kind", "Pod", inRegistry)
+func (c *sharedCluster) startPods(count int) {
+	c.becomes(fmt.Sprint("pod/image-registry-", count-1), ".kind", "Pod", inRegistry)
 	dir := c.t.TempDir()
 	write(c.t, filepath.Join(dir, "token"), c.Kubectl("create", "token", "registry", inRegistry), 0o600)
 	write(c.t, filepath.Join(dir, "namespace"), registryNamespace, 0o600)
@@ -77,8 +77,8 @@ func (c *sharedCluster) startPods() {
 	c.first = newSite(c.t, c.Plane, pod("image-registry-0"))
 	c.nodes = []*skerry.Server{c.first.Server}
 	token := strings.TrimSpace(c.first.Must("cluster", "token", "create", "--quiet", "--data", c.first.Options.Data))
-	for _, name := range []string{"image-registry-1", "image-registry-2"} {
-		n := skerry.New(c.t, pod(name, "--join", c.first.Addr, "--token", token))
+	for i := 1; i < count; i++ {
+		n := skerry.New(c.t, pod(fmt.Sprint("image-registry-", i), "--join", c.first.Addr, "--token", token))
 		n.Password = c.first.Password
 		n.Restart()
 		c.nodes = append(c.nodes, n)
@@ -89,10 +89,11 @@ func (c *sharedCluster) omittedStepsAreReported() {
 	c.first.reports("OperatorConflict", "the Config is not Unmanaged")
 	c.Kubectl("delete", "validatingadmissionpolicybinding/openshift.skerry.dev")
 	c.set(configKind, `{"spec": {"managementState": "Unmanaged"}}`)
-	for _, text := range []string{"has no binding", "storage.managementState is Managed", "image-registry exists"} {
+	for _, text := range []string{"has no binding", "storage.managementState is Managed"} {
 		c.first.reports("OperatorConflict", text)
 		c.becomes(clusterOperator, degradedMessage, text)
 	}
+	c.first.reports("MigrationUnfinished", "deployment/image-registry") // the Service selects only Skerry
 	c.Kubectl("delete", "deployment/image-registry", inRegistry)
 	c.Kubectl("apply", "--filename", overlay+"/guard.yaml")
 	c.set(configKind, `{"spec": {"storage": {"managementState": "Unmanaged"}}}`)

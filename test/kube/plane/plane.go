@@ -56,12 +56,18 @@ func Start(t testing.TB) *Plane {
 		"--listen-client-urls", "http://"+p.etcd, "--advertise-client-urls", "http://"+p.etcd,
 		"--listen-peer-urls", "http://127.0.0.1:0")
 	p.StartServer()
-	launch(t, "kube-controller-manager", "--kubeconfig", p.Admin, "--leader-elect=false", "--secure-port", "0",
-		"--controllers", "namespace,serviceaccount,serviceaccount-token,clusterrole-aggregation,statefulset",
-		"--service-account-private-key-file", p.file("accounts.key"), "--root-ca-file", p.file("ca.crt"),
-		"--kube-api-qps", "400", "--kube-api-burst", "800")
+	p.StartControllers("namespace,serviceaccount,serviceaccount-token,clusterrole-aggregation,statefulset")
 	p.await("get", "serviceaccount", "default")
 	return p
+}
+
+// StartControllers starts controllers of Kubernetes. Commas separate their names.
+func (p *Plane) StartControllers(names string) {
+	p.t.Helper()
+	launch(p.t, "kube-controller-manager", "--kubeconfig", p.Admin, "--leader-elect=false", "--secure-port", "0",
+		"--controllers", names,
+		"--service-account-private-key-file", p.file("accounts.key"), "--root-ca-file", p.file("ca.crt"),
+		"--kube-api-qps", "400", "--kube-api-burst", "800")
 }
 
 func (p *Plane) file(name string) string { return filepath.Join(p.dir, name) }

@@ -132,7 +132,10 @@ func (a *api) configure() (*server.RecommendedConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	return config, addNamespaces(config, a.cluster)
+	if err := addNamespaces(config, a.cluster); err != nil {
+		return nil, err
+	}
+	return config, addWebhooks(config, a.cluster)
 }
 
 // addNamespaces has nothing created in namespaces that are not there, or go.

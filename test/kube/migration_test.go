@@ -1,0 +1,188 @@
+//go:build kube
+
+package kube
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
+)
+
+// These tests run the commands of openshift-migration.md, and those that the status advises.
+
+func TestAMigrationFailsNoPullAndLosesNoPush(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]migrationCase{
+		"two replicas to three nodes": {storage: "pvc", replicas: 2, pods: 3},
+		"emptyDir":                    {storage: "emptyDir", replicas: 1, pods: 1},
+		"a bucket":                    {storage: "s3", replicas: 2, pods: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := newMigration(t, c)
+			stop := m.traffic.start()
+			m.untilTheSwitch()
+			pods := m.get("statefulset/image-registry", ".spec", inRegistry)
+			m.run(m.manual("8."))
+			m.traffic.flows()
+			m.first.reports("MigrationUnfinished", "skerry kube check && ")
+			m.becomes(configKind, ".spec.replicas", fmt.Sprint(c.pods))
+
+			m.kustomize()
+			m.run(m.manual("9."))
+			m.traffic.flows()
+			stop()
+			m.traffic.verifyAll()
+			m.isFinished()
+			if now := m.get("statefulset/image-registry", ".spec", inRegistry); now != pods {
+				t.Errorf("the pods have changed since the standby:\n%s\n%s", pods, now)
+			}
+		})
+	}
+}
+
+func TestAnAbortedMigrationLeavesTheIntegratedRegistryAsItWas(t *testing.T) {
+	t.Parallel()
+	m := newMigration(t, migrationCase{storage: "emptyDir", replicas: 1, pods: 3})
+	specs := func() string {
+		return m.get("deployment/image-registry", ".spec", inRegistry) + m.get(prunerKind, ".spec") +
+			m.get("service/image-registry", ".spec", inRegistry) + m.get(configKind, ".spec['replicas','managementState']")
+	}
+	before := specs()
+	stop := m.traffic.start()
+	m.untilTheSwitch()
+	m.run(m.manual("## Abort"))
+	m.traffic.flows()
+	stop()
+	m.traffic.verifyAll()
+	if after := specs(); after != before {
+		t.Errorf("before and after:\n%s\n%s", before, after)
+	}
+}
+
+func TestTheStatusLeadsOutOfEachTrapOfAMigration(t *testing.T) {
+	t.Parallel()
+	const selectPods = "oc -n openshift-image-registry set selector service/image-registry docker-registry=default"
+	m := newMigration(t, migrationCase{storage: "pvc", replicas: 2, pods: 1})
+	stop := m.traffic.start()
+	m.traffic.flows()
+	stop()
+
+	// Steps 2 and 3 are left out.
+	m.run(m.manual("1."))
+	m.install()
+	m.first.reports("OperatorConflict", "selects both")
+	m.becomes(configKind, ".status.conditions[*].type", "SkerryDegraded")
+	m.run(m.advice("ServiceMisdirected", "pod-template-hash="))
+	m.becomes(configKind, ".status.conditions[*].type", "")
+	m.run(m.advice("MigrationAtRisk", "rollout pause"))
+	m.first.reports("MigrationAtRisk", "podAntiAffinity")
+	m.logIn()
+
+	// The pin names pods that are gone.
+	m.run(selectPods + ",pod-template-hash=gone")
+	m.first.reports("ServiceMisdirected", "selects no pod")
+	m.run(m.advice("ServiceMisdirected", "pod-template-hash="))
+
+	// The switch comes before the load.
+	m.run(m.advice("Standby", "fence.yaml"))
+	if m.try(m.advice("PushesPaused", "set selector")) == nil {
+		t.Fatal("the switch succeeds without any image")
+	}
+	m.run(m.load("PushesPaused"))
+	m.run(m.advice("PushesPaused", "set selector"))
+
+	// After a return, the integrated registry is deleted with the pin and the fence in place.
+	m.run(m.advice("MigrationUnfinished", "pod-template-hash="))
+	m.first.reports("PushesPaused", "switch")
+	m.Kubectl("delete", "deployment/image-registry", "poddisruptionbudget/image-registry", inRegistry)
+	m.first.reports("ServiceMisdirected", "still pinned")
+	m.run(m.advice("ServiceMisdirected", "set selector"))
+	m.kustomize()
+	for _, command := range []string{"route/skerry", "migration.skerry.dev", "apply -k"} {
+		m.run(m.advice("MigrationLeftovers", command))
+	}
+	m.isFinished()
+	m.traffic.verifyAll()
+}
+
+// untilTheSwitch takes steps 1 to 7, and checks that users have seen nothing of Skerry.
+func (m *migration) untilTheSwitch() {
+	m.traffic.flows()
+	m.run(m.manual("1."))
+	if m.replicas == 2 {
+		m.run(m.manual("2."))
+	}
+	m.run(m.manual("3."))
+	before := m.visible()
+	m.install()
+	m.logIn()
+	err := m.try(m.load("Standby"))
+	if exit, is := errors.AsType[*exec.ExitError](err); err != nil && (!is || exit.ExitCode() != 3) {
+		m.t.Fatal(err)
+	}
+	m.traffic.flows()
+	m.rejectsChanges()
+
+	m.run(m.manual("7."))
+	m.first.becomes("the fence rejects pushes", func() bool {
+		return strings.Contains(fmt.Sprint(m.traffic.lastFailure()), "pushes-are-paused")
+	})
+	m.run(m.load("PushesPaused"))
+	if now := m.visible(); now != before {
+		m.t.Errorf("the standby has changed objects:\n%s\n%s", before, now)
+	}
+}
+
+// install takes step 4.
+func (m *migration) install() {
+	m.kustomize("packaging/openshift/standby")
+	m.run(m.manual("4."))
+	m.startPods(m.pods)
+	for i, n := range m.nodes {
+		m.machines.started(fmt.Sprint("image-registry-", i), n.Addr)
+	}
+	m.becomes("statefulset/image-registry", ".spec.template.spec.topologySpreadConstraints", "hostname", inRegistry)
+}
+
+// logIn takes step 5. It gives the route a host, as OpenShift does.
+func (m *migration) logIn() {
+	m.first.reports("Standby", "create route")
+	m.run(m.manual("5."))
+	m.Kubectl("patch", "route/skerry", inRegistry, "--type", "merge", "--patch", `{"spec": {"host": "skerry.apps.test"}}`)
+	m.first.reports("Standby", "skerry login skerry.apps.test")
+}
+
+// load returns the commands of step 6. The first one is from a problem of the status.
+func (m *migration) load(reason string) string {
+	_, rest, _ := strings.Cut(strings.TrimSpace(m.manual("6.")), "\n")
+	return m.advice(reason, "sync ") + "\n" + rest
+}
+
+func (m *migration) rejectsChanges() {
+	direct := m.first.Target()
+	direct.User, direct.Password = m.traffic.to.User, m.traffic.to.Password
+	for what, err := range map[string]error{
+		"a push":  ocitest.NewImage("direct").TryPush(m.t.Context(), direct, "shop/app0", "latest"),
+		"pruning": m.try("skerry prune"),
+	} {
+		if err == nil || !strings.Contains(err.Error(), "in standby") {
+			m.t.Errorf("%s in standby: %v", what, err)
+		}
+	}
+	for _, reason := range []string{"MigrationAtRisk", "OperatorConflict", "ConfigNotApplied", "StreamTagsBehind"} {
+		m.first.reports(reason, "")
+	}
+}
+
+func (m *migration) isFinished() {
+	for _, reason := range []string{"MigrationUnfinished", "MigrationLeftovers", "ServiceMisdirected", "OperatorConflict"} {
+		m.first.reports(reason, "")
+	}
+	m.condition(configKind, "SkerryDegraded", "False", "AsExpected")
+	m.run("oc diff -k .")
+}
