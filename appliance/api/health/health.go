@@ -24,6 +24,9 @@ func Judge(s api.Status, now time.Time) Verdict {
 	}
 	problem.Sort(all)
 	if len(all) == 0 || all[0].Level == problem.Note {
+		if hasProblem(s, problem.Standby) {
+			return Verdict{problem.OK, problem.Standby.Row().Title, all}
+		}
 		return Verdict{problem.OK, "All is well: images can be pulled and pushed.", all}
 	}
 	summary := Service(s)
@@ -43,7 +46,7 @@ func Service(s api.Status) string {
 	switch {
 	case !s.ReadReady:
 		return "Images cannot be pulled here."
-	case s.Storage.Error != "":
+	case s.Storage.Error != "", hasProblem(s, problem.ServiceMisdirected):
 		return "Pulls and pushes can fail."
 	case s.Partial && s.WriteReady:
 		return "It is unknown whether images can be pulled and pushed."
@@ -51,10 +54,14 @@ func Service(s api.Status) string {
 		return "Pulls of some images can fail, and pushes are rejected."
 	case incomplete:
 		return "Pulls of some images can fail."
-	case !s.WriteReady:
+	case !s.WriteReady, hasProblem(s, problem.PushesPaused):
 		return "Images can be pulled, but not pushed."
 	case s.Storage.WriteError != "":
 		return "Images can be pulled, but pushes can fail."
 	}
 	return "Images can be pulled and pushed."
+}
+
+func hasProblem(s api.Status, reason problem.Reason) bool {
+	return slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return p.Reason == reason })
 }
