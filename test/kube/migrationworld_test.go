@@ -72,6 +72,8 @@ func (m *migration) startIntegratedRegistry() {
 	write(m.t, file, strings.NewReplacer("REPLICAS", fmt.Sprint(m.replicas), "SPEC_STORAGE", storage,
 		"VARIABLES", variables, "AFFINITY", affinity).Replace(m.read("testdata/integrated.yaml")), 0o600)
 	m.Kubectl("create", "--filename", file)
+	m.Kubectl("patch", configKind, "--subresource", "status", "--type", "merge",
+		"--patch", `{"status": {"storage": {}, "storageManaged": false}}`)
 	m.machines = startMachines(m.t, m.Admin, shared)
 	m.Kubectl("rollout", "status", "deployment/image-registry", inRegistry)
 }
