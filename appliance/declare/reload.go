@@ -19,7 +19,11 @@ const reloadWait = 30 * time.Second
 func Reload(ctx context.Context, d *Directory, j *JoinFile) (report api.ReloadReport, err error) {
 	limited, cancel := context.WithTimeout(ctx, reloadWait)
 	defer cancel()
-	synced, joined := requestAttempt(limited, d.reloads), requestAttempt(limited, j.reloads)
+	synced := requestAttempt(limited, d.reloads)
+	var joined <-chan error
+	if !j.live.Now().Isolated { // an isolated node does not run the join
+		joined = requestAttempt(limited, j.reloads)
+	}
 	if d.live.Now().ObjectsDir != "" {
 		if result, finished := awaitAttempt(limited, synced); finished {
 			report, err = d.reportOf(ctx, result)
@@ -27,7 +31,7 @@ func Reload(ctx context.Context, d *Directory, j *JoinFile) (report api.ReloadRe
 			report.Unfinished = []string{"the sync of objects-dir continues; run skerry reload again for its result"}
 		}
 	}
-	if j.live.Now().SiteJoinFile != "" {
+	if joined != nil && j.live.Now().SiteJoinFile != "" {
 		switch failure, finished := awaitAttempt(limited, joined); {
 		case !finished:
 			report.Unfinished = append(report.Unfinished,
