@@ -71,6 +71,8 @@ func (a *Appliance) publicHandler() http.Handler {
 			kubernetes.ServeHTTP(w, r)
 		case path == "/metrics", path == "/extensions/v2/metrics": // OpenShift scrapes the second one
 			scrape.ServeHTTP(w, r)
+		case a.kubernetes.AsksForOldSignatures(r):
+			a.kubernetes.ServeNoSignatures(w)
 		case path == "/ca.crt" && a.CA() != nil:
 			w.Header().Set("Content-Type", "application/x-pem-file")
 			_, _ = w.Write(a.CA())

@@ -30,7 +30,7 @@ func (i *Integration) StreamProblems() (all []problem.Problem) {
 	if i.kube == nil {
 		return nil
 	}
-	all = i.standby.Problems()
+	all = i.migrationProblems()
 	if missing := i.kube.Status().MissingPermissions; missing != "" {
 		all = append(all, problem.PermissionsMissing.
 			New("It may not "+missing+". Apply the manifests or the chart of this version."))

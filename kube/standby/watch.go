@@ -93,6 +93,12 @@ func (w *Watch) Active() bool {
 	return f.Standby()
 }
 
+// UnderWay reports whether a migration was unfinished at the last reading. It reads only memory.
+func (w *Watch) UnderWay() bool {
+	f, _ := w.last()
+	return f.underWay()
+}
+
 // Check returns [ErrStandby] in standby, and another error while that is unknown. It asks the cluster unless Skerry is
 // known to serve, so the switch takes effect at once.
 func (w *Watch) Check(ctx context.Context) error {

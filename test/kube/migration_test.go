@@ -5,6 +5,7 @@ package kube
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"strings"
 	"testing"
@@ -29,6 +30,10 @@ func TestAMigrationFailsNoPullAndLosesNoPush(t *testing.T) {
 			pods := m.get("statefulset/image-registry", ".spec", inRegistry)
 			m.run(m.manual("8."))
 			m.traffic.flows()
+			status, body := m.first.ask(http.MethodGet, "/extensions/v2/shop/app0/signatures/"+hash("image"), "")
+			if status != http.StatusOK || body != `{"signatures":[]}` {
+				t.Errorf("a pull that began at the integrated registry gets %d: %s", status, body)
+			}
 			m.first.reports("MigrationUnfinished", "skerry kube check && ")
 			m.becomes(configKind, ".spec.replicas", fmt.Sprint(c.pods))
 
@@ -82,6 +87,11 @@ func TestTheStatusLeadsOutOfEachTrapOfAMigration(t *testing.T) {
 	m.run(m.advice("MigrationAtRisk", "rollout pause"))
 	m.first.reports("MigrationAtRisk", "podAntiAffinity")
 	m.logIn()
+
+	// The read-only mode is taken for a fence.
+	m.set(configKind, `{"spec": {"readOnly": true}}`)
+	m.run(m.advice("MigrationAtRisk", `"readOnly": false`))
+	m.first.reports("ReadOnly", "")
 
 	// The pin names pods that are gone.
 	m.run(selectPods + ",pod-template-hash=gone")

@@ -205,8 +205,8 @@ func (s *site) reports(reason, text string) {
 			return false
 		}
 		for _, p := range status.Problems {
-			if p.Reason == reason {
-				return text != "" && strings.Contains(p.Text, text)
+			if p.Reason == reason && strings.Contains(p.Text, text) {
+				return text != ""
 			}
 		}
 		return text == ""

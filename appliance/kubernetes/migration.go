@@ -1,0 +1,34 @@
+package kubernetes
+
+import (
+	"io"
+	"net/http"
+	"strings"
+
+	"skerry.dev/skerry/appliance/api/problem"
+)
+
+// AsksForOldSignatures reports whether a request belongs to a pull that began at OpenShift's integrated registry, before
+// the switch. That registry announces an API for signatures, so CRI-O, podman and skopeo fail if the path is missing.
+func (i *Integration) AsksForOldSignatures(r *http.Request) bool {
+	path := r.URL.Path
+	signatures := strings.HasPrefix(path, "/extensions/v2/") && strings.Contains(path, "/signatures/")
+	return signatures && r.Method == http.MethodGet && i.standby.UnderWay()
+}
+
+// ServeNoSignatures responds to such a request. The response is the same for all images, so it needs no login.
+func (*Integration) ServeNoSignatures(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = io.WriteString(w, `{"signatures":[]}`)
+}
+
+// migrationProblems returns the next step and the mistakes of a migration from that registry.
+func (i *Integration) migrationProblems() []problem.Problem {
+	all := i.standby.Problems()
+	if i.standby.Active() && i.Objects.Effective().ReadOnly {
+		all = append(all, problem.MigrationAtRisk.New("The Config is Unmanaged, so readOnly stops the load, and not the "+
+			"integrated registry. Run:\n  oc patch configs.imageregistry.operator.openshift.io cluster --type merge "+
+			`-p '{"spec": {"readOnly": false}}'`).About("config.imageregistry/cluster"))
+	}
+	return all
+}
