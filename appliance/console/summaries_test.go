@@ -121,7 +121,11 @@ func (p *population) shuffle() {
 	}
 	for _, l := range slices.Concat(p.logins, groups) {
 		on := pick(p, "*", "web", "w*", "web/*", "web/app", "web/base/*", "*/app", "w?b/a*", "w*e/os", "lib")
-		p.grant(pick(p, auth.Roles()...).Name, l.kind, l.name, on)
+		role := pick(p, auth.Roles()...).Name
+		if role == auth.MetricsRole { // it cannot be granted on less
+			on = "*"
+		}
+		p.grant(role, l.kind, l.name, on)
 	}
 	users, err := p.admin.Users(p.Context())
 	p.must(err)
