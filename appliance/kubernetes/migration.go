@@ -8,8 +8,8 @@ import (
 	"skerry.dev/skerry/appliance/api/problem"
 )
 
-// AsksForOldSignatures reports whether a request belongs to a pull that began at OpenShift's integrated registry, before
-// the switch. That registry announces an API for signatures, so CRI-O, podman and skopeo fail if the path is missing.
+// AsksForOldSignatures reports whether a request belongs to a pull that began at OpenShift's integrated registry.
+// That registry announces an API for signatures, so CRI-O, podman and skopeo fail if the path is missing.
 func (i *Integration) AsksForOldSignatures(r *http.Request) bool {
 	path := r.URL.Path
 	signatures := strings.HasPrefix(path, "/extensions/v2/") && strings.Contains(path, "/signatures/")

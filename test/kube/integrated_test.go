@@ -110,5 +110,6 @@ func (p integratedPod) tag(ctx context.Context, project, stream, tag, digest str
 }
 
 func clientFor(cluster dynamic.Interface, group, plural, namespace string) dynamic.ResourceInterface {
-	return cluster.Resource(schema.GroupVersionResource{Group: group, Version: "v1", Resource: plural}).Namespace(namespace)
+	resource := schema.GroupVersionResource{Group: group, Version: "v1", Resource: plural}
+	return cluster.Resource(resource).Namespace(namespace)
 }

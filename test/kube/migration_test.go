@@ -190,7 +190,9 @@ func (m *migration) rejectsChanges() {
 }
 
 func (m *migration) isFinished() {
-	for _, reason := range []string{"MigrationUnfinished", "MigrationLeftovers", "ServiceMisdirected", "OperatorConflict"} {
+	for _, reason := range []string{
+		"MigrationUnfinished", "MigrationLeftovers", "ServiceMisdirected", "OperatorConflict",
+	} {
 		m.first.reports(reason, "")
 	}
 	m.condition(configKind, "SkerryDegraded", "False", "AsExpected")

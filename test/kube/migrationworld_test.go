@@ -44,7 +44,8 @@ func newMigration(t *testing.T, c migrationCase) *migration {
 
 	p.Kubectl("create", "namespace", "shop")
 	p.Kubectl("create", "serviceaccount", "ci", "-n", "shop")
-	p.Kubectl("create", "rolebinding", "ci", "-n", "shop", "--clusterrole=system:image-builder", "--serviceaccount=shop:ci")
+	p.Kubectl("create", "rolebinding", "ci", "-n", "shop",
+		"--clusterrole=system:image-builder", "--serviceaccount=shop:ci")
 	m.traffic = newTraffic(t, m.machines, p.Kubectl("create", "token", "ci", "-n", "shop"))
 	if err := os.Symlink(filepath.Join(skerry.ModuleRoot(t), "packaging"), filepath.Join(m.dir, "packaging")); err != nil {
 		t.Fatal(err)

@@ -41,7 +41,8 @@ func newTraffic(t *testing.T, m *registryMachines, token string) *traffic {
 		DialContext: m.dial, DisableKeepAlives: true,
 		TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, // the pods have no certificate of the Service
 	}}
-	return &traffic{t: t, to: ocitest.Registry{URL: "https://" + integratedHost, Client: client, User: "ci", Password: token}}
+	to := ocitest.Registry{URL: "https://" + integratedHost, Client: client, User: "ci", Password: token}
+	return &traffic{t: t, to: to}
 }
 
 // start runs the clients until stop is called, or the test ends.
