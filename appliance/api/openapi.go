@@ -124,7 +124,8 @@ func (r route) success(s *schemaSet) apiMessage {
 	case r.content == contentLines:
 		m.Description = "The operation has started, and can still fail. Each line is one JSON object with the schema " +
 			"event. The operation has succeeded only if the last line has done: true. A line with failure has the error."
-		m.Content = map[string]apiMedia{contentLines: {Schema: raw, Item: s.responseSchema(r.out)}}
+		lines := &jsonschema.Schema{Type: "array", Items: s.responseSchema(r.out)} // as OpenAPI 3.2 models a sequence
+		m.Content = map[string]apiMedia{contentLines: {Schema: lines, Item: s.responseSchema(r.out)}}
 	case r.content != contentJSON:
 		m.Content = map[string]apiMedia{r.content: {Schema: raw}}
 	case r.out != reflect.TypeFor[noBody]():
