@@ -43,7 +43,7 @@ console.log("without target", copied.error!.code);
 
 // @ts-expect-error: the body is required
 const deleted = await api.POST("/apis/skerry.dev/v1/images/delete", { parseAs: "text" });
-console.log("without images", deleted.response.status, lastEvent(deleted.data).failure!.code);
+console.log("without images", deleted.response.status, lastEvent(String(deleted.data)).failure!.code);
 
 // @ts-expect-error: the value is not allowed
 upstream.spec = { link: { whenSpent: "Stop" } };
