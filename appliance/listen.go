@@ -50,6 +50,7 @@ func (a *Appliance) publicHandler() http.Handler {
 		Activities: a.operator().Activities,
 		HasSites:   a.sites.IsCentre, UpstreamOf: a.cache.UpstreamOf, Scans: a.scans,
 	}, http.HandlerFunc(a.server.ServeProbe))
+	rest = a.kubernetes.WithOldSignatures(rest)
 	files := a.files()
 	graph := a.server.Limited(a.updates)
 	return a.server.Guarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -71,8 +72,6 @@ func (a *Appliance) publicHandler() http.Handler {
 			kubernetes.ServeHTTP(w, r)
 		case path == "/metrics", path == "/extensions/v2/metrics": // OpenShift scrapes the second one
 			scrape.ServeHTTP(w, r)
-		case a.kubernetes.AsksForOldSignatures(r):
-			a.kubernetes.ServeNoSignatures(w)
 		case path == "/ca.crt" && a.CA() != nil:
 			w.Header().Set("Content-Type", "application/x-pem-file")
 			_, _ = w.Write(a.CA())

@@ -8,18 +8,20 @@ import (
 	"skerry.dev/skerry/appliance/api/problem"
 )
 
-// AsksForOldSignatures reports whether a request belongs to a pull that began at OpenShift's integrated registry.
-// That registry announces an API for signatures, so CRI-O, podman and skopeo fail if the path is missing.
-func (i *Integration) AsksForOldSignatures(r *http.Request) bool {
-	path := r.URL.Path
-	signatures := strings.HasPrefix(path, "/extensions/v2/") && strings.Contains(path, "/signatures/")
-	return signatures && r.Method == http.MethodGet && i.standby.UnderWay()
-}
-
-// ServeNoSignatures responds to such a request. The response is the same for all images, so it needs no login.
-func (*Integration) ServeNoSignatures(w http.ResponseWriter) {
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = io.WriteString(w, `{"signatures":[]}`)
+// WithOldSignatures lets a pull finish that began at OpenShift's integrated registry. That registry announces an API
+// for signatures, so CRI-O, podman and skopeo fail if the path is missing. All images get an empty list, so it needs no
+// login. Other requests go to next.
+func (i *Integration) WithOldSignatures(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		path := r.URL.Path
+		signatures := strings.HasPrefix(path, "/extensions/v2/") && strings.Contains(path, "/signatures/")
+		if !signatures || r.Method != http.MethodGet || !i.standby.UnderWay() {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"signatures":[]}`)
+	})
 }
 
 // migrationProblems returns the next step and the mistakes of a migration from that registry.
