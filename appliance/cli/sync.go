@@ -240,8 +240,7 @@ func exportCommand() *cli.Command {
 		Name:  "export",
 		Usage: "print all objects, users, tokens, roles and tag rules",
 		Description: "skerry apply reads the output, also on another registry. The output has no images, no personal\n" +
-			"tokens, no LDAP accounts, and no objects that a Kubernetes cluster owns. If it lacks a disabled\n" +
-			"user, the exit code is 3.",
+			"tokens, no LDAP accounts, and no objects that a Kubernetes cluster owns.",
 		Flags: cmdutil.ConnectFlags(
 			&cli.BoolFlag{Name: "show-secrets", Usage: "include secret values and hashes; the registry logs this"},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "yaml", Usage: "use this `FORMAT`: yaml or json"},
@@ -267,14 +266,9 @@ func export(c *cli.Context) error {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, "warning: not exported:", sentence)
 	}
 	if format == "json" {
-		err = cmdutil.Show(c, map[string]any{"apiVersion": "v1", "kind": "List", "items": e.Items}, nil)
-	} else {
-		err = printDocuments(c.App.Writer, e.Items...)
+		return cmdutil.Show(c, map[string]any{"apiVersion": "v1", "kind": "List", "items": e.Items}, nil)
 	}
-	if err == nil && len(e.Omitted) > 0 {
-		return cmdutil.ErrFound
-	}
-	return err
+	return printDocuments(c.App.Writer, e.Items...)
 }
 
 // printDocuments prints JSON documents as a YAML stream. Each begins with a marker, so that outputs can be joined.
