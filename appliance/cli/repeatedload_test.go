@@ -188,16 +188,23 @@ func TestARepeatedLoadPushesAManifestThatIsNotListedAsStored(t *testing.T) {
 	m.settles()
 }
 
-func TestLoadsOfACopyThatWasTakenDuringPushes(t *testing.T) {
-	t.Parallel()
-	tags := []string{"late", "torn", "bare", "half"}
+// afterFirstLoad returns a migration that has loaded one image with these tags into team/app.
+func afterFirstLoad(t *testing.T, image string, tags []string) liveMigration {
+	t.Helper()
 	m := newLiveMigration(t, func(m liveMigration) {
 		for _, tag := range tags {
-			m.pushed("team/app", tag, m.image("old"))
+			m.pushed("team/app", tag, m.image(image))
 		}
 	})
 	m.run(loadStreams, 0)
 	m.settles()
+	return m
+}
+
+func TestLoadsOfACopyThatWasTakenDuringPushes(t *testing.T) {
+	t.Parallel()
+	tags := []string{"late", "torn", "bare", "half"}
+	m := afterFirstLoad(t, "old", tags)
 	for _, tag := range tags {
 		m.pushed("team/app", tag, m.image(tag))
 	}
@@ -228,13 +235,7 @@ func TestLoadsOfACopyThatWasTakenDuringPushes(t *testing.T) {
 func TestTagsFollowTheirStreamsAndNotTheLoad(t *testing.T) {
 	t.Parallel()
 	tags := []string{"moved", "reverted", "deleted", "dropped"}
-	m := newLiveMigration(t, func(m liveMigration) {
-		for _, tag := range tags {
-			m.pushed("team/app", tag, m.image("one"))
-		}
-	})
-	m.run(loadStreams, 0)
-	m.settles()
+	m := afterFirstLoad(t, "one", tags)
 	one, two, three := m.image("one"), m.image("two"), m.image("three")
 	for _, tag := range tags {
 		m.pushed("team/app", tag, two)
