@@ -42,10 +42,9 @@ func TestCatalogsCrossTheGap(t *testing.T) {
 		Dir:  "testdata/catalogs",
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"serving": serving, "operators": operators},
 		Setup: func(e *testscript.Env) error {
-			e.Setenv("GORACE", os.Getenv("GORACE"))
 			e.Setenv("VENDOR", v.Host)
 			e.Setenv("DIGEST", catalog.Digest.String())
-			return nil
+			return isolateScript(e)
 		},
 	})
 }

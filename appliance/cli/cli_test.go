@@ -46,17 +46,21 @@ func TestScripts(t *testing.T) {
 			"mirrored": mirrored,
 			"leads":    leads,
 		},
-		Setup: func(e *testscript.Env) error {
-			e.Setenv("GORACE", os.Getenv("GORACE"))
-			e.Setenv("SKERRY_CONFIG", os.DevNull) // this machine may have a registry of its own
-			return nil
-		},
+		Setup:               isolateScript,
 		RequireExplicitExec: true,
 	}
 	if inProcess := rounds.Of(true, false); inProcess {
 		p = withCalls(t, p)
 	}
 	testscript.Run(t, p)
+}
+
+// isolateScript keeps a script away from the files of this machine and of other scripts.
+func isolateScript(e *testscript.Env) error {
+	e.Setenv("GORACE", os.Getenv("GORACE"))
+	e.Setenv("SKERRY_CONFIG", os.DevNull)              // this machine may have a registry of its own
+	e.Setenv("HOME", filepath.Join(e.WorkDir, "home")) // the default does not exist, but root could create it
+	return nil
 }
 
 // callable returns a directory with links to program under all names of skerry.
