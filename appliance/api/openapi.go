@@ -117,7 +117,6 @@ func (r route) requestBody(s *schemaSet) *apiMessage {
 // success describes the response to a successful request.
 func (r route) success(s *schemaSet) apiMessage {
 	m := apiMessage{Description: "The operation succeeded."}
-	raw := &jsonschema.Schema{Type: "string", Format: "binary"} // a generated client must not parse it as one JSON value
 	switch {
 	case r.outSchema != "":
 		m.Content = jsonContent(schemaRef(r.outSchema))
@@ -127,7 +126,7 @@ func (r route) success(s *schemaSet) apiMessage {
 		lines := &jsonschema.Schema{Type: "array", Items: s.responseSchema(r.out)} // as OpenAPI 3.2 models a sequence
 		m.Content = map[string]apiMedia{contentLines: {Schema: lines, Item: s.responseSchema(r.out)}}
 	case r.content != contentJSON:
-		m.Content = map[string]apiMedia{r.content: {Schema: raw}}
+		m.Content = map[string]apiMedia{r.content: {Schema: &jsonschema.Schema{Type: "string", Format: "binary"}}}
 	case r.out != reflect.TypeFor[noBody]():
 		m.Content = jsonContent(s.responseSchema(r.out))
 	}
