@@ -101,8 +101,8 @@ func New(cfg Config) *Integration {
 		})
 		i.streams = imagestream.Streams{Cluster: i.kube, Meta: i.Meta, Owners: i.owners, Ours: i.Objects.Ours}
 		i.pulls = imagestream.NewPulls(i.streams)
-		i.pods = i.newGuard()
 		i.standby = standby.New(i.kube, i.kube.Pod())
+		i.pods = i.newGuard()
 		i.usage = usage.NewWatch(i.kube)
 		i.triggers = trigger.New(trigger.Config{
 			Cluster: i.kube, Tags: tagReader{i.Meta.DB}, Hosts: i.Objects.ImageHosts, Log: i.Log,

@@ -1,11 +1,15 @@
 package kubernetes
 
 import (
+	"context"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/kube/disruption"
+	"skerry.dev/skerry/kube/standby"
 )
 
 // WithOldSignatures lets a pull finish that began at OpenShift's integrated registry. That registry announces an API
@@ -22,6 +26,20 @@ func (i *Integration) WithOldSignatures(next http.Handler) http.Handler {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = io.WriteString(w, `{"signatures":[]}`)
 	})
+}
+
+// quietInStandby creates no events in standby. The status and the log still show why a pod is held.
+type quietInStandby struct {
+	disruption.API
+	check func(context.Context) error // [standby.Watch.Check]
+}
+
+// WarnPod implements [disruption.API].
+func (q quietInStandby) WarnPod(ctx context.Context, reason, message string) error {
+	if errors.Is(q.check(ctx), standby.ErrStandby) {
+		return nil
+	}
+	return q.API.WarnPod(ctx, reason, message)
 }
 
 // migrationProblems returns the next step and the mistakes of a migration from that registry.

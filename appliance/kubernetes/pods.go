@@ -13,7 +13,9 @@ func (i *Integration) newGuard() *disruption.Guard {
 	if i.kube.Pod().Name != i.Cluster.Settings.Node {
 		return nil
 	}
-	return disruption.New(disruption.Config{API: i.kube, Observe: i.votesAndCopies, Poll: i.Cluster.Refresh, Log: i.Log})
+	return disruption.New(disruption.Config{
+		API: quietInStandby{i.kube, i.standby.Check}, Observe: i.votesAndCopies, Poll: i.Cluster.Refresh, Log: i.Log,
+	})
 }
 
 // votesAndCopies returns the registry as this node sees it.

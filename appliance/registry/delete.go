@@ -45,6 +45,11 @@ func (h *frontHandler) serveDelete(w http.ResponseWriter, r *http.Request, t tar
 
 // deleteManifest deletes a tag, or a manifest with all its tags and its parts.
 func (h *frontHandler) deleteManifest(w http.ResponseWriter, r *http.Request, t target, actor string) (err error) {
+	if h.streams != nil && h.streams.Synced(t.repo) {
+		if err := h.streams.AdmitDelete(r.Context(), t.repo, t.tag, t.digest); err != nil {
+			return err
+		}
+	}
 	repo := h.repository(t.repo, actor)
 	switch {
 	case t.digest != "":

@@ -20,6 +20,9 @@ type Streams interface {
 	Empty(ctx context.Context, repo meta.RepoName) (empty, known bool)
 	// Admit is called before a push is committed. It may return a [*meta.QuotaError] or a [*DeniedError].
 	Admit(ctx context.Context, p TagPush) error
+	// AdmitDelete is called before the deletion of a tag or of a manifest, so tag or d is empty. It may return a
+	// [*DeniedError].
+	AdmitDelete(ctx context.Context, repo meta.RepoName, tag meta.Tag, d digest.Digest) error
 	// Await waits some seconds at most, and reports whether the stream has a committed push.
 	Await(ctx context.Context, p TagPush) (delivered bool)
 }

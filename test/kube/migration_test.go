@@ -143,6 +143,7 @@ func (m *migration) untilTheSwitch() {
 		return strings.Contains(fmt.Sprint(m.traffic.lastFailure()), "pushes-are-paused")
 	})
 	m.run(m.load("PushesPaused"))
+	m.deletesOnlyUnlistedImages()
 	if now := m.visible(); now != before {
 		m.t.Errorf("the standby has changed objects:\n%s\n%s", before, now)
 	}
@@ -173,11 +174,27 @@ func (m *migration) load(reason string) string {
 	return m.advice(reason, "sync ") + "\n" + rest
 }
 
+// direct returns Skerry as a target, without the Service.
+func (m *migration) direct() ocitest.Registry {
+	to := m.first.Target()
+	to.User, to.Password = m.traffic.to.User, m.traffic.to.Password
+	return to
+}
+
+func (m *migration) deletesOnlyUnlistedImages() {
+	if err := m.try("skerry rm shop/app0:latest"); !strings.Contains(fmt.Sprint(err), "delete that tag with oc") {
+		m.t.Errorf("the deletion of a stream's tag in standby: %v", err)
+	}
+	unlisted := ocitest.NewImage("unlisted")
+	if err := unlisted.TryPush(m.t.Context(), m.direct(), "shop/app0", unlisted.Digest.String()); err != nil {
+		m.t.Fatal(err)
+	}
+	m.run("skerry rm shop/app0@" + unlisted.Digest.String())
+}
+
 func (m *migration) rejectsChanges() {
-	direct := m.first.Target()
-	direct.User, direct.Password = m.traffic.to.User, m.traffic.to.Password
 	for what, err := range map[string]error{
-		"a push":  ocitest.NewImage("direct").TryPush(m.t.Context(), direct, "shop/app0", "latest"),
+		"a push":  ocitest.NewImage("direct").TryPush(m.t.Context(), m.direct(), "shop/app0", "latest"),
 		"pruning": m.try("skerry prune"),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "in standby") {
