@@ -34,8 +34,11 @@ func rooms(t *testing.T, near, third *network, zones ...string) *cluster {
 	return c
 }
 
-func lan() *network      { return &network{rate: 100 * mib} }
-func thinLine() *network { return &network{rate: mib / 2} }
+func lan() *network { return &network{rate: 100 * mib} }
+
+// A copy crawls if it gets less than sendsMin in nudgeEvery. At exactly that rate, the scheduler would decide.
+func thinLine() *network     { return &network{rate: 5 * mib / 8} }
+func crawlingLine() *network { return &network{rate: 3 * mib / 8} }
 
 // pushWithin pushes a blob to the first node, and its manifest to n. If blob is nil, it uploads the model.
 func (n *node) pushWithin(limit time.Duration, blob []byte) (d digest.Digest) {
@@ -58,11 +61,7 @@ func TestAFarNodeGetsItsCopyAfterThePush(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := rooms(t, lan(), thinLine(), "hq", "hq", "ship")
 			d := c.nodes[manifestTo].pushWithin(6*time.Second, blob)
-			again := time.Second
-			if manifestTo != 0 { // the node that gets the blob has not learned who is far
-				again = 3 * time.Second
-			}
-			c.nodes[manifestTo].pushWithin(again, content(2, 4*mib))
+			c.nodes[manifestTo].pushWithin(time.Second, content(2, 4*mib))
 			if <-time.After(3 * time.Minute); !c.nodes[2].has(d) {
 				t.Errorf("only %v have the blob", c.disks(d))
 			}
@@ -72,6 +71,16 @@ func TestAFarNodeGetsItsCopyAfterThePush(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The second node fetches its own copy before it judges the third. So it learns nothing about the first node's line,
+// and each push waits for nudgeEvery.
+func TestACrawlingCopyDelaysAManifestAtAnotherNodeOnlyBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := rooms(t, lan(), crawlingLine(), "hq", "hq", "ship")
+		c.nodes[1].pushWithin(6*time.Second, content(1, 8*mib))
+		c.nodes[1].pushWithin(3*time.Second, content(2, 4*mib))
+	})
 }
 
 func TestAFarNodeIsFoundByItsZoneOrItsRoundTrip(t *testing.T) {
