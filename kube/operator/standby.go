@@ -10,7 +10,7 @@ import (
 // In standby, the Config, the routes and all status belong to OpenShift's integrated registry (ADR 220).
 
 // standBy adds what the operator must do in standby. The pods get the settings of the Config now, so that the switch
-// restarts none of them. Their number stays, because spec.replicas still counts the old pods.
+// restarts none of them. It ignores spec.replicas, which belongs to the integrated registry until the switch.
 func (s observedState) standBy(w *desiredState) {
 	w.trust, w.follow = nil, nil
 	w.came.Internal = service{name: operatorName, port: 5000}.address(s.set.Metadata.Namespace) // as in the streams
