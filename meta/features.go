@@ -99,7 +99,9 @@ func (s *Store) Require(ctx context.Context, f Feature) error {
 		return err
 	}
 	now := s.stamp("")
-	for _, empty := range []commandBody{moveTags{stamp: now}, fleets{now}, level14{now}, level15{now}, level16{now}} {
+	for _, empty := range []commandBody{
+		moveTags{stamp: now}, fleets{now}, level14{now}, level15{now}, level16{now}, level17{now},
+	} {
 		if t := typeOf(empty); t.level == about.Level {
 			return s.proposeFor(ctx, about.Name, t, empty, nil)
 		}

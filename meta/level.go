@@ -49,3 +49,8 @@ func (*commandTx) level15(*level15) (any, error) { return nil, nil }
 type level16 struct{ stamp }
 
 func (*commandTx) level16(*level16) (any, error) { return nil, nil }
+
+// level17 is a command behind [Store.Require]. It only raises the cluster to the level of release 1.7.
+type level17 struct{ stamp }
+
+func (*commandTx) level17(*level17) (any, error) { return nil, nil }
