@@ -58,6 +58,9 @@ sync-model: ## random commits, reverts, crashes and emergency actions with synce
 gate-model: ## random pushes, databases, exceptions, retention, pruning, clock steps, restores and lost quorums with a gate (SEEDS); make unit runs 30 of these 2,000 seeds
 	$(HEAP) $(TEST) -run 'TestGateAgreesWithAModel$$' -timeout 0 ./appliance/scans -args -gate-seeds $(or $(SEEDS),2000)
 
+outage-model: ## random releases, update checks, pulls, pruning, restarts and outages at a cache (SEED, SEEDS); make test-all runs 100 of these 1,000 seeds
+	$(HEAP) $(TEST) -run 'TestOutageModel$$' -timeout 0 ./appliance/mirror/cache -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),1000)
+
 clones-model: ## random clones, crashes, restores and lost requests with a bucket and backups (SEED, SEEDS); make test-all runs 200 of these 2,000 seeds
 	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./appliance/cluster/history -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),2000)
 

@@ -54,6 +54,7 @@ type world struct {
 	dir     *datadir.Dir
 	stop    func()
 	far     fakeRegistry
+	line    http.RoundTripper // leads to far
 	objects config
 	nodes   nodes
 	disk    disk
@@ -77,6 +78,7 @@ func inWorld(t *testing.T, up resource.Upstream, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, meta: metatest.Open(t), dir: newDir(t)}
 		w.nodes.meta, w.disk.meta = w.meta, w.meta
+		w.line = &w.far
 		w.objects.set(up)
 		w.start()
 		defer func() { w.stop() }()
@@ -105,7 +107,7 @@ func (w *world) start() {
 		Audit:        func(context.Context, meta.Import, trust.Verdict, error) {},
 	})
 	w.must(err)
-	w.must(c.UseTransport(&w.far))
+	w.must(c.UseTransport(w.line))
 	ctx, cancel := context.WithCancel(w.t.Context())
 	ended := make(chan error)
 	go func() { ended <- c.Run(ctx) }()
