@@ -69,7 +69,7 @@ func TestCampaign(t *testing.T) {
 					t.Parallel()
 					c := &crossing{t: t, program: program, layerSize: line.layerSize}
 					m := c.measure(c.prepare(job, preparing), line.fault)
-					if m.err != nil && suffix == "" && !mayFail(job, line.fault) {
+					if m.err != nil && !mayFail(job, line.fault) {
 						t.Error(m.err)
 					}
 					mu.Lock()
