@@ -104,6 +104,15 @@ func additionsWork(r *registry, have inventory) {
 	if _, gated := have.Shown["skerry get block"]; gated {
 		gateAndRulesHold(r)
 	}
+	if secret := have.Secrets[monitoringToken]; secret != "" {
+		monitoringReadsOnlyMetrics(r, secret)
+		copiesStayBlocked(r)
+		catalogsKeepTheirTargets(r)
+		failedImagesGetNoRunningTag(r)
+		if err := checkUpstreamBlock(r); err != nil {
+			r.t.Error(err)
+		}
+	}
 }
 
 // works uses what the earlier release has stored.

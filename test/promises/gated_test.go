@@ -56,6 +56,7 @@ func judgeImages(r *registry, admin string) {
 	push("failed", scantest.Debian()...)
 	push("passed", scantest.Node("lodash", "4.17.21"))
 	r.Await("the verdicts", func() error { return checkVerdicts(r) })
+	r.run("", "patch", "scanner", "cluster", "-p", "spec: {gate: {pushes: true}}")
 	r.want(202, admin, "DELETE", "/v2/scans/db/manifests/2", "", nil) // the inventory has the status without a database
 }
 

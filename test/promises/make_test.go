@@ -68,6 +68,10 @@ func fill(t *testing.T, data string) inventory {
 	syncAndRotate(r)
 	revokeCredentials(r, have.Secrets)
 	blockAndDelegate(r, admin)
+	addMonitoringToken(r, have.Secrets)
+	blockImageIDs(r)
+	renameCatalogs(r, admin)
+	blockAtUpstream(r, admin)
 
 	have.Shown = r.shown()
 	judgeImages(r, admin) // the inventory takes only blobs that are text
@@ -209,5 +213,7 @@ metadata: {name: cluster}
 spec:
   database: scans/db:2
   repositories: ["team/*"]
-  ignore: [{id: CVE-2022-22965, repositories: ["team/*"], reason: not deployed, expires: "2095-03-31"}]
+  ignore:
+  - {id: CVE-2022-22965, repositories: ["team/*"], reason: not deployed, expires: "2095-03-31"}
+  - {id: NoPackages, repositories: [team/pause], reason: one static program, expires: "2095-03-31"}
 `

@@ -90,7 +90,7 @@ func TestCommandsWarnOfTheEndOfTheRollback(t *testing.T) {
 }
 
 func TestFeaturesOfTheLastReleaseKeepTheRollback(t *testing.T) {
-	for _, release := range []string{"1.3", "1.4", "1.5"} {
+	for _, release := range []string{"1.3", "1.4", "1.5", "1.6"} {
 		r := upgraded(t, release+".0")
 		r.warns("key rotate token", "")
 		r.warns("upload shared/notes:v1 README.md", "")
@@ -105,6 +105,15 @@ func TestBlocksAndTeamRulesKeepTheRollbackToTheirRelease(t *testing.T) {
 	r.warns("block team/app:one --reason test --yes", "")
 	r.warns("tag protect team/* v* --namespace team", "")
 	r.warns(`patch scanner cluster -p {"spec":{"gate":{"repositories":["team/*"]}}}`, "")
+	if s := r.status().Rollback; !s.Possible {
+		t.Errorf("the rollback is %+v", s)
+	}
+}
+
+func TestImageIDsAndGatedPushesKeepTheRollbackToTheirRelease(t *testing.T) {
+	r := upgraded(t, "1.6.0")
+	r.warns("block "+describe("", []byte("an image ID")).Digest+" --reason test --yes", "")
+	r.warns(`patch scanner cluster -p {"spec":{"gate":{"repositories":["team/*"],"pushes":true}}}`, "")
 	if s := r.status().Rollback; !s.Possible {
 		t.Errorf("the rollback is %+v", s)
 	}
