@@ -20,7 +20,9 @@ type Prune struct {
 	Held func(Loose) bool
 	// Class, if not nil, sorts the images of a tag into classes. Each class has KeepTagRevisions places of its own. The
 	// class 0 has the usable images, and at least one place. The manifest may be deleted. An error ends the run.
-	Class  func(RepoName, digest.Digest) (int, error)
+	Class func(RepoName, digest.Digest) (int, error)
+	// Needed, if not nil, selects events of a tag that stay in any case, with their manifests.
+	Needed func(RepoName, Tag) func(generation int64) bool
 	DryRun bool      // report what would be removed, but change nothing
 	At     time.Time // time that a dry run assumes; zero means now
 	Actor  string
@@ -164,6 +166,7 @@ func (s *Store) decidePrune(ctx context.Context, p Prune, name RepoName, report 
 	if err := view.classify(p); err != nil {
 		return d, err
 	}
+	view.markNeeded(p)
 	now := s.now()
 	if p.DryRun && !p.At.IsZero() {
 		now = p.At

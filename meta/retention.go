@@ -43,7 +43,8 @@ type tagView struct {
 
 type tagEventView struct {
 	generation int64
-	class      int // see [Prune].Class
+	class      int  // see [Prune].Class
+	needed     bool // see [Prune].Needed
 	eventRecord
 }
 
@@ -150,6 +151,20 @@ func (sh *repoView) classify(p Prune) (err error) {
 	return nil
 }
 
+// markNeeded marks the events that p needs, in the tags that have earlier revisions.
+func (sh *repoView) markNeeded(p Prune) {
+	for _, t := range sh.tags {
+		if p.Needed == nil || len(t.events) < 2 {
+			continue
+		}
+
+		needed := p.Needed(sh.name, t.tag)
+		for at, e := range t.events {
+			t.events[at].needed = needed(e.generation)
+		}
+	}
+}
+
 // decide applies the rules of p. u reports what is in use. Changes after young are kept.
 func (sh *repoView) decide(p Prune, u InUse, young time.Time) prunePlan {
 	cutoff := young.UnixMilli()
@@ -214,6 +229,7 @@ func (sh *repoView) decideTag(t tagView, revisions int, cutoff int64) (dropped p
 		why := ""
 		switch {
 		case e.Time > cutoff || i == 0 && e.Change != changeDelete:
+		case e.needed:
 		case e.Change == changeDelete:
 			why = "deletion is old"
 		case !m.exists():

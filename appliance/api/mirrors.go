@@ -5,6 +5,10 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/meta"
+
 	"skerry.dev/skerry/appliance/api/outcome"
 )
 
@@ -47,6 +51,16 @@ type UpstreamStatus struct {
 	LastError    string     `json:"lastError,omitempty"`
 	// Failing lists the mirrored repositories that are not up to date, each with the reason.
 	Failing []string `json:"failing,omitempty"`
+	// FromHistory lists the tags whose last request at the responding node has got an earlier image.
+	FromHistory []EarlierImage `json:"fromHistory,omitempty"`
+}
+
+// An EarlierImage stands in for the present image of a cached tag, which the upstream cannot deliver.
+type EarlierImage struct {
+	Repository meta.RepoName `json:"repository"`
+	Tag        meta.Tag      `json:"tag"`
+	Digest     digest.Digest `json:"digest"`
+	Served     time.Time     `json:"lastServed"`
 }
 
 // DeltaStatus describes the deltas that a node has made for other registries since its start.

@@ -75,8 +75,16 @@ func mirrorStatus(c *cli.Context) error {
 			for _, why := range u.Failing {
 				cmdutil.Row(w, "", "", "", "", "", "", "", "", "not mirrored: "+strings.ReplaceAll(why, "\n", "; "))
 			}
+			for _, e := range u.FromHistory {
+				cmdutil.Row(w, "", "", "", "", "", "", "", "", earlierNote(e))
+			}
 		}
 	})
+}
+
+func earlierNote(e api.EarlierImage) string {
+	return fmt.Sprintf("served from its history: %s:%s as %s, last at %s",
+		e.Repository, e.Tag, human.Digest(e.Digest), e.Served.Format("2006-01-02 15:04 MST"))
 }
 
 // upstreamNote returns the text of the column NOTE: the reason for the state of an upstream, or else a note about its

@@ -156,6 +156,10 @@ func (mirrored) Refresh(*http.Request, meta.RepoName, meta.Tag) (time.Duration, 
 	return 0, nil
 }
 
+func (mirrored) Earlier(*http.Request, meta.RepoName, meta.Tag, error) digest.Digest { return "" }
+func (mirrored) NoteDelivery(meta.RepoName, digest.Digest, registry.Delivery)        {}
+func (mirrored) Requested(meta.RepoName, digest.Digest)                              {}
+
 func (mirrored) Manifest(*http.Request, meta.RepoName, meta.Tag, digest.Digest) error {
 	return meta.ErrNotFound
 }

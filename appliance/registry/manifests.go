@@ -25,6 +25,9 @@ func (h *frontHandler) getManifest(w http.ResponseWriter, r *http.Request, t tar
 		return h.explainMiss(r, t, caller.Name, err)
 	}
 	h.notifyPulled(t.repo, m.Digest)
+	if h.origins != nil && !onlyChecks(r) {
+		h.origins.Requested(t.repo, m.Digest)
+	}
 	h.countUse(r, caller.Name, t.repo, t.tag, m.Digest)
 	d := m.Digest.String()
 	// One array for all values saves allocations, because every pull comes here.
@@ -53,7 +56,9 @@ func (h *frontHandler) lookUp(
 		if err := h.confirm(w, r); err != nil {
 			return meta.Manifest{}, 0, err
 		}
-		h.refresh(w, r, t)
+		if t.digest = h.refresh(w, r, t); t.digest != "" {
+			return h.findManifest(t, stat)
+		}
 		h.awaitStream(w, r, t)
 	}
 	m, size, err = h.findManifest(t, stat)

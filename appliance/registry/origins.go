@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -28,6 +29,13 @@ type Origins interface {
 	// Refresh updates a tag of a cached repository to what it names in the upstream. If it returns an error, the tag may
 	// be stale. age is how long ago the upstream last confirmed it, or 0 if that is unknown.
 	Refresh(r *http.Request, repo meta.RepoName, tag meta.Tag) (age time.Duration, err error)
+	// Earlier returns an earlier image of a cached tag if the upstream cannot deliver the present one, and otherwise "".
+	// lookupErr is the error of Refresh. Every pull by tag calls it, so it must be fast.
+	Earlier(r *http.Request, repo meta.RepoName, tag meta.Tag, lookupErr error) digest.Digest
+	// NoteDelivery records the result of a request for content of another registry. d is empty for a tag.
+	NoteDelivery(repo meta.RepoName, d digest.Digest, result Delivery)
+	// Requested records that a client uses a manifest. Every pull calls it, so it must be fast.
+	Requested(repo meta.RepoName, d digest.Digest)
 	// Tags returns the tags that a cached repository has in its upstream, in bytewise order. If is is false, the local
 	// tags must be used instead. If there is an error, the upstream may have others.
 	Tags(r *http.Request, repo meta.RepoName) (tags []meta.Tag, is bool, err error)
@@ -104,6 +112,9 @@ func (n *namespace) tryImport(r *http.Request, t target, missing error) (bool, e
 		return false, missing
 	}
 	err := n.origins.Manifest(r, t.repo, t.tag, t.digest)
+	if err != nil {
+		n.noteImportFailure(t, err)
+	}
 	switch {
 	case errors.Is(err, meta.ErrNotFound):
 		return false, missing
@@ -117,31 +128,50 @@ func (n *namespace) tryImport(r *http.Request, t target, missing error) (bool, e
 	return err == nil, err
 }
 
-// refresh updates a tag from the upstream. If that fails, it adds a warning to the answer.
-func (h *frontHandler) refresh(w http.ResponseWriter, r *http.Request, t target) {
+// refresh updates a tag from the upstream. If that fails, it adds a warning to the answer. It returns the earlier image
+// that the client must get, or "".
+func (h *frontHandler) refresh(w http.ResponseWriter, r *http.Request, t target) (earlier digest.Digest) {
 	if h.origins == nil {
-		return
+		return ""
 	}
-	if age, err := h.origins.Refresh(r, t.repo, t.tag); err != nil {
-		if remote.Nonexistent(err) && !h.hasTarget(t) {
-			return // the upstream has confirmed the absence
-		}
-		warnStale(w)
-		if errors.Is(err, remote.ErrStale) && remote.Rejected(err) {
-			w.Header()["Warning"] = valueUnconfirmed
-		}
-		if immutable, is := errors.AsType[*meta.ImmutableError](err); is {
-			w.Header().Set("Warning", immutableWarning(immutable.Rule))
-		}
-		if denied, is := errors.AsType[*admission.DeniedError](err); is {
-			w.Header().Set("Warning", heldWarning(denied.Verdict))
-		}
-		if denial := upstreamDenial(err); denial != nil {
-			w.Header().Set("Warning", "110 skerry "+strconv.QuoteToASCII("Response is Stale: its upstream "+denial.Error()))
-		}
-		if age > 0 {
-			w.Header()["Age"] = []string{strconv.Itoa(int(age.Seconds()))}
-		}
+
+	age, err := h.origins.Refresh(r, t.repo, t.tag)
+	if err != nil {
+		h.warnUnrefreshed(w, t, age, err)
+	}
+
+	if !strings.HasPrefix(r.URL.Path, "/v2/") || onlyChecks(r) { // the files of a tag must not mix versions
+		return ""
+	}
+	if earlier = h.origins.Earlier(r, t.repo, t.tag, err); earlier != "" {
+		w.Header().Set("Warning", earlierWarning)
+	}
+	return earlier
+}
+
+// earlierWarning is the header Warning for a cached tag that is served from its history.
+const earlierWarning = `110 skerry "Response is Stale: the tag's newest image is not cached, and cannot be fetched"`
+
+// warnUnrefreshed adds the headers for the results of a failed [Origins.Refresh].
+func (h *frontHandler) warnUnrefreshed(w http.ResponseWriter, t target, age time.Duration, err error) {
+	if remote.Nonexistent(err) && !h.hasTarget(t) {
+		return // the upstream has confirmed the absence
+	}
+	warnStale(w)
+	if errors.Is(err, remote.ErrStale) && remote.Rejected(err) {
+		w.Header()["Warning"] = valueUnconfirmed
+	}
+	if immutable, is := errors.AsType[*meta.ImmutableError](err); is {
+		w.Header().Set("Warning", immutableWarning(immutable.Rule))
+	}
+	if denied, is := errors.AsType[*admission.DeniedError](err); is {
+		w.Header().Set("Warning", heldWarning(denied.Verdict))
+	}
+	if denial := upstreamDenial(err); denial != nil {
+		w.Header().Set("Warning", "110 skerry "+strconv.QuoteToASCII("Response is Stale: its upstream "+denial.Error()))
+	}
+	if age > 0 {
+		w.Header()["Age"] = []string{strconv.Itoa(int(age.Seconds()))}
 	}
 }
 

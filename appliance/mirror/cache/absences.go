@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
@@ -184,7 +185,7 @@ func (c *Cache) setRecord(ctx context.Context, kind absenceKind, repo meta.RepoN
 		return none, kind.Delete(ctx, c.Meta, string(repo), name)
 	})
 	if err != nil {
-		c.Log.DebugContext(ctx, "cannot update record of absent attachments", "repo", repo, "err", err)
+		c.Log.DebugContext(ctx, "cannot update record", "kind", string(kind), "repo", repo, "err", err)
 	}
 }
 
@@ -204,13 +205,14 @@ func (c *Cache) absencesLoop(ctx context.Context) error {
 }
 
 func (c *Cache) pruneAbsences(ctx context.Context) error {
-	keep := func(repo, subject string) bool {
+	exists := func(repo, subject string) bool {
 		return !meta.Absent(c.findSubject(meta.RepoName(repo), digest.Digest(subject)))
 	}
-	keepTag := func(repo, tag string) bool { return keep(repo, meta.Tag(tag).AttachedTo().String()) }
+	keepTag := func(repo, tag string) bool { return exists(repo, meta.Tag(tag).AttachedTo().String()) }
 	return errors.Join(
 		absentTagKind.Sweep(ctx, c.Meta, keepTag),
-		emptyListKind.Sweep(ctx, c.Meta, keep),
-		completeKind.Sweep(ctx, c.Meta, keep),
+		emptyListKind.Sweep(ctx, c.Meta, exists),
+		completeKind.Sweep(ctx, c.Meta, exists),
+		keep.PulledKind.Sweep(ctx, c.Meta, exists),
 	)
 }

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -17,29 +16,20 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A repoBlob is a blob that a client has read.
+// A repoBlob is a blob of a repository.
 type repoBlob struct {
 	repo   meta.RepoName
 	digest digest.Digest
 }
-
-// prefetchMin is the size from which on a blob is taken for a layer. A client that reads only the configuration just
-// inspects the image. A client that reads a layer wants the image, and the next client may need its other layers.
-const prefetchMin = 64 << 10
-
-// prefetchAgain is the pause before the prefetch of an image is tried again, if its link had no bandwidth left.
-const prefetchAgain = 10 * time.Second
 
 // Blob implements [registry.Origins].
 func (c *Cache) Blob(r *http.Request, repo meta.RepoName, b meta.Blob) (io.ReadSeekCloser, error) {
 	if c.onlyIfCached(r) {
 		return nil, meta.ErrNotFound
 	}
-	if b.Size >= prefetchMin {
-		select {
-		case c.prefetched <- repoBlob{repo, b.Digest}:
-		default: // the queue is full: the other blobs are fetched when clients read them
-		}
+	select {
+	case c.prefetched <- readBlob{b, repo}:
+	default: // the queue is full: the other blobs are fetched when clients read them
 	}
 	return c.OpenClaimed(r.Context(), repo, b.Digest)
 }
@@ -147,47 +137,4 @@ func (c *Cache) Lost(ctx context.Context, d digest.Digest, waited bool) *replica
 	all, _ := c.presentOrigins(ctx, rb.Repo, d, rb.Origin)
 	rb.Origin = all[0] // the caller may read the blob already
 	return c.source(rb, use)
-}
-
-// prefetchLoop fetches the other blobs of images of which a client has read a layer, until ctx ends. The next client
-// may need the layers that this client had already, and the upstream may be unreachable by then.
-func (c *Cache) prefetchLoop(ctx context.Context) error {
-	again := time.NewTicker(prefetchAgain)
-	defer again.Stop()
-	var later []repoBlob // at most restMax
-	for {
-		var due <-chan time.Time // nil on an idle node, so that the ticker does not wake it
-		if len(later) > 0 {
-			due = again.C
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case read := <-c.prefetched:
-			if !c.prefetch(ctx, read) && len(later) < restMax && !slices.Contains(later, read) {
-				later = append(later, read)
-			}
-		case <-due:
-			later = slices.DeleteFunc(later, func(read repoBlob) bool { return c.prefetch(ctx, read) })
-		}
-	}
-}
-
-// prefetch fetches the other blobs of an image. It returns false if it must be called again, because the link is busy
-// or because a link with limits has not yet transferred everything.
-func (c *Cache) prefetch(ctx context.Context, read repoBlob) bool {
-	if c.Links.Wait(read.repo, remote.ForImage) > 0 {
-		return false
-	}
-	rest, err := c.Meta.RemoteBeside(read.repo, read.digest)
-	if err != nil {
-		c.Log.WarnContext(ctx, "image not prefetched", "repo", read.repo, "err", err)
-	}
-	for _, r := range rest {
-		if rb, here, err := c.claim(ctx, read.repo, r.Digest); err == nil && !here {
-			c.Copies.Fetch(rb.Blob, c.source(rb, remote.ForImage))
-		}
-	}
-	cached, is := c.cached(read.repo)
-	return len(rest) == 0 || !is || cached.Link == nil && c.Objects.ZoneLink(c.Zones.OwnZone()) == nil
 }

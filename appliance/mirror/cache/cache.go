@@ -34,16 +34,26 @@ type Cache struct {
 	lookups     *lookupCache
 	imports     singleflight.Group           // by repository, tag and digest
 	polls       singleflight.Group           // by node ID
-	prefetched  chan repoBlob                // blobs whose images are to be fetched completely
+	prefetched  chan readBlob                // blobs whose images are to be fetched completely
 	awaited     *manifestQueue               // images whose pulls wait for the scan
 	suspects    *manifestQueue               // cached manifests that the upstream may have blocked
 	absent      lru.Cache[string, time.Time] // images that no stream names, and when that was checked
 	kubeSilent  atomic.Int64                 // when the Kubernetes cluster last did not answer, in Unix nanoseconds
+
+	pending   pendingBlobs
+	requested *manifestQueue                    // images whose prefetch may have to be resumed
+	resumed   lru.Cache[repoManifest, struct{}] // images for which that was checked
+
+	fallbacks      fallbacks
+	misses         misses
+	delivered      lru.Cache[repoBlob, struct{}]            // blobs that clients have got, and that were not stored by then
+	unstored       *manifestQueue                           // these blobs, until their pulls are recorded
+	clusterOutages atomic.Pointer[map[string]remote.Outage] // a recent result of [Cache.outages]; nil at first
 }
 
 // New returns the Cache of this node. It starts nothing; [Cache.Run] does.
 func New(cfg Config) (c *Cache, err error) {
-	c = &Cache{Config: cfg, admission: admission.New(cfg.Meta.DB), prefetched: make(chan repoBlob, restMax)}
+	c = &Cache{Config: cfg, admission: admission.New(cfg.Meta.DB), prefetched: make(chan readBlob, restMax)}
 	c.Links = newLinks(&c.Config)
 	c.Evictor = newEvictor(c)
 	c.mirrors.cfg = &c.Config
@@ -51,6 +61,10 @@ func New(cfg Config) (c *Cache, err error) {
 	c.absent = lru.New[string, time.Time](absentMax)
 	c.awaited, c.suspects = newManifestQueue(), newManifestQueue()
 	c.lookups = newLookupCache()
+	c.pending, c.requested = newPendingBlobs(), newManifestQueue()
+	c.resumed = lru.New[repoManifest, struct{}](looksMax)
+	c.fallbacks, c.misses = newFallbacks(), newMisses()
+	c.delivered, c.unstored = lru.New[repoBlob, struct{}](absentMax), newManifestQueue()
 	if c.Client, err = c.newClient(c.credentials.transport); err != nil {
 		return nil, err
 	}
@@ -88,6 +102,9 @@ func (c *Cache) Run(ctx context.Context) error {
 	c.Evictor.readPulls(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.prefetchLoop(ctx) })
+	g.Go(func() error { return c.pendingLoop(ctx) })
+	g.Go(func() error { return c.requested.run(ctx, c.resumePrefetch) })
+	g.Go(func() error { return c.unstored.run(ctx, c.recordUnstored) })
 	g.Go(func() error { return c.Evictor.pullsLoop(ctx) })
 	g.Go(func() error { return c.Links.usageLoop(ctx) })
 	g.Go(func() error { return c.awaited.run(ctx, c.fetchAwaited) })
@@ -104,6 +121,7 @@ func (c *Cache) Run(ctx context.Context) error {
 func (c *Cache) ObjectsChanged() {
 	c.Links.LimitZone()
 	c.lookups.retryFailed()
+	c.misses.probes.Purge()
 }
 
 // Collectors returns the metrics of evictions, and of the links to upstreams and into zones.

@@ -213,6 +213,8 @@ func (e *evictionRun) upstreamHas(ctx context.Context, at meta.Origin, b meta.Ev
 
 // evict evicts blobs on all nodes.
 func (e *evictionRun) evict(ctx context.Context, all []meta.Evictable) error {
+	e.evictor.cache.recordEvictedPulls(ctx, all)
+
 	ids := make([]uint64, 0, len(all))
 	for _, b := range all {
 		ids = append(ids, b.ID)

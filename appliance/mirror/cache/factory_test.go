@@ -145,7 +145,9 @@ func (f *factory) build(arch string) ocitest.Image {
 	return ocitest.New(ocitest.Config(config), base, ocitest.Noise("top "+name, 300)).On(arch)
 }
 
-func (f *factory) buildIndex() ocitest.Image { return ocitest.Index(f.build("amd64"), f.build("arm64")) }
+func (f *factory) buildIndex() ocitest.Image {
+	return ocitest.Index(f.build("amd64"), f.build("arm64"))
+}
 
 // release moves the tag at the upstream, and waits until the cache would notice that.
 func (f *factory) release(i ocitest.Image) ocitest.Image {

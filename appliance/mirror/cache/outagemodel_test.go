@@ -29,9 +29,6 @@ const (
 	updates       = "after the outage, machines get the new image"
 )
 
-// knownFailures has the laws that the cache still breaks.
-var knownFailures = []string{staysPullable}
-
 // lineFaults returns the ways in which an upstream fails.
 func lineFaults() map[string]fault {
 	return map[string]fault{
@@ -104,10 +101,6 @@ func (m *outageModel) note(format string, args ...any) {
 }
 
 func (m *outageModel) breaks(law string) {
-	if slices.Contains(knownFailures, law) {
-		m.t.Logf("known failure: %s", law)
-		return
-	}
 	m.t.Fatalf("broken: %s; freshFor %v, gate %t; steps:\n%s", law, m.spec.FreshFor, m.gated, strings.Join(m.trace, "\n"))
 }
 

@@ -37,6 +37,8 @@ func (c *Cache) probeLoop(ctx context.Context) error {
 func (c *Cache) outageLoop(ctx context.Context) error {
 	pacer := wait.NewPacer(outagesEvery, c.Meta.Changed)
 	for ok := wait.For(ctx, outagesEvery); ok; ok = pacer.Next(ctx, c.Nodes.SingleNode()) {
+		c.clusterOutages.Store(new(c.outages()))
+
 		own, name := c.ownOutages(), c.Links.name()
 		same := func(a, b remote.Outage) bool { return a.Since.Equal(b.Since) }
 		if c.Nodes.SingleNode() || maps.EqualFunc(own, c.savedOutages(name), same) {

@@ -79,6 +79,7 @@ func (g *Collector) retention(ctx context.Context, q api.PruneRequest) (r meta.P
 		class, err := gate.Class(repo, d)
 		return int(class), err
 	}
+	r.Needed = g.Keep.Mirrors.NeededInOutages
 	guard := g.Keep.FromPruning(r.KeepYoungerThan)
 	r.InUse = func(ctx context.Context) (meta.InUse, error) {
 		if !q.DryRun && g.Objects.ReadOnly() { // the mode also stops a run that has begun

@@ -11,7 +11,8 @@
 // Components are the images that an OpenShift release or an operator catalog in this registry lists. The database of
 // the Scanner is kept like the graph data. Retention and eviction also keep the tags of [Mirrors.Selected]. The pruner
 // deletes no tags, except the attached tags of the images that it deletes. The images of [NextImage] are kept from
-// pruning and retention, and in a mirror also from eviction. The pruner keeps those of [List.WithPasses].
+// pruning and retention, and in a mirror also from eviction. The pruner keeps those of [List.WithPasses], and of
+// [Mirrors.NeededInOutages].
 //
 // If a source fails, the result is an error, and never a shorter list. A nil [meta.InUse] names no image.
 //

@@ -10,4 +10,5 @@ func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, selectionKind)
 	recordtest.Frozen(t, downloadKind)
 	recordtest.Frozen(t, heldKind)
+	recordtest.Frozen(t, PulledKind)
 }

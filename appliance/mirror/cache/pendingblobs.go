@@ -1,0 +1,160 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/storage/replicate"
+	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/meta"
+)
+
+const (
+	// pendingMax is how many blobs wait for their prefetch. Beyond that, the oldest come when clients read them.
+	pendingMax = 4096
+	// pendingFor is how long a blob waits. It covers a spent monthly budget.
+	pendingFor = 35 * 24 * time.Hour
+	// prefetchAgain is the pause between two attempts for a blob. Each failure adds as much, up to prefetchAgainMax.
+	prefetchAgain    = 10 * time.Second
+	prefetchAgainMax = 5 * time.Minute
+	// repeatsMax is how often a prefetch may download the same bytes again, because they were wrong or were not stored.
+	repeatsMax = 2
+)
+
+// pendingBlobs has the blobs whose prefetch is not finished. It is safe for concurrent use.
+type pendingBlobs struct {
+	all   lru.Cache[repoBlob, *pendingBlob]
+	added chan struct{} // has room for one signal
+}
+
+// A pendingBlob has the results of the attempts to prefetch a blob.
+type pendingBlob struct {
+	since time.Time
+
+	mu       sync.Mutex // guards the rest
+	pause    time.Duration
+	next     time.Time // no attempt begins earlier
+	offset   int64     // at which the last download has begun; -1 before the first
+	repeats  int
+	declined bool // the upstream lacks or denies the blob
+}
+
+func newPendingBlobs() pendingBlobs {
+	return pendingBlobs{lru.New[repoBlob, *pendingBlob](pendingMax), make(chan struct{}, 1)}
+}
+
+// add returns the entry of a blob, which it creates if necessary.
+func (p pendingBlobs) add(b repoBlob) *pendingBlob {
+	fresh := &pendingBlob{since: time.Now(), offset: -1}
+	if known, is, _ := p.all.PeekOrAdd(b, fresh); is {
+		return known
+	}
+
+	select {
+	case p.added <- struct{}{}:
+	default:
+	}
+	return fresh
+}
+
+// prefetch starts the download of a blob, if the link allows that now. [Cache.pendingLoop] repeats it.
+func (c *Cache) prefetch(ctx context.Context, b repoBlob) {
+	p := c.pending.add(b)
+	if c.Links.Wait(b.repo, remote.ForImage) > 0 {
+		return
+	}
+
+	rb, here, err := c.claim(ctx, b.repo, b.digest)
+	if err != nil {
+		p.noteFailure(err)
+		return
+	}
+	if here || c.Links.refuses(c.firstSource(ctx, rb.Origin)) != nil {
+		return
+	}
+
+	c.Copies.Fetch(rb.Blob, p.watch(c.source(rb, remote.ForImage)))
+}
+
+// pendingLoop repeats unfinished prefetches, until ctx ends. It does not wake an idle node.
+func (c *Cache) pendingLoop(ctx context.Context) error {
+	for wait.Closed(ctx, c.pending.added) == nil {
+		for c.pending.all.Len() > 0 && wait.For(ctx, prefetchAgain) {
+			for _, b := range c.pending.all.Keys() {
+				c.repeatPrefetch(ctx, b)
+			}
+		}
+	}
+	return nil
+}
+
+func (c *Cache) repeatPrefetch(ctx context.Context, b repoBlob) {
+	p, is := c.pending.all.Peek(b)
+	if !is || ctx.Err() != nil {
+		return
+	}
+
+	due, hopeless := p.state()
+	switch {
+	case c.isStored(b.repo, b.digest):
+		c.pending.all.Remove(b)
+	case hopeless:
+		c.Log.WarnContext(ctx, "prefetch of a blob given up", "repo", b.repo, "digest", b.digest)
+		c.pending.all.Remove(b)
+	case !due, c.Links.Wait(b.repo, remote.ForImage) > 0:
+	case !c.hasPart(b.repo, b.digest): // its image was deleted
+		c.pending.all.Remove(b)
+	default:
+		c.prefetch(ctx, b)
+	}
+}
+
+func (p *pendingBlob) state() (due, hopeless bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !time.Now().Before(p.next), p.declined || p.repeats >= repeatsMax || time.Since(p.since) > pendingFor
+}
+
+// watch lets one transfer report its requests to p.
+func (p *pendingBlob) watch(from *replicate.Upstream) *replicate.Upstream {
+	var first sync.Once
+	open := from.Open
+	from.Open = func(ctx context.Context, offset int64, urgency int) (io.ReadCloser, int64, error) {
+		body, size, err := open(ctx, offset, urgency)
+		if err != nil {
+			p.noteFailure(err)
+			return nil, 0, err
+		}
+
+		first.Do(func() { p.noteStart(offset) })
+		return body, size, nil
+	}
+	return from
+}
+
+func (p *pendingBlob) noteFailure(err error) {
+	if errors.As(err, new(*replicate.LaterError)) {
+		return
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	missing := anyFailure(err, remote.Missing) // a mirror's 404 does not count while the origin is down
+	p.declined = missing || meta.Absent(err) || deniedAtUpstream(err)
+	p.pause = min(p.pause+prefetchAgain, prefetchAgainMax)
+	p.next = time.Now().Add(p.pause)
+}
+
+func (p *pendingBlob) noteStart(offset int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if offset <= p.offset {
+		p.repeats++
+	}
+	p.offset = offset
+}

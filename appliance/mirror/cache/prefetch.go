@@ -1,0 +1,160 @@
+package cache
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/cluster/peer"
+	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/meta"
+)
+
+// A client that reads only the configuration inspects an image. A client that reads a layer wants the image, but may
+// have its other layers already. The next machine needs them all, perhaps in an outage, so they are prefetched (I20).
+
+// prefetchMin is the size from which on any blob is taken for a layer.
+const prefetchMin = 64 << 10
+
+// A readBlob is a blob that a client has requested, and that was not stored.
+type readBlob struct {
+	meta.Blob
+	repo meta.RepoName
+}
+
+// prefetchLoop starts the prefetch for the blobs that clients read, until ctx ends.
+func (c *Cache) prefetchLoop(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case read := <-c.prefetched:
+			if err := c.prefetchBeside(ctx, read); err != nil {
+				c.Log.WarnContext(ctx, "image not prefetched", "repo", read.repo, "err", err)
+			}
+		}
+	}
+}
+
+// prefetchBeside prefetches the image of a layer. It does nothing for other blobs.
+func (c *Cache) prefetchBeside(ctx context.Context, read readBlob) error {
+	find := c.restOfLatestImage
+	if read.Size >= prefetchMin {
+		find = c.restOfAllImages
+	}
+	rest, err := find(read)
+	if err != nil {
+		return err
+	}
+
+	for _, d := range rest {
+		if d == read.Digest {
+			c.pending.add(repoBlob{read.repo, d}) // the client's own download may fail
+		} else {
+			c.prefetch(ctx, repoBlob{read.repo, d})
+		}
+	}
+	return nil
+}
+
+// restOfAllImages returns the absent blobs of the images that have a large blob.
+func (c *Cache) restOfAllImages(read readBlob) ([]digest.Digest, error) {
+	others, err := c.Meta.RemoteBeside(read.repo, read.Digest)
+	rest := []digest.Digest{read.Digest}
+	for _, b := range others {
+		rest = append(rest, b.Digest)
+	}
+	return rest, err
+}
+
+// restOfLatestImage returns the absent blobs of the container image that has a small layer. Unrelated images share such
+// layers, so only the one counts that was requested last.
+func (c *Cache) restOfLatestImage(read readBlob) ([]digest.Digest, error) {
+	images, err := c.imagesWithLayer(read.repo, read.Digest)
+	if err != nil {
+		return nil, err
+	}
+	if len(images) == 0 {
+		return nil, nil
+	}
+
+	pulls := &c.Evictor.pulls
+	latest := slices.MaxFunc(images, func(a, b meta.Manifest) int {
+		requestedA, requestedB := later(a.Pushed, pulls.last(a.Digest)), later(b.Pushed, pulls.last(b.Digest))
+		return cmp.Or(requestedA.Compare(requestedB), a.Pushed.Compare(b.Pushed))
+	})
+	return c.absentLayers(read.repo, latest.Digest), nil
+}
+
+// imagesWithLayer returns the container images that have a layer. Artifacts do not count, because the reader of
+// one small file does not want the others.
+func (c *Cache) imagesWithLayer(repo meta.RepoName, layer digest.Digest) (images []meta.Manifest, err error) {
+	all, err := c.Meta.Containing(repo, layer)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, d := range all {
+		stored, err := c.Meta.Manifest(repo, d)
+		if err != nil {
+			return nil, err
+		}
+		if m := manifest.Stored(stored.Payload); m.HasPlatform() && m.Config.Digest != layer {
+			images = append(images, stored)
+		}
+	}
+	return images, nil
+}
+
+// Requested implements [registry.Origins]. The pending prefetches are only in memory, so the first request for an image
+// after a start resumes its prefetch. That may be a HEAD, because containerd sends no more for an image that it has.
+func (c *Cache) Requested(repo meta.RepoName, d digest.Digest) {
+	name, _, _ := strings.Cut(string(repo), "/")
+	if _, is := c.Objects.Effective().Upstreams.Get(name); is && !c.resumed.Contains(repoManifest{repo, d}) {
+		c.requested.add(repoManifest{repo, d})
+	}
+}
+
+// resumePrefetch prefetches the pulled platforms of an image. Only the node that fetches for the repository does so,
+// because the layers would otherwise come twice. It does not refill a disk from which layers are evicted.
+func (c *Cache) resumePrefetch(ctx context.Context, image repoManifest) {
+	c.resumed.Add(image, struct{}{})
+	r, err := c.pullsOf(image.repo).Revision(image.digest)
+	if err != nil {
+		c.Log.DebugContext(ctx, "prefetch not resumed", "repo", image.repo, "digest", image.digest, "err", err)
+		return
+	}
+
+	for _, p := range r.Pulled() {
+		if len(p.Absent) == 0 || !c.hasOwnTopLayer(image.repo, p.Proof) {
+			continue
+		}
+		if c.fetcher(image.repo) != c.Nodes.Self() || c.Evictor.Excess() != (peer.Excess{}) {
+			return
+		}
+
+		for _, d := range p.Absent {
+			c.prefetch(ctx, repoBlob{image.repo, d})
+		}
+	}
+}
+
+// hasOwnTopLayer reports whether the proof of a pull has a stored layer of only one image. With a shared top layer, an
+// inspected image looks pulled.
+func (c *Cache) hasOwnTopLayer(repo meta.RepoName, proof []digest.Digest) bool {
+	return slices.ContainsFunc(proof, func(d digest.Digest) bool {
+		images, _ := c.imagesWithLayer(repo, d) // after an error, the layers come when a client reads them
+		return len(images) == 1 && c.isStored(repo, d)
+	})
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

@@ -1,0 +1,106 @@
+package keep
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/meta"
+)
+
+// A TagHistory has the images of a cached tag that matter in an outage.
+type TagHistory struct {
+	Present Revision
+	// LastPulled is the newest image that a machine has pulled. It may be Present. Without a digest, there is none.
+	LastPulled Revision
+
+	needed []int64 // the generations of the events without which the result would change
+}
+
+// HasFallback reports whether an earlier image can stand in for the present one.
+func (h TagHistory) HasFallback() bool {
+	return h.LastPulled.Digest != "" && h.LastPulled.Digest != h.Present.Digest
+}
+
+// History finds the last pulled image of a tag. It goes back only over moves of the cache itself, and ends at a deleted
+// tag or image. The result is zero for attachment tags, and for tags that have had only one image.
+//
+// An image can look pulled merely because it shares parts with an earlier one, such as an index in which only one of
+// two platforms has changed. Then the earlier image counts, because its other platform works too.
+func (c CachedRepo) History(tag meta.Tag) (h TagHistory, err error) {
+	events, err := c.DB.History(c.Name, tag)
+	if err != nil && !meta.Absent(err) {
+		return h, err
+	}
+	if len(events) < 2 || tag.AttachedTo() != "" {
+		return h, nil
+	}
+
+	for n, e := range events {
+		r, err := c.Revision(e.Digest)
+		if err != nil && !meta.Absent(err) {
+			return TagHistory{}, err
+		}
+		if n == 0 {
+			h.Present = r
+		}
+
+		deleted := err != nil || e.Change == meta.ChangeDelete
+		if !deleted && h.consider(r, e.Generation) {
+			break
+		}
+
+		if deleted || e.Actor != auth.ActorImport {
+			if n < len(events)-1 { // without this event, the search would go on
+				h.needed = append(h.needed, e.Generation)
+			}
+			break
+		}
+	}
+	return h, nil
+}
+
+// consider takes the next older revision. It returns true if still older ones cannot change the result.
+func (h *TagHistory) consider(r Revision, generation int64) (final bool) {
+	older, newer := r.proof(), h.LastPulled.proof()
+	if len(older) == 0 {
+		return false
+	}
+	for d := range newer {
+		if !older[d] {
+			return true
+		}
+	}
+
+	if len(older) > len(newer) {
+		h.LastPulled, h.needed = r, []int64{generation}
+	}
+	return !slices.ContainsFunc(h.LastPulled.Platforms, func(p Platform) bool { return len(p.Absent) > 0 })
+}
+
+func (r Revision) proof() map[digest.Digest]bool {
+	all := map[digest.Digest]bool{}
+	for _, p := range r.Pulled() {
+		for _, d := range p.Proof {
+			all[d] = true
+		}
+	}
+	return all
+}
+
+// NeededInOutages returns the events of a tag that the pruner must keep; see [meta.Prune]. If the history of a cached
+// tag cannot be read, all its events are needed (I15).
+func (m Mirrors) NeededInOutages(repo meta.RepoName, tag meta.Tag) func(generation int64) bool {
+	name, _, _ := strings.Cut(string(repo), "/")
+	if _, cached := m.Effective().Upstreams.Get(name); !cached {
+		return func(int64) bool { return false }
+	}
+
+	h, err := CachedRepo{DB: m.Meta.DB, Name: repo}.History(tag)
+	if err != nil {
+		return func(int64) bool { return true }
+	}
+	return func(generation int64) bool { return slices.Contains(h.needed, generation) }
+}

@@ -1,0 +1,130 @@
+package keep
+
+import (
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/record"
+)
+
+// PulledKind has the platforms that count as pulled although their blobs were evicted or never stored. The namespace is
+// the repository, and the name is the digest.
+const PulledKind record.Kind[struct{}] = "PulledPlatform"
+
+// A CachedRepo reads which images machines have pulled through a cache (I20).
+type CachedRepo struct {
+	DB   *meta.DB
+	Name meta.RepoName
+	// Delivered, if not nil, reports whether a client has got a blob that is not stored.
+	Delivered func(digest.Digest) bool
+}
+
+// A Revision is an image that a cached tag names, or has named.
+type Revision struct {
+	Digest    digest.Digest
+	Platforms []Platform
+}
+
+// A Platform is the state of a manifest that is neither an index nor an attestation.
+type Platform struct {
+	ocispec.Descriptor
+	// Absent has the manifest if that is not stored, and otherwise the blobs that are not.
+	Absent []digest.Digest
+	// Pulled means that a machine may run the platform. That machine may have had the lower layers already.
+	Pulled bool
+	// Proof has the blobs that show a pull: the configuration and the top layer, or any layers of an artifact.
+	Proof []digest.Digest
+}
+
+// Pulled returns the pulled platforms.
+func (r Revision) Pulled() []Platform {
+	return slices.DeleteFunc(slices.Clone(r.Platforms), func(p Platform) bool { return !p.Pulled })
+}
+
+// MayReplace reports whether p may be for the same machines as other. An image without an index names no platform.
+func (p Platform) MayReplace(other Platform) bool {
+	if p.Platform == nil || other.Platform == nil {
+		return true
+	}
+	return p.Platform.OS == other.Platform.OS && p.Platform.Architecture == other.Platform.Architecture
+}
+
+// Revision reads a stored image.
+func (c CachedRepo) Revision(d digest.Digest) (Revision, error) {
+	r, seen := Revision{Digest: d}, map[digest.Digest]bool{}
+	for queue := []ocispec.Descriptor{{Digest: d}}; len(queue) > 0; queue = queue[1:] {
+		entry := queue[0]
+		if seen[entry.Digest] || graph.IsAttestation(entry) || graph.IsCacheBlob(entry) {
+			continue
+		}
+		seen[entry.Digest] = true
+
+		stored, err := c.DB.Manifest(c.Name, entry.Digest)
+		if meta.Absent(err) && entry.Digest != d {
+			r.Platforms = append(r.Platforms, Platform{Descriptor: entry, Absent: []digest.Digest{entry.Digest}})
+			continue
+		}
+		if err != nil {
+			return Revision{}, err
+		}
+
+		m := manifest.Stored(stored.Payload)
+		if len(m.Manifests) > 0 {
+			queue = append(queue, m.Manifests...)
+			continue
+		}
+
+		p, err := c.platform(entry, m)
+		if err != nil {
+			return Revision{}, err
+		}
+		r.Platforms = append(r.Platforms, p)
+	}
+	return r, nil
+}
+
+func (c CachedRepo) platform(entry ocispec.Descriptor, m manifest.Manifest) (Platform, error) {
+	var config, layers []digest.Digest
+	if m.Config != nil {
+		config = append(config, m.Config.Digest)
+	}
+	for _, layer := range m.Layers {
+		layers = append(layers, layer.Digest)
+	}
+
+	p, unread := Platform{Descriptor: entry}, map[digest.Digest]bool{}
+	for _, d := range slices.Concat(config, layers) {
+		b, err := c.DB.Blob(c.Name, d)
+		if err != nil && !meta.Absent(err) { // a foreign layer is unknown
+			return Platform{}, err
+		}
+		if b.Remote {
+			p.Absent = append(p.Absent, d)
+			unread[d] = c.Delivered == nil || !c.Delivered(d)
+		}
+	}
+
+	isUnread := func(d digest.Digest) bool { return unread[d] }
+	if m.HasPlatform() || len(layers) == 0 {
+		p.Proof = slices.Concat(config, layers[max(len(layers)-1, 0):])
+		p.Pulled = !slices.ContainsFunc(p.Proof, isUnread)
+	} else { // the clients of an artifact read any of its layers, and perhaps not its configuration
+		p.Proof = slices.DeleteFunc(layers, isUnread)
+		p.Pulled = len(p.Proof) > 0
+	}
+
+	_, err := PulledKind.Stored(c.DB, string(c.Name), entry.Digest.String())
+	if meta.Absent(err) {
+		return p, nil
+	}
+	if !m.HasPlatform() {
+		p.Proof = append(p.Proof, entry.Digest) // stands for the evicted layers
+	}
+	p.Pulled = true
+	return p, err
+}
