@@ -59,7 +59,7 @@ type Move struct {
 }
 
 // Move carries out q. Beside the errors of q.Put, it returns a [*RejectedError], [ErrOvertaken] or
-// [ErrPlatformMissing]. If the tags now have a denied image, it adds a warning to ctx.
+// a [*MissingPlatformError]. If the tags now have a denied image, it adds a warning to ctx.
 func (m *Mover) Move(ctx context.Context, q Move) error {
 	if len(q.Tags) == 0 || !m.checker.MayDeny(q.Repo) {
 		return q.Put(q.Tags, nil)
@@ -96,9 +96,7 @@ func (m *Mover) moveGuarded(ctx context.Context, q Move) error {
 	if err != nil {
 		return err
 	}
-	moving := slices.DeleteFunc(slices.Clone(before), func(t meta.TagInfo) bool {
-		return t.Digest == "" || t.Digest == q.Digest
-	})
+	moving := slices.DeleteFunc(slices.Clone(before), func(t meta.TagInfo) bool { return !q.replaces(t) })
 	served, err := m.checker.servedBy(q.Repo, moving)
 	if err != nil {
 		return err
@@ -107,7 +105,7 @@ func (m *Mover) moveGuarded(ctx context.Context, q Move) error {
 	switch {
 	case err != nil:
 		return err
-	case next.worst().Admitted() && !next.lacksAnyOf(served):
+	case next.worst().Admitted() && len(next.missingOf(served)) == 0: // there is nothing to wait for
 		return q.Put(q.Tags, nil)
 	case len(served) == 0:
 		return q.putIfUnchanged(before)
@@ -117,6 +115,9 @@ func (m *Mover) moveGuarded(ctx context.Context, q Move) error {
 	}
 	return m.moveAfterScan(ctx, q, before, served)
 }
+
+// replaces reports whether the move takes another image away from a tag.
+func (q Move) replaces(t meta.TagInfo) bool { return t.Digest != "" && t.Digest != q.Digest }
 
 // checkMutable saves the scan for a tag that cannot move anyway.
 func (m *Mover) checkMutable(repo meta.RepoName, tags []meta.TagInfo) error {
@@ -151,8 +152,8 @@ func (m *Mover) moveAfterScan(ctx context.Context, q Move, before []meta.TagInfo
 	if err != nil {
 		return err
 	}
-	if next.lacksAnyOf(served) {
-		return ErrPlatformMissing
+	if err := m.checker.mayMove(q.Repo, before[slices.IndexFunc(before, q.replaces)], served, next); err != nil {
+		return err
 	}
 	return repeatIfRaced(func() error {
 		if err := q.Confirm(ctx); err != nil {

@@ -71,10 +71,11 @@ func Cause(err error) error {
 	if denied, is := errors.AsType[*DeniedError](err); is {
 		return denied
 	}
-	for _, cause := range []error{ErrOvertaken, ErrPlatformMissing} {
-		if errors.Is(err, cause) {
-			return cause
-		}
+	if missing, is := errors.AsType[*MissingPlatformError](err); is {
+		return missing
+	}
+	if errors.Is(err, ErrOvertaken) {
+		return ErrOvertaken
 	}
 	return err
 }

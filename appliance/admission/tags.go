@@ -1,7 +1,7 @@
 package admission
 
 import (
-	"errors"
+	"path"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
@@ -16,10 +16,6 @@ import (
 // This file has the rule of the gate's field pushes: a tag that serves an admitted image moves only to an admitted
 // image (ADR 208).
 
-// ErrPlatformMissing means that a tag cannot move to an index, because the verdict of a missing platform is unknown.
-var ErrPlatformMissing = errors.New("the tag keeps its previous image, because the new index lists a platform that " +
-	"the tag serves, and that has not arrived; send all platforms before the index")
-
 // GuardsTags reports whether the gate covers repo, and has the field pushes.
 func (c *Checker) GuardsTags(repo meta.RepoName) (bool, error) {
 	if gate, err := c.db.Gate(); err != nil || !gate.Covers(repo) {
@@ -29,8 +25,8 @@ func (c *Checker) GuardsTags(repo meta.RepoName) (bool, error) {
 	return spec.Gate != nil && spec.Gate.Pushes, err
 }
 
-// CheckMove returns a [*HeldError] or [ErrPlatformMissing] if the gate keeps a tag from a stored image. It is for moves
-// that nobody waits for. The others use a [Mover].
+// CheckMove returns a [*HeldError] or a [*MissingPlatformError] if the gate keeps a tag from a stored image. It is for
+// moves that nobody waits for. The others use a [Mover].
 func (c *Checker) CheckMove(repo meta.RepoName, tag meta.Tag, d digest.Digest) error {
 	if guards, err := c.GuardsTags(repo); err != nil || !guards {
 		return err
@@ -44,15 +40,10 @@ func (c *Checker) CheckMove(repo meta.RepoName, tag meta.Tag, d digest.Digest) e
 		return err
 	}
 	next, err := c.partsOf(repo, d, nil)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case !next.worst().Admitted():
-		return c.Hold(repo, next.worst(), []digest.Digest{tags[0].Digest})
-	case next.lacksAnyOf(served):
-		return ErrPlatformMissing
 	}
-	return nil
+	return c.mayMove(repo, tags[0], served, next)
 }
 
 // readTags returns the state of tags. A missing tag has only its name.
@@ -86,7 +77,8 @@ func (c *Checker) servedBy(repo meta.RepoName, tags []meta.TagInfo) (served imag
 // An imagePart is a manifest of an image that is no index, or a blocked index.
 type imagePart struct {
 	Verdict
-	platform    string // "" if no index names it
+	platform    string            // "" if no index names it
+	listedAs    *ocispec.Platform // as the index has it
 	attestation bool
 	absent      bool
 }
@@ -113,7 +105,7 @@ func (c *Checker) partsOf(repo meta.RepoName, d digest.Digest, payload []byte) (
 				part.State = Waiting
 			}
 		}
-		part.platform = platformName(entry.Platform)
+		part.platform, part.listedAs = platformName(entry.Platform), entry.Platform
 		children := manifest.Stored(m.Payload).Manifests
 		if len(children) == 0 {
 			all = append(all, part)
@@ -129,9 +121,9 @@ func platformName(p *ocispec.Platform) string {
 	case p == nil:
 		return ""
 	case p.Architecture == "arm64" && p.Variant == "v8": // which is the default
-		return p.OS + "/arm64/"
+		return p.OS + "/arm64"
 	}
-	return p.OS + "/" + p.Architecture + "/" + p.Variant
+	return path.Join(p.OS, p.Architecture, p.Variant)
 }
 
 func (p imageParts) worst() (worst Verdict) {
@@ -157,14 +149,4 @@ func (p imageParts) denied() (all []digest.Digest) {
 		}
 	}
 	return all
-}
-
-// lacksAnyOf reports whether an admitted image lists a platform that may replace a served one, and is not stored. That
-// platform could arrive after the move, and fail.
-func (p imageParts) lacksAnyOf(served imageParts) bool {
-	hollow := len(p.served()) == 0
-	return slices.ContainsFunc(p, func(part imagePart) bool {
-		same := func(other imagePart) bool { return other.platform == part.platform }
-		return part.absent && !part.attestation && (hollow || slices.ContainsFunc(served, same))
-	})
 }

@@ -18,7 +18,7 @@ const BlocksHeader = "Skerry-Blocks"
 
 // Denied reports whether the gate or a block has caused err.
 func Denied(err error) bool {
-	return errors.As(err, new(*DeniedError)) || errors.Is(err, ErrOvertaken) || errors.Is(err, ErrPlatformMissing)
+	return errors.As(err, new(*DeniedError)) || errors.Is(err, ErrOvertaken) || LacksPlatform(err)
 }
 
 // Describe returns the verdict for operators, for example "9c1e07f3a2b4 is blocked: backdoor".
@@ -103,12 +103,7 @@ type HeldError struct {
 	checker *Checker
 	repo    meta.RepoName
 	next    Verdict
-	served  []digest.Digest
-}
-
-// Hold returns a [*HeldError]. served has the admitted manifests of the tag's present image.
-func (c *Checker) Hold(repo meta.RepoName, next Verdict, served []digest.Digest) error {
-	return &HeldError{c, repo, next, served}
+	served  []digest.Digest // the admitted manifests of the tag's present image
 }
 
 // Error implements error.

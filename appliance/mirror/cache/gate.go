@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
@@ -19,12 +20,8 @@ import (
 
 // checkMove returns an [*admission.HeldError] if a tag must not follow its origin yet (ADR 198).
 //
-// A machine that has pulled the tag must be able to pull it again. So each platform that the tag serves now must be
-// admitted in the next image. Other platforms do not count: a cache has only those that clients have pulled, and a
-// denied one has no clients to lose. If the tag serves nothing, it moves immediately.
-//
-// The scanning node judges only stored manifests. So checkMove stores these platforms, without the tag. Later calls
-// find them here, and send no request. If the origin denies one of them, checkMove returns that error.
+// It stores the platforms that the decision needs, without the tag. Later calls find them here, and send no request. If
+// the origin denies one of them, checkMove returns that error.
 func (c *Cache) checkMove(ctx context.Context, w Wanted, origins []meta.Origin) error {
 	if !c.mayBeDenied(w) || c.isImmutable(w.Repo, w.Tag) { // the import reports the rule
 		return nil
@@ -36,28 +33,19 @@ func (c *Cache) checkMove(ctx context.Context, w Wanted, origins []meta.Origin) 
 	if err != nil {
 		return err
 	}
-	served, err := c.servedPlatforms(ctx, w.Repo, now.Digest)
-	if err != nil || len(served) == 0 {
-		return err
-	}
+
 	from := importingSource{graph.Stored{DB: c.Meta.DB, Repo: w.Repo}, c, w, origins}
-	next, err := graph.Walk(ctx, from, w.Digest,
-		graph.Options{Platform: c.filterFor(ctx, w.Repo, served), NoAttachments: true})
-	if err != nil {
-		return err
+	held := c.admission.CheckFollow(w.Repo, now, func(served []ocispec.Descriptor) (graph.Graph, error) {
+		return graph.Walk(ctx, from, w.Digest, graph.Options{Platform: c.filterFor(ctx, w.Repo, served), NoAttachments: true})
+	})
+	if !errors.As(held, new(*admission.HeldError)) {
+		return held
 	}
-	verdict, err := c.admission.Graph(w.Repo, next)
-	if err != nil || verdict.Admitted() {
-		return err
-	}
+
 	if err := keep.NextImage(ctx, c.Meta, w.Repo, w.Tag, keep.HeldTag{Present: now.Digest, Next: w.Digest}); err != nil {
 		return err
 	}
-	digests := []digest.Digest{now.Digest}
-	for _, n := range served {
-		digests = append(digests, n.Digest)
-	}
-	return c.admission.Hold(w.Repo, verdict, digests)
+	return held
 }
 
 // mayBeDenied reports whether a gate or a block, here or at the origin, may deny platforms of an image.
@@ -79,36 +67,16 @@ func (c *Cache) isImmutable(repo meta.RepoName, tag meta.Tag) bool {
 	return slices.ContainsFunc(rules, func(r meta.TagRule) bool { return r.Protects(repo, tag) })
 }
 
-// servedPlatforms returns the platforms of an image that are stored and admitted.
-func (c *Cache) servedPlatforms(
-	ctx context.Context, repo meta.RepoName, d digest.Digest,
-) (served []graph.Node, err error) {
-	if root, err := c.admission.Manifest(repo, d); err != nil || !root.Admitted() {
-		return nil, err
-	}
-	g, err := graph.Walk(ctx, graph.Stored{DB: c.Meta.DB, Repo: repo}, d, graph.Options{NoAttachments: true})
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range g.Nodes {
-		v, err := c.admission.Manifest(repo, n.Digest)
-		if err != nil {
-			return nil, err
-		}
-		if v.Admitted() && len(n.Blobs) > 0 {
-			served = append(served, n)
-		}
-	}
-	return served, nil
-}
-
 // filterFor returns the filter that selects the platforms of these images. If one is unknown, it selects all.
-func (c *Cache) filterFor(ctx context.Context, repo meta.RepoName, images []graph.Node) func(*ocispec.Platform) bool {
+func (c *Cache) filterFor(
+	ctx context.Context, repo meta.RepoName, images []ocispec.Descriptor,
+) func(*ocispec.Platform) bool {
 	var platforms []remote.Platform
 	for _, n := range images {
 		p := n.Platform
 		if p == nil {
-			p = c.configuredPlatform(ctx, repo, manifest.Stored(n.Payload).Config)
+			stored, _ := c.Meta.Manifest(repo, n.Digest) // then the platform is unknown
+			p = c.configuredPlatform(ctx, repo, manifest.Stored(stored.Payload).Config)
 		}
 		if p == nil {
 			return nil

@@ -75,7 +75,8 @@ func (i *imageTransfer) tagParts(ctx context.Context) error {
 		return err
 	}
 	if err := i.setTag(ctx, i.as, i.arrived[0]); err != nil {
-		if errors.As(err, new(*admission.RejectedError)) { // without a record, the pruner takes it for an import by digest
+		// Without a record, the pruner takes it for an import by digest.
+		if errors.As(err, new(*admission.RejectedError)) || admission.LacksPlatform(err) {
 			return cmp.Or(i.hold(ctx, i.as, i.root), err)
 		}
 		return err
