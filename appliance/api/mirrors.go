@@ -53,6 +53,16 @@ type UpstreamStatus struct {
 	Failing []string `json:"failing,omitempty"`
 	// FromHistory lists the tags whose last request at the responding node has got an earlier image.
 	FromHistory []EarlierImage `json:"fromHistory,omitempty"`
+	// Mirrors has the entries of spec.mirror, in their order.
+	Mirrors []MirrorStatus `json:"mirrors,omitempty"`
+}
+
+// MirrorStatus is the result of the last run of an entry in spec.mirror.
+type MirrorStatus struct {
+	Repository string     `json:"repository"`             // in the upstream
+	Tags       *int       `json:"selectedTags,omitempty"` // absent if that is unknown
+	LastRun    *time.Time `json:"lastRun,omitempty"`
+	Note       string     `json:"note,omitempty"` // set if the entry selects nothing, or if that is unknown
 }
 
 // An EarlierImage stands in for the present image of a cached tag, which the upstream cannot deliver.

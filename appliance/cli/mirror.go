@@ -79,7 +79,30 @@ func mirrorStatus(c *cli.Context) error {
 				cmdutil.Row(w, "", "", "", "", "", "", "", "", earlierNote(e))
 			}
 		}
+		mirrorRows(w, s.Upstreams)
 	})
+}
+
+// mirrorRows adds a table of the mirrors, if there are any.
+func mirrorRows(w io.Writer, all []api.UpstreamStatus) {
+	if !slices.ContainsFunc(all, func(u api.UpstreamStatus) bool { return len(u.Mirrors) > 0 }) {
+		return
+	}
+
+	cmdutil.Row(w)
+	cmdutil.Row(w, "MIRROR", "TAGS", "LAST RUN", "NOTE")
+	for _, u := range all {
+		for _, m := range u.Mirrors {
+			tags, lastRun := "-", "-"
+			if m.Tags != nil {
+				tags = strconv.Itoa(*m.Tags)
+			}
+			if m.LastRun != nil {
+				lastRun = m.LastRun.Format("2006-01-02 15:04 MST")
+			}
+			cmdutil.Row(w, u.Name+"/"+m.Repository, tags, lastRun, m.Note)
+		}
+	}
 }
 
 func earlierNote(e api.EarlierImage) string {
@@ -140,8 +163,14 @@ func upstreamRows(w io.Writer, all []api.UpstreamStatus) {
 		if u.DeltaNote != "" {
 			cmdutil.Row(w, "Upstream", u.Name, u.State, u.DeltaNote)
 		}
+		if n := slices.IndexFunc(u.Mirrors, selectsNothing); n >= 0 {
+			cmdutil.Row(w, "Upstream", u.Name, u.State,
+				"the mirror of "+u.Mirrors[n].Repository+" selects no tag; see skerry mirror status")
+		}
 	}
 }
+
+func selectsNothing(m api.MirrorStatus) bool { return m.Tags != nil && *m.Tags == 0 }
 
 func mirrorPlan(c *cli.Context) error {
 	q := api.MirrorPlanRequest{Platforms: c.StringSlice("platform")}

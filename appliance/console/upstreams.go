@@ -43,7 +43,7 @@ type upstreamRow struct {
 // A mirrorRow is a repository that is kept up to date.
 type mirrorRow struct {
 	Repository, Tags, Every string
-	Problem                 string
+	Problem, Note           string
 }
 
 // upstreamsSection lists the upstreams, or shows the form for an upstream or for an import.
@@ -157,10 +157,13 @@ func lineText(l api.LineStatus) string {
 
 // mirrorsOf returns the mirrored repositories of an upstream.
 func mirrorsOf(o resource.UpstreamObject, u api.UpstreamStatus) (all []mirrorRow) {
-	for _, m := range o.Spec.Mirror {
+	for n, m := range o.Spec.Mirror {
 		one := mirrorRow{Repository: u.Name + "/" + m.Repository, Tags: tagsText(m.TagFilter), Every: "1 h"}
 		if m.Every != nil {
 			one.Every = formatDuration(m.Every.Duration)
+		}
+		if n < len(u.Mirrors) && u.Mirrors[n].Repository == m.Repository { // the object may have just changed
+			one.Note = u.Mirrors[n].Note
 		}
 		for _, why := range u.Failing {
 			if problem, is := strings.CutPrefix(why, m.Repository+": "); is {

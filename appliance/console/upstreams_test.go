@@ -37,6 +37,19 @@ func TestUpstreams(t *testing.T) {
 	}
 }
 
+func TestAMirrorThatSelectsNothingIsNotGreen(t *testing.T) {
+	w, as := team(t)
+	w.status.Upstreams = []api.UpstreamStatus{{
+		LineStatus: api.LineStatus{Name: "quay.io", State: api.LineOpen},
+		Mirrors:    []api.MirrorStatus{{Repository: "ceph/ceph", Note: "selects no tag"}},
+	}}
+
+	_, text, _ := as["admin"].get("/console/upstreams/")
+	if !strings.Contains(text, "selects no tag") || strings.Count(text, "No problem") != 1 {
+		t.Errorf("the page is:\n%s", text)
+	}
+}
+
 func TestAnImageIsImported(t *testing.T) {
 	w, as := team(t)
 	if _, text, _ := as["admin"].get("/console/upstreams/import"); !strings.Contains(text, `name="source"`) {

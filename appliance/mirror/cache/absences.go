@@ -189,7 +189,7 @@ func (c *Cache) setRecord(ctx context.Context, kind absenceKind, repo meta.RepoN
 	}
 }
 
-// absencesLoop lets the leader remove the records of deleted manifests, until ctx ends.
+// absencesLoop lets the leader remove the records of deleted manifests and mirrors, until ctx ends.
 func (c *Cache) absencesLoop(ctx context.Context) error {
 	for pause := absencesFirst; wait.For(ctx, pause); {
 		if !c.Leadership.Leading() {
@@ -199,6 +199,9 @@ func (c *Cache) absencesLoop(ctx context.Context) error {
 		pause = absencesEvery
 		if err := c.pruneAbsences(ctx); err != nil && ctx.Err() == nil {
 			c.Log.WarnContext(ctx, "cannot prune records of absent attachments", "err", err)
+		}
+		if err := c.mirrorRecords().SweepRuns(ctx); err != nil && ctx.Err() == nil {
+			c.Log.WarnContext(ctx, "cannot prune records of mirror runs", "err", err)
 		}
 	}
 	return nil

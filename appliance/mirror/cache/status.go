@@ -45,7 +45,7 @@ func (c *Cache) UpstreamStatus() (all []api.UpstreamStatus) {
 	for name, one := range c.Objects.Effective().Upstreams.All() {
 		s := api.UpstreamStatus{
 			LineStatus: linkStatus(name, c.Links.To(one.Registry)), Registry: one.Registry, Failing: c.failingMirrors(one),
-			Saved: c.Links.savings(name).State().Used, FromHistory: c.earlierImages(name),
+			Saved: c.Links.savings(name).State().Used, FromHistory: c.earlierImages(name), Mirrors: c.mirrorStatus(one),
 		}
 		if err := c.Links.refuses(one.Registry); err != nil {
 			s.State, s.Reason = api.LineUnasked, err.Error()

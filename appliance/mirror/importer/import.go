@@ -50,7 +50,7 @@ type transfer struct {
 	sample    map[meta.Tag]bool // see [transfer.doubtSample]
 	// narrow, if not nil, wraps the source of each walk.
 	narrow func(graph.Source) graph.Source
-	// selected, if not nil, gets the tags that newest selects, before they are imported.
+	// selected, if not nil, gets the tags that newest selects, or else all, before they are imported.
 	selected func(tags []string) error
 	// downloading, if not nil, is called before the download of an image that does not have its tag yet. It must be safe
 	// for concurrent use.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -39,8 +40,15 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	i.scheduled, i.follows = true, true
 	mirrors := keep.Mirrors{Meta: im.Meta, Effective: im.Objects.Effective}
 	i.downloading = protectDownloads(ctx, mirrors, repo, m)
-	if m.Newest > 0 {
-		i.selected = func(tags []string) error { return mirrors.Record(ctx, repo, m, tags) }
+	var run keep.MirrorRun
+	i.selected = func(tags []string) error {
+		if i.cut == "" {
+			run = countSelection(m, tags)
+		}
+		if m.Newest == 0 {
+			return nil
+		}
+		return mirrors.Record(ctx, repo, m, tags)
 	}
 	err := i.importTags(ctx, m.Tags)
 	if err == nil && i.unfinished == nil {
@@ -57,6 +65,9 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	}
 	err = cmp.Or(err, i.unfinished)
 	im.Cache.NoteMirror(ctx, repo, cmp.Or(err, i.behind(), i.incomplete()))
+	if err := mirrors.RecordRun(ctx, repo, m, run); err != nil {
+		im.Log.WarnContext(ctx, "result of a mirror update not saved", "repo", repo, "err", err)
+	}
 	if err != nil {
 		im.failures.Inc()
 		im.Log.WarnContext(ctx, "mirror not updated", "repo", repo, "err", err)
@@ -67,6 +78,24 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	}
 	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(i.report.Images), "bytes", i.report.Bytes)
 	return mirrorResult{pause: m.Every, denials: i.denials}
+}
+
+// countSelection returns what a mirror selects among tags. Attachment tags only travel with their images.
+func countSelection(m resource.Mirror, tags []string) keep.MirrorRun {
+	selected := slices.DeleteFunc(slices.Clone(tags), func(tag string) bool { return !m.Tags(tag) })
+	images := slices.DeleteFunc(slices.Clone(selected), func(tag string) bool { return meta.Tag(tag).AttachedTo() != "" })
+	run := keep.MirrorRun{Tags: new(len(images))}
+	if m.Newest > 0 { // a pattern may match only lower versions, which tags lacks
+		return run
+	}
+
+	for _, pattern := range m.Filter.Tags {
+		fits, err := resource.TagFilter{Tags: []string{pattern}}.Compile()
+		if err == nil && !slices.ContainsFunc(selected, fits) {
+			run.Unmatched = append(run.Unmatched, pattern)
+		}
+	}
+	return run
 }
 
 // protectDownloads returns [transfer.downloading] for a mirror. It records the images that have begun last. While one

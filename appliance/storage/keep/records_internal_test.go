@@ -10,5 +10,6 @@ func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, selectionKind)
 	recordtest.Frozen(t, downloadKind)
 	recordtest.Frozen(t, heldKind)
+	recordtest.Frozen(t, runKind)
 	recordtest.Frozen(t, PulledKind)
 }
