@@ -27,10 +27,7 @@ func (c *Cache) Blob(r *http.Request, repo meta.RepoName, b meta.Blob) (io.ReadS
 	if c.onlyIfCached(r) {
 		return nil, meta.ErrNotFound
 	}
-	select {
-	case c.prefetched <- readBlob{b, repo}:
-	default: // the queue is full: the other blobs are fetched when clients read them
-	}
+	c.noteRead(repo, b)
 	return c.OpenClaimed(r.Context(), repo, b.Digest)
 }
 

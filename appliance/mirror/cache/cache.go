@@ -40,9 +40,10 @@ type Cache struct {
 	absent      lru.Cache[string, time.Time] // images that no stream names, and when that was checked
 	kubeSilent  atomic.Int64                 // when the Kubernetes cluster last did not answer, in Unix nanoseconds
 
-	pending   pendingBlobs
-	requested *manifestQueue                    // images whose prefetch may have to be resumed
-	resumed   lru.Cache[repoManifest, struct{}] // images for which that was checked
+	pending    pendingBlobs
+	requested  *manifestQueue                    // images that may be partial
+	reviewed   lru.Cache[repoManifest, struct{}] // images for which that was checked
+	sharedTops lru.Cache[repoBlob, time.Time]    // stored top layers, and when their partial image was requested
 
 	fallbacks      fallbacks
 	misses         misses
@@ -62,7 +63,8 @@ func New(cfg Config) (c *Cache, err error) {
 	c.awaited, c.suspects = newManifestQueue(), newManifestQueue()
 	c.lookups = newLookupCache()
 	c.pending, c.requested = newPendingBlobs(), newManifestQueue()
-	c.resumed = lru.New[repoManifest, struct{}](looksMax)
+	c.sharedTops = lru.New[repoBlob, time.Time](absentMax)
+	c.reviewed = lru.New[repoManifest, struct{}](looksMax)
 	c.fallbacks, c.misses = newFallbacks(), newMisses()
 	c.delivered, c.unstored = lru.New[repoBlob, struct{}](absentMax), newManifestQueue()
 	if c.Client, err = c.newClient(c.credentials.transport); err != nil {
@@ -103,7 +105,7 @@ func (c *Cache) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.prefetchLoop(ctx) })
 	g.Go(func() error { return c.pendingLoop(ctx) })
-	g.Go(func() error { return c.requested.run(ctx, c.resumePrefetch) })
+	g.Go(func() error { return c.requested.run(ctx, c.reviewImage) })
 	g.Go(func() error { return c.unstored.run(ctx, c.recordUnstored) })
 	g.Go(func() error { return c.Evictor.pullsLoop(ctx) })
 	g.Go(func() error { return c.Links.usageLoop(ctx) })

@@ -129,6 +129,21 @@ func TestOnlyPullsGetAnEarlierImage(t *testing.T) {
 	})
 }
 
+func TestASharedLayerDoesNotMakeAnArtifactPulled(t *testing.T) {
+	inFactory(t, resource.Upstream{}, func(f *factory) {
+		model := func(weights string) ocitest.Image {
+			return ocitest.New(ocitest.NewBlob("text/plain", "{}"), ocitest.Noise(weights, 100), ocitest.Noise("licence", 100))
+		}
+		f.release(model("1"))
+		f.want(1, f.pullOn(new(machine)))
+		f.release(model("2"))
+		f.want(2, f.check())
+
+		f.fail(unreachable)
+		f.want(1, f.pullOn(new(machine)))
+	})
+}
+
 func TestASignatureTagHasNoFallback(t *testing.T) {
 	inFactory(t, resource.Upstream{}, func(f *factory) {
 		_, tag := f.releasePulled().Signature("")

@@ -68,6 +68,7 @@ func (c *Cache) Pulled(repo meta.RepoName, d digest.Digest) {
 	name, _, _ := strings.Cut(string(repo), "/")
 	if _, is := c.Objects.Effective().Upstreams.Get(name); is {
 		c.Evictor.pulls.note(d, c.Now())
+		c.noteSharedTop(repo, d)
 	}
 }
 

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/meta"
 )
@@ -20,10 +18,18 @@ import (
 // prefetchMin is the size from which on any blob is taken for a layer.
 const prefetchMin = 64 << 10
 
-// A readBlob is a blob that a client has requested, and that was not stored.
+// A readBlob is a blob that a client has requested.
 type readBlob struct {
 	meta.Blob
 	repo meta.RepoName
+}
+
+// noteRead passes a blob to [Cache.prefetchLoop]. If its queue is full, the other blobs come when clients read them.
+func (c *Cache) noteRead(repo meta.RepoName, b meta.Blob) {
+	select {
+	case c.prefetched <- readBlob{b, repo}:
+	default:
+	}
 }
 
 // prefetchLoop starts the prefetch for the blobs that clients read, until ctx ends.
@@ -79,7 +85,7 @@ func (c *Cache) restOfLatestImage(read readBlob) ([]digest.Digest, error) {
 		return nil, err
 	}
 	if len(images) == 0 {
-		return nil, nil
+		return nil, c.reviewImagesOf(read)
 	}
 
 	pulls := &c.Evictor.pulls
@@ -108,48 +114,6 @@ func (c *Cache) imagesWithLayer(repo meta.RepoName, layer digest.Digest) (images
 		}
 	}
 	return images, nil
-}
-
-// Requested implements [registry.Origins]. The pending prefetches are only in memory, so the first request for an image
-// after a start resumes its prefetch. That may be a HEAD, because containerd sends no more for an image that it has.
-func (c *Cache) Requested(repo meta.RepoName, d digest.Digest) {
-	name, _, _ := strings.Cut(string(repo), "/")
-	if _, is := c.Objects.Effective().Upstreams.Get(name); is && !c.resumed.Contains(repoManifest{repo, d}) {
-		c.requested.add(repoManifest{repo, d})
-	}
-}
-
-// resumePrefetch prefetches the pulled platforms of an image. Only the node that fetches for the repository does so,
-// because the layers would otherwise come twice. It does not refill a disk from which layers are evicted.
-func (c *Cache) resumePrefetch(ctx context.Context, image repoManifest) {
-	c.resumed.Add(image, struct{}{})
-	r, err := c.pullsOf(image.repo).Revision(image.digest)
-	if err != nil {
-		c.Log.DebugContext(ctx, "prefetch not resumed", "repo", image.repo, "digest", image.digest, "err", err)
-		return
-	}
-
-	for _, p := range r.Pulled() {
-		if len(p.Absent) == 0 || !c.hasOwnTopLayer(image.repo, p.Proof) {
-			continue
-		}
-		if c.fetcher(image.repo) != c.Nodes.Self() || c.Evictor.Excess() != (peer.Excess{}) {
-			return
-		}
-
-		for _, d := range p.Absent {
-			c.prefetch(ctx, repoBlob{image.repo, d})
-		}
-	}
-}
-
-// hasOwnTopLayer reports whether the proof of a pull has a stored layer of only one image. With a shared top layer, an
-// inspected image looks pulled.
-func (c *Cache) hasOwnTopLayer(repo meta.RepoName, proof []digest.Digest) bool {
-	return slices.ContainsFunc(proof, func(d digest.Digest) bool {
-		images, _ := c.imagesWithLayer(repo, d) // after an error, the layers come when a client reads them
-		return len(images) == 1 && c.isStored(repo, d)
-	})
 }
 
 func later(a, b time.Time) time.Time {

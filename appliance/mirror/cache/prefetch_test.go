@@ -48,6 +48,19 @@ func TestASmallLayerCompletesOnlyThePulledImage(t *testing.T) {
 	})
 }
 
+func TestAStoredTopLayerOnANewBaseCompletesItsImage(t *testing.T) {
+	inFactory(t, resource.Upstream{}, func(f *factory) {
+		top := f.releasePulled().Entries[0].Blobs[2]
+		next := f.build("amd64").Blobs
+		rebased := f.release(ocitest.New(next[0], next[1], top))
+		f.want(2, f.check())
+		f.wantBase(false, rebased)
+
+		f.want(2, f.pullOn(&machine{hasBases: true}))
+		f.wantBase(true, rebased)
+	})
+}
+
 func TestAnUpdateCheckDownloadsNoBlob(t *testing.T) {
 	afterUpdateCheck(t, 0, func(f *factory) {
 		f.release(f.build("amd64"))

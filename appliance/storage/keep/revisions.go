@@ -39,6 +39,8 @@ type Platform struct {
 	Pulled bool
 	// Proof has the blobs that show a pull: the configuration and the top layer, or any layers of an artifact.
 	Proof []digest.Digest
+	// Top is the top layer of a container image, or "".
+	Top digest.Digest
 }
 
 // Pulled returns the pulled platforms.
@@ -110,10 +112,14 @@ func (c CachedRepo) platform(entry ocispec.Descriptor, m manifest.Manifest) (Pla
 	}
 
 	isUnread := func(d digest.Digest) bool { return unread[d] }
-	if m.HasPlatform() || len(layers) == 0 {
-		p.Proof = slices.Concat(config, layers[max(len(layers)-1, 0):])
+	switch {
+	case len(layers) == 0:
+		p.Proof, p.Pulled = config, !slices.ContainsFunc(config, isUnread)
+	case m.HasPlatform():
+		p.Top = layers[len(layers)-1]
+		p.Proof = []digest.Digest{m.Config.Digest, p.Top}
 		p.Pulled = !slices.ContainsFunc(p.Proof, isUnread)
-	} else { // the clients of an artifact read any of its layers, and perhaps not its configuration
+	default: // the clients of an artifact read any of its layers, and perhaps not its configuration
 		p.Proof = slices.DeleteFunc(layers, isUnread)
 		p.Pulled = len(p.Proof) > 0
 	}
