@@ -32,7 +32,8 @@ func (m Mirrors) LastRun(repo meta.RepoName, mirror resource.Mirror) (MirrorRun,
 func (m Mirrors) RecordRun(ctx context.Context, repo meta.RepoName, mirror resource.Mirror, run MirrorRun) error {
 	last, _ := m.LastRun(repo, mirror) // an unreadable record is replaced
 	now := m.Meta.Now().UTC().Truncate(time.Second)
-	if run.Ended = last.Ended; reflect.DeepEqual(run, last) && now.Sub(last.Ended).Abs() < runsEvery {
+	run.Ended = last.Ended
+	if reflect.DeepEqual(run, last) && now.Sub(last.Ended).Abs() < runsEvery {
 		return nil
 	}
 
