@@ -35,6 +35,7 @@ func TestACacheAnswersWhenItsUpstreamDoesNot(t *testing.T) {
 		_, got, _ := near.head(path)
 		return got == moved
 	})
+	near.want(http.StatusOK, http.MethodGet, blobPath("plant/org/app", []byte("{2}")), "", nil) // so it is pulled
 	for name, answer := range map[string]func(w http.ResponseWriter){
 		"broken":    nil,
 		"busy":      func(w http.ResponseWriter) { w.WriteHeader(http.StatusTooManyRequests) },

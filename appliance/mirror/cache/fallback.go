@@ -56,7 +56,7 @@ func (c *Cache) Earlier(r *http.Request, repo meta.RepoName, tag meta.Tag, looku
 	}
 
 	ctx, key := r.Context(), repoTag{repo, tag}
-	if lookupErr != nil || c.mayFail(name, upstream.Registry, repo) {
+	if lookupErr != nil || c.mayFail(upstream, repo) {
 		if image, cause := c.chooseEarlier(ctx, key, lookupErr); image != "" {
 			c.noteFallback(ctx, key, image, cause)
 			return image

@@ -88,6 +88,31 @@ func TestASlowLineGivesTheNewImage(t *testing.T) {
 	})
 }
 
+func TestAnImageThatIsPulledDuringAProbeIsServed(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		f.fail(silent(gets(f.releases[1].Entries[0].Digest.String())))
+		f.cache.NoteDelivery(app, f.releases[1].Entries[0].Digest, registry.Undelivered)
+		earlier := make(chan string)
+		go func() { earlier <- f.cache.Earlier(f.request(), app, "1", nil).String() }()
+		f.pass(time.Second)
+
+		arm := f.releases[1].Entries[1]
+		f.get(new(machine), "manifests/", arm.Digest)
+		f.get(new(machine), "blobs/", arm.Blobs[1].Digest) // the prefetch brings the rest
+		if got := <-earlier; got != "" {
+			f.t.Errorf("got the earlier image %s", got)
+		}
+		f.pass(time.Minute)
+	})
+}
+
+func TestAnImageWhoseTagTheUpstreamHasDeletedIsServed(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		f.far.content.Delete("1")
+		f.want(2, f.pullOn(new(machine)))
+	})
+}
+
 func TestAFallbackIsReportedUntilItEnds(t *testing.T) {
 	afterUpdateCheck(t, 0, func(f *factory) {
 		var log strings.Builder
@@ -179,6 +204,10 @@ func TestADenialPreventsTheFallback(t *testing.T) {
 		"old platform": func(f *factory) { admissiontest.Block(f.t, f.meta, f.releases[0].Entries[0].Digest) },
 		"new platform": func(f *factory) { admissiontest.Block(f.t, f.meta, f.releases[1].Entries[0].Digest) },
 		"policy":       func(f *factory) { f.fail(responds(http.StatusPreconditionFailed, anyRequest)) },
+		"policy for the new platform": func(f *factory) {
+			f.fail(responds(http.StatusPreconditionFailed, gets("/manifests/")))
+			f.want(0, f.pullOn(new(machine)))
+		},
 		"old image at the upstream": func(f *factory) {
 			block := meta.Resource{Kind: "UpstreamBlock", Namespace: app, Name: f.releases[0].Digest.String()}
 			block.Doc = []byte("{}")

@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/appliance/trust"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -84,20 +85,23 @@ func (c *Cache) NoteDelivery(repo meta.RepoName, d digest.Digest, result registr
 }
 
 // mayFail reports whether there is any sign that an upstream does not deliver. Each pull by tag calls it.
-func (c *Cache) mayFail(upstream, host string, repo meta.RepoName) bool {
+func (c *Cache) mayFail(upstream resource.Upstream, repo meta.RepoName) bool {
 	if outages := c.clusterOutages.Load(); outages != nil {
-		if _, failing := (*outages)[upstream]; failing {
+		if _, failing := (*outages)[upstream.Name]; failing {
 			return true
 		}
 	}
-	return happenedWithin(c.misses.repos, repo, missFor) || c.Links.refuses(host) != nil
+	if upstream.Offline || happenedWithin(c.misses.repos, repo, missFor) {
+		return true
+	}
+	return upstream.Link != nil && c.Links.refuses(upstream.Registry) != nil
 }
 
 // failingPart returns why the upstream cannot deliver the present image of a tag, or nil. It probes the parts that
 // clients have missed. If there are none, it probes one absent part, because a client may have failed at another node.
 func (c *Cache) failingPart(ctx context.Context, of cachedRepo, h keep.TagHistory) error {
 	repo := of.At.Via
-	if !c.mayFail(of.Name, of.Registry, repo) {
+	if !c.mayFail(of.Upstream, repo) {
 		return nil
 	}
 
