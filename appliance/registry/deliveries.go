@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/opencontainers/go-digest"
@@ -17,20 +18,21 @@ type Delivery int
 const (
 	Delivered   Delivery = iota
 	Undelivered          // the client has got an error, or has stopped waiting
-	CutShort             // the blob has begun, and has broken off while the client was reading
+	CutShort             // the response has begun, and has broken off while the client was reading
 )
 
 // noteBlobDelivery calls [Origins.NoteDelivery] after the response for a remote blob.
 func (r repository) noteBlobDelivery(req *http.Request, d digest.Digest, response *recorder) {
-	hasContent := response.status == http.StatusOK || response.status == http.StatusPartialContent
+	status, announced := cmp.Or(response.status, http.StatusOK), contentLength(response.Header())
+	begun := response.status != 0 || announced > 0 // otherwise the caller sends an error
 	switch {
 	case onlyChecks(req):
-	case response.status == 0, response.status >= http.StatusBadRequest:
+	case !begun, status >= http.StatusBadRequest:
 		r.origins.NoteDelivery(r.name, d, Undelivered)
-	case !hasContent:
-	case response.sent >= contentLength(response.Header()):
+	case status != http.StatusOK && status != http.StatusPartialContent:
+	case response.sent >= announced:
 		r.origins.NoteDelivery(r.name, d, Delivered)
-	case response.sent > 0 && req.Context().Err() == nil:
+	case req.Context().Err() == nil:
 		r.origins.NoteDelivery(r.name, d, CutShort)
 	default:
 		r.origins.NoteDelivery(r.name, d, Undelivered)

@@ -55,29 +55,29 @@ func TestEachNodeFallsBackAfterALayerBreaksOff(t *testing.T) {
 	}
 
 	for _, n := range nodes {
-		if n.download("/v2/far/app/blobs/"+next.Blobs[1].Digest.String()) == mib {
-			t.Fatal("the corrupt layer has arrived")
-		}
+		eventually(t, "a part of the layer", func() bool {
+			return n.breaksOff("/v2/far/app/blobs/" + next.Blobs[1].Digest.String())
+		})
 		if !serves(n, old) {
 			t.Errorf("%s does not serve the old image", n.url)
 		}
 	}
 }
 
-// download returns how many bytes of a response arrive.
-func (n *node) download(path string) int64 {
+// breaksOff reports whether a response ends early.
+func (n *node) breaksOff(path string) bool {
 	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, n.url+path, nil)
 	n.noError(err)
 	req.SetBasicAuth("admin", n.password)
 
 	response, err := n.over.Do(req)
 	if err != nil {
-		return 0
+		return true
 	}
 	defer response.Body.Close()
 
-	size, _ := io.Copy(io.Discard, response.Body) // the caller expects a failure
-	return size
+	_, err = io.Copy(io.Discard, response.Body)
+	return err != nil
 }
 
 func TestTheStatusShowsWhatEachMirrorSelects(t *testing.T) {
