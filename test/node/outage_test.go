@@ -45,10 +45,16 @@ func TestEachNodeFallsBackAfterALayerBreaksOff(t *testing.T) {
 	}
 
 	origin.Add("app", "1", old)
-	eventually(t, "the old image", func() bool { return serves(nodes[0], old) })
-	for _, b := range old.Blobs {
-		nodes[0].want(http.StatusOK, http.MethodGet, "/v2/far/app/blobs/"+b.Digest.String(), "", nil)
+	for _, n := range nodes {
+		eventually(t, "the upstream is in force", func() bool { return strings.Contains(n.status(), `"far"`) })
 	}
+	for _, n := range nodes {
+		eventually(t, "the old image", func() bool { return serves(n, old) })
+		for _, b := range old.Blobs {
+			n.want(http.StatusOK, http.MethodGet, "/v2/far/app/blobs/"+b.Digest.String(), "", nil)
+		}
+	}
+
 	origin.Add("app", "1", next)
 	for _, n := range nodes {
 		eventually(t, "the new image", func() bool { return serves(n, next) })
