@@ -67,6 +67,9 @@ clones-model: ## random clones, crashes, restores and lost requests with a bucke
 streams-model: ## random pushes, oc operations, new owners and outages with image streams (SEED); make unit runs 4 of these 1,000 seeds
 	$(HEAP) $(TEST) -run 'TestModel$$' -timeout 0 ./kube/imagestream -args -seed $(or $(SEED),1) -seeds 1000
 
+waiting-model: ## random mixes of bad lines, limits, bad objects, mirrors and other clients (SEED, SEEDS); make test-all runs 30 of these 1,000 seeds
+	$(HEAP) $(TEST) -run 'TestTheLawsHoldForMixedFaults$$' -timeout 0 ./test/lines -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),1000)
+
 sites-older: build ## centres and sites of release 1.1.0 with this version, in both directions
 	@test/cluster/release 1.1.0 a6dced86727f74afd94b8ef5899d9453792e83a1 env $(BUILD)
 	$(TAGGED),sites,older -run Older -timeout 10m ./test/sites

@@ -16,13 +16,13 @@ type Effective struct {
 	Zones      Set[*resource.Link] // limits for traffic into zones, by lower-case names
 	Webhooks   Set[resource.Webhook]
 
-	digestMirrors, tagMirrors Set[resource.Mirrors]
+	DigestMirrors, TagMirrors Set[resource.Mirrors]
 }
 
 // Mirrors returns the rules of all mirror sets in a new slice.
 func (e *Effective) Mirrors() resource.Mirrors {
-	all := make(resource.Mirrors, 0, e.digestMirrors.Len()+e.tagMirrors.Len())
-	for _, sets := range []Set[resource.Mirrors]{e.digestMirrors, e.tagMirrors} {
+	all := make(resource.Mirrors, 0, e.DigestMirrors.Len()+e.TagMirrors.Len())
+	for _, sets := range []Set[resource.Mirrors]{e.DigestMirrors, e.TagMirrors} {
 		for _, rules := range sets.All() {
 			all = append(all, rules...)
 		}

@@ -24,7 +24,7 @@ type caches struct {
 	upstreams                 cache[resource.Upstream, Upstreams]
 	zones                     setCache[*resource.Link]
 	webhooks                  setCache[resource.Webhook]
-	digestMirrors, tagMirrors setCache[resource.Mirrors]
+	DigestMirrors, TagMirrors setCache[resource.Mirrors]
 }
 
 func newCaches() *caches {
@@ -33,8 +33,8 @@ func newCaches() *caches {
 		upstreams:     cache[resource.Upstream, Upstreams]{kind: resource.UpstreamKind, read: resource.ReadUpstream},
 		zones:         setCache[*resource.Link]{kind: resource.ZoneKind, read: resource.ReadZone},
 		webhooks:      setCache[resource.Webhook]{kind: resource.WebhookKind, read: resource.ReadWebhook},
-		digestMirrors: setCache[resource.Mirrors]{kind: resource.DigestMirrorKind, read: readMirrors},
-		tagMirrors:    setCache[resource.Mirrors]{kind: resource.TagMirrorKind, read: readMirrors},
+		DigestMirrors: setCache[resource.Mirrors]{kind: resource.DigestMirrorKind, read: readMirrors},
+		TagMirrors:    setCache[resource.Mirrors]{kind: resource.TagMirrorKind, read: readMirrors},
 	}
 }
 
@@ -50,16 +50,16 @@ func (c *caches) loadChanged(ctx context.Context, db *meta.DB, log *slog.Logger,
 	if _, err := c.webhooks.refresh(db); err != nil {
 		log.WarnContext(ctx, "cannot read all webhooks", "err", err)
 	}
-	_, digests := c.digestMirrors.refresh(db)
-	_, tags := c.tagMirrors.refresh(db)
+	_, digests := c.DigestMirrors.refresh(db)
+	_, tags := c.TagMirrors.refresh(db)
 	if err := errors.Join(digests, tags); err != nil {
 		log.WarnContext(ctx, "cannot read all mirror sets", "err", err)
 	}
 	next.Upstreams = c.upstreams.valid
 	next.Zones = c.zones.valid
 	next.Webhooks = c.webhooks.valid
-	next.digestMirrors = c.digestMirrors.valid
-	next.tagMirrors = c.tagMirrors.valid
+	next.DigestMirrors = c.DigestMirrors.valid
+	next.TagMirrors = c.TagMirrors.valid
 }
 
 // ZoneLink returns the limits for traffic into a zone, or nil if no object sets any.

@@ -36,6 +36,22 @@ func (l *Locks[K]) LockOrWait(ctx context.Context, key K) (unlock func(), locked
 	return nil, false
 }
 
+// A Mutex is a lock that may be held during a request. A wait for a [sync.Mutex] would stop the fake time of a test. The
+// zero value is unlocked.
+type Mutex struct {
+	once sync.Once
+	held chan struct{}
+}
+
+// Lock takes the lock.
+func (m *Mutex) Lock() {
+	m.once.Do(func() { m.held = make(chan struct{}, 1) })
+	m.held <- struct{}{}
+}
+
+// Unlock releases the lock.
+func (m *Mutex) Unlock() { <-m.held }
+
 // Closed waits until ch is closed. It returns the error of ctx if that has ended.
 func Closed(ctx context.Context, ch <-chan struct{}) error {
 	select {

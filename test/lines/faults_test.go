@@ -62,6 +62,18 @@ func connectionLimit(registry http.Handler) http.Handler {
 	})
 }
 
+// downloadLimit is connectionLimit only for blobs.
+func downloadLimit(registry http.Handler) http.Handler {
+	limited := connectionLimit(registry)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/blobs/") {
+			limited.ServeHTTP(w, r)
+		} else {
+			registry.ServeHTTP(w, r)
+		}
+	})
+}
+
 // quota admits three manifests until badFor has passed. Like Docker Hub, it does not count HEAD.
 func quota(retryAfter bool) func(http.Handler) http.Handler {
 	return func(registry http.Handler) http.Handler {

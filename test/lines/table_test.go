@@ -79,7 +79,7 @@ func TestEveryJobFinishesOnABadLine(t *testing.T) {
 					t.Fatal("the table has no such cell")
 				}
 				sitestest.Run(t, func(w *sitestest.World) {
-					v := newVoyage(w)
+					v := newVoyage(w, imageCount)
 					v.check(prepare(v), f, want)
 				})
 			})
@@ -96,7 +96,7 @@ func TestAJobEndsIfItsBlobsCannotBeResumed(t *testing.T) {
 		})
 	}
 	sitestest.Run(t, func(w *sitestest.World) {
-		v := newVoyage(w)
+		v := newVoyage(w, imageCount)
 		work := v.importAll()
 		v.spoil(fault{kbit: 64, up: 30 * time.Second, down: 90 * time.Second, limit: noRanges})
 		mended := time.AfterFunc(3*time.Hour, func() { v.wire.spoil(fault{}) })

@@ -49,13 +49,20 @@ type voyage struct {
 	front  atomic.Pointer[http.Handler] // shore, behind the limit of the fault
 	wire   *wire
 	atOnce int
+
+	lacking  int           // so many of the first images cannot arrive
+	patience time.Duration // for a mirror or a site
+
+	ship    *sitestest.Ship // nil for a bundle
+	target  string          // the repository of the ship
+	arrived func() int      // counts the images that have their tags
 }
 
-func newVoyage(w *sitestest.World) *voyage {
-	v := &voyage{World: w, shore: w.Centre.Handler()}
-	for n := range imageCount {
+func newVoyage(w *sitestest.World, images int) *voyage {
+	v := &voyage{World: w, shore: w.Centre.Handler(), patience: time.Hour}
+	for n := range images {
 		layers := []ocitest.Blob{ocitest.Noise(fmt.Sprint(n), smallLayer)}
-		if n == imageCount-1 {
+		if n == images-1 {
 			layers = noiseLayers("large", 6, largeLayer)
 		}
 		v.images = append(v.images, imageOf(layers))
@@ -89,16 +96,35 @@ func (v *voyage) spoil(f fault) {
 	v.atOnce = f.atOnce
 }
 
+func (v *voyage) shoreClient() ocitest.Registry {
+	return ocitest.Registry{URL: "http://shore", Client: &http.Client{Transport: direct{v.shore}}}
+}
+
 // fillShore pushes the images to the shore, and returns a transport with the timeouts of Skerry.
 func (v *voyage) fillShore() http.RoundTripper {
-	to := ocitest.Registry{URL: "http://shore", Client: &http.Client{Transport: direct{v.shore}}}
 	for n, i := range v.images {
-		i.Push(v.T, to, repo, fmt.Sprint(n))
+		i.Push(v.T, v.shoreClient(), repo, fmt.Sprint(n))
 	}
 	plain := v.wire.transport()
 	over := remote.NewNetwork().Over(plain.Clone(), "")
 	plain.RegisterProtocol("https", over) // the syncs of a site use plain HTTP
 	return plain
+}
+
+// launch fills the shore, and starts a ship that is to get the images in a repository.
+func (v *voyage) launch(target string) *sitestest.Ship {
+	v.ship, v.target = v.NewShip(v.fillShore()), target
+	v.arrived = func() int { return v.countTags(v.ship.Registry, target) }
+	return v.ship
+}
+
+func (v *voyage) countTags(in *sitestest.Registry, repository string) (count int) {
+	for n := range v.images {
+		if _, err := in.Meta.ResolveTag(meta.RepoName(repository), meta.Tag(fmt.Sprint(n))); err == nil {
+			count++
+		}
+	}
+	return count
 }
 
 // direct is a transport to a handler.
@@ -134,7 +160,7 @@ func (v *voyage) pullAll(from http.Handler, repository string, header http.Heade
 		}
 		return nil
 	}
-	for n := len(v.images) - 1; n >= 0; n-- {
+	for n := len(v.images) - 1; n >= v.lacking; n-- {
 		if err := get(fmt.Sprint("/manifests/", n), v.images[n].Payload); err != nil {
 			return err
 		}
@@ -155,23 +181,23 @@ func (v *voyage) holds(registry http.Handler, repository string) error {
 	return v.pullAll(registry, repository, http.Header{"Cache-Control": {"only-if-cached"}})
 }
 
-// awaitImages waits up to an hour until the ship has all images.
-func (v *voyage) awaitImages(s *sitestest.Ship, repository string) error {
-	for began := time.Now(); time.Since(began) < time.Hour; v.Pass(5 * time.Second) {
-		if tags, _, _ := s.Meta.Tags(meta.RepoName(repository), "", imageCount); len(tags) == imageCount {
+// awaitImages waits until the ship has all images that can arrive.
+func (v *voyage) awaitImages() error {
+	for began := time.Now(); time.Since(began) < v.patience; v.Pass(5 * time.Second) {
+		if v.arrived() >= len(v.images)-v.lacking {
 			break
 		}
 	}
-	return v.holds(s.V2, repository)
+	return v.holds(v.ship.V2, v.target)
 }
 
 func (v *voyage) pull() func() error {
-	s := v.NewShip(v.fillShore())
+	s := v.launch(cached)
 	return func() error { return v.pullAll(s.V2, cached, http.Header{}) }
 }
 
 func (v *voyage) importAll() func() error {
-	s := v.NewShip(v.fillShore())
+	s := v.launch(cached)
 	return func() error {
 		q := api.ImportRequest{Source: source, Filter: resource.TagFilter{Tags: []string{"*"}}}
 		report, err := s.Upstream.Importer.Import(v.T.Context(), q, sitestest.User, nil)
@@ -188,20 +214,20 @@ func (v *voyage) importAll() func() error {
 }
 
 func (v *voyage) mirror() func() error {
-	s := v.NewShip(v.fillShore())
+	s := v.launch(cached)
 	return func() error {
 		s.Upstream.Configure(`[{"repository":"`+repo+`"}]`, false)
-		return v.awaitImages(s, cached)
+		return v.awaitImages()
 	}
 }
 
 func (v *voyage) site() func() error {
-	s := v.NewShip(v.fillShore())
+	s := v.launch(repo)
 	v.Centre.EditRollout("base", func(r *resource.RolloutSpec) { r.Images = []resource.RolloutImages{{Repository: repo}} })
 	v.Pass(time.Minute)
 	s.Join(false)
 	v.Centre.EditSite(s.Name, func(o *resource.SiteObject) { v.Must(json.Unmarshal([]byte(`{"every":"5m"}`), &o.Spec)) })
-	return func() error { return v.awaitImages(s, repo) }
+	return func() error { return v.awaitImages() }
 }
 
 // bundleFrom creates a bundle of all images, as a new command does.
@@ -211,7 +237,13 @@ func (v *voyage) bundleFrom(over http.RoundTripper) (*bundle.Bundle, error) {
 	})
 	v.Must(err)
 	dir, creator := v.Dir(), bundle.Creator{From: bundle.Registries{Client: client}}
-	_, err = creator.Create(v.T.Context(), dir, bundle.Request{Images: []string{source + ":*"}, PartSize: 1 << 30})
+	index, err := creator.Create(v.T.Context(), dir, bundle.Request{Images: []string{source + ":*"}, PartSize: 1 << 30})
+	v.arrived = func() (count int) {
+		for _, r := range index.Repositories {
+			count += len(r.Manifests)
+		}
+		return count
+	}
 	if lacking, is := errors.AsType[*bundle.LackingError](err); is {
 		return nil, errors.New(strings.Join(lacking.Images, "; "))
 	}
@@ -225,7 +257,7 @@ func (v *voyage) create() func() error {
 	over := v.fillShore()
 	return func() error {
 		b, err := v.bundleFrom(over)
-		if err == nil && len(b.Index.Repositories[0].Manifests) != imageCount {
+		if err == nil && len(b.Index.Repositories[0].Manifests) != len(v.images) {
 			return errors.New("the bundle lacks images")
 		}
 		return err
@@ -239,6 +271,7 @@ func (v *voyage) load() func() error {
 	}
 	b, err := v.bundleFrom(origin)
 	v.Must(err)
+	v.arrived = func() int { return v.countTags(v.Centre.Registry, source) }
 	return func() error {
 		client := &http.Client{Transport: remote.Repeating(v.wire.transport(), nil)}
 		first, err := client.Head("https://shore/v2/") // the command begins with one request, for the status

@@ -83,9 +83,12 @@ func (w *wire) transport() *http.Transport {
 }
 
 //nolint:contextcheck // a connection outlives the context of its dial
-func (w *wire) dial(context.Context, string, string) (net.Conn, error) {
+func (w *wire) dial(_ context.Context, _, address string) (net.Conn, error) {
 	const timeout = 10 * time.Second
 	ctx, down := w.t.Context(), w.downFor()
+	if address == firewalledHost+":443" {
+		down = time.Hour
+	}
 	if !wait.For(ctx, min(down, timeout)+4*oneWay) || down > timeout {
 		return nil, &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}
 	}

@@ -8,12 +8,13 @@ import (
 	"io"
 	"io/fs"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sync/errgroup"
+
+	"skerry.dev/skerry/appliance/wait"
 )
 
 // A Loader loads the images of a [Source] into a registry.
@@ -131,7 +132,7 @@ type loadJob struct {
 	slots      requestSlots
 	background func(step func(context.Context) error) // runs a step in a goroutine for which run waits
 
-	mu     sync.Mutex  // steps never take it
+	mu     wait.Mutex  // steps never take it
 	steps  []*loadStep // in the order of their starts; guarded by mu
 	report LoadReport  // guarded by mu
 }

@@ -130,6 +130,13 @@ func (i Image) Signature(name string) (signature Image, tag string) {
 	return New(namedConfig(name), claim), "sha256-" + i.Digest.Encoded() + ".sig"
 }
 
+// SignatureBundle returns a signature of the image as a referrer, as cosign 3 stores it.
+func (i Image) SignatureBundle(name string) Image {
+	const bundleType = "application/vnd.dev.sigstore.bundle.v0.3+json"
+	m := ocispec.Manifest{ArtifactType: bundleType, Subject: &i.Descriptor}
+	return NewFrom(m, NewBlob(ocispec.MediaTypeEmptyJSON, "{}"), NewBlob(bundleType, name))
+}
+
 // Cosign returns a claim and its signature, which is in base64, as cosign stores them.
 func Cosign(claim []byte, signature string) Image {
 	layer := NewBlob(claimType, claim)

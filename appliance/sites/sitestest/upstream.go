@@ -31,7 +31,8 @@ type Upstream struct {
 	Cache    *cache.Cache
 	Importer *importer.Importer
 
-	client *Jobs
+	client    *Jobs
+	effective objects.Effective
 }
 
 // NewUpstream gives the registry an empty upstream.
@@ -71,7 +72,20 @@ func (u *Upstream) Configure(mirror string, offline bool) {
 	const doc = `{"metadata":{"name":%q},"spec":{"registry":%q,"mirror":%s,"offline":%t}}`
 	object, err := resource.ReadUpstream(fmt.Appendf(nil, doc, UpstreamName, UpstreamHost, mirror, offline))
 	u.w.Must(err)
-	u.client.effective.Store(&objects.Effective{Upstreams: objects.Upstreams{}.With(UpstreamName, object)})
+	u.effective.Upstreams = objects.Upstreams{}.With(UpstreamName, object)
+	u.client.effective.Store(new(u.effective))
+}
+
+// SetMirror gives a repository a mirror for its digests and its tags.
+func (u *Upstream) SetMirror(source, mirror string) {
+	read := func(by string) objects.Set[resource.Mirrors] {
+		const doc = `{"kind":"Image%sMirrorSet","spec":{"image%[1]sMirrors":[{"source":%q,"mirrors":[%q]}]}}`
+		rules, err := resource.ReadMirrors(fmt.Appendf(nil, doc, by, source, mirror))
+		u.w.Must(err)
+		return objects.Set[resource.Mirrors]{}.With("test", rules)
+	}
+	u.effective.DigestMirrors, u.effective.TagMirrors = read("Digest"), read("Tag")
+	u.client.effective.Store(new(u.effective))
 }
 
 // Poll updates all mirrors once.
