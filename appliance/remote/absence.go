@@ -90,3 +90,9 @@ func DespiteDead(origin, mirror error) error {
 	e.despite = dead
 	return &e
 }
+
+// MayExistElsewhere reports whether an object is [Missing] while another source has a [Temporary] failure.
+func MayExistElsewhere(err error) bool {
+	e, is := errors.AsType[*Error](err)
+	return is && e.despite != nil && Temporary(e.despite)
+}

@@ -15,11 +15,9 @@ import (
 )
 
 const (
-	// failuresMax is how many requests in a row may fail before there is a pause of pauseFirst. The pause doubles with
+	// failuresMax is how many requests in a row may fail before there is a pause of pauseShort. The pause doubles with
 	// each further failure, up to pauseMax.
 	failuresMax = 3
-	pauseFirst  = time.Second
-	pauseMax    = time.Minute
 	// demandMax is the longest pause that a host can demand.
 	demandMax = time.Hour
 	// hostsMax is how many hosts and keys are remembered.
@@ -69,14 +67,19 @@ func backoffKeysOf(r *http.Request, login Login) backoffKeys {
 
 // forFailure returns the key that a failure concerns. status is 0 if there was no answer because of err.
 func (k backoffKeys) forFailure(status int, err error) backoffKey {
-	var op *net.OpError
 	switch {
 	case status == http.StatusTooManyRequests:
 		return k.rate
-	case errors.As(err, &op) && (op.Op == "dial" || op.Op == "proxyconnect"):
+	case notConnected(err):
 		return k.host
 	}
 	return k.object
+}
+
+// notConnected reports whether a host, or the proxy, has taken no connection.
+func notConnected(err error) bool {
+	op, is := errors.AsType[*net.OpError](err)
+	return is && (op.Op == "dial" || op.Op == "proxyconnect")
 }
 
 // backoffState has the failures of a key since the last good answer.
@@ -122,6 +125,10 @@ func (p *backoff) failed(of backoffKeys, e *Error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	q, now := of.forFailure(e.Status, e.Err), time.Now()
+	if q != of.rate && e.Status != 0 { // the request has passed the rate limit
+		p.endLocked(of.rate)
+	}
+
 	h, _ := p.hosts.Get(q)
 	if h.failures == 0 || now.Sub(h.until) > pauseMax { // earlier failures say nothing about this one
 		h = backoffState{since: now}
@@ -136,14 +143,12 @@ func (p *backoff) failed(of backoffKeys, e *Error) {
 		beyond = h.failures - 1
 	}
 	if e.Demanded = e.RetryAfter > 0; !e.Demanded && beyond >= 0 {
-		e.RetryAfter = min(pauseFirst<<min(beyond, 6), max(now.Sub(h.since), pauseFirst), pauseMax)
+		e.RetryAfter = min(pauseShort<<min(beyond, 6), max(now.Sub(h.since), pauseShort), pauseMax)
 	}
 	if !e.Demanded && now.Sub(h.probed) < pauseMax { // the pause must be over when that job starts again
-		e.RetryAfter = min(e.RetryAfter, restartFirst/2)
+		e.RetryAfter = min(e.RetryAfter, pauseLong/2)
 	}
-	if q == of.host {
-		e.probe = func() { p.allowProbe(q) }
-	}
+	e.probe = func() { p.allowProbe(q) }
 	e.general = q.path == ""
 	if h.failures >= failuresMax {
 		e.since = h.since
@@ -155,34 +160,40 @@ func (p *backoff) failed(of backoffKeys, e *Error) {
 	p.hosts.Add(q, h)
 }
 
-// allowProbe lets one request in probeEvery pass the pause of a host, with either scheme. It is for a job that has no
-// other source. The pause remains for pulls, which have a stale tag or another source to go on with.
-func (p *backoff) allowProbe(of backoffKey) {
+// allowProbe lets one request pass a pause, with either scheme. A host gets one in each NotablePause. It is for a job
+// that has no other source. The pause remains for pulls, which have a stale tag or another source to go on with.
+func (p *backoff) allowProbe(q backoffKey) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_, host, _ := strings.Cut(of.host, "://")
-	for _, q := range []backoffKey{{host: "https://" + host}, {host: "http://" + host}} {
-		if h, known := p.hosts.Get(q); known && !h.last.Demanded && time.Since(h.probed) >= probeEvery {
+	_, host, _ := strings.Cut(q.host, "://")
+	for _, q.host = range []string{"https://" + host, "http://" + host} {
+		h, known := p.hosts.Get(q)
+		due := q.path != "" || time.Since(h.probed) >= NotablePause
+		if known && due && !h.last.Demanded {
 			h.probed, h.mayProbe = time.Now(), true
 			p.hosts.Add(q, h)
 		}
 	}
 }
 
-// answered records that a request was answered, which ends the pauses for it. The pause after a 429 stays, because the
-// request was sent before that pause began.
+// answered records that a request was answered, which ends the pauses for it.
 func (p *backoff) answered(of backoffKeys) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, q := range []backoffKey{of.host, of.rate, of.object} {
-		h, known := p.hosts.Get(q)
-		throttled := h.last.Status == http.StatusTooManyRequests && time.Now().Before(h.until)
-		if throttled {
-			h.failures, h.last.since = 0, time.Time{}
-			p.hosts.Add(q, h)
-		} else if known {
-			p.hosts.Remove(q)
-		}
+		p.endLocked(q)
+	}
+}
+
+// endLocked ends a pause. One after a 429 stays, because the request may have been sent before that pause began.
+func (p *backoff) endLocked(q backoffKey) {
+	h, known := p.hosts.Get(q)
+	throttled := h.last.Status == http.StatusTooManyRequests && time.Now().Before(h.until)
+	if throttled {
+		h.failures, h.last.since = 0, time.Time{}
+		p.hosts.Add(q, h)
+	} else if known {
+		p.hosts.Remove(q)
 	}
 }
 

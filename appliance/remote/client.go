@@ -284,6 +284,11 @@ func (c *Client) ask(
 		return nil, err
 	}
 	q := request{at, r, method, what, head}
+	of := documentLane
+	if strings.HasPrefix(what, "blobs/") {
+		of, ctx = blobLane, c.withControl(ctx, r, what)
+	}
+
 	var tried loginFailures
 	for _, login := range append(r.Logins.Of(at.RegistryStr(), at.RepositoryStr()), Login{}) {
 		if login.unusable != nil {
@@ -308,7 +313,7 @@ func (c *Client) ask(
 		}
 	}
 	e := c.conclude(ctx, q, &tried)
-	e.ofBlob = strings.HasPrefix(what, "blobs/")
+	e.lane = of
 	return nil, e
 }
 

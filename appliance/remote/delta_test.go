@@ -35,11 +35,11 @@ func TestAFailingDeltaDoesNotPauseItsLayer(t *testing.T) {
 			}
 			q := remote.DeltaRequest{Format: "1", Layer: digest.FromString("new"), Old: []digest.Digest{digest.FromString("")}}
 			var err error
-			for retry, again := new(remote.Retry), true; again; again = retry.Again(t.Context(), err) {
+			for retry, again := new(remote.Retry), true; again; again = retry.Resume(t.Context(), 0, err) {
 				_, err = c.Delta(t.Context(), r, q, -1)
 			}
 			began := time.Now()
-			for retry, again := new(remote.Retry), true; again; again = retry.Again(t.Context(), err) {
+			for retry, again := new(remote.Retry), true; again; again = retry.Resume(t.Context(), 0, err) {
 				_, _, err = c.Blob(t.Context(), r, q.Layer, 0, -1)
 			}
 			if (err == nil) != (failing == "?deltas=") || whole.Load() != 1 || time.Since(began) > 0 {

@@ -15,7 +15,7 @@
 // A [Job] works on several images at once with [Overlap]. The Client limits the concurrent requests of all jobs to one
 // registry.
 //
-// Callers repeat requests with a [Retry]. File patience.go has the whole rule for waiting. The Client itself repeats
+// Callers repeat requests with a [Retry]. File laws.go has the whole rule for waiting. The Client itself repeats
 // only a part of a request: a token, a page of a list, or a blob that does not begin. [Client.Outage] tells since when
 // a registry fails.
 //

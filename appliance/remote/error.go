@@ -32,6 +32,9 @@ var ErrClosed = errors.New("upstream is closed at this time by spec.link.windows
 var ErrMirrored = errors.New("source must not be contacted (mirrorSourcePolicy: NeverContactSource), " +
 	"and no ImageTagMirrorSet names a mirror for its tags")
 
+// ErrUnsure comes with the result of one source, to which a source that has failed may have added something.
+var ErrUnsure = errors.New("another source has failed")
+
 // ErrSchema1 is returned for an image in a format that registries no longer accept.
 var ErrSchema1 = errors.New("image has the retired format Docker schema 1; convert the image, " +
 	"for example with skopeo copy --format oci")
@@ -55,9 +58,7 @@ type Error struct {
 
 	general     bool      // the failure concerns more than the requested object
 	intercepted bool      // the response is not from a registry, but from a firewall or a proxy
-	stranger    bool      // a client without a valid token may get this answer
 	basic       bool      // the registry checks the login in each request, and has no tokens
-	challenged  bool      // the root of the API needs a login, so it can confirm one
 	nameUnknown bool      // it is a 404 with the code NAME_UNKNOWN, which a token service may also send
 	conceals    bool      // it is a 401 for one repository, after an accepted or anonymous login
 	wrongLogin  bool      // it is a 401 for the login alone, as in docker login
@@ -66,10 +67,12 @@ type Error struct {
 	since       time.Time // when the failures began, if there were several in a row
 	rounds      int       // how many pauses have passed since then
 
-	overload bool     // see [traffic.showsOverload]
-	ofBlob   bool     // the request, or the one that needed this login, is for a blob
-	traffic  *traffic // of the registry; may be nil
-	probe    func()   // lets one request pass the pause of the host; nil if the host does not pause
+	overload bool      // see [traffic.showsOverload]
+	subject  subject   // zero if no request was sent
+	sent     time.Time // when the attempt began; its end if it has moved bytes
+	lane     lane      // of the request, or of the one that needed this login
+	traffic  *traffic  // of the registry; may be nil
+	probe    func()    // lets one request pass the pause of the host or the object; may be nil
 }
 
 // Error implements error.
@@ -88,7 +91,7 @@ func (e *Error) Error() string {
 		text += fmt.Sprintf(" returned %d %s", e.Status, http.StatusText(e.Status))
 	case errors.As(e.Err, new(*outbound.ProxyError)):
 		text += " was not reached"
-	case errors.As(e.Err, new(brokenBodyError)), errors.Is(e.Err, errDrips):
+	case brokeOff(e.Err), errors.Is(e.Err, errDrips):
 		text += " did not send its whole response"
 	default:
 		text += " did not respond as a registry"

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"sync/atomic"
+	"time"
 )
 
 // errPlain is returned instead of sending a login, or fetching an image, over an unencrypted connection.
@@ -25,6 +26,7 @@ type guardTransport struct {
 	knows    func(host string) bool // reports whether the login may be sent to this token service
 	deltas   func(format string)    // records the format of deltas that the registry announces
 	tokens   recentTokens
+	loggedIn moment
 	proven   atomic.Int64 // the age of the session at its last success
 	// doubted ends the session after an object has failed. The next login shows whether the whole registry fails.
 	doubted atomic.Bool
@@ -45,7 +47,7 @@ func (g *guardTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	forToken := forLogin(r) && r.URL.Path != "/v2/" && r.Body == nil
 	for retry := new(Retry); ; {
 		answer, err := withNames(r, g.send)
-		if !forToken || !mayBeRateLimit(err) || !retry.Within(r.Context(), err, tokenMax) {
+		if !forToken || !mayBeRateLimit(err) || !retry.Within(r.Context(), err, ShortFailure/2) {
 			return answer, err
 		}
 	}
@@ -66,7 +68,7 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 		return nil, priorityError{&Error{From: r.URL.Host, Status: http.StatusUnauthorized, Err: why}}
 	}
 	q := backoffKeysOf(r, g.login)
-	if e := g.backoff.paused(q); e != nil {
+	if e := g.heldBack(r, q); e != nil {
 		return nil, ranked(r, e)
 	}
 	g.tokens.note(r)
@@ -78,6 +80,7 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 		next = g.sent
 	}
 	g.traffic.watchUpload(r)
+	sent := time.Now()
 	answer, err := g.traffic.roundTrip(next, r)
 	if err != nil {
 		if abandoned(r.Context()) { //nolint:contextcheck // the context of the request
@@ -87,7 +90,7 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 			err = transientError{err}
 		}
 		// During the pause, requests with other logins get this error, too.
-		return nil, g.failed(r, q, &Error{From: r.URL.Host, Err: redactError(err, g.secrets())})
+		return nil, g.failed(r, q, &Error{From: r.URL.Host, Err: redactError(err, g.secrets()), sent: sent})
 	}
 	acceptMissingRoot(r, answer)
 	if r.URL.Path == "/v2/" && (answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusUnauthorized) {
@@ -108,10 +111,25 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 	}
 	why := reasonIn(answer.Body, g.secrets())
 	_ = answer.Body.Close()
-	e := &Error{From: r.URL.Host, Status: answer.StatusCode, RetryAfter: retryAfter(answer.Header), Err: why}
+	e := &Error{From: r.URL.Host, Status: answer.StatusCode, RetryAfter: retryAfter(answer.Header), Err: why, sent: sent}
 	e.Verdict = answer.Header.Get(verdictHeader)
 	e.Renewal = renewalOf(answer)
 	return nil, g.failed(r, q, e)
+}
+
+// heldBack returns the earlier failure because of which a request is not sent, or nil.
+func (g *guardTransport) heldBack(r *http.Request, q backoffKeys) *Error {
+	if l := limitingLedger(r.Context()); l != nil {
+		if e := l.withheld(subjectOf(r)); e != nil {
+			return e
+		}
+	}
+
+	e := g.backoff.paused(q)
+	if e != nil {
+		e.subject.object = subjectOf(r).object
+	}
+	return e
 }
 
 // failed records the failure of a request, and returns it with the pause.
@@ -120,23 +138,35 @@ func (g *guardTransport) failed(r *http.Request, q backoffKeys, e *Error) error 
 		e.general = true
 		return e
 	}
-	// A web page of another host says nothing about the limits of the registry. The storage of its blobs does.
-	thirdParty := redirected(r) != "" && !forBlob(r)
-	e.traffic = g.traffic
-	e.overload = !thirdParty && g.traffic.showsOverload(r, e)
-	if e.overload && e.Status != http.StatusTooManyRequests && e.RetryAfter == 0 {
-		g.traffic.slots.overloaded(r, e)
-		return ranked(r, e) // neither the host nor the object has failed, so neither pauses
+
+	g.traffic.describe(r, e)
+	ofLimit := e.overload && e.Status != http.StatusTooManyRequests && e.RetryAfter == 0
+	if !ofLimit { // otherwise neither the host nor the object has failed, so neither pauses
+		g.pause(r, q, e)
 	}
-	g.backoff.failed(q, e)
-	e.general = e.general && !countedAsProgress(r) // otherwise its own bytes would justify the next attempt
-	if e.overload {
-		g.traffic.slots.overloaded(r, e)
+
+	if l := jobLedger(r.Context()); l != nil {
+		l.recordFailure(e)
 	}
-	if r.Response == nil && !e.general && (e.Status == 0 || e.RetryAfter > 0) {
-		g.doubted.Store(true)
+	if e.overload && !g.traffic.ledgerOf(r.Context()).hasGivenUp(e) {
+		g.traffic.slots.overloaded(r, e)
 	}
 	return ranked(r, e)
+}
+
+// pause records the failure of a host or an object.
+func (g *guardTransport) pause(r *http.Request, q backoffKeys, e *Error) {
+	g.backoff.failed(q, e)
+	e.general = e.general && !countedAsProgress(r) // otherwise its own bytes would justify the next attempt
+
+	// Under a limit on requests, a login before each attempt would always take its place.
+	if mayBeRateLimit(e) && g.loggedIn.within(suspectAfter) {
+		return
+	}
+	mayBeGeneral := e.Status == 0 || e.RetryAfter > 0
+	if r.Response == nil && !e.general && mayBeGeneral {
+		g.doubted.Store(true)
+	}
 }
 
 // ranked returns e, as a [priorityError] unless it is only a failed connection with TLS.

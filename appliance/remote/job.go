@@ -11,18 +11,24 @@ import (
 type Job struct {
 	// Waits, if not nil, is called before the pause after a failure. It must be safe for concurrent use.
 	Waits func(why error, pause time.Duration)
+	// Restarted means that the last run of the job has failed temporarily. It then waits even for its first response, or
+	// it could always miss the good minutes of a line.
+	Restarted bool
 
 	began time.Time
 }
 
 type (
-	jobKey  struct{}
-	slotKey struct{}
+	jobKey      struct{}
+	slotKey     struct{}
+	ledgerKey   struct{}
+	optionalKey struct{}
 )
 
 // Begin returns the context for the requests of the job.
 func (j Job) Begin(ctx context.Context) context.Context {
 	j.began = time.Now()
+	ctx = context.WithValue(ctx, ledgerKey{}, newLedger())
 	return context.WithValue(ctx, jobKey{}, &j)
 }
 
@@ -34,6 +40,25 @@ func jobOf(ctx context.Context) *Job {
 	job, _ := ctx.Value(jobKey{}).(*Job)
 	return job
 }
+
+// jobLedger returns nil unless the requests of ctx are for a [Job].
+func jobLedger(ctx context.Context) *ledger {
+	l, _ := ctx.Value(ledgerKey{}).(*ledger)
+	return l
+}
+
+// withoutJob returns a context whose requests are no gains.
+func withoutJob(ctx context.Context) context.Context {
+	return context.WithValue(context.WithValue(ctx, jobKey{}, nil), ledgerKey{}, nil)
+}
+
+// Optional returns the context for a request about something that an image need not have, such as a signature.
+func Optional(ctx context.Context) context.Context {
+	return context.WithValue(ctx, optionalKey{}, true)
+}
+
+// IsOptional reports whether ctx is from [Optional].
+func IsOptional(ctx context.Context) bool { return ctx.Value(optionalKey{}) != nil }
 
 // WithSlot calls request when the registry of a repository has a free slot for a blob. Outside of a [Job], it only
 // calls request.

@@ -140,7 +140,12 @@ func (c *Client) ListReferrers(ctx context.Context, r Repository, d digest.Diges
 	switch {
 	case hasAPI && Declined(e) && !Missing(e), Blocked(e):
 		return nil, fmt.Errorf("%w: %w", ErrUnlisted, err)
-	case Declined(e), !hasAPI && (unknownRoute(e) || internalError(e)):
+	case !hasAPI && internalError(e):
+		if _, err := c.Resolve(ctx, r, d.String()); Temporary(err) { // the whole registry fails
+			return nil, err
+		}
+		return nil, ErrNoReferrers
+	case Declined(e), !hasAPI && unknownRoute(e):
 		return nil, ErrNoReferrers
 	}
 	return all, err
@@ -224,14 +229,19 @@ func (c *Client) page(
 		next, err = readPage(r, what, answer, take)
 		return err
 	}
+
 	// Under a limit on requests, a list that starts again would never reach its last page.
-	for retry := new(Retry); ; {
+	startsLookup := strings.HasPrefix(what, "referrers/") && strings.HasSuffix(what, "?") // its caller asks all sources
+	attempt := func() error {
 		err = c.askDocument(ctx, r, http.MethodGet, strings.TrimSuffix(what, "?"), accepted(), read)
 		limited := InJob(ctx) && Overloaded(err) && c.trafficOf(r.Name).advanced.within(lately)
-		if !limited || !retry.Again(ctx, err) {
-			return next, err
+		if !limited || startsLookup {
+			return nil
 		}
+		return err
 	}
+	_ = new(Retry).Do(ctx, attempt) // err has the result
+	return next, err
 }
 
 // readPage returns the results of [Client.page] for a response.

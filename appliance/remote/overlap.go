@@ -31,8 +31,10 @@ func Overlap[T, R any](ctx context.Context, width int, items []T, work func(cont
 
 		lastStep := make(chan struct{})
 		close(lastStep)
+		var began time.Time
 		begin := func(item T) task {
-			t := task{newTurn(ctx, lastStep), make(chan R, 1)}
+			began = latest(time.Now(), began.Add(1)) // a coarse clock must not give two items one rank
+			t := task{newTurn(ctx, began, lastStep), make(chan R, 1)}
 			lastStep = t.turn.stepped
 			running.Go(func() {
 				ctx := context.WithValue(ctx, turnKey{}, t.turn)
@@ -58,9 +60,10 @@ func Overlap[T, R any](ctx context.Context, width int, items []T, work func(cont
 
 // A turn is the place of an item in an [Overlap].
 type turn struct {
-	outer *turn         // of the item that runs this Overlap; may be nil
-	began time.Time     // requests of earlier items go first
-	first chan struct{} // closed when the loop has handled all earlier items
+	outer   *turn         // of the item that runs this Overlap; may be nil
+	began   time.Time     // requests of earlier items go first
+	setBack moment        // replaces began after a request has wasted its slot
+	first   chan struct{} // closed when the loop has handled all earlier items
 
 	earlierStep <-chan struct{} // stepped of the previous item
 	stepped     chan struct{}   // closed after the first call of InOrder
@@ -69,9 +72,9 @@ type turn struct {
 
 type turnKey struct{}
 
-func newTurn(ctx context.Context, earlierStep <-chan struct{}) *turn {
+func newTurn(ctx context.Context, began time.Time, earlierStep <-chan struct{}) *turn {
 	return &turn{
-		outer: turnOf(ctx), began: time.Now(), first: make(chan struct{}),
+		outer: turnOf(ctx), began: began, first: make(chan struct{}),
 		earlierStep: earlierStep, stepped: make(chan struct{}),
 	}
 }

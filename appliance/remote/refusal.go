@@ -148,7 +148,8 @@ func (c *Client) mayBeTypo(ctx context.Context, q request, r *rejectedLogin) boo
 	case c.worked(q.at, r.login) && !isAttachmentRequest(q.what):
 		return false
 	case r.login != Login{}:
-		return !r.answer.general && r.answer.challenged // checkLogin has succeeded
+		s, known := c.sessions.Get(sessionKey{q.at.Name(), q.of.Insecure, r.login})
+		return !r.answer.general && known && s.guard.challenged.Load() // checkLogin has succeeded
 	}
 	return c.statuses.of(q.at.RegistryStr()).public || c.logInOnly(ctx, q, Login{}) == nil
 }

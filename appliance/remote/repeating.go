@@ -11,13 +11,13 @@ import (
 // [Retry] of jobs. If a request cannot be repeated because its body is a stream, it returns a [Temporary] error, and
 // the caller must resume. It changes nothing before the server has responded once, so a wrong address fails at once.
 func Repeating(over http.RoundTripper, waits func(why error, pause time.Duration)) http.RoundTripper {
-	return &repeatingTransport{over: over, job: Job{Waits: waits}}
+	return &repeatingTransport{over: over, job: Job{Waits: waits}, traffic: newTraffic()}
 }
 
 type repeatingTransport struct {
 	over    http.RoundTripper
 	job     Job
-	traffic traffic
+	traffic *traffic
 }
 
 // RoundTrip implements [http.RoundTripper].
@@ -27,15 +27,17 @@ func (t *repeatingTransport) RoundTrip(r *http.Request) (answer *http.Response, 
 		answer, err = t.send(r.Clone(ctx)) //nolint:bodyclose // the caller closes it
 		return err
 	}
-	for retry := (Retry{Command: true, Waits: t.job.Waits}); ; {
-		err = t.traffic.slots.use(r.Context(), &slot{job: &t.job, lane: blobLane}, attempt)
-		if !repeatable || !Temporary(err) {
-			return answer, err
-		}
-		if !retry.Again(r.Context(), err) {
-			return nil, Lasting{err} // the caller must not wait once more
-		}
+	withSlot := func() error { return t.traffic.slots.use(r.Context(), &slot{job: &t.job, lane: blobLane}, attempt) }
+	if !repeatable {
+		err = withSlot()
+		return answer, err
 	}
+
+	retry := Retry{Command: true, Waits: t.job.Waits}
+	if err = retry.Do(r.Context(), withSlot); Temporary(err) {
+		return nil, Lasting{err} // the caller must not wait once more
+	}
+	return answer, err
 }
 
 func (t *repeatingTransport) send(r *http.Request) (answer *http.Response, err error) {
@@ -50,10 +52,10 @@ func (t *repeatingTransport) send(r *http.Request) (answer *http.Response, err e
 		t.traffic.recordResponse(r, answer.StatusCode)
 		return answer, nil
 	}
-	if !t.traffic.responded.since(time.Time{}) || r.Context().Err() != nil {
+	if !t.traffic.responded.ever() || r.Context().Err() != nil {
 		return answer, err
 	}
-	e := &Error{From: r.URL.Host, traffic: &t.traffic}
+	e := &Error{From: r.URL.Host}
 	switch {
 	case err == nil:
 		e.Status, e.Err = answer.StatusCode, reasonIn(answer.Body, nil)
@@ -66,7 +68,8 @@ func (t *repeatingTransport) send(r *http.Request) (answer *http.Response, err e
 		e.Err = transientError{err}
 	}
 	e.general = r.ContentLength == 0 || r.GetBody != nil
-	if e.overload = t.traffic.showsOverload(r, e); e.overload {
+	t.traffic.describe(r, e)
+	if e.overload {
 		t.traffic.slots.overloaded(r, e)
 	}
 	return nil, e

@@ -102,7 +102,7 @@ func withFake(t *testing.T, name string, f *fake, test func(*testing.T, *remote.
 // insist reads a tag as a cache does.
 func insist(ctx context.Context, c *remote.Client, r remote.Repository, tag string) error {
 	for retry := new(remote.Retry); ; {
-		if _, _, err := c.Tagged(ctx, r, tag); !retry.Again(ctx, err) {
+		if _, _, err := c.Tagged(ctx, r, tag); !retry.Resume(ctx, 0, err) {
 			return err
 		}
 	}

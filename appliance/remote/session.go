@@ -56,7 +56,7 @@ type request struct {
 func (c *Client) askAs(ctx context.Context, q request, login Login) (*http.Response, *Error) {
 	s, known := c.sessions.Get(sessionKey{q.at.Name(), q.of.Insecure, login})
 	if known && time.Since(s.began) < sessionMax && !s.guard.doubted.Load() {
-		if answer, e := s.send(ctx, q); e == nil || !s.mayHaveExpired(q, e) {
+		if answer, e, stranger := s.exchange(ctx, q); !stranger || !s.mayHaveExpired(q, e) {
 			return answer, e
 		}
 	}
@@ -82,10 +82,10 @@ func (c *Client) replace(ctx context.Context, q request, login Login, old sessio
 	return c.open(ctx, q, login)
 }
 
-// mayHaveExpired reports whether e may be the answer to an expired token. The library renews a token only after a
-// challenge, but some registries answer as they do to strangers.
+// mayHaveExpired reports whether e, an answer for strangers, may be caused by an expired token. The library renews a
+// token only after a challenge, which some registries do not send.
 func (s session) mayHaveExpired(q request, e *Error) bool {
-	if !e.stranger || e.By != "" || len(s.guard.tokens.all()) == 0 {
+	if e.By != "" || len(s.guard.tokens.all()) == 0 {
 		return false
 	}
 	optional := isAttachmentRequest(q.what) || strings.HasPrefix(q.what, "referrers/")
@@ -94,9 +94,15 @@ func (s session) mayHaveExpired(q request, e *Error) bool {
 
 // send sends a request, and follows redirects.
 func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
+	answer, e, _ := s.exchange(ctx, q)
+	return answer, e
+}
+
+// exchange is send, and also reports whether the failure is one [forStrangers].
+func (s session) exchange(ctx context.Context, q request) (_ *http.Response, _ *Error, stranger bool) {
 	req, err := http.NewRequestWithContext(ctx, q.method, q.url(), nil)
 	if err != nil {
-		return nil, asError(q.of.Name, err)
+		return nil, asError(q.of.Name, err), false
 	}
 	req.Header = q.head.Clone()
 	by := ""
@@ -109,7 +115,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 	}}
 	answer, err := client.Do(req)
 	ofToken := isOfToken(err)
-	var stranger, unconfirmed, intercepted bool
+	var unconfirmed, intercepted bool
 	var verdict string
 	if err == nil {
 		good := []int{http.StatusOK, http.StatusPartialContent}
@@ -118,7 +124,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 		}
 		if err = transport.CheckError(answer, good...); err == nil {
 			s.guard.proven.Store(int64(time.Since(s.began)))
-			return answer, nil
+			return answer, nil, false
 		}
 		stranger = forStrangers(q.method, answer, err)
 		intercepted = isIntercepted(req, answer) && !q.isPing()
@@ -130,8 +136,6 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 	e.By = by
 	e.Verdict = cmp.Or(e.Verdict, verdict)
 	e.general = e.general || ofToken
-	e.stranger = stranger
-	e.challenged = s.guard.challenged.Load()
 	e.basic = len(s.guard.tokens.all()) == 0
 	if intercepted {
 		e.markIntercepted()
@@ -139,7 +143,7 @@ func (s session) send(ctx context.Context, q request) (*http.Response, *Error) {
 	if unconfirmed {
 		e.Err = ErrStale
 	}
-	return nil, e
+	return nil, e, stranger
 }
 
 // isOfToken reports whether a request has failed because the token service did not renew the token.
@@ -210,5 +214,6 @@ func (c *Client) logIn(ctx context.Context, q request, login Login, scopes ...st
 	guarded := transport.NewUserAgent(catalogAuthTransport{g}, c.cfg.Agent)
 	logged, err := transport.NewWithContext(ctx, at.Registry, auth, guarded, scopes)
 	g.doubted.Store(false) // one of the two schemes may have failed
+	g.loggedIn.set()
 	return session{logged, g, at, time.Now()}, err
 }

@@ -38,9 +38,14 @@ func trafficIn(r *http.Request) *traffic {
 // [Temporary].
 func (t *traffic) roundTrip(over http.RoundTripper, r *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(context.WithValue(r.Context(), trafficKey{}, t))
-	b := &timedBody{silenceTimer: &silenceTimer{traffic: t, cancel: cancel}, next: documentSilenceMax}
+	b := &timedBody{silenceTimer: &silenceTimer{traffic: t, ledger: t.ledgerOf(ctx), cancel: cancel}, request: r}
+	b.next = documentSilenceMax
 	if forBlob(r) && ctx.Value(documentKey{}) == nil {
 		b.next = BlobMax
+		if l := limitingLedger(ctx); l != nil {
+			kind, _ := l.stateOf(subjectOf(r))
+			b.next = kind.firstByteMax()
+		}
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: b.connected})
 	}
 	if ctx.Value(pushKey{}) == nil { // see [Pusher.Do]
@@ -65,11 +70,15 @@ func (t *traffic) roundTrip(over http.RoundTripper, r *http.Request) (*http.Resp
 // like a slow line.
 type timedBody struct {
 	*silenceTimer
-	body io.ReadCloser
-	blob bool
-	next time.Duration // the limit for the next read
-	drip dripMeter
-	err  error // of the last read
+	request *http.Request
+	body    io.ReadCloser
+	blob    bool
+	next    time.Duration // the limit for the next read
+	drip    dripMeter
+	err     error // of the last read
+
+	firstByte time.Time // of a blob
+	isNew     bool      // the job has not got this response before
 }
 
 // Read implements [io.Reader].
@@ -85,17 +94,34 @@ func (b *timedBody) Read(p []byte) (int, error) {
 	}
 	b.next = min(b.next, silenceMax)
 	if n > 0 && b.blob {
-		b.traffic.recordBytes()
+		b.recordBytes()
 	}
 	switch {
 	case err == io.EOF:
 	case err != nil:
-		err = brokenBodyError{transientError{err}, b.traffic}
+		err = brokenBodyError{transientError{err}, b.traffic, subjectOf(b.request)}
 	case b.drip.add(int64(n), min(time.Since(began), awayMax)): // the first byte may take longer
 		err = errDrips
 	}
 	b.err = err
 	return n, err
+}
+
+// recordBytes records the progress of a blob. A long download is a gain even if it has begun again, because others may
+// wait for its connection. [failure.blamesObject] limits how often it begins.
+func (b *timedBody) recordBytes() {
+	if b.firstByte.IsZero() {
+		b.firstByte, b.isNew = time.Now(), b.ledger.recordSuccess(b.request)
+	}
+	b.traffic.recordBytes()
+
+	long := time.Since(b.firstByte) > suspectAfter
+	if long {
+		b.traffic.recordStream(b.request)
+	}
+	if long || b.isNew {
+		b.ledger.gained.set()
+	}
 }
 
 // Close implements [io.Closer].
@@ -108,7 +134,26 @@ func (b *timedBody) Close() error {
 type brokenBodyError struct {
 	error
 	traffic *traffic
+	subject subject
 }
+
+func brokeOff(err error) bool { return errors.As(err, new(brokenBodyError)) }
 
 // Unwrap returns the cause.
 func (e brokenBodyError) Unwrap() error { return e.error }
+
+// A dripMeter detects a server that sends too little to ever finish.
+type dripMeter struct {
+	bytes int64
+	took  time.Duration
+}
+
+// add counts bytes and the time that they took. It reports whether the server drips.
+func (m *dripMeter) add(bytes int64, took time.Duration) bool {
+	m.bytes += bytes
+	m.took += took
+	if m.bytes >= dripBytes {
+		*m = dripMeter{}
+	}
+	return m.took > dripTime
+}

@@ -20,6 +20,7 @@ const lookEvery = time.Second
 // then returns nothing for a minute while the line is full. So the timer of a blob also counts packets.
 type silenceTimer struct {
 	traffic *traffic
+	ledger  *ledger
 	cancel  context.CancelCauseFunc
 
 	mu      sync.Mutex // guards the rest
@@ -76,6 +77,7 @@ func (s *silenceTimer) countPacketsLocked() {
 	if before != 0 && s.packets > before {
 		s.heard = time.Now()
 		s.traffic.recordBytes()
+		s.ledger.gained.set()
 	}
 }
 
@@ -109,4 +111,14 @@ func receivedPackets(c net.Conn) (n uint32) {
 		}
 	})
 	return n
+}
+
+// mayBeQueued reports whether a connection that is silent since a time gets longer than silenceMax. If other blobs have
+// moved all that time, its packets may be in the deep queue of a thin line. A new connection would carry them again.
+// t may be nil.
+func (t *traffic) mayBeQueued(silentSince time.Time) bool {
+	if t == nil || time.Since(silentSince) >= awayMax {
+		return false
+	}
+	return t.transferred.within(gapMin) && t.transferred.since(silentSince) && !t.flowing.since(silentSince.Add(gapMin))
 }

@@ -14,9 +14,6 @@ import (
 const RequestsMax = 8
 
 const (
-	// After a reduction, one slot returns with the first success after growFirst. That time doubles with each further
-	// reduction, up to growMax, so a fixed limit is tried rarely.
-	growFirst, growMax = time.Second, 30 * time.Second
 	// reducedFor is how long after the last reduction all slots return.
 	reducedFor = 5 * time.Minute
 	// rejectedMax is how many failed objects a lane remembers.
@@ -34,11 +31,13 @@ const (
 
 // A slot is the right to one request.
 type slot struct {
-	job      *Job
-	lane     lane
-	download bool      // the request may take hours
-	rank     time.Time // the earliest gets the next free slot
-	granted  chan struct{}
+	job       *Job
+	lane      lane
+	download  bool      // the request may take hours
+	rank      time.Time // the earliest gets the next free slot
+	overdue   time.Time // from then on, a job without a slot may exceed a reduced limit
+	heldSince time.Time
+	granted   chan struct{}
 }
 
 // A slotPool has the slots of one registry. The zero value has [RequestsMax]. It is safe for concurrent use.
@@ -72,12 +71,14 @@ func (l *laneLimit) slots() int {
 
 func (l *laneLimit) paused() bool { return time.Now().Before(l.pausedUntil) }
 
+// reduce lowers the limit. One slot returns with the first success after pauseShort. That time doubles with each
+// further reduction, up to pauseLong, so a fixed limit is tried rarely.
 func (l *laneLimit) reduce(to int) {
 	now := time.Now()
 	if now.After(l.reducedUntil) {
 		l.growEvery = 0
 	}
-	l.growEvery = min(max(2*l.growEvery, growFirst), growMax)
+	l.growEvery = min(max(2*l.growEvery, pauseShort), pauseLong)
 	l.reducedTo, l.reducedUntil, l.growAt = to, now.Add(reducedFor), now.Add(l.growEvery)
 }
 
@@ -100,13 +101,22 @@ func (l *laneLimit) failsAgain(path string) bool {
 // use calls request while it holds s.
 func (p *slotPool) use(ctx context.Context, s *slot, request func(context.Context) error) error {
 	s.rank, s.granted = time.Now(), make(chan struct{})
-	if t := turnOf(ctx); t != nil {
-		s.rank = t.began
+	t := turnOf(ctx)
+	if t != nil {
+		s.rank = t.setBack.orLater(t.began)
 	}
+
+	s.overdue = time.Now().Add(crowdedMax)
+	reminder := time.AfterFunc(crowdedMax, p.resume)
 	p.enqueue(s)
 	err := wait.Closed(ctx, s.granted)
+	reminder.Stop()
+
 	if err == nil {
 		err = request(context.WithValue(ctx, slotKey{}, s))
+	}
+	if t != nil && Temporary(err) && failureOf(err).wastesSlot() { // some such objects would take all slots
+		t.setBack.set()
 	}
 	p.release(s, err == nil)
 	return err
@@ -136,13 +146,6 @@ func (p *slotPool) release(s *slot, succeeded bool) {
 	p.grantLocked()
 }
 
-// inUse reports whether a slot of the lane is held.
-func (p *slotPool) inUse(of lane) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.heldLocked(of) > 0
-}
-
 // overloaded records that any request, also that of a pull, has failed by an overload.
 func (p *slotPool) overloaded(r *http.Request, e *Error) {
 	of := laneOf(r)
@@ -164,7 +167,7 @@ func (p *slotPool) overloaded(r *http.Request, e *Error) {
 		time.AfterFunc(reducedFor, p.resume)
 	}
 	// The lane pauses a little longer than the request, so that the request keeps its rank.
-	pause := max(e.RetryAfter, retryFirst) + 10*time.Millisecond
+	pause := max(e.RetryAfter, pauseMin) + 10*time.Millisecond
 	if until := time.Now().Add(pause); until.After(l.pausedUntil) {
 		l.pausedUntil = until
 		time.AfterFunc(pause, p.resume)
@@ -180,6 +183,13 @@ func laneOf(r *http.Request) lane {
 		return blobLane
 	}
 	return documentLane
+}
+
+func (p *slotPool) endPause(of lane) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.lanes[of].pausedUntil = time.Time{}
+	p.grantLocked()
 }
 
 func (p *slotPool) resume() {
@@ -207,36 +217,59 @@ func (p *slotPool) grantLocked() {
 		s := p.waiting[at]
 		p.waiting = slices.Delete(p.waiting, at, at+1)
 		p.held = append(p.held, s)
+		s.heldSince = time.Now()
 		close(s.granted)
 	}
 }
 
 // nextLocked returns the position of the waiting request that gets a slot now, or -1. A download can hold its slot for
-// hours. So a job without a slot may exceed [RequestsMax], and the downloads of one job take 6 of 8 slots.
+// hours. So a job without a slot may exceed [RequestsMax], and the downloads of one job take 6 of 8 slots. After a
+// while, it may also exceed a reduced limit, because the 503 that has caused it may have been that of a bad object.
 func (p *slotPool) nextLocked() int {
-	var open [lanes]bool
+	var full, paused [lanes]bool
 	var downloadsMax [lanes]int
 	for of := range lanes {
 		limit := p.lanes[of].slots()
-		full := limit < RequestsMax && p.heldLocked(of) >= limit
-		open[of] = !full && !p.lanes[of].paused()
+		full[of] = limit < RequestsMax && p.heldLocked(of) >= limit
+		paused[of] = p.lanes[of].paused()
 		downloadsMax[of] = max(limit*3/4, 1)
 	}
 	next := -1
 	for at, s := range p.waiting {
-		if !open[s.lane] {
+		if paused[s.lane] {
 			continue
 		}
+		if p.isOvertakenLocked(s) {
+			return at
+		}
+		if full[s.lane] && time.Now().Before(s.overdue) {
+			continue
+		}
+
 		held, downloads := p.heldByLocked(s.job)
 		if held == 0 {
 			return at
 		}
 		fits := !s.download || downloads < downloadsMax[s.lane]
-		if next < 0 && fits && len(p.held) < RequestsMax {
+		if next < 0 && fits && !full[s.lane] && len(p.held) < RequestsMax {
 			next = at
 		}
 	}
 	return next
+}
+
+// isOvertakenLocked reports whether s waits only for long downloads of later images, although it holds back their tags.
+func (p *slotPool) isOvertakenLocked(s *slot) (is bool) {
+	for _, other := range p.held {
+		if other.job != s.job {
+			continue
+		}
+		if !other.rank.After(s.rank) || time.Since(other.heldSince) < crowdedMax {
+			return false
+		}
+		is = true
+	}
+	return is
 }
 
 func (p *slotPool) heldByLocked(job *Job) (all, downloads int) {

@@ -22,7 +22,7 @@ func sourceOf(c *remote.Client, all ...remote.Repository) *source.Registry {
 		for _, r := range all {
 			var retry remote.Retry
 			err := f(r)
-			for retry.Again(ctx, err) {
+			for retry.Resume(ctx, 0, err) {
 				err = f(r)
 			}
 			if err == nil {
@@ -48,7 +48,15 @@ func TestUnlistedReferrersAreAGap(t *testing.T) {
 		"403 after a list": {[]answer{list, forbidden}, 1, [2]bool{false, true}},
 		"404 after a list": {[]answer{list, says(http.StatusNotFound, "")}, 1, [2]bool{}},
 	} {
-		withFake(t, name, inTurn(test.responses...), func(t *testing.T, c *remote.Client, r remote.Repository) {
+		registry := inTurn(test.responses...)
+		next := registry.first
+		registry.first = func(r *http.Request) answer {
+			if r.Method == http.MethodHead {
+				return says(http.StatusNotFound, "")
+			}
+			return next(r)
+		}
+		withFake(t, name, registry, func(t *testing.T, c *remote.Client, r remote.Repository) {
 			s := sourceOf(c, r)
 			found := 0
 			for i, subject := range []string{"one", "two"} {
@@ -103,6 +111,15 @@ func TestAListedAttachmentTagThatIsLostIsAGap(t *testing.T) {
 			if _, err := s.Resolve(t.Context(), other); !errors.Is(err, graph.ErrAbsent) {
 				t.Errorf("%s: %v", other, err)
 			}
+		}
+	})
+}
+
+func TestARegistryThatFailsEverythingMayHaveReferrers(t *testing.T) {
+	down := inTurn(says(http.StatusInternalServerError, ""))
+	withFake(t, "500", down, func(t *testing.T, c *remote.Client, r remote.Repository) {
+		if _, err := sourceOf(c, r).Referrers(t.Context(), digest.FromString("")); !remote.Temporary(err) {
+			t.Errorf("got %v, want the failure", err)
 		}
 	})
 }

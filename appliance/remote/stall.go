@@ -3,8 +3,11 @@ package remote
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"net/http"
+	"net/http/httptrace"
+	"sync/atomic"
 	"time"
 )
 
@@ -111,6 +114,7 @@ type blobAttempt struct {
 // attempt sends r, and waits for the first byte of the response in the background.
 func (t *Transport) attempt(r *http.Request) *blobAttempt {
 	ctx, cancel := context.WithCancelCause(r.Context())
+	ctx = limitConnections(ctx, cancel)
 	a := &blobAttempt{cancel: cancel, done: make(chan struct{})}
 	go func() { // take and abandon wait for it
 		defer close(a.done)
@@ -122,6 +126,17 @@ func (t *Transport) attempt(r *http.Request) *blobAttempt {
 		a.answer.Body = awaitBody(a.answer.Body, cancel)
 	}()
 	return a
+}
+
+// limitConnections ends a request that has used too many connections. net/http repeats a GET if a connection from its
+// pool closes without a response. On a long line, its own late dials refill the pool, so it would never stop.
+func limitConnections(ctx context.Context, cancel context.CancelCauseFunc) context.Context {
+	var used atomic.Int64
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) {
+		if used.Add(1) > RequestsMax {
+			cancel(errors.New("each connection was closed without a response"))
+		}
+	}})
 }
 
 // take passes the response to the caller.

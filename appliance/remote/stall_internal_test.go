@@ -77,7 +77,7 @@ func stall(t *testing.T, diesAfter time.Duration) {
 	over := network.Over(&http.Transport{}, "")
 	fetch := func() bool {
 		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://registry.test/v2/app/blobs/sha256:0", nil)
-		answer, err := new(traffic).roundTrip(over, r)
+		answer, err := newTraffic().roundTrip(over, r)
 		if err != nil {
 			return false
 		}

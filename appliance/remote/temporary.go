@@ -5,7 +5,9 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
+	"time"
 )
 
 // Temporary reports whether the same request may succeed soon. That is so after the answers 408, 429 and most of 5xx,
@@ -28,10 +30,48 @@ func temporaryStatus(status int) bool {
 
 // OfOneObject reports whether err is an error of a registry that concerns only the requested tag, manifest or blob.
 // Other images of the registry may still come then. It is false if the registry itself is away, limits the rate or
-// refuses the login.
+// refuses the login. In a [Round], one source that fails only for the object is enough.
 func OfOneObject(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && (e.By != "" || !e.general && e.Status != http.StatusUnauthorized && !e.Unasked())
+	if errors.As(err, new(deadStorageError)) {
+		return false
+	}
+	return isOfOneObject(err) || slices.ContainsFunc(roundOf(err).Failures, isOfOneObject)
+}
+
+func isOfOneObject(err error) bool {
+	e, is := errors.AsType[*Error](err)
+	switch {
+	case !is:
+		return false
+	case e.By != "":
+		return true
+	}
+	return !e.general && e.Status != http.StatusUnauthorized && !e.Unasked()
+}
+
+// OfTheLine reports whether err is a [Temporary] failure that says nothing about the requested object. Asking for the
+// same content in a more expensive form does not help then. In a [Round], one such source is enough.
+func OfTheLine(err error) bool {
+	return slices.ContainsFunc(roundOf(err).Failures, func(err error) bool {
+		if !Temporary(err) {
+			return false
+		}
+
+		e := failureOf(err)
+		crowded := e.overload && e.traffic.transferred.within(crowdedMax)
+		reachable := e.traffic.responded.ever() // a mirror may have been dead all along
+		return reachable && (e.general || crowded || timedOut(err))
+	})
+}
+
+// Unreachable reports whether a request has not got as far as a registry.
+func Unreachable(err error) bool {
+	e, is := errors.AsType[*Error](err)
+	if !is {
+		return false
+	}
+	silent := e.Status == 0 && e.general
+	return silent || e.intercepted || e.Unasked()
 }
 
 // Overloaded reports whether a registry has rejected a request because of too many other requests.
@@ -47,11 +87,14 @@ func failureOf(err error) *Error {
 		e = *known
 	}
 	if broken, is := errors.AsType[brokenBodyError](err); is {
-		e.traffic = broken.traffic
+		e.traffic, e.subject = broken.traffic, broken.subject
 		e.overload = timedOut(err) && e.traffic.transferred.within(lately)
 	}
 	if e.traffic == nil {
-		e.traffic = new(traffic)
+		e.traffic = newTraffic()
+	}
+	if e.sent.IsZero() {
+		e.sent = time.Now()
 	}
 	return &e
 }

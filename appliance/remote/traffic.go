@@ -20,13 +20,17 @@ const gapMin = 20 * time.Second
 
 // A traffic has the slots and the progress of all requests to one registry. It is safe for concurrent use.
 type traffic struct {
-	slots slotPool
+	fullness
+	slots  slotPool
+	ledger *ledger // knows what has worked for anybody; a command without a job uses it as its own
 
 	responded   moment // any response that is no temporary failure, also that of a login
 	advanced    moment // such a response about an object, or any of its bytes
 	transferred moment // bytes of a blob
 	flowing     moment // the first such bytes after a gap
 }
+
+func newTraffic() *traffic { return &traffic{ledger: newLedger()} }
 
 // trafficOf returns the traffic of a registry, given as its host or as one of its repositories.
 func (c *Client) trafficOf(repository string) *traffic {
@@ -35,7 +39,7 @@ func (c *Client) trafficOf(repository string) *traffic {
 	if known, is := c.traffic.Get(host); is {
 		return known
 	}
-	fresh := new(traffic)
+	fresh := newTraffic()
 	known, _, _ := c.traffic.PeekOrAdd(host, fresh)
 	return cmp.Or(known, fresh)
 }
@@ -44,11 +48,23 @@ func (c *Client) trafficOf(repository string) *traffic {
 // are no progress, because a request that always fails gets them again at each attempt.
 func (t *traffic) recordResponse(r *http.Request, status int) {
 	t.responded.set()
+	own, kind := t.ledgerOf(r.Context()), subjectOf(r).kind
+	own.recordWorking(r.URL.Host)
+	t.ledger.recordWorking(r.URL.Host)
+	t.ledger.recordWorking(kind)
+	if forLogin(r) {
+		own.recordWorking(kind)
+		return
+	}
+
 	switch status {
 	case http.StatusOK, http.StatusCreated, http.StatusPartialContent, http.StatusNotFound:
-		if !forLogin(r) {
-			t.advanced.set()
+		t.advanced.set()
+		if !forBlob(r) { // a blob counts with its first byte
+			own.recordSuccess(r)
 		}
+	case http.StatusFound, http.StatusTemporaryRedirect: // the target is a kind of its own
+		own.recordWorking(kind)
 	}
 }
 
@@ -61,9 +77,15 @@ func (t *traffic) recordBytes() {
 	t.transferred.set()
 }
 
-// jobsTransfer reports whether jobs are moving blobs.
-func (t *traffic) jobsTransfer() bool {
-	return t.transferred.within(silenceMax) && t.slots.inUse(blobLane)
+// describe completes the failure of a request.
+func (t *traffic) describe(r *http.Request, e *Error) {
+	e.traffic, e.subject, e.overload = t, subjectOf(r), t.showsOverload(r, e)
+	if notConnected(e.Err) {
+		e.subject.kind = r.URL.Host
+	}
+	if countedAsProgress(r) {
+		e.sent = time.Now()
+	}
 }
 
 // showsOverload reports whether a failure is probably caused by other requests. nginx responds with 503 at its limits,
@@ -72,13 +94,21 @@ func (t *traffic) showsOverload(r *http.Request, e *Error) bool {
 	if countedAsProgress(r) { // the progress may be its own
 		return false
 	}
+	// A web page of another host says nothing about the limits of the registry. The storage of its blobs does.
+	if redirected(r) != "" && !forBlob(r) {
+		return false
+	}
+
 	switch e.Status {
 	case http.StatusTooManyRequests:
 		return true
 	case http.StatusServiceUnavailable:
 		return e.Verdict == "" && t.advanced.within(lately)
 	}
-	return timedOut(e.Err) && t.transferred.within(lately)
+
+	host, _ := t.ledger.stateOf(subject{kind: r.URL.Host})
+	reachable := !host.served.IsZero() // a firewall may block the target of a redirect
+	return reachable && timedOut(e.Err) && t.transferred.within(lately)
 }
 
 // An uploadBody records the progress of an upload. Its first seconds do not count, because a registry may still reject
@@ -86,6 +116,7 @@ func (t *traffic) showsOverload(r *http.Request, e *Error) bool {
 type uploadBody struct {
 	io.ReadCloser
 	traffic *traffic
+	ledger  *ledger
 	began   time.Time
 	counted atomic.Bool
 }
@@ -98,7 +129,7 @@ func countedAsProgress(r *http.Request) bool {
 // watchUpload lets the body of r, if it has one, count as progress.
 func (t *traffic) watchUpload(r *http.Request) {
 	if r.ContentLength > 0 {
-		r.Body = &uploadBody{ReadCloser: r.Body, traffic: t, began: time.Now()}
+		r.Body = &uploadBody{ReadCloser: r.Body, traffic: t, ledger: t.ledgerOf(r.Context()), began: time.Now()}
 	}
 }
 
@@ -107,33 +138,7 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 	if time.Since(b.began) > suspectAfter {
 		b.counted.Store(true)
 		b.traffic.recordBytes()
+		b.ledger.gained.set()
 	}
 	return b.ReadCloser.Read(p)
-}
-
-// A moment is when something last happened. The zero value means never. It is safe for concurrent use.
-type moment struct{ at atomic.Pointer[time.Time] }
-
-func (m *moment) set() {
-	if !m.within(time.Millisecond) { // saves an allocation for most reads
-		m.at.Store(new(time.Now()))
-	}
-}
-
-func (m *moment) within(d time.Duration) bool {
-	at := m.at.Load()
-	return at != nil && time.Since(*at) < d
-}
-
-func (m *moment) since(t time.Time) bool {
-	at := m.at.Load()
-	return at != nil && !at.Before(t)
-}
-
-// orLater returns the later one of m and t.
-func (m *moment) orLater(t time.Time) time.Time {
-	if at := m.at.Load(); at != nil && at.After(t) {
-		return *at
-	}
-	return t
 }

@@ -43,27 +43,12 @@ var fixedMixes = []string{
 	"load,short,fast,connections,manifest,503,none",
 }
 
-// knownFailures are the mixes that break a law.
-var knownFailures = []string{
-	"create,long,fast,none,storage,502,none",
-	"create,long,fast,none,storage,late,none",
-	"import,long,fast,none,storage,502,none",
-	"import,short,fast,503,row,503,pulls",
-	"import,short,fast,none,base,silent,none",
-	"import,short,fast,none,brief,502,joins",
-	"import,short,fast,none,layer,503,heads",
-	"import,short,fast,none,mirror-brief,503,none",
-	"import,short,fast,none,mirror-dead,closed,none",
-	"import,short,fast,none,origin-dead,503,none",
-	"mirror,short,fast,none,mirror-dead,502,none",
-}
-
 // The laws are in appliance/remote/laws.go.
 func TestTheLawsHoldForMixedFaults(t *testing.T) {
 	all := strings.Fields(*givenMixes)
 	count := *seeds
 	if len(all) == 0 && count == 0 {
-		all, count = slices.Clone(fixedMixes), rounds.Of[uint64](0, 0)
+		all, count = slices.Clone(fixedMixes), rounds.Of[uint64](0, 30)
 	}
 	for n := range count {
 		all = append(all, randomMix(*firstSeed+n).String())
@@ -127,11 +112,12 @@ func (t *trial) fillMirror() {
 }
 
 func (t *trial) run() {
+	defer t.Pass(time.Minute) // a lookup of the cache outlives its client
 	t.workWithFaults()
 	t.T.Logf("%v of %v, idle for %v, %d images: %.300v", t.took, t.usualTime(), t.idle, t.arrived(), t.err)
 
 	for n, law := range []func() error{t.finishes, t.ends, t.sparesOthers, t.hidesNoGap, t.heals} {
-		if err := law(); err != nil && !slices.Contains(knownFailures, t.String()) {
+		if err := law(); err != nil {
 			t.T.Fatalf("law %d: %.400v", n+1, err)
 		}
 	}
@@ -142,12 +128,16 @@ func (t *trial) workWithFaults() {
 	f := t.fault()
 	limit := f.limit
 	f.limit = func(shore http.Handler) http.Handler {
-		return limit(failing(gains.around(shore), t.damaged, t.symptom))
+		damaged := failing(gains.around(shore), t.damaged, t.symptom)
+		hosts := http.NewServeMux() // each has its own limit
+		hosts.Handle("/", limit(damaged))
+		hosts.Handle(mirrorHost+"/", limit(damaged))
+		return hosts
 	}
 	t.spoil(f)
 
 	defer t.beginOthers(t.others)()
-	t.patience = t.usualTime() + 30*time.Minute
+	t.patience = t.usualTime() + t.excusedTime() + 30*time.Minute
 	defer time.AfterFunc(t.patience, func() { t.spoil(fault{}) }).Stop() // ends work that would wait for ever
 
 	began := time.Now()
@@ -185,7 +175,12 @@ func (t *trial) sparesOthers() error {
 	if good := len(t.images) - t.lacking; t.arrived() < good && t.way != "load" {
 		return fmt.Errorf("%d of %d good images have arrived", t.arrived(), good)
 	}
-	if most := t.usualTime() + 4*time.Minute + t.excusedTime(); t.took > most {
+
+	delay := 4 * time.Minute
+	if t.damage == "row" && t.limit != "none" { // a limit lets the bad images wait one after the other
+		delay *= time.Duration(t.lacking)
+	}
+	if most := t.usualTime() + delay + t.excusedTime(); t.took > most {
 		return fmt.Errorf("the job has taken %v, want at most %v", t.took, most)
 	}
 	return nil

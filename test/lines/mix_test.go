@@ -53,10 +53,11 @@ func (m mix) isBundle() bool  { return m.way == "create" || m.way == "load" }
 func (m mix) isCommand() bool { return m.isBundle() || m.way == "import" }
 func (m mix) hasMirror() bool { return strings.Contains(m.damage, "-") }
 
+func (m mix) failsSlowly() bool { return m.symptom == "late" || m.symptom == "silent" }
+
 // isPossible reports whether the faults fit the way and each other.
 func (m mix) isPossible() bool {
 	passes := m.damage == "flaky" || strings.HasSuffix(m.damage, "brief")
-	hangs := m.symptom == "late" || m.symptom == "silent" || m.symptom == "firewall"
 	switch {
 	case m.hasMirror() && m.way != "import" && m.way != "mirror":
 		return false
@@ -64,7 +65,7 @@ func (m mix) isPossible() bool {
 		return false
 	case m.symptom == "500": // it means that an object is damaged
 		return m.way != "load" && !strings.HasSuffix(m.damage, "brief")
-	case hangs: // such requests would take all connections, or add up to a long outage
+	case m.failsSlowly(), m.symptom == "firewall": // such requests would take all connections, or add up to a long outage
 		return m.way != "load" && !passes && m.limit != "connections" && m.limit != "downloads"
 	}
 	return true
@@ -128,6 +129,12 @@ func (m mix) excusedTime() (d time.Duration) {
 	}
 	if m.line == "outages" {
 		d += faults["outages"].down + 45*time.Second // an outage shows only after a silence
+	}
+
+	fewSlots := m.limit != "none" || m.line == "outages"
+	manyObjects := m.damage == "row" || m.damage == "storage"
+	if m.failsSlowly() && fewSlots && manyObjects {
+		d += 30 * time.Minute // three attempts at ten objects, one after the other
 	}
 	return d
 }

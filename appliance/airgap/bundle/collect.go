@@ -81,7 +81,7 @@ type repoContent struct {
 	payloads map[digest.Digest][]byte // the bytes of the manifests
 	mirrored map[digest.Digest]Place  // the manifests that were read from a mirror
 	lacking  []string                 // messages about the images that were left out
-	notes    []string                 // messages about foreign layers
+	notes    []string                 // warnings, such as those about foreign layers
 	blobs    []ocispec.Descriptor     // in the order in which they are needed
 	failed   error                    // why an image in lacking could not be read; may be nil
 	trusted  *source.Registry         // whose list of tags was used; may be nil
@@ -183,9 +183,12 @@ func (b *bundleCollector) collect(ctx context.Context, one reference, platforms 
 	if unusable != nil {
 		return f, unusable
 	}
-	at, err := b.locateListed(ctx, one)
+	at, warning, err := b.locateListed(ctx, one)
 	if err != nil {
 		return f, err
+	}
+	if warning != "" {
+		f.notes = append(f.notes, warning)
 	}
 	shared, _ := b.sources.LoadOrStore(at.Name, b.source(at))
 	registry, _ := shared.(*source.Registry)
@@ -208,15 +211,15 @@ func (b *bundleCollector) collect(ctx context.Context, one reference, platforms 
 	return f, nil
 }
 
-// locateListed is like locate, but also accepts a made image, which no registry has.
-func (b *bundleCollector) locateListed(ctx context.Context, one reference) (remote.Repository, error) {
+// locateListed is like locateAndWarn, but also accepts a made image, which no registry has.
+func (b *bundleCollector) locateListed(ctx context.Context, one reference) (remote.Repository, string, error) {
 	switch {
 	case one.base != nil:
-		return b.locate(ctx, *one.base)
+		return b.locateAndWarn(ctx, *one.base)
 	case one.made.content[one.digest] != nil:
-		return b.repository(one.from, one.name), nil
+		return b.repository(one.from, one.name), "", nil
 	}
-	return b.locate(ctx, one)
+	return b.locateAndWarn(ctx, one)
 }
 
 // merge combines the results that belong to the same repository.

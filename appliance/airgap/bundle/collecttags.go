@@ -126,7 +126,7 @@ func (c *repoCollector) withoutAttachments(ctx context.Context, all []string) (t
 		return r
 	}
 	for tag, r := range remote.Overlap(ctx, remote.ImagesMax, all, check) {
-		if r.err != nil {
+		if r.err != nil && !remote.OfOneObject(r.err) { // a bad tag is reported as an image
 			return nil, r.err
 		}
 		if !r.attached {

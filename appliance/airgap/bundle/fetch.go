@@ -38,7 +38,7 @@ func (w *writer) fetch(ctx context.Context, e *entry, sum hash.Hash) error {
 		w.ahead = w.from.readAhead(ctx, w.downloads())
 	}
 	err = w.ahead.take(ctx, restOf(from, e.digest, e.size, w.at-e.content()), into)
-	if remote.Missing(err) || remote.OfOneObject(err) && len(w.images()) > 1 ||
+	if remote.Missing(err) || remote.OfOneObject(err) && w.hasSeveralImages() ||
 		remote.Declined(err) && !w.pullNeeds(e.digest) {
 		return &lostBlobError{e.digest, err}
 	}

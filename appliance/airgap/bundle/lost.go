@@ -31,8 +31,16 @@ func (e *lostBlobError) Error() string { return e.err.Error() }
 // Unwrap returns the cause.
 func (e *lostBlobError) Unwrap() error { return e.err }
 
-// images returns the images of the bundle, without their entries and attachments. A bundle of one image stays
-// unfinished after a failure, so that the bytes which have come are kept.
+// hasSeveralImages reports whether a failing blob is left out. A bundle of one image stays unfinished instead, so that
+// the bytes which have come are kept.
+func (w *writer) hasSeveralImages() bool {
+	if w.imageCount == 0 {
+		w.imageCount = len(w.images())
+	}
+	return w.imageCount > 1
+}
+
+// images returns the images of the bundle, without their entries and attachments.
 func (w *writer) images() (all []digest.Digest) {
 	written := newBundle(w.dir, w.state.Index)
 	for _, r := range w.state.Index.Repositories {

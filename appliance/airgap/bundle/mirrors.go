@@ -101,14 +101,39 @@ func (r Registries) at(p Place, name string) remote.Repository {
 
 // locate returns the first repository that has an image. Its blobs and signatures must be read from there too.
 func (r Registries) locate(ctx context.Context, ref reference) (remote.Repository, error) {
-	return r.firstPlace(ctx, ref, func(at remote.Repository) (err error) {
+	return r.firstPlace(ctx, ref, r.imageProbe(ctx, ref))
+}
+
+// locateAndWarn is locate, and also returns a warning if an earlier place has failed. Otherwise warning is "".
+func (r Registries) locateAndWarn(ctx context.Context, ref reference) (_ remote.Repository, warning string, _ error) {
+	var failed error
+	var failedAt string
+	at, err := r.firstPlace(ctx, ref, func(at remote.Repository) error {
+		err := r.imageProbe(ctx, ref)(at)
+		down := remote.Temporary(err) || remote.Unreachable(err)
+		if down && failed == nil {
+			failed, failedAt = err, at.Name
+		}
+		return err
+	})
+
+	if err == nil && failed != nil && failedAt != at.Name {
+		warning = fmt.Sprintf("signatures of %s may be missing: %v: %v; if that mirror has its own signatures, "+
+			"create the bundle again when it works", ref.text, remote.ErrUnsure, failed)
+	}
+	return at, warning, err
+}
+
+// imageProbe returns a function that fails unless a repository has the image.
+func (r Registries) imageProbe(ctx context.Context, ref reference) func(remote.Repository) error {
+	return func(at remote.Repository) (err error) {
 		if ref.single() == "" {
 			_, _, err = r.Client.TagPage(ctx, at)
 		} else {
 			_, err = r.Client.Resolve(ctx, at, ref.single())
 		}
 		return err
-	})
+	}
 }
 
 // locateBlob returns the first repository that has a blob of an image.

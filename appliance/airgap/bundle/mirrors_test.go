@@ -55,3 +55,23 @@ func TestImagesComeFromMirrorsAndKeepTheirNames(t *testing.T) {
 		t.Errorf("with an exclusive mirror: %v, want an error with each place", err)
 	}
 }
+
+func TestABundleNamesAMirrorThatHasFailed(t *testing.T) {
+	near := newSite(t)
+	near.push("app", "1", 1, nil, 100)
+	near.answer(func(w http.ResponseWriter, r *http.Request) bool {
+		ofMirror := strings.HasPrefix(r.URL.Path, "/v2/m/")
+		if ofMirror {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+		return ofMirror
+	})
+
+	c := near.creator()
+	c.From.Mirrors = &bundle.Mirrors{}
+	c.From.Mirrors.Add(bundle.Mirror{Location: "m.test/m"})
+	x, err := c.Create(t.Context(), t.TempDir(), bundle.Request{PartSize: 1 << 20, Images: []string{"v.test/app:1"}})
+	if err != nil || len(x.Foreign) != 1 || !strings.Contains(x.Foreign[0], "m.test/m") {
+		t.Errorf("%v, warnings %q", err, x.Foreign)
+	}
+}

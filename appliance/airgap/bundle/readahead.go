@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"sync"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
@@ -20,6 +21,8 @@ const (
 	aheadBytes = 48 << 20
 	// chunkBytes is the unit of that memory.
 	chunkBytes = 64 << 10
+	// failingMax is how many pieces may wait after a failure of their own, while later ones go on.
+	failingMax = 3 * remote.RequestsMax
 )
 
 // A readAhead downloads blobs for a reader that takes them one after the other:
@@ -115,7 +118,8 @@ func rangeSize(nth, left int64) int64 {
 // plan starts and queues the pieces. It returns when all have ended.
 func (a *readAhead) plan(ctx context.Context, blobs []blobRange) {
 	var requests errgroup.Group
-	requests.SetLimit(remote.RequestsMax)
+	requests.SetLimit(remote.RequestsMax + failingMax)
+	active := make(requestSlots, remote.RequestsMax)
 	defer func() { _ = requests.Wait() }() // each piece has its own error
 	defer close(a.queue)
 	probed := map[string]bool{}
@@ -130,8 +134,9 @@ func (a *readAhead) plan(ctx context.Context, blobs []blobRange) {
 		ctx, cancel := context.WithCancel(ctx)
 		p.cancel = cancel
 		a.queue <- p
+		active.take()
 		requests.Go(func() error {
-			p.fetch(ctx)
+			p.fetch(ctx, sync.OnceFunc(active.free))
 			return nil
 		})
 		// A registry that ignores ranges would send the whole blob for each piece, so the first range goes alone.
@@ -152,15 +157,26 @@ func (a *readAhead) newPiece(part blobRange) *piece {
 // reserved returns how many chunks the piece needs.
 func (p *piece) reserved() int64 { return (p.Length + chunkBytes - 1) / chunkBytes }
 
-// fetch downloads the piece.
-func (p *piece) fetch(ctx context.Context) {
+// fetch downloads the piece. It calls makeWay at its end, or as soon as the blob seems bad.
+func (p *piece) fetch(ctx context.Context, makeWay func()) {
+	defer makeWay()
 	defer p.markBegun()
 	defer close(p.full)
 	if _, unsupported := p.ahead.noRanges.Load(p.host()); unsupported && p.ranged {
 		p.err = remote.ErrNoRange
 		return
 	}
-	p.err = p.ahead.from.streamRange(ctx, p.blobRange, p)
+
+	from := p.ahead.from
+	from.Waits = func(why error, pause time.Duration) {
+		if !remote.OfTheLine(why) {
+			makeWay()
+		}
+		if p.ahead.from.Waits != nil {
+			p.ahead.from.Waits(why, pause)
+		}
+	}
+	p.err = from.streamRange(ctx, p.blobRange, p)
 	if errors.Is(p.err, remote.ErrNoRange) {
 		p.ahead.noRanges.Store(p.host(), true)
 	}

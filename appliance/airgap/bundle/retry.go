@@ -11,14 +11,13 @@ import (
 func (r Registries) newRetry() *remote.Retry { return &remote.Retry{Command: true, Waits: r.Waits} }
 
 // withRetries calls ask, and repeats the call after temporary failures.
-func withRetries[T any](ctx context.Context, r Registries, ask func() (T, error)) (T, error) {
-	for retry := r.newRetry(); ; {
-		answer, err := ask()
-		if err == nil {
-			return answer, nil
-		}
-		if !retry.Again(ctx, err) {
-			return answer, cmp.Or(ctx.Err(), err)
-		}
+func withRetries[T any](ctx context.Context, r Registries, ask func() (T, error)) (answer T, err error) {
+	err = r.newRetry().Do(ctx, func() (err error) {
+		answer, err = ask()
+		return err
+	})
+	if err != nil {
+		return answer, cmp.Or(ctx.Err(), err)
 	}
+	return answer, nil
 }

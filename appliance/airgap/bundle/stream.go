@@ -13,11 +13,6 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 )
 
-// permanentError marks an error that a retry cannot fix, such as a failed write to the local disk.
-type permanentError struct{ error }
-
-func (e permanentError) Unwrap() error { return e.error }
-
 // A blobRange is a part of a blob in a registry.
 type blobRange struct {
 	remote.Range
@@ -69,18 +64,18 @@ func (r Registries) stream(
 
 // streamRange downloads a part of a blob. It resumes after temporary errors.
 func (r Registries) streamRange(ctx context.Context, rest blobRange, to blobSink) error {
-	retry := r.newRetry()
-	for rest.Length > 0 {
+	if rest.Length == 0 {
+		return nil
+	}
+
+	request := func(ctx context.Context) error { return r.streamSome(ctx, &rest, to) }
+	err := r.newRetry().Transfer(ctx, func() (gained int64, err error) {
 		before := rest.Offset
-		err := r.Client.WithSlot(ctx, rest.from.Name, func(ctx context.Context) error {
-			return r.streamSome(ctx, &rest, to)
-		})
-		if err == nil {
-			return nil
-		}
-		if errors.As(err, new(permanentError)) || !retry.Resume(ctx, rest.Offset-before, err) {
-			return fmt.Errorf("fetch %s: %w", rest.Digest, cmp.Or(ctx.Err(), err))
-		}
+		err = r.Client.WithSlot(ctx, rest.from.Name, request)
+		return rest.Offset - before, err
+	})
+	if err != nil {
+		return fmt.Errorf("fetch %s: %w", rest.Digest, cmp.Or(ctx.Err(), err))
 	}
 	return nil
 }
@@ -98,7 +93,7 @@ func (r Registries) streamSome(ctx context.Context, rest *blobRange, to blobSink
 		if got > 0 {
 			rest.advance(int64(got))
 			if err := to.filled(got); err != nil {
-				return permanentError{err}
+				return remote.Lasting{Err: err}
 			}
 		}
 		if err != nil && rest.Length > 0 {
@@ -119,8 +114,8 @@ func (r Registries) openRange(ctx context.Context, b blobRange) (io.ReadCloser, 
 	body, size, err := r.Client.Blob(ctx, b.from, b.Digest, b.Offset, -1)
 	if err == nil && size >= 0 && size != b.Size {
 		_ = body.Close() // it is not read
-		return nil, permanentError{&lostBlobError{b.Digest, fmt.Errorf("%s has %d bytes of it, and its manifest says %d",
-			remote.DisplayName(b.from.Name), size, b.Size)}}
+		return nil, &lostBlobError{b.Digest, fmt.Errorf("%s has %d bytes of it, and its manifest says %d",
+			remote.DisplayName(b.from.Name), size, b.Size)}
 	}
 	return body, err
 }

@@ -35,36 +35,50 @@ type upload struct {
 func (t Target) upload(
 	ctx context.Context, repository string, b Blob, open func(at int64) (io.ReadCloser, error),
 ) error {
-	var failed error
 	if b.Size < resumeMin {
-		if failed = t.pushWhole(ctx, repository, b, open); !remote.Temporary(failed) {
-			return failed
-		}
-	}
-	retry := remote.Retry{Command: true, Waits: t.Waits}
-	var most int64 // that the registry has had
-	for restarted := false; ; {
-		u, err := t.begin(ctx, repository, b, nil)
-		if u == nil {
+		if err := t.pushWhole(ctx, repository, b, open); !remote.Temporary(err) {
 			return err
 		}
-		at := u.has
-		if remote.Temporary(failed) && !retry.Resume(ctx, max(at-most, 0), failed) {
-			return failed
-		}
-		most = max(most, at)
-		switch failed = u.finish(ctx, b, open); {
-		case remote.Temporary(failed):
-		case restarted:
-			return failed
-		case at > 0 && wrongBytes(failed): // the kept beginning was damaged, and the registry has dropped it
-			restarted, most = true, 0
-		case statusOf(failed) == http.StatusNotFound: // the commit was repeated, because its response was lost
-			restarted = true
-		default:
-			return failed
-		}
 	}
+
+	restart, err := t.resumeUpload(ctx, repository, b, open)
+	if restart {
+		_, err = t.resumeUpload(ctx, repository, b, open)
+	}
+	return err
+}
+
+// resumeUpload sends what the registry lacks of a blob. restart is true if a new upload may succeed after err.
+func (t Target) resumeUpload(
+	ctx context.Context, repository string, b Blob, open func(at int64) (io.ReadCloser, error),
+) (restart bool, err error) {
+	u, err := t.begin(ctx, repository, b, nil)
+	if u == nil {
+		return false, err
+	}
+
+	most := u.has // that the registry has had
+	retry := remote.Retry{Command: true, Waits: t.Waits}
+	err = retry.Transfer(ctx, func() (gained int64, err error) {
+		resumed := u.has > 0
+		failed := u.finish(ctx, b, open)
+		if !remote.Temporary(failed) {
+			dropped := resumed && wrongBytes(failed)             // the kept beginning was damaged
+			committed := statusOf(failed) == http.StatusNotFound // the response to the first commit was lost
+			restart = dropped || committed
+			return 0, failed
+		}
+
+		if u, err = t.begin(ctx, repository, b, nil); err != nil {
+			return 0, remote.Lasting{Err: err}
+		}
+		if u == nil { // the blob has arrived
+			return 0, nil
+		}
+		gained, most = max(u.has-most, 0), max(u.has, most)
+		return gained, failed
+	})
+	return restart, err
 }
 
 // finish sends the rest of the blob, and commits it.

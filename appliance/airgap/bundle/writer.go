@@ -43,6 +43,8 @@ type writer struct {
 	known int64     // the offset up to which the archive is on disk
 	file  *os.File  // the current part
 	sum   hash.Hash // the hash of the current part up to at
+
+	imageCount int // 0 until [writer.hasSeveralImages] needs it
 }
 
 func newWriter(dir string, s *state, c Creator) (*writer, error) {

@@ -14,6 +14,11 @@ import (
 
 // source returns how a blob is fetched from its origin, with the priority of use. It keeps to the limits of the links.
 func (c *Cache) source(rb meta.RemoteBlob, use remote.Priority) *replicate.Upstream {
+	return c.sharedSource(rb, use, nil)
+}
+
+// sharedSource is source for a download that may be that of a job.
+func (c *Cache) sharedSource(rb meta.RemoteBlob, use remote.Priority, job *remote.Shared) *replicate.Upstream {
 	name := rb.Origin.Name
 	if rb.Origin.Insecure {
 		name += " (insecure)"
@@ -21,10 +26,13 @@ func (c *Cache) source(rb meta.RemoteBlob, use remote.Priority) *replicate.Upstr
 	var rewinds remote.Rewinds
 	from := &replicate.Upstream{
 		Name: name, Urgency: int(use), Retried: use == remote.ForImage,
+		OfJob: job != nil, Joined: func() { job.SetJoined(true) },
 		Open: func(ctx context.Context, offset int64, urgency int) (body io.ReadCloser, size int64, err error) {
 			if err := rewinds.Check(rb.Origin.Name); err != nil {
 				return nil, 0, err
 			}
+
+			ctx = job.Once(ctx)
 			body, err = c.fetch(ctx, rb.Origin, urgency, func(r remote.Repository) (body io.ReadCloser, err error) {
 				body, size, err = c.Client.Blob(ctx, r, rb.Digest, offset, rb.Size)
 				rewinds.Record(offset, size, err)
@@ -41,13 +49,16 @@ func (c *Cache) source(rb meta.RemoteBlob, use remote.Priority) *replicate.Upstr
 				return c.Client.Range(ctx, r, part)
 			})
 		},
-		OfTheLine: func(err error) bool { return anyFailure(err, remote.OfTheLine) },
+		OfTheLine: remote.OfTheLine,
+		Retry:     func() replicate.Retry { return &remote.Retry{Shared: job} },
 		Kept:      func(ctx context.Context) error { return c.Meta.FetchedBlob(ctx, rb.Repo, rb.Digest, rb.Size) },
 		Recorded:  func() bool { return c.isStored(rb.Repo, rb.Digest) },
 	}
-	from.Retry = func() replicate.Retry { return &remote.Retry{Shared: from.OfJob} }
+
 	if c.Deltas != nil && rb.Size >= exchange.LayerMin {
-		from.Delta = func(ctx context.Context, urgency int) (replicate.Delta, error) { return c.delta(ctx, rb, urgency) }
+		from.Delta = func(ctx context.Context, urgency int) (replicate.Delta, error) {
+			return c.delta(ctx, rb, urgency, job)
+		}
 	}
 	return from
 }

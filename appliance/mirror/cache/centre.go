@@ -69,12 +69,12 @@ func (c *Cache) Refetch(ctx context.Context, repo meta.RepoName, b meta.Blob) er
 		return err
 	}
 	rb := meta.RemoteBlob{Blob: b, Repo: repo, Origin: at}
-	from := c.source(rb, remote.ForMirror)
-	from.Delta = nil // the lost layer might be offered as its own base
+	d := c.newDownload(ctx, rb, remote.ForMirror)
+	d.from.Delta = nil // the lost layer might be offered as its own base
 	if !b.Fetched {
-		from.Kept = func(ctx context.Context) error { return c.Meta.LinkBlob(ctx, repo, b.Digest, b.Size, importer) }
+		d.from.Kept = func(ctx context.Context) error { return c.Meta.LinkBlob(ctx, repo, b.Digest, b.Size, importer) }
 	}
-	return c.download(ctx, rb, from, io.Discard)
+	return d.run(ctx, io.Discard)
 }
 
 // centreLogin returns the login of the site if at is the repository of the same name at the centre, and otherwise nil.

@@ -23,7 +23,9 @@ const thinMax = 2_000_000
 const unmeasuredPatience = 30 * time.Second
 
 // delta returns the download of a blob as a delta, or nil if the whole blob must come. See [replicate.Upstream].
-func (c *Cache) delta(ctx context.Context, rb meta.RemoteBlob, urgency int) (replicate.Delta, error) {
+func (c *Cache) delta(
+	ctx context.Context, rb meta.RemoteBlob, urgency int, job *remote.Shared,
+) (replicate.Delta, error) {
 	from := c.deltaSource(ctx, rb.Origin)
 	if from == "" {
 		return nil, nil
@@ -35,6 +37,7 @@ func (c *Cache) delta(ctx context.Context, rb meta.RemoteBlob, urgency int) (rep
 	return c.Deltas.Plan(ctx, exchange.Wanted{
 		Repo: rb.Repo, Layer: rb.Blob, Sender: from, Near: c.near,
 		Ask: func(ctx context.Context, q remote.DeltaRequest, urgency int) (a remote.DeltaAnswer, err error) {
+			ctx = job.Counted(ctx) // with only one attempt, one 502 would cost the whole layer
 			a.Body, err = c.fetch(ctx, rb.Origin, urgency, func(r remote.Repository) (_ io.ReadCloser, err error) {
 				from = hostOf(r.Name)
 				if a, err = c.Client.Delta(ctx, r, q, rb.Size); err == nil && a.Body != nil && a.Old == "" {

@@ -27,41 +27,64 @@ func (c *Cache) Download(
 	if err != nil || here {
 		return err
 	}
-	if err := c.download(ctx, rb, c.source(rb, use), progress); err != nil {
+	if err := c.newDownload(ctx, rb, use).run(ctx, progress); err != nil {
 		return err
 	}
 	return c.waitUntilStored(ctx, repo, d)
 }
 
-// download fetches a blob, and waits for its file. A pull may join the transfer, and must wait neither for a slot nor
+// A download fetches one blob, usually for a job. A pull may join the transfer, and must wait neither for a slot nor
 // for the end of an outage. So a job takes its slot before the transfer exists, and starts another transfer after a
 // failure. That one continues where the last one stopped.
-func (c *Cache) download(ctx context.Context, rb meta.RemoteBlob, from *replicate.Upstream, progress io.Writer) error {
-	from.OfJob = remote.InJob(ctx)
-	var f io.ReadSeekCloser
-	var read int64
-	follow := func(ctx context.Context) (err error) {
-		if f, err = c.Blobs.OpenFrom(ctx, rb.Blob, from); err != nil {
-			return blame(rb.Origin, err)
-		}
-		var n int64
-		if _, err = f.Seek(read, io.SeekStart); err == nil {
-			n, err = io.Copy(progress, f)
-		}
-		read += n
-		return blame(rb.Origin, errors.Join(err, f.Close()))
+type download struct {
+	cache    *Cache
+	blob     meta.RemoteBlob
+	job      *remote.Shared // nil for a pull
+	from     *replicate.Upstream
+	withSlot func(ctx context.Context, repository string, request func(context.Context) error) error
+
+	file io.ReadSeekCloser // of the last transfer
+	read int64
+}
+
+func (c *Cache) newDownload(ctx context.Context, rb meta.RemoteBlob, use remote.Priority) *download {
+	job := remote.Share(ctx)
+	return &download{cache: c, blob: rb, job: job, from: c.sharedSource(rb, use, job), withSlot: c.Client.WithDownloadSlot}
+}
+
+// run fetches the blob, and waits for its file.
+func (d *download) run(ctx context.Context, progress io.Writer) (err error) {
+	follow := func(ctx context.Context) error { return blame(d.blob.Origin, d.follow(ctx, progress)) }
+	attempt := func() (gained int64, err error) {
+		before := d.read
+		d.job.SetJoined(false)
+		err = d.withSlot(ctx, d.cache.firstSource(ctx, d.blob.Origin), follow)
+		return d.read - before, err
 	}
-	for retry := new(remote.Retry); ; {
-		before := read
-		err := c.Client.WithDownloadSlot(ctx, c.firstSource(ctx, rb.Origin), follow)
-		if err == nil {
-			return replicate.AwaitPublished(ctx, f)
-		}
-		resume := func(why error) bool { return retry.Resume(ctx, read-before, why) }
-		if !from.OfJob || !anyFailure(err, resume) {
-			return err
-		}
+
+	if d.job == nil { // the transfer repeats its requests itself
+		err = follow(ctx)
+	} else {
+		err = new(remote.Retry).Transfer(ctx, attempt)
 	}
+	if err != nil {
+		return err
+	}
+	return replicate.AwaitPublished(ctx, d.file)
+}
+
+// follow starts or joins a transfer, and reads it to its end.
+func (d *download) follow(ctx context.Context, progress io.Writer) (err error) {
+	if d.file, err = d.cache.Blobs.OpenFrom(ctx, d.blob.Blob, d.from); err != nil {
+		return err
+	}
+	if _, err := d.file.Seek(d.read, io.SeekStart); err != nil {
+		return errors.Join(err, d.file.Close())
+	}
+
+	n, err := io.Copy(io.MultiWriter(progress, d.job), d.file)
+	d.read += n
+	return errors.Join(err, d.file.Close())
 }
 
 // firstSource returns the repository that is asked first for the blobs of an origin: a mirror, or the origin itself.

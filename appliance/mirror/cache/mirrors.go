@@ -1,10 +1,10 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -73,75 +73,60 @@ func (c *Cache) askNames(ctx context.Context, at meta.Origin, here bool, f func(
 	return c.askWithRetries(ctx, at, c.mirrors.all(ctx).Of(at.Name, true), !here, f)
 }
 
-// askWithRetries calls askEach. If repeat is true, it does so again while one of the registries is worth waiting
+// askWithRetries calls askRound. If repeat is true, it does so again while one of the registries is worth waiting
 // for. It also does so once after the pull secrets have arrived late.
 func (c *Cache) askWithRetries(
 	ctx context.Context, at meta.Origin, names []string, repeat bool, f func(remote.Repository) error,
 ) error {
-	var retry remote.Retry
+	var last sourcesRound
 	awaited := false
-	for {
-		var seen sourceFailures
-		err := c.askEach(ctx, at, names, func(r remote.Repository) error {
-			err := f(r)
-			seen.add(err, r.Name == at.Name)
-			return err
-		})
-		if errors.Is(err, remote.ErrUnread) && !awaited {
+	attempt := func() error {
+		last = c.askRound(ctx, at, names, f)
+		if errors.Is(last.Err, remote.ErrUnread) && !awaited {
 			awaited = true
 			if _, current := c.credentials.streams.of(ctx, followMax, at.Via); current {
-				continue
+				last = c.askRound(ctx, at, names, f)
 			}
 		}
-		// A job looks for signatures that most images lack. A dead mirror must neither fail nor delay each image.
-		if absent := remote.DespiteDead(seen.ofOrigin, err); absent != nil && remote.InJob(ctx) {
-			if retry.Within(ctx, err, remote.ShortFailure) {
-				continue
-			}
-			return absent
+
+		if !repeat || !worthTryingNext(last.Err) || len(last.Failures) == 0 {
+			return nil
 		}
-		remote.SoonestFirst(seen.temporary)
-		again := func(why error) bool { return retry.Again(ctx, why) }
-		switch {
-		case !repeat, !worthTryingNext(err), len(seen.temporary) == 0:
-			return err
-		case !slices.ContainsFunc(seen.temporary, again):
-			return &sourcesError{err, seen.temporary}
+		return &last.Round
+	}
+	gaveUp := new(remote.Retry).Do(ctx, attempt)
+
+	// A dead mirror must not end a job because of an image that the origin has deleted.
+	if absent := remote.DespiteDead(last.ofOrigin, last.Err); absent != nil && remote.InJob(ctx) {
+		return absent
+	}
+	return cmp.Or(gaveUp, last.Err)
+}
+
+// A sourcesRound is the result of asking an origin and its mirrors once. Err is nil after a success.
+type sourcesRound struct {
+	remote.Round
+	ofOrigin error
+}
+
+func (c *Cache) askRound(
+	ctx context.Context, at meta.Origin, names []string, f func(remote.Repository) error,
+) (round sourcesRound) {
+	round.Err = c.askEach(ctx, at, names, func(r remote.Repository) error {
+		err := f(r)
+		if r.Name == at.Name {
+			round.ofOrigin = err
 		}
-	}
-}
-
-// sourceFailures has the failures of one round through an origin and its mirrors.
-type sourceFailures struct {
-	temporary []error
-	ofOrigin  error
-}
-
-func (f *sourceFailures) add(err error, ofOrigin bool) {
-	if ofOrigin {
-		f.ofOrigin = err
-	}
-	if remote.Temporary(err) {
-		f.temporary = append(f.temporary, err)
-	}
-}
-
-// A sourcesError is the error of the first source, with the temporary failures of all sources.
-type sourcesError struct {
-	error
-	temporary []error
-}
-
-// Unwrap returns the error of the first source.
-func (e *sourcesError) Unwrap() error { return e.error }
-
-// anyFailure reports whether f is true for the failure of any source. A dead mirror must not hide that its origin is
-// worth waiting for.
-func anyFailure(err error, f func(error) bool) bool {
-	if all, is := errors.AsType[*sourcesError](err); is {
-		return slices.ContainsFunc(all.temporary, f)
-	}
-	return f(err)
+		lostAtOrigin := r.Name == at.Name && remote.Missing(err) && len(round.Failures) > 0
+		if remote.Temporary(err) || lostAtOrigin {
+			round.Failures = append(round.Failures, err)
+		}
+		if remote.Absent(err) && remote.IsOptional(ctx) {
+			round.Dispensable = true
+		}
+		return err
+	})
+	return round
 }
 
 // askEach calls f with each of the named repositories, until f succeeds or its error is none of a registry.

@@ -144,7 +144,7 @@ func (p *pendingBlob) noteFailure(err error) {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	missing := anyFailure(err, remote.Missing) // a mirror's 404 does not count while the origin is down
+	missing := remote.Missing(err) && !errors.As(err, new(*remote.Round)) // a source that is down may have the blob
 	p.declined = missing || meta.Absent(err) || deniedAtUpstream(err)
 	p.pause = min(p.pause+prefetchAgain, prefetchAgainMax)
 	p.next = time.Now().Add(p.pause)

@@ -179,9 +179,9 @@ func (c *Cache) keepSignature(ctx context.Context, image meta.Import, n graph.No
 		}
 		rb, here, err := c.claim(ctx, i.Repo, b.Digest)
 		if err == nil && !here {
-			err = c.Client.WithSlot(ctx, c.firstSource(ctx, rb.Origin), func(ctx context.Context) error {
-				return c.download(ctx, rb, c.source(rb, remote.ForClient), io.Discard) // not behind the layers of a job
-			})
+			d := c.newDownload(ctx, rb, remote.ForClient)
+			d.withSlot = c.Client.WithSlot // not behind the layers of a job
+			err = d.run(ctx, io.Discard)
 		}
 		if err != nil {
 			return err

@@ -58,7 +58,7 @@ func (im *Importer) BlobsAtCentre(
 		return i.importImage(ctx, "", image.Digest)
 	}
 	for _, err := range remote.Overlap(ctx, remote.ImagesMax, images, count) {
-		if err != nil && !lost(err) && !admission.Denied(err) {
+		if err != nil && !lost(err) && !remote.OfOneObject(err) && !admission.Denied(err) {
 			return nil, err
 		}
 	}

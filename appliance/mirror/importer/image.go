@@ -35,6 +35,7 @@ type imageTransfer struct {
 	// The results of fetch.
 	root    digest.Digest // empty if the image is left out
 	note    string        // see describeMove
+	isNew   bool          // the image was not here before
 	origin  *originSource
 	graph   graph.Graph
 	arrived []graph.Node // the root first, and each index before its entries
@@ -71,6 +72,7 @@ func (i *imageTransfer) fetch(ctx context.Context, d digest.Digest) (err error) 
 		}
 	}
 	i.root = d
+	i.isNew = !i.isHere(ctx)
 	i.note = i.describeMove(i.as, d)
 	if i.plan != nil {
 		err = i.countParts(ctx)
@@ -95,11 +97,10 @@ func (i *imageTransfer) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, gap := range i.graph.Gaps {
-		i.found.addGap(gap.Describe(i.name), gap.Err)
-	}
+
 	i.found.images = []api.ImportedImage{{Repository: i.repo, Tag: i.as, Digest: i.root}}
 	i.found.notes = i.graph.Notes(i.name)
+	i.reportGaps()
 	if i.note != "" {
 		i.found.notes = append(i.found.notes, i.note)
 	}

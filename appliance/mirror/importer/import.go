@@ -66,7 +66,7 @@ func (im *Importer) transferFrom(at meta.Origin) *transfer {
 	ask := func(ctx context.Context, f func(remote.Repository) error) error { return im.Upstreams.Ask(ctx, at, f) }
 	return &transfer{
 		Importer: im, repo: at.Via, at: at, runReport: runReport{report: api.ImportReport{Images: []api.ImportedImage{}}},
-		from: &source.Registry{Client: im.Client, Ask: ask, Remember: rememberBytes},
+		from: &source.Registry{Client: im.Client, Ask: ask, Origin: at.Name, Remember: rememberBytes},
 	}
 }
 

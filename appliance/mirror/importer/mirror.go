@@ -24,9 +24,9 @@ type mirrorResult struct {
 	denials []denial // a change of one of them ends the pause
 }
 
-// mirror copies the new images of a mirrored repository.
+// mirror copies the new images of a mirrored repository, in the [remote.Job] of asked.
 func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource.Mirror) mirrorResult {
-	ctx, stop := context.WithCancel(remote.Job{}.Begin(asked))
+	ctx, stop := context.WithCancel(asked)
 	defer stop()
 	go im.whileOpen(ctx, stop, repo) // ends with ctx
 	at, is := im.Cache.UpstreamOf(repo)
@@ -64,7 +64,7 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 		err = fmt.Errorf("none of the %d tags can be copied; the first error is: %s", len(r.Lacking), r.Lacking[0])
 	}
 	err = cmp.Or(err, i.unfinished)
-	im.Cache.NoteMirror(ctx, repo, cmp.Or(err, i.behind(), i.incomplete()))
+	im.Cache.NoteMirror(ctx, repo, cmp.Or(err, i.behind(), i.incomplete(), i.unsure))
 	if err := mirrors.RecordRun(ctx, repo, m, run); err != nil {
 		im.Log.WarnContext(ctx, "result of a mirror update not saved", "repo", repo, "err", err)
 	}
@@ -77,6 +77,10 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 		im.Log.WarnContext(ctx, "images left out of mirror", "repo", repo, "count", len(left), "first", left[0])
 	}
 	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(i.report.Images), "bytes", i.report.Bytes)
+	if i.unsure != nil {
+		im.Log.WarnContext(ctx, "attachments may be missing", "repo", repo, "err", i.unsure)
+		return mirrorResult{pause: min(m.Every, mirrorAgain), denials: i.denials}
+	}
 	return mirrorResult{pause: m.Every, denials: i.denials}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
@@ -78,6 +79,20 @@ func (o *originSource) Manifest(ctx context.Context, d digest.Digest) (mediaType
 		return mediaType, payload, err
 	}
 	return o.Registry.Manifest(ctx, d)
+}
+
+// Resolve implements [graph.Source]. While a source fails, the signature tag of another one does not replace the stored
+// one, which clients may require.
+func (o *originSource) Resolve(ctx context.Context, tag string) (digest.Digest, error) {
+	d, err := o.Registry.Resolve(ctx, tag)
+	if d == "" || !errors.Is(err, remote.ErrUnsure) {
+		return d, err
+	}
+
+	if stored, missing := o.local.Resolve(ctx, tag); missing == nil {
+		return stored, err
+	}
+	return d, err
 }
 
 // Referrers implements [graph.Source].

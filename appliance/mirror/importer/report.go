@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"time"
@@ -15,11 +16,11 @@ const progressEvery = 200 * time.Millisecond
 // findings are the lines that one image or one list adds to a report. They wait until all earlier ones are added, so a
 // report has the same order at any concurrency.
 type findings struct {
-	images         []api.ImportedImage
-	lacking, notes []string
-	denials        []denial
-	gaps           []string // as in [runReport]
-	unfinished     error    // as in [runReport]
+	images             []api.ImportedImage
+	lacking, notes     []string
+	denials            []denial
+	gaps               []string // as in [runReport]
+	unfinished, unsure error    // as in [runReport]
 }
 
 // addGap adds a message about something that is lost or stale. After a stale response, a mirror tries again soon.
@@ -28,6 +29,9 @@ func (f *findings) addGap(message string, cause error) {
 	f.lacking = append(f.lacking, message)
 	if f.unfinished == nil && errors.Is(cause, remote.ErrStale) {
 		f.unfinished = errors.New(message)
+	}
+	if f.unsure == nil && remote.MayExistElsewhere(cause) {
+		f.unsure = errors.New(message)
 	}
 }
 
@@ -43,6 +47,8 @@ type runReport struct {
 	told    time.Time // when progress was last called
 	// unfinished is the first temporary failure because of which an image of a list was left out. It may be nil.
 	unfinished error
+	// unsure is the first message about a source that has failed, and may have more. It may be nil.
+	unsure error
 }
 
 func (r *runReport) add(f *findings) {
@@ -53,9 +59,8 @@ func (r *runReport) add(f *findings) {
 	r.report.Notes = append(r.report.Notes, f.notes...)
 	r.denials = append(r.denials, f.denials...)
 	r.gaps = append(r.gaps, f.gaps...)
-	if r.unfinished == nil {
-		r.unfinished = f.unfinished
-	}
+	r.unfinished = cmp.Or(r.unfinished, f.unfinished)
+	r.unsure = cmp.Or(r.unsure, f.unsure)
 }
 
 // count adds to the bytes that came and that are to come, and reports progress from time to time.

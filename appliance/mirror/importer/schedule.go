@@ -129,7 +129,11 @@ func (s *schedule) isDue(next nextRun) bool {
 // run updates a mirror, and starts the next one of its upstream.
 func (s *schedule) run(ctx context.Context, upstream string, m dueMirror) {
 	generation, began := s.Meta.ResourceGeneration(), time.Now()
-	result := s.mirror(ctx, m.repo, m.Mirror)
+	s.mu.Lock()
+	job := remote.Job{Restarted: s.turns[m.mirrorKey].restart.Failed()}
+	s.mu.Unlock()
+
+	result := s.mirror(job.Begin(ctx), m.repo, m.Mirror)
 	s.mu.Lock()
 	restart := s.turns[m.mirrorKey].restart
 	result.pause = restart.After(result.failed, result.pause)

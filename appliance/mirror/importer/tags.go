@@ -70,6 +70,9 @@ func (i *transfer) importList(ctx context.Context, names []string) error {
 			if err := i.finishListed(ctx, name, t); err != nil {
 				return err
 			}
+			if err := remote.RecordImage(ctx, t.err); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -34,6 +34,8 @@ type Registry struct {
 	Client Client
 	// Ask calls f with the repository, or with its mirrors in turn. It may repeat a call that has failed.
 	Ask func(ctx context.Context, f func(remote.Repository) error) error
+	// Origin is the name of the repository itself. It is needed only if Ask has mirrors.
+	Origin string
 	// NoTagList requests each tag, without a look at the list of tags. That is cheaper for a single manifest.
 	NoTagList bool
 	// Remember is how many bytes of manifests are kept, so that images with a common manifest request it once. Docker Hub
@@ -53,16 +55,18 @@ type Registry struct {
 // Resolve implements [graph.Source].
 func (s *Registry) Resolve(ctx context.Context, tag string) (d digest.Digest, err error) {
 	var stale error
-	err = s.Ask(ctx, func(r remote.Repository) (err error) {
-		d, err = s.resolveAt(ctx, r, tag)
-		if d != "" && errors.Is(err, remote.ErrStale) {
-			stale = err
-			return nil
+	err = s.lookUp(ctx, func(r remote.Repository) error {
+		found, err := s.resolveAt(ctx, r, tag)
+		usable := found != "" && errors.Is(err, remote.ErrStale)
+		if err != nil && !usable {
+			return err
 		}
-		return err
+		d, stale = found, err
+		return nil
 	})
+
 	switch err = cmp.Or(err, stale); {
-	case errors.Is(err, remote.ErrStale), errors.Is(err, errListed), remote.Blocked(err):
+	case errors.Is(err, remote.ErrStale), errors.Is(err, errListed), errors.Is(err, remote.ErrUnsure), remote.Blocked(err):
 		return d, graph.Stale(err)
 	case remote.Absent(err):
 		return "", graph.Absent(err)
@@ -73,11 +77,13 @@ func (s *Registry) Resolve(ctx context.Context, tag string) (d digest.Digest, er
 // Referrers implements [graph.Source].
 func (s *Registry) Referrers(ctx context.Context, d digest.Digest) (all []ocispec.Descriptor, err error) {
 	var incomplete error
-	err = s.Ask(ctx, func(r remote.Repository) (err error) {
+	err = s.lookUp(ctx, func(r remote.Repository) error {
 		if has, known := s.hasAPI.Load(r.Name); known && has != any(true) {
 			return noReferrers(r)
 		}
-		switch all, err = s.Client.ListReferrers(ctx, r, d); {
+
+		listed, err := s.Client.ListReferrers(ctx, r, d)
+		switch {
 		case errors.Is(err, remote.ErrNoReferrers):
 			s.hasAPI.LoadOrStore(r.Name, false)
 			return noReferrers(r)
@@ -88,10 +94,14 @@ func (s *Registry) Referrers(ctx context.Context, d digest.Digest) (all []ocispe
 		case err != nil:
 			return err
 		}
+		all = listed
 		s.hasAPI.Store(r.Name, true)
 		return nil
 	})
+
 	switch {
+	case errors.Is(err, remote.ErrUnsure):
+		return all, graph.Stale(err)
 	case errors.Is(err, remote.ErrNoReferrers):
 		return nil, nil
 	case errors.Is(err, remote.ErrUnlisted):
@@ -106,13 +116,19 @@ func noReferrers(r remote.Repository) error {
 	return &remote.Error{From: r.Name, Status: http.StatusNotFound, Err: remote.ErrNoReferrers}
 }
 
-// StatBlob returns nil if the repository has a blob, and [graph.ErrAbsent] if it does not.
+// StatBlob returns nil if the repository has an optional blob, and [graph.ErrAbsent] if no responding source has.
 func (s *Registry) StatBlob(ctx context.Context, b ocispec.Descriptor) error {
-	err := s.Ask(ctx, func(r remote.Repository) error {
+	found := false
+	err := s.lookUp(ctx, func(r remote.Repository) error {
 		_, err := s.Client.Has(ctx, r, b.Digest, b.Size) // the download checks the size
+		found = found || err == nil
 		return err
 	})
-	if remote.Absent(err) {
+
+	switch {
+	case found:
+		return nil
+	case remote.Absent(err), errors.Is(err, remote.ErrUnsure):
 		return graph.Absent(err)
 	}
 	return err

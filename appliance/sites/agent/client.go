@@ -73,7 +73,7 @@ func (c *client) do(ctx context.Context, path string, body any, limit time.Durat
 	for retry := new(remote.Retry); ; {
 		answer, err := c.doOnce(ctx, path, body, limit)
 		limited, is := errors.AsType[proxyLimitError](err)
-		if !is || !retry.Again(ctx, &remote.Error{Status: limited.Code}) {
+		if !is || !retry.Within(ctx, &remote.Error{Status: limited.Code}, remote.ShortFailure) {
 			return answer, err
 		}
 	}

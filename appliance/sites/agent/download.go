@@ -83,6 +83,13 @@ func (d *downloader) failure(ref sites.Ref) string {
 	return ""
 }
 
+// haveFailed reports whether an earlier download has failed for one of the images.
+func (d *downloader) haveFailed(images []sites.Image) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(images, func(i sites.Image) bool { return d.failures[i.Ref()].tries > 0 })
+}
+
 func (d *downloader) setQueue(images []sites.Image) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -175,7 +182,7 @@ func (d *downloader) tries(j *rolloutJob) int {
 
 // download fetches images, several at once, and reports whether all have come.
 func (a *Agent) download(ctx context.Context, j *rolloutJob, images []sites.Image, platforms []string) (ok bool) {
-	ctx = remote.Job{}.Begin(ctx)
+	ctx = remote.Job{Restarted: a.downloads.haveFailed(images)}.Begin(ctx)
 	if !a.room(ctx, j, images, platforms) {
 		return false
 	}
@@ -190,14 +197,14 @@ func (a *Agent) download(ctx context.Context, j *rolloutJob, images []sites.Imag
 		a.downloads.record(i.Ref(), err)
 		a.requestPass()
 		inRow++
-		if !remote.Temporary(err) {
+		if !remote.Temporary(err) || remote.OfOneObject(err) {
 			inRow = 0
 		}
 		if err != nil {
 			ok = false
 			a.Log.WarnContext(ctx, "image of a rollout not fetched", "repo", i.Repository, "tag", i.Tag, "err", err)
 		}
-		if inRow == triesMax {
+		if deadStorage := remote.RecordImage(ctx, err); deadStorage != nil || inRow == triesMax {
 			break
 		}
 	}

@@ -116,6 +116,9 @@ func (t *transferQueue) follow(c meta.BlobCopies, from *Upstream, kept bool) *tr
 	tr := t.wantLocked(c, from, classClient)
 	if tr != nil {
 		tr.join()
+		if from != nil && !from.OfJob && tr.from.Joined != nil {
+			tr.from.Joined()
+		}
 		if kept {
 			tr.kept.Store(true)
 		}

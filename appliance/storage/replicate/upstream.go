@@ -43,6 +43,8 @@ type Upstream struct {
 	Urgency int
 	// OfJob means that the caller limits how many such transfers run. They do not count against those of clients.
 	OfJob bool
+	// Joined is called when a client that is no job follows the transfer. It may be nil, and must not block.
+	Joined func()
 	// Retried means that the caller asks again later, so that the transfer may end if the blob may not come yet.
 	Retried bool
 }

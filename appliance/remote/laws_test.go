@@ -42,12 +42,12 @@ func TestHowLongAFailureIsRepeated(t *testing.T) {
 		"down all along":   {"", says(503, ""), true, 5, 20},
 		"line lost":        {"", refuses, false, 110, 125},
 		"registry lost":    {"", says(503, ""), false, 110, 160},
-		"one object":       {"bad", says(502, ""), false, 45, 70},
-		"one busy object":  {"bad", says(503, ""), false, 45, 90},
+		"one object":       {"bad", says(502, ""), false, 120, 125},
+		"one busy object":  {"bad", says(503, ""), false, 120, 145},
 		"damaged object":   {"bad", says(500, ""), false, 5, 15},
-		"always cut":       {"bad", breaksOff, false, 45, 70},
+		"always cut":       {"bad", breaksOff, false, 120, 125},
 		"quota":            {"bad", says(429, "", "Retry-After", "21600"), false, 0, 0},
-		"unstated quota":   {"bad", says(429, ""), false, 60, 120},
+		"unstated quota":   {"bad", says(429, ""), false, 120, 155},
 		"demanded pauses":  {"bad", says(429, "", "Retry-After", "300"), false, 1800, 1800},
 		"waiting for scan": {"bad", says(503, "", "Skerry-Verdict", "pending", "Retry-After", "5"), false, 30, 30},
 	} {
@@ -268,7 +268,7 @@ func TestAnUploadThatAlwaysFailsAtItsEndIsGivenUp(t *testing.T) {
 		for range 20 {
 			q, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://r.test/v2/team/app/blobs/uploads/1", nil)
 			q.Body, q.ContentLength = io.NopCloser(&timed{q, 1, []time.Duration{time.Minute, time.Minute}}), 2
-			if _, err := pusher.Do(r, q); !retry.Again(t.Context(), err) {
+			if _, err := pusher.Do(r, q); !retry.Resume(t.Context(), 0, err) {
 				return
 			}
 		}
