@@ -198,6 +198,9 @@ func (f *factory) scan() {
 // check returns the version that an update checker sees, or 0.
 func (f *factory) check(header ...string) int {
 	response := f.send(http.MethodHead, "manifests/1", header...)
+	if response.Code != http.StatusOK { // a denial names its digest, too
+		return 0
+	}
 	return f.versionOf(digest.Digest(response.Header().Get("Docker-Content-Digest")))
 }
 

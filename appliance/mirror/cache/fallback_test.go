@@ -113,6 +113,16 @@ func TestAnImageWhoseTagTheUpstreamHasDeletedIsServed(t *testing.T) {
 	})
 }
 
+func TestAMissCountsAfterAnotherMoveOfTheTag(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		f.fail(silent(getsBlob))
+		f.cache.NoteDelivery(app, f.releases[1].Entries[0].Blobs[0].Digest, registry.Undelivered)
+		f.release(f.build("amd64"))
+		f.want(1, f.pullOn(new(machine)))
+		f.pass(time.Minute)
+	})
+}
+
 func TestAFallbackIsReportedUntilItEnds(t *testing.T) {
 	afterUpdateCheck(t, 0, func(f *factory) {
 		var log strings.Builder

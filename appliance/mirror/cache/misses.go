@@ -125,6 +125,9 @@ func (c *Cache) failingPart(ctx context.Context, of cachedRepo, h keep.TagHistor
 	}
 
 	err := c.probe(ctx, of, absent[0])
+	if errors.Is(err, errUnanswered) && happenedWithin(c.misses.repos, repo, missFor) {
+		return err // the tag may have moved since that miss
+	}
 	if !c.lookupShowsOutage(of, err) {
 		return nil
 	}
