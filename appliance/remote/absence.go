@@ -3,6 +3,7 @@ package remote
 import (
 	"errors"
 	"net/http"
+	"slices"
 )
 
 // A failureKind is what a failed request shows about the requested object. ADR 136 has the reasons.
@@ -93,6 +94,9 @@ func DespiteDead(origin, mirror error) error {
 
 // MayExistElsewhere reports whether an object is [Missing] while another source has a [Temporary] failure.
 func MayExistElsewhere(err error) bool {
+	if round, is := errors.AsType[*Round](err); is {
+		return Missing(round.Err) || slices.ContainsFunc(round.Failures, Missing)
+	}
 	e, is := errors.AsType[*Error](err)
 	return is && e.despite != nil && Temporary(e.despite)
 }

@@ -19,10 +19,10 @@ type Job struct {
 }
 
 type (
-	jobKey      struct{}
-	slotKey     struct{}
-	ledgerKey   struct{}
-	optionalKey struct{}
+	jobKey         struct{}
+	slotKey        struct{}
+	ledgerKey      struct{}
+	dispensableKey struct{}
 )
 
 // Begin returns the context for the requests of the job.
@@ -52,13 +52,17 @@ func withoutJob(ctx context.Context) context.Context {
 	return context.WithValue(context.WithValue(ctx, jobKey{}, nil), ledgerKey{}, nil)
 }
 
-// Optional returns the context for a request about something that an image need not have, such as a signature.
-func Optional(ctx context.Context) context.Context {
-	return context.WithValue(ctx, optionalKey{}, true)
+// WithDispensable returns the context for a request to several sources. After each [Round], is decides whether the job
+// can go on without those that have failed.
+func WithDispensable(ctx context.Context, is func() bool) context.Context {
+	return context.WithValue(ctx, dispensableKey{}, is)
 }
 
-// IsOptional reports whether ctx is from [Optional].
-func IsOptional(ctx context.Context) bool { return ctx.Value(optionalKey{}) != nil }
+// IsDispensable calls the function of [WithDispensable]. It returns false without one.
+func IsDispensable(ctx context.Context) bool {
+	is, has := ctx.Value(dispensableKey{}).(func() bool)
+	return has && is()
+}
 
 // WithSlot calls request when the registry of a repository has a free slot for a blob. Outside of a [Job], it only
 // calls request.

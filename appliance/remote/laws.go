@@ -30,6 +30,7 @@ import (
 //	429 while other clients are served      busyMax
 //	running downloads keep everybody out    until they end
 //	objects that fail slowly                their attempts add up while a limit or an outage leaves few slots
+//	dead storage behind a rate limit        also the time for the manifests of streakMax/2 images
 //
 // A pull has shorter limits, see [Retry.clientPatience].
 
@@ -91,15 +92,12 @@ type failure struct {
 	ledger      *ledger
 	inJob       bool // otherwise the request is that of a command without a Job, such as a load
 	responded   bool // the source is known to exist
+	inherited   bool // the error is that of a request before the job began
 	dispensable bool // see [Round]
 }
 
 // judge returns the pause after which the request is repeated.
 func (f failure) judge(ctx context.Context) (pause time.Duration, again bool) {
-	if OfOneObject(f.Error) {
-		f.ledger.reached.set()
-	}
-
 	patience := f.patience()
 	mayDemand := f.Demanded && !f.dispensable && max(f.demands, f.rounds) < demandsMax
 	switch {
@@ -112,6 +110,8 @@ func (f failure) judge(ctx context.Context) (pause time.Duration, again bool) {
 		return 0, false
 	case mayDemand && patience >= awayMax:
 		return f.obey(f.RetryAfter), true
+	case !f.responded && f.needsOwnAttempt():
+		return f.doubled(NotablePause), true
 	case !f.responded && f.Status != 0:
 		return f.within(f.Error, crowdedMax)
 	case !f.responded && InThisRegistry(f.From): // the error says how to reach the registry
@@ -132,10 +132,14 @@ func (f failure) judge(ctx context.Context) (pause time.Duration, again bool) {
 	return pause, true
 }
 
+// needsOwnAttempt reports whether the job must see for itself that a source still fails. The user may just have repaired it.
+// After a timeout, that would delay each job of a site that never reaches its origin.
+func (f failure) needsOwnAttempt() bool { return f.inherited && !f.Demanded && !timedOut(f.Error) }
+
 // giveUp records that the job has waited in vain.
 func (f failure) giveUp() {
 	f.ledger.giveUp(f.Error, f.began)
-	if OfOneObject(f.Error) && !f.ledger.gained.within(awayMax) {
+	if OfOneObject(f.Error) && time.Since(f.lastGain()) >= awayMax {
 		f.ledger.movedOn.set()
 	}
 	if f.dispensable { // [backoff] still holds its requests back, but without a delay
@@ -145,12 +149,16 @@ func (f failure) giveUp() {
 
 // account excuses the time in which the request had no chance, and charges that of a repeated attempt.
 func (f failure) account(ctx context.Context) {
+	if OfOneObject(f.Error) {
+		f.ledger.recordReached(f.From)
+	}
+
 	// While the request had no slot, the registry may have worked.
 	queued := f.inJob && f.general && !f.Demanded && f.queued > silenceMax
 	switch {
 	case time.Since(f.began) > crowdedMax && f.traffic.isFull(ctx):
 		f.excused, f.blamed = time.Now(), 0
-	case queued && time.Since(f.ledger.gained.orLater(f.began)) < busyMax:
+	case queued && time.Since(f.lastGain()) < busyMax:
 		f.excused = f.sent
 	case f.Status == http.StatusServiceUnavailable && f.othersPassed():
 		f.blamed = 0
@@ -161,7 +169,7 @@ func (f failure) account(ctx context.Context) {
 }
 
 // othersPassed reports whether the job's other requests have succeeded since the previous attempt, as they do under a
-// limit on requests. For a blob, only blobs count, because manifests also come while the storage is dead.
+// limit on requests. For a blob, only blobs count.
 func (f failure) othersPassed() bool {
 	if f.lane == blobLane {
 		kind, _ := f.ledger.stateOf(f.subject)
@@ -229,15 +237,25 @@ func (f failure) isOver(patience, pause time.Duration) bool {
 	return time.Since(since)+pause > min(patience, awayMax)+pauseMax
 }
 
+// lastGain returns the last gain since the first failure, or else the time of that. Documents do not count for a blob,
+// because they also come while the storage is dead.
+func (f failure) lastGain() time.Time {
+	moved := f.ledger.moved.orLater(f.began)
+	if f.inJob && f.lane == blobLane && OfOneObject(f.Error) {
+		return moved
+	}
+	return f.ledger.served.orLater(moved)
+}
+
 // idleSince returns the time from which the patience counts.
 func (f failure) idleSince() time.Time {
-	gained := f.ledger.gained.orLater(f.began)
+	gained := f.lastGain()
 	since := latest(gained, f.excused)
 	if !f.Demanded {
 		since = latest(since, f.obeyedUntil)
 	}
 	if !OfOneObject(f.Error) { // this failure would end the job, so the time of bad objects does not count
-		since = f.ledger.reached.orLater(since)
+		since = latest(since, f.ledger.lastReached(f.From))
 	}
 
 	// A 429 blames no object, so other clients may have used up the rate.
@@ -286,7 +304,7 @@ func (f failure) nextPause(patience time.Duration) time.Duration {
 // an image has several, one after the other.
 func (k kindState) isDown(e *Error) bool {
 	several := len(k.objects) > 1 || e.subject.lookup
-	return several && time.Since(k.failingSince) >= awayMax
+	return several && (e.sent.Sub(k.failingSince) >= awayMax || e.hasHung())
 }
 
 // explains reports whether e is the failure because of which the kind is down.
@@ -307,7 +325,8 @@ func (k kindState) isDead() bool {
 
 // firstByteMax returns how long a blob of this kind may take to begin.
 func (k kindState) firstByteMax() time.Duration {
-	if k.hung {
+	maySucceed := k.beginsLate && k.downAt.IsZero()
+	if k.hung && !maySucceed {
 		return silenceMax
 	}
 	return BlobMax

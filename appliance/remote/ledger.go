@@ -43,14 +43,14 @@ func subjectOf(r *http.Request) subject {
 // ledger is safe for concurrent use.
 type ledger struct {
 	served  moment // a request has succeeded for the first time
-	gained  moment // the same, or further bytes of a blob have moved
-	reached moment // a request has got as far as its object, and has failed there
+	moved   moment // further bytes of a blob have moved
 	movedOn moment // an object was given up after awayMax without a gain
 
 	mu        sync.Mutex // guards the rest
 	succeeded lru.Cache[string, bool]
 	kinds     lru.Cache[string, *kindState]
-	lost      lru.Cache[string, *Error] // the objects that were given up, with their errors if these were slow
+	lost      lru.Cache[string, *Error]    // the objects that were given up, with their errors if these were slow
+	reached   lru.Cache[string, time.Time] // by source
 	streak    streak
 }
 
@@ -58,7 +58,10 @@ type ledger struct {
 // of its own.
 type kindState struct {
 	served time.Time
-	hung   bool // a blob has not begun within BlobMax; a success does not reset that
+
+	// A success does not reset these two.
+	hung       bool // a blob has not begun within BlobMax
+	beginsLate bool // a blob has begun after more than pauseLong
 
 	last         *Error   // of the last object that was lost or has failed slowly; may be nil
 	objects      []string // up to deadMin of these objects
@@ -73,6 +76,7 @@ type kindState struct {
 func newLedger() *ledger {
 	return &ledger{
 		succeeded: lru.New[string, bool](ledgerMax),
+		reached:   lru.New[string, time.Time](ledgerMax),
 		kinds:     lru.New[string, *kindState](ledgerMax),
 		lost:      lru.New[string, *Error](ledgerMax),
 	}
@@ -103,7 +107,7 @@ func (l *ledger) recordWorking(kind string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	k := l.kindLocked(kind)
-	*k = kindState{served: time.Now(), hung: k.hung}
+	*k = kindState{served: time.Now(), hung: k.hung, beginsLate: k.beginsLate}
 }
 
 // recordSuccess records the response for a document, or the first byte of a blob. It reports whether that is a gain. A
@@ -117,8 +121,22 @@ func (l *ledger) recordSuccess(r *http.Request) (isNew bool) {
 
 	l.recordWorking(s.kind)
 	l.served.set()
-	l.gained.set()
 	return true
+}
+
+// recordLateBlob records that a source needs long for the first byte of a good blob.
+func (l *ledger) recordLateBlob(r *http.Request) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.kindLocked(subjectOf(r).kind).beginsLate = true
+}
+
+// recordReached records that a request has got as far as its object at a source, and has failed there.
+func (l *ledger) recordReached(source string) { l.reached.Add(source, time.Now()) }
+
+func (l *ledger) lastReached(source string) time.Time {
+	at, _ := l.reached.Get(source)
+	return at
 }
 
 // recordFailure records the time that one attempt has cost.

@@ -3,7 +3,9 @@ package remote
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -117,4 +119,16 @@ func (c *Client) Probe(ctx context.Context, host string) {
 	if !abandoned(ctx) {
 		c.note(last.request, last.login, e)
 	}
+}
+
+// StillDown reports whether the registry that has failed with err still takes no login. That costs one request.
+func (c *Client) StillDown(ctx context.Context, err error) bool {
+	e, is := errors.AsType[*Error](err)
+	if !is || !e.general || Throttled(e) {
+		return false
+	}
+
+	host, _, _ := strings.Cut(e.From, "/")
+	c.Probe(ctx, host)
+	return !c.statuses.of(host).Since.IsZero()
 }

@@ -79,6 +79,15 @@ func newTurn(ctx context.Context, began time.Time, earlierStep <-chan struct{}) 
 	}
 }
 
+func (t *turn) isFirst() bool {
+	select {
+	case <-t.first:
+		return true
+	default:
+		return false
+	}
+}
+
 // turnOf returns nil outside of an [Overlap].
 func turnOf(ctx context.Context) *turn {
 	t, _ := ctx.Value(turnKey{}).(*turn)

@@ -142,6 +142,7 @@ func (r *Retry) judge(ctx context.Context, e *Error, dispensable bool) (pause ti
 		f.responded = e.traffic.responded.ever()
 	default:
 		f.responded = e.traffic.responded.since(job.began)
+		f.inherited = e.probe != nil && e.sent.Before(job.began) && time.Since(s.failed) < crowdedMax
 	}
 	if dispensable { // the pause of the source's slots counts too
 		s.began = r.began

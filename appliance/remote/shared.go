@@ -52,7 +52,7 @@ func (s *Shared) Once(ctx context.Context) context.Context {
 // Write records that the job has read further bytes of the blob. Their transfer may be that of a pull.
 func (s *Shared) Write(p []byte) (int, error) {
 	if s != nil {
-		s.ledger.gained.set()
+		s.ledger.moved.set()
 	}
 	return len(p), nil
 }

@@ -39,7 +39,7 @@ func trafficIn(r *http.Request) *traffic {
 func (t *traffic) roundTrip(over http.RoundTripper, r *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(context.WithValue(r.Context(), trafficKey{}, t))
 	b := &timedBody{silenceTimer: &silenceTimer{traffic: t, ledger: t.ledgerOf(ctx), cancel: cancel}, request: r}
-	b.next = documentSilenceMax
+	b.sent, b.next = time.Now(), documentSilenceMax
 	if forBlob(r) && ctx.Value(documentKey{}) == nil {
 		b.next = BlobMax
 		if l := limitingLedger(ctx); l != nil {
@@ -77,6 +77,7 @@ type timedBody struct {
 	drip    dripMeter
 	err     error // of the last read
 
+	sent      time.Time
 	firstByte time.Time // of a blob
 	isNew     bool      // the job has not got this response before
 }
@@ -112,6 +113,9 @@ func (b *timedBody) Read(p []byte) (int, error) {
 func (b *timedBody) recordBytes() {
 	if b.firstByte.IsZero() {
 		b.firstByte, b.isNew = time.Now(), b.ledger.recordSuccess(b.request)
+		if time.Since(b.sent) > pauseLong {
+			b.ledger.recordLateBlob(b.request)
+		}
 	}
 	b.traffic.recordBytes()
 
@@ -120,7 +124,7 @@ func (b *timedBody) recordBytes() {
 		b.traffic.recordStream(b.request)
 	}
 	if long || b.isNew {
-		b.ledger.gained.set()
+		b.ledger.moved.set()
 	}
 }
 

@@ -77,7 +77,7 @@ func (s *silenceTimer) countPacketsLocked() {
 	if before != 0 && s.packets > before {
 		s.heard = time.Now()
 		s.traffic.recordBytes()
-		s.ledger.gained.set()
+		s.ledger.moved.set()
 	}
 }
 

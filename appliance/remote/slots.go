@@ -115,7 +115,9 @@ func (p *slotPool) use(ctx context.Context, s *slot, request func(context.Contex
 	if err == nil {
 		err = request(context.WithValue(ctx, slotKey{}, s))
 	}
-	if t != nil && Temporary(err) && failureOf(err).wastesSlot() { // some such objects would take all slots
+
+	// Some slowly failing objects would take all slots. The first image keeps its rank, to see whether waiting helps.
+	if t != nil && !t.isFirst() && Temporary(err) && failureOf(err).wastesSlot() {
 		t.setBack.set()
 	}
 	p.release(s, err == nil)

@@ -50,7 +50,7 @@ func (s *streak) add(e *Error, since time.Time) error {
 	if !endsList && !endsJob {
 		return nil
 	}
-	err := fmt.Errorf("%d images in a row have failed, so the others were not tried; "+
+	err := fmt.Errorf("%d images in a row have failed, so the rest of the list is skipped; "+
 		"try again when the registry works: %w", len(s.objects), e)
 	if endsJob {
 		return deadStorageError{err}

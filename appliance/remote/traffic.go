@@ -138,7 +138,7 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 	if time.Since(b.began) > suspectAfter {
 		b.counted.Store(true)
 		b.traffic.recordBytes()
-		b.ledger.gained.set()
+		b.ledger.moved.set()
 	}
 	return b.ReadCloser.Read(p)
 }

@@ -130,6 +130,9 @@ func (m mix) excusedTime() (d time.Duration) {
 	if m.line == "outages" {
 		d += faults["outages"].down + 45*time.Second // an outage shows only after a silence
 	}
+	if m.damage == "storage" && (m.limit == "429" || m.limit == "503") {
+		d += 6 * time.Minute // for the manifests of 32 images
+	}
 
 	fewSlots := m.limit != "none" || m.line == "outages"
 	manyObjects := m.damage == "row" || m.damage == "storage"

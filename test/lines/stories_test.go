@@ -90,7 +90,8 @@ func TestADeadMirrorIsAGapOnlyForANewImageWithoutASignature(t *testing.T) {
 		attach(v.images[0].Signature("vendor"))
 		attach(v.images[1].SignatureBundle("vendor"), "bundle")
 		attach(v.images[2].Referrer("sbom"), "sbom")
-		attach(v.images[4].Signature("vendor"))
+		_, tag := v.images[4].Signature("")
+		attach(ocitest.Cosign([]byte("vendor"), "AAAA"), tag)
 		_, err := v.importTag("4")
 		v.Must(err)
 
@@ -107,7 +108,6 @@ func TestADeadMirrorIsAGapOnlyForANewImageWithoutASignature(t *testing.T) {
 			}
 		}
 
-		_, tag := v.images[4].Signature("")
 		if now, _ := v.ship.Meta.ResolveTag(cached, meta.Tag(tag)); now.Digest != v.signatures[4].Digest {
 			t.Error("the signature of the origin has replaced that of the mirror")
 		}
@@ -119,10 +119,7 @@ func TestAFailingOriginHardlyDelaysItsMirror(t *testing.T) {
 		sitestest.Run(t, func(w *sitestest.World) {
 			v := newTrial(w, mix{way: "import", list: "short", damage: "origin-dead"})
 			v.spoil(fault{limit: func(shore http.Handler) http.Handler {
-				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-					w.Header().Set("Retry-After", retryAfter)
-					failing(shore, urlHas(sitestest.UpstreamHost+"/v2/team"), "429").ServeHTTP(w, r)
-				})
+				return demanding(shore, urlHas(sitestest.UpstreamHost+"/v2/team"), retryAfter)
 			}})
 
 			began := time.Now()
@@ -173,6 +170,52 @@ func TestABadLayerBehindADeadMirrorCostsOnlyItsImage(t *testing.T) {
 			}})
 			if err := v.work(); v.arrived() != imageCount-1 || !strings.Contains(fmt.Sprint(err), "returned "+symptom) {
 				t.Errorf("%s: %d images: %.500v", symptom, v.arrived(), err)
+			}
+		})
+	}
+}
+
+func TestAnImportRightAfterTheRepairBringsTheSignatures(t *testing.T) {
+	for _, part := range []string{mirrorHost, mirrorRepo + "/blobs/"} {
+		sitestest.Run(t, func(w *sitestest.World) {
+			v := newTrial(w, mix{way: "import", list: "short", damage: "mirror-dead"})
+			v.failAt(0, urlHas(part), "503")
+			if err := v.work(); err == nil || v.arrived() != imageCount {
+				t.Errorf("%s: %d images: %.300v", part, v.arrived(), err)
+			}
+
+			v.spoil(fault{})
+			if err := v.work(); err != nil || v.missingSignatures() > 0 {
+				t.Errorf("%s: %d signatures are missing: %.300v", part, v.missingSignatures(), err)
+			}
+		})
+	}
+}
+
+func TestADeadMirrorCausesNoEarlyRuns(t *testing.T) {
+	sitestest.Run(t, func(w *sitestest.World) {
+		v := newTrial(w, mix{way: "mirror", list: "short", damage: "mirror-dead"})
+		v.failAt(0, v.damaged, "closed")
+		v.Must(v.work())
+
+		before := v.wire.carried.Load()
+		v.Pass(50 * time.Minute)
+		if carried := v.wire.carried.Load() - before; carried > 10_000 {
+			t.Errorf("%d bytes have crossed the line", carried)
+		}
+	})
+}
+
+func TestALongRowOfDamagedImagesIsToldFromDeadStorage(t *testing.T) {
+	for _, whole := range []int{0, 5} {
+		sitestest.Run(t, func(w *sitestest.World) {
+			v := newVoyage(w, 100) // the list ends with the tags 95 to 99
+			work := v.importAll()
+			v.failAt(0, urlHas(blobNames(v.images[:100-whole])...), "502")
+
+			err := work()
+			if skipped := strings.Contains(fmt.Sprint(err), "skipped"); v.arrived() != whole || skipped != (whole == 0) {
+				t.Errorf("%d of %d whole images: %.300v", v.arrived(), whole, err)
 			}
 		})
 	}

@@ -121,11 +121,10 @@ func (c *Cache) askRound(
 		if remote.Temporary(err) || lostAtOrigin {
 			round.Failures = append(round.Failures, err)
 		}
-		if remote.Absent(err) && remote.IsOptional(ctx) {
-			round.Dispensable = true
-		}
 		return err
 	})
+
+	round.Dispensable = remote.IsDispensable(ctx) || remote.DespiteDead(round.ofOrigin, round.Err) != nil
 	return round
 }
 

@@ -144,7 +144,7 @@ func (p *pendingBlob) noteFailure(err error) {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	missing := remote.Missing(err) && !errors.As(err, new(*remote.Round)) // a source that is down may have the blob
+	missing := remote.Missing(err) && !remote.MayExistElsewhere(err)
 	p.declined = missing || meta.Absent(err) || deniedAtUpstream(err)
 	p.pause = min(p.pause+prefetchAgain, prefetchAgainMax)
 	p.next = time.Now().Add(p.pause)

@@ -29,7 +29,8 @@ func (i *imageTransfer) fetchBlobs(ctx context.Context) error {
 			err := i.blobs(ctx, blobs)
 			lostPart := lost(err) && n.Parent != ""
 			blockedAttachment := remote.Blocked(err) && n.Attached
-			if lostPart || blockedAttachment {
+			ofFailedMirror := remote.MayExistElsewhere(err) && n.Attached && ctx.Err() == nil
+			if lostPart || blockedAttachment || ofFailedMirror {
 				gaps[at] = err
 				return nil
 			}

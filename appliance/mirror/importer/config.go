@@ -61,6 +61,7 @@ type Upstreams interface {
 // Client reads from one of these registries. [remote.Client] implements it.
 type Client interface {
 	source.Client
+	StillDown(ctx context.Context, err error) bool
 	Catalog(ctx context.Context, r remote.Repository) ([]string, error)
 	Listed(ctx context.Context, r remote.Repository, payload []byte) ([]ocispec.Descriptor, error)
 }

@@ -37,10 +37,10 @@ func (i *imageTransfer) reportGaps() {
 	if i.scheduled {
 		remedy = "the next runs ask that source again"
 	}
-	i.found.unsure = fmt.Errorf("signatures of %s may be missing: %w; %s; if it is gone, change the mirror set",
+	i.found.unsure = fmt.Errorf("signatures of %s may be missing: %w; %s; remove a retired mirror from its set",
 		i.name, failed, remedy)
 
-	if i.isNew && !slices.ContainsFunc(i.graph.Nodes, isSignature) {
+	if i.isNew && !i.scheduled && !slices.ContainsFunc(i.graph.Nodes, isSignature) {
 		i.found.addGap(i.found.unsure.Error(), failed)
 	} else {
 		i.found.notes = append(i.found.notes, i.found.unsure.Error())

@@ -21,6 +21,7 @@ import (
 type mirrorResult struct {
 	pause   time.Duration
 	failed  error    // nil after a success
+	unsure  error    // of a source that may have more, after a run that has otherwise succeeded
 	denials []denial // a change of one of them ends the pause
 }
 
@@ -79,7 +80,7 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(i.report.Images), "bytes", i.report.Bytes)
 	if i.unsure != nil {
 		im.Log.WarnContext(ctx, "attachments may be missing", "repo", repo, "err", i.unsure)
-		return mirrorResult{pause: min(m.Every, mirrorAgain), denials: i.denials}
+		return mirrorResult{pause: min(m.Every, mirrorAgain), denials: i.denials, unsure: i.unsure}
 	}
 	return mirrorResult{pause: m.Every, denials: i.denials}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/appliance/trust"
@@ -81,18 +83,41 @@ func (o *originSource) Manifest(ctx context.Context, d digest.Digest) (mediaType
 	return o.Registry.Manifest(ctx, d)
 }
 
-// Resolve implements [graph.Source]. While a source fails, the signature tag of another one does not replace the stored
-// one, which clients may require.
+// Resolve implements [graph.Source]. While a source fails, the signature tag of another one must not take away a
+// stored signature, which clients may require.
 func (o *originSource) Resolve(ctx context.Context, tag string) (digest.Digest, error) {
 	d, err := o.Registry.Resolve(ctx, tag)
 	if d == "" || !errors.Is(err, remote.ErrUnsure) {
 		return d, err
 	}
 
-	if stored, missing := o.local.Resolve(ctx, tag); missing == nil {
+	if stored, missing := o.local.Resolve(ctx, tag); missing == nil && !o.includes(ctx, d, stored) {
 		return stored, err
 	}
 	return d, err
+}
+
+// includes reports whether a manifest is known to have all layers of an older one, as after a further signature.
+func (o *originSource) includes(ctx context.Context, newer, older digest.Digest) bool {
+	_, newPayload, err := o.Manifest(ctx, newer)
+	if err != nil {
+		return false
+	}
+	_, oldPayload, err := o.local.Manifest(ctx, older)
+	if err != nil {
+		return false
+	}
+
+	layers := manifest.Stored(newPayload).Layers
+	for _, old := range manifest.Stored(oldPayload).Layers {
+		same := func(l ocispec.Descriptor) bool {
+			return l.Digest == old.Digest && maps.Equal(l.Annotations, old.Annotations)
+		}
+		if !slices.ContainsFunc(layers, same) {
+			return false
+		}
+	}
+	return true
 }
 
 // Referrers implements [graph.Source].

@@ -31,6 +31,8 @@ type nextRun struct {
 	restart  remote.Restart
 	denials  []denial // if one of them is outdated, the mirror is due at rested
 	rested   time.Time
+	unsure   error // while its source is down, the mirror is due only at regular
+	regular  time.Time
 }
 
 // A mirrorKey identifies an entry of spec.mirror.
@@ -128,25 +130,41 @@ func (s *schedule) isDue(next nextRun) bool {
 
 // run updates a mirror, and starts the next one of its upstream.
 func (s *schedule) run(ctx context.Context, upstream string, m dueMirror) {
-	generation, began := s.Meta.ResourceGeneration(), time.Now()
 	s.mu.Lock()
-	job := remote.Job{Restarted: s.turns[m.mirrorKey].restart.Failed()}
+	next := s.turns[m.mirrorKey]
 	s.mu.Unlock()
 
-	result := s.mirror(job.Begin(ctx), m.repo, m.Mirror)
+	// An early run would only load the other sources.
+	early := next.unsure != nil && len(next.denials) == 0 && time.Now().Before(next.regular)
+	if early && s.Client.StillDown(ctx, next.unsure) {
+		next.at = time.Now().Add(min(mirrorAgain, time.Until(next.regular)))
+	} else {
+		next = s.update(ctx, m, next.restart)
+	}
+
 	s.mu.Lock()
-	restart := s.turns[m.mirrorKey].restart
-	result.pause = restart.After(result.failed, result.pause)
-	if result.failed != nil && s.connectionsChanged(generation) {
-		result.pause = min(result.pause, mirrorLook)
-	}
-	s.turns[m.mirrorKey] = nextRun{
-		settings: m.Settings, at: time.Now().Add(result.pause), failed: result.failed != nil, restart: restart,
-		denials: result.denials, rested: time.Now().Add(min(restShare*time.Since(began), restMax)),
-	}
+	s.turns[m.mirrorKey] = next
 	s.running[upstream] = slices.DeleteFunc(s.running[upstream], func(repo meta.RepoName) bool { return repo == m.repo })
 	s.mu.Unlock()
 	s.startDue(ctx, upstream)
+}
+
+// update runs a mirror, and returns when it is due again.
+func (s *schedule) update(ctx context.Context, m dueMirror, restart remote.Restart) nextRun {
+	generation, began := s.Meta.ResourceGeneration(), time.Now()
+	result := s.mirror(remote.Job{Restarted: restart.Failed()}.Begin(ctx), m.repo, m.Mirror)
+
+	pause := restart.After(result.failed, result.pause)
+	failed := result.failed != nil || result.unsure != nil
+	if failed && s.connectionsChanged(generation) {
+		pause, result.unsure = min(pause, mirrorLook), nil
+	}
+
+	return nextRun{
+		settings: m.Settings, at: time.Now().Add(pause), failed: failed, restart: restart,
+		denials: result.denials, rested: time.Now().Add(min(restShare*time.Since(began), restMax)),
+		unsure: result.unsure, regular: time.Now().Add(m.Every),
+	}
 }
 
 // retryAfterChange shortens the pause of failed mirrors if an object that may repair them has changed since a
@@ -162,8 +180,9 @@ func (s *schedule) retryAfterChange(since uint64) uint64 {
 	for key, next := range s.turns {
 		if next.failed && next.at.After(soon) {
 			next.at = soon
-			s.turns[key] = next
 		}
+		next.unsure = nil // that source may have left the mirror set
+		s.turns[key] = next
 	}
 	return generation
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/opencontainers/go-digest"
 
@@ -66,16 +67,50 @@ func (i *transfer) importList(ctx context.Context, names []string) error {
 	}
 	i.sample = i.doubtSample(images)
 	for _, list := range [][]string{images, attachments} {
-		for name, t := range remote.Overlap(ctx, remote.ImagesMax, list, i.fetchListed) {
-			if err := i.finishListed(ctx, name, t); err != nil {
-				return err
-			}
-			if err := remote.RecordImage(ctx, t.err); err != nil {
-				return err
-			}
+		if err := i.importInOrder(ctx, list); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// importInOrder imports tags, until their storage seems dead.
+func (i *transfer) importInOrder(ctx context.Context, names []string) error {
+	// Old images may be damaged, and the later ones whole.
+	endIsWhole := sync.OnceValue(func() bool { return i.hasLastBlob(ctx, names[len(names)-1]) })
+
+	for name, t := range remote.Overlap(ctx, remote.ImagesMax, names, i.fetchListed) {
+		if err := i.finishListed(ctx, name, t); err != nil {
+			return err
+		}
+
+		dead := remote.RecordImage(ctx, t.err)
+		if remote.OfOneObject(dead) && endIsWhole() {
+			continue
+		}
+		if dead != nil {
+			return dead
+		}
+	}
+	return nil
+}
+
+// hasLastBlob reports whether the origin soon confirms one blob of a tag. It stores nothing.
+func (i *transfer) hasLastBlob(ctx context.Context, tag string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 3*remote.ShortFailure) // for three requests
+	defer cancel()
+
+	d, err := i.resolveTag(ctx, tag, new(findings))
+	if err != nil {
+		return false
+	}
+	g, err := graph.Walk(ctx, i.from, d, graph.Options{NoAttachments: true})
+	if err != nil {
+		return false
+	}
+
+	blobs := g.Nodes[0].Blobs
+	return len(blobs) > 0 && i.from.StatBlob(ctx, blobs[len(blobs)-1]) == nil
 }
 
 // reportUnmatchedPatterns adds the requested patterns that match no tag of the repository to the report.

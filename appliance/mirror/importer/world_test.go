@@ -215,6 +215,8 @@ func (g *registry) Manifest(ctx context.Context, _ remote.Repository, d digest.D
 	return "", g.manifests[d], nil
 }
 
+func (*registry) StillDown(context.Context, error) bool { return false }
+
 func (*registry) Listed(_ context.Context, _ remote.Repository, payload []byte) ([]ocispec.Descriptor, error) {
 	return manifest.Stored(payload).Manifests, nil
 }

@@ -14,16 +14,23 @@ import (
 // lookUp is Ask for something that an image need not have, and that may differ between the sources. A job waits for a
 // failing source as for any request. If that is in vain while another source responds, that response stands, and the
 // error is [remote.ErrUnsure]. f must keep its last result if it fails.
-func (s *Registry) lookUp(ctx context.Context, f func(remote.Repository) error) error {
+//
+// A source that demands a long pause is not waited for, except once if it may have the only signature of an image.
+func (s *Registry) lookUp(ctx context.Context, ofSignature bool, f func(remote.Repository) error) error {
 	if !remote.InJob(ctx) {
 		return s.Ask(ctx, f)
 	}
 
 	responses := map[string]error{} // a source that has responded is not asked again
 	var last round
-	err := s.Ask(remote.Optional(ctx), func(r remote.Repository) error {
+	dispensable := func() bool {
+		mayHaveOnlySignature := ofSignature && !last.found && !last.repeated
+		return (last.found || last.absent) && !mayHaveOnlySignature
+	}
+
+	err := s.Ask(remote.WithDispensable(ctx, dispensable), func(r remote.Repository) error {
 		if slices.Contains(last.asked, r.Name) {
-			last = round{}
+			last = round{repeated: true}
 		}
 		last.asked = append(last.asked, r.Name)
 
@@ -62,6 +69,7 @@ func isResponse(err error) bool {
 // A round has the results of asking each source once.
 type round struct {
 	asked         []string
+	repeated      bool
 	found, absent bool
 	failed        error // of the first source that may have more
 	other         error // the first error that needs a person, such as a rejected login
@@ -82,6 +90,8 @@ func (r *round) add(err error, ofOrigin bool) {
 		r.absent = true
 	case errors.Is(err, remote.ErrOurs), errors.Is(err, remote.ErrBlocked), errors.Is(err, remote.ErrOffline):
 	case ofOrigin && remote.Unreachable(err):
+	case remote.Unreachable(err) && !errors.Is(err, remote.ErrUnread): // a proxy may respond in place of a dead mirror
+		r.failed = cmp.Or(r.failed, err)
 	case ofOrigin && r.absent && remote.Rejected(err):
 	case remote.Rejected(err), errors.Is(err, remote.ErrUnread), !errors.As(err, new(*remote.Error)):
 		r.other = cmp.Or(r.other, err)

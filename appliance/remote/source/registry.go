@@ -55,7 +55,8 @@ type Registry struct {
 // Resolve implements [graph.Source].
 func (s *Registry) Resolve(ctx context.Context, tag string) (d digest.Digest, err error) {
 	var stale error
-	err = s.lookUp(ctx, func(r remote.Repository) error {
+	_, ofSignature := s.doubted.Load(tag)
+	err = s.lookUp(ctx, ofSignature, func(r remote.Repository) error {
 		found, err := s.resolveAt(ctx, r, tag)
 		usable := found != "" && errors.Is(err, remote.ErrStale)
 		if err != nil && !usable {
@@ -77,7 +78,7 @@ func (s *Registry) Resolve(ctx context.Context, tag string) (d digest.Digest, er
 // Referrers implements [graph.Source].
 func (s *Registry) Referrers(ctx context.Context, d digest.Digest) (all []ocispec.Descriptor, err error) {
 	var incomplete error
-	err = s.lookUp(ctx, func(r remote.Repository) error {
+	err = s.lookUp(ctx, false, func(r remote.Repository) error {
 		if has, known := s.hasAPI.Load(r.Name); known && has != any(true) {
 			return noReferrers(r)
 		}
@@ -116,19 +117,13 @@ func noReferrers(r remote.Repository) error {
 	return &remote.Error{From: r.Name, Status: http.StatusNotFound, Err: remote.ErrNoReferrers}
 }
 
-// StatBlob returns nil if the repository has an optional blob, and [graph.ErrAbsent] if no responding source has.
+// StatBlob returns nil if the repository has a blob, and [graph.ErrAbsent] if it does not.
 func (s *Registry) StatBlob(ctx context.Context, b ocispec.Descriptor) error {
-	found := false
-	err := s.lookUp(ctx, func(r remote.Repository) error {
+	err := s.Ask(ctx, func(r remote.Repository) error {
 		_, err := s.Client.Has(ctx, r, b.Digest, b.Size) // the download checks the size
-		found = found || err == nil
 		return err
 	})
-
-	switch {
-	case found:
-		return nil
-	case remote.Absent(err), errors.Is(err, remote.ErrUnsure):
+	if remote.Absent(err) {
 		return graph.Absent(err)
 	}
 	return err
