@@ -80,8 +80,13 @@ func (c *Cache) chooseEarlier(ctx context.Context, key repoTag, lookupErr error)
 	if !is {
 		return "", nil
 	}
-	if c.lookupShowsOutage(of, lookupErr) {
+
+	outage := c.lookupShowsOutage(of, lookupErr)
+	if outage && !needsProbe(h.LastPulled, lookupErr) {
 		return h.LastPulled.Digest, lookupErr
+	}
+	if !outage && !c.mayFail(of.Upstream, key.repo) {
+		return "", nil
 	}
 
 	cause = c.failingPart(ctx, of, h)
@@ -94,6 +99,15 @@ func (c *Cache) chooseEarlier(ctx context.Context, key repoTag, lookupErr error)
 		return "", nil
 	}
 	return h.LastPulled.Digest, cause
+}
+
+// needsProbe reports whether the present image may be the better choice after a failed lookup. A partial earlier image
+// needs the upstream too, and an upstream that rejects lookups may still deliver blobs.
+func needsProbe(earlier keep.Revision, lookupErr error) bool {
+	if !remote.Rejected(lookupErr) && !remote.Throttled(lookupErr) {
+		return false
+	}
+	return slices.ContainsFunc(earlier.Pulled(), func(p keep.Platform) bool { return len(p.Absent) > 0 })
 }
 
 // fallbackOf returns the history of a tag, and whether its last pulled image may stand in for the present one.
@@ -147,6 +161,8 @@ func (c *Cache) lookupShowsOutage(of cachedRepo, err error) bool {
 		return failing && !outage.Refused
 	case remote.Missing(err), errors.Is(err, remote.ErrStale), errors.Is(err, remote.ErrMirrored):
 		return false // requests by digest may work
+	case errors.As(err, new(nextImageError)): // perhaps only that image is broken
+		return remote.Throttled(err)
 	}
 	return errors.As(err, new(*remote.Error))
 }

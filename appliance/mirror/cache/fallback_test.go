@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"testing"
 	"time"
@@ -115,6 +116,7 @@ func TestAnImageWhoseTagTheUpstreamHasDeletedIsServed(t *testing.T) {
 
 func TestAMissCountsAfterAnotherMoveOfTheTag(t *testing.T) {
 	afterUpdateCheck(t, 0, func(f *factory) {
+		f.get(new(machine), "manifests/", f.releases[1].Entries[0].Digest)
 		f.fail(silent(getsBlob))
 		f.cache.NoteDelivery(app, f.releases[1].Entries[0].Blobs[0].Digest, registry.Undelivered)
 		f.release(f.build("amd64"))
@@ -379,4 +381,35 @@ func TestNoMachineStepsBackOnAFullDisk(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestABrokenNextImageIsNoOutage(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		next := f.release(f.buildIndex())
+		f.fail(responds(http.StatusBadRequest, gets(next.Digest.String())))
+		f.want(2, f.pullOn(new(machine)))
+	})
+}
+
+func TestAnUnknownDigestIsNoMiss(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		f.send(http.MethodGet, "manifests/"+digestOf("unknown").String())
+		f.fail(silent(gets("/manifests/")))
+		f.want(2, f.check())
+	})
+}
+
+func TestAPartialImageDoesNotReplaceOneThatCanCome(t *testing.T) {
+	inFactory(t, resource.Upstream{}, func(f *factory) {
+		f.far.content.Delete(f.pullWithoutBase().Blobs[1].Digest.String())
+		f.release(f.build("amd64"))
+		f.want(2, f.check())
+
+		f.fail(unreachable)
+		f.want(1, f.pullOn(&machine{hasBases: true}))
+
+		f.fail(responds(http.StatusForbidden, func(r *http.Request) bool { return path.Base(r.URL.Path) == "1" }))
+		f.pass(time.Minute)
+		f.want(2, f.pullOn(new(machine)))
+	})
 }

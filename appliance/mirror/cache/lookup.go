@@ -239,8 +239,17 @@ func (c *Cache) follows(ctx context.Context, of cachedRepo, tag meta.Tag, absent
 	}
 	w := Wanted{Repo: repo, Tag: tag, Digest: next.Digest, Named: tag, Again: true, Follows: true}
 	w.originMayDeny = next.MayDeny
-	return cmp.Or(c.ImportWanted(ctx, w, of.At), stale)
+	if err := c.ImportWanted(ctx, w, of.At); err != nil {
+		return nextImageError{err}
+	}
+	return stale
 }
+
+// A nextImageError is the reason why a tag has not moved to the image that its upstream has named.
+type nextImageError struct{ error }
+
+// Unwrap returns the reason.
+func (e nextImageError) Unwrap() error { return e.error }
 
 // importTagged imports the manifest that a tag names in the upstream. Without blocks, it needs one request. If the
 // upstream has sent the manifest, an error is an [unstoredError].

@@ -76,6 +76,9 @@ func (c *Cache) NoteDelivery(repo meta.RepoName, d digest.Digest, result registr
 		c.noteDelivered(part)
 		return
 	}
+	if d != "" && !c.hasPart(repo, d) { // a wrong or outdated digest is no sign of an outage
+		return
+	}
 
 	c.misses.repos.Add(repo, time.Now())
 	c.misses.parts.Add(part, time.Now())
@@ -101,10 +104,6 @@ func (c *Cache) mayFail(upstream resource.Upstream, repo meta.RepoName) bool {
 // clients have missed. If there are none, it probes one absent part, because a client may have failed at another node.
 func (c *Cache) failingPart(ctx context.Context, of cachedRepo, h keep.TagHistory) error {
 	repo := of.At.Via
-	if !c.mayFail(of.Upstream, repo) {
-		return nil
-	}
-
 	ctx, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
 
