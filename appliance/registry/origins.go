@@ -34,7 +34,7 @@ type Origins interface {
 	Earlier(r *http.Request, repo meta.RepoName, tag meta.Tag, lookupErr error) digest.Digest
 	// NoteDelivery records the result of a request for content of another registry. d is empty for a tag.
 	NoteDelivery(repo meta.RepoName, d digest.Digest, result Delivery)
-	// Requested records that a client uses a manifest. Every pull calls it, so it must be fast.
+	// Requested records that a client downloads a manifest. A HEAD does not count. It must be fast.
 	Requested(repo meta.RepoName, d digest.Digest)
 	// Tags returns the tags that a cached repository has in its upstream, in bytewise order. If is is false, the local
 	// tags must be used instead. If there is an error, the upstream may have others.

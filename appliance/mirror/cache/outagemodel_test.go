@@ -218,6 +218,7 @@ func (m *outageModel) judgePull(on *machine) {
 	if m.gated && !m.down {
 		m.check() // the tag moves after the scan
 	}
+	had := maps.Clone(on.has)
 	got, newest := m.pullTwice(on), len(m.releases)
 	m.note("pull of platform %d, with bases: %t: %d", on.platform, on.hasBases, got)
 
@@ -231,6 +232,7 @@ func (m *outageModel) judgePull(on *machine) {
 		m.breaks(neverOlder)
 	case m.denied(got):
 		m.breaks(neverDenied)
+	case got == m.given[on] && maps.Equal(had, on.has): // the machine has sent only a HEAD, which resumes no prefetch
 	default:
 		m.given[on], m.pulled[on.platform] = got, got
 		if !m.down {

@@ -19,7 +19,7 @@ import (
 // sharedTopFor is how long after the request for an image a read of its shared top layer counts as its pull.
 const sharedTopFor = time.Minute
 
-// Requested implements [registry.Origins]. A HEAD counts, because containerd sends no more for an image that it has.
+// Requested implements [registry.Origins].
 func (c *Cache) Requested(repo meta.RepoName, d digest.Digest) {
 	name, _, _ := strings.Cut(string(repo), "/")
 	if _, is := c.Objects.Effective().Upstreams.Get(name); is && !c.reviewed.Contains(repoManifest{repo, d}) {
@@ -36,7 +36,7 @@ func (c *Cache) reviewImagesOf(config readBlob) error {
 	return err
 }
 
-// reviewImage handles the partial platforms of an image. Only the node that fetches for the repository does so, because
+// reviewImage handles a platform that may be partial. Only the node that fetches for the repository does so, because
 // the layers would otherwise come twice. It does not refill a disk from which layers are evicted.
 func (c *Cache) reviewImage(ctx context.Context, image repoManifest) {
 	repo := image.repo
@@ -52,6 +52,9 @@ func (c *Cache) reviewImage(ctx context.Context, image repoManifest) {
 	}
 
 	for _, p := range r.Platforms {
+		if p.Digest != image.digest { // the reader of an index does not want the evicted layers of all its platforms
+			continue
+		}
 		if len(p.Absent) == 0 || p.Top == "" || !c.isStored(repo, p.Top) {
 			continue
 		}

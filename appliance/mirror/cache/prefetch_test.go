@@ -96,22 +96,37 @@ func TestAfterARestartTheNextPullResumesThePrefetch(t *testing.T) {
 		f.nodes.second.Store(true)
 		f.restart()
 		f.fail(healthy)
-		f.check()
+		f.pullOn(&machine{hasBases: true})
 		f.wantBase(false, i)
 
 		f.nodes.second.Store(false)
 		f.disk.unsure.Store(true)
 		f.disk.room.Store(1)
 		f.restart()
-		f.check()
+		f.pullOn(&machine{hasBases: true})
 		f.wantBase(false, i)
 
 		f.disk.room.Store(0)
 		f.restart()
-		f.check("Cache-Control", "only-if-cached")
-		f.wantBase(false, i)
 		f.check()
+		f.send(http.MethodGet, "manifests/1", "Cache-Control", "only-if-cached")
+		f.wantBase(false, i)
+		f.pullOn(&machine{hasBases: true})
 		f.wantBase(true, i)
+	})
+}
+
+func TestAPullResumesOnlyItsOwnPlatform(t *testing.T) {
+	inFactory(t, resource.Upstream{}, func(f *factory) {
+		arm := f.releasePulled().Entries[1]
+		f.fail(responds(http.StatusServiceUnavailable, gets(arm.Blobs[1].Digest.String())))
+		f.want(1, f.pullOn(&machine{platform: 1, hasBases: true}))
+		f.wantBase(false, arm)
+
+		f.restart()
+		f.fail(healthy)
+		f.want(1, f.pullOn(new(machine)))
+		f.wantBase(false, arm)
 	})
 }
 
