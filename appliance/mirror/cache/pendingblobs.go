@@ -134,7 +134,16 @@ func (p *pendingBlob) watch(from *replicate.Upstream) *replicate.Upstream {
 		first.Do(func() { p.noteStart(offset) })
 		return body, size, nil
 	}
+	from.Unkept = p.noteUnkept
 	return from
+}
+
+// noteUnkept gives the eviction time to make room. A blob that is too large for the disk is soon given up.
+func (p *pendingBlob) noteUnkept() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.repeats++
+	p.next = time.Now().Add(prefetchAgainMax)
 }
 
 func (p *pendingBlob) noteFailure(err error) {

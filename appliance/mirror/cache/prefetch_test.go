@@ -157,3 +157,14 @@ func TestAHopelessPrefetchEnds(t *testing.T) {
 		})
 	}
 }
+
+func TestThePrefetchOfABlobThatDoesNotFitEnds(t *testing.T) {
+	inFactory(t, resource.Upstream{}, func(f *factory) {
+		f.pullWithoutBase()
+		f.disk.tooSmall.Store(true)
+		f.pass(time.Hour)
+		if n := f.disk.refused.Load(); n != 2 {
+			f.t.Errorf("%d attempts, want 2", n)
+		}
+	})
+}

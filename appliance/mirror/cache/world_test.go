@@ -375,6 +375,9 @@ type disk struct {
 	broken atomic.Bool  // blobs pass through, but are not stored
 	unsure atomic.Bool  // the images in use are unknown
 	used   inUse
+
+	tooSmall atomic.Bool  // prefetches end before their request
+	refused  atomic.Int64 // the number of these prefetches
 }
 
 func (*disk) Activity() <-chan struct{}      { return nil } // a Pacer never slows down without a channel
@@ -436,6 +439,12 @@ func readPaced(ctx context.Context, body *remote.Paced, urgency int) ([]byte, er
 }
 
 func (k *disk) Fetch(b meta.Blob, from *replicate.Upstream) {
+	if k.tooSmall.Load() {
+		k.refused.Add(1)
+		from.Unkept()
+		return
+	}
+
 	_, _ = k.OpenFrom(context.Background(), b, from) // the test looks at the disk
 }
 

@@ -92,6 +92,9 @@ func (r *Replicator) fetch(ctx context.Context, tr *transfer) {
 		r.metrics.unkept.Inc()
 		r.log.WarnContext(ctx, "blob of another registry not kept on this disk",
 			"digest", d, "from", tr.from.Name, "err", err)
+		if tr.from.Unkept != nil {
+			tr.from.Unkept()
+		}
 	case tr.from != nil:
 		r.fetchedFrom(ctx, tr, err)
 	case err == nil:

@@ -37,6 +37,8 @@ type Upstream struct {
 	// Kept records that this node holds the blob durably, and where the blob came from. The blob is pinned until Kept
 	// returns.
 	Kept func(ctx context.Context) error
+	// Unkept is called if the transfer ends because this disk is full or has failed. It may be nil.
+	Unkept func()
 	// Recorded reports whether the metadata has that record already. Then a copy on this disk is used.
 	Recorded func() bool
 	// Urgency is 0 if a client waits for the blob, and higher for less urgent transfers.
