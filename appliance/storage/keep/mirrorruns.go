@@ -13,8 +13,9 @@ import (
 // runKind has the last run of each mirror. The namespace is the repository, and the name identifies the settings.
 const runKind record.Kind[MirrorRun] = "MirrorRun"
 
-// runsEvery is the least time between two records of a mirror with the same result.
-const runsEvery = time.Minute
+// runsEvery is the least time between two records of a mirror with the same result. It is below the shortest interval
+// of a mirror, so only the repetitions after a failure are left out.
+const runsEvery = 14 * time.Minute
 
 // A MirrorRun says what a mirror has selected at its upstream.
 type MirrorRun struct {
@@ -28,9 +29,14 @@ func (m Mirrors) LastRun(repo meta.RepoName, mirror resource.Mirror) (MirrorRun,
 	return runKind.Get(m.Meta.DB, string(repo), recordName(mirror))
 }
 
-// RecordRun stores a run that has just ended.
+// RecordRun stores a run that has just ended. A run that could not list the tags replaces no earlier one, because the
+// operator needs that result in an outage.
 func (m Mirrors) RecordRun(ctx context.Context, repo meta.RepoName, mirror resource.Mirror, run MirrorRun) error {
 	last, _ := m.LastRun(repo, mirror) // an unreadable record is replaced
+	if run.Tags == nil && last.Tags != nil {
+		return nil
+	}
+
 	now := m.Meta.Now().UTC().Truncate(time.Second)
 	run.Ended = last.Ended
 	if reflect.DeepEqual(run, last) && now.Sub(last.Ended).Abs() < runsEvery {
