@@ -413,3 +413,18 @@ func TestAPartialImageDoesNotReplaceOneThatCanCome(t *testing.T) {
 		f.want(2, f.pullOn(new(machine)))
 	})
 }
+
+func TestOnlyTheFirstClientWaitsLongForASilentProbe(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		f.fail(silent(gets("/manifests/")))
+		f.cache.NoteDelivery(app, f.releases[1].Entries[0].Digest, registry.Undelivered)
+		f.want(1, f.check())
+
+		began := time.Now()
+		f.want(1, f.check())
+		if took := time.Since(began); took > 3*time.Second {
+			f.t.Errorf("the second client has waited for %v", took)
+		}
+		f.pass(time.Minute)
+	})
+}

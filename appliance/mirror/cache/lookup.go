@@ -24,7 +24,7 @@ import (
 type lookupCache struct {
 	running singleflight.Group
 	writing singleflight.Group              // by kind, repository and name of a record
-	overdue lru.Cache[string, time.Time]    // when a client last stopped waiting for an attachment tag
+	overdue lru.Cache[string, time.Time]    // when a client last stopped waiting for an attachment tag or a probe
 	last    lru.Cache[string, lookupResult] // by repository, and tag or subject
 	lists   lru.Cache[meta.RepoName, tagList]
 }

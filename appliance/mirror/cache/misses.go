@@ -32,6 +32,8 @@ const (
 	probeWait = 10 * time.Second
 	// probeGoodFor is how long a successful probe counts, unless a client misses another part.
 	probeGoodFor = time.Minute
+	// overdueProbeFor is how long an unanswered probe shortens the wait of other clients.
+	overdueProbeFor = time.Minute
 )
 
 var (
@@ -160,7 +162,8 @@ func (c *Cache) absentParts(repo meta.RepoName, h keep.TagHistory) (ofImage, ofS
 }
 
 // probe returns why the upstream does not deliver a part, or nil. Concurrent calls share one request, which outlasts
-// ctx. If it takes too long, the last failure counts, or else errUnanswered.
+// ctx. If it takes too long, the last failure counts, or else errUnanswered. Then the next clients wait only for
+// staleAfter.
 func (c *Cache) probe(ctx context.Context, of cachedRepo, d digest.Digest) error {
 	part := repoBlob{of.At.Via, d}
 	last, _ := c.misses.probes.Get(part)
@@ -169,7 +172,8 @@ func (c *Cache) probe(ctx context.Context, of cachedRepo, d digest.Digest) error
 	}
 
 	key := "probe " + string(part.repo) + "@" + d.String()
-	now, err := lookOnce(ctx, c.lookups, key, false, func(ctx context.Context) probeResult {
+	overdue := happenedWithin(c.lookups.overdue, key, overdueProbeFor)
+	now, err := lookOnce(ctx, c.lookups, key, overdue, func(ctx context.Context) probeResult {
 		names := c.mirrors.all(ctx).Of(of.At.Name, false)
 		err := c.askWithRetries(ctx, of.At, names, false, func(r remote.Repository) error {
 			return c.requestPart(ctx, r, part)
@@ -179,6 +183,7 @@ func (c *Cache) probe(ctx context.Context, of cachedRepo, d digest.Digest) error
 		}
 		if err == nil {
 			c.misses.parts.Remove(part)
+			c.lookups.overdue.Remove(key)
 		}
 
 		result := probeResult{time.Now(), err}
@@ -187,6 +192,10 @@ func (c *Cache) probe(ctx context.Context, of cachedRepo, d digest.Digest) error
 	})
 	if err == nil {
 		return now.err
+	}
+
+	if !errors.Is(err, context.Canceled) {
+		c.lookups.overdue.Add(key, time.Now())
 	}
 	if last.err != nil {
 		return last.err
