@@ -100,9 +100,18 @@ func mirrorRows(w io.Writer, all []api.UpstreamStatus) {
 			if m.LastRun != nil {
 				lastRun = m.LastRun.Format("2006-01-02 15:04 MST")
 			}
-			cmdutil.Row(w, u.Name+"/"+m.Repository, tags, lastRun, m.Note)
+			cmdutil.Row(w, u.Name+"/"+m.Repository, tags, lastRun, mirrorNote(u, m))
 		}
 	}
+}
+
+// mirrorNote returns the note of an entry. A failure belongs to the repository, which can have several entries.
+func mirrorNote(u api.UpstreamStatus, m api.MirrorStatus) string {
+	failing := slices.ContainsFunc(u.Failing, func(why string) bool { return strings.HasPrefix(why, m.Repository+": ") })
+	if m.Note == "" && failing {
+		return "the repository is not up to date; see above"
+	}
+	return m.Note
 }
 
 func earlierNote(e api.EarlierImage) string {
@@ -165,7 +174,7 @@ func upstreamRows(w io.Writer, all []api.UpstreamStatus) {
 		}
 		if n := slices.IndexFunc(u.Mirrors, selectsNothing); n >= 0 {
 			cmdutil.Row(w, "Upstream", u.Name, u.State,
-				"the mirror of "+u.Mirrors[n].Repository+" selects no tag; see skerry mirror status")
+				"a mirror entry for "+u.Mirrors[n].Repository+" selects no tag; see skerry mirror status")
 		}
 	}
 }
