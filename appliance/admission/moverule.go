@@ -84,7 +84,7 @@ type MissingPlatformError struct {
 // Error implements error.
 func (e *MissingPlatformError) Error() string {
 	text := fmt.Sprintf("the tag keeps its previous image, because the new index lists a platform that the tag serves, "+
-		"and that has not arrived (%.200s); add it with --platform, or send all platforms before the index",
+		"and that has not arrived (%.200s); add it with --platform, or in a push, send all platforms before the index",
 		strings.Join(e.platforms, ", "))
 	if e.remaining == "" {
 		return text
