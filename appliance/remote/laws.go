@@ -66,8 +66,8 @@ const (
 const (
 	pauseMin   = 250 * time.Millisecond
 	pauseShort = time.Second
-	// NotablePause is the shortest pause whose reason a command shows. A job asks a failing host this often, so it notices
-	// a line that is up for only half a minute.
+	// NotablePause is the shortest pause whose reason a command shows. A job asks a failing host this often, so it
+	// notices a line that is up for only half a minute.
 	NotablePause = 4 * time.Second
 	pauseLong    = 30 * time.Second
 	pauseMax     = time.Minute
@@ -96,7 +96,11 @@ type failure struct {
 	dispensable bool // see [Round]
 }
 
-// judge returns the pause after which the request is repeated.
+// judge returns the pause after which the request is repeated. It first applies the exceptions. Then the request is
+// given up when one of two clocks reaches its patience:
+//
+//	idle      the time since the job's last gain; it ends an outage
+//	blamed    the time in which this object has failed by itself; it ends a bad object beside long downloads
 func (f failure) judge(ctx context.Context) (pause time.Duration, again bool) {
 	patience := f.patience()
 	mayDemand := f.Demanded && !f.dispensable && max(f.demands, f.rounds) < demandsMax
@@ -132,8 +136,8 @@ func (f failure) judge(ctx context.Context) (pause time.Duration, again bool) {
 	return pause, true
 }
 
-// needsOwnAttempt reports whether the job must see for itself that a source still fails. The user may just have repaired it.
-// After a timeout, that would delay each job of a site that never reaches its origin.
+// needsOwnAttempt reports whether the job must see for itself that a source still fails, because the user may just have
+// repaired it. After a timeout, that would delay each job of a site that never reaches its origin.
 func (f failure) needsOwnAttempt() bool { return f.inherited && !f.Demanded && !timedOut(f.Error) }
 
 // giveUp records that the job has waited in vain.
@@ -403,4 +407,4 @@ func (r *Restart) After(err error, usual time.Duration) time.Duration {
 }
 
 // Failed reports whether the next run is [Job.Restarted].
-func (r Restart) Failed() bool { return r.pause > 0 }
+func (r *Restart) Failed() bool { return r.pause > 0 }
