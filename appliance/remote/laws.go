@@ -29,7 +29,7 @@ import (
 //	the first byte of a blob                BlobMax, once
 //	429 while other clients are served      busyMax
 //	running downloads keep everybody out    until they end
-//	objects that fail slowly                their attempts add up while a limit or an outage leaves few slots
+//	many bad objects                        their attempts add up while a limit or an outage leaves few slots
 //	dead storage behind a rate limit        also the time for the manifests of streakMax/2 images
 //
 // A pull has shorter limits, see [Retry.clientPatience].
@@ -77,6 +77,8 @@ const (
 	demandsMax = 6
 	// attemptsMin is how often a request is sent, even if its attempts or the wait for a slot use up its time.
 	attemptsMin = 3
+	// rejectionsMin is more than a rate limit rejects one request in a row.
+	rejectionsMin = 16
 	// rewindsMax is how often a blob that cannot be resumed starts again at its first byte.
 	rewindsMax = 8
 	// deadMin is how many objects must fail in a row, so that they are more than those of a few damaged images.
@@ -109,6 +111,9 @@ func (f failure) judge(ctx context.Context) (pause time.Duration, again bool) {
 		return 0, false
 	case f.Verdict != "": // the registry works, but has not scanned the image yet
 		return f.obey(f.RetryAfter), mayDemand
+	case f.mayBeCrowdedOut():
+		f.account(ctx)
+		return f.nextPause(awayMax), true
 	case patience == 0, f.hasHung():
 		f.ledger.giveUp(f.Error, f.began)
 		return 0, false
@@ -134,6 +139,16 @@ func (f failure) judge(ctx context.Context) (pause time.Duration, again bool) {
 		f.blamed += pause
 	}
 	return pause, true
+}
+
+// mayBeCrowdedOut reports whether a request has had too few attempts. Under a rate limit that responds with 503, some
+// bad objects can take all turns, and their good neighbours look the same.
+func (f failure) mayBeCrowdedOut() bool {
+	if !f.ledger.limited.ever() || !f.mayBeLimit() || !OfOneObject(f.Error) || f.seemsBad() {
+		return false
+	}
+	kind, lost := f.ledger.stateOf(f.subject)
+	return !lost && len(kind.objects) < deadMin/2
 }
 
 // needsOwnAttempt reports whether the job must see for itself that a source still fails, because the user may just have
@@ -208,6 +223,12 @@ func (f failure) mayBeLimit() bool {
 	return f.inJob || f.overload || f.general
 }
 
+// seemsBad reports whether the failures are those of the object, and more than bad luck under a rate limit.
+func (f failure) seemsBad() bool {
+	unlucky := mayBeRateLimit(f.Error) && f.rejections < rejectionsMin
+	return OfOneObject(f.Error) && !unlucky
+}
+
 func (f failure) isDamage() bool {
 	return f.Status == http.StatusInternalServerError && OfOneObject(f.Error) && !f.Demanded
 }
@@ -218,9 +239,9 @@ func (f failure) isOver(patience, pause time.Duration) bool {
 	switch {
 	case f.mayBeLimit() && f.rejections < attemptsMin: // the failure before these may be over
 		return false
-	case f.isDamage() && f.damages < attemptsMin:
+	case f.isDamage() && f.ofObject[f.Status].count < attemptsMin:
 		return false
-	case f.blamesObject() && f.blamed >= patience:
+	case f.blamesObject() && f.seemsBad() && f.blamed >= patience:
 		return true
 	case f.isDamage(): // the time of an earlier outage does not count
 		patience = awayMax
@@ -235,7 +256,7 @@ func (f failure) isOver(patience, pause time.Duration) bool {
 		return true
 	}
 	// The job has waited in vain for another object, and has moved on. What it gains there must not renew this wait.
-	if OfOneObject(f.Error) && !f.Demanded && f.ledger.movedOn.since(latest(f.began, f.excused).Add(awayMax)) {
+	if f.seemsBad() && !f.Demanded && f.ledger.movedOn.since(latest(f.began, f.excused).Add(awayMax)) {
 		return true
 	}
 	return time.Since(since)+pause > min(patience, awayMax)+pauseMax
@@ -245,7 +266,7 @@ func (f failure) isOver(patience, pause time.Duration) bool {
 // because they also come while the storage is dead.
 func (f failure) lastGain() time.Time {
 	moved := f.ledger.moved.orLater(f.began)
-	if f.inJob && f.lane == blobLane && OfOneObject(f.Error) {
+	if f.inJob && f.lane == blobLane && f.seemsBad() {
 		return moved
 	}
 	return f.ledger.served.orLater(moved)
@@ -258,7 +279,9 @@ func (f failure) idleSince() time.Time {
 	if !f.Demanded {
 		since = latest(since, f.obeyedUntil)
 	}
-	if !OfOneObject(f.Error) { // this failure would end the job, so the time of bad objects does not count
+	if OfOneObject(f.Error) { // before, the request may only have met a limit
+		since = latest(since, f.ofObject[f.Status].first)
+	} else { // this failure would end the job, so the time of bad objects does not count
 		since = latest(since, f.ledger.lastReached(f.From))
 	}
 
@@ -350,7 +373,12 @@ func (e *Error) wastesSlot() bool {
 func (e *Error) hasHung() bool { return timedOut(e) && time.Since(e.sent) >= BlobMax }
 
 // isSlow reports whether a failed attempt has taken so long that further ones would delay the job.
-func (e *Error) isSlow() bool { return time.Since(e.sent) > dialMax }
+func (e *Error) isSlow() bool {
+	if e.overload { // the response may have waited in the queue of a thin line
+		return time.Since(e.sent) >= pauseLong
+	}
+	return time.Since(e.sent) > dialMax
+}
 
 // verdict decides about images that have failed in a row, each for another object of a kind that is down. The rest of
 // their list would only spend the quota of manifests. Other lists of the job get a chance while there is time.

@@ -44,6 +44,7 @@ func subjectOf(r *http.Request) subject {
 type ledger struct {
 	served  moment // a request has succeeded for the first time
 	moved   moment // further bytes of a blob have moved
+	limited moment // a request has succeeded after a 429 or a 503
 	movedOn moment // an object was given up after awayMax without a gain
 
 	mu        sync.Mutex // guards the rest
@@ -158,7 +159,7 @@ func (l *ledger) recordFailure(e *Error) {
 		k.hung = true
 		l.lost.Add(e.subject.object, new(*e))
 		k.add(e, e.sent)
-	case e.wastesSlot(): // many such objects take turns, so none would be given up in time
+	case e.wastesSlot() && !l.moved.since(e.sent): // many such objects take turns, so none would be given up in time
 		k.add(e, e.sent)
 	}
 }

@@ -47,7 +47,7 @@ func (t *repeatingTransport) send(r *http.Request) (answer *http.Response, err e
 		}
 	}
 	t.traffic.watchUpload(r)
-	answer, err = t.over.RoundTrip(r)
+	answer, err = t.sendOnce(r)
 	if err == nil && !isOfLineOrLimit(answer) {
 		t.traffic.recordResponse(r, answer.StatusCode)
 		return answer, nil
@@ -73,6 +73,19 @@ func (t *repeatingTransport) send(r *http.Request) (answer *http.Response, err e
 		t.traffic.slots.overloaded(r, e)
 	}
 	return nil, e
+}
+
+// sendOnce applies [limitConnections].
+func (t *repeatingTransport) sendOnce(r *http.Request) (*http.Response, error) {
+	ctx, cancel := context.WithCancelCause(r.Context())
+	answer, err := t.over.RoundTrip(r.WithContext(limitConnections(ctx, cancel)))
+	if err != nil {
+		cancel(nil)
+		return nil, err
+	}
+
+	answer.Body = &cancelingBody{from: answer.Body, body: answer.Body, cancel: cancel}
+	return answer, nil
 }
 
 // isOfLineOrLimit reports whether a response is a temporary failure of the way to a Skerry. Its own 5xx are JSON, and

@@ -1,10 +1,10 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"strings"
 	"time"
 
@@ -71,10 +71,20 @@ func (r *Retry) Transfer(ctx context.Context, attempt func() (gained int64, err 
 	for {
 		gained, err := attempt()
 		if err == nil {
+			r.recordSuccess(ctx)
 			return nil
 		}
 		if !r.Resume(ctx, gained, err) {
 			return err
+		}
+	}
+}
+
+// recordSuccess notes that a job is under a rate limit.
+func (r *Retry) recordSuccess(ctx context.Context) {
+	for _, s := range r.bySource {
+		if l := jobLedger(ctx); l != nil && s.rejections > 0 {
+			l.limited.set()
 		}
 	}
 }
@@ -170,7 +180,7 @@ func (r *Retry) record(e *Error) *series {
 
 	s := r.bySource[e.From]
 	if s == nil {
-		s = &series{began: latest(r.began, e.sent), failed: time.Now()}
+		s = &series{began: latest(r.began, e.sent), failed: time.Now(), ofObject: map[int]symptom{}}
 		r.bySource[e.From] = s
 	}
 	s.add(e, r.woke)
@@ -193,14 +203,19 @@ func (r *Retry) sleep(ctx context.Context, why error, pause time.Duration) bool 
 type series struct {
 	began, failed  time.Time // the start and the end of the first failed attempt
 	attempts       int
-	rejections     int           // how many of the last attempts have got 429 or 503
-	damages        int           // how many attempts have got 500
-	previous, last time.Time     // the last two failures
-	demands        int           // how many pauses the source has demanded
-	obeyedUntil    time.Time     // the end of the last of them
-	excused        time.Time     // when the source was last full
-	queued         time.Duration // how long the last attempt has waited for its slot
-	blamed         time.Duration // see [failure.blamesObject]
+	rejections     int             // how many of the last attempts have got 429 or 503
+	ofObject       map[int]symptom // the failures that concern only the object, by their status
+	previous, last time.Time       // the last two failures
+	demands        int             // how many pauses the source has demanded
+	obeyedUntil    time.Time       // the end of the last of them
+	excused        time.Time       // when the source was last full
+	queued         time.Duration   // how long the last attempt has waited for its slot
+	blamed         time.Duration   // see [failure.blamesObject]
+}
+
+type symptom struct {
+	first time.Time
+	count int
 }
 
 // add counts the failure of an attempt that was ready at a time.
@@ -214,8 +229,10 @@ func (s *series) add(e *Error, ready time.Time) {
 	} else {
 		s.rejections = 0
 	}
-	if e.Status == http.StatusInternalServerError {
-		s.damages++
+
+	if OfOneObject(e) {
+		was := s.ofObject[e.Status]
+		s.ofObject[e.Status] = symptom{first: cmp.Or(was.first, e.sent), count: was.count + 1}
 	}
 }
 

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
@@ -170,6 +171,9 @@ func (p *slotPool) overloaded(r *http.Request, e *Error) {
 	}
 	// The lane pauses a little longer than the request, so that the request keeps its rank.
 	pause := max(e.RetryAfter, pauseMin) + 10*time.Millisecond
+	if !e.Demanded { // otherwise the lanes would resume in step, and the same one would always pass the limit
+		pause += rand.N(pauseMin)
+	}
 	if until := time.Now().Add(pause); until.After(l.pausedUntil) {
 		l.pausedUntil = until
 		time.AfterFunc(pause, p.resume)

@@ -157,23 +157,23 @@ func (a *blobAttempt) abandon() {
 	}
 }
 
-// A blobBody is a body whose first byte has arrived.
-type blobBody struct {
-	from   *bufio.Reader
+// A cancelingBody is a body whose Close ends the context of its request.
+type cancelingBody struct {
+	from   io.Reader
 	err    error // of the first byte
 	body   io.Closer
 	cancel context.CancelCauseFunc
 }
 
 // awaitBody returns when the first byte of body has arrived, or when body has ended.
-func awaitBody(body io.ReadCloser, cancel context.CancelCauseFunc) *blobBody {
-	b := &blobBody{from: bufio.NewReaderSize(body, 1), body: body, cancel: cancel} // larger reads bypass the buffer
-	_, b.err = b.from.Peek(1)
-	return b
+func awaitBody(body io.ReadCloser, cancel context.CancelCauseFunc) *cancelingBody {
+	from := bufio.NewReaderSize(body, 1) // larger reads bypass the buffer
+	_, err := from.Peek(1)
+	return &cancelingBody{from: from, err: err, body: body, cancel: cancel}
 }
 
 // Read implements [io.Reader].
-func (b *blobBody) Read(p []byte) (int, error) {
+func (b *cancelingBody) Read(p []byte) (int, error) {
 	if b.err != nil {
 		return 0, b.err
 	}
@@ -181,7 +181,7 @@ func (b *blobBody) Read(p []byte) (int, error) {
 }
 
 // Close implements [io.Closer].
-func (b *blobBody) Close() error {
+func (b *cancelingBody) Close() error {
 	defer b.cancel(nil)
 	return b.body.Close()
 }

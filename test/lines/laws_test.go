@@ -177,7 +177,7 @@ func (t *trial) sparesOthers() error {
 	}
 
 	delay := 4 * time.Minute
-	if t.damage == "row" && t.limit != "none" { // a limit lets the bad images wait one after the other
+	if t.damage == "row" && (t.limit != "none" || t.list == "long") { // the bad images wait one after the other
 		delay *= time.Duration(t.lacking)
 	}
 	if most := t.usualTime() + delay + t.excusedTime(); t.took > most {

@@ -136,8 +136,11 @@ func (m mix) excusedTime() (d time.Duration) {
 
 	fewSlots := m.limit != "none" || m.line == "outages"
 	manyObjects := m.damage == "row" || m.damage == "storage"
-	if m.failsSlowly() && fewSlots && manyObjects {
-		d += 30 * time.Minute // three attempts at ten objects, one after the other
+	switch { // three attempts at ten objects, one after the other
+	case fewSlots && manyObjects && m.failsSlowly():
+		d += 30 * time.Minute
+	case m.limit != "none" && m.damage == "row":
+		d += 2 * time.Minute
 	}
 	return d
 }
