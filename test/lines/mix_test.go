@@ -124,23 +124,24 @@ func (m mix) usualTime() time.Duration {
 
 // excusedTime returns what the exceptions of the laws add to each of their limits.
 func (m mix) excusedTime() (d time.Duration) {
+	switch {
+	case m.damage == "storage" && (m.limit == "429" || m.limit == "503"):
+		d = 6 * time.Minute // for the manifests of 32 images
+	case m.damage == "row" && m.limit != "none":
+		d = 2 * time.Minute // for the attempts at ten objects
+	}
+
+	if m.line == "outages" { // the line is up for a third of the time, and an outage shows only after a silence
+		d = 3*d + faults["outages"].down + 45*time.Second
+	}
 	if m.symptom == "silent" {
 		d += 10 * time.Minute // for the first byte of a blob
-	}
-	if m.line == "outages" {
-		d += faults["outages"].down + 45*time.Second // an outage shows only after a silence
-	}
-	if m.damage == "storage" && (m.limit == "429" || m.limit == "503") {
-		d += 6 * time.Minute // for the manifests of 32 images
 	}
 
 	fewSlots := m.limit != "none" || m.line == "outages"
 	manyObjects := m.damage == "row" || m.damage == "storage"
-	switch { // three attempts at ten objects, one after the other
-	case fewSlots && manyObjects && m.failsSlowly():
-		d += 30 * time.Minute
-	case m.limit != "none" && m.damage == "row":
-		d += 2 * time.Minute
+	if fewSlots && manyObjects && m.failsSlowly() {
+		d += 30 * time.Minute // three attempts at ten objects, one after the other
 	}
 	return d
 }
