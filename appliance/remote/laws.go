@@ -223,10 +223,10 @@ func (f failure) mayBeLimit() bool {
 	return f.inJob || f.overload || f.general
 }
 
-// seemsBad reports whether the failures are those of the object, and more than bad luck under a rate limit.
+// seemsBad reports whether the failures are those of the object, and more than bad luck with a limit or a line.
 func (f failure) seemsBad() bool {
 	unlucky := mayBeRateLimit(f.Error) && f.rejections < rejectionsMin
-	return OfOneObject(f.Error) && !unlucky
+	return f.ofObject[f.Status].count >= attemptsMin && OfOneObject(f.Error) && !unlucky
 }
 
 func (f failure) isDamage() bool {
@@ -256,7 +256,8 @@ func (f failure) isOver(patience, pause time.Duration) bool {
 		return true
 	}
 	// The job has waited in vain for another object, and has moved on. What it gains there must not renew this wait.
-	if f.seemsBad() && !f.Demanded && f.ledger.movedOn.since(latest(f.began, f.excused).Add(awayMax)) {
+	failingSince := latest(f.ofObject[f.Status].first, f.excused)
+	if f.seemsBad() && !f.Demanded && f.ledger.movedOn.since(failingSince.Add(awayMax)) {
 		return true
 	}
 	return time.Since(since)+pause > min(patience, awayMax)+pauseMax

@@ -44,7 +44,7 @@ func subjectOf(r *http.Request) subject {
 type ledger struct {
 	served  moment // a request has succeeded for the first time
 	moved   moment // further bytes of a blob have moved
-	limited moment // a request has succeeded after a 429 or a 503
+	limited moment // a request has succeeded after a 503
 	movedOn moment // an object was given up after awayMax without a gain
 
 	mu        sync.Mutex // guards the rest

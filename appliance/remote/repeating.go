@@ -27,14 +27,15 @@ func (t *repeatingTransport) RoundTrip(r *http.Request) (answer *http.Response, 
 		answer, err = t.send(r.Clone(ctx)) //nolint:bodyclose // the caller closes it
 		return err
 	}
-	withSlot := func() error { return t.traffic.slots.use(r.Context(), &slot{job: &t.job, lane: blobLane}, attempt) }
+	ctx := r.Context()
+	withSlot := func() error { return t.traffic.slots.use(ctx, &slot{job: &t.job, lane: blobLane}, attempt) }
 	if !repeatable {
 		err = withSlot()
 		return answer, err
 	}
 
 	retry := Retry{Command: true, Waits: t.job.Waits}
-	if err = retry.Do(r.Context(), withSlot); Temporary(err) {
+	if err = retry.Do(ctx, withSlot); Temporary(err) {
 		return nil, Lasting{err} // the caller must not wait once more
 	}
 	return answer, err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"strings"
 	"time"
 
@@ -80,10 +81,10 @@ func (r *Retry) Transfer(ctx context.Context, attempt func() (gained int64, err 
 	}
 }
 
-// recordSuccess notes that a job is under a rate limit.
+// recordSuccess notes that a job is under a limit that responds with 503.
 func (r *Retry) recordSuccess(ctx context.Context) {
 	for _, s := range r.bySource {
-		if l := jobLedger(ctx); l != nil && s.rejections > 0 {
+		if l := jobLedger(ctx); l != nil && s.ofObject[http.StatusServiceUnavailable].count > 0 {
 			l.limited.set()
 		}
 	}

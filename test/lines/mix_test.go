@@ -124,10 +124,11 @@ func (m mix) usualTime() time.Duration {
 
 // excusedTime returns what the exceptions of the laws add to each of their limits.
 func (m mix) excusedTime() (d time.Duration) {
+	manyObjects := m.damage == "row" || m.damage == "storage"
 	switch {
 	case m.damage == "storage" && (m.limit == "429" || m.limit == "503"):
 		d = 6 * time.Minute // for the manifests of 32 images
-	case m.damage == "row" && m.limit != "none":
+	case manyObjects && m.limit != "none":
 		d = 2 * time.Minute // for the attempts at ten objects
 	}
 
@@ -139,7 +140,6 @@ func (m mix) excusedTime() (d time.Duration) {
 	}
 
 	fewSlots := m.limit != "none" || m.line == "outages"
-	manyObjects := m.damage == "row" || m.damage == "storage"
 	if fewSlots && manyObjects && m.failsSlowly() {
 		d += 30 * time.Minute // three attempts at ten objects, one after the other
 	}
