@@ -142,6 +142,11 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 			return err
 		}
 	}
+	return r.sendFile(w, req, b)
+}
+
+// sendFile opens a blob, and sends all of it or the requested ranges.
+func (r repository) sendFile(w http.ResponseWriter, req *http.Request, b meta.Blob) error {
 	f, begun, err := r.openWithEarlyHeaders(w, req, b)
 	if err != nil && begun {
 		r.log.WarnContext(req.Context(), "blob cut short", "repo", r.name, "digest", b.Digest, "err", err)

@@ -36,8 +36,8 @@ func (l *Locks[K]) LockOrWait(ctx context.Context, key K) (unlock func(), locked
 	return nil, false
 }
 
-// A Mutex is a lock that may be held during a request. A wait for a [sync.Mutex] would stop the fake time of a test. The
-// zero value is unlocked.
+// A Mutex is a lock that may be held during a request. A wait for a [sync.Mutex] would stop the fake time of a test.
+// The zero value is unlocked.
 type Mutex struct {
 	once sync.Once
 	held chan struct{}

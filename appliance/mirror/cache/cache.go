@@ -47,7 +47,7 @@ type Cache struct {
 
 	fallbacks      fallbacks
 	misses         misses
-	delivered      lru.Cache[repoBlob, struct{}]            // blobs that clients have got, and that were not stored by then
+	delivered      lru.Cache[repoBlob, struct{}]            // blobs that clients have got before they were stored
 	unstored       *manifestQueue                           // these blobs, until their pulls are recorded
 	clusterOutages atomic.Pointer[map[string]remote.Outage] // a recent result of [Cache.outages]; nil at first
 }

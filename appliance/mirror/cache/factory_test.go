@@ -25,7 +25,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/clock"
-	settings "skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/registry"
@@ -257,8 +257,8 @@ func (f *factory) pullTwice(m *machine) int {
 }
 
 func (f *factory) prune(revisions int) {
-	live := new(settings.Live)
-	live.Set(settings.Config{})
+	live := new(config.Live)
+	live.Set(config.Config{})
 	stored := objects.New(objects.Config{
 		Meta: f.meta, Live: live, Kubernetes: struct{ objects.Kubernetes }{}, Now: time.Now,
 	})

@@ -32,11 +32,10 @@ func (f *factory) releasePulled() ocitest.Image {
 	return i
 }
 
-func (f *factory) releaseChecked() ocitest.Image {
+func (f *factory) releaseChecked() {
 	f.t.Helper()
-	i := f.release(f.buildIndex())
+	f.release(f.buildIndex())
 	f.want(len(f.releases), f.check())
-	return i
 }
 
 // afterUpdateCheck runs a test in which version 1 is pulled, and version 2 is only checked.

@@ -55,7 +55,7 @@ type world struct {
 	stop    func()
 	far     fakeRegistry
 	line    http.RoundTripper // leads to far
-	objects config
+	objects fakeObjects
 	nodes   nodes
 	disk    disk
 	kube    kubernetes
@@ -289,8 +289,8 @@ func (g *fakeRegistry) serve(w http.ResponseWriter, r *http.Request, content []b
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
 }
 
-// config implements [cache.Objects].
-type config struct {
+// fakeObjects implements [cache.Objects].
+type fakeObjects struct {
 	now        atomic.Pointer[objects.Effective]
 	pullSecret atomic.Pointer[secretResult] // nil if there is none
 }
@@ -300,23 +300,23 @@ type secretResult struct {
 	err  error
 }
 
-func (c *config) Secret(string) (map[string][]byte, error) {
+func (c *fakeObjects) Secret(string) (map[string][]byte, error) {
 	if s := c.pullSecret.Load(); s != nil {
 		return map[string][]byte{".dockerconfigjson": []byte(s.text)}, s.err
 	}
 	return nil, meta.ErrNotFound
 }
 
-func (c *config) set(up resource.Upstream) {
+func (c *fakeObjects) set(up resource.Upstream) {
 	up.Name, up.Registry = "up", "up.test"
 	c.now.Store(&objects.Effective{Upstreams: objects.Upstreams{}.With(up.Name, up)})
 }
 
-func (c *config) Effective() *objects.Effective  { return c.now.Load() }
-func (*config) ZoneLink(string) *resource.Link   { return nil }
-func (*config) Sources() resource.Sources        { return resource.Sources{} }
-func (*config) Ours(host string) bool            { return host == "own.test" }
-func (*config) ForeignCA(string) ([]byte, error) { return nil, nil }
+func (c *fakeObjects) Effective() *objects.Effective  { return c.now.Load() }
+func (*fakeObjects) ZoneLink(string) *resource.Link   { return nil }
+func (*fakeObjects) Sources() resource.Sources        { return resource.Sources{} }
+func (*fakeObjects) Ours(host string) bool            { return host == "own.test" }
+func (*fakeObjects) ForeignCA(string) ([]byte, error) { return nil, nil }
 
 // nodes implements [cache.Nodes], [cache.Leadership] and [cache.Zones], for the first node, which leads.
 type nodes struct {
