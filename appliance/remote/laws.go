@@ -286,6 +286,12 @@ func (f failure) idleSince() time.Time {
 		since = latest(since, f.ledger.lastReached(f.From))
 	}
 
+	// Short outages do not add up if the host has responded between them, even if only with a redirect or a 429.
+	if notConnected(f.Err) && time.Since(gained) < busyMax {
+		host, _ := f.ledger.stateOf(f.subject)
+		since = latest(since, host.served)
+	}
+
 	// A 429 blames no object, so other clients may have used up the rate.
 	if Throttled(f.Error) && !f.dispensable && time.Since(gained) < busyMax {
 		ofAll, _ := f.traffic.ledger.stateOf(f.subject)
