@@ -109,7 +109,8 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 		g.traffic.recordResponse(r, answer.StatusCode)
 		return answer, nil
 	}
-	g.traffic.ledgerOf(r.Context()).recordWorking(r.URL.Host) // it takes connections
+	// The host takes connections.
+	g.traffic.ledgerOf(r.Context()).recordWorking(r.URL.Host) //nolint:contextcheck // the context of the request
 	why := reasonIn(answer.Body, g.secrets())
 	_ = answer.Body.Close()
 	e := &Error{From: r.URL.Host, Status: answer.StatusCode, RetryAfter: retryAfter(answer.Header), Err: why, sent: sent}
