@@ -3,6 +3,7 @@ package test_test
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -43,5 +44,15 @@ func TestTheLongTestsExistAndLeaveTheInvariantsCovered(t *testing.T) {
 		if strings.Contains(string(invariants), "`"+name+"`") {
 			t.Errorf("%s guards an invariant, so make test must run it", name)
 		}
+	}
+}
+
+// Only one share runs make all-rounds, so a misplaced call would otherwise be found several commits later.
+func TestAllRoundsFindsEachSampledTest(t *testing.T) {
+	find := exec.CommandContext(t.Context(), "find", "appliance", "blobstore", "kube", "meta", "raft", "tls", "test",
+		"-name", "*_test.go", "-exec", "test/rounds/tests", "{}", "+")
+	find.Dir, find.Stderr = "..", t.Output()
+	if err := find.Run(); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -1,6 +1,7 @@
 package cache_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -18,7 +19,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed of TestOutageModel")
-	seeds     = flag.Uint64("seeds", rounds.Of[uint64](12, 100), "the number of seeds of TestOutageModel")
+	seeds     = flag.Uint64("seeds", 0, "the number of seeds of TestOutageModel, or 0 for its usual number")
 )
 
 // These are the laws of I20.
@@ -62,7 +63,8 @@ type outageModel struct {
 }
 
 func TestOutageModel(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	count := cmp.Or(*seeds, rounds.Of[uint64](12, 100))
+	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			spec := resource.Upstream{FreshFor: []time.Duration{0, time.Second, 2 * time.Minute}[random.IntN(3)]}
