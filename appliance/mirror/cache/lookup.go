@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -65,8 +64,7 @@ func newLookupCache() *lookupCache {
 
 // Pulled implements [registry.Origins].
 func (c *Cache) Pulled(repo meta.RepoName, d digest.Digest) {
-	name, _, _ := strings.Cut(string(repo), "/")
-	if _, is := c.Objects.Effective().Upstreams.Get(name); is {
+	if c.belowUpstream(repo) {
 		c.Evictor.pulls.note(d, c.Now())
 		c.noteSharedTop(repo, d)
 	}
@@ -74,11 +72,20 @@ func (c *Cache) Pulled(repo meta.RepoName, d digest.Digest) {
 
 // Refresh implements [registry.Origins].
 func (c *Cache) Refresh(r *http.Request, repo meta.RepoName, tag meta.Tag) (age time.Duration, err error) {
-	of, is := c.cached(repo)
-	if !is || c.onlyIfCached(r) {
+	if !c.belowUpstream(repo) || c.onlyIfCached(r) {
 		return 0, nil
 	}
-	if subject := tag.AttachedTo(); subject != "" && c.holds(repo, subject) {
+
+	subject := tag.AttachedTo()
+	if last, _ := c.lookups.last.Get(tagKey(repo, tag)); subject == "" && c.isFresh(last) {
+		return last.age(), last.err // most pulls end here, before the costly parsing of the upstream's name
+	}
+
+	of, is := c.cached(repo)
+	if !is {
+		return 0, nil
+	}
+	if subject != "" && c.holds(repo, subject) {
 		if _, err := c.Meta.ResolveTag(repo, tag); meta.Absent(err) {
 			return c.refreshAttachment(r.Context(), of, tag)
 		}

@@ -2,7 +2,6 @@ package cache
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -21,8 +20,7 @@ const sharedTopFor = time.Minute
 
 // Requested implements [registry.Origins].
 func (c *Cache) Requested(repo meta.RepoName, d digest.Digest) {
-	name, _, _ := strings.Cut(string(repo), "/")
-	if _, is := c.Objects.Effective().Upstreams.Get(name); is && !c.reviewed.Contains(repoManifest{repo, d}) {
+	if c.belowUpstream(repo) && !c.reviewed.Contains(repoManifest{repo, d}) {
 		c.requested.add(repoManifest{repo, d})
 	}
 }

@@ -40,6 +40,13 @@ func (c *Cache) cached(repo meta.RepoName) (cachedRepo, bool) {
 	return cachedRepo{of, meta.Origin{Name: at, Via: repo}}, err == nil
 }
 
+// belowUpstream reports whether the first element of repo names an upstream. It is much faster than [Cache.cached].
+func (c *Cache) belowUpstream(repo meta.RepoName) bool {
+	name, _, _ := strings.Cut(string(repo), "/")
+	_, is := c.Objects.Effective().Upstreams.Get(name)
+	return is
+}
+
 // UpstreamOf returns the repository of another registry that repo is a cache of. cached is false if repo is no cache.
 func (c *Cache) UpstreamOf(repo meta.RepoName) (name string, cached bool) {
 	of, is := c.cached(repo)
