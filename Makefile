@@ -69,6 +69,9 @@ fmt: ## rewrite the files as lint wants them formatted
 licenses: ## regenerate the text of skerry licenses, after a change of the modules or the console's assets
 	$(TEST) -run UpToDate ./appliance/build/licenses -update
 
+chart: ## copy the manifests of packaging/kubernetes into the chart, after a change of them
+	packaging/tools/chart-files packaging/helm
+
 clean: ## remove bin and dist; the data of make run stays
 	rm -rf bin dist
 

@@ -8,8 +8,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
-	"strings"
 )
 
 // imageArchive writes the OCI layout of the image as one file, which podman load and skopeo read.
@@ -18,33 +16,24 @@ func (j buildJob) imageArchive() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(j.archive(f, filepath.Join(j.out, "image"), "", nil), f.Close())
+	return errors.Join(j.archive(f, filepath.Join(j.out, "image"), ""), f.Close())
 }
 
 // chart writes the Helm chart with the files that helm package would take. That command records the current time.
 func (j buildJob) chart() error {
-	dir := j.source("packaging/helm")
-	ignore, err := os.ReadFile(filepath.Join(dir, ".helmignore"))
-	if err != nil {
-		return err
-	}
 	f, err := os.Create(j.artifact("chart.tgz"))
 	if err != nil {
 		return err
 	}
 	w := gzip.NewWriter(f)
-	return errors.Join(j.archive(w, dir, "skerry", strings.Split(string(ignore), "\n")), w.Close(), f.Close())
+	return errors.Join(j.archive(w, j.source("packaging/helm"), "skerry"), w.Close(), f.Close())
 }
 
-// archive writes a tar archive with the files below dir, under the name top. It follows links, and leaves out the paths
-// in without.
-func (j buildJob) archive(to io.Writer, dir, top string, without []string) error {
+// archive writes a tar archive with the files below dir, under the name top.
+func (j buildJob) archive(to io.Writer, dir, top string) error {
 	w := tar.NewWriter(to)
 	for todo := []string{"."}; len(todo) > 0; todo = todo[1:] {
 		name := todo[0]
-		if slices.Contains(without, name) {
-			continue
-		}
 		if entries, err := os.ReadDir(filepath.Join(dir, name)); err == nil {
 			for _, e := range entries {
 				todo = append(todo, path.Join(name, e.Name()))

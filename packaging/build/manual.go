@@ -2,7 +2,6 @@ package main
 
 import (
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -13,6 +12,11 @@ import (
 // same places below /usr/share/doc/skerry as the repository, so that the links work in both.
 func (j buildJob) manual(doc func(from, to string) *files.Content) (all files.Contents, err error) {
 	const home = "/usr/share/doc/skerry/"
+
+	// The chart's copies are links in a package. Earlier packages have these links, and neither rpm nor dpkg replaces a
+	// link with a directory.
+	links := map[string]string{"packaging/helm/base": "../kubernetes", "packaging/helm/crds": "../kubernetes/crds"}
+
 	for _, part := range []string{
 		"README.md", "SECURITY.md", "appliance/doc",
 		"appliance/airgap/bundle/FORMAT.md", "appliance/storage/backup/FORMAT.md", "blobstore/FORMAT.md", "meta/FORMAT.md",
@@ -21,7 +25,7 @@ func (j buildJob) manual(doc func(from, to string) *files.Content) (all files.Co
 		"packaging/prometheus", "packaging/proxies",
 	} {
 		err := filepath.WalkDir(j.source(part), func(path string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() || strings.HasPrefix(d.Name(), ".") || filepath.Ext(path) == ".go" {
+			if err != nil || strings.HasPrefix(d.Name(), ".") || filepath.Ext(path) == ".go" {
 				return err
 			}
 			name, err := filepath.Rel(j.root, path)
@@ -29,13 +33,14 @@ func (j buildJob) manual(doc func(from, to string) *files.Content) (all files.Co
 				return err
 			}
 			c := doc(path, home+name)
-			if d.Type() == fs.ModeSymlink {
-				c.Type = files.TypeSymlink
-				if c.Source, err = os.Readlink(path); err != nil {
-					return err
-				}
+			if target, ok := links[name]; ok {
+				c.Type, c.Source = files.TypeSymlink, target
+				all = append(all, c)
+				return fs.SkipDir
 			}
-			all = append(all, c)
+			if !d.IsDir() {
+				all = append(all, c)
+			}
 			return nil
 		})
 		if err != nil {

@@ -5,6 +5,10 @@ apiVersion: v1
 kind: Namespace
 metadata:
   name: skerry
+  # Deleting the namespace deletes the volume claims, so Argo CD and Flux must keep it.
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   labels:
     pod-security.kubernetes.io/enforce: restricted
 ---

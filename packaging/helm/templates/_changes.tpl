@@ -77,7 +77,7 @@ After helm upgrade --reuse-values, a value that the earlier chart did not have i
 {{- $rules := .values.egress | default (list dict) -}}
 {{- $allowsAll := has dict $rules -}}
 {{- if and (eq .object.metadata.name "skerry") (not $allowsAll) -}}
-{{- $needed := (fromYaml (.files.Get "base/egress/policy.yaml")).spec.egress -}}
+{{- $needed := (fromYaml (include "skerry.file" (list .files "base/egress/policy.yaml"))).spec.egress -}}
 {{- $_ := set .object.spec "egress" (concat $needed $rules) -}}
 {{- end -}}
 {{- end -}}

@@ -6,13 +6,15 @@
 {{- $without := list -}}
 {{- if or $hasStreams (not .Values.roles) }}{{ $without = append $without "roles.yaml" }}{{ end -}}
 {{- if or $hasStreams (not .Values.triggers) }}{{ $without = append $without "triggers.yaml" }}{{ end -}}
-{{- $files := (fromYaml (.Files.Get "base/kustomization.yaml")).resources -}}
+{{- $files := (fromYaml (include "skerry.file" (list .Files "base/kustomization.yaml"))).resources -}}
 {{- $machines := .Values.machines | default dict -}}
 {{- if $machines.enabled }}{{ $files = concat $files (list "machines/access.yaml" "machines/daemonset.yaml") }}{{ end -}}
 {{- range $file := $files -}}
-{{- if not (or (hasPrefix "crds/" $file) (has $file $without)) -}}
+{{- if hasPrefix "crds/" $file -}}
+{{- $_ := include "skerry.file" (list $.Files $file) -}}
+{{- else if not (has $file $without) -}}
 {{- /* What is the whole cluster's has a name for each namespace. */ -}}
-{{- $text := $.Files.Get (print "base/" $file) | replace "namespace: skerry" (print "namespace: " $here) -}}
+{{- $text := include "skerry.file" (list $.Files (print "base/" $file)) | replace "namespace: skerry" (print "namespace: " $here) -}}
 {{- $text = $text | replace "name: skerry:" (print "name: " $here ":") | replace "[\"skerry:" (print "[\"" $here ":") -}}
 {{- $text = $text | replace "holds.skerry.skerry.dev" (print "holds." $here ".skerry.dev") -}}
 {{- if hasPrefix "machines/" $file -}}
