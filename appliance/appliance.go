@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"skerry.dev/skerry/appliance/access"
 	"skerry.dev/skerry/appliance/access/imagepolicy"
 	"skerry.dev/skerry/appliance/airgap/components"
@@ -378,66 +376,6 @@ func (a *Appliance) MetricsAddr() net.Addr {
 		return nil
 	}
 	return a.metricsListener.Addr()
-}
-
-// Run serves requests until ctx ends, and then completes the running requests. If the blobs move to another storage,
-// or the metadata needs a repair, Run also completes them, and returns [ErrReopen].
-// Then the caller must call [Appliance.Reopen].
-//
-// Run owns every goroutine of the appliance. All of them have ended when it returns.
-func (a *Appliance) Run(ctx context.Context) error {
-	a.storage.ExpectCheck()
-	asked := ctx.Done() // a node that leaves its cluster goes on after this until it has left
-	ctx, end := context.WithCancel(cluster.Automatic(context.WithoutCancel(ctx)))
-	defer end()
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error {
-		defer end()
-		a.members.LeaveOnScaleDown(ctx, asked)
-		return nil
-	})
-	// The running requests need these parts until they are done, also after ctx has ended. In the meantime, other nodes
-	// still read blobs from this node, and forward requests for its uploads.
-	serving, served := context.WithCancel(context.WithoutCancel(ctx))
-	g.Go(func() error {
-		defer served()
-		a.directory.AwaitStart(ctx)
-		return a.serve(ctx)
-	})
-	g.Go(func() error { return a.servePeers(serving) })
-	g.Go(func() error { return a.storage.Copies.Run(serving) })
-	g.Go(func() error { return a.storage.MarkBucket(serving) })
-	g.Go(func() error { return a.cache.Run(ctx) })
-	g.Go(func() error { return a.sender.Run(ctx) })
-	g.Go(func() error { return a.meta.Run(serving) })
-	g.Go(func() error { return a.cluster.Run(ctx) })
-	g.Go(func() error { return a.members.LeadLoop(ctx) })
-	g.Go(func() error { return a.gc.Run(ctx) })
-	g.Go(func() error { return a.backups.Run(ctx) })
-	g.Go(func() error { return a.access.Run(ctx) })
-	g.Go(func() error { return a.cluster.WhileLeading(ctx, a.keys.Lead) })
-	g.Go(func() error { return a.objects.Run(ctx) })
-	g.Go(func() error { return a.directory.Run(ctx) })
-	if !a.cfg.Isolated {
-		g.Go(func() error { return a.joinFile.Run(cluster.Requested(ctx)) })
-		g.Go(func() error { return a.importer.Run(ctx) })
-		g.Go(func() error { return a.sites.Run(ctx) })
-		g.Go(func() error { return a.webhooks.Run(ctx) })
-	}
-	g.Go(func() error { return a.storage.Run(ctx) })
-	if a.tls != nil {
-		g.Go(func() error { return a.tls.Run(ctx) })
-	}
-	g.Go(func() error { return a.kubernetes.Run(ctx) })
-	g.Go(func() error { return a.jobs.Run(cluster.Requested(ctx)) })
-	g.Go(func() error { return a.scans.Run(ctx) })
-	g.Go(func() error { return a.reporter.Run(ctx) })
-	g.Go(func() error { return a.kubeAPI.Run(ctx) })
-	err := g.Wait()
-	if a.cause == nil {
-		return datadir.NamedError(err)
-	}
-	return ErrReopen // whichever part has met the corruption first
 }
 
 // Close closes all parts in reverse order. It may be called after a failed Open, and after Run has returned.

@@ -70,7 +70,7 @@ func (a *Appliance) publicHandler() http.Handler {
 			control.ServeHTTP(w, r)
 		case kubeapi.Owns(r):
 			kubernetes.ServeHTTP(w, r)
-		case path == "/metrics", path == "/extensions/v2/metrics": // OpenShift scrapes the second one
+		case server.IsMetricsPath(path):
 			scrape.ServeHTTP(w, r)
 		case path == "/ca.crt" && a.CA() != nil:
 			w.Header().Set("Content-Type", "application/x-pem-file")

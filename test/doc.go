@@ -36,6 +36,7 @@
 //	clock/        gives a process a wrong clock
 //	line/         a connection that tests can cut, corrupt and measure
 //	peers/        an OIDC issuer, an LDAP directory and their CA
+//	fakes3/       an object store in memory
 //	refused/      an address that refuses connections
 //	rounds/       a sample of the rounds for make test, and all for make test-all
 //	skerry/       starts bin/skerry for a test, and stops, kills and restarts it

@@ -129,6 +129,7 @@ var ladder = map[string][]string{
 	"test/crash/point":     {},
 	"test/crash/powerloss": {"test/crash/ledger", "test/skerry"},
 	"test/directories":     {"test/skerry"},
+	"test/fakes3":          {},
 	"test/identities":      {"test/kubelet/machine", "test/skerry"},
 	"test/kube":            {"test/kube/plane", "test/skerry"},
 	"test/kube/plane":      {"test/await"},

@@ -93,7 +93,7 @@ type Cluster struct {
 	verdict       atomic.Pointer[addressCheck] // on the address of this node; never nil
 	splitCheck    atomic.Pointer[splitCheck]   // with other registries among the peers; never nil
 	unused        unusedMark                   // whether this node may give up its registry
-	awaited       atomic.Pointer[string]       // what giveUpLoop waits for; nil or "" if nothing
+	peerWait      atomic.Pointer[peerWait]     // nil unless this node is undecided
 	pollNow       chan struct{}                // gets a value if the next poll should not wait
 
 	refusedRead atomic.Pointer[time.Time] // see RefusesReads

@@ -22,13 +22,14 @@ var (
 )
 
 // Fenced returns why this node must serve only its local socket, or nil. A fenced node knows that its cluster continues
-// without it, so its metadata may allow access that was revoked (ADR 133). Fenced reads only memory.
+// without it, so its metadata may allow access that was revoked (ADR 133). An undecided node is also fenced.
+// Fenced reads only memory.
 func (c *Cluster) Fenced() error {
 	switch {
 	case c.Removed():
 		return ErrNotMember
 	case c.Node.Halted() == nil || !c.peersHaveLeader():
-		return nil
+		return c.Undecided()
 	case c.Node.Diverged():
 		return errFencedDiverged
 	}

@@ -22,6 +22,7 @@ func (c *Cluster) openUnused(ctx context.Context) error {
 		return err
 	}
 	if c.unused.exists.Load() && c.asksPeers() {
+		c.beginWait()
 		c.splitCheck.Store(&splitCheck{yields: errNotLooked, ended: make(chan struct{})})
 	}
 	if c.Peers == nil || c.Member != nil || c.Settings.Join == "" {
@@ -43,8 +44,8 @@ func (c *Cluster) openUnused(ctx context.Context) error {
 }
 
 // giveUpLoop asks the peers for as long as this registry is unused. It returns [ErrGivenUp] if another one must stay.
+// If this one stays, it ends the wait of the node.
 func (c *Cluster) giveUpLoop(ctx context.Context) error {
-	defer c.awaited.Store(nil)
 	peers := bootstrap.New(bootstrap.Config{
 		Peers: c.Settings.Peers.Addresses, Log: c.Log, Resolve: c.lookup, Meet: c.sendHello,
 	})
@@ -55,15 +56,17 @@ func (c *Cluster) giveUpLoop(ctx context.Context) error {
 			continue
 		}
 		leave, why := bootstrap.DecideUnused(own, sights)
-		c.awaited.Store(&why)
-		if why != "" {
+		switch w := c.peerWait.Load(); {
+		case leave:
+			if done, _ := c.giveUpRegistry(); done { // after an error, the next round tries again
+				return ErrGivenUp
+			}
+		case w == nil: // a node that serves does not begin to wait again
+		case why == "":
+			c.endWait()
+		default:
+			w.cause.Store(&why)
 			peers.SetMessage(ctx, why)
-		}
-		if !leave {
-			continue
-		}
-		if done, _ := c.giveUpRegistry(); done { // after an error, the next round tries again
-			return ErrGivenUp
 		}
 	}
 	return nil

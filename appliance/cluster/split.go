@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ type splitCheck struct {
 }
 
 // Yields returns why this node must get no clients although it could serve them, or nil. It reads only memory.
-func (c *Cluster) Yields() error { return c.splitCheck.Load().yields }
+func (c *Cluster) Yields() error { return cmp.Or(c.Undecided(), c.splitCheck.Load().yields) }
 
 // firstSplitCheck returns the result that holds until the first look. A pod gets clients as soon as it is ready.
 func (c *Cluster) firstSplitCheck() *splitCheck {
@@ -125,6 +126,10 @@ func (c *Cluster) checkSplit(own peer.Hello, foreign []helloResponse) (r splitCh
 			yielding = append(yielding, name)
 		}
 	}
+	if best.Unused && c.Undecided() != nil {
+		r.problem = c.unusedClonesProblem(serving, yielding)
+		return r
+	}
 	if len(yielding) == 0 {
 		r.problem = problem.ClusterIncomplete.New(fmt.Sprintf("The registry on %s serves the clients. Still to join, "+
 			"with an unused registry: %s", strings.Join(serving, ", "), strings.Join(unused, ", ")))
@@ -144,6 +149,16 @@ func (c *Cluster) checkSplit(own peer.Hello, foreign []helloResponse) (r splitCh
 	}
 	r.problem = problem.TwoRegistries.New(text)
 	return r
+}
+
+// unusedClonesProblem returns the problem of unused clones, which all wait. It is zero if there are no clones.
+func (c *Cluster) unusedClonesProblem(kept, clones []string) problem.Problem {
+	if len(clones) == 0 {
+		return problem.Problem{}
+	}
+	return problem.TwoRegistries.New(fmt.Sprintf("The nodes have copies of one unused registry, for example from a "+
+		"machine that was cloned, so they wait. Keep the one on %s. Another one is on %s. %s",
+		strings.Join(kept, ", "), strings.Join(clones, ", "), c.wipeRemedy(clones...)))
 }
 
 // imageCounts returns the number of images in the registry of each named node.
@@ -197,24 +212,25 @@ func (c *Cluster) setSplitCheck(ctx context.Context, r splitCheck) {
 	r.ended = make(chan struct{})
 	c.splitCheck.Store(&r)
 	close(before.ended)
+	ready := c.Yields() == nil
 	switch {
 	case r.problem.Reason == problem.ClusterIncomplete:
-		c.Log.InfoContext(ctx, "the peers are not one registry yet", "ready", r.yields == nil, "because", r.problem.Text)
+		c.Log.InfoContext(ctx, "the peers are not one registry yet", "ready", ready, "because", r.problem.Text)
 	case r.problem.Reason != "":
-		c.Log.ErrorContext(ctx, "the peers are not one registry", "ready", r.yields == nil, "problem", r.problem.Text)
+		c.Log.ErrorContext(ctx, "the peers are not one registry", "ready", ready, "problem", r.problem.Text)
 	case before.problem.Reason != "":
 		c.Log.InfoContext(ctx, "the peers are one registry again")
 	}
 }
 
-// SplitProblems returns the problem of peers that belong to another registry. It reads only memory.
+// SplitProblems returns the problem of peers that do not belong to this registry. It reads only memory.
 func (c *Cluster) SplitProblems() []problem.Problem {
 	p := c.splitCheck.Load().problem
-	if why := c.awaited.Load(); why != nil && *why != "" && p.Reason != problem.TwoRegistries {
-		return problem.ClusterIncomplete.If("This registry is unused, and waits for its peers: " + *why)
+	if waits := c.waitProblems(); waits != nil && p.Reason != problem.TwoRegistries {
+		return waits
 	}
 	if p.Reason != "" {
 		return []problem.Problem{p}
 	}
-	return nil
+	return c.neverJoinedProblems()
 }

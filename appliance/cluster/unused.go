@@ -158,6 +158,7 @@ func (c *Cluster) markUsedLocked() error {
 		return fmt.Errorf("record the first use of the registry: %w", datadir.NamedError(err))
 	}
 	c.unused.exists.Store(false)
+	c.endWait()
 	return nil
 }
 

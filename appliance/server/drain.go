@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -23,7 +24,7 @@ const (
 
 // Counted serves h and counts its requests. After the node was asked to stop, it refuses new requests with 503. It
 // still answers probes, and lets clients complete their uploads. A fenced node answers only probes, so all public
-// routes must pass through Counted.
+// routes must pass through Counted. An undecided node also serves its metrics, so that alerts name the cause.
 func (s *Server) Counted(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.Traffic.Running.Add(1) // before reading closing, so that either the stop or this request notices the other
@@ -32,7 +33,11 @@ func (s *Server) Counted(h http.Handler) http.Handler {
 			refuse(w, r, s.notClosing())
 			return
 		}
-		if err := s.Cluster.Fenced(); err != nil && s.checksOf(r.URL.Path) == nil {
+		switch err := s.Cluster.Fenced(); {
+		case err == nil, s.checksOf(r.URL.Path) != nil:
+		case errors.Is(err, cluster.ErrUndecided) && IsMetricsPath(r.URL.Path):
+			r = r.WithContext(cluster.Automatic(r.Context())) // a record of the login must not end the wait
+		default:
 			respondUnavailable(w, r, err.Error())
 			return
 		}
@@ -47,6 +52,9 @@ func (s *Server) Counted(h http.Handler) http.Handler {
 		}
 	})
 }
+
+// IsMetricsPath reports whether the public address serves metrics at a path. OpenShift scrapes the longer one.
+func IsMetricsPath(path string) bool { return path == "/metrics" || path == "/extensions/v2/metrics" }
 
 // isRemoteUpload reports whether path is that of an upload on another node. A stop does not wait for the next request
 // of such an upload, because any node can take it. Otherwise a busy cluster would keep the node from stopping.

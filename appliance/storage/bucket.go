@@ -39,7 +39,7 @@ func (s *Store) StorageOwner(ctx context.Context) (string, error) {
 }
 
 // claimBucket marks the bucket, if there is one, as owned by this registry. A node that joined a cluster does not mark
-// the bucket, but expects the mark of the other nodes.
+// the bucket, but expects the mark of the other nodes. An undecided node only reads the mark.
 func (s *Store) claimBucket(ctx context.Context) error {
 	if s.Bucket == nil {
 		return nil
@@ -48,20 +48,27 @@ func (s *Store) claimBucket(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.Bucket.Claim(owner, s.Cluster.Member == nil)
+	s.Bucket.ClaimAfter(owner, s.Cluster.Member == nil, s.Cluster.Undecided)
 	if !s.Offline {
 		s.guard = &history.Guard{Recorder: s.Cluster.History, Bucket: s.Bucket, Every: s.Settings.MarkEvery}
 	}
 	return nil
 }
 
-// MayOwnBucket reports whether there is a bucket that has not rejected this registry.
+// MayOwnBucket reports whether there is a bucket that belongs to this registry, or whose owner is unknown.
 func (s *Store) MayOwnBucket() bool {
-	return s.Bucket != nil && !errors.Is(s.Bucket.Err(), blobstore.ErrRefused)
+	if s.Bucket == nil {
+		return false
+	}
+	if !s.bucketChecked() || s.Bucket.Owned() {
+		return true
+	}
+	err := s.Bucket.Err()
+	return err != nil && !errors.Is(err, blobstore.ErrRefused)
 }
 
-// ExpectCheck lets the status wait for the first check of the bucket. It must be called just before [Store.Run], which
-// makes that check. An earlier wait would only delay the start.
+// ExpectCheck lets the status wait for the first check of the bucket. It must be called just before [Store.Watch],
+// which makes that check. An earlier wait would only delay the start.
 func (s *Store) ExpectCheck() { s.checkDue.Store(new(time.Now().Add(statusTimeout))) }
 
 // bucketChecked reports whether the first check of the bucket has ended. Just after the start, it waits for the check.

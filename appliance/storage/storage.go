@@ -120,25 +120,33 @@ func (s *Store) Open(ctx context.Context, c *cluster.Cluster, o *objects.Objects
 	return s.openCopies()
 }
 
-// Run maintains the blobs and the disk until ctx ends. It returns [ErrReopen] if the blobs move to another location.
-func (s *Store) Run(ctx context.Context) error {
+// Watch registers this node, and checks its disk and its bucket until ctx ends. It also runs on an undecided node. It
+// returns [ErrReopen] if the disk or the bucket must be opened again.
+func (s *Store) Watch(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.publishLoop(ctx) })
 	g.Go(func() error { return s.diskLoop(ctx) })
 	g.Go(func() error { return s.pacer.mountLoop(ctx) })
 	g.Go(func() error { return s.noteLoop(ctx) })
-	g.Go(func() error { return s.retryLoop(ctx) })
-	g.Go(func() error { return s.purgeLoop(ctx) })
 	if s.Bucket != nil {
 		g.Go(func() error { return s.reachLoop(ctx) })
-	} else {
+	}
+	if s.Location.BySettings && !s.Dir.ReadOnly() { // on a copy, only diskLoop may reopen the node
+		g.Go(func() error { return s.credentialLoop(ctx) })
+	}
+	return g.Wait()
+}
+
+// Run maintains the blobs until ctx ends. It returns [ErrReopen] if the blobs move to another location.
+func (s *Store) Run(ctx context.Context) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return s.retryLoop(ctx) })
+	g.Go(func() error { return s.purgeLoop(ctx) })
+	if s.Bucket == nil {
 		g.Go(func() error { return s.replicaLoop(ctx) })
 	}
 	if !s.Location.BySettings && !s.Dir.ReadOnly() {
 		g.Go(func() error { return s.moveLoop(ctx) })
-	}
-	if s.Location.BySettings && !s.Dir.ReadOnly() { // on a copy, only diskLoop may reopen the node
-		g.Go(func() error { return s.credentialLoop(ctx) })
 	}
 	return g.Wait()
 }

@@ -22,12 +22,33 @@ type ownership struct {
 type bucketClaim struct {
 	owner string
 	take  bool
+	delay func() error // may be nil
+}
+
+// errClaimDelayed wraps the error of a claim's delay.
+var errClaimDelayed = errors.New("the bucket is not claimed yet")
+
+// delayed returns why the bucket must not be taken now, or nil.
+func (c *bucketClaim) delayed() error {
+	if c.delay == nil {
+		return nil
+	}
+	return c.delay()
 }
 
 // Claim sets the name of this registry, which must be permanent and unique. If take is set, the first write makes a
 // bucket without an owner belong to this registry. Otherwise a bucket without an owner is an error, because another
 // node of the registry has taken the right one.
-func (s *Store) Claim(owner string, take bool) { s.claim.Store(&bucketClaim{owner, take}) }
+func (s *Store) Claim(owner string, take bool) { s.ClaimAfter(owner, take, nil) }
+
+// ClaimAfter is [Store.Claim], but a bucket without an owner is not taken while delay returns an error. Meanwhile,
+// writes to such a bucket fail with that error, and [Store.Reach] succeeds.
+func (s *Store) ClaimAfter(owner string, take bool, delay func() error) {
+	s.claim.Store(&bucketClaim{owner, take, delay})
+}
+
+// Owned reports whether the bucket is known to belong to this registry. It sends no request.
+func (s *Store) Owned() bool { return s.owned.Load() }
 
 // checkOwnership returns nil if the bucket belongs to this registry. Unknown blobs in it are then garbage of this
 // registry. After the first success, own sends no more requests.
@@ -51,6 +72,9 @@ func (s *Store) checkOwnership(ctx context.Context) error {
 			"give this node the same storage settings, including storage-endpoint",
 			blobstore.ErrRefused, s.cfg.Location(), s.cfg.Prefix, ownerFile)
 	case missing:
+		if err := claim.delayed(); err != nil {
+			return fmt.Errorf("%w: %w: %w", blobstore.ErrRefused, errClaimDelayed, err)
+		}
 		if err := s.writeOwner(ctx, claim.owner); err != nil {
 			return err
 		}
@@ -119,6 +143,9 @@ func (s *Store) Reach(ctx context.Context) error {
 	err := s.reach(ctx)
 	if err == nil && s.claim.Load() != nil {
 		err = s.checkOwnership(ctx)
+	}
+	if errors.Is(err, errClaimDelayed) {
+		err = nil
 	}
 	if ctx.Err() == nil {
 		s.reachErr.Store(nil)

@@ -16,7 +16,7 @@ func TestTheStatusNamesABucketThatRefusesWrites(t *testing.T) {
 		Kind: "s3", Bucket: "images", Endpoint: s3.url, KeyID: "good", Key: "secret",
 	}})
 	n.push("team/app", "1", []byte("1"))
-	s3.readOnly.Store(true)
+	s3.ReadOnly.Store(true)
 	if code, _ := n.putBlob("team/app", []byte("2")); code == http.StatusCreated {
 		t.Fatal("the blob was accepted")
 	}
@@ -26,7 +26,7 @@ func TestTheStatusNamesABucketThatRefusesWrites(t *testing.T) {
 			t.Errorf("the status lacks %q: %s", want, got)
 		}
 	}
-	s3.readOnly.Store(false)
+	s3.ReadOnly.Store(false)
 	n.push("team/app", "2", []byte("2"))
 	if got := n.verdict(); strings.Contains(got, "pushes can fail") {
 		t.Errorf("after a push: %s", got)

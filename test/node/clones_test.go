@@ -71,8 +71,8 @@ func TestACloneDeletesNothingInTheBucket(t *testing.T) {
 		"", nil)
 	_, err := clone.client().Collect(t.Context(), api.CollectRequest{Now: true})
 	wantStatus(t, http.StatusConflict, err)
-	if err := clone.a.Parts().GC.Sweep(t.Context()); err == nil || len(s3.blobs("images")) != 3 {
-		t.Errorf("a sweep returns %v, and leaves %v", err, s3.blobs("images"))
+	if err := clone.a.Parts().GC.Sweep(t.Context()); err == nil || len(s3.Blobs("images")) != 3 {
+		t.Errorf("a sweep returns %v, and leaves %v", err, s3.Blobs("images"))
 	}
 
 	clone.stop()

@@ -321,11 +321,11 @@ func TestWhatIsFetchedGoesToTheBucket(t *testing.T) {
 	if err := importImage(t, near.a, "team/app", "live", l.host+"/org/app", d); err != nil {
 		t.Fatal(err)
 	}
-	if n := len(s3.blobs("images")); n > 0 {
+	if n := len(s3.Blobs("images")); n > 0 {
 		t.Errorf("%d blobs are there before they were fetched", n)
 	}
 	near.want(http.StatusOK, http.MethodGet, blobPath("team/app", content), "", nil)
-	eventuallySlow(t, "both blobs are in the bucket", func() bool { return len(s3.blobs("images")) == 2 })
+	eventuallySlow(t, "both blobs are in the bucket", func() bool { return len(s3.Blobs("images")) == 2 })
 	eventuallySlow(t, "that is recorded", func() bool {
 		c, _, err := near.a.Parts().Meta.RemoteBlob("team/app", digest.FromBytes(content))
 		return err == nil && !c.Remote

@@ -90,8 +90,8 @@ func TestSpecStorageBringsABucketIntoUse(t *testing.T) {
 		t.Errorf("the address for scrapers: %v, %v", resp, err)
 	}
 	n.push("team/app", "1", []byte("kept in the bucket"))
-	if len(s3.blobs("images")) != 1 {
-		t.Errorf("in the bucket: %q", s3.blobs("images"))
+	if len(s3.Blobs("images")) != 1 {
+		t.Errorf("in the bucket: %q", s3.Blobs("images"))
 	}
 	n.stop()
 
@@ -148,8 +148,8 @@ func TestBlobsAreNotLeftBehind(t *testing.T) {
 	n = start(t, cfg)
 	n.pull([]byte("y"))
 	n.storageIs("s3 images")
-	if len(s3.blobs("other")) != 0 {
-		t.Errorf("in the other bucket: %q", s3.blobs("other"))
+	if len(s3.Blobs("other")) != 0 {
+		t.Errorf("in the other bucket: %q", s3.Blobs("other"))
 	}
 	checkClean(t, stopped(n))
 }
@@ -302,15 +302,9 @@ func TestAnotherBucketOfTheSameNameIsNotTaken(t *testing.T) {
 	n.wantCondition("StorageExists", "False", "StorageHoldsBlobs")
 	n.pull([]byte("x"))
 
-	s3.mu.Lock()
-	impostor.mu.Lock()
-	for key, content := range s3.objects {
-		impostor.objects[key] = content
-	}
-	impostor.mu.Unlock()
-	s3.mu.Unlock()
+	impostor.Add(s3.Objects())
 	n.until("the copy is taken over", func(s string) bool { return strings.Contains(s, "S3 Bucket Exists") })
-	s3.setClosed(true)
+	s3.SetClosed(true)
 	n.pull([]byte("x"))
 }
 
@@ -325,7 +319,7 @@ func TestAClosedBucketDoesNotKeepTheRegistryFromStarting(t *testing.T) {
 	n.storageIs("s3 images")
 	n.push("team/app", "1", []byte("x"))
 	n.stop()
-	s3.setClosed(true)
+	s3.SetClosed(true)
 	n = start(t, cfg)
 	n.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/1", "", nil)
 	n.until("it is told", func(s string) bool {
@@ -333,7 +327,7 @@ func TestAClosedBucketDoesNotKeepTheRegistryFromStarting(t *testing.T) {
 	})
 	n.wantCondition("StorageExists", "False", "Unable to Access Bucket")
 	n.wantCondition("Degraded", "True", "WritesRefused")
-	s3.setClosed(false)
+	s3.SetClosed(false)
 	n.until("it is over", func(s string) bool { return strings.Contains(s, "S3 Bucket Exists") })
 	n.pull([]byte("x"))
 }
@@ -392,7 +386,7 @@ func TestUnmanagedStorageStays(t *testing.T) {
 	n.config(strings.Replace(onDisk, "Managed", "Unmanaged", 1))
 	n.wantCondition("StorageExists", "True", "S3 Bucket Exists")
 	n.push("team/app", "1", []byte("x"))
-	if len(s3.blobs("images")) != 1 {
-		t.Errorf("in the bucket: %q", s3.blobs("images"))
+	if len(s3.Blobs("images")) != 1 {
+		t.Errorf("in the bucket: %q", s3.Blobs("images"))
 	}
 }

@@ -72,7 +72,7 @@ func TestTheUnitAndTheProgramAgree(t *testing.T) {
 	for name, story := range map[string]func(*machine){
 		"late IP address": lateAddress, "audit log": auditLog, "unreadable key": unreadableKey, "typo": typo,
 		"other paths": otherPaths, "peers": waitsForPeers, "late disk": lateDisk, "maintenance": maintenance,
-		"validate": validateAdvises,
+		"validate": validateAdvises, "unused registry": unusedRegistryJoins,
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := booted.on(t)
@@ -208,6 +208,26 @@ func waitsForPeers(m *machine) {
 	m.shows("skerry status; echo exit $?", "exit 1")
 	m.sh("mv /var/lib/skerry/new /var/lib/skerry/moved; install -d -o skerry /var/lib/skerry/new")
 	m.shows(unitState, "/var/lib/skerry/new was unmounted, moved or covered")
+}
+
+// unusedRegistryJoins restarts the service before its used peer, as a serial playbook does. No restart may hang.
+func unusedRegistryJoins(m *machine) {
+	const (
+		own   = "data: /var/lib/skerry/unused\nlisten: 127.0.0.1:5000"
+		other = "systemd-run --unit other -p Type=notify skerry serve --data /var/lib/other --node other " +
+			"--listen 127.0.0.2:5000"
+	)
+	m.set(own)
+	m.sh("systemctl restart skerry; " + other)
+	defer m.sh("systemctl stop other")
+	m.sh("skerry user create ann --data /var/lib/other; skerry cluster secret >/etc/skerry/secret")
+
+	m.set(own, "cluster-secret-file: /etc/skerry/secret", "peers: [127.0.0.1:5000, 127.0.0.2:5000]")
+	m.sh("timeout 60 systemctl restart skerry; systemctl reload skerry")
+	m.shows(unitState, "waits for its peers")
+	m.sh("timeout 60 systemctl restart other")
+	m.shows("skerry user show ann && echo joined", "joined")
+	m.shows(unitState, "reads and writes are served")
 }
 
 func maintenance(m *machine) {

@@ -20,7 +20,15 @@ func DecideUnused(self peer.Hello, sights []ProbeResult) (leave bool, wait strin
 	if why := unheard(self, sights); why != "" {
 		return false, why
 	}
-	return slices.ContainsFunc(unused(others), func(s ProbeResult) bool { return outlasts(s.Hello, self) }), ""
+	if slices.ContainsFunc(unused(others), func(s ProbeResult) bool { return outlasts(s.Hello, self) }) {
+		return true, ""
+	}
+	for _, s := range sights {
+		if s.Err == nil && s.Hello.Differs(self) { // that registry can still become used
+			return false, s.Hello.Name + " still has a registry of its own; if that lasts, run skerry status there"
+		}
+	}
+	return false, ""
 }
 
 // outlasts reports whether the unused registry b is given up for the unused registry a.

@@ -23,22 +23,24 @@ func installed(name string, second int) peer.Hello {
 func TestDecideUnused(t *testing.T) {
 	a, b, c := installed("a", 1), installed("b", 2), installed("c", 3)
 	stays := func(h *peer.Hello) { h.Stays = true }
+	witness := func(h *peer.Hello) { h.Witness = true }
 	type sights = []bootstrap.ProbeResult
 	for name, test := range map[string]struct {
 		self        peer.Hello
 		sights      sights
 		leave, wait bool
 	}{
-		"the oldest":          {self: a, sights: sights{at(a), at(b), at(c)}},
+		"the oldest":          {self: a, sights: sights{at(a), at(b), at(c)}, wait: true},
+		"the last one":        {self: a, sights: sights{at(a), at(empty("b")), at(empty("c"))}},
 		"a younger one":       {self: b, sights: sights{at(a), at(b), at(c)}, leave: true},
 		"a silent peer":       {self: b, sights: sights{at(a), at(b), away("c")}, wait: true},
 		"fewer than expected": {self: b, sights: sights{at(a), at(b)}, wait: true},
 		"an older version":    {self: a, sights: sights{at(member("b", "x")), away("c")}, leave: true},
 		"two used ones":       {self: a, sights: sights{at(member("b", "x")), at(member("c", "y"))}, wait: true},
 		"a used clone":        {self: a, sights: sights{at(with(a, func(h *peer.Hello) { h.Unused = false }))}, wait: true},
-		"the bucket's owner":  {self: with(b, stays), sights: sights{at(a), at(c)}},
+		"the bucket's owner":  {self: with(b, stays), sights: sights{at(a), at(c)}, wait: true},
 		"beside that owner":   {self: a, sights: sights{at(with(b, stays)), at(c)}, leave: true},
-		"beside a witness":    {self: b, sights: sights{at(with(a, func(h *peer.Hello) { h.Witness = true })), at(c)}},
+		"beside a witness":    {self: b, sights: sights{at(with(a, witness)), at(c)}, wait: true},
 	} {
 		if leave, wait := bootstrap.DecideUnused(test.self, test.sights); leave != test.leave || (wait != "") != test.wait {
 			t.Errorf("%s: leaves: %t, waits for %q", name, leave, wait)
@@ -50,6 +52,7 @@ func TestDecideUnused(t *testing.T) {
 type installation struct {
 	peer.Hello
 	off    bool
+	serves bool // it has decided that its unused registry stays
 	sights []bootstrap.ProbeResult
 }
 
@@ -69,7 +72,11 @@ func (n *installation) step(all []*installation) {
 	sights := n.sights
 	n.sights = nil
 	if n.Unused {
-		if leave, _ := bootstrap.DecideUnused(n.Hello, sights); leave {
+		leave, wait := bootstrap.DecideUnused(n.Hello, sights)
+		if !leave && wait == "" {
+			n.serves = true
+		}
+		if leave {
 			n.Hello = empty(n.Name)
 			n.Server += ".new"
 		}
@@ -114,10 +121,18 @@ func TestInstalledNodesEndInTheUsedRegistry(t *testing.T) {
 			}
 			n.step(all)
 		}
-		for _, n := range all {
-			if n.Cluster != want {
-				t.Fatalf("seed %d: %s is in the registry %q, want %q", seed, n.Name, n.Cluster, want)
-			}
+		wantOneRegistry(t, seed, all, want)
+	}
+}
+
+func wantOneRegistry(t *testing.T, seed uint64, all []*installation, want string) {
+	t.Helper()
+	for _, n := range all {
+		if n.serves && n.Name != want {
+			t.Fatalf("seed %d: %s has served clients, but the registry %q remains", seed, n.Name, want)
+		}
+		if n.Cluster != want {
+			t.Fatalf("seed %d: %s is in the registry %q, want %q", seed, n.Name, n.Cluster, want)
 		}
 	}
 }

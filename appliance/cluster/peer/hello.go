@@ -40,6 +40,9 @@ func (h Hello) Precedes(other Hello) bool {
 	if h.Origin.Differs(other.Origin) {
 		return h.Origin.Precedes(other.Origin)
 	}
+	if h.Unused != other.Unused { // an unused clone waits, so it cannot serve
+		return other.Unused
+	}
 	return h.History.Precedes(other.History)
 }
 
