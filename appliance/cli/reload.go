@@ -28,7 +28,8 @@ func reloadCommand() *cli.Command {
 			"if the sync fails, the exit code is 1. SIGHUP does the same without a report.\n" +
 			"The exit code is 3 if a part is not done: a file is unusable, the join fails, or the sync keeps\n" +
 			"an object, takes over 30 seconds or waits for an unreachable node. A wait for reachable nodes is\n" +
-			"normal until you have reloaded each of them.",
+			"normal until you have reloaded each of them. An object that an earlier sync has kept, and a missing\n" +
+			"site-join-file, are only warnings.",
 		Flags:  cmdutil.ConnectFlags(cmdutil.OutputFlag()),
 		Action: reload,
 	}

@@ -45,8 +45,9 @@ type roundResult struct {
 	summary *api.SyncSummary // nil unless the files are synced
 	err     error
 
-	awaited    []string // the nodes that have other files, if the sync waits for them
-	unfinished []string // the parts of a sync that are not in effect yet
+	before     syncRecord // as of the start of the round
+	awaited    []string   // the nodes that have other files, if the sync waits for them
+	unfinished []string   // the parts of a sync that are not in effect yet
 }
 
 // NewDirectory returns a Directory. It reads nothing before [Directory.Run].
@@ -128,7 +129,9 @@ func (d *Directory) Run(ctx context.Context) error {
 	files, retry := d.read(), backoff{}
 	reply := make(chan roundResult, 1)
 	for first := true; ; first = false {
+		before, _ := syncedKind.Get(d.Meta.DB, "", directorySet) // without the record, all kept objects count as new
 		result := d.round(ctx, files)
+		result.before = before
 		d.noteResult(ctx, result.err)
 		select {
 		case reply <- result:

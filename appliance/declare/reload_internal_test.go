@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config"
 )
 
@@ -14,7 +15,8 @@ func TestAReloadReportsSlowWorkAsUnfinished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		live := new(config.Live)
 		live.Set(config.Config{ObjectsDir: "objects", SiteJoinFile: "join"})
-		d, j := NewDirectory(nil, live), NewJoinFile(nil, live, nil, nil) // neither runs, so neither replies
+		s := &Syncer{Config: Config{Cluster: new(cluster.Cluster)}}
+		d, j := NewDirectory(s, live), NewJoinFile(s, live, nil, nil) // neither runs, so neither replies
 
 		for range 2 { // the second reload finds the requests of the first
 			ctx := outcome.WithWarnings(t.Context())

@@ -451,8 +451,10 @@ func TestADirectoryIsSyncedOnlyWhenItChanges(t *testing.T) {
 	}
 
 	writeObjects(t, cfg.ObjectsDir, viewDoc("Namespace", "team", "title: Team"))
-	for range 2 { // the second reload has nothing to sync
-		wantText(t, both(n.a.ReloadObjects(t.Context())), "do not follow objects-dir: tagrule/")
+	wantText(t, both(n.a.ReloadObjects(t.Context())), "do not follow objects-dir: tagrule/")
+	for _, title := range []string{"Team", "Another"} { // the kept rule fails no later reload, with or without a sync
+		writeObjects(t, cfg.ObjectsDir, viewDoc("Namespace", "team", "title: %s", title))
+		n.wantFinishedReload()
 	}
 	n.logsIn("ann", ann, false)
 	awaitProblem(t, n.client(), problem.ObjectsLeftAlone, "--prune-kind tagrule")

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
 	"skerry.dev/skerry/test/await"
@@ -26,4 +27,18 @@ func TestAReloadIsUnfinishedWhileItWaitsForAnUnreachableNode(t *testing.T) {
 	report, err := a.ReloadObjects(t.Context())
 	wantText(t, both(report.ObjectsWaitFor, err), "Nodes:[down] Unreachable:[down]")
 	wantText(t, report.Unfinished, "unreachable: down")
+}
+
+func (n *node) wantFinishedReload() {
+	n.t.Helper()
+	if report, err := n.a.ReloadObjects(n.t.Context()); err != nil || len(report.Unfinished) > 0 {
+		n.t.Errorf("the reload has not finished %q: %v", report.Unfinished, err)
+	}
+}
+
+func TestAMissingJoinFileFailsNoReload(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir(), SiteJoinFile: t.TempDir() + "/later"})
+	n.wantFinishedReload()
+	awaitProblem(t, n.client(), problem.SiteJoinFails, "later")
 }
