@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -20,14 +18,6 @@ import (
 	"skerry.dev/skerry/appliance/oci/fileset"
 	"skerry.dev/skerry/appliance/openshift/updates"
 	"skerry.dev/skerry/appliance/server"
-	"skerry.dev/skerry/tls"
-)
-
-// Limits of the HTTP servers. A whole body has no time limit, because a large blob takes hours over a slow connection.
-// A header may take long if a whole site starts at once.
-const (
-	headerTimeout, idleTimeout = time.Minute, 2 * time.Minute
-	headerBytesMax             = 64 << 10
 )
 
 // publicHandler returns the handler of the public address.
@@ -151,9 +141,9 @@ func (a *Appliance) listen(ctx context.Context) (err error) {
 // serve answers requests on all listeners until ctx ends. Then it returns when the running requests are done, or when
 // the drain timeout is over.
 func (a *Appliance) serve(ctx context.Context) error {
-	public := a.httpServer(a.server.Counted(a.publicHandler()))
-	local := a.httpServer(a.server.Guarded(a.socketHandler()))
-	stopScrapers := a.serveScrapers()
+	public := a.server.HTTPServer(a.server.Counted(a.publicHandler()))
+	local := a.server.HTTPServer(a.server.Guarded(a.socketHandler()))
+	stopScrapers := a.server.ServeScrapers(a.metricsListener, a.metrics.all)
 	g, ctx := errgroup.WithContext(ctx)
 	listeners := []net.Listener{a.publicListener}
 	servers := []*http.Server{public}
@@ -163,10 +153,10 @@ func (a *Appliance) serve(ctx context.Context) error {
 	}
 	if a.acmeListener != nil {
 		listeners = append(listeners, a.acmeListener)
-		servers = append(servers, a.httpServer(a.tls.Challenge()))
+		servers = append(servers, a.server.HTTPServer(a.tls.Challenge()))
 	}
 	if a.filesListener != nil {
-		plain := a.httpServer(a.server.PlainFiles(a.files(), a.addr, a.tls.Challenge))
+		plain := a.server.HTTPServer(a.server.PlainFiles(a.files(), a.addr, a.tls.Challenge))
 		plain.ConnContext = server.Gentle
 		listeners = append(listeners, a.filesListener)
 		servers = append(servers, plain)
@@ -185,13 +175,4 @@ func (a *Appliance) serve(ctx context.Context) error {
 		return errors.Join(a.prepareRepair(ctx), a.server.Drain(ctx, servers...))
 	})
 	return errors.Join(g.Wait(), stopScrapers())
-}
-
-func (a *Appliance) httpServer(h http.Handler) *http.Server {
-	h = a.storage.Awake(h)
-	return &http.Server{
-		Handler: a.cfg.Traces.Handler(h, server.Route), ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout,
-		MaxHeaderBytes: headerBytesMax, ErrorLog: slog.NewLogLogger(a.log.Handler(), slog.LevelDebug),
-		ConnContext: tls.ConnContext, ConnState: a.traffic.ConnState,
-	}
 }

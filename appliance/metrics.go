@@ -2,9 +2,7 @@ package appliance
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -67,22 +65,4 @@ func (a *Appliance) listenMetrics(ctx context.Context) (err error) {
 		return fmt.Errorf("listen for scrapers: %w", err)
 	}
 	return nil
-}
-
-// serveScrapers answers scrapers and probes until the caller calls stop. The caller must do that after the last request
-// is done, because the public address answers no probes while it drains.
-func (a *Appliance) serveScrapers() (stop func() error) {
-	if a.metricsListener == nil {
-		return func() error { return nil }
-	}
-	srv := a.httpServer(a.server.ForScrapers(a.metrics.all))
-	done := make(chan error, 1)
-	go func() { done <- srv.Serve(a.metricsListener) }() // ends with stop
-	return func() error {
-		err := srv.Close()
-		if served := <-done; !errors.Is(served, http.ErrServerClosed) {
-			err = errors.Join(err, fmt.Errorf("serve scrapers: %w", served))
-		}
-		return err
-	}
 }
