@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// replicasNote is the annotation of a StatefulSet whose number of pods comes from the values of the Helm chart.
-const replicasNote = "skerry.dev/replicas"
+// ReplicasNote is the annotation of a StatefulSet whose number of pods comes from the values of the Helm chart.
+const ReplicasNote = "skerry.dev/replicas"
 
 // A Set is the StatefulSet of this pod, with its pods.
 type Set struct {
@@ -73,7 +73,7 @@ func (c *Cluster) readSet(ctx context.Context, s *Set) error {
 	s.Replicas = found.Spec.Replicas
 	s.Start = found.Spec.Ordinals.Start
 	s.version = found.Metadata.ResourceVersion
-	s.Fresh = found.Metadata.Generation == 1 && s.Replicas == 1 && found.Metadata.Annotations[replicasNote] == ""
+	s.Fresh = found.Metadata.Generation == 1 && s.Replicas == 1 && found.Metadata.Annotations[ReplicasNote] == ""
 	for _, t := range found.Spec.VolumeClaimTemplates {
 		s.claims = append(s.claims, t.Metadata.Name)
 	}

@@ -97,6 +97,9 @@ func (t configTarget) Note(ctx context.Context, came resource.Kubernetes) error 
 	return notStored(objects.ClusterObjectsKind.Put(ctx, t.i.Meta, "", resource.SingleName, came))
 }
 
+// Noted implements [kubeoperator.Registry].
+func (t configTarget) Noted() (resource.Kubernetes, error) { return t.i.Objects.ClusterObjects() }
+
 // Status implements [kubeoperator.Registry].
 func (t configTarget) Status(k resource.Kind) ([]byte, error) {
 	r, err := t.i.Objects.Get(k, resource.SingleName)

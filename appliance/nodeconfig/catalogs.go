@@ -12,9 +12,11 @@ const defaultSourcesNote = "turn off the default catalogs of a disconnected clus
 	"blocks all subscriptions: oc patch operatorhub cluster --type merge " +
 	`-p '{"spec":{"disableAllDefaultSources":true}}'`
 
+// The command patches only the catalogs that exist, because newer versions of OLM have no marketplace.
 const defaultClusterCatalogsNote = "also turn off the default ClusterCatalogs, because OLM v1 resolves nothing while " +
-	"one is unreachable: oc patch clustercatalog openshift-redhat-operators openshift-certified-operators " +
-	"openshift-community-operators openshift-redhat-marketplace --type merge " +
+	"one is unreachable: oc patch clustercatalog $(oc get clustercatalog openshift-redhat-operators " +
+	"openshift-certified-operators openshift-community-operators openshift-redhat-marketplace " +
+	"--ignore-not-found -o jsonpath='{.items[*].metadata.name}') --type merge " +
 	`-p '{"spec":{"availabilityMode":"Unavailable"}}'`
 
 // firstPriority is the priority of the first ClusterCatalog. Those of OpenShift and oc-mirror have at most 0.

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"fmt"
 	"net"
 	"strconv"
 
@@ -34,6 +35,8 @@ type observedState struct {
 	nodeCA    *resource.NodeCA
 	release   string // the release of OpenShift that is installed or being installed; empty if unknown
 	home      string // the namespace of the registry's own objects
+
+	replicasFromFile bool // whether spec.replicas of the Config comes from a file, which may be applied again
 
 	profile *resource.TLSProfile // of the cluster; nil unless the Config must be changed to it
 	wrong   []string             // settings of the cluster that cannot be applied
@@ -149,15 +152,8 @@ func (s observedState) desired() (w desiredState) {
 
 // managed adds what the operator must do in the state Managed.
 func (s observedState) managed(w *desiredState) {
-	replicas := s.spec.Replicas
-	if s.set.scaledByOthers() {
-		replicas = s.set.replicas()
-	}
 	if s.set.replicas() > 0 { // otherwise the registry was switched off, and this process is about to end
-		s.addWorkload(w, replicas)
-		if replicas != s.spec.Replicas {
-			w.followSpec("replicas", replicas)
-		}
+		s.managePods(w)
 	}
 	if w.came.NoService = s.serviceProblem(); w.came.NoService != "" {
 		w.wrong = append(w.wrong, w.came.NoService)
@@ -165,6 +161,27 @@ func (s observedState) managed(w *desiredState) {
 	made, kept := s.wantedRoutes(w)
 	w.apply = append(w.apply, made...)
 	w.remove = s.obsoleteRoutes(made, kept)
+}
+
+// managePods adds the number and the settings of the pods, except for those that belong to the manifest.
+func (s observedState) managePods(w *desiredState) {
+	replicas := s.set.replicas()
+	switch {
+	case s.ignoresReplicas():
+		w.came.Ignored = append(w.came.Ignored, fmt.Sprintf("spec.replicas: %d is ignored, because the chart or the "+
+			"manifest sets the number of nodes; scale there, or set %d here", s.spec.Replicas, replicas))
+	case !s.set.scaledByOthers():
+		replicas = s.spec.Replicas
+	case replicas != s.spec.Replicas:
+		w.followSpec("replicas", replicas)
+	}
+
+	rest, ignored := s.withoutSyncedFields()
+	for _, path := range ignored {
+		w.came.Ignored = append(w.came.Ignored, path+": ignored for the pods, because a GitOps tool syncs another "+
+			"value; set it in the chart or the manifest")
+	}
+	rest.addWorkload(w, replicas)
 }
 
 // addWorkload adds the settings of the Config for the pods.

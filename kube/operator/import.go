@@ -99,8 +99,8 @@ func (o *Operator) importReferences(ctx context.Context, b *importResult, named 
 	return err
 }
 
-// single returns the single object of a kind. If there is none, it creates the object from the settings that are in
-// force here. It returns nil if the cluster does not have the kind.
+// single returns the single object of a kind. If there is none, it creates the object. It returns nil if the cluster
+// does not have the kind.
 func (o *Operator) single(ctx context.Context, k resource.Kind, set *statefulSet) (*unstructured.Unstructured, error) {
 	if o.shared { // OpenShift's operator creates and finalizes the objects
 		return o.get(ctx, kindOf(k), "", resource.SingleName)
@@ -117,27 +117,5 @@ func (o *Operator) single(ctx context.Context, k resource.Kind, set *statefulSet
 	if err != nil && !apierrors.IsNotFound(err) {
 		return nil, fmt.Errorf("read %s: %w", k.Short, err)
 	}
-	doc, err := o.cfg.Registry.Object(k, resource.SingleName)
-	if err != nil {
-		return nil, err
-	}
-	here := new(unstructured.Unstructured)
-	if err := here.UnmarshalJSON(doc); err != nil {
-		return nil, fmt.Errorf("read %s: %w", k.Short, err)
-	}
-	first := &unstructured.Unstructured{Object: bare(here)}
-	if spec, is := first.Object["spec"].(map[string]any); is {
-		maps.DeleteFunc(spec, func(_ string, v any) bool { return v == nil })
-		if k.Name == resource.ConfigKind && set != nil {
-			spec["replicas"] = int64(set.replicas()) // keep the current number
-		}
-	}
-	made, err := all.Create(ctx, first, metav1.CreateOptions{})
-	if apierrors.IsNotFound(err) {
-		return nil, nil //nolint:nilnil // the cluster has the group, but not the kind
-	}
-	if err != nil {
-		return nil, fmt.Errorf("create %s: %w", k.Short, err)
-	}
-	return made, nil
+	return o.create(ctx, k, set)
 }

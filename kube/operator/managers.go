@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -13,13 +15,69 @@ import (
 	"skerry.dev/skerry/kube"
 )
 
+// metadata has the fields of an object's metadata that are needed here.
+type metadata struct {
+	Name, Namespace string
+	ResourceVersion string
+	Generation      int64
+	Annotations     map[string]string
+	ManagedFields   []fieldManager
+}
+
+// managedBy reports whether a field of the spec has a manager of a certain sort.
+func (m metadata) managedBy(matches func(fieldManager) bool, path ...string) bool {
+	return slices.ContainsFunc(m.ManagedFields, func(f fieldManager) bool {
+		return matches(f) && has(f.FieldsV1, append([]string{"f:spec"}, path...)...)
+	})
+}
+
+// inPod returns the path below the spec of the StatefulSet for a path below the spec of its pods.
+func inPod(path []string) []string { return append([]string{"f:template", "f:spec"}, path...) }
+
+// named returns the key in managed fields for the list item with a name.
+func named(name string) string { return fmt.Sprintf(`k:{"name":%q}`, name) }
+
+// A fieldManager is a program that has set fields of an object.
+type fieldManager struct {
+	Manager, Operation, Subresource string
+	FieldsV1                        map[string]any
+}
+
+// appliesFiles reports whether another program than the registry has set the fields by a server-side apply.
+func (f fieldManager) appliesFiles() bool {
+	return f.Operation == "Apply" && f.Subresource == "" && f.Manager != kube.Manager
+}
+
+// syncs reports whether the manager is a GitOps controller, which restores its fields. People run kubectl, and under
+// Helm the chart keeps the settings of the Config. Argo CD applies on the client's side by default.
+func (f fieldManager) syncs() bool {
+	if strings.HasPrefix(f.Manager, "kubectl") || strings.HasPrefix(f.Manager, "helm") {
+		return false
+	}
+	return f.appliesFiles() || strings.HasPrefix(f.Manager, "argocd")
+}
+
+// isHelmController reports whether the manager is Flux's Helm, which restores fields only with drift detection.
+func (f fieldManager) isHelmController() bool { return f.Manager == "helm-controller" }
+
 // agreedNote is an annotation of the StatefulSet. It has the number of replicas that the operator last set or accepted.
 const agreedNote = "skerry.dev/agreed-replicas"
+
+// ignoredMark adds an ignored number of the Config to agreedNote, as in "3, not 1". Versions before 1.7 then see no
+// agreement, so they also keep the number of the StatefulSet.
+const ignoredMark = ", not "
+
+// agreement returns the numbers in agreedNote. Each may be empty.
+func (s *statefulSet) agreement() (agreed, ignored string) {
+	agreed, ignored, _ = strings.Cut(s.Metadata.Annotations[agreedNote], ignoredMark)
+	return agreed, ignored
+}
 
 // replicasAsApplied reports whether the number of replicas is the one that this operator last set or accepted. Earlier
 // versions wrote no agreedNote, and stayed a manager of the field instead.
 func (s *statefulSet) replicasAsApplied() bool {
-	return s.Metadata.Annotations[agreedNote] == strconv.Itoa(int(s.replicas())) || s.applied("f:replicas")
+	agreed, _ := s.agreement()
+	return agreed == strconv.Itoa(int(s.replicas())) || s.applied("f:replicas")
 }
 
 // scaledByOthers reports whether something else than this operator has set the number of replicas. A new StatefulSet
@@ -34,33 +92,19 @@ func (s *statefulSet) scaledByOthers() bool {
 // scalePending reports whether kubectl scale has set a number that no round has taken over completely. That number can
 // equal agreedNote, if an earlier one has reached only the Config.
 func (s *statefulSet) scalePending() bool {
-	for _, m := range s.Metadata.ManagedFields {
-		if m.Subresource == "scale" && has(m.FieldsV1, "f:spec", "f:replicas") {
-			return true
-		}
-	}
-	return false
+	return s.Metadata.managedBy(func(f fieldManager) bool { return f.Subresource == "scale" }, "f:replicas")
 }
 
 // applied reports whether this operator has set a field of the spec. Without a field, it reports whether it has ever
 // set any.
 func (s *statefulSet) applied(field ...string) bool {
-	for _, m := range s.Metadata.ManagedFields {
-		if m.Manager == kube.Manager && m.Operation == "Apply" && has(m.FieldsV1, append([]string{"f:spec"}, field...)...) {
-			return true
-		}
-	}
-	return false
+	return s.Metadata.managedBy(func(f fieldManager) bool { return f.Manager == kube.Manager && f.Operation == "Apply" },
+		field...)
 }
 
 // setByOthers reports whether something else, for example a manifest, has set a field.
 func (s *statefulSet) setByOthers(path ...string) bool {
-	for _, m := range s.Metadata.ManagedFields {
-		if m.Manager != kube.Manager && has(m.FieldsV1, append([]string{"f:spec", "f:template", "f:spec"}, path...)...) {
-			return true
-		}
-	}
-	return false
+	return s.Metadata.managedBy(func(f fieldManager) bool { return f.Manager != kube.Manager }, inPod(path)...)
 }
 
 // has reports whether managed fields have a path.

@@ -61,13 +61,15 @@ func (o *Operator) observe(ctx context.Context, set *statefulSet, in importResul
 	s.gateway = config.GetAnnotations()[gatewayNote]
 	s.claimed = config.GetAnnotations()[registryNote] == s.home
 	s.version = config.GetResourceVersion()
-	var status struct {
-		Status struct{ Conditions []resource.Condition }
+	var live struct {
+		Metadata metadata
+		Status   struct{ Conditions []resource.Condition }
 	}
-	if err := read(config, &status); err != nil {
+	if err := read(config, &live); err != nil {
 		return s, err
 	}
-	s.ended = slices.ContainsFunc(status.Status.Conditions, func(c resource.Condition) bool {
+	s.replicasFromFile = live.Metadata.replicasFromFile(s.spec.Replicas)
+	s.ended = slices.ContainsFunc(live.Status.Conditions, func(c resource.Condition) bool {
 		return c.Type == "Removed" && c.Status == "True"
 	})
 	for _, part := range []func(context.Context, *observedState) error{

@@ -41,6 +41,8 @@ type Registry interface {
 	Follow(ctx context.Context, incoming []resource.Reference) (map[resource.Reference]resource.ReferenceStatus, error)
 	// Note stores the result of a round, for all nodes.
 	Note(ctx context.Context, came resource.Kubernetes) error
+	// Noted returns the result that Note has stored last, or the zero value.
+	Noted() (resource.Kubernetes, error)
 	// Status returns the single object of a kind with its status, which includes the result of the last round.
 	Status(k resource.Kind) ([]byte, error)
 	// CA returns the certificate of the registry's own CA, in PEM. It returns nil if the registry's certificates come from
@@ -68,6 +70,7 @@ type Operator struct {
 	written map[string]writtenStatus // by kind
 
 	migration     standby.Facts // as of the start of the round
+	clusterID     string        // as of the start of the round; empty if unknown
 	shared        bool          // whether the round shares the Config with OpenShift's operator
 	outdated      bool          // whether something changed during the round
 	followed      bool          // whether the round has called Follow of the Registry
@@ -163,6 +166,9 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	if err != nil {
 		return nil, err
 	}
+	if o.clusterID, err = o.readClusterID(ctx); err != nil {
+		return nil, err
+	}
 	in, err := o.importObjects(ctx, set)
 	// A suspension must reach the CronJob even if the registry cannot store the objects.
 	o.followPruner(ctx, in.objects[resource.PrunerKind], err == nil && in.invalid[resource.PrunerKind] == "")
@@ -184,6 +190,7 @@ func (o *Operator) follow(ctx context.Context) (*unstructured.Unstructured, erro
 	w.came.Trouble, w.came.Failed = lines(in.missing, failed), lines(failed)
 	w.came.Trust = lines(o.apply(ctx, w.trust, nil))
 	w.came.Server = o.cfg.Cluster.Status().Server
+	w.came.ClusterID = o.clusterID
 	w.came.Kinds = in.kinds()
 	w.came.Invalid = in.invalid
 	w.came.Unknown = in.unknown

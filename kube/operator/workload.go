@@ -17,17 +17,8 @@ import (
 
 // A statefulSet has the fields of the registry's StatefulSet that are needed here.
 type statefulSet struct {
-	Metadata struct {
-		Name, Namespace string
-		ResourceVersion string
-		Generation      int64
-		Annotations     map[string]string
-		ManagedFields   []struct {
-			Manager, Operation, Subresource string
-			FieldsV1                        map[string]any
-		}
-	}
-	Spec struct {
+	Metadata metadata
+	Spec     struct {
 		Replicas             *int32
 		ServiceName          string
 		Selector             metav1.LabelSelector
@@ -86,14 +77,12 @@ func (s observedState) workload(replicas int32) (object, error) {
 		return object{}, err
 	}
 	container := map[string]any{"name": s.set.container().Name}
-	if env := s.environment(); len(env) > 0 {
+	if env := slices.DeleteFunc(s.environment(), s.variableConflicts); len(env) > 0 {
 		container["env"] = env
 	}
 	pod := map[string]any{"containers": []any{container}}
 	if s.spec.NodeSelector != nil {
-		all := map[string]string{corev1.LabelOSStable: "linux"}
-		maps.Copy(all, s.spec.NodeSelector)
-		pod["nodeSelector"] = all
+		pod["nodeSelector"] = s.nodeSelector()
 	}
 	if s.spec.Affinity != nil {
 		pod["affinity"] = s.spec.Affinity
@@ -117,8 +106,18 @@ func (s observedState) workload(replicas int32) (object, error) {
 	maps.Copy(own, notes)
 	if !s.migration.Standby() { // without the annotation, the Config takes over the number after the switch
 		own[agreedNote] = strconv.Itoa(int(replicas))
+		if s.ignoresReplicas() {
+			own[agreedNote] += ignoredMark + strconv.Itoa(int(s.spec.Replicas))
+		}
 	}
 	return s.ofSet(map[string]any{"metadata": annotated(own), "spec": spec}), nil
+}
+
+// nodeSelector returns spec.nodeSelector, with OpenShift's default for the operating system.
+func (s observedState) nodeSelector() map[string]string {
+	all := map[string]string{corev1.LabelOSStable: "linux"}
+	maps.Copy(all, s.spec.NodeSelector)
+	return all
 }
 
 // annotated returns metadata with annotations.
@@ -165,7 +164,7 @@ func (s observedState) replacePatches() (all []patchOperation) {
 	}
 	if s.spec.Resources != nil {
 		add("containers/0/resources", c.Resources, *s.spec.Resources)
-	} else if !s.set.setByOthers("f:containers", fmt.Sprintf(`k:{"name":%q}`, c.Name), "f:resources") {
+	} else if !s.set.setByOthers("f:containers", named(c.Name), "f:resources") {
 		add("containers/0/resources", c.Resources, corev1.ResourceRequirements{Requests: corev1.ResourceList{
 			corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("256Mi"),
 		}})

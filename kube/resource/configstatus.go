@@ -164,7 +164,7 @@ func (c Config) unmet(tree map[string]any, f ConfigFacts) []string {
 	if pods {
 		all = slices.DeleteFunc(all, func(f Field) bool { return f.Verdict == InPods })
 	}
-	lines := append(unmet(all, tree, nil), f.Kubernetes.unmet(ConfigKind)...)
+	lines := slices.Concat(unmet(all, tree, nil), f.Kubernetes.unmet(ConfigKind), f.Kubernetes.Ignored)
 	if !pods {
 		lines = append(append(lines, c.unmetReplicas(f.Cluster.Nodes)...), unmetSpread(tree)...)
 	}

@@ -18,6 +18,10 @@ import (
 type Kubernetes struct {
 	Server string   `json:"server,omitempty"` // the address of the API server
 	Kinds  []string `json:"kinds,omitempty"`  // the kinds whose objects come from the cluster
+	// ClusterID identifies the cluster that has these objects. It is empty if unknown.
+	ClusterID string `json:"clusterID,omitempty"`
+	// Ignored has a line for each field of the Config that the manifest of the StatefulSet overrules.
+	Ignored []string `json:"ignored,omitempty"`
 	// Invalid has, by kind, the reason why the newest object is refused. The previous object stays in force.
 	Invalid map[string]string `json:"invalid,omitempty"`
 	// Unknown has, by kind, the fields that are set but belong to a later version of the API.

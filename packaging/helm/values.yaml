@@ -3,6 +3,7 @@
 
 # Nodes. "" is one at first, and then as many as there are: kubectl scale, or the Config object, says so.
 # helm upgrade applies a number only if you have changed it here. Argo CD applies it at each sync.
+# An applied Config with a lower number is ignored.
 # With fewer than before, those that go first leave the others all that they have.
 replicas: ""
 
@@ -86,7 +87,7 @@ machines:
   nodeSelector: {}
 
 # Of each node's container. The Config object overrides resources, nodeSelector, tolerations and affinity.
-# With Argo CD, set resources to null if the Config has them. Otherwise each sync undoes them.
+# With Argo CD, set resources to null if the Config has them. Otherwise these values win.
 resources:
   requests: {cpu: 100m, memory: 128Mi}
 

@@ -167,7 +167,7 @@ func TestTheClustersObjects(t *testing.T) {
 		s.pushGets(http.StatusServiceUnavailable)
 		o.condition(configKind, "Removed", "True", "Removed")
 		o.becomes(imageKind, ".status.internalRegistryHostname", "")
-		o.Kubectl("delete", configKind) // it comes back as it was
+		o.Kubectl("delete", configKind) // it keeps its state
 		o.becomes(configKind, ".spec.managementState", "Removed")
 		o.set(configKind, `{"spec": {"managementState": "Managed"}}`)
 		s.pushGets(http.StatusAccepted)

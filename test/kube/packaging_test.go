@@ -67,6 +67,7 @@ patches:
 	for _, want := range []string{
 		"replicas: 3", "image: registry.example/skerry:1", "SKERRY_EXPECT\n          value: \"3\"",
 		"log-level: debug", "storage: 500Gi", "imagePullPolicy: IfNotPresent",
+		"sync-options: Prune=false,Delete=false", "fluxcd.io/prune: disabled",
 	} {
 		if !strings.Contains(documents, want) {
 			t.Errorf("there is no %q", want)

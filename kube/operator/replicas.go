@@ -1,0 +1,79 @@
+package operator
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"skerry.dev/skerry/kube"
+)
+
+// ignoresReplicas reports whether spec.replicas of the Config must neither scale the StatefulSet nor follow it.
+//
+// Usually the last change on either object wins. If both numbers come from files, each apply would be such a change,
+// and would empty volumes. So the Config's number is then ignored in these cases (ADR 235):
+//
+//   - It would remove nodes that the manifest asks for.
+//   - A GitOps controller holds the manifest's number, and would restore it.
+//   - A controller has undone it, or it is already ignored.
+//
+// Otherwise the Config can add nodes, and remove them again. Helm keeps such a number.
+func (s observedState) ignoresReplicas() bool {
+	config, running := s.spec.Replicas, s.set.replicas()
+	if s.shared || config == running {
+		return false
+	}
+
+	manifest, inManifest := s.set.manifestReplicas()
+	agreed, ignored := s.set.agreement()
+	if ignored == strconv.Itoa(int(config)) {
+		return inManifest || config < running // kubectl scale can hide the manifest until its next apply
+	}
+	if !inManifest || !s.replicasFromFile {
+		return false
+	}
+
+	synced := s.set.Metadata.managedBy(fieldManager.syncs, "f:replicas")
+	byController := synced || s.set.Metadata.managedBy(fieldManager.isHelmController, "f:replicas")
+
+	tooFew := config < min(manifest, running)
+	held := synced && running == manifest
+	undone := byController && agreed == strconv.Itoa(int(config))
+	return tooFew || held || undone
+}
+
+// manifestReplicas returns the number of replicas in the chart's values or in the manifest, if there is one.
+func (s *statefulSet) manifestReplicas() (int32, bool) {
+	value := s.Metadata.Annotations[kube.ReplicasNote]
+	if value == "none" { // the chart only repeats the current number
+		return 0, false
+	}
+	if n, err := strconv.ParseInt(value, 10, 32); err == nil {
+		return int32(n), true
+	}
+	return s.Metadata.appliedReplicas(s.replicas())
+}
+
+// replicasFromFile reports whether the current spec.replicas of a Config comes from a file or a chart.
+func (m metadata) replicasFromFile(current int32) bool {
+	if n, applied := m.appliedReplicas(current); applied && n == current {
+		return true
+	}
+	return m.managedBy(func(f fieldManager) bool { return strings.HasPrefix(f.Manager, "helm") }, "f:replicas")
+}
+
+// appliedReplicas returns spec.replicas of the file that was last applied to an object, if the file has that field.
+// The managers cannot tell that for a client-side apply, because the creator of an object also manages its defaults.
+func (m metadata) appliedReplicas(current int32) (int32, bool) {
+	if m.managedBy(fieldManager.appliesFiles, "f:replicas") {
+		return current, true
+	}
+	var file struct{ Spec struct{ Replicas *int32 } }
+	err := json.Unmarshal([]byte(m.Annotations[corev1.LastAppliedConfigAnnotation]), &file)
+	if err != nil || file.Spec.Replicas == nil {
+		return 0, false
+	}
+	return *file.Spec.Replicas, true
+}

@@ -1,0 +1,151 @@
+package operator
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"skerry.dev/skerry/kube"
+)
+
+// managing returns the managers of a StatefulSet: the registry, and another program with some fields of the spec.
+func managing(t *testing.T, manager, operation, fields string) []fieldManager {
+	t.Helper()
+	own := fieldManager{Manager: kube.Manager, Operation: "Apply", FieldsV1: map[string]any{"f:spec": map[string]any{}}}
+	return append(setOf(t, 1, file(t, manager, operation, `{"f:spec": {`+fields+`}}`)).Metadata.ManagedFields, own)
+}
+
+// agreedAfter returns the agreedNote that a round applies.
+func agreedAfter(t *testing.T, w desiredState) string {
+	t.Helper()
+	var notes map[string]string
+	if err := json.Unmarshal([]byte(field(t, w.apply, "StatefulSet", "metadata/annotations")), &notes); err != nil {
+		t.Fatal(err)
+	}
+	return notes[agreedNote]
+}
+
+// In each case, three pods run.
+func TestTwoFilesDoNotFightOverReplicas(t *testing.T) {
+	for name, c := range map[string]struct {
+		manager, operation, chart, lastApplied, agreed string
+		config                                         int32
+		patched, shared                                bool
+		want                                           string
+	}{
+		"fewer than the chart":     {"helm", "Update", "3", "", "3", 1, false, false, "3, not 1"},
+		"more than the chart":      {"helm", "Apply", "3", "", "3", 5, false, false, "5"},
+		"scaled by the Config":     {"helm", "Apply", "1", "", "3", 3, false, false, "3"},
+		"back towards the chart":   {"helm", "Apply", "1", "", "3", 2, false, false, "2"},
+		"a chart without a number": {"helm", "Apply", "none", "", "3", 1, false, false, "1"},
+		"kubectl patch":            {"helm", "Apply", "3", "", "3", 1, true, false, "1"},
+		"the component three":      {"kubectl", "Apply", "", "", "3", 1, false, false, "3, not 1"},
+		"more than Flux holds":     {"kustomize-controller", "Apply", "", "", "3", 5, false, false, "3, not 5"},
+		"more than Argo CD holds":  {"argocd-controller", "Update", "", `"replicas": 3`, "3", 5, false, false, "3, not 5"},
+		"Argo CD without a number": {"argocd-controller", "Update", "", "", "3", 5, false, false, "5"},
+		"a HelmRelease":            {"helm-controller", "Apply", "3", "", "3", 5, false, false, "5"},
+		"drift is corrected":       {"helm-controller", "Apply", "3", "", "5", 5, false, false, "3, not 5"},
+		"drift was corrected":      {"helm-controller", "Apply", "3", "", "3, not 5", 5, false, false, "3, not 5"},
+		"a new number counts":      {"helm", "Apply", "3", "", "3, not 1", 5, false, false, "5"},
+		"scaled by hand":           {"kubectl", "Update", "", "", "2, not 1", 1, false, false, "3, not 1"},
+		"OpenShift's operator":     {"kubectl", "Apply", "", "", "3", 1, false, true, "1"},
+	} {
+		s := inPods(t, `{}`)
+		s.spec.Replicas, s.replicasFromFile, s.shared = c.config, !c.patched, c.shared
+		s.set.Metadata.ManagedFields = managing(t, c.manager, c.operation, `"f:replicas": {}`)
+		s.set.Metadata.Annotations = map[string]string{
+			agreedNote: c.agreed, kube.ReplicasNote: c.chart,
+			corev1.LastAppliedConfigAnnotation: `{"spec": {` + c.lastApplied + `}}`,
+		}
+
+		w := s.desired()
+		got, reported := agreedAfter(t, w), len(w.came.Ignored) > 0
+		if got != c.want || w.follow["spec"] != nil || reported != strings.Contains(c.want, ignoredMark) {
+			t.Errorf("%s: got %q, want %q; the Config gets %v, the status %q", name, got, c.want, w.follow, w.came.Ignored)
+		}
+	}
+}
+
+func TestOnlyAnAppliedNumberComesFromAFile(t *testing.T) {
+	for manager, want := range map[string]bool{
+		"gitops Apply": true, "helm Update": true, "kubectl-patch Update": false, "skerry Update": false,
+	} {
+		name, operation, _ := strings.Cut(manager, " ")
+		m := metadata{
+			ManagedFields: managing(t, name, operation, `"f:replicas": {}`),
+			Annotations:   map[string]string{corev1.LastAppliedConfigAnnotation: `{"spec": {"replicas": 1}}`},
+		}
+		if m.replicasFromFile(2) != want || !m.replicasFromFile(1) {
+			t.Errorf("%s: want %t for a number that differs from the last client-side apply", manager, want)
+		}
+	}
+}
+
+// The model: whatever is committed and whenever a round runs, the operator changes neither number.
+func TestSyncedNumbersAreNeverChanged(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	s := inPods(t, `{}`)
+	s.replicasFromFile = true
+	s.set.Metadata.ManagedFields = managing(t, "gitops", "Apply", `"f:replicas": {}`)
+	for step := range 500 {
+		switch random.IntN(3) {
+		case 0:
+			s.spec.Replicas = random.Int32N(5)
+		case 1:
+			*s.set.Spec.Replicas = 1 + random.Int32N(4)
+		default:
+			w := s.desired()
+			if got := field(t, w.apply, "StatefulSet", "spec/replicas"); got != "" || w.follow["spec"] != nil {
+				t.Fatalf("step %d: the StatefulSet gets %q, and the Config %v", step, got, w.follow)
+			}
+			s.set.Metadata.Annotations = map[string]string{agreedNote: agreedAfter(t, w)}
+		}
+	}
+}
+
+func TestSyncedPodFieldsAreLeftAlone(t *testing.T) {
+	const (
+		spread = `"topologySpreadConstraints": [{"topologyKey": "zone", "whenUnsatisfiable": "ScheduleAnyway", "maxSkew": `
+		rules  = `"affinity": {%q: {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": %q}]}}`
+		fields = `"f:template": {"f:spec": {"f:nodeSelector": {}, "f:tolerations": {},
+			"f:affinity": {"f:podAffinity": {"f:requiredDuringSchedulingIgnoredDuringExecution": {}}},
+			"f:topologySpreadConstraints": {"k:{\"topologyKey\":\"zone\",\"whenUnsatisfiable\":\"ScheduleAnyway\"}": {}},
+			"f:containers": {"k:{\"name\":\"registry\"}": {"f:resources": {"f:requests": {"f:cpu": {}}},
+				"f:env": {"k:{\"name\":\"NO_PROXY\"}": {}}}}}}`
+	)
+	pod := `{"containers": [{"name": "registry", "resources": {"requests": {"cpu": "1"}}}], ` + spread + `1}]}`
+	for _, c := range []struct {
+		spec     string
+		conflict bool
+	}{
+		{`"resources": {"requests": {"cpu": "2"}}`, true},
+		{`"resources": {"limits": {"cpu": "2"}}`, true},
+		{`"resources": {"requests": {"cpu": "1000m"}, "limits": {"cpu": "2"}}`, false},
+		{spread + `2}]`, true},
+		{spread + `1}, {"topologyKey": "rack"}]`, false},
+		{`"nodeSelector": {"disk": "ssd"}`, true},
+		{`"tolerations": [{"key": "infra"}]`, true},
+		{fmt.Sprintf(rules, "podAffinity", "rack"), true},
+		{fmt.Sprintf(rules, "podAntiAffinity", "rack"), false},
+		{`"proxy": {"noProxy": "example"}`, true},
+	} {
+		for manager, syncs := range map[string]bool{"gitops": true, "helm": false, "kubectl": false} {
+			s := inPods(t, "{"+c.spec+"}")
+			s.set.Metadata.ManagedFields = managing(t, manager, "Apply", fields)
+			if err := json.Unmarshal([]byte(pod), &s.set.Spec.Template.Spec); err != nil {
+				t.Fatal(err)
+			}
+
+			w := s.desired()
+			applied := field(t, w.apply, "StatefulSet", "spec/template/spec")
+			untouched := len(w.exactly) == 0 && applied == `{"containers":[{"name":"registry"}]}`
+			if want := c.conflict && syncs; untouched != want || (len(w.came.Ignored) == 1) != want {
+				t.Errorf("%s with %s: applies %s and %v, reports %q", c.spec, manager, applied, w.exactly, w.came.Ignored)
+			}
+		}
+	}
+}
