@@ -14,6 +14,8 @@ import (
 type ClusterOperator interface {
 	// Members lists the nodes in the order in which they joined.
 	Members(ctx context.Context) ([]Member, error)
+	// CheckMembers is Members with [Member.Ready]. It asks the nodes, so it can take seconds.
+	CheckMembers(ctx context.Context) ([]Member, error)
 	// RemoveMember removes a node permanently. Unless force is set, the node must be drained.
 	RemoveMember(ctx context.Context, name string, force bool, actor string) error
 	// DrainMember copies the blobs of a node to other nodes, and gives its vote to another node. If back is set, the node
@@ -53,6 +55,8 @@ type Member struct {
 	Seen time.Time `json:"seen,omitzero"`
 	// Reachable is set if the last contact was just now.
 	Reachable bool `json:"reachable"`
+	// Ready is true if the member has just caught up with a leader, and can apply changes. Versions before 1.7.0 omit it.
+	Ready *bool `json:"ready,omitempty"`
 	// Problem is the reason why the last attempt to reach the member failed, with the remedy.
 	Problem string `json:"problem,omitempty"`
 	// Free and Capacity are the space for blobs at the last contact, in bytes.
@@ -69,6 +73,9 @@ type Member struct {
 // Away reports whether the member did not answer the last attempt to reach it. Reachable stays set for some seconds
 // longer.
 func (m Member) Away() bool { return !m.Here && (!m.Reachable || m.Problem != "") }
+
+// NotReady reports whether the member responds, but has failed the check for [Member.Ready].
+func (m Member) NotReady() bool { return !m.Away() && m.Ready != nil && !*m.Ready }
 
 // An Invitation is a token for nodes that join, without its secret.
 type Invitation struct {
@@ -103,7 +110,9 @@ func (h *handler) clusterRoutes() []route {
 	}
 	return []route{
 		h.forAdmins("GET "+membersPath, "List the nodes",
-			answer(func(r *http.Request, _ string, _ noBody) ([]Member, error) { return h.Operator.Members(r.Context()) })),
+			answer(func(r *http.Request, _ string, _ noBody) ([]Member, error) {
+				return h.Operator.CheckMembers(r.Context())
+			})),
 		h.forAdmins("DELETE "+membersPath+"/{name}", "Remove a node permanently",
 			answer(func(r *http.Request, actor string, _ noBody) (noBody, error) {
 				force := r.URL.Query().Get("force") == "true"

@@ -54,7 +54,7 @@ type handler struct {
 func Handler(cfg Config) http.Handler {
 	h, mux := &handler{cfg}, http.NewServeMux()
 	for _, r := range h.routes() {
-		mux.Handle(r.pattern, r.handler)
+		mux.Handle(r.pattern, outlastElections(r.handler))
 	}
 	unknown := h.withAccessCheck(func(http.ResponseWriter, *http.Request, string) error { return errNoSuchOperation })
 	rest := cfg.Rest
@@ -65,6 +65,17 @@ func Handler(cfg Config) http.Handler {
 	mux.Handle("/apis/", rest)
 	mux.Handle("/api/", rest)
 	return mux
+}
+
+// outlastElections applies [meta.OutlastElections] to changes. An import is exempt, because pulls share its work.
+func outlastElections(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		reads := r.Method == http.MethodGet || r.Method == http.MethodHead
+		if !reads && r.URL.Path != importPath {
+			r = r.WithContext(meta.OutlastElections(r.Context()))
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // explainSplitNames rejects the paths that result if a proxy decodes %2F in a name. It passes all others to next.

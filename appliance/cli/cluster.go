@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -103,7 +104,7 @@ func clusterMembers(c *cli.Context) error {
 	return cmdutil.Show(c, all, func(w io.Writer) {
 		cmdutil.Row(w, "NODE", "ZONE", "ADDRESS", "VOTE", "STATE", "SEEN", "BEHIND", "CLOCK", "FREE", "SIZE", "VERSION")
 		for _, m := range all {
-			cmdutil.Row(w, m.Name, m.Zone, m.Address, vote(m), state(m), lastSeen(m), cmdutil.Measured(!m.Away(), m.Behind),
+			cmdutil.Row(w, m.Name, m.Zone, m.Address, vote(m), state(m), lastSeen(m), cmdutil.Measured(knowsLag(m), m.Behind),
 				clockOf(m), cmdutil.Measured(m.KnowsFree(), human.Size(m.Free)),
 				cmdutil.Measured(m.Capacity > 0, human.Size(m.Capacity)), m.Version)
 		}
@@ -113,7 +114,20 @@ func clusterMembers(c *cli.Context) error {
 				cmdutil.Row(w, m.Problem)
 			}
 		}
+		if slices.ContainsFunc(all, api.Member.NotReady) {
+			cmdutil.Row(w)
+			cmdutil.Row(w, "A node that is not ready has not caught up with a leader. Do not stop another node. "+
+				"If this lasts, run skerry status.")
+		}
 	})
+}
+
+// knowsLag reports whether Member.Behind can be shown. For a node that is not ready, 0 proves nothing.
+func knowsLag(m api.Member) bool {
+	if m.NotReady() {
+		return m.Behind > 0
+	}
+	return !m.Away()
 }
 
 func clusterSecret(c *cli.Context) error {
@@ -149,7 +163,10 @@ func state(m api.Member) string {
 	if m.Away() {
 		words = append(words, "away")
 	}
-	if !m.Away() || m.State != "active" {
+	if m.NotReady() {
+		words = append(words, "not ready")
+	}
+	if len(words) == 0 || m.State != "active" {
 		words = append(words, m.State)
 	}
 	if m.Role != "full" {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
@@ -95,13 +96,16 @@ func (c *Cluster) OtherZone(n meta.Node) bool {
 }
 
 // Confirm returns nil if this node has all entries that were committed before the call. Otherwise it returns
-// [raft.ErrNoLeader], or the error of the leader, after CallMax at most.
+// [raft.ErrNoLeader], or the error of the leader, after CallMax at most. A write waits as [leaderWait.confirm] does.
 func (c *Cluster) Confirm(ctx context.Context) error {
 	if c.alwaysCurrent() {
 		return nil
 	}
 	if c.Dir.ReadOnly() { // the others may have gone on
 		return fmt.Errorf("%w: %w", raft.ErrNoLeader, c.Dir.Unwritable())
+	}
+	if meta.OutlastsElections(ctx) {
+		return c.leaderWait().confirm(ctx, time.Now())
 	}
 	ctx, cancel := context.WithTimeout(ctx, CallMax)
 	defer cancel()

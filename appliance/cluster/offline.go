@@ -54,8 +54,8 @@ func (offlineProposer) Propose(context.Context, []byte) ([]byte, error) {
 // A readOnlyProposer refuses the commands of a read-only node as soon as the node is open. Commands before that are
 // part of the start, and change only the copy.
 type readOnlyProposer struct {
-	proposer
-	cluster *Cluster
+	proposer meta.Proposer
+	cluster  *Cluster
 }
 
 // Propose implements [meta.Proposer].

@@ -42,11 +42,21 @@ func (h *frontHandler) headBlob(w http.ResponseWriter, r *http.Request, t target
 	if _, err := h.allow(w, r, Access{t.repo, Pull}); err != nil {
 		return err
 	}
-	b, err := h.confirmedBlob(w, r, t.repo, t.digest)
-	if err != nil {
+	if _, err := h.confirmedBlob(w, r, t.repo, t.digest); err != nil {
 		return err
 	}
 	h.notifyPulled(t.repo, t.digest)
+
+	// Another node may just have received a blob that is remote or lost here.
+	return h.confirmRefusal(r.Context(), func() error { return h.headLinked(w, r, t) })
+}
+
+// headLinked is headBlob for a blob that the repository has.
+func (h *frontHandler) headLinked(w http.ResponseWriter, r *http.Request, t target) error {
+	b, err := h.meta.Blob(t.repo, t.digest)
+	if err != nil {
+		return err
+	}
 	if b.Remote {
 		return h.headClaimed(w, r, t, b)
 	}

@@ -77,6 +77,31 @@ func (h *frontHandler) authorize(w http.ResponseWriter, r *http.Request, access 
 	return h.auth.Authorize(w, r, access...)
 }
 
+// confirmRefusal calls check, which must be safe to repeat. Before a refusal, it catches up with the leader, and
+// checks again if the metadata has changed. Without a leader, this node decides alone.
+func (n *namespace) confirmRefusal(ctx context.Context, check func() error) error {
+	if n.cluster == nil {
+		return check()
+	}
+
+	before, _ := n.meta.Position()
+	refusal := check()
+	if refusal == nil {
+		return nil
+	}
+	if translate(target{}, refusal).status >= http.StatusInternalServerError { // the client tries again
+		return refusal
+	}
+
+	if _, err := n.cluster.ConfirmRead(ctx); err != nil {
+		return n.behindError(err)
+	}
+	if now, _ := n.meta.Position(); now == before {
+		return refusal
+	}
+	return check()
+}
+
 // behindError returns the response for an error of [Cluster.ConfirmRead], or nil.
 func (n *namespace) behindError(err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
@@ -85,7 +110,7 @@ func (n *namespace) behindError(err error) error {
 	n.metrics.readBehind.Inc()
 	return &httpError{
 		status: http.StatusServiceUnavailable, code: codeUnavailable, cause: fmt.Errorf("%w: %w", meta.ErrUnavailable, err),
-		message: "this node is behind the other nodes; try again, or use another node",
+		message: "this node is behind the other nodes; try again, or use another node", brief: true,
 	}
 }
 

@@ -46,7 +46,9 @@ func (h *frontHandler) serveDelete(w http.ResponseWriter, r *http.Request, t tar
 // deleteManifest deletes a tag, or a manifest with all its tags and its parts.
 func (h *frontHandler) deleteManifest(w http.ResponseWriter, r *http.Request, t target, actor string) (err error) {
 	if h.streams != nil && h.streams.Synced(t.repo) {
-		if err := h.streams.AdmitDelete(r.Context(), t.repo, t.tag, t.digest); err != nil {
+		ctx := r.Context()
+		admit := func() error { return h.streams.AdmitDelete(ctx, t.repo, t.tag, t.digest) }
+		if err := h.confirmRefusal(ctx, admit); err != nil {
 			return err
 		}
 	}

@@ -91,6 +91,7 @@ type httpError struct {
 	message string
 	detail  any // encoded as JSON; nil for none
 	cause   error
+	brief   bool // the cluster works, so another attempt will probably succeed
 }
 
 // Error implements error.
@@ -303,6 +304,9 @@ func adviseRetry(head http.Header, f *httpError, err error) {
 	}
 	if f.status == http.StatusServiceUnavailable {
 		head["Retry-After"] = []string{retryAfter}
+	}
+	if errors.Is(f, meta.ErrUnavailable) || f.brief {
+		head.Set(remote.HeaderRetry, strconv.FormatBool(f.brief))
 	}
 	if rejected, is := errors.AsType[*admission.RejectedError](err); is && rejected.Scanning() {
 		head.Set(admission.ScanHeader, "true")

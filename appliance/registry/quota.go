@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/opencontainers/go-digest"
@@ -27,9 +28,9 @@ func (r repository) exemptFromQuotas() bool {
 }
 
 // roomFor is [meta.DB.RoomFor] for the actor.
-func (r repository) roomFor(d digest.Digest) error {
+func (r repository) roomFor(ctx context.Context, d digest.Digest) error {
 	if r.exemptFromQuotas() {
 		return nil
 	}
-	return r.meta.RoomFor(r.name, d)
+	return r.confirmRefusal(ctx, func() error { return r.meta.RoomFor(r.name, d) })
 }

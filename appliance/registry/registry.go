@@ -319,6 +319,9 @@ func (h *frontHandler) respond(w http.ResponseWriter, r *http.Request, t target,
 // serve calls the method for a route.
 func (h *frontHandler) serve(w http.ResponseWriter, r *http.Request, t target) error {
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if !read {
+		r = r.WithContext(meta.OutlastElections(r.Context()))
+	}
 	if t.kind == kindUpload {
 		if answered, err := h.forwardUpload(w, r, &t); answered || err != nil {
 			return err

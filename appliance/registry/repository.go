@@ -73,10 +73,14 @@ type manifestPush struct {
 // push stores a manifest and sets its tags. That is one command in the log, unless the gate guards a tag. The command
 // checks that everything referenced is linked. push returns the parsed manifest.
 func (r repository) push(ctx context.Context, p manifestPush) (Manifest, error) {
-	if err := r.admission.CheckPayload(p.digest, p.payload); err != nil {
-		return Manifest{}, err
-	}
-	m, err := r.parse(ctx, p)
+	var m Manifest
+	err := r.confirmRefusal(ctx, func() (err error) {
+		if err := r.admission.CheckPayload(p.digest, p.payload); err != nil {
+			return err
+		}
+		m, err = r.parse(ctx, p)
+		return err
+	})
 	if err != nil {
 		return m, err
 	}
@@ -109,7 +113,7 @@ func (r repository) put(ctx context.Context, p manifestPush, c meta.PutManifest)
 	if p.was != nil && len(c.Tags) > 0 {
 		c.Was = p.was
 	}
-	err := r.putWhenReplicated(ctx, c.Blobs, p.waitLimit, func() error { return r.meta.PutManifest(ctx, c) })
+	err := r.putWhenReplicated(ctx, c.Blobs, p.waitLimit, func() error { return r.putOnce(ctx, c) })
 	switch {
 	case errors.Is(err, ErrCopies):
 		return r.orClaimed(c.Blobs, err)
@@ -198,7 +202,11 @@ func (r repository) open(ctx context.Context, b meta.Blob) (io.ReadSeekCloser, e
 // mount links d from another repository, which the caller must be allowed to pull. It returns false if the bytes or the
 // link in that repository are missing.
 func (r repository) mount(ctx context.Context, from meta.RepoName, d digest.Digest) (meta.Blob, bool, error) {
-	pin, err := r.blobs.Pin(ctx, d) // so that d is not collected before it is linked
+	var pin *blobstore.Pin // so that d is not collected before it is linked
+	err := r.confirmRefusal(ctx, func() (err error) {
+		pin, err = r.blobs.Pin(ctx, d)
+		return err
+	})
 	if errors.Is(err, blobstore.ErrNotFound) {
 		return meta.Blob{}, false, nil
 	}
@@ -206,7 +214,12 @@ func (r repository) mount(ctx context.Context, from meta.RepoName, d digest.Dige
 		return meta.Blob{}, false, fmt.Errorf("mount blob %s: %w", d, err)
 	}
 	defer pin.Release()
-	b, err := r.meta.MountBlob(ctx, r.name, from, d, r.actor)
+
+	var b meta.Blob
+	err = meta.RepeatInterrupted(func() (err error) {
+		b, err = r.meta.MountBlob(ctx, r.name, from, d, r.actor)
+		return err
+	})
 	mounted, err := known(err)
 	if err != nil {
 		return meta.Blob{}, false, fmt.Errorf("mount blob %s from %s: %w", d, from, err)
@@ -234,7 +247,7 @@ func (r repository) commit(ctx context.Context, u *blobstore.Upload, d digest.Di
 	link := func(ctx context.Context) error { return r.meta.LinkBlob(ctx, r.name, d, size, r.actor) }
 	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
 	defer cancel()
-	err = link(ctx)
+	err = meta.RepeatInterrupted(func() error { return link(ctx) })
 	if errors.Is(err, meta.ErrUnsettled) && r.cluster != nil {
 		r.cluster.Unsettled(pin, link)
 	} else {

@@ -36,8 +36,8 @@ func stagedLength(r *http.Request) int64 {
 func (h *frontHandler) stageUpload(
 	w http.ResponseWriter, r *http.Request, repo repository, d digest.Digest, size int64,
 ) error {
-	if path, is := r.Context().Value(fileKey{}).(string); is && h.adoptFile(w, r, repo, path, d) {
-		return nil
+	if done, err := h.adoptFile(w, r, repo, d); done || err != nil {
+		return err
 	}
 	u, waited, err := repo.stage(r.Context(), d, size)
 	if err != nil {

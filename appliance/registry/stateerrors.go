@@ -106,11 +106,11 @@ func translateCluster(err error) *httpError {
 		return tooFewCopies(err)
 	case errors.Is(err, meta.ErrNode), errors.Is(err, meta.ErrLevel):
 		return notOfTheCluster(err)
-	case errors.Is(err, meta.ErrUnavailable):
+	case errors.Is(err, meta.ErrUnavailable), errors.Is(err, meta.ErrElection):
 		return &httpError{
 			status: http.StatusServiceUnavailable, code: codeUnavailable,
 			message: "the cluster cannot agree on changes now: it has no quorum or is electing a leader; try again",
-			cause:   err,
+			cause:   err, brief: errors.Is(err, meta.ErrElection),
 		}
 	case noDescriptors(err):
 		return &httpError{

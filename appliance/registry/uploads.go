@@ -13,7 +13,6 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -49,7 +48,7 @@ func (h *frontHandler) postUpload(w http.ResponseWriter, r *http.Request, t targ
 	}
 	alg, d, err := askedDigest(q)
 	if err == nil {
-		err = repo.roomFor(cmp.Or(d, wanted)) // so that clients do not upload in vain
+		err = repo.roomFor(r.Context(), cmp.Or(d, wanted)) // so that clients do not upload in vain
 	}
 	if err != nil {
 		return err
@@ -72,24 +71,23 @@ func (h *frontHandler) postUpload(w http.ResponseWriter, r *http.Request, t targ
 	return nil
 }
 
-// majorityWait is how long a new upload waits until a majority of the nodes answers, as long as a change does.
-const majorityWait = 2 * time.Second
-
 // awaitMajority returns an error if no majority of the nodes can store the end of an upload. Uploads that have begun go
 // on, because the majority may come back meanwhile.
 func (h *frontHandler) awaitMajority(ctx context.Context) error {
 	if h.majority == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, majorityWait)
-	defer cancel()
-	var err error
-	wait.Until(ctx, func() bool {
-		err = h.majority()
-		return err == nil || errors.Is(err, meta.ErrNode) // a removed node never gets one
-	})
-	if err != nil {
+
+	err := h.majority()
+	if err == nil {
+		return nil
+	}
+	if h.cluster == nil || errors.Is(err, meta.ErrNode) { // a removed node never gets a leader
 		return fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
+	}
+
+	if waited := h.catchUp(ctx); waited != nil {
+		return fmt.Errorf("%w: %w", waited, err)
 	}
 	return nil
 }
@@ -189,8 +187,8 @@ func askedDigest(q url.Values) (alg digest.Algorithm, d digest.Digest, err error
 // pushWhole receives a blob in one request. If the request fails, the bytes are dropped, because the client cannot
 // resume it.
 func (h *frontHandler) pushWhole(w http.ResponseWriter, r *http.Request, repo repository, d digest.Digest) error {
-	if path, is := r.Context().Value(fileKey{}).(string); is && h.adoptFile(w, r, repo, path, d) {
-		return nil
+	if done, err := h.adoptFile(w, r, repo, d); done || err != nil {
+		return err
 	}
 	u, err := h.blobs.Create(repo.uploadScope(), d.Algorithm(), r.ContentLength)
 	if err != nil {
@@ -215,23 +213,31 @@ func WithFile(ctx context.Context, path string) context.Context {
 	return context.WithValue(ctx, fileKey{}, path)
 }
 
-// adoptFile turns a file into a blob without copying it, and answers 201. If that is impossible, it returns false, and
-// the body is read.
+// adoptFile turns the file of [WithFile] into a blob without copying it, and answers 201. If that is impossible, it
+// returns false, and the body is read.
 func (h *frontHandler) adoptFile(
-	w http.ResponseWriter, r *http.Request, repo repository, path string, d digest.Digest,
-) bool {
+	w http.ResponseWriter, r *http.Request, repo repository, d digest.Digest,
+) (done bool, err error) {
+	path, is := r.Context().Value(fileKey{}).(string)
+	if !is {
+		return false, nil
+	}
+
 	u, err := h.blobs.Adopt(repo.uploadScope(), path, d.Algorithm())
 	if err == nil {
 		if err = repo.commit(r.Context(), u, d); err != nil {
 			err = errors.Join(err, u.Cancel())
 		}
 	}
+	if errors.Is(err, meta.ErrUnavailable) { // a copy would only wait for the cluster once more
+		return false, err
+	}
 	if err != nil {
 		h.log.DebugContext(r.Context(), "file not adopted, copying it", "path", path, "err", err)
-		return false
+		return false, nil
 	}
 	created(w, repo.name, meta.Blob{Digest: d, Size: u.Size()}, "")
-	return true
+	return true, nil
 }
 
 // created answers 201 for a blob. source is the repository that it was mounted from, if any.
@@ -335,7 +341,7 @@ func (h *frontHandler) putUpload(w http.ResponseWriter, r *http.Request, t targe
 	if err != nil {
 		return repo.withResumeHeaders(w, u, err)
 	}
-	if err = repo.roomFor(d); err == nil { // many clients name the digest only now
+	if err = repo.roomFor(r.Context(), d); err == nil { // many clients name the digest only now
 		err = repo.commit(r.Context(), u, d)
 	}
 	if err != nil {

@@ -90,7 +90,7 @@ func (t *repeatingTransport) sendOnce(r *http.Request) (*http.Response, error) {
 }
 
 // isOfLineOrLimit reports whether a response is a temporary failure of the way to a Skerry. Its own 5xx are JSON, and
-// tell the caller what to do.
+// tell the caller what to do. The caller repeats those that are [OfElection], because they also come over the socket.
 func isOfLineOrLimit(answer *http.Response) bool {
 	switch answer.StatusCode {
 	case http.StatusRequestTimeout, http.StatusTooManyRequests:

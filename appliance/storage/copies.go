@@ -26,7 +26,8 @@ func (s *Store) openCopies() (err error) {
 	s.Comparer = newBlobComparer(s)
 	s.Copies, err = replicate.New(replicate.Config{
 		Meta: s.Meta, Bytes: s.Blobs, Peers: blobPeers{s.Cluster}, Self: s.Cluster.Self, Log: s.Log,
-		Policy: s.CopyPolicy, Condition: s.condition, Refresh: s.Cluster.Refresh, Confirm: s.Cluster.Node.ReadIndex,
+		Policy: s.CopyPolicy, Condition: s.condition, Refresh: s.Cluster.Refresh,
+		Confirm:  s.Cluster.ConfirmWhileQuorum,
 		Upstream: s.lostUpstream, Doubted: s.Comparer.startComparison, Needed: s.referenced,
 		Shared: s.Bucket != nil || s.Cluster.Peers == nil,
 	})

@@ -56,6 +56,7 @@ func TestTheManualsAutomationGivesThreeNodesOneAddress(t *testing.T) {
 	p.awaitHolder(p.without(cutOff))
 	p.eventually("a push while a node is cut off", push)
 	p.heal()
+	p.checkWithClosedPort()
 
 	first := p.awaitHolder(p.nodes)
 	first.Kill()
@@ -95,7 +96,37 @@ func (p playbook) setUp() {
 			p.t.Fatal(err)
 		}
 	}
-	p.eventually("three voters", func() error {
+	p.awaitReady()
+}
+
+// checkWithClosedPort closes the port of a node, which can still poll the others. The check must fail on each node.
+func (p playbook) checkWithClosedPort() {
+	p.awaitReady()
+	cutOff := p.without(p.leader(p.nodes[0]))[0]
+	cutOff.Kill()
+	for _, n := range p.without(cutOff) {
+		cutOff.closePort(n.host, "5000")
+	}
+	if err := cutOff.Launch(); err != nil {
+		p.t.Fatal(err)
+	}
+	p.statusHas(cutOff, "cut off")
+
+	for _, n := range p.nodes {
+		out := p.run("export SKERRY_DATA=" + n.Options.Data + "\n! " + p.example("skerry cluster members"))
+		if out != "false" {
+			p.t.Errorf("the check on %s prints %q", n.name, out)
+		}
+	}
+	if table := cutOff.command("cluster", "members"); strings.Count(table, " active ") == len(p.nodes) {
+		p.t.Errorf("the node that is cut off lists:\n%s", table)
+	}
+	p.heal()
+	p.awaitReady()
+}
+
+func (p playbook) awaitReady() {
+	p.eventually("three ready voters", func() error {
 		_, err := p.try(p.example("skerry cluster members"))
 		return err
 	})

@@ -47,6 +47,9 @@ func (t Target) take(
 	if err = u.addFromFiles(ctx, from, count); err == nil {
 		err = u.commit(ctx, b)
 	}
+	if statusOf(err) == http.StatusNotFound { // an election has interrupted the first commit, which ended the upload
+		return false, nil
+	}
 	return taken(err)
 }
 

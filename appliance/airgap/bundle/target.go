@@ -253,8 +253,8 @@ func (t Target) send(r *http.Request) (*http.Response, error) {
 	return answer, err
 }
 
-// ask sends a request. Its errors do not have the URL, because the host in it may be a placeholder.
-func (t Target) ask(r *http.Request) (*http.Response, error) {
+// askOnce sends a request. Its errors do not have the URL, because the host in it may be a placeholder.
+func (t Target) askOnce(r *http.Request) (*http.Response, error) {
 	if t.why != "" {
 		r.Header.Set(auth.HeaderWhy, t.why)
 	}
@@ -290,7 +290,7 @@ func (e *RefusedError) Error() string {
 }
 
 func refusal(doing string, answer *http.Response) error {
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, 64<<10)) // a partial body is good enough for a message
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, refusalBytesMax)) // a partial body is good enough for a message
 	var body struct {
 		Errors []struct{ Code, Message string }
 	}

@@ -36,7 +36,7 @@ func (t Target) upload(
 	ctx context.Context, repository string, b Blob, open func(at int64) (io.ReadCloser, error),
 ) error {
 	if b.Size < resumeMin {
-		if err := t.pushWhole(ctx, repository, b, open); !remote.Temporary(err) {
+		if err := t.pushWhole(ctx, repository, b, open); !remote.Temporary(err) && !ofElection(err) {
 			return err
 		}
 	}

@@ -64,6 +64,7 @@ type Nodes interface {
 	PollFailed(id meta.NodeID) bool
 	LastStatus(id meta.NodeID) (seen cluster.NodeStatus, known bool)
 	AddStatus(m *api.Member, n meta.Node)
+	AddReadiness(ctx context.Context, members []api.Member)
 	Refused(ctx context.Context) bool
 }
 

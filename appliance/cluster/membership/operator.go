@@ -50,6 +50,16 @@ func (o operator) Members(context.Context) ([]api.Member, error) {
 	return all, nil
 }
 
+// CheckMembers implements [api.ClusterOperator].
+func (o operator) CheckMembers(ctx context.Context) ([]api.Member, error) {
+	all, err := o.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	o.Nodes.AddReadiness(ctx, all)
+	return all, nil
+}
+
 // RemoveMember implements [api.ClusterOperator].
 func (o operator) RemoveMember(ctx context.Context, name string, force bool, actor string) error {
 	n, err := o.memberNamed(name)

@@ -159,13 +159,14 @@ func (n *node) LastStatus(meta.NodeID) (cluster.NodeStatus, bool) {
 	return cluster.NodeStatus{Stuck: n.othersStuck}, true
 }
 
-func (*node) Poll(context.Context, meta.Node)          {}
-func (n *node) PollFailed(meta.NodeID) bool            { return n.othersSilent.Load() }
-func (n *node) AddStatus(m *api.Member, _ meta.Node)   { *m = n.others }
-func (*node) Refused(context.Context) bool             { return false }
-func (*node) Authority() (cert, key []byte, err error) { return nil, nil, nil }
-func (*node) CAHash() (string, error)                  { return strings.Repeat("0", 64), nil }
-func (*node) Disconnect(string)                        {}
+func (*node) Poll(context.Context, meta.Node)            {}
+func (n *node) PollFailed(meta.NodeID) bool              { return n.othersSilent.Load() }
+func (*node) AddReadiness(context.Context, []api.Member) {}
+func (n *node) AddStatus(m *api.Member, _ meta.Node)     { *m = n.others }
+func (*node) Refused(context.Context) bool               { return false }
+func (*node) Authority() (cert, key []byte, err error)   { return nil, nil, nil }
+func (*node) CAHash() (string, error)                    { return strings.Repeat("0", 64), nil }
+func (*node) Disconnect(string)                          {}
 
 // members implements [membership.Raft]. As the log does, it refuses two members with one address.
 type members struct {

@@ -183,8 +183,19 @@ type registryRequest struct {
 	was          *digest.Digest // if not nil, the condition; see [remote.SetCondition]
 }
 
-// ask sends a request to the registry as the caller of r. It returns an error for every status that is not 2xx.
+// ask sends a request to the registry as the caller of r. It returns an error for every status that is not 2xx. It
+// repeats a push after an election, as other clients do.
 func (e *Editor) ask(r *http.Request, q registryRequest) (*responseRecorder, error) {
+	pushes := q.method == http.MethodPut || q.method == http.MethodPost
+	for retry := new(remote.Retry); ; {
+		a, err := e.askOnce(r, q)
+		if !pushes || !remote.OfElection(a.status, a.head, "") || !retry.AfterElection(r.Context()) {
+			return a, err
+		}
+	}
+}
+
+func (e *Editor) askOnce(r *http.Request, q registryRequest) (*responseRecorder, error) {
 	own := r.Clone(r.Context())
 	own.Method = q.method
 	own.URL = &url.URL{Path: "/v2/" + q.path, RawQuery: q.query.Encode()}

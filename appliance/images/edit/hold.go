@@ -48,7 +48,7 @@ func (e *Editor) HoldImages(r *http.Request, q api.HoldRequest) error {
 			} else if err != nil {
 				return err
 			}
-			return e.Imports.KeepImported(ctx, repo, "", d)
+			return meta.RepeatInterrupted(func() error { return e.Imports.KeepImported(ctx, repo, "", d) })
 		})
 	}
 	return holding.Wait()

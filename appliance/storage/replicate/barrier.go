@@ -101,7 +101,7 @@ func (r *Replicator) waitSince(
 		// Before the look, so that no change is missed in between.
 		changed := r.cfg.Meta.Changed()
 		arrived := r.arrived.changed()
-		verdict, err := b.checkCopies(ctx)
+		verdict, err := b.check(ctx)
 		if err != nil || verdict.complete {
 			return false, err
 		}
@@ -209,6 +209,7 @@ type fetchRequest struct {
 
 // A copyCheck is the result of a check of a manifest's blobs.
 type copyCheck struct {
+	unknown  bool  // this node has no metadata of some blob
 	complete bool  // all blobs have their copies
 	refused  bool  // the policy refuses the push as it is
 	hopeless bool  // the missing copies are impossible, or only preferred and on nodes that are far or down
@@ -218,19 +219,46 @@ type copyCheck struct {
 	done, total int64 // bytes of the blobs that lack copies
 }
 
+// check is checkCopies, but catches up with the leader once if the result may come from a stale view. Another node may
+// have received a blob that is unknown, remote or lost here.
+func (b *barrier) check(ctx context.Context) (copyCheck, error) {
+	verdict, err := b.checkCopies(ctx)
+	if err != nil {
+		return verdict, err
+	}
+	if b.confirmed || !b.doubts(verdict) {
+		return verdict, nil
+	}
+
+	if err := b.cfg.Confirm(ctx); err != nil {
+		return copyCheck{}, fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
+	}
+	b.confirmed = true
+	return b.checkCopies(ctx)
+}
+
+// doubts reports whether a verdict needs a confirmed view.
+func (b *barrier) doubts(verdict copyCheck) bool {
+	switch {
+	case verdict.unknown, verdict.blocked:
+		return true
+	case verdict.complete:
+		return false
+	case verdict.refused && verdict.hopeless:
+		return true
+	}
+	// Nothing arrives. Without a quorum, the push must fail soon (I5).
+	return time.Since(b.begun) >= nudgeSmall && time.Since(b.progress.advancedAt) >= nudgeEvery
+}
+
 // checkCopies checks the copies, and asks other nodes for the missing ones.
 func (b *barrier) checkCopies(ctx context.Context) (copyCheck, error) {
 	copies, err := b.cfg.Meta.Copies(b.missing...)
-	if err == nil && len(copies) < len(b.missing) && !b.confirmed {
-		// Another node may have received the blob, and this one may not know that yet.
-		if err := b.cfg.Confirm(ctx); err != nil {
-			return copyCheck{}, fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
-		}
-		b.confirmed = true
-		copies, err = b.cfg.Meta.Copies(b.missing...)
-	}
 	if err != nil {
 		return copyCheck{}, fmt.Errorf("read copies: %w", err)
+	}
+	if len(copies) < len(b.missing) && !b.confirmed {
+		return copyCheck{unknown: true}, nil
 	}
 	b.arrived.addToHolders(copies)
 	v := b.currentView()
@@ -247,9 +275,12 @@ func (b *barrier) checkCopies(ctx context.Context) (copyCheck, error) {
 // requestCopies applies the policy to the blobs that lack copies, and asks other nodes for these copies.
 func (b *barrier) requestCopies(view clusterView, short []meta.BlobCopies) copyCheck {
 	b.missing = b.missing[:0]
-	out := copyCheck{complete: len(short) == 0, hopeless: true}
 	for _, c := range short {
 		b.missing = append(b.missing, c.Digest)
+	}
+
+	out := copyCheck{complete: len(short) == 0, hopeless: true}
+	for _, c := range short {
 		out.done += b.progress.done[c.Digest]
 		out.total += c.Size
 		v := b.progress.withReceivers(view, c.Digest)
