@@ -13,9 +13,8 @@ import (
 const imagesPlugin = "io.containerd.cri.v1.images"
 
 // checkConfigPath returns an error unless the config.toml beside dir makes containerd read dir. It is for callers that
-// cannot run containerd config dump. old is true for containerd 1. There an import replaces all settings of a plugin,
-// and a list of directories always works.
-func (m Machine) checkConfigPath(dir string, old bool) error {
+// cannot run containerd config dump. In containerd 1, an import replaces all settings of a plugin.
+func (m Machine) checkConfigPath(dir, version string) error {
 	files, err := m.containerdFiles(filepath.Dir(dir))
 	if err != nil {
 		return err
@@ -25,20 +24,29 @@ func (m Machine) checkConfigPath(dir string, old bool) error {
 	if len(main.keys) == 0 {
 		main.Version, advice.version = 2, 2 // all supported releases read this format
 	}
+	old, merged := olderThan(version, 2, 0), pullSettings{}
 	for i, f := range files {
 		f.Version = cmp.Or(f.Version, main.Version)
 		plugin := f.pluginName(imagesPlugin)
 		settings, configured := f.Plugins[plugin].(map[string]any)
 		registry, _ := settings["registry"].(map[string]any)
 		path, _ := registry["config_path"].(string)
-		if i == 0 || path != "" || old && configured {
+		replaces := old && configured
+		if replaces {
+			clear(merged)
+		}
+		if !old {
+			merged.add(f.containerdConfig, imagesPlugin) // containerd 2 also reads it from a file in the older format
+		}
+		merged.add(f.containerdConfig, plugin)
+		if i == 0 || path != "" || replaces {
 			advice.have = path
 			advice.file = f.name
 			advice.plugin = plugin
 			advice.legacy = f.legacyTables()
 		}
 	}
-	if filepath.Clean(advice.have) == dir || old && slices.Contains(filepath.SplitList(advice.have), dir) {
+	if merged.reads(dir, version) {
 		return nil
 	}
 	return errors.New(advice.String())

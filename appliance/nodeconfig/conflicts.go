@@ -12,7 +12,7 @@ import (
 )
 
 // Conflicts returns notes on other settings on the machine that conflict with the installed plan of a runtime. lost is
-// true if these settings make some pulls bypass this registry. If a note has a second line, the user must paste it.
+// true if these settings make some pulls bypass this registry.
 func (m Machine) Conflicts(r Runtime) (notes []string, lost bool) {
 	switch r {
 	case Podman:
@@ -97,7 +97,7 @@ func (m Machine) podmanConflicts() (notes []string, lost bool) {
 		twice, passed := v.tablesTwice()
 		hidden := v.shadowedFileNotes()
 		lost = lost || passed || len(hidden) > 0
-		for _, note := range slices.Concat(twice, hidden, v.signatureNotes()) {
+		for _, note := range slices.Concat(twice, hidden, v.userSignatureNotes()) {
 			if !slices.Contains(notes, note) {
 				notes = append(notes, note)
 			}

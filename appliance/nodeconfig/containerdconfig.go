@@ -1,6 +1,7 @@
 package nodeconfig
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -12,11 +13,15 @@ import (
 
 const containerdFile = "/etc/containerd/config.toml"
 
+// criPlugin has config_path in version 2 of the format.
+const criPlugin = "io.containerd.grpc.v1.cri"
+
 // A containerdConfig is a configuration file of containerd, or the output of containerd config dump.
 type containerdConfig struct {
-	Version int            `toml:"version"` // of the format; 0 if the file declares none
-	Imports []string       `toml:"imports"`
-	Plugins map[string]any `toml:"plugins"`
+	Version  int            `toml:"version"` // of the format; 0 if the file declares none
+	Imports  []string       `toml:"imports"`
+	Plugins  map[string]any `toml:"plugins"`
+	Disabled []string       `toml:"disabled_plugins"`
 
 	keys []toml.Key // in the order of the file
 }
@@ -97,23 +102,31 @@ func (c containerdConfig) pluginName(latest string) string {
 	case 0, 1:
 		return "cri"
 	case 2:
-		return "io.containerd.grpc.v1.cri"
+		return criPlugin
 	}
 	return latest
 }
 
 // ContainerdAdvice returns a note on how to make containerd read the hosts.toml files, or nil if no change is needed.
-// dump is the output of containerd config dump, which merges all files and uses the latest version of the format. read
-// returns the content of a file, or "".
-func ContainerdAdvice(dump string, read func(file string) string) []string {
-	merged, err := parseContainerdConfig(dump)
+// It uses the program's dump, which merges all files and has the latest version of the format. read returns the content
+// of a file, or "".
+func ContainerdAdvice(program Program, read func(file string) string) []string {
+	merged, err := parseContainerdConfig(program.Dump)
 	if err != nil {
 		return []string{fmt.Sprintf("cannot parse the output of containerd config dump: %v; check that config_path is %q",
 			err, ContainerdDir)}
 	}
 	plugin, path := merged.configPath()
-	if plugin == "" || path == ContainerdDir {
-		return nil // the containerd of docker has no such section, because dockerd pulls the images
+	if plugin == "" || slices.Contains(merged.Disabled, "cri") || slices.Contains(merged.Disabled, criPlugin) {
+		return nil // as in the containerd of docker, because dockerd pulls the images
+	}
+	if merged.Version == 2 {
+		program.Version = cmp.Or(program.Version, "1.7") // containerd 2 dumps a later format
+	}
+	settings := pullSettings{}
+	settings.add(merged, plugin)
+	if settings.reads(ContainerdDir, program.Version) {
+		return nil
 	}
 	file := merged.registryFile(read)
 	advice := configPathAdvice{have: path, want: ContainerdDir, file: file, plugin: plugin}

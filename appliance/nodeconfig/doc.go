@@ -1,8 +1,9 @@
 // Package nodeconfig configures the container runtime of a machine to pull images through this registry.
 //
 //	site := nodeconfig.Site{Endpoints: …, CA: …, Upstreams: …}
-//	plan := site.Plan(nodeconfig.Containerd)   // the files, and notes for the administrator
-//	changes, err := machine.Install(plan, nil) // or print the files
+//	plan, err := machine.Plan(site, nodeconfig.Containerd) // the files, and notes for the administrator
+//	changes, err := machine.Install(plan, nil)
+//	verdict := machine.Judge(plan, program)
 //	changes, err = machine.Remove(nodeconfig.Containerd)
 //
 // [Site.Plan] is a pure function. A [Machine] keeps two records for each file that it writes. The previous content lets

@@ -11,9 +11,36 @@ import (
 	"syscall"
 )
 
-// SetAddress makes /etc/hosts resolve a name to this address alone. It writes in place, because a pod has only that
-// file mounted. It never empties the file, because a full disk or a crash would then lose the machine's other names.
+// addressMark ends each line that this package adds to /etc/hosts.
+const addressMark = " # skerry node-sync\n"
+
+// SetAddress makes /etc/hosts resolve a name to this address alone.
 func (m Machine) SetAddress(name string, address netip.Addr) (Change, error) {
+	return m.editHosts(func(hosts string) string { return withAddress(hosts, name, address) })
+}
+
+// removeAddresses removes the line that [Machine.SetAddress] has added for a name. "" means all names.
+func (m Machine) removeAddresses(name string) ([]Change, error) {
+	suffix := addressMark
+	if name != "" {
+		suffix = " " + name + addressMark
+	}
+	if hosts, err := read(filepath.Join("/", m.Root, "etc/hosts")); !strings.Contains(string(hosts), suffix) {
+		return nil, err
+	}
+	change, err := m.editHosts(func(hosts string) string {
+		added := func(line string) bool { return strings.HasSuffix(line, suffix) }
+		return strings.Join(slices.DeleteFunc(strings.SplitAfter(hosts, "\n"), added), "")
+	})
+	if err != nil {
+		return nil, err
+	}
+	return []Change{{Path: change.Path, Done: restored}}, nil
+}
+
+// editHosts changes /etc/hosts. It writes in place, because a pod has only that file mounted. It never empties the file
+// first, because a full disk or a crash would then lose the machine's other names.
+func (m Machine) editHosts(edit func(hosts string) string) (Change, error) {
 	change := Change{Path: filepath.Join("/", m.Root, "etc/hosts"), Done: Unchanged}
 	f, err := os.OpenFile(change.Path, os.O_WRONLY, 0)
 	if err != nil {
@@ -27,7 +54,7 @@ func (m Machine) SetAddress(name string, address netip.Addr) (Change, error) {
 	if err != nil {
 		return change, err
 	}
-	want := withAddress(string(have), name, address)
+	want := edit(string(have))
 	if want == string(have) {
 		return change, nil
 	}
@@ -61,7 +88,7 @@ func withAddress(hosts, name string, address netip.Addr) string {
 		b.WriteString(line + "\n")
 	}
 	if !found {
-		fmt.Fprintf(&b, "%s %s # skerry node-sync\n", address, name)
+		fmt.Fprintf(&b, "%s %s%s", address, name, addressMark)
 	}
 	return b.String()
 }

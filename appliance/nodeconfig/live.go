@@ -2,6 +2,7 @@ package nodeconfig
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"path"
 	"path/filepath"
@@ -24,14 +25,33 @@ func (r Runtime) liveDir() string {
 
 // InstallLive is like [Machine.Install], but writes only into the runtime's certs.d, so that no restart is needed. The
 // site must have one endpoint. The runtime must be Containerd, K3s, RKE2, or Podman with a site that mirrors nothing.
-func (m Machine) InstallLive(s Site, r Runtime) ([]Change, error) {
+// A registry that has the administrator's own hosts.toml gets no mirror. The returned plan is for [Machine.Judge].
+func (m Machine) InstallLive(s Site, r Runtime) (Plan, []Change, error) {
+	p := Plan{Runtime: r, live: true}
+	var contested error
 	mirrors := s.hosts(r.liveDir())
-	for _, f := range mirrors {
-		if err := m.checkNoOtherMirror(r, f.Path, s.Endpoints[0]); err != nil {
-			return nil, err
+	for _, f := range slices.Clone(mirrors) {
+		if path.Base(f.Path) != "hosts.toml" {
+			continue
+		}
+		dir := path.Dir(f.Path)
+		have, _ := read(filepath.Join("/", m.Root, f.Path)) // Install reports this error
+		foreign := have != nil && !bytes.HasPrefix(have, []byte(Mark))
+		if foreign {
+			p.bypasses = append(p.bypasses, f.Path+" was not written by skerry and is left unchanged: "+
+				"move it away to get the mirror")
+		}
+		err := m.checkNoOtherMirror(r, f.Path, s.Endpoints[0])
+		contested = errors.Join(contested, err)
+		if foreign || err != nil {
+			mirrors = slices.DeleteFunc(mirrors, func(other File) bool { return path.Dir(other.Path) == dir })
 		}
 	}
-	return m.Install(Plan{Runtime: r, Files: append(s.certs(r.liveDir()), mirrors...)}, nil)
+
+	m.keepCertificates(mirrors)
+	p.Files = append(s.certs(r.liveDir()), mirrors...)
+	changes, err := m.Install(p, nil)
+	return p, changes, errors.Join(err, contested, m.checkOwnCA(s, r))
 }
 
 // checkNoOtherMirror returns an error if a file was written for another Skerry. Otherwise the two would overwrite each
@@ -42,14 +62,14 @@ func (m Machine) checkNoOtherMirror(r Runtime, file string, own Endpoint) error 
 	if !bytes.HasPrefix(have, []byte(Mark)) || same(have, ours) || mentions(have, own.URL()) {
 		return nil
 	}
-	return fmt.Errorf("%s has another Skerry as its mirror: remove the mirror from one of them, or delete the file", file)
+	return fmt.Errorf("%s has another Skerry as its mirror: remove the mirror from one of them, or run "+
+		"skerry node-config --remove on the machine", file)
 }
 
-// CheckLive returns an error with the remedy unless the runtime's configuration makes it read the files of
-// [Machine.InstallLive]. version is the version of containerd, such as 2.1.4.
-func (m Machine) CheckLive(s Site, r Runtime, version string) error {
+// checkOwnCA returns an error if a hosts.toml for the registry's own name hides its CA.
+func (m Machine) checkOwnCA(s Site, r Runtime) error {
 	if r == Podman {
-		return nil // the directory is built in
+		return nil // it reads no hosts.toml
 	}
 	file := path.Join(r.liveDir(), s.Endpoints[0].Host, "hosts.toml")
 	hosts, err := read(filepath.Join("/", m.Root, file))
@@ -59,7 +79,7 @@ func (m Machine) CheckLive(s Site, r Runtime, version string) error {
 	if s.CA != nil && hosts != nil && !mentions(hosts, "ca.crt", path.Join(path.Dir(file), "ca.crt")) {
 		return fmt.Errorf(`%s does not use the registry's CA: set ca = "ca.crt" in it, or delete it`, file)
 	}
-	return m.checkConfigPath(r.liveDir(), strings.HasPrefix(version, "1."))
+	return nil
 }
 
 // mentions reports whether a TOML text has one of these strings.

@@ -17,6 +17,8 @@ import (
 // content that this package has added.
 type Machine struct {
 	Root string // the absolute path that stands for /, such as the root of an OS image; "" means /
+
+	namespace string // if set, the records are those of this namespace's DaemonSet
 }
 
 // records is the directory for the records. It has two trees for each runtime, before and ours. They hold copies of the
@@ -37,11 +39,11 @@ func (m Machine) Runtimes() []Runtime {
 	})
 }
 
-// Installed returns the runtimes for which a plan is installed.
+// Installed returns the runtimes for which a plan is installed, by this program or by a DaemonSet.
 func (m Machine) Installed() []Runtime {
 	return slices.DeleteFunc(Runtimes(), func(r Runtime) bool {
 		paths, err := m.known(r)
-		return err == nil && len(paths) == 0 // Install or Remove will report the error
+		return err == nil && len(paths) == 0 && len(m.daemonSets(r)) == 0 // Install or Remove will report the error
 	})
 }
 
@@ -70,15 +72,33 @@ func (m Machine) Install(p Plan, check func() error) ([]Change, error) {
 }
 
 // Remove restores the files of a runtime to their state before the first Install. In shared files, it keeps the changes
-// that other programs have made since.
-func (m Machine) Remove(r Runtime) ([]Change, error) { return m.reconcileFiles(r, nil, nil) }
+// that other programs have made since. It also removes what DaemonSets have written.
+func (m Machine) Remove(r Runtime) ([]Change, error) {
+	daemonSets := m.daemonSets(r)
+	for _, d := range daemonSets {
+		if err := m.adoptRecords(d, r); err != nil {
+			return nil, err
+		}
+	}
+	changes, err := m.reconcileFiles(r, nil, nil)
+	if err != nil || len(daemonSets) == 0 || len(m.Installed()) > 0 { // other files may need the addresses
+		return changes, err
+	}
+	more, err := m.removeAddresses("")
+	return append(changes, more...), err
+}
 
 // reconcileFiles installs the wanted files of a runtime, and restores all its other recorded files.
-func (m Machine) reconcileFiles(r Runtime, wanted []File, check func() error) (changes []Change, err error) {
+func (m Machine) reconcileFiles(r Runtime, wanted []File, check func() error) ([]Change, error) {
 	jobs, err := m.jobs(r, wanted)
 	if err != nil {
 		return nil, fmt.Errorf("nothing was written:\n%w", err)
 	}
+	return m.apply(r, jobs, check)
+}
+
+// apply carries out all changes or none.
+func (m Machine) apply(r Runtime, jobs []fileChange, check func() error) (changes []Change, err error) {
 	var w undoWriter
 	defer func() {
 		if err != nil {
@@ -86,7 +106,7 @@ func (m Machine) reconcileFiles(r Runtime, wanted []File, check func() error) (c
 			changes = nil
 		}
 	}()
-	for _, j := range jobs {
+	for _, j := range keepNeededCAs(jobs) {
 		if err := m.do(&w, r, j); err != nil {
 			return nil, err
 		}
@@ -145,6 +165,17 @@ func (m Machine) jobs(r Runtime, wanted []File) (jobs []fileChange, err error) {
 	return jobs, err
 }
 
+// keepNeededCAs drops the removal of a CA file if an edited hosts.toml remains that names it. containerd would fail all
+// pulls from that registry.
+func keepNeededCAs(jobs []fileChange) []fileChange {
+	return slices.DeleteFunc(slices.Clone(jobs), func(ca fileChange) bool {
+		hosts := filepath.Join(filepath.Dir(ca.path), "hosts.toml")
+		return ca.want == nil && slices.ContainsFunc(jobs, func(j fileChange) bool {
+			return j.path == hosts && j.left && mentions(j.want, filepath.Base(ca.path))
+		})
+	})
+}
+
 // configured reports whether the directory for a host has settings that this package has not written.
 func (m Machine) configured(dir string) bool {
 	dir = filepath.Join("/", m.Root, dir)
@@ -169,6 +200,9 @@ func (m Machine) known(r Runtime) (paths []string, err error) {
 }
 
 func (m Machine) record(r Runtime, tree, path string) string {
+	if m.namespace != "" {
+		return filepath.Join("/", m.Root, daemonRecords, m.namespace, string(r), tree, path)
+	}
 	return filepath.Join("/", m.Root, records, string(r), tree, path)
 }
 

@@ -37,8 +37,24 @@ func (s Site) fallbackNotes(r Runtime) (notes []string) {
 			"block "+names+" in a firewall")
 	default:
 	}
+	if r != InstallConfig {
+		notes = append(notes, "--no-fallback also stops "+r.blockedJobs()+" for "+names+": "+
+			"leave it out where you need these")
+	}
 	return append(notes,
 		"without the fallback, pulls from "+names+" fail while this registry is down or lacks the image: "+
 			"if Skerry's own image is among them, keep it on the machines",
 		"other registries keep their fallback: run this again after you add an upstream")
+}
+
+// blockedJobs returns what a runtime can no longer do with a closed upstream, apart from pulls.
+func (r Runtime) blockedJobs() string {
+	switch r {
+	case Podman:
+		return "pushes, logins, skopeo inspect and tag lists (also patterns of skerry bundle create)"
+	case OpenShift:
+		return "pushes of builds, logins on the nodes, and possibly oc import-image"
+	default:
+		return "pushes through containerd"
+	}
 }

@@ -2,6 +2,7 @@ package nodeconfig
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -15,10 +16,7 @@ const podmanFile = adminDir + "/registries.conf.d/skerry.conf"
 // podman returns the plan for podman, buildah, skopeo and CRI-O. They all read containers-registries.conf(5) and
 // containers-certs.d(5).
 func (s Site) podman() Plan {
-	isHub := func(u Upstream) bool { return u.Registry == hub }
-	if s.ShortNames && !s.Named && !slices.ContainsFunc(s.Upstreams, isHub) {
-		s.Upstreams = append(slices.Clip(s.Upstreams), Upstream{Name: hub, Registry: hub})
-	}
+	s.Upstreams = s.podmanUpstreams()
 	files := s.certs(adminDir + "/certs.d")
 	if len(s.Upstreams) > 0 || len(s.Endpoints) > 1 || len(s.Search) > 0 {
 		files = append(files, File{
@@ -34,6 +32,15 @@ func (s Site) podman() Plan {
 			"CRI-O needs credentials in its global_auth_file, because it does not send a pod's pull secret to a mirror",
 		},
 	}
+}
+
+// podmanUpstreams returns the upstreams, and Docker Hub if the site has images without a registry in their names.
+func (s Site) podmanUpstreams() []Upstream {
+	isHub := func(u Upstream) bool { return u.Registry == hub }
+	if s.ShortNames && !s.Named && !slices.ContainsFunc(s.Upstreams, isHub) {
+		return append(slices.Clip(s.Upstreams), Upstream{Name: hub, Registry: hub})
+	}
+	return s.Upstreams
 }
 
 // registriesConf returns a registries.conf with a table for each upstream. If no mirror has an image, podman asks the
@@ -52,18 +59,78 @@ func (s Site) registriesConf() []byte {
 		}
 	}
 	for _, u := range tables {
-		fmt.Fprintf(&b, "\n[[registry]]\nprefix = %q\nlocation = %[1]q\n", u.Registry)
-		if u.closed() {
-			b.WriteString("blocked = true\n") // blocks the upstream, but not its mirrors
+		scopes := s.scopes[u.Registry]
+		if scopes == nil {
+			scopes = map[string]bool{u.Registry: true}
 		}
-		for _, e := range s.Endpoints {
-			fmt.Fprintf(&b, "\n[[registry.mirror]]\nlocation = %q\n", path.Join(e.Host, u.Name))
-			if e.Plain {
-				b.WriteString("insecure = true\n")
+		for _, scope := range slices.Sorted(maps.Keys(scopes)) {
+			if scopes[scope] {
+				s.mirroredTable(u, scope).write(&b)
+			} else if scope != u.Registry {
+				s.ownTable(scope).write(&b)
 			}
 		}
 	}
 	return []byte(b.String())
+}
+
+// mirroredTable returns the table that leads from a part of an upstream to the endpoints. Unless the upstream is
+// closed, the machine's previous sources follow.
+func (s Site) mirroredTable(u Upstream, scope string) registryTable {
+	table := registryTable{Prefix: scope, Blocked: u.closed()} // blocks the upstream, but not its mirrors
+	for _, e := range s.Endpoints {
+		table.Mirrors = append(table.Mirrors, mirrorTable{Location: path.Join(e.Host, u.placeOf(scope)), Insecure: e.Plain})
+	}
+	if u.closed() {
+		return table
+	}
+	own := s.ownTable(scope)
+	table.Insecure = own.Insecure
+	for _, mirror := range own.Mirrors {
+		if !slices.Contains(table.Mirrors, mirror) {
+			table.Mirrors = append(table.Mirrors, mirror)
+		}
+	}
+	return table
+}
+
+// ownTable returns a table with the sources that the machine has for a scope without skerry.conf.
+func (s Site) ownTable(scope string) registryTable {
+	own, rest := s.ownTables.closest(scope)
+	table := registryTable{Prefix: scope, Blocked: own.Blocked}
+	for _, mirror := range own.Mirrors {
+		mirror.Location = strings.TrimRight(mirror.Location, "/") + rest
+		if own.DigestsOnly {
+			mirror.Pull = "digest-only"
+		}
+		table.Mirrors = append(table.Mirrors, mirror)
+	}
+	if own.Location == "" || own.Location == own.Prefix {
+		table.Insecure = own.Insecure
+	} else if !own.Blocked { // it becomes a mirror, because podman rejects two tables that disagree about a location
+		location := strings.TrimRight(own.Location, "/") + rest
+		table.Mirrors = append(table.Mirrors, mirrorTable{Location: location, Insecure: own.Insecure})
+	}
+	return table
+}
+
+func (t registryTable) write(b *strings.Builder) {
+	fmt.Fprintf(b, "\n[[registry]]\nprefix = %q\nlocation = %[1]q\n", t.Prefix)
+	if t.Blocked {
+		b.WriteString("blocked = true\n")
+	}
+	if t.Insecure {
+		b.WriteString("insecure = true\n")
+	}
+	for _, mirror := range t.Mirrors {
+		fmt.Fprintf(b, "\n[[registry.mirror]]\nlocation = %q\n", mirror.Location)
+		if mirror.Insecure {
+			b.WriteString("insecure = true\n")
+		}
+		if mirror.Pull != "" {
+			fmt.Fprintf(b, "pull-from-mirror = %q\n", mirror.Pull)
+		}
+	}
 }
 
 // certs returns the CA certificate for each TLS endpoint, in docker's directory layout below dir.

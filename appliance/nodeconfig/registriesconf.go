@@ -3,6 +3,8 @@ package nodeconfig
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/BurntSushi/toml"
 
@@ -17,16 +19,18 @@ type registriesConf struct {
 
 // A registryTable has the settings for the images below one prefix.
 type registryTable struct {
-	Prefix      string `toml:"prefix"`
-	Location    string `toml:"location"`
-	Insecure    bool   `toml:"insecure"`
-	Blocked     bool   `toml:"blocked"`
-	DigestsOnly bool   `toml:"mirror-by-digest-only"`
-	Mirrors     []struct {
-		Location string `toml:"location"`
-		Insecure bool   `toml:"insecure"`
-		Pull     string `toml:"pull-from-mirror"`
-	} `toml:"mirror"`
+	Prefix      string        `toml:"prefix"`
+	Location    string        `toml:"location"`
+	Insecure    bool          `toml:"insecure"`
+	Blocked     bool          `toml:"blocked"`
+	DigestsOnly bool          `toml:"mirror-by-digest-only"`
+	Mirrors     []mirrorTable `toml:"mirror"`
+}
+
+type mirrorTable struct {
+	Location string `toml:"location"`
+	Insecure bool   `toml:"insecure"`
+	Pull     string `toml:"pull-from-mirror"`
 }
 
 // readRegistriesConf parses a file. A missing or unreadable file counts as empty.
@@ -61,6 +65,18 @@ func (c registriesConf) prefixes() (all []string) {
 func (pp podmanPaths) installed() registriesConf {
 	conf, _ := readRegistriesConf(pp.ownFile()) // tablesTwice reports an invalid file
 	return conf
+}
+
+// hosts returns the hosts of the installed mirrors.
+func (pp podmanPaths) hosts() (all []string) {
+	for _, table := range pp.installed().Registries {
+		for _, mirror := range table.Mirrors {
+			host, _, _ := strings.Cut(mirror.Location, "/")
+			all = append(all, host)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // CredentialHelpers returns the credential-helpers of a containers-registries.conf(5) file. It returns an error if the

@@ -1,113 +1,220 @@
 package nodeconfig
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 )
 
-// A policy holds the fields of containers-policy.json(5) that this package needs.
-type policy struct {
-	Default    []requirement                       `yaml:"default"`
-	Transports map[string]map[string][]requirement `yaml:"transports"`
+// podman looks for signatures under the name of the mirror that served an image. If it finds none, the pull fails
+// without an attempt at the upstream. A setting in registries.d makes it find sigstore attachments at the mirror. No
+// setting finds the signatures on a vendor's lookaside server, because the image has another path at the mirror.
+
+const attachmentsFile = adminDir + "/registries.d/skerry.yaml"
+
+// A signatureSource is an entry of containers-registries.d(5).
+type signatureSource struct {
+	Attachments  *bool  `yaml:"use-sigstore-attachments"`
+	Lookaside    string `yaml:"lookaside"`
+	OldLookaside string `yaml:"sigstore"`
+
+	file string
 }
 
-type requirement struct {
-	Type string `yaml:"type"`
+// signatureSettings has the signature settings of a machine, and collects what its mirrors need.
+type signatureSettings struct {
+	policies  []policy                   // of all users
+	sources   map[string]signatureSource // by scope, without the additions of this package; "" is the default
+	installed PullSources                // the present skerry.conf
+
+	additions map[string]string // maps each host that needs attachments to the file for that setting
+	problems  []string
 }
 
-// requires reports whether the policy requires signatures of the type kind for any images of a registry.
-func (p policy) requires(kind, registry string) bool {
-	has := func(all []requirement) bool { return slices.Contains(all, requirement{kind}) }
-	scopes := p.Transports["docker"]
-	for scope, all := range scopes {
-		if has(all) && (scope == "" || below(scope, registry) || below(registry, scope)) {
-			return true
+func (m Machine) readSignatureSettings() (*signatureSettings, error) {
+	views := m.views()
+	s := &signatureSettings{
+		sources: map[string]signatureSource{}, additions: map[string]string{},
+		installed: PullSources{views[0].installed().Registries},
+	}
+	for _, v := range views {
+		p := policy{file: v.mainFile("policy.json")}
+		text, err := read(p.file)
+		if err != nil && v.home == "" {
+			return nil, err
+		}
+		if json.Unmarshal(text, &p) == nil { // with an invalid policy, podman pulls nothing
+			s.policies = append(s.policies, p)
 		}
 	}
-	_, own := scopes[registry]
-	return !own && has(p.Default)
+	for _, file := range dropIns(views[0].dirs("registries", ".d"), ".yaml") {
+		file = filepath.Join("/", strings.TrimPrefix(file, views[0].root))
+		j, err := m.job(Podman, File{Path: file})
+		if err != nil {
+			return nil, err
+		}
+		s.addSources(file, j.base)
+	}
+	return s, nil
 }
 
-// below reports whether name equals in or lies below it, as quay.io/team lies below quay.io.
-func below(name, in string) bool { return name == in || strings.HasPrefix(name, in+"/") }
-
-// signatureNotes returns notes on the registries whose images podman would refuse from this mirror, because it would
-// not find their signatures. podman looks up containers-registries.d(5) by the mirror's name, not by the registry in
-// the image's name.
-func (pp podmanPaths) signatureNotes() (notes []string) {
-	file := pp.mainFile("policy.json")
-	var p policy
-	text, _ := read(file)
-	if decode(text, &p) != nil { // podman itself reports an invalid policy
-		return nil
+func (s *signatureSettings) addSources(file string, text []byte) {
+	var config struct {
+		Default *signatureSource           `yaml:"default-docker"`
+		Docker  map[string]signatureSource `yaml:"docker"`
 	}
-	hosts := pp.hosts()
-	settings := dropIns(pp.dirs("registries", ".d"), ".yaml")
-	var lines, signed []string
-	for _, host := range hosts {
-		if !attachments(settings, host) {
-			lines = append(lines, fmt.Sprintf("%q: {use-sigstore-attachments: true}", host))
+	if decode(text, &config) != nil {
+		return // podman pulls nothing, and reports the file
+	}
+	if config.Default != nil {
+		s.sources[""] = *config.Default
+	}
+	for scope, source := range config.Docker {
+		source.file = file
+		s.sources[scope] = source
+	}
+}
+
+// mirroredScopes says for an upstream's registry whether it gets the mirror, and for each part of it that differs. A
+// scope is left out only if its pulls would fail at the mirror, and still go to the upstream today.
+func (s *signatureSettings) mirroredScopes(u Upstream, endpoints []Endpoint) map[string]bool {
+	scopes := []string{u.Registry}
+	for _, p := range s.policies {
+		scopes = append(scopes, p.scopesIn(u.Registry)...)
+	}
+	slices.Sort(scopes) // a scope follows those that enclose it
+
+	mirrored := map[string]bool{}
+	for _, scope := range slices.Compact(scopes) {
+		obstacle := ""
+		for _, e := range endpoints {
+			obstacle = cmp.Or(obstacle, s.prepare(scope, e.Host, u.placeOf(scope)))
+		}
+		keep := obstacle == "" || u.closed() || s.alreadyMirrored(scope, u)
+		if !keep {
+			s.problems = append(s.problems, scope+" gets no mirror: "+obstacle)
+		} else if obstacle != "" {
+			s.problems = append(s.problems, "podman rejects the images of "+scope+" from this registry: "+obstacle)
+		}
+		if enclosing, found := closestValue(mirrored, scope); !found || enclosing != keep {
+			mirrored[scope] = keep
 		}
 	}
-	for _, registry := range pp.installed().prefixes() {
-		if slices.Contains(hosts, registry) {
+	return mirrored
+}
+
+func closestValue(byScope map[string]bool, name string) (value, found bool) {
+	for _, scope := range enclosingScopes(name) {
+		if value, found = byScope[scope]; found {
+			break
+		}
+	}
+	return value, found
+}
+
+// alreadyMirrored reports whether the present skerry.conf leads from a scope to this registry.
+func (s *signatureSettings) alreadyMirrored(scope string, u Upstream) bool {
+	table, _ := s.installed.closest(scope)
+	if len(table.Mirrors) == 0 {
+		return false
+	}
+	// The table for a part of a registry may have only the machine's own mirrors.
+	return table.Prefix == u.Registry || strings.HasSuffix(table.Mirrors[0].Location, "/"+u.placeOf(table.Prefix))
+}
+
+// prepare adds the setting that podman needs to verify the images of a scope at host/place. If no setting helps, it
+// returns the reason and the remedy.
+func (s *signatureSettings) prepare(scope, host, place string) (obstacle string) {
+	const manual = " (see skerry manual machines#signatures-on-the-machine)"
+	mirror := host + "/" + place
+	for _, p := range s.policies {
+		if p.requires("signedBy", scope) && !s.hasLookaside(mirror) {
+			return p.file + " requires GPG signatures, which podman does not find through a mirror. " +
+				"Require the vendor's sigstore key instead, and run this again" + manual
+		}
+		if !p.requires("sigstoreSigned", scope) {
 			continue
 		}
-		if p.requires("signedBy", registry) {
-			notes = append(notes, fmt.Sprintf("%s requires GPG signatures for images of %s. "+
-				"podman does not find them for images that come through a mirror, and rejects these: "+
-				"name the other registries by --upstream",
-				file, registry))
-		}
-		if p.requires("sigstoreSigned", registry) {
-			signed = append(signed, registry)
-		}
-	}
-	if len(lines) > 0 && len(signed) > 0 {
-		notes = append(notes, fmt.Sprintf("%s requires signatures for images of %s. "+
-			"To let podman and CRI-O find them here, save this line as a new .yaml file in %s:\ndocker: {%s}",
-			file, strings.Join(signed, ", "), filepath.Join(pp.root, adminDir, "registries.d"), strings.Join(lines, ", ")))
-	}
-	return notes
-}
-
-// hosts returns the hosts of the installed mirrors.
-func (pp podmanPaths) hosts() (all []string) {
-	for _, table := range pp.installed().Registries {
-		for _, mirror := range table.Mirrors {
-			host, _, _ := strings.Cut(mirror.Location, "/")
-			all = append(all, host)
-		}
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
-}
-
-// attachments reports whether podman looks for sigstore signatures next to the images of a host.
-func attachments(files []string, host string) bool {
-	type namespace struct {
-		Use bool `yaml:"use-sigstore-attachments"`
-	}
-	for _, file := range files {
-		var config struct {
-			Default namespace            `yaml:"default-docker"`
-			Docker  map[string]namespace `yaml:"docker"`
-		}
-		text, _ := read(file)
-		if decode(text, &config) != nil {
+		if on, _ := s.attachments(mirror); on {
 			continue
 		}
-		for _, name := range slices.Sorted(maps.Keys(config.Docker)) {
-			if config.Docker[name].Use && below(name, host) {
-				return true
+		if on, _ := s.attachments(scope); !on && s.hasLookaside(scope) && !s.hasLookaside(mirror) {
+			return p.file + " requires signatures from a lookaside server, which podman does not find through a mirror" + manual
+		}
+		if file := s.enableAttachments(host, mirror); file != "" {
+			return fmt.Sprintf("%s requires signatures. Set use-sigstore-attachments: true for %s in %s, and run this again",
+				p.file, host, file)
+		}
+	}
+	return ""
+}
+
+// enableAttachments adds the setting to the file that has the host, because podman rejects a host in two files. It
+// returns the name of a file that only the administrator may change, or "".
+func (s *signatureSettings) enableAttachments(host, mirror string) string {
+	if _, scope := s.attachments(mirror); below(scope, host) {
+		return s.sources[scope].file // it turns attachments off
+	}
+	file := cmp.Or(s.sources[host].file, attachmentsFile)
+	if path.Dir(file) != path.Dir(attachmentsFile) {
+		return file
+	}
+	s.additions[host] = file
+	return ""
+}
+
+// attachments reports whether podman looks for sigstore signatures next to the images, and which scope decides that.
+func (s *signatureSettings) attachments(name string) (on bool, decidedBy string) {
+	for _, scope := range enclosingScopes(name) {
+		if use := s.sources[scope].Attachments; use != nil {
+			return *use, scope
+		}
+	}
+	return false, ""
+}
+
+// hasLookaside reports whether a name has a lookaside server. One for several hosts does not count.
+func (s *signatureSettings) hasLookaside(name string) bool {
+	return slices.ContainsFunc(enclosingScopes(name), func(scope string) bool {
+		return below(name, scope) && cmp.Or(s.sources[scope].Lookaside, s.sources[scope].OldLookaside) != ""
+	})
+}
+
+// files returns the additions to registries.d.
+func (s *signatureSettings) files() (all []File) {
+	for _, file := range slices.Compact(slices.Sorted(maps.Values(s.additions))) {
+		hosts := map[string]any{}
+		for host, in := range s.additions {
+			if in == file {
+				hosts[host] = map[string]bool{"use-sigstore-attachments": true}
 			}
 		}
-		if config.Default.Use {
-			return true
+		all = append(all, File{Path: file, Content: encode(map[string]any{"docker": hosts})})
+	}
+	return all
+}
+
+// userSignatureNotes returns a note if a user's own registries.d lacks the setting for attachments.
+func (pp podmanPaths) userSignatureNotes() (notes []string) {
+	dir, ours := filepath.Join(pp.home, "registries.d"), filepath.Join(pp.root, attachmentsFile)
+	if pp.home == "" || !exists(dir) || !exists(ours) {
+		return nil
+	}
+	own := signatureSettings{sources: map[string]signatureSource{}}
+	for _, file := range dropIns([]string{dir}, ".yaml") {
+		text, _ := read(file) // an unreadable file has no setting
+		own.addSources(file, text)
+	}
+	for _, host := range pp.hosts() {
+		if on, _ := own.attachments(host); !on {
+			notes = append(notes, fmt.Sprintf("podman before version 6 reads %s instead of %s, and rejects images that "+
+				"need signatures: set use-sigstore-attachments: true for %s there", dir, ours, host))
 		}
 	}
-	return false
+	return notes
 }

@@ -31,6 +31,10 @@ type Site struct {
 	OperatorPrefixes map[string][]string
 	Releases         []Release
 	Updates          Updates
+
+	// [Machine.Plan] sets these for podman.
+	ownTables PullSources                // the machine's tables that skerry.conf overrides
+	scopes    map[string]map[string]bool // for each registry, the prefixes with and without the mirror
 }
 
 // An Endpoint is the address of one node of the registry.
@@ -64,6 +68,9 @@ type Upstream struct {
 
 // closed reports whether runtimes must not contact the upstream.
 func (u Upstream) closed() bool { return u.Offline || u.NoFallback }
+
+// placeOf returns the name that a part of the upstream, such as quay.io/team, has in the site.
+func (u Upstream) placeOf(scope string) string { return u.Name + strings.TrimPrefix(scope, u.Registry) }
 
 // Fetches reports whether the site can fetch absent images of a repository, such as quay.io/team/app.
 func (s Site) Fetches(repository string) bool {
@@ -160,6 +167,11 @@ type Plan struct {
 	Files   []File // in the order of writing
 	Notes   []string
 	Needs   string // a requirement on the machine's own configuration, or ""
+	// Problems name the images that the machine's signature policy does not accept from a mirror.
+	Problems []string
+
+	live     bool     // the plan is from [Machine.InstallLive]
+	bypasses []string // notes on the mirrors that were left out for the administrator's own files
 }
 
 // A File is one file of a plan. A JSON or YAML file is merged into the existing file. A file that begins with [Mark]

@@ -89,5 +89,8 @@ func discard(path string) error {
 // removableWhenEmpty reports whether dir must be removed when it is empty. An empty directory for one registry would
 // hide the defaults for all registries.
 func removableWhenEmpty(dir string) bool {
+	if _, rest, found := strings.Cut(dir, daemonRecords+"/"); found {
+		return strings.Contains(rest, "/") // a pod may have the directory of its namespace mounted
+	}
 	return filepath.Base(filepath.Dir(dir)) == "certs.d" || strings.Contains(dir, records)
 }

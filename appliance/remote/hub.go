@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/naming"
 )
 
@@ -22,6 +23,23 @@ func Called(host string) string { return naming.Address(host) }
 // Place returns the first element of the names that repositories of a registry have here, if it has no Upstream object.
 // It is the host in the names of its images, without a colon: registry.example-5000 for registry.example:5000.
 func Place(host string) string { return strings.ReplaceAll(Called(host), ":", "-") }
+
+// usualPort matches a name without a dot that ends with a port at which registries usually listen.
+var usualPort = lazy.Regexp(`^(localhost-\d{1,5}|.+-(80|[1-5]?\d?443|3000|[58]\d{3}|3[0-2]\d{3}))$`)
+
+// HostWithPort reverses [Place] for a registry with a port, and returns "" for other places. Without a dot, the port
+// must be a usual one: nexus-8082 stands for nexus:8082, but release-2024 is a namespace.
+func HostWithPort(place string) string {
+	at := strings.LastIndexByte(place, '-')
+	if at < 1 || place[at-1] == '-' || strings.Contains(place, "_") { // image names cannot have such a host
+		return ""
+	}
+	host := place[:at] + ":" + place[at+1:]
+	if naming.Origin(place+"/image") == host+"/image" || usualPort().MatchString(place) {
+		return host
+	}
+	return ""
+}
 
 // Places returns the [Place] of a registry, followed by the places that other spellings of host have.
 func Places(host string) []string {

@@ -45,12 +45,13 @@ func ConfigCommand() *cli.Command {
 					"for containerd and K3s also future ones)",
 			},
 			&cli.BoolFlag{
-				Name:  "no-fallback",
-				Usage: "never pull from the upstreams, even if this registry denies an image or is down",
+				Name: "no-fallback",
+				Usage: "never pull from the upstreams, even if this registry denies an image or is down; " +
+					"also stops pushes and logins to them",
 			},
 			&cli.BoolFlag{Name: "no-cluster-catalogs", Usage: "print no ClusterCatalog, for OpenShift before 4.18"},
 			&cli.BoolFlag{Name: "install", Usage: "write the files on this machine, and keep a copy of the old files"},
-			&cli.BoolFlag{Name: "remove", Usage: "restore the files from before --install"},
+			&cli.BoolFlag{Name: "remove", Usage: "restore the files from before --install, and from before the DaemonSet"},
 			&cli.StringFlag{
 				Name: "root", Usage: "write below `DIR` instead of /, for example in an image that you build; runs no programs",
 			},
@@ -98,6 +99,9 @@ func nodeConfig(c *cli.Context) error {
 	}
 	if c.Bool("install") {
 		return installNodeConfig(c, machine, site, runtimes)
+	}
+	if r := nodeconfig.Containerd; slices.Contains(runtimes, r) {
+		printWarnings(c, r, machine.Judge(site.Plan(r), programOf(c.Context, machine, r)).NoEffect)
 	}
 	return printPlans(c, site, runtimes)
 }
@@ -214,22 +218,17 @@ func installNodeConfig(
 	}
 	var plans []nodeconfig.Plan
 	for _, r := range runtimes {
-		plans = append(plans, site.Plan(r))
+		p, err := machine.Plan(site, r)
+		if err != nil {
+			return refused(r, err)
+		}
+		plans = append(plans, p)
 	}
 	all, err := installAll(c, machine, plans)
-	for _, done := range all {
-		r := done.plan.Runtime
-		conflicts, lost := machine.Conflicts(r)
-		if tellChanges(c, r, done.changes) {
-			printActivation(c, r, slices.Concat(done.plan.Notes, done.needs, conflicts)...)
-		} else if len(conflicts) > 0 {
-			printActivation(c, r, conflicts...)
-		}
-		if lost && site.Named && err == nil {
-			err = cmdutil.ErrFound // other settings make pulls from a named upstream bypass this registry
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	return reportInstall(c, machine, site, all)
 }
 
 // installResult is a plan whose files have been written.
@@ -237,6 +236,8 @@ type installResult struct {
 	plan    nodeconfig.Plan
 	changes []nodeconfig.Change
 	needs   []string // changes that the runtime's own configuration still needs
+	verdict nodeconfig.Verdict
+	present bool // the runtime's program is on this machine; false with --root
 }
 
 // installAll writes the files of each plan. If one plan fails, the files of all plans are restored. For that, each plan
@@ -246,10 +247,10 @@ func installAll(c *cli.Context, machine nodeconfig.Machine, plans []nodeconfig.P
 		return nil, nil
 	}
 	var others error
-	now := installResult{plan: plans[0], needs: []string{plans[0].Needs}}
+	now := installResult{plan: plans[0]}
 	now.changes, err = machine.Install(now.plan, func() (err error) {
-		if machine.Root == "" {
-			if now.needs, err = checkWithRuntime(c.Context, now.plan.Runtime); err != nil {
+		if machine.Root == "" && now.plan.Runtime == nodeconfig.Docker {
+			if now.needs, err = judgeDocker(c.Context, dockerdArgs("/proc")); err != nil {
 				return err
 			}
 		}

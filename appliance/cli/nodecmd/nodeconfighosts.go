@@ -10,6 +10,8 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/nodeconfig"
+	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
 
@@ -23,22 +25,19 @@ func addHere(c *cli.Context, client *api.Client, site *nodeconfig.Site) error {
 			site.Upstreams = append(site.Upstreams, u)
 		}
 	}
+	for _, u := range site.Upstreams {
+		if u.Name == u.Registry {
+			addWithPort(site, u)
+		}
+	}
 	if !site.Named {
 		repositories, err := cmdutil.BundleTarget(client).Repositories(c.Context)
 		if err != nil {
 			return err
 		}
 		for _, repository := range repositories {
-			host, _, nested := strings.Cut(repository, "/")
-			known := slices.ContainsFunc(site.Upstreams, func(u nodeconfig.Upstream) bool {
-				return u.Registry == host || u.Name == host && !strings.Contains(host, ".")
-			})
-			switch {
-			case !nested || known:
-			case strings.Contains(host, "."):
-				site.Upstreams = append(site.Upstreams, nodeconfig.Upstream{Name: host, Registry: host})
-			default:
-				site.ShortNames = true
+			if place, _, nested := strings.Cut(repository, "/"); nested {
+				addPlace(site, place)
 			}
 		}
 	}
@@ -48,6 +47,45 @@ func addHere(c *cli.Context, client *api.Client, site *nodeconfig.Site) error {
 		return g.Subject == "system:unauthenticated" && meta.MatchGlob(namespace, site.Hub())
 	})
 	return err
+}
+
+// addPlace adds the registries that the first element of a repository's name may stand for. vendor.example-8443 gets
+// a rule under both spellings, because machines may pull by either, and a host name may end with a number.
+func addPlace(site *nodeconfig.Site, place string) {
+	dotted := strings.Contains(place, ".")
+	for _, u := range site.Upstreams {
+		if u.Registry == place {
+			return
+		}
+		if u.Name == place && !dotted {
+			return
+		}
+	}
+	u := nodeconfig.Upstream{Name: place, Registry: place}
+	if dotted {
+		site.Upstreams = append(site.Upstreams, u)
+	} else {
+		site.ShortNames = true
+	}
+	addWithPort(site, u)
+}
+
+// addWithPort adds the registry HOST:PORT for an upstream with the name HOST-PORT, unless the site has that address.
+func addWithPort(site *nodeconfig.Site, u nodeconfig.Upstream) {
+	u.Registry = remote.HostWithPort(u.Name)
+	known := slices.ContainsFunc(site.Upstreams, func(o nodeconfig.Upstream) bool { return o.Registry == u.Registry })
+	own := slices.ContainsFunc(site.Endpoints, func(e nodeconfig.Endpoint) bool { return e.Host == u.Registry })
+	if u.Registry != "" && !known && !own {
+		site.Upstreams = append(site.Upstreams, u)
+	}
+}
+
+// placeOf returns the first element of the repositories that have the images of a registry without an Upstream object.
+func placeOf(registry string) string {
+	if strings.Contains(registry, ":") {
+		return remote.Place(registry)
+	}
+	return registry
 }
 
 // hostsAlone returns an error if the site has a host name that is not HOST or HOST:PORT. The names come from the
@@ -71,12 +109,13 @@ func hostsAlone(site nodeconfig.Site) error {
 // imagesLieHere reports whether this registry may have images of another registry. That is the case if a repository
 // begins with the host of that registry, or with no host at all.
 func imagesLieHere(c *cli.Context, client *api.Client, registry string) (bool, error) {
-	if !strings.Contains(registry, ".") {
+	if !naming.IsHost(registry) {
 		return false, nil
 	}
 	repositories, err := cmdutil.BundleTarget(client).Repositories(c.Context)
 	return slices.ContainsFunc(repositories, func(repository string) bool {
 		host, _, _ := strings.Cut(repository, "/")
-		return host == registry || !strings.Contains(host, ".")
+		plainName := strings.Contains(registry, ".") && !strings.Contains(host, ".")
+		return host == placeOf(registry) || plainName
 	}), err
 }

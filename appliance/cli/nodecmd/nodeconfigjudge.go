@@ -6,26 +6,43 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/nodeconfig"
 	"skerry.dev/skerry/appliance/plain"
 )
 
-// checkWithRuntime checks the written files with the runtime's own program. Only containerd and docker offer such a
-// check. The notes explain what the user must change so that the runtime reads the files.
-func checkWithRuntime(ctx context.Context, r nodeconfig.Runtime) (notes []string, err error) {
-	if r == nodeconfig.Containerd {
-		dump, failed := exec.CommandContext(ctx, "containerd", "config", "dump").Output()
-		if failed != nil { // containerd has no configuration file
-			dump, _ = exec.CommandContext(ctx, "containerd", "config", "default").Output()
-		}
-		notes = nodeconfig.ContainerdAdvice(string(dump), readText)
+// isInstalled reports whether the program of a runtime is on this machine.
+func isInstalled(r nodeconfig.Runtime) bool {
+	names := map[nodeconfig.Runtime][]string{
+		nodeconfig.Containerd: {"containerd"},
+		nodeconfig.Podman:     {"podman", "crio", "buildah", "skopeo"},
+		nodeconfig.Docker:     {"dockerd"},
+	}[r]
+	if names == nil {
+		return true // the programs of K3s, RKE2 and k0s are often outside the PATH of sudo
 	}
-	if r == nodeconfig.Docker {
-		return judgeDocker(ctx, dockerdArgs("/proc"))
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, err := exec.LookPath(name)
+		return err == nil
+	})
+}
+
+// programOf asks containerd for its version and its configuration. It runs no program for --root or other runtimes.
+func programOf(ctx context.Context, machine nodeconfig.Machine, r nodeconfig.Runtime) (p nodeconfig.Program) {
+	if r != nodeconfig.Containerd || machine.Root != "" {
+		return p
 	}
-	return notes, err
+	// The output is, for example: containerd github.com/containerd/containerd/v2 v2.3.4 COMMIT
+	version, _ := exec.CommandContext(ctx, "containerd", "--version").Output() // the version may be unknown
+	if fields := strings.Fields(string(version)); len(fields) > 2 {
+		p.Version = strings.TrimPrefix(fields[2], "v")
+	}
+	if dump, err := exec.CommandContext(ctx, "containerd", "config", "dump").Output(); err == nil {
+		p.Dump = string(dump)
+	}
+	return p
 }
 
 // judgeDocker lets dockerd validate daemon.json together with flags, which are the flags of the running dockerd.

@@ -187,7 +187,8 @@ func upstreams(c *cli.Context, client *api.Client) (all []nodeconfig.Upstream, e
 			return nil, fmt.Errorf("read response: %w", err)
 		}
 		name := u.Metadata.Name
-		if len(named) == 0 || slices.Contains(named, name) {
+		byAddress := strings.Contains(u.Spec.Registry, ":") && slices.Contains(named, u.Spec.Registry)
+		if len(named) == 0 || slices.Contains(named, name) || byAddress {
 			all = append(all, nodeconfig.Upstream{
 				Name: name, Registry: remote.Called(cmp.Or(u.Spec.Registry, name)), Offline: u.Spec.Offline,
 				ShortNames: u.Spec.ShortNames, Cache: true,
@@ -195,8 +196,16 @@ func upstreams(c *cli.Context, client *api.Client) (all []nodeconfig.Upstream, e
 		}
 		found = append(found, name)
 	}
-	for _, name := range named {
-		if slices.Contains(found, name) {
+	return addNamedRegistries(c, client, all, found)
+}
+
+// addNamedRegistries adds the registries of --upstream that have no Upstream object. found has the objects' names.
+func addNamedRegistries(
+	c *cli.Context, client *api.Client, all []nodeconfig.Upstream, found []string,
+) ([]nodeconfig.Upstream, error) {
+	for _, name := range c.StringSlice("upstream") {
+		byAddress := func(u nodeconfig.Upstream) bool { return strings.Contains(name, ":") && u.Registry == name }
+		if slices.Contains(found, name) || slices.ContainsFunc(all, byAddress) {
 			continue
 		}
 		lie, err := imagesLieHere(c, client, name)
@@ -206,7 +215,7 @@ func upstreams(c *cli.Context, client *api.Client) (all []nodeconfig.Upstream, e
 		if !lie {
 			return nil, cmdutil.Usagef("the registry has no upstream %q, only %v", name, found)
 		}
-		all = append(all, nodeconfig.Upstream{Name: name, Registry: name})
+		all = append(all, nodeconfig.Upstream{Name: placeOf(name), Registry: name})
 	}
 	return all, nil
 }

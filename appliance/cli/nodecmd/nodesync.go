@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,7 +32,7 @@ func SyncCommand() *cli.Command {
 			&cli.StringFlag{Name: "root", Usage: "find the machine's files below `DIR`"},
 			&cli.StringFlag{Name: "runtime", Value: "containerd", Usage: "configure `NAME`: containerd, k3s, rke2 or cri-o"},
 			&cli.StringSliceFlag{Name: "mirror", Usage: "pull images of `REGISTRY` through Skerry; * is all (repeatable)"},
-			&cli.BoolFlag{Name: "no-fallback", Usage: "never pull directly from the registries that --mirror names"},
+			&cli.BoolFlag{Name: "no-fallback", Usage: "never pull from or push to the registries of --mirror directly"},
 			&cli.StringFlag{Name: "host", Usage: "the registry's host `NAME` (default: skerry.NAMESPACE.svc)"},
 			&cli.StringFlag{Name: "ca-config-map", Value: "image-registry-ca", Usage: "read ca.crt from the ConfigMap `NAME`"},
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:8080", Usage: "respond to readiness probes at `ADDRESS`"},
@@ -70,6 +71,8 @@ func syncerOf(c *cli.Context) (nodesync.Syncer, error) {
 		Host:        c.String("host"),
 		Mirrors:     c.StringSlice("mirror"),
 		NoFallback:  c.Bool("no-fallback"),
+		// These are no flags, so that the manifests also work with an older image.
+		DaemonSet:   kube.Name{Namespace: os.Getenv("DAEMONSET_NAMESPACE"), Name: os.Getenv("DAEMONSET_NAME")},
 		Machine:     nodeconfig.Machine{Root: filepath.Clean(c.String("root"))},
 		MachineName: c.String("machine"),
 		Runtime:     runtimes[c.String("runtime")],

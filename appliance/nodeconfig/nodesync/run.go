@@ -18,21 +18,33 @@ import (
 const syncEvery = 10 * time.Second
 
 // Run repeats [Syncer.Sync] until ctx ends, and serves the last result to probes. It returns an error if a mounted file
-// was replaced on the machine, as by sed -i. Only a new container gets the new file.
-func (s Syncer) Run(ctx context.Context, probes net.Listener) error {
+// was replaced on the machine, as by sed -i. Only a new container gets the new file. At its end, Run cleans the machine
+// if the DaemonSet was deleted.
+func (s Syncer) Run(ctx context.Context, probes net.Listener) (err error) {
+	finish := s.watchRemoval(ctx)
+	defer func() { err = errors.Join(err, finish()) }()
+
 	var ready readiness
 	server := &http.Server{Handler: &ready, ReadHeaderTimeout: roundMax}
 	defer server.Close()
 	go func() { _ = server.Serve(probes) }() // Close ends it; after any other error, the probes fail
 
+	var logged []string
 	mounted := s.mountSources()
 	for slices.Equal(s.mountSources(), mounted) {
-		err := s.Sync(ctx)
+		notes, err := s.Sync(ctx)
+		if err == nil && !slices.Equal(notes, logged) {
+			for _, note := range notes {
+				s.Log.WarnContext(ctx, "mirror bypassed", "reason", note)
+			}
+			logged = notes
+		}
 		changed := ready.set(err)
 		switch {
 		case !changed || ctx.Err() != nil:
 		case err != nil:
 			s.Log.WarnContext(ctx, "machine not connected", "err", err)
+			s.warnOfClosedFallback(ctx)
 		default:
 			s.Log.InfoContext(ctx, "machine connected", "registry", s.host())
 		}
@@ -41,6 +53,13 @@ func (s Syncer) Run(ctx context.Context, probes net.Listener) error {
 		}
 	}
 	return errors.New("a mounted file was replaced on the machine: exiting, so that kubelet mounts the new one")
+}
+
+func (s Syncer) warnOfClosedFallback(ctx context.Context) {
+	if s.NoFallback {
+		s.Log.WarnContext(ctx, "fallback not reopened",
+			"remedy", "if you have removed Skerry, delete this DaemonSet, or "+cleanUpStep)
+	}
 }
 
 // mountSources returns the source of each mount below the machine's root. The kernel changes a source when its file

@@ -4,12 +4,13 @@
 //	read the Service and the CA → try them → write /etc/hosts and certs.d → check that the runtime reads certs.d
 //
 // Only an address and a CA that work are written. The files outlast the process, because a machine needs them at a
-// cold start (ADR 41).
+// cold start (ADR 41). Only the deletion of the DaemonSet removes them (ADR 234).
 package nodesync
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -36,16 +37,19 @@ type Cluster interface {
 	ServiceAddress(ctx context.Context, name kube.Name) (netip.AddrPort, error)
 	ConfigMapValue(ctx context.Context, name kube.Name, key string) (string, error)
 	ContainerRuntime(ctx context.Context, machine string) (string, error)
+	Deleted(ctx context.Context, object kube.ObjectPath) (bool, error)
+	WatchDeletion(ctx context.Context, object kube.ObjectPath, report func(deleted bool)) error
 }
 
 // A Syncer connects one machine to one registry.
 type Syncer struct {
 	Cluster     Cluster
-	Namespace   string   // of the registry
-	CAConfigMap string   // has the registry's CA as ca.crt; if it is missing, the system's CAs apply
-	Host        string   // the registry's host name; "" means the name of its Service
-	Mirrors     []string // the registries whose images are pulled through this one
-	NoFallback  bool     // the runtime never contacts the named Mirrors itself
+	Namespace   string    // of the registry
+	CAConfigMap string    // has the registry's CA as ca.crt; if it is missing, the system's CAs apply
+	Host        string    // the registry's host name; "" means the name of its Service
+	Mirrors     []string  // the registries whose images are pulled through this one
+	NoFallback  bool      // the runtime never contacts the named Mirrors itself
+	DaemonSet   kube.Name // runs this Syncer; without a name, the files are never removed
 
 	Machine     nodeconfig.Machine
 	MachineName string // of its Node object
@@ -53,36 +57,59 @@ type Syncer struct {
 	Log         *slog.Logger
 }
 
-// Sync runs one round. It returns nil if the machine is configured to pull from the registry.
-func (s Syncer) Sync(ctx context.Context) error {
+// Sync runs one round. It returns no error if the machine is configured to pull from the registry. The notes name the
+// machine's own settings that bypass a mirror. With NoFallback, these are an error.
+func (s Syncer) Sync(ctx context.Context) (notes []string, err error) {
+	verdict, err := s.connect(ctx)
+	if err != nil { // the removal of a mirror must need neither the registry nor the API server
+		changes, failed := s.Machine.WithdrawMirrors(s.mirrors(), s.Runtime)
+		s.logChanges(ctx, changes)
+		return nil, errors.Join(err, failed)
+	}
+	if verdict.NoEffect != "" {
+		return nil, errors.New(verdict.NoEffect)
+	}
+	if verdict.Bypassed && s.NoFallback {
+		return nil, fmt.Errorf("cannot close the fallback: %s", strings.Join(verdict.Notes, "; "))
+	}
+	return verdict.Notes, nil
+}
+
+// connect writes the files, and judges the machine.
+func (s Syncer) connect(ctx context.Context) (verdict nodeconfig.Verdict, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundMax)
 	defer cancel()
 	version, err := s.runtimeVersion(ctx)
 	if err != nil {
-		return err
+		return verdict, err
 	}
 	address, err := s.Cluster.ServiceAddress(ctx, s.object(serviceName))
 	if err != nil {
-		return err
+		return verdict, err
 	}
 	site, err := s.site(ctx, address)
 	if err != nil {
-		return err
+		return verdict, err
 	}
+
 	hosts, err := s.Machine.SetAddress(s.host(), address.Addr())
 	if err != nil {
-		return err
+		return verdict, err
 	}
-	changes, err := s.Machine.InstallLive(site, s.Runtime)
-	for _, c := range append(changes, hosts) {
+	plan, changes, err := s.Machine.InstallLive(site, s.Runtime)
+	s.logChanges(ctx, append(changes, hosts))
+	if err != nil {
+		return verdict, err
+	}
+	return s.Machine.Judge(plan, nodeconfig.Program{Version: version}), nil
+}
+
+func (s Syncer) logChanges(ctx context.Context, changes []nodeconfig.Change) {
+	for _, c := range changes {
 		if c.Done != nodeconfig.Unchanged && c.Done != nodeconfig.Left {
 			s.Log.InfoContext(ctx, "file changed", "file", strings.TrimPrefix(c.Path, s.Machine.Root), "change", c.Done)
 		}
 	}
-	if err != nil {
-		return err
-	}
-	return s.Machine.CheckLive(site, s.Runtime, version)
 }
 
 func (s Syncer) object(name string) kube.Name { return kube.Name{Namespace: s.Namespace, Name: name} }
@@ -129,10 +156,16 @@ func (s Syncer) site(ctx context.Context, address netip.AddrPort) (site nodeconf
 	if err != nil {
 		return site, err
 	}
+	site = s.mirrors()
 	if all := strings.TrimSpace(ca + "\n" + storageCA); all != "" {
 		site.CA = []byte(all + "\n")
 	}
 	site.Endpoints = []nodeconfig.Endpoint{{Host: fmt.Sprintf("%s:%d", s.host(), address.Port())}}
+	return site, nil
+}
+
+// mirrors returns a site that has only the wanted mirrors.
+func (s Syncer) mirrors() (site nodeconfig.Site) {
 	site.Named = !slices.Contains(s.Mirrors, AllRegistries)
 	for _, registry := range s.Mirrors {
 		if registry != AllRegistries {
@@ -140,7 +173,7 @@ func (s Syncer) site(ctx context.Context, address netip.AddrPort) (site nodeconf
 				nodeconfig.Upstream{Name: registry, Registry: registry, NoFallback: s.NoFallback})
 		}
 	}
-	return site, nil
+	return site
 }
 
 // verify returns nil if the address responds with a trusted certificate for the registry's name.

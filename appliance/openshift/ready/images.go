@@ -224,6 +224,7 @@ func (k *readinessCheck) checkList(ctx context.Context, list []api.NeededImage) 
 		k.answer.Count(partImages, f.why == "")
 		if f.why == "" {
 			k.locate(needed.Name, f.repo, f.digest)
+			k.noteUnusualPort(images[n].host, f.repo)
 			k.answer.AddCharts(needed.Name, f.charts)
 			continue
 		}
@@ -235,6 +236,14 @@ func (k *readinessCheck) checkList(ctx context.Context, list []api.NeededImage) 
 		k.addMissing(m)
 	}
 	return nil
+}
+
+// noteUnusualPort adds a note if skerry node-config cannot tell the registry of an image from its repository here.
+func (k *readinessCheck) noteUnusualPort(host string, repo meta.RepoName) {
+	place, _, _ := strings.Cut(string(repo), "/")
+	if strings.Contains(host, ":") && place == remote.Place(host) && remote.HostWithPort(place) == "" {
+		k.addNote("podman and OpenShift find the images of " + host + " only if it has an Upstream, which can be offline")
+	}
 }
 
 func (k *readinessCheck) locate(name string, repo meta.RepoName, d digest.Digest) {

@@ -1,0 +1,89 @@
+package nodeconfig
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+)
+
+// WithdrawMirrors removes the mirrors of [Machine.InstallLive] that the site no longer has, and reopens the fallbacks
+// that it no longer closes. It adds nothing, so the site needs no endpoint and no CA.
+func (m Machine) WithdrawMirrors(s Site, r Runtime) ([]Change, error) {
+	known, err := m.known(r)
+	if err != nil {
+		return nil, err
+	}
+	var jobs []fileChange
+	for _, file := range known {
+		if path.Base(file) == "ca.crt" {
+			continue // it is for the registry's own images
+		}
+		j, err := m.job(r, File{Path: file})
+		if err != nil {
+			return nil, err
+		}
+		mirrored, closed := s.mirrorState(path.Base(path.Dir(file)))
+		if !mirrored {
+			jobs = append(jobs, j)
+		} else if !closed && !j.left && bytes.HasPrefix(j.have, []byte(Mark+"\nserver = ")) {
+			_, hosts, _ := bytes.Cut(j.have, []byte("\n[host."))
+			j.ours = append([]byte(Mark+"\n[host."), hosts...)
+			j.want = j.ours
+			jobs = append(jobs, j)
+		}
+	}
+	return m.apply(r, jobs, nil)
+}
+
+// mirrorState reports whether the site wants a directory of certs.d, and whether that has no fallback.
+func (s Site) mirrorState(dir string) (mirrored, closed bool) {
+	if dir == "_default" {
+		return !s.Named, false
+	}
+	at := slices.IndexFunc(s.Upstreams, func(u Upstream) bool { return u.Registry == dir })
+	if at < 0 {
+		return false, false
+	}
+	return true, s.Upstreams[at].closed()
+}
+
+// Disconnect undoes [Machine.InstallLive] and [Machine.SetAddress] for a registry that no longer exists. It also removes
+// the mirrors that skerry node-config has written for this host alone.
+func (m Machine) Disconnect(host string, r Runtime) ([]Change, error) {
+	changes, err := m.reconcileFiles(r, nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range glob(filepath.Join("/", m.Root), r.liveDir()+"/*/hosts.toml") {
+		more, failed := removeMirrorOf(host, file)
+		changes, err = append(changes, more...), errors.Join(err, failed)
+	}
+	more, failed := m.removeAddresses(host)
+	return append(changes, more...), errors.Join(err, failed)
+}
+
+// removeMirrorOf removes a hosts.toml that has only host as its mirror, and that nobody has edited.
+func removeMirrorOf(host, file string) ([]Change, error) {
+	text, err := read(file)
+	match := regexp.MustCompile(`"https://(` + regexp.QuoteMeta(host) + `(?::\d+)?)"`).FindSubmatch(text)
+	if match == nil || string(match[1]) == filepath.Base(filepath.Dir(file)) {
+		return nil, err
+	}
+
+	s := Site{Endpoints: []Endpoint{{Host: string(match[1])}}}
+	ca := filepath.Join(filepath.Dir(file), "skerry.crt")
+	if mentions(text, "skerry.crt") {
+		s.CA = []byte{}
+	}
+	if !bytes.Equal(text, s.hostsTOML(true)) && !bytes.Equal(text, s.hostsTOML(false)) {
+		return nil, fmt.Errorf("%s still names %s, and has other settings", file, host)
+	}
+	if err := discard(file); err != nil {
+		return nil, err
+	}
+	return []Change{{Path: file, Done: removed}}, discard(ca)
+}
