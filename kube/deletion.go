@@ -2,71 +2,48 @@ package kube
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"path"
+	"net/url"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/watch"
 )
 
-// An ObjectPath is the path of one object in the Kubernetes API.
-type ObjectPath string
-
-// ServicePath returns the path of a Service.
-func ServicePath(name Name) ObjectPath { return ObjectPath(corePath("services", name)) }
-
-// DaemonSetPath returns the path of a DaemonSet.
-func DaemonSetPath(name Name) ObjectPath {
-	return ObjectPath(path.Join("/apis/apps/v1/namespaces", name.Namespace, "daemonsets", name.Name))
-}
-
-// NamespacePath returns the path of a Namespace.
-func NamespacePath(name string) ObjectPath { return ObjectPath(path.Join("/api/v1/namespaces", name)) }
-
-type deletableObject struct {
-	Metadata struct{ DeletionTimestamp string }
-}
-
-// Deleted reports whether an object does not exist, or is being deleted.
-func (c *Cluster) Deleted(ctx context.Context, object ObjectPath) (bool, error) {
-	var o deletableObject
-	err := c.client.read(ctx, string(object), &o)
-	if apierrors.IsNotFound(err) {
+// Deleted reports whether an object does not exist, or is being deleted. That includes the deletion of its namespace,
+// in which Kubernetes stops the pods first.
+func (c *Cluster) Deleted(ctx context.Context, r Resource, name Name) (bool, error) {
+	object, err := c.Objects(r).Namespace(name.Namespace).Get(ctx, name.Name, metav1.GetOptions{})
+	switch {
+	case apierrors.IsNotFound(err):
+		return true, nil
+	case err != nil:
+		return false, fmt.Errorf("get %s/%s: %w", r.Resource, name.Name, err)
+	case object.GetDeletionTimestamp() != nil:
 		return true, nil
 	}
-	return o.Metadata.DeletionTimestamp != "", err
+	var namespace metav1.PartialObjectMetadata
+	err = c.client.read(ctx, "/api/v1/namespaces/"+url.PathEscape(name.Namespace), &namespace)
+	return namespace.DeletionTimestamp != nil, err
 }
 
 // WatchDeletion calls report if the object exists, and after each change. It returns nil if the API server ends the
 // watch. The server checks permissions only at the start, so a watch outlasts the caller's service account.
-func (c *Cluster) WatchDeletion(ctx context.Context, object ObjectPath, report func(deleted bool)) error {
-	stream, err := c.client.own.Get().AbsPath(path.Dir(string(object))).Param("watch", "true").
-		Param("fieldSelector", "metadata.name="+path.Base(string(object))).Stream(ctx)
+func (c *Cluster) WatchDeletion(ctx context.Context, r Resource, name Name, report func(deleted bool)) error {
+	only := metav1.ListOptions{FieldSelector: "metadata.name=" + name.Name}
+	events, err := c.Objects(r).Namespace(name.Namespace).Watch(ctx, only)
 	if err != nil {
-		return fmt.Errorf("watch %s: %w", object, err)
+		return fmt.Errorf("watch %s/%s: %w", r.Resource, name.Name, err)
 	}
-	defer stream.Close()
+	defer events.Stop()
 
-	events := json.NewDecoder(stream)
-	for {
-		var event struct {
-			Type   string
-			Object deletableObject
+	for event := range events.ResultChan() {
+		if event.Type == watch.Error {
+			return fmt.Errorf("watch %s/%s: %w", r.Resource, name.Name, apierrors.FromObject(event.Object))
 		}
-		err := events.Decode(&event)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("watch %s: %w", object, err)
-		}
-		switch event.Type {
-		case "ADDED", "MODIFIED":
-			report(event.Object.Metadata.DeletionTimestamp != "")
-		case "DELETED":
-			report(true)
+		if object, is := event.Object.(metav1.Object); is {
+			report(event.Type == watch.Deleted || object.GetDeletionTimestamp() != nil)
 		}
 	}
+	return nil
 }

@@ -93,7 +93,7 @@ PROXIES      = /usr/sbin/nginx=nginx /usr/lib/nginx/modules/ngx_stream_module.so
 
 clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, helm, cosign, oc, flux, trivy and oras-go against bin/skerry
 	@$(APT) $(CLIENTS) $(FILE_CLIENTS) $(PROXIES) $(DOCKER) $(NODEJS) \
-	  /usr/sbin/update-ca-certificates=ca-certificates umoci=umoci
+	  /usr/sbin/update-ca-certificates=ca-certificates umoci=umoci gpg=gpg gpg-agent=gpg-agent
 	$(call with,CRANE REGCTL DISTRIBUTION TRAEFIK OC MORE_CLIENTS TALOS KO CRICTL VERIFIER SCHEMA_TOOLS) \
 	sigstore=$(SIGSTORE) && SIGSTORE_SKOPEO=$$sigstore/skopeo $(TAGGED),clients -timeout 20m ./test/clients
 

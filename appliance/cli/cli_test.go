@@ -3,11 +3,9 @@ package cli_test
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
-	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance/cli"
 	"skerry.dev/skerry/test/rounds"
@@ -33,7 +31,6 @@ func TestScripts(t *testing.T) {
 			"exits":     exits,
 			"serving":   serving,
 			"push":      push,
-			"paste":     paste,
 			"json":      printsJSON,
 			"uncomment": uncomment,
 			"wide":      wide,
@@ -76,16 +73,4 @@ func callable(t *testing.T, program string) string {
 		}
 	}
 	return dir
-}
-
-// paste TEXT FILE saves the entire line of standard error that has TEXT. The line must be valid YAML.
-func paste(ts *testscript.TestScript, _ bool, args []string) {
-	for line := range strings.Lines(ts.ReadFile("stderr")) {
-		if strings.Contains(line, args[0]) {
-			ts.Check(yaml.UnmarshalStrict([]byte(line), new(map[string]any)))
-			ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(line), 0o600))
-			return
-		}
-	}
-	ts.Fatalf("no line has %q", args[0])
 }

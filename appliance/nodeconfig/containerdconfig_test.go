@@ -51,7 +51,8 @@ func TestContainerdsConfigIsUnderstood(t *testing.T) {
 		"/etc/containerd/certs.d": false, "": true, "/etc/containerd/certs.d:/etc/docker/certs.d": true,
 	} {
 		for _, dump := range []string{dumped1, dumped2, dumped4} {
-			dump := strings.Replace(dump, "PATH", path, 1)
+			wrong := wrong && (dump != dumped1 || path == "") // containerd 1 reads lists
+			dump := nodeconfig.Program{Dump: strings.Replace(dump, "PATH", path, 1)}
 			notes := strings.Join(nodeconfig.ContainerdAdvice(dump, func(string) string { return "" }), "")
 			if (notes != "") != wrong {
 				t.Errorf("config_path %q: %q", path, notes)
@@ -107,7 +108,7 @@ func TestAdviceForContainerdFitsItsFile(t *testing.T) {
 	} {
 		read := func(file string) string { return c.files[file] }
 		dump := strings.Replace(c.dump, "PATH", "", 1)
-		notes := strings.Join(nodeconfig.ContainerdAdvice(dump, read), "")
+		notes := strings.Join(nodeconfig.ContainerdAdvice(nodeconfig.Program{Dump: dump}, read), "")
 		for _, want := range c.want {
 			if !strings.Contains(notes, want) {
 				t.Errorf("%s: %s\nwant %s", name, notes, want)

@@ -12,8 +12,6 @@ func TestAllDirectoriesOfPodmanCount(t *testing.T) {
 	const (
 		etc, usr = "/etc/containers/", "/usr/share/containers/"
 		table    = "[[registry]]\nlocation = \"quay.io\"\n"
-		cosign   = `{"transports": {"docker": {"quay.io": [{"type": "sigstoreSigned"}]}}}`
-		attach   = "default-docker: {use-sigstore-attachments: true}"
 		weWin    = "those in " + etc + "registries.conf.d/skerry.conf count"
 	)
 	for name, c := range map[string]struct {
@@ -43,16 +41,12 @@ func TestAllDirectoriesOfPodmanCount(t *testing.T) {
 		"our name with precedence":    {[]string{etc + "registries.rootful.conf.d/skerry.conf", ""}, "instead of", true},
 		"our name without precedence": {[]string{usr + "registries.conf.d/skerry.conf", table}, "", false},
 		"our CA is hidden":            {[]string{etc + "certs.rootful.d/a.example:5000/client.key", ""}, "instead of", true},
-		"the vendor's policy": {
-			[]string{usr + "policy.json", cosign}, usr + "policy.json requires signatures", false,
-		},
-		"only one policy": {[]string{usr + "policy.json", cosign, etc + "policy.json", "{}"}, "", false},
-		"the vendor's attachments": {
-			[]string{etc + "policy.json", cosign, usr + "registries.d/a.yaml", attach}, "", false,
-		},
-		"attachments that are masked": {
-			[]string{etc + "policy.json", cosign, usr + "registries.d/a.yaml", attach, etc + "registries.d/a.yaml", ""},
-			"requires signatures", false,
+		"a user's own signature settings": {
+			[]string{
+				etc + "registries.d/skerry.yaml", "", "/root/.config/containers/registries.d/a.yaml",
+				"docker: {a.example:5000: &on {use-sigstore-attachments: true}, b.example:5000: *on}",
+			},
+			"true for c.example:5000 there", false,
 		},
 	} {
 		n := newNode(t)
@@ -65,6 +59,26 @@ func TestAllDirectoriesOfPodmanCount(t *testing.T) {
 		got := strings.ReplaceAll(strings.Join(notes, "\n"), n.Root, "")
 		if lost != c.lost || len(notes) != min(len(c.note), 1) || !strings.Contains(got, c.note) {
 			t.Errorf("%s: %q, lost %t; want %q, %t", name, got, lost, c.note, c.lost)
+		}
+	}
+}
+
+func TestTheVendorsSignatureSettingsCount(t *testing.T) {
+	const usr = "/usr/share/containers/"
+	n := newNode(t)
+	for _, step := range []struct {
+		file, text string
+		needed     bool
+	}{
+		{usr + "policy.json", requiring("quay.io", "sigstoreSigned"), true},
+		{usr + "registries.d/a.yaml", "default-docker: {use-sigstore-attachments: true}", false},
+		{registriesD + "a.yaml", "", true},
+		{policyJSON, "{}", false},
+	} {
+		n.write(step.file, step.text)
+		n.fit(threeNodes(), nodeconfig.Podman)
+		if text := n.etc()[registriesD+"skerry.yaml"]; (text != "") != step.needed {
+			t.Errorf("with %s, the setting is %q", step.file, text)
 		}
 	}
 }

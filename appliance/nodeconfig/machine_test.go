@@ -221,6 +221,7 @@ func TestChangedFilesAreKept(t *testing.T) {
 		t.Errorf("the way back says %q", changed)
 	}
 	n.want(hostsTOML, mine)
+	n.want(filepath.Dir(hostsTOML)+"/skerry.crt", certificate) // the edited file names it
 	n.install(site, nodeconfig.Containerd)
 	n.remove(nodeconfig.Containerd)
 	n.want(hostsTOML, mine)

@@ -18,6 +18,7 @@ func TestNoFallbackHasTheFilesOfAnOfflineUpstream(t *testing.T) {
 		p := closed.Plan(r)
 		notes := strings.Join(p.Notes, "\n")
 		if !reflect.DeepEqual(p.Files, offline.Plan(r).Files) || !strings.Contains(notes, remedies[r]) ||
+			!strings.Contains(notes, "stops pushes") ||
 			!strings.Contains(notes, "r.team.example:5443 fail while this registry is down") {
 			t.Errorf("%s:\n%s", r, describe(p))
 		}

@@ -26,7 +26,7 @@ func (m Machine) Judge(p Plan, program Program) Verdict {
 	v := Verdict{NoEffect: m.unreadFiles(p, program)}
 	if !p.live {
 		v.Notes, v.Bypassed = m.Conflicts(p.Runtime)
-	} else if slices.ContainsFunc(p.Files, func(f File) bool { return strings.Contains(f.Path, "/_default/") }) {
+	} else if p.hasDefault() {
 		v.Notes = m.ownHosts(p.Runtime.liveDir())
 		v.Bypassed = len(v.Notes) > 0
 	}
@@ -36,7 +36,7 @@ func (m Machine) Judge(p Plan, program Program) Verdict {
 			v.Notes = append(v.Notes, note)
 		}
 	}
-	v.Notes = append(v.Notes, m.daemonSetNotes(p.Runtime)...)
+	v.Notes = slices.Concat(v.Notes, m.hiddenDockerHosts(p, program), m.daemonSetNotes(p.Runtime))
 	return v
 }
 
@@ -83,6 +83,27 @@ func (m Machine) otherSpellings(p Plan) (notes []string) {
 		}
 	}
 	return notes
+}
+
+// hiddenDockerHosts returns a note for each host in docker's directory that containerd no longer reads. With a list of
+// directories, the default in the first one hides the others.
+func (m Machine) hiddenDockerHosts(p Plan, program Program) (notes []string) {
+	root := filepath.Join("/", m.Root)
+	config, _ := read(filepath.Join(root, containerdFile)) // unreadFiles reports the error
+	if p.Runtime != Containerd || !p.hasDefault() || !strings.Contains(program.Dump+string(config), defaultHostDirs) {
+		return nil
+	}
+	for _, dir := range glob(root, dockerDir+"/*") {
+		if !exists(filepath.Join(root, ContainerdDir, filepath.Base(dir))) {
+			notes = append(notes, fmt.Sprintf("containerd no longer reads %s: copy it into %s", dir, ContainerdDir))
+		}
+	}
+	return notes
+}
+
+// hasDefault reports whether a plan has a hosts.toml for all registries.
+func (p Plan) hasDefault() bool {
+	return slices.ContainsFunc(p.Files, func(f File) bool { return strings.Contains(f.Path, "/_default/") })
 }
 
 // overridden reports whether podman uses none of the tables in skerry.conf.

@@ -31,8 +31,9 @@ func (m Machine) WithdrawMirrors(s Site, r Runtime) ([]Change, error) {
 			jobs = append(jobs, j)
 		} else if !closed && !j.left && bytes.HasPrefix(j.have, []byte(Mark+"\nserver = ")) {
 			_, hosts, _ := bytes.Cut(j.have, []byte("\n[host."))
-			j.ours = append([]byte(Mark+"\n[host."), hosts...)
-			j.want = j.ours
+			open := []File{{Path: file, Content: append([]byte(Mark+"\n[host."), hosts...)}}
+			m.keepCertificates(open)
+			j.ours, j.want = open[0].Content, open[0].Content
 			jobs = append(jobs, j)
 		}
 	}
@@ -51,8 +52,8 @@ func (s Site) mirrorState(dir string) (mirrored, closed bool) {
 	return true, s.Upstreams[at].closed()
 }
 
-// Disconnect undoes [Machine.InstallLive] and [Machine.SetAddress] for a registry that no longer exists. It also removes
-// the mirrors that skerry node-config has written for this host alone.
+// Disconnect undoes [Machine.InstallLive] and [Machine.SetAddress] for a registry that no longer exists. It also
+// removes the mirrors that skerry node-config has written for this host alone.
 func (m Machine) Disconnect(host string, r Runtime) ([]Change, error) {
 	changes, err := m.reconcileFiles(r, nil, nil)
 	if err != nil {
@@ -80,7 +81,7 @@ func removeMirrorOf(host, file string) ([]Change, error) {
 		s.CA = []byte{}
 	}
 	if !bytes.Equal(text, s.hostsTOML(true)) && !bytes.Equal(text, s.hostsTOML(false)) {
-		return nil, fmt.Errorf("%s still names %s, and has other settings", file, host)
+		return nil, fmt.Errorf("%s still names %s among other settings: remove that host from the file", file, host)
 	}
 	if err := discard(file); err != nil {
 		return nil, err

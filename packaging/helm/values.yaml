@@ -77,7 +77,7 @@ machines:
   # "*" needs containerd 1.7. A hosts.toml that you have written is never replaced.
   mirrors: []
   # Never pull from these registries directly, even if Skerry denies an image or is down. Not with "*".
-  # Skerry's own image must then be on the machines, or come from another registry.
+  # Skerry's own image must then be on the machines, or come from another registry. It also stops pushes to them.
   noFallback: false
   # An existing namespace that allows hostPath volumes and has the pullSecrets. "" is the namespace of the release.
   namespace: ""

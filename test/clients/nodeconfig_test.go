@@ -139,7 +139,8 @@ func TestNodeConfigInstallsHere(t *testing.T) {
 		"mount --bind " + b.mkdir("lib") + " /var/lib",
 		"if " + nodeConfig + refused.Address(t) + " --install containerd; then exit 1; fi",
 		"test ! -e /etc/containerd/certs.d",
-		nodeConfig + b.Addr + " --install containerd 2>&1",
+		"code=0; " + nodeConfig + b.Addr + " --install containerd 2>&1 || code=$?",
+		"test $code = 3", // config_path is not set
 		"test -e /etc/containerd/certs.d/_default/hosts.toml",
 		b.Options.Binary + " node-config --remove",
 		"test ! -e /etc/containerd/certs.d/_default",

@@ -74,7 +74,8 @@ func TestAdviceForContainerdWorks(t *testing.T) {
 		"set -eu",
 		"mount --bind " + b.path("containerd") + " /etc/containerd",
 		"mount --bind " + b.mkdir("lib") + " /var/lib",
-		b.Options.Binary + " node-config --data " + b.Options.Data + " --host " + b.Addr + " --install containerd 2>&1",
+		b.Options.Binary + " node-config --data " + b.Options.Data + " --host " + b.Addr +
+			" --install containerd 2>&1 || test $? = 3",
 	}, "\n"))
 	name, args := asRoot("unshare", "--mount", "sh", script)
 	said := b.run(name, args...)

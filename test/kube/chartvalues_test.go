@@ -22,6 +22,7 @@ func chartValues(t *testing.T, packaging string) {
 		{"machines.enabled=true,machines.runtime=rke2", "path: /var/lib/rancher/rke2/agent/etc/containerd/certs.d"},
 		{"machines.enabled=true,machines.mirrors={far.test},machines.noFallback=true", "- --no-fallback"},
 		{"machines.enabled=true", "serviceAccountName: images-machines"},
+		{"machines.enabled=true", "resourceNames:\n  - images-machines"},
 		{"triggers={team,*}", `"*" is not a valid namespace`},
 		{"triggers=team", "array"},
 		{"egress=null", "egress:\n  - {}"},

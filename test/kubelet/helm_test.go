@@ -32,7 +32,7 @@ func TestInstallersShareTheStatefulSet(t *testing.T) {
 		{"the notes warn of the volumes of an earlier registry", i.installAgain},
 		{"an upgrade keeps what the Config sets", i.upgradeConfigured},
 		{"the last change of the number of nodes counts", i.scaleInTurns},
-		{"helm uninstall takes the image streams along", i.uninstall},
+		{"helm uninstall takes the image streams and the mirrors along", i.uninstall},
 		{"kubectl applies on the server's side", i.applyServerSide},
 		{"kubectl delete takes the image streams along", i.deleteManifests},
 	} {
@@ -122,7 +122,9 @@ func (i installers) scaleInTurns(t *testing.T) {
 }
 
 func (i installers) uninstall(t *testing.T) {
+	i.closeFallback(t)
 	i.Run(t, i.withHelm4(machine.Manual(t, "kubernetes-install.md", "helm uninstall")))
+	i.Await(t, "test ! -e "+closedHosts+" && ! grep node-sync /etc/hosts", "")
 	// Kubernetes pauses the deletion of a namespace for minutes if it still has a pod.
 	i.Run(t, `kubectl wait --for delete apiservice/v1.image.openshift.io --timeout 2m
 		kubectl wait --for delete pods --all --all-namespaces --timeout 2m

@@ -16,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 func bundleLoadCommand() *cli.Command {
@@ -194,7 +195,8 @@ func printAssignedNames(w io.Writer, from bundle.Source, l bundle.Loader) {
 func nextStep(w io.Writer, from bundle.Source, prefix string) {
 	foreign := func(r bundle.Repository) bool {
 		host, _, nested := strings.Cut(strings.TrimPrefix(prefix+"/"+r.Name, "/"), "/")
-		return nested && strings.Contains(host, ".")
+		isRegistry := strings.Contains(host, ".") || remote.HostWithPort(host) != ""
+		return nested && isRegistry
 	}
 	if slices.ContainsFunc(from.Repositories(), foreign) {
 		cmdutil.Row(w, "Next", "an administrator can run skerry node-config on the nodes, "+

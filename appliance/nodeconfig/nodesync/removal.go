@@ -32,10 +32,10 @@ const cleanUpStep = "run skerry node-config --remove on this machine"
 
 // A watchedObject has the last known state of an object.
 type watchedObject struct {
-	path      kube.ObjectPath
-	namespace string
-	seen      atomic.Bool // without this, a wrong name would look like a deletion
-	deleted   atomic.Bool
+	resource kube.Resource
+	name     kube.Name
+	seen     atomic.Bool // without this, a wrong name would look like a deletion
+	deleted  atomic.Bool
 }
 
 // watchRemoval starts the watches. finish cleans the machine if the DaemonSet was deleted, and ends the watches.
@@ -44,8 +44,10 @@ func (s Syncer) watchRemoval(ctx context.Context) (finish func() error) {
 		return func() error { return nil }
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	daemonSet := &watchedObject{path: kube.DaemonSetPath(s.DaemonSet), namespace: s.DaemonSet.Namespace}
-	service := &watchedObject{path: kube.ServicePath(s.object(serviceName)), namespace: s.Namespace}
+	daemonSet := &watchedObject{
+		resource: kube.Resource{Group: "apps", Version: "v1", Resource: "daemonsets"}, name: s.DaemonSet,
+	}
+	service := &watchedObject{resource: kube.Resource{Version: "v1", Resource: "services"}, name: s.object(serviceName)}
 	var watches sync.WaitGroup
 	watches.Go(func() { s.watch(ctx, daemonSet) })
 	watches.Go(func() { s.watch(ctx, service) })
@@ -68,7 +70,7 @@ func (s Syncer) watchRemoval(ctx context.Context) (finish func() error) {
 func (s Syncer) watch(ctx context.Context, o *watchedObject) {
 	warned := false
 	for {
-		err := s.Cluster.WatchDeletion(ctx, o.path, func(deleted bool) {
+		err := s.Cluster.WatchDeletion(ctx, o.resource, o.name, func(deleted bool) {
 			o.deleted.Store(deleted)
 			o.seen.Store(true)
 			warned = false
@@ -93,18 +95,12 @@ func (s Syncer) wasDeleted(ctx context.Context, o *watchedObject) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastReadMax)
 	defer cancel()
-	deleted, err := s.Cluster.Deleted(ctx, o.path)
+	deleted, err := s.Cluster.Deleted(ctx, o.resource, o.name)
 	if err != nil {
 		wait.For(ctx, eventDelay)
 		return o.deleted.Load()
 	}
-	if deleted {
-		return true
-	}
-
-	// Kubernetes deletes the pods of a namespace before its other objects.
-	deleted, err = s.Cluster.Deleted(ctx, kube.NamespacePath(o.namespace))
-	return err == nil && deleted
+	return deleted
 }
 
 // cleanUp removes the mirrors. It keeps the CA and the address while the registry's Service exists.

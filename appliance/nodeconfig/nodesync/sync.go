@@ -37,8 +37,8 @@ type Cluster interface {
 	ServiceAddress(ctx context.Context, name kube.Name) (netip.AddrPort, error)
 	ConfigMapValue(ctx context.Context, name kube.Name, key string) (string, error)
 	ContainerRuntime(ctx context.Context, machine string) (string, error)
-	Deleted(ctx context.Context, object kube.ObjectPath) (bool, error)
-	WatchDeletion(ctx context.Context, object kube.ObjectPath, report func(deleted bool)) error
+	Deleted(ctx context.Context, r kube.Resource, name kube.Name) (bool, error)
+	WatchDeletion(ctx context.Context, r kube.Resource, name kube.Name, report func(deleted bool)) error
 }
 
 // A Syncer connects one machine to one registry.

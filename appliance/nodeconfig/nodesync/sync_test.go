@@ -35,6 +35,7 @@ type world struct {
 	values  map[string]string // of all ConfigMaps
 	runtime string
 	failure error
+	objects map[string]object // by resource
 }
 
 func (w *world) ServiceAddress(context.Context, kube.Name) (netip.AddrPort, error) {
@@ -88,7 +89,7 @@ func (w *world) want(file, text string) {
 // sync runs a round, whose error must contain problem. "" means no error.
 func (w *world) sync(problem string) {
 	w.t.Helper()
-	if err := w.Sync(w.t.Context()); (err == nil) != (problem == "") || !strings.Contains(fmt.Sprint(err), problem) {
+	if _, err := w.Sync(w.t.Context()); (err == nil) != (problem == "") || !strings.Contains(fmt.Sprint(err), problem) {
 		w.t.Fatalf("the round ends with %v, want %q", err, problem)
 	}
 }
@@ -157,7 +158,7 @@ func TestMirrorsComeAndGo(t *testing.T) {
 			}
 		}
 	}
-	w.Mirrors = []string{"far.test"}
+	w.Mirrors, w.NoFallback = []string{"far.test"}, true
 	for problem, text := range map[string]string{
 		"another Skerry":        nodeconfig.Mark + `[host."https://skerry.other.svc:5000"]`,
 		"not written by skerry": "# mine",

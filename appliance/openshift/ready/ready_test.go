@@ -47,6 +47,18 @@ func TestHiddenImagesAreAbsent(t *testing.T) {
 	}
 }
 
+func TestAPortThatNodeConfigMissesIsNamed(t *testing.T) {
+	w := newWorld(t)
+	w.push("nexus-1234/app", "1", releasetest.NewImage(t, "amd64", nil, nil))
+	w.push("nexus-8082/app", "1", releasetest.NewImage(t, "amd64", nil, nil))
+	for name, notes := range map[string]int{"nexus:1234/app:1": 1, "nexus:8082/app:1": 0} {
+		got, err := w.Ready(t.Context(), api.Viewer{}, api.ReadyRequest{Images: []api.NeededImage{{Name: name}}})
+		if err != nil || len(got.Notes) != notes {
+			t.Errorf("%s: %+v, %v", name, got, err)
+		}
+	}
+}
+
 func TestVersionWithoutACluster(t *testing.T) {
 	w := newWorld(t)
 	const off = "problem the update service is off, because of updategraph/cluster"

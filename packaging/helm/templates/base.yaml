@@ -19,6 +19,7 @@
 {{- $text = $text | replace "holds.skerry.skerry.dev" (print "holds." $here ".skerry.dev") -}}
 {{- if hasPrefix "machines/" $file -}}
 {{- $text = $text | replace ": skerry-machines" (print ": " (trunc 54 $here) "-machines") -}}
+{{- $text = $text | replace "[skerry-machines]" (print "[" (trunc 54 $here) "-machines]") -}}
 {{- $text = $text | replace "namespace: kube-system" (print "namespace: " ($machines.namespace | default $here)) -}}
 {{- $text = $text | replace "image-registry-ca" ($machines.caConfigMap | default "image-registry-ca") -}}
 {{- $text = $text | replace "--namespace=skerry" (print "--namespace=" $here) -}}

@@ -14,6 +14,9 @@ rules:
   - apiGroups: [""]
     resources: [services]
     resourceNames: [skerry]
+    verbs: [get, watch]
+  - apiGroups: [""]
+    resources: [namespaces] # a Role covers only its own
     verbs: [get]
   - apiGroups: [""]
     resources: [configmaps]
@@ -29,6 +32,33 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
   name: skerry:machines
+subjects:
+  - {kind: ServiceAccount, name: skerry-machines, namespace: kube-system}
+---
+# The pods tell the deletion of their DaemonSet from a restart.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: skerry:machines-removal
+  namespace: kube-system
+rules:
+  - apiGroups: [apps]
+    resources: [daemonsets]
+    resourceNames: [skerry-machines]
+    verbs: [get, watch]
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: skerry:machines-removal
+  namespace: kube-system
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: skerry:machines-removal
 subjects:
   - {kind: ServiceAccount, name: skerry-machines, namespace: kube-system}
 ---

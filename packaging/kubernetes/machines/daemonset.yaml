@@ -37,6 +37,9 @@ spec:
             - --ca-config-map=image-registry-ca
           env:
             - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            # If this DaemonSet is deleted, its pods remove their mirrors.
+            - {name: DAEMONSET_NAME, value: skerry-machines}
+            - {name: DAEMONSET_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
           readinessProbe:
             httpGet: {path: /readyz, port: 8080}
             periodSeconds: 5
