@@ -31,7 +31,12 @@ type box struct {
 // newBox starts a registry and makes a home.
 func newBox(t *testing.T) *box {
 	t.Helper()
-	b := &box{Server: skerry.Start(t, skerry.Options{}), t: t, home: home(t)}
+	return newBoxWith(t, skerry.Options{})
+}
+
+func newBoxWith(t *testing.T, options skerry.Options) *box {
+	t.Helper()
+	b := &box{Server: skerry.Start(t, options), t: t, home: home(t)}
 	t.Cleanup(b.endPause)
 	b.write("certs/ca.crt", b.read(b.CA))
 	b.write(".config/containers/policy.json", `{"default": [{"type": "insecureAcceptAnything"}]}`)

@@ -4,8 +4,14 @@ package clients
 
 import (
 	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"skerry.dev/skerry/test/skerry"
 )
 
 // A pullingMachine has podman and containerd, a vendor's registry, and a Skerry that it does not use yet.
@@ -19,6 +25,7 @@ type pullingMachine struct {
 }
 
 const (
+	vendorHost        = "vendor.test"
 	machineHosts      = "machine/etc/containerd/certs.d/"
 	machineContainers = ".config/containers/"
 )
@@ -45,7 +52,7 @@ func TestSetUpAndRemovalBreakNoPull(t *testing.T) {
 			m := newPullingMachine(t)
 			c.prepare(m)
 			if m.cache {
-				m.skerry("upstream", "create", m.vendor.Addr, "--upstream-ca", m.vendor.CA)
+				m.skerry("upstream", "create", vendorHost, "--registry", m.vendor.Addr, "--upstream-ca", m.vendor.CA)
 			}
 			ctr := m.containerd()
 			m.pull(ctr)
@@ -76,8 +83,11 @@ func TestSetUpAndRemovalBreakNoPull(t *testing.T) {
 
 func newPullingMachine(t *testing.T) *pullingMachine {
 	t.Helper()
-	m := &pullingMachine{box: newBox(t), vendor: newBox(t), cache: true}
-	m.name = m.vendor.ref("team/app:1")
+	m := &pullingMachine{box: newBox(t), cache: true}
+	m.vendor = newBoxWith(t, skerry.Options{Args: []string{"--name", vendorHost, "--name", "127.0.0.1"}})
+	proxy := []string{"HTTPS_PROXY=" + tunnelTo(t, m.vendor.Addr), "NO_PROXY=127.0.0.1"}
+	m.env, m.vendor.env = append(m.env, proxy...), append(m.vendor.env, proxy...)
+	m.name = vendorHost + "/team/app:1"
 	m.vendor.skopeoLogin()
 	m.vendor.copyIn(image(t, tinyImage), "team/app:1")
 	m.vendor.publicPulls("grant")
@@ -87,6 +97,29 @@ func newPullingMachine(t *testing.T) *pullingMachine {
 	m.mkdir(machineContainers + "registries.d")
 	m.run("ln", "-s", m.path(machineContainers), "machine/etc/containers")
 	return m
+}
+
+// tunnelTo starts a proxy that leads each host name to one address. containerd would use no TLS for a loopback name.
+func tunnelTo(t *testing.T, address string) (url string) {
+	t.Helper()
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		server, err := new(net.Dialer).DialContext(r.Context(), "tcp", address)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+			return
+		}
+		defer server.Close()
+		client, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			return
+		}
+		defer client.Close()
+		_, _ = io.WriteString(client, "HTTP/1.1 200 OK\r\n\r\n")
+		go func() { _, _ = io.Copy(client, server) }()
+		_, _ = io.Copy(server, client)
+	}))
+	t.Cleanup(proxy.Close)
+	return proxy.URL
 }
 
 // publicPulls grants or revokes anonymous pulls.
@@ -113,29 +146,30 @@ func (m *pullingMachine) configuration() string {
 }
 
 func (m *pullingMachine) ownHosts() {
-	m.write(machineHosts+m.vendor.Addr+"/hosts.toml", fmt.Sprintf("[host.%q]\nca = %q\n", m.vendor.URL, m.vendor.CA))
+	m.write(machineHosts+vendorHost+"/hosts.toml", fmt.Sprintf("[host.%q]\nca = %q\n", "https://"+vendorHost, m.vendor.CA))
 }
 
 // ownCA trusts the vendor only in its directories. Skerry lacks the image, so the pulls need the fallback.
 func (m *pullingMachine) ownCA() {
 	m.write("certs/ca.crt", m.read(m.CA))
-	m.write(machineHosts+m.vendor.Addr+"/ca.crt", m.read(m.vendor.CA))
-	m.write(machineContainers+"certs.d/"+m.vendor.Addr+"/ca.crt", m.read(m.vendor.CA))
+	m.write(machineHosts+vendorHost+"/ca.crt", m.read(m.vendor.CA))
+	m.write(machineContainers+"certs.d/"+vendorHost+"/ca.crt", m.read(m.vendor.CA))
 	m.skopeoLogin()
 	m.copyIn(image(m.t, tinyImage), "other/app:1")
-	m.cache, m.flags = false, []string{"--upstream", m.vendor.Addr}
+	m.cache, m.flags = false, []string{"--upstream", vendorHost}
 }
 
 func (m *pullingMachine) loadBundle() {
+	m.name = vendorHost + ":8443/team/app:1"
 	m.run(m.program(), "bundle", "create", "disk", m.name)
 	m.skerry("bundle", "load", "disk")
 	m.cache = false
 }
 
 func (m *pullingMachine) requireSignatures(requirement, source string) {
-	m.write(machineContainers+"registries.d/vendor.yaml", fmt.Sprintf("docker: {%q: {%s}}", m.vendor.Addr, source))
+	m.write(machineContainers+"registries.d/vendor.yaml", fmt.Sprintf("docker: {%q: {%s}}", vendorHost, source))
 	m.write(machineContainers+"policy.json", fmt.Sprintf(`{"default": [{"type": "insecureAcceptAnything"}],
-		"transports": {"docker": {%q: [{%s}]}}}`, m.vendor.ref("team"), requirement))
+		"transports": {"docker": {%q: [{%s}]}}}`, vendorHost+"/team", requirement))
 }
 
 func (m *pullingMachine) requireGPG() {
@@ -156,7 +190,7 @@ func (m *pullingMachine) requireSigstore() {
 	v := m.vendor
 	v.env = append(v.env, "COSIGN_PASSWORD=")
 	v.run("cosign", "generate-key-pair")
-	v.input(v.Password, "cosign", "login", v.Addr, "-u", v.User, "--password-stdin")
+	v.input(v.Password, "cosign", "login", vendorHost, "-u", v.User, "--password-stdin")
 	v.cosign("sign", "--key", "cosign.key", "--new-bundle-format=false", "--use-signing-config=false",
 		"--tlog-upload=false", "--yes", m.name)
 	m.requireSignatures(fmt.Sprintf(`"type": "sigstoreSigned", "keyPath": %q,
