@@ -30,7 +30,8 @@ func (c *Cluster) Deleted(ctx context.Context, r Resource, name Name) (bool, err
 // WatchDeletion calls report if the object exists, and after each change. It returns nil if the API server ends the
 // watch. The server checks permissions only at the start, so a watch outlasts the caller's service account.
 func (c *Cluster) WatchDeletion(ctx context.Context, r Resource, name Name, report func(deleted bool)) error {
-	only := metav1.ListOptions{FieldSelector: "metadata.name=" + name.Name}
+	// Without a version, the API server waits until its cache is current, which times out with an older etcd.
+	only := metav1.ListOptions{FieldSelector: "metadata.name=" + name.Name, ResourceVersion: "0"}
 	events, err := c.Objects(r).Namespace(name.Namespace).Watch(ctx, only)
 	if err != nil {
 		return fmt.Errorf("watch %s/%s: %w", r.Resource, name.Name, err)

@@ -30,16 +30,17 @@ type signatureSource struct {
 type signatureSettings struct {
 	policies  []policy                   // of all users
 	sources   map[string]signatureSource // by scope, without the additions of this package; "" is the default
+	ofUsers   map[string]signatureSource // those that root does not read
 	installed PullSources                // the present skerry.conf
 
-	additions map[string]string // maps each host that needs attachments to the file for that setting
+	additions map[string]string // maps each scope that needs attachments to the file for that setting
 	problems  []string
 }
 
 func (m Machine) readSignatureSettings() (*signatureSettings, error) {
 	views := m.views()
 	s := &signatureSettings{
-		sources: map[string]signatureSource{}, additions: map[string]string{},
+		sources: map[string]signatureSource{}, ofUsers: map[string]signatureSource{}, additions: map[string]string{},
 		installed: PullSources{views[0].installed().Registries},
 	}
 	for _, v := range views {
@@ -58,26 +59,42 @@ func (m Machine) readSignatureSettings() (*signatureSettings, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.addSources(file, j.base)
+		maps.Copy(s.sources, parseSources(file, j.base))
+	}
+	for _, v := range views {
+		shared := func(dir string) bool { return slices.Contains(views[0].dirs("registries", ".d"), dir) }
+		maps.Copy(s.ofUsers, readSources(slices.DeleteFunc(v.dirs("registries", ".d"), shared)...))
 	}
 	return s, nil
 }
 
-func (s *signatureSettings) addSources(file string, text []byte) {
+// readSources returns the entries of the files in dirs, by scope.
+func readSources(dirs ...string) map[string]signatureSource {
+	all := map[string]signatureSource{}
+	for _, file := range dropIns(dirs, ".yaml") {
+		text, _ := read(file) // an unreadable file has no entries
+		maps.Copy(all, parseSources(file, text))
+	}
+	return all
+}
+
+func parseSources(file string, text []byte) map[string]signatureSource {
 	var config struct {
 		Default *signatureSource           `yaml:"default-docker"`
 		Docker  map[string]signatureSource `yaml:"docker"`
 	}
 	if decode(text, &config) != nil {
-		return // podman pulls nothing, and reports the file
+		return nil // podman pulls nothing, and reports the file
 	}
+	all := map[string]signatureSource{}
 	if config.Default != nil {
-		s.sources[""] = *config.Default
+		all[""] = *config.Default
 	}
 	for scope, source := range config.Docker {
 		source.file = file
-		s.sources[scope] = source
+		all[scope] = source
 	}
+	return all
 }
 
 // mirroredScopes says for an upstream's registry whether it gets the mirror, and for each part of it that differs. A
@@ -144,7 +161,7 @@ func (s *signatureSettings) prepare(scope, host, place string) (obstacle string)
 			continue
 		}
 		if on, _ := s.attachments(scope); !on && s.hasLookaside(scope) && !s.hasLookaside(mirror) {
-			return p.file + " requires signatures from a lookaside server, which podman does not find through a mirror" + manual
+			return p.file + " requires lookaside signatures, which podman does not find through a mirror" + manual
 		}
 		if file := s.enableAttachments(host, mirror); file != "" {
 			return fmt.Sprintf("%s requires signatures. Set use-sigstore-attachments: true for %s in %s, and run this again",
@@ -160,11 +177,15 @@ func (s *signatureSettings) enableAttachments(host, mirror string) string {
 	if _, scope := s.attachments(mirror); below(scope, host) {
 		return s.sources[scope].file // it turns attachments off
 	}
-	file := cmp.Or(s.sources[host].file, attachmentsFile)
+	scope := host
+	if _, taken := s.ofUsers[host]; taken { // podman 6 reads a user's files together with the machine's
+		scope = mirror
+	}
+	file := cmp.Or(s.sources[scope].file, attachmentsFile)
 	if path.Dir(file) != path.Dir(attachmentsFile) {
 		return file
 	}
-	s.additions[host] = file
+	s.additions[scope] = file
 	return ""
 }
 
@@ -205,11 +226,7 @@ func (pp podmanPaths) userSignatureNotes() (notes []string) {
 	if pp.home == "" || !exists(dir) || !exists(ours) {
 		return nil
 	}
-	own := signatureSettings{sources: map[string]signatureSource{}}
-	for _, file := range dropIns([]string{dir}, ".yaml") {
-		text, _ := read(file) // an unreadable file has no setting
-		own.addSources(file, text)
-	}
+	own := signatureSettings{sources: readSources(dir)}
 	for _, host := range pp.hosts() {
 		if on, _ := own.attachments(host); !on {
 			notes = append(notes, fmt.Sprintf("podman before version 6 reads %s instead of %s, and rejects images that "+

@@ -85,6 +85,14 @@ func TestOnlyImagesWithReachableSignaturesGetTheMirror(t *testing.T) {
 	}
 }
 
+func TestAHostInAUsersFileIsNotNamedAgain(t *testing.T) {
+	n := newNode(t)
+	n.write(policyJSON, requiring("quay.io", "sigstoreSigned"))
+	n.write("/home/ann/.config/containers/registries.d/a.yaml", "docker: {a.example:5000: {}}")
+	n.fit(oneNode(), nodeconfig.Podman)
+	n.want(registriesD+"skerry.yaml", "docker:\n  a.example:5000/quay.io:\n    use-sigstore-attachments: true\n")
+}
+
 func TestSignaturesNeverDropANeededMirror(t *testing.T) {
 	for _, why := range []string{"mirrored", "offline", "no fallback"} {
 		n, site := newNode(t), oneNode()

@@ -45,7 +45,7 @@ func TestSetUpAndRemovalBreakNoPull(t *testing.T) {
 		"GPG signatures":       {prepare: (*pullingMachine).requireGPG, says: "gets no mirror", exit: "exit status 3"},
 		"sigstore signatures":  {prepare: (*pullingMachine).requireSigstore},
 		"a port, behind a gap": {prepare: (*pullingMachine).loadBundle, gap: true},
-		"no fallback":          {prepare: func(m *pullingMachine) { m.flags = []string{"--no-fallback"} }, says: "stops pushes"},
+		"no fallback":          {prepare: (*pullingMachine).noFallback, says: "stops pushes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -133,7 +133,8 @@ func (m *pullingMachine) pull(ctr func(...string) string) {
 	ctr("images", "pull", "--snapshotter", "native", "--hosts-dir", m.path(machineHosts), m.name)
 	ctr("images", "rm", "--sync", m.name)
 	if m.sigstore {
-		m.run(sigstoreSkopeo(), "--policy", machineContainers+"policy.json", "copy", "docker://"+m.name, "dir:"+m.t.TempDir())
+		m.run(sigstoreSkopeo(), "--policy", machineContainers+"policy.json",
+			"copy", "docker://"+m.name, "dir:"+m.t.TempDir())
 		return
 	}
 	m.run("podman", "pull", "-q", m.name)
@@ -144,6 +145,8 @@ func (m *pullingMachine) pull(ctr func(...string) string) {
 func (m *pullingMachine) configuration() string {
 	return m.run("sh", "-c", "find -L machine -type f -exec sha256sum {} + | sort")
 }
+
+func (m *pullingMachine) noFallback() { m.flags = []string{"--no-fallback"} }
 
 func (m *pullingMachine) ownHosts() {
 	m.write(machineHosts+vendorHost+"/hosts.toml", fmt.Sprintf("[host.%q]\nca = %q\n", "https://"+vendorHost, m.vendor.CA))

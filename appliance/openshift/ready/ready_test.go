@@ -9,6 +9,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
@@ -49,6 +50,9 @@ func TestHiddenImagesAreAbsent(t *testing.T) {
 
 func TestAPortThatNodeConfigMissesIsNamed(t *testing.T) {
 	w := newWorld(t)
+	w.Places = func(host string, repo meta.RepoName) []meta.RepoName {
+		return []meta.RepoName{meta.RepoName(remote.Place(host)) + "/" + repo}
+	}
 	w.push("nexus-1234/app", "1", releasetest.NewImage(t, "amd64", nil, nil))
 	w.push("nexus-8082/app", "1", releasetest.NewImage(t, "amd64", nil, nil))
 	for name, notes := range map[string]int{"nexus:1234/app:1": 1, "nexus:8082/app:1": 0} {
