@@ -35,6 +35,17 @@ type batchedDisk struct {
 	dirs  map[string]bool // to sync at the end
 }
 
+// flush does not wait, because nothing else needs the disk yet.
+func (batchedDisk) flush(f *os.File, off, n int64) error {
+	conn, err := f.SyscallConn()
+	if err != nil {
+		return err
+	}
+	return conn.Control(func(fd uintptr) {
+		_ = unix.SyncFileRange(int(fd), off, n, unix.SYNC_FILE_RANGE_WRITE) // the batch reports errors
+	})
+}
+
 func (d batchedDisk) sync(f *os.File) error {
 	fd, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0) // the caller closes f
 	if err != nil {

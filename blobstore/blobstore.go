@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/blobstore/stall"
+	"skerry.dev/skerry/blobstore/writeback"
 )
 
 // Errors that callers can test with [errors.Is].
@@ -81,6 +82,7 @@ type Store struct {
 
 	metrics *metrics
 	watches *stallWatches
+	window  *writeback.Window // shared by all uploads
 	scrapes stall.Calls
 
 	attached atomic.Pointer[attachedDir]
@@ -136,6 +138,7 @@ func open(cfg Config, from osDisk, to disk) (*Store, error) {
 		os:       from,
 		disk:     watchedDisk{w, timedDisk{to, m}},
 		watches:  w,
+		window:   writeback.NewWindow(w.err),
 		metrics:  m,
 		readAt:   (*os.File).ReadAt,
 		sessions: sessionTable{byKey: make(map[uploadKey]*uploadSession)},

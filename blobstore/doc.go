@@ -19,7 +19,7 @@
 // A store changes files only while its path leads to the directory that it was attached to. If the disk is unmounted or
 // fails, operations return [ErrDisk], and never [ErrNotFound]. The caller decides when to [Store.Attach] it again.
 //
-// The package does not know repositories, tags, permissions or other nodes. It starts no goroutine, so the caller
+// The package does not know repositories, tags, permissions or other nodes. It has no background job, so the caller
 // must call PurgeUploads, Verify and Relieve from time to time. It takes no lock on its directory, so the caller must
 // ensure that only one process opens it.
 //

@@ -23,7 +23,7 @@ type disk interface {
 	allocate(f *os.File, off, n int64) error
 	write(f *os.File, p []byte, off int64) (int, error)
 	truncate(f *os.File, size int64) error
-	flush(f *os.File) // starts writing the data, so that sync takes less time
+	flush(f *os.File, off, n int64) error // writes a range, but not durably; sync does not repeat its error
 	sync(f *os.File) error
 	mkdir(name string) error // no error if the directory exists
 	rename(from, to string) error

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/blobstore/durable"
+	"skerry.dev/skerry/blobstore/writeback"
 )
 
 // osDisk is a disk in a directory with an absolute path.
@@ -184,10 +185,7 @@ func (osDisk) write(f *os.File, p []byte, off int64) (int, error) { return f.Wri
 
 func (osDisk) truncate(f *os.File, size int64) error { return f.Truncate(size) }
 
-// flush ignores errors, because sync reports them.
-func (osDisk) flush(f *os.File) {
-	_ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE)
-}
+func (osDisk) flush(f *os.File, off, n int64) error { return writeback.Flush(f, off, n) }
 
 // sync makes the bytes and the size of f durable, but not its timestamps.
 func (osDisk) sync(f *os.File) error {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/blobstore/writeback"
 )
 
 // Limits for uploads that no request is using. Above them, the least recently used file is closed, or the least
@@ -39,7 +41,9 @@ type uploadSession struct {
 	end    int64     // the file may extend to here, because of allocated space or a failed write
 	sender Sender    // nil if the bytes are not forwarded before Commit
 
-	observer Observer // may be nil; owned like the fields above
+	// Owned like the fields above.
+	observer  Observer // may be nil
+	writeback *writeback.File
 
 	held bool          // guarded by sessionTable.mu
 	idle *list.Element // guarded by sessionTable.mu; nil if held
@@ -216,6 +220,7 @@ func (s *Store) Adopt(scope, path string, alg digest.Algorithm) (*Upload, error)
 		return nil, errors.Join(fmt.Errorf("adopt %s: %w", path, err), u.Cancel())
 	}
 	u.state.size.Store(info.Size())
+	u.state.writeback = s.window.NewFile(s.disk.flush, info.Size())
 	return u, nil
 }
 
@@ -247,6 +252,7 @@ func (s *Store) begin(
 	}
 	s.sessions.fill(state, alg, time.Now())
 	state.file = f
+	state.writeback = s.window.NewFile(s.disk.flush, 0)
 	state.use(alg)
 	u := &Upload{store: s, state: state, held: true}
 	if err := u.Expect(size); err != nil {
@@ -300,6 +306,10 @@ func (s *Store) loadSession(state *uploadSession) error {
 		if err != nil {
 			return errors.Join(err, f.Close())
 		}
+		// An earlier session may have received a write error, while the cache still has the lost bytes. So the hash must
+		// come from the disk (I1). The call fails only where there is no such cache.
+		_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
+		state.writeback = s.window.NewFile(s.disk.flush, size)
 		state.size.Store(size)
 		s.sessions.fill(state, alg, started)
 		state.file = f

@@ -71,11 +71,6 @@ func (u *Upload) leaveRoom(n int64) error {
 		"delete images and collect garbage, or enlarge the disk", ErrFull, s.cfg.Critical, m.Total>>20)
 }
 
-// flushEvery is after how many bytes the kernel is told to begin writing them. By default it waits for half a minute
-// or a tenth of the memory. Most of a large layer would then be written only while its client waits for Commit, and
-// would delay the syncs of other files.
-const flushEvery = 16 << 20
-
 // Use sets the algorithm that is computed while bytes arrive. It is for requests that name the digest before the
 // body. If bytes were hashed with another algorithm, they are read again.
 func (u *Upload) Use(alg digest.Algorithm) error {
@@ -92,7 +87,7 @@ func (u *Upload) Use(alg digest.Algorithm) error {
 }
 
 // Write appends p. If the disk is full, it returns [ErrFull] and the number of written bytes. The upload can continue
-// when there is room again.
+// when there is room again. Write waits while the disk is behind.
 func (u *Upload) Write(p []byte) (int, error) {
 	if err := u.check(); err != nil {
 		return 0, err
@@ -110,9 +105,6 @@ func (u *Upload) Write(p []byte) (int, error) {
 	u.store.metrics.received.Add(float64(n))
 	st.hashed = size + int64(n)
 	st.size.Store(st.hashed)
-	if size/flushEvery != st.hashed/flushEvery {
-		u.store.disk.flush(st.file)
-	}
 	if err != nil {
 		st.end = max(st.end, size+int64(len(p)))
 		return n, fmt.Errorf("write upload: %w", u.store.writeError(err))
@@ -123,7 +115,22 @@ func (u *Upload) Write(p []byte) (int, error) {
 	if st.observer != nil {
 		st.observer.Grown(u)
 	}
+	if err := st.writeback.Grown(st.file, u.dueOnDisk()); err != nil {
+		return n, fmt.Errorf("write upload: %w", u.store.writeError(err))
+	}
 	return n, nil
+}
+
+// transitMax is how many bytes of an upload for another storage stay in the page cache. So most such uploads never
+// reach the disk.
+const transitMax = 16 << 20
+
+// dueOnDisk returns how many of the received bytes the disk should write.
+func (u *Upload) dueOnDisk() int64 {
+	if u.store.cfg.Publish != nil {
+		return max(u.Size()-transitMax, 0)
+	}
+	return u.Size()
 }
 
 // ReadFrom appends all bytes of r, through one large buffer. If r returns an error, the bytes before it are kept, and
@@ -211,6 +218,10 @@ func (u *Upload) commit(ctx context.Context, b blobName) (*Pin, error) {
 	if err := u.trim(); err != nil {
 		return nil, err
 	}
+	// The sync does not repeat an error that the writeback has received (I1).
+	if err := st.writeback.Finish(st.file, u.dueOnDisk()); err != nil {
+		return nil, errors.Join(u.store.writeError(err), u.Cancel())
+	}
 	if u.store.cfg.Publish != nil {
 		return u.publishElsewhere(ctx, b)
 	}
@@ -264,10 +275,14 @@ func (u *Upload) trim() error {
 }
 
 // Close ends the use of the upload and keeps its bytes for [Store.Resume]. The bytes are not synced, so a power loss
-// may destroy them. Allocated but unused space is freed. After Commit or Cancel, Close does nothing.
+// may destroy them. Allocated but unused space is freed. After Commit or Cancel, Close does nothing. If the disk has
+// lost bytes, Close cancels the upload and returns that error.
 func (u *Upload) Close() error {
 	if !u.held {
 		return nil
+	}
+	if err := u.state.writeback.Lost(); err != nil {
+		return errors.Join(fmt.Errorf("close upload: %w", u.store.writeError(err)), u.Cancel())
 	}
 	u.held = false
 	if u.state.sender != nil {

@@ -20,6 +20,7 @@ var errStalled error = diskError{fmt.Errorf("it %w; see its errors with dmesg, a
 // writes while syncs hang, and a frozen file system completes syncs while writes hang.
 type stallWatches struct {
 	reads, writes, syncs stall.Watch
+	dirSyncs             stall.SyncTimes
 
 	threads chan struct{} // has a value for each running change
 }
@@ -85,6 +86,9 @@ func (w *stallWatches) read(call func() error) error {
 	return w.reads.Time(call)
 }
 
+// SlowSync returns the time of a small sync if the disk is slow, and otherwise 0. It reads only memory.
+func (s *Store) SlowSync() time.Duration { return s.watches.dirSyncs.Slow() }
+
 // A watchedDisk applies the stall rule to all changes.
 type watchedDisk struct {
 	*stallWatches
@@ -123,11 +127,10 @@ func (d watchedDisk) truncate(f *os.File, size int64) error {
 	return d.change(&d.writes, func() error { return d.disk.truncate(f, size) })
 }
 
-func (d watchedDisk) flush(f *os.File) {
-	_ = d.change(&d.writes, func() error { // the next write reports a stall
-		d.disk.flush(f)
-		return nil
-	})
+// flush counts as a sync, because it waits for the disk. It is never refused, because its error means lost bytes. The
+// window limits its threads.
+func (d watchedDisk) flush(f *os.File, off, n int64) error {
+	return d.syncs.Time(func() error { return d.disk.flush(f, off, n) })
 }
 
 func (d watchedDisk) mkdir(name string) error {
@@ -147,5 +150,8 @@ func (d watchedDisk) sync(f *os.File) error {
 }
 
 func (d watchedDisk) syncDir(name string) error {
-	return d.change(&d.syncs, func() error { return d.disk.syncDir(name) })
+	return d.change(&d.syncs, func() error {
+		defer d.dirSyncs.Add(time.Now())
+		return d.disk.syncDir(name)
+	})
 }

@@ -171,6 +171,7 @@ func inspect(f *os.File) (c currentState, s *fileScan, err error) {
 		if info.Size() < tx.Size() {
 			return fmt.Errorf("the file has only %d bytes of %d", info.Size(), tx.Size())
 		}
+		preload(f, tx.Size())
 		c.metas, s, err = scanTx(f, tx)
 		return err
 	})

@@ -228,6 +228,9 @@ func (db *DB) openFile(h *dbHandle, path string, c currentState, scanned *fileSc
 	complete = scanned != nil || m.size < db.hooks.scanMax || m.freelist == noFreelist
 	if scanned == nil {
 		file := readerFunc(func(b []byte, at int64) (int, error) { return db.hooks.read(h.file, b, at) })
+		if complete {
+			preload(file, m.size)
+		}
 		scanned, err = scanFile(file, m, func(name bucketName) bool { return complete || name.small() })
 		if err != nil {
 			return false, scanError(path, err)

@@ -96,10 +96,12 @@ func (db *DB) scanCurrent(ended func() error, s *checksummedTx, fromDisk bool) e
 		}
 		return ended()
 	}
-	result, err := s.scan(db.stoppable(s.h.file, stopped))
+	cache := db.stoppable(s.h.file, stopped)
+	preload(cache, s.tx.Size())
+	result, err := s.scan(cache)
 	if err == nil && fromDisk {
 		disk, done := uncached(s.h.file)
-		_, err = s.scan(db.stoppable(disk, stopped))
+		_, err = s.scan(viaCache(db.stoppable(disk, stopped), cache, s.tx.Size()))
 		done()
 	}
 	if err := stopped(); err != nil {

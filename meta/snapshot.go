@@ -49,7 +49,9 @@ func (db *DB) Snapshot() (*Snapshot, error) {
 	}
 	sealed := &checksummedTx{h: h, tx: tx, txID: h.txID, seal: h.seal}
 	verify := sync.OnceValue(func() error {
-		if _, err := sealed.scan(db.stoppable(h.file, db.corruption)); err != nil {
+		file := db.stoppable(h.file, db.corruption)
+		preload(file, tx.Size())
+		if _, err := sealed.scan(file); err != nil {
 			db.requestScan() // the bad page may not be a part of the current state
 			return cmp.Or(db.corruption(), err)
 		}

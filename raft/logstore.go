@@ -42,7 +42,8 @@ type logStore struct {
 	repairs     prometheus.Counter
 	repaired    atomic.Pointer[time.Time] // of the last repair; nil before the first
 	appends     prometheus.Histogram
-	stall       stall.Watch // of the appends, and of the main loop that makes them
+	stall       stall.Watch     // of the appends, and of the main loop that makes them
+	syncs       stall.SyncTimes // of the appends
 
 	command atomic.Uint64                // index of the last entry that reaches the state machine
 	shared  atomic.Bool                  // a configuration with other voters was appended since the log was opened
@@ -210,6 +211,7 @@ func (s *logStore) StoreLogs(entries []*hraft.Log) error {
 		return nil
 	}
 	defer since(s.appends, time.Now())
+	defer s.syncs.Add(time.Now())
 	s.stall.Begin()
 	defer s.stall.End()
 	s.writing.Lock()

@@ -10,6 +10,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"skerry.dev/skerry/blobstore/durable"
+	"skerry.dev/skerry/blobstore/writeback"
 )
 
 // checkpointID is the id of the only snapshot of this node: the current state machine.
@@ -106,6 +107,7 @@ type snapshotSink struct {
 	meta *hraft.SnapshotMeta
 	path string
 	f    *os.File
+	w    *writeback.Writer // of f
 }
 
 // ID implements hraft.SnapshotSink.
@@ -121,9 +123,9 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		s.f = f
+		s.f, s.w = f, writeback.NewWriter(f)
 	}
-	return s.f.Write(p)
+	return s.w.Write(p)
 }
 
 // Close implements hraft.SnapshotSink. It makes the file durable before the state machine gets it.
@@ -133,7 +135,7 @@ func (s *snapshotSink) Close() error {
 	}
 	f := s.f
 	s.f = nil
-	err := f.Sync()
+	err := errors.Join(s.w.Finish(), f.Sync())
 	return errors.Join(err, f.Close(), durable.SyncDir(filepath.Dir(s.path)))
 }
 

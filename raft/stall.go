@@ -31,6 +31,9 @@ func (n *Node) Stalled() error {
 	return nil
 }
 
+// SlowSync returns the time of an append to the log if its disk is slow, and otherwise 0. It reads only memory.
+func (n *Node) SlowSync() time.Duration { return n.logs.syncs.Slow() }
+
 // refuseWhileStalled returns the function for [stall.Watch.Changed] that shuts the gate during a stall.
 func (n *Node) refuseWhileStalled(t rejectReason, cause error) func(stalled bool) {
 	return func(stalled bool) {

@@ -88,6 +88,13 @@ lines: build ## each job over thin and dropping lines with real TCP, beside the 
 	SKERRY_CONFIG=/dev/null $(TAGGED),lines -exec $(CURDIR)/test/years/isolate -v -run 'Campaign/$(LINE)' -parallel 80 \
 	  -timeout 30m ./test/lines -args -older $(CURDIR)/bin/upgrade/older
 
+# DISK is a pattern such as LargePush/eMMC.
+disks: build ## pushes, pulls and starts on slow disks, and upload rates beside the previous release (DISK); 10 minutes, 10 GB
+	@$(APT) $(FUSE) $(EXT4) unshare=util-linux
+	@test/cluster/release older $$(cat test/cluster/upgraded-from) env $(BUILD)
+	$(TAGGED),disks -exec '$(if $(AS_ROOT),sudo -E) unshare --mount' -v -run '$(DISK)' -timeout 30m \
+	  ./test/disks -args -older $(CURDIR)/bin/upgrade/older
+
 # The faults for each kind of file, or for the database in make lost-state.
 FAULTS ?= 2000
 

@@ -15,6 +15,7 @@
 //	corruption/   flipped bits, lost blocks and read errors in each file of a data directory
 //	crash/        kills the process at the worst instants and reopens it
 //	directories/  logins with OpenLDAP and Samba
+//	disks/        large pushes and cold starts on modelled SD cards, eMMC and spinning disks
 //	identities/   the manual's examples for OIDC
 //	kube/         a Kubernetes API server beside it, and OpenShift's API for images
 //	kubelet/      its StatefulSet under a real kubelet, installed by the manual

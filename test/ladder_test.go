@@ -34,6 +34,7 @@ var everywhere = []string{
 	"appliance/oci/naming", "appliance/plain", "appliance/trace", "appliance/wait", "blobstore/durable",
 	"blobstore/stall", "test/crash/point", "tls/certfile", "appliance/plain/human", "appliance/plain/screen",
 	"appliance/fips", "appliance/lazy", "appliance/api/problem", "appliance/oci/ocitest", "appliance/outbound",
+	"blobstore/writeback",
 }
 
 // ladder says which packages of ours a package may import. Each package outside appliance needs a row. A package inside
@@ -130,6 +131,7 @@ var ladder = map[string][]string{
 	"test/crash/powerloss": {"test/crash/ledger", "test/skerry"},
 	"test/directories":     {"test/skerry"},
 	"test/fakes3":          {},
+	"test/disks":           {},
 	"test/identities":      {"test/kubelet/machine", "test/skerry"},
 	"test/kube":            {"test/kube/plane", "test/skerry"},
 	"test/kube/plane":      {"test/await"},
@@ -194,7 +196,7 @@ var doors = map[string][]string{
 	"github.com/docker/":                      {"appliance/remote"}, // where docker keeps logins
 	"github.com/google/gnostic-models/":       {"kube/apiserver"},
 	"github.com/google/go-containerregistry/": {"appliance/remote"}, // logs in to other registries
-	"github.com/hanwen/go-fuse/":              {"test/corruption", "test/crash/powerloss"},
+	"github.com/hanwen/go-fuse/":              {"test/corruption", "test/crash/powerloss", "test/disks"},
 	"github.com/hashicorp/raft":               {"raft"},
 	"github.com/munnerz/goautoneg":            {"kube/apiserver"},
 	"github.com/openshift/api/": {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/config/datadir"
@@ -37,7 +38,7 @@ func (p *Parts) IntegrityProblems() (all []peer.Problem) {
 		add(problem.MetadataUnverified, "cannot verify its metadata, so it deletes no garbage: "+
 			datadir.Named(scans.Unknown.Error())+". Check the disk. After ten minutes, the metadata counts as corrupt.")
 	} else if scans.Unknown != nil {
-		add(problem.MetadataUnverified, "is still verifying its metadata after the start. Deletion waits for the result.")
+		add(problem.MetadataUnverified, health.FirstScan)
 	}
 	if errors.Is(scans.Suspended, meta.ErrInconsistent) {
 		add(problem.DeletionSuspended, "deletes no garbage, because "+scans.Suspended.Error()+". Run \"skerry check\". "+

@@ -48,10 +48,11 @@ func (p *Parts) ownProblems() []problem.Problem {
 
 // processProblems are about this node, so that each node with such a problem is listed.
 func (p *Parts) processProblems() (all []problem.Problem) {
-	if p.Settings.Problems == nil {
-		return nil
+	found := p.Storage.SlowDisk()
+	if p.Settings.Problems != nil {
+		found = append(found, p.Settings.Problems()...)
 	}
-	for _, own := range p.Settings.Problems() {
+	for _, own := range found {
 		all = append(all, own.About("node/"+p.Settings.Node))
 	}
 	return all

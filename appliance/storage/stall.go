@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/stall"
@@ -91,4 +92,25 @@ func (s *Store) Stalled() error {
 		return err
 	}
 	return s.Cluster.Node.Stalled()
+}
+
+// SlowDisk returns a problem while small syncs of the log or of the blobs are slow. It reads only memory.
+func (s *Store) SlowDisk() []problem.Problem {
+	if s.Offline {
+		return nil
+	}
+	return slowDisk(s.Dir.Origin, s.Cluster.Node.SlowSync(), s.local.SlowSync())
+}
+
+// slowDisk takes the times of slow syncs, or 0. It prefers the log, because the blobs are usually on the same disk.
+func slowDisk(dir string, log, blobs time.Duration) []problem.Problem {
+	if log == 0 && blobs == 0 {
+		return nil
+	}
+	disk := "the disk of the data directory " + dir
+	if log == 0 {
+		disk = "the disk for blobs"
+	}
+	return problem.DiskSlow.If(fmt.Sprintf("A small write to %s takes about %v. Each push needs several.",
+		disk, cmp.Or(log, blobs).Round(time.Second)))
 }

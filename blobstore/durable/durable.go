@@ -8,7 +8,7 @@
 // A crash before the rename leaves the old file, and a crash after the last sync the new one. In between, it may be
 // either, but never a mixture. The rename replaces a symbolic link at path; only [WriteInPlace] follows it.
 //
-// The package imports nothing of Skerry, so every package may use it. Package blobstore has steps of its own, because
+// The package imports only writeback, so every package may use it. Package blobstore has steps of its own, because
 // it works with open directories, and records each step for its metrics and tests.
 package durable
 
@@ -22,6 +22,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/blobstore/writeback"
 )
 
 // WriteFile replaces the file at path. The umask applies to perm. The temporary file is path+".tmp", so repeated
@@ -93,11 +95,16 @@ func WriteInPlace(path string, content io.Reader, flag int, perm fs.FileMode) er
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, content)
-	if info, statErr := f.Stat(); err != nil || statErr != nil || !info.Mode().IsRegular() {
+	if info, statErr := f.Stat(); statErr != nil || !info.Mode().IsRegular() {
+		_, err = io.Copy(f, content)
 		return cmp.Or(err, statErr, f.Close())
 	}
-	if err := cmp.Or(f.Sync(), f.Close()); err != nil {
+
+	w := writeback.NewWriter(f) // the content may be an entire database
+	if _, err := io.Copy(w, content); err != nil {
+		return cmp.Or(err, f.Close())
+	}
+	if err := cmp.Or(w.Finish(), f.Sync(), f.Close()); err != nil {
 		return err
 	}
 	if target, err := filepath.EvalSymlinks(path); err == nil {

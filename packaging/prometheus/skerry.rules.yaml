@@ -43,7 +43,7 @@ groups:
               reason!~"RequestsRefused|WritesRefused|NoQuorum|NodesAway|CopiesMissing|MetadataCorrupt|LogCorrupt",
               reason!~"AuditLogFailing|BackupFailed|BackupOverdue|LDAPRefused|PolicyInvalid|PolicyCertificateEnds",
               reason!~"CollectionFails|PruningFails|ScrubOverdue|CheckpointsFail|QuotaHigh|QuotaUsedUp|ZoneBudgetLow",
-              reason!~"StreamChangesRejected|CriticalImagesInUse|SitesAway|SitesDuplicated",
+              reason!~"StreamChangesRejected|CriticalImagesInUse|SitesAway|SitesDuplicated|DiskSlow",
               reason!~"UpstreamFails|MirrorsBehind|BudgetLow|ScanDatabaseStale|RolloutDegraded|SitesHeld|SitesFailed"
             } > 0
             or (skerry_health_findings{level="warning"} > 0 unless on (job, instance) skerry_health_problems))
@@ -240,16 +240,18 @@ groups:
             Look for "request rejected" in the log at levels warn and error: each names path, status and cause. On a full disk
             pushes fail with 507 and SkerryDiskHigh tells more.
 
+      # The histogram covers rare pushes, and nodes before version 1.7.
       - alert: SkerryDiskSlow
         expr: >-
-          histogram_quantile(0.9, sum by (job, instance, le) (
+          max by (job, instance) (skerry_health_problems{reason="DiskSlow"}) > 0
+          or histogram_quantile(0.9, sum by (job, instance, le) (
             rate(skerry_blobstore_sync_duration_seconds_bucket{what="directory"}[10m]))) > 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of Skerry {{ $labels.instance }} needs {{ $value | humanizeDuration }} to sync a directory."
+          summary: "Skerry {{ $labels.instance }} reports a slow disk."
           runbook: >-
-            Every push waits for that several times. Look at what else writes to the disk (iostat -x), at its health
+            Run skerry status, which names the node. Look at what else writes to the disk (iostat -x), at its health
             (smartctl), and whether it is a network file system, which Skerry should not use.
 
       - alert: SkerryStalled

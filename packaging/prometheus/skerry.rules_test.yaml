@@ -242,6 +242,16 @@ tests:
         eval_time: 45m
         exp_samples: [{labels: '{alertname="SkerryServerErrors", instance="a"}', value: 1}]
 
+  - name: a slow disk that has only the log
+    interval: 1m
+    input_series:
+      - {series: 'up{job="skerry", instance="a"}', values: 1x2000}
+      - {series: 'skerry_health_problems{job="skerry", instance="a", level="warning", reason="DiskSlow"}', values: 1x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="SkerryDiskSlow", instance="a"}', value: 1}]
+
   - name: a disk that is slow
     interval: 1m
     input_series:

@@ -36,10 +36,14 @@ func Judge(s api.Status, now time.Time) Verdict {
 	return Verdict{all[0].Level, summary, all}
 }
 
+// FirstScan ends the message of a node whose first scan is running. Only this text tells it from a read error, which
+// has the same reason. Earlier releases send the same text.
+const FirstScan = "is still verifying its metadata after the start. Deletion waits for the result."
+
 // Service returns a sentence about pulls and pushes. It has no names or numbers, so all users may read it.
 func Service(s api.Status) string {
 	corrupt := slices.ContainsFunc(s.Integrity, func(p api.IntegrityProblem) bool {
-		return p.Reason != string(problem.DeletionSuspended)
+		return p.Reason != string(problem.DeletionSuspended) && !strings.HasSuffix(p.Message, FirstScan)
 	})
 	incomplete := len(s.Quarantined)+len(s.Missing)+len(s.Lacking)+len(s.Disk.Unreadable) > 0 || corrupt ||
 		s.Partial || s.Behind || s.Disk.LacksBlobs || s.Cluster != nil && s.Cluster.Lost+s.Cluster.Cut > 0

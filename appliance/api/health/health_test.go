@@ -142,3 +142,16 @@ func TestTheSummaryDoesNotRepeatItself(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestARunningFirstScanIsNoWarningAboutPulls(t *testing.T) {
+	for message, want := range map[string]string{
+		"Node n1 " + health.FirstScan:         "Images can be pulled and pushed.",
+		"Node n1 cannot verify its metadata.": "Pulls of some images can fail.",
+	} {
+		s := well()
+		s.Integrity = []api.IntegrityProblem{{Reason: string(problem.MetadataUnverified), Message: message}}
+		if got := health.Service(s); got != want {
+			t.Errorf("%s: %s", message, got)
+		}
+	}
+}

@@ -15,6 +15,10 @@ var (
 		"The disk does not respond.",
 		"Read the errors with `dmesg`, and check the connection to the disk. If the file system is frozen, run "+
 			"`fsfreeze -u`. The registry resumes automatically, so do not restart it.", Degrades, StopsPushes)
+	DiskSlow = row("DiskSlow", Warning, Disk,
+		"The disk is slow.",
+		"Most small writes of the last minute took over a second. Look for other writers with `iostat -x`, and for "+
+			"errors with `dmesg`. Replace a worn card or [disk](sizing.md#which-disks-suffice).", Local)
 	DiskPressure = row("DiskPressure", Warning, Disk,
 		"The disk is nearly full.",
 		"Run `skerry disk`, and [free space](disk.md).", Local)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/blobstore/durable"
+	"skerry.dev/skerry/blobstore/writeback"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/test/crash/point"
 )
@@ -75,7 +76,11 @@ func write(ctx context.Context, dir string, snap *meta.Snapshot) error {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { _ = f.Close() })() // a stop does not wait for a large copy
-	if _, err := snap.WriteTo(f); err != nil {
+	w := writeback.NewWriter(f)
+	if _, err := snap.WriteTo(w); err != nil {
+		return durable.Discard(f, err)
+	}
+	if err := w.Finish(); err != nil {
 		return durable.Discard(f, err)
 	}
 	if err := meta.CheckFile(f.Name()); err != nil {

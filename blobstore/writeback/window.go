@@ -1,0 +1,138 @@
+package writeback
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// overdue is the age from which a piece holds up only its own file.
+	overdue = 2 * time.Second
+	// idleMax is the pause after which a window starts small again, because the disk may have become slower.
+	idleMax = 5 * time.Second
+	// recheck is how often a waiting writer looks for overdue pieces and for a stall.
+	recheck = 250 * time.Millisecond
+)
+
+// A Window limits the bytes that its files have in the queue of one disk. It is safe for concurrent use.
+type Window struct {
+	stalled func() error
+	turn    chan struct{} // has a value while a writer waits for room; the others queue behind it
+
+	mu      sync.Mutex // guards the rest, and File.lost; never held during I/O
+	sizer   sizer
+	running []*piece
+	written int64         // bytes of all finished pieces
+	active  time.Time     // when the last piece finished
+	changed chan struct{} // closed and replaced when a piece finishes
+}
+
+// A piece is a range of a file that the disk is writing.
+type piece struct {
+	file           *File
+	offset, length int64
+	timesLatency   bool // its first block is written alone
+
+	begun                       time.Time
+	sizeAtStart, writtenAtStart int64 // of the window
+}
+
+func (p *piece) overdue() bool { return time.Since(p.begun) >= overdue }
+
+// NewWindow returns an empty window. While stalled returns an error, writers get that error instead of waiting.
+func NewWindow(stalled func() error) *Window {
+	return &Window{
+		stalled: stalled, turn: make(chan struct{}, 1), changed: make(chan struct{}), sizer: sizer{size: windowStart},
+	}
+}
+
+func (w *Window) pieceSize() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.pieceSizeLocked()
+}
+
+func (w *Window) pieceSizeLocked() int64 {
+	if len(w.running) == 0 && time.Since(w.active) > idleMax {
+		w.sizer.size = windowStart
+	}
+	return w.sizer.pieceSize()
+}
+
+// await blocks until done returns true, or the disk is stalled. It calls done with mu held.
+func (w *Window) await(done func() bool) error {
+	for {
+		w.mu.Lock()
+		ok, changed := done(), w.changed
+		w.mu.Unlock()
+		if ok {
+			return nil
+		}
+		if err := w.stalled(); err != nil {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-time.After(recheck):
+		}
+	}
+}
+
+// admit waits for room, and adds p to the running pieces. It may shorten p. Unless it fails, the caller must call
+// finish.
+func (w *Window) admit(p *piece) error {
+	ownOverdue := func(other *piece) bool { return other.file == p.file && other.overdue() }
+	if err := w.await(func() bool { return !slices.ContainsFunc(w.running, ownOverdue) }); err != nil {
+		return err
+	}
+
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+	return w.await(func() bool { return w.tryAdmitLocked(p) })
+}
+
+func (w *Window) tryAdmitLocked(p *piece) bool {
+	var queued int64
+	for _, other := range w.running {
+		if !other.overdue() {
+			queued += other.length
+		}
+	}
+	length := min(p.length, w.pieceSizeLocked())
+	if queued+length/2 > w.sizer.size {
+		return false
+	}
+	if queued > 0 && w.sizer.needsLatency() {
+		return false // only an empty queue shows the latency
+	}
+
+	p.length = length
+	p.timesLatency = queued == 0 && length > block && w.sizer.wantsLatency()
+	p.begun, p.sizeAtStart, p.writtenAtStart = time.Now(), w.sizer.size, w.written
+	w.running = append(w.running, p)
+	return true
+}
+
+// finish frees the room of p, and keeps its error. latency is the time of its first block, or 0.
+func (w *Window) finish(p *piece, latency time.Duration, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p.file.lost = cmp.Or(p.file.lost, err)
+	w.running = slices.DeleteFunc(w.running, func(other *piece) bool { return other == p })
+	close(w.changed)
+	w.changed = make(chan struct{})
+	if err != nil {
+		return
+	}
+
+	w.written += p.length
+	w.active = time.Now()
+	written := w.written - p.writtenAtStart
+	if p.timesLatency {
+		w.sizer.addLatency(latency)
+		written -= block
+	}
+	w.sizer.adjust(time.Since(p.begun)-latency, p.sizeAtStart, written)
+}

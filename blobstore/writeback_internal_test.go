@@ -1,0 +1,78 @@
+package blobstore
+
+import (
+	"errors"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/blobstore/stall"
+)
+
+// A lateDisk returns err from each flush and each sync of a directory, after a delay.
+type lateDisk struct {
+	osDisk
+	delay time.Duration
+	err   error
+}
+
+func (d lateDisk) flush(*os.File, int64, int64) error { return d.syncDir("") }
+
+func (d lateDisk) syncDir(string) error {
+	<-time.After(d.delay)
+	return d.err
+}
+
+func openLate(t *testing.T, delay time.Duration, err error) *Store {
+	t.Helper()
+	s, under := openFaulty(t)
+	s.disk = watchedDisk{s.watches, lateDisk{under.osDisk, delay, err}}
+	return s
+}
+
+func TestAnUploadWithLostBytesCannotBeResumed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openLate(t, time.Second, unix.ENOSPC)
+		u := create(t, s)
+		if _, err := u.Write(make([]byte, 1<<20)); !errors.Is(err, ErrFull) {
+			t.Errorf("write: %v", err)
+		}
+		if err := u.Close(); !errors.Is(err, ErrFull) {
+			t.Errorf("close: %v", err)
+		}
+		if _, err := s.Resume("r", u.ID()); !errors.Is(err, ErrNotFound) {
+			t.Errorf("resume: %v", err)
+		}
+		<-time.After(time.Minute)
+	})
+}
+
+func TestAHungWindowIsAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openLate(t, 2*stall.Limit, nil)
+		if _, err := create(t, s).Write(make([]byte, 4<<20)); !errors.Is(err, stall.ErrStalled) || s.Stalled() == nil {
+			t.Errorf("write: %v; store: %v", err, s.Stalled())
+		}
+		<-time.After(2 * stall.Limit)
+		if err := s.Err(); err != nil {
+			t.Errorf("after the stall: %v", err)
+		}
+	})
+}
+
+func TestSlowSyncsOfBlobsAreReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openLate(t, 3*time.Second, nil)
+		<-time.After(2 * time.Minute)
+		for range 3 {
+			pushTo(t, s, first, digest.SHA256)
+		}
+		if got := s.SlowSync(); got != 3*time.Second {
+			t.Errorf("got %v", got)
+		}
+	})
+}
