@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"os"
 	"slices"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -85,19 +84,7 @@ func (f *File) startPiece(file *os.File, end int64) error {
 	}
 	f.handed += p.length
 	go func() { // ends when the disk has responded
-		latency, err := f.writePiece(file, p)
-		f.window.finish(p, latency, err)
+		f.window.finish(p, f.flush(file, p.offset, p.length))
 	}()
 	return nil
-}
-
-func (f *File) writePiece(file *os.File, p *piece) (latency time.Duration, err error) {
-	if !p.timesLatency {
-		return 0, f.flush(file, p.offset, p.length)
-	}
-	if err := f.flush(file, p.offset, block); err != nil {
-		return 0, err
-	}
-	latency = time.Since(p.begun)
-	return latency, f.flush(file, p.offset+block, p.length-block)
 }

@@ -7,7 +7,7 @@ import (
 
 const (
 	windowMin, windowStart, windowMax = 256 << 10, 512 << 10, 128 << 20
-	// growthMax is the factor by which one piece can enlarge the window.
+	// A window grows to at most growthMax times the measured bytes, because the kernel may have written them before.
 	growthMax = 4
 	// splitFrom is the smallest window that holds two pieces, so that the disk is not idle between them.
 	splitFrom = 640 << 10
@@ -53,7 +53,7 @@ func (s *sizer) adjust(took time.Duration, sizeAtStart, written int64) {
 		s.size = max(min(s.size, int64(float64(sizeAtStart)*ratio)), windowMin)
 		return
 	}
-	s.size = max(s.size, min(int64(float64(written)*ratio), growthMax*s.size, windowMax))
+	s.size = max(s.size, min(int64(float64(written)*ratio), growthMax*written, windowMax))
 }
 
 func (s *sizer) rateDelay() time.Duration {

@@ -33,7 +33,7 @@ type Window struct {
 type piece struct {
 	file           *File
 	offset, length int64
-	timesLatency   bool // its first block is written alone
+	timesLatency   bool // it is a single block, and is alone in the queue
 
 	begun                       time.Time
 	sizeAtStart, writtenAtStart int64 // of the window
@@ -96,9 +96,13 @@ func (w *Window) admit(p *piece) error {
 func (w *Window) tryAdmitLocked(p *piece) bool {
 	var queued int64
 	for _, other := range w.running {
-		if !other.overdue() {
-			queued += other.length
+		if other.overdue() {
+			continue
 		}
+		if other.timesLatency {
+			return false // p could pass it, and would then count as latency
+		}
+		queued += other.length
 	}
 	length := min(p.length, w.pieceSizeLocked())
 	if queued+length/2 > w.sizer.size {
@@ -109,14 +113,17 @@ func (w *Window) tryAdmitLocked(p *piece) bool {
 	}
 
 	p.length = length
-	p.timesLatency = queued == 0 && length > block && w.sizer.wantsLatency()
+	p.timesLatency = queued == 0 && w.sizer.wantsLatency()
+	if p.timesLatency {
+		p.length = block
+	}
 	p.begun, p.sizeAtStart, p.writtenAtStart = time.Now(), w.sizer.size, w.written
 	w.running = append(w.running, p)
 	return true
 }
 
-// finish frees the room of p, and keeps its error. latency is the time of its first block, or 0.
-func (w *Window) finish(p *piece, latency time.Duration, err error) {
+// finish frees the room of p, and keeps its error.
+func (w *Window) finish(p *piece, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p.file.lost = cmp.Or(p.file.lost, err)
@@ -129,10 +136,9 @@ func (w *Window) finish(p *piece, latency time.Duration, err error) {
 
 	w.written += p.length
 	w.active = time.Now()
-	written := w.written - p.writtenAtStart
 	if p.timesLatency {
-		w.sizer.addLatency(latency)
-		written -= block
+		w.sizer.addLatency(time.Since(p.begun))
+		return
 	}
-	w.sizer.adjust(time.Since(p.begun)-latency, p.sizeAtStart, written)
+	w.sizer.adjust(time.Since(p.begun), p.sizeAtStart, w.written-p.writtenAtStart)
 }

@@ -108,7 +108,7 @@ func TestAStalledFileHoldsUpNoOther(t *testing.T) {
 		hung := w.NewFile(func(*os.File, int64, int64) error { <-thaw; return nil }, 0)
 		go func() { _ = hung.Finish(nil, 1<<30) }()
 		synctest.Wait()
-		if share := d.fill(t, w, 1, 60); share < 0.95 {
+		if share := d.fill(t, w, 1, 60); share < 0.93 { // two of its pieces can take 2 s each to become overdue
 			t.Errorf("beside a hung file: %.3f of the rate", share)
 		}
 	})
@@ -158,4 +158,21 @@ func writeRandomly(t *testing.T, w *writeback.Window, seed, file uint64) {
 	if want == nil && (flushed != end || end > size || size-end > 128<<10) {
 		t.Errorf("seed %d: flushed %d bytes up to %d, of %d", seed, flushed, end, size)
 	}
+}
+
+// The kernel writes old dirty pages by itself. Then the waiting piece of each file takes no time.
+func TestPiecesThatWereWrittenBeforeDoNotOpenTheWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, d := newWindow(), &disk{rate: 10e6}
+		for range 8 {
+			clean := w.NewFile(func(*os.File, int64, int64) error { return nil }, 0)
+			if err := clean.Finish(nil, 320<<10); err != nil {
+				t.Fatal(err)
+			}
+		}
+		d.fill(t, w, 8, 10)
+		if d.queue > 200*time.Millisecond {
+			t.Errorf("the queue is %v long", d.queue)
+		}
+	})
 }
