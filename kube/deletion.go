@@ -15,7 +15,7 @@ import (
 func (c *Cluster) Deleted(ctx context.Context, r Resource, name Name) (bool, error) {
 	object, err := c.Objects(r).Namespace(name.Namespace).Get(ctx, name.Name, metav1.GetOptions{})
 	switch {
-	case apierrors.IsNotFound(err):
+	case apierrors.IsNotFound(err) && !apierrors.IsUnexpectedServerError(err): // a proxy may answer 404 in an outage
 		return true, nil
 	case err != nil:
 		return false, fmt.Errorf("get %s/%s: %w", r.Resource, name.Name, err)

@@ -24,8 +24,10 @@ func Called(host string) string { return naming.Address(host) }
 // It is the host in the names of its images, without a colon: registry.example-5000 for registry.example:5000.
 func Place(host string) string { return strings.ReplaceAll(Called(host), ":", "-") }
 
-// usualPort matches a name without a dot that ends with a port at which registries usually listen.
-var usualPort = lazy.Regexp(`^(localhost-\d{1,5}|.+-(80|[1-5]?\d?443|3000|[58]\d{3}|3[0-2]\d{3}))$`)
+// usualPort matches a name without a dot that ends with a port at which registries usually listen. It has few
+// ports, because each numbered namespace that matches, such as pr-5123, changes the machines' rules.
+var usualPort = lazy.Regexp(
+	`^(localhost-\d{1,5}|.+-(80|[1-5]?\d?443|[38]000|500\d|5050|5555|808\d|8888|3000\d|3[0-2][05]00))$`)
 
 // HostWithPort reverses [Place] for a registry with a port, and returns "" for other places. Without a dot, the port
 // must be a usual one: nexus-8082 stands for nexus:8082, but release-2024 is a namespace.

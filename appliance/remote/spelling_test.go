@@ -75,7 +75,7 @@ func TestAPlaceLeadsBackToItsPort(t *testing.T) {
 	for place, want := range map[string]string{
 		"my-vendor.test-7001": "my-vendor.test:7001", "10.0.0.1-443": "10.0.0.1:443", "nexus-8082": "nexus:8082",
 		"localhost-1234": "localhost:1234", "release-2024": "", "team-1": "", "eu-1.test": "", "a.test-70000": "",
-		"a_b-5000": "", "a--5000": "", "quay.io": "",
+		"a_b-5000": "", "a--5000": "", "quay.io": "", "pr-5123": "", "build-8214": "", "ticket-31877": "",
 	} {
 		if got := remote.HostWithPort(place); got != want {
 			t.Errorf("%s stands for %q, want %q", place, got, want)

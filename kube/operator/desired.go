@@ -163,7 +163,7 @@ func (s observedState) managed(w *desiredState) {
 	w.remove = s.obsoleteRoutes(made, kept)
 }
 
-// managePods adds the number and the settings of the pods, except for those that belong to the manifest.
+// managePods adds the number and the settings of the pods.
 func (s observedState) managePods(w *desiredState) {
 	replicas := s.set.replicas()
 	switch {
@@ -175,13 +175,7 @@ func (s observedState) managePods(w *desiredState) {
 	case replicas != s.spec.Replicas:
 		w.followSpec("replicas", replicas)
 	}
-
-	rest, ignored := s.withoutSyncedFields()
-	for _, path := range ignored {
-		w.came.Ignored = append(w.came.Ignored, path+": ignored for the pods, because a GitOps tool syncs another "+
-			"value; set it in the chart or the manifest")
-	}
-	rest.addWorkload(w, replicas)
+	s.addWorkload(w, replicas)
 }
 
 // addWorkload adds the settings of the Config for the pods.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -40,6 +41,7 @@ func named(name string) string { return fmt.Sprintf(`k:{"name":%q}`, name) }
 // A fieldManager is a program that has set fields of an object.
 type fieldManager struct {
 	Manager, Operation, Subresource string
+	Time                            time.Time // of its last change
 	FieldsV1                        map[string]any
 }
 
@@ -48,14 +50,20 @@ func (f fieldManager) appliesFiles() bool {
 	return f.Operation == "Apply" && f.Subresource == "" && f.Manager != kube.Manager
 }
 
-// syncs reports whether the manager is a GitOps controller, which restores its fields. People run kubectl, and under
-// Helm the chart keeps the settings of the Config. Argo CD applies on the client's side by default.
+// syncs reports whether the manager may be a GitOps controller. People run kubectl, and under Helm the chart keeps
+// the number of the Config. Argo CD applies on the client's side by default.
 func (f fieldManager) syncs() bool {
 	if strings.HasPrefix(f.Manager, "kubectl") || strings.HasPrefix(f.Manager, "helm") {
 		return false
 	}
 	return f.appliesFiles() || strings.HasPrefix(f.Manager, "argocd")
 }
+
+// isOperator reports whether the entry has the fields that this operator applies.
+func (f fieldManager) isOperator() bool { return f.Manager == kube.Manager && f.Operation == "Apply" }
+
+// isKustomizeController reports whether the manager is a Kustomization of Flux, which always restores its fields.
+func (f fieldManager) isKustomizeController() bool { return f.Manager == "kustomize-controller" }
 
 // isHelmController reports whether the manager is Flux's Helm, which restores fields only with drift detection.
 func (f fieldManager) isHelmController() bool { return f.Manager == "helm-controller" }
@@ -98,8 +106,7 @@ func (s *statefulSet) scalePending() bool {
 // applied reports whether this operator has set a field of the spec. Without a field, it reports whether it has ever
 // set any.
 func (s *statefulSet) applied(field ...string) bool {
-	return s.Metadata.managedBy(func(f fieldManager) bool { return f.Manager == kube.Manager && f.Operation == "Apply" },
-		field...)
+	return s.Metadata.managedBy(fieldManager.isOperator, field...)
 }
 
 // setByOthers reports whether something else, for example a manifest, has set a field.

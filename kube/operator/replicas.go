@@ -2,13 +2,21 @@ package operator
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"skerry.dev/skerry/kube"
 )
+
+// raisedNote is an annotation of the StatefulSet. It has the number to which the operator has raised a synced one.
+const raisedNote = "skerry.dev/raised-replicas"
+
+// selfHealMax is the longest time that Argo CD's self-healing waits by default.
+const selfHealMax = 5 * time.Minute
 
 // ignoresReplicas reports whether spec.replicas of the Config must neither scale the StatefulSet nor follow it.
 //
@@ -16,8 +24,8 @@ import (
 // and would empty volumes. So the Config's number is then ignored in these cases (ADR 235):
 //
 //   - It would remove nodes that the manifest asks for.
-//   - A GitOps controller holds the manifest's number, and would restore it.
-//   - A controller has undone it, or it is already ignored.
+//   - A Kustomization of Flux holds the manifest's number, and would restore it.
+//   - Drift detection or self-healing has undone it, or it is already ignored.
 //
 // Otherwise the Config can add nodes, and remove them again. Helm keeps such a number.
 func (s observedState) ignoresReplicas() bool {
@@ -35,13 +43,30 @@ func (s observedState) ignoresReplicas() bool {
 		return false
 	}
 
-	synced := s.set.Metadata.managedBy(fieldManager.syncs, "f:replicas")
-	byController := synced || s.set.Metadata.managedBy(fieldManager.isHelmController, "f:replicas")
-
 	tooFew := config < min(manifest, running)
-	held := synced && running == manifest
-	undone := byController && agreed == strconv.Itoa(int(config))
+	held := running == manifest && s.set.Metadata.managedBy(fieldManager.isKustomizeController, "f:replicas")
+	corrected := s.set.selfHealed() || s.set.Metadata.managedBy(fieldManager.isHelmController, "f:replicas")
+	undone := corrected && agreed == strconv.Itoa(int(config))
 	return tooFew || held || undone
+}
+
+// raisesSyncedNumber reports whether a number of replicas replaces a lower one of a GitOps controller, or has done so.
+func (s *statefulSet) raisesSyncedNumber(replicas int32) bool {
+	if s.Metadata.Annotations[raisedNote] == strconv.Itoa(int(replicas)) {
+		return true
+	}
+	return replicas > s.replicas() && s.Metadata.managedBy(fieldManager.syncs, "f:replicas")
+}
+
+// selfHealed reports whether a GitOps controller has set the replicas soon after the operator raised them. A later
+// sync, such as an upgrade, does not show that the controller would do it again.
+func (s *statefulSet) selfHealed() bool {
+	own := slices.IndexFunc(s.Metadata.ManagedFields, fieldManager.isOperator)
+	if own < 0 || s.Metadata.Annotations[raisedNote] == "" {
+		return false
+	}
+	deadline := s.Metadata.ManagedFields[own].Time.Add(selfHealMax)
+	return s.Metadata.managedBy(func(f fieldManager) bool { return f.syncs() && !f.Time.After(deadline) }, "f:replicas")
 }
 
 // manifestReplicas returns the number of replicas in the chart's values or in the manifest, if there is one.

@@ -2,10 +2,10 @@ package operator
 
 import (
 	"encoding/json"
-	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -19,14 +19,14 @@ func managing(t *testing.T, manager, operation, fields string) []fieldManager {
 	return append(setOf(t, 1, file(t, manager, operation, `{"f:spec": {`+fields+`}}`)).Metadata.ManagedFields, own)
 }
 
-// agreedAfter returns the agreedNote that a round applies.
-func agreedAfter(t *testing.T, w desiredState) string {
+// notesAfter returns the annotations that a round applies.
+func notesAfter(t *testing.T, w desiredState) map[string]string {
 	t.Helper()
 	var notes map[string]string
 	if err := json.Unmarshal([]byte(field(t, w.apply, "StatefulSet", "metadata/annotations")), &notes); err != nil {
 		t.Fatal(err)
 	}
-	return notes[agreedNote]
+	return notes
 }
 
 // In each case, three pods run.
@@ -45,7 +45,7 @@ func TestTwoFilesDoNotFightOverReplicas(t *testing.T) {
 		"kubectl patch":            {"helm", "Apply", "3", "", "3", 1, true, false, "1"},
 		"the component three":      {"kubectl", "Apply", "", "", "3", 1, false, false, "3, not 1"},
 		"more than Flux holds":     {"kustomize-controller", "Apply", "", "", "3", 5, false, false, "3, not 5"},
-		"more than Argo CD holds":  {"argocd-controller", "Update", "", `"replicas": 3`, "3", 5, false, false, "3, not 5"},
+		"more than Argo CD holds":  {"argocd-controller", "Update", "", `"replicas": 3`, "3", 5, false, false, "5"},
 		"Argo CD without a number": {"argocd-controller", "Update", "", "", "3", 5, false, false, "5"},
 		"a HelmRelease":            {"helm-controller", "Apply", "3", "", "3", 5, false, false, "5"},
 		"drift is corrected":       {"helm-controller", "Apply", "3", "", "5", 5, false, false, "3, not 5"},
@@ -63,7 +63,7 @@ func TestTwoFilesDoNotFightOverReplicas(t *testing.T) {
 		}
 
 		w := s.desired()
-		got, reported := agreedAfter(t, w), len(w.came.Ignored) > 0
+		got, reported := notesAfter(t, w)[agreedNote], len(w.came.Ignored) > 0
 		if got != c.want || w.follow["spec"] != nil || reported != strings.Contains(c.want, ignoredMark) {
 			t.Errorf("%s: got %q, want %q; the Config gets %v, the status %q", name, got, c.want, w.follow, w.came.Ignored)
 		}
@@ -90,7 +90,7 @@ func TestSyncedNumbersAreNeverChanged(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	s := inPods(t, `{}`)
 	s.replicasFromFile = true
-	s.set.Metadata.ManagedFields = managing(t, "gitops", "Apply", `"f:replicas": {}`)
+	s.set.Metadata.ManagedFields = managing(t, "kustomize-controller", "Apply", `"f:replicas": {}`)
 	for step := range 500 {
 		switch random.IntN(3) {
 		case 0:
@@ -102,50 +102,55 @@ func TestSyncedNumbersAreNeverChanged(t *testing.T) {
 			if got := field(t, w.apply, "StatefulSet", "spec/replicas"); got != "" || w.follow["spec"] != nil {
 				t.Fatalf("step %d: the StatefulSet gets %q, and the Config %v", step, got, w.follow)
 			}
-			s.set.Metadata.Annotations = map[string]string{agreedNote: agreedAfter(t, w)}
+			s.set.Metadata.Annotations = notesAfter(t, w)
 		}
 	}
 }
 
-func TestSyncedPodFieldsAreLeftAlone(t *testing.T) {
-	const (
-		spread = `"topologySpreadConstraints": [{"topologyKey": "zone", "whenUnsatisfiable": "ScheduleAnyway", "maxSkew": `
-		rules  = `"affinity": {%q: {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": %q}]}}`
-		fields = `"f:template": {"f:spec": {"f:nodeSelector": {}, "f:tolerations": {},
-			"f:affinity": {"f:podAffinity": {"f:requiredDuringSchedulingIgnoredDuringExecution": {}}},
-			"f:topologySpreadConstraints": {"k:{\"topologyKey\":\"zone\",\"whenUnsatisfiable\":\"ScheduleAnyway\"}": {}},
-			"f:containers": {"k:{\"name\":\"registry\"}": {"f:resources": {"f:requests": {"f:cpu": {}}},
-				"f:env": {"k:{\"name\":\"NO_PROXY\"}": {}}}}}}`
-	)
-	pod := `{"containers": [{"name": "registry", "resources": {"requests": {"cpu": "1"}}}], ` + spread + `1}]}`
-	for _, c := range []struct {
-		spec     string
-		conflict bool
+// The Config has 5. A sync restores the manifest's 3, and then the Config is applied again.
+func TestOnlySelfHealingTakesTheConfigsNodes(t *testing.T) {
+	for name, c := range map[string]struct {
+		after   time.Duration
+		upgrade bool
+		want    string
 	}{
-		{`"resources": {"requests": {"cpu": "2"}}`, true},
-		{`"resources": {"limits": {"cpu": "2"}}`, true},
-		{`"resources": {"requests": {"cpu": "1000m"}, "limits": {"cpu": "2"}}`, false},
-		{spread + `2}]`, true},
-		{spread + `1}, {"topologyKey": "rack"}]`, false},
-		{`"nodeSelector": {"disk": "ssd"}`, true},
-		{`"tolerations": [{"key": "infra"}]`, true},
-		{fmt.Sprintf(rules, "podAffinity", "rack"), true},
-		{fmt.Sprintf(rules, "podAntiAffinity", "rack"), false},
-		{`"proxy": {"noProxy": "example"}`, true},
+		"self-healing":        {time.Minute, false, "3, not 5"},
+		"a later sync":        {time.Hour, false, "5"},
+		"an upgrade from 1.6": {time.Minute, true, "5"},
 	} {
-		for manager, syncs := range map[string]bool{"gitops": true, "helm": false, "kubectl": false} {
-			s := inPods(t, "{"+c.spec+"}")
-			s.set.Metadata.ManagedFields = managing(t, manager, "Apply", fields)
-			if err := json.Unmarshal([]byte(pod), &s.set.Spec.Template.Spec); err != nil {
-				t.Fatal(err)
-			}
-
-			w := s.desired()
-			applied := field(t, w.apply, "StatefulSet", "spec/template/spec")
-			untouched := len(w.exactly) == 0 && applied == `{"containers":[{"name":"registry"}]}`
-			if want := c.conflict && syncs; untouched != want || (len(w.came.Ignored) == 1) != want {
-				t.Errorf("%s with %s: applies %s and %v, reports %q", c.spec, manager, applied, w.exactly, w.came.Ignored)
+		s := inPods(t, `{}`)
+		s.spec.Replicas, s.replicasFromFile = 5, true
+		m := &s.set.Metadata
+		m.ManagedFields = managing(t, "gitops", "Apply", `"f:replicas": {}`)
+		m.ManagedFields[0].Time = time.Time{}.Add(c.after)
+		m.Annotations = map[string]string{agreedNote: "3"}
+		for _, running := range []int32{3, 5, 3, 3} {
+			*s.set.Spec.Replicas = running
+			m.Annotations = notesAfter(t, s.desired())
+			if c.upgrade {
+				delete(m.Annotations, raisedNote)
 			}
 		}
+		if got := m.Annotations[agreedNote]; got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestTheConfigsPodFieldsOverruleASyncedManifest(t *testing.T) {
+	const (
+		pod    = `{"containers": [{"name": "registry", "resources": {"requests": {"cpu": "100m"}}}]}`
+		fields = `"f:template": {"f:spec": {"f:tolerations": {}, "f:topologySpreadConstraints": {},
+			"f:containers": {"k:{\"name\":\"registry\"}": {"f:resources": {"f:requests": {"f:cpu": {}}}}}}}`
+	)
+	s := inPods(t, `{"resources": {"requests": {"cpu": "2"}}, "tolerations": [{"key": "infra"}]}`)
+	s.set.Metadata.ManagedFields = managing(t, "argocd-controller", "Apply", fields)
+	if err := json.Unmarshal([]byte(pod), &s.set.Spec.Template.Spec); err != nil {
+		t.Fatal(err)
+	}
+
+	w := s.desired()
+	if got := field(t, w.apply, "StatefulSet", "spec/template/spec/tolerations"); got == "" || len(w.exactly) != 1 {
+		t.Errorf("applies the tolerations %q, and replaces %v", got, w.exactly)
 	}
 }

@@ -77,7 +77,7 @@ func (s observedState) workload(replicas int32) (object, error) {
 		return object{}, err
 	}
 	container := map[string]any{"name": s.set.container().Name}
-	if env := slices.DeleteFunc(s.environment(), s.variableConflicts); len(env) > 0 {
+	if env := s.environment(); len(env) > 0 {
 		container["env"] = env
 	}
 	pod := map[string]any{"containers": []any{container}}
@@ -108,6 +108,9 @@ func (s observedState) workload(replicas int32) (object, error) {
 		own[agreedNote] = strconv.Itoa(int(replicas))
 		if s.ignoresReplicas() {
 			own[agreedNote] += ignoredMark + strconv.Itoa(int(s.spec.Replicas))
+		}
+		if s.set.raisesSyncedNumber(replicas) {
+			own[raisedNote] = strconv.Itoa(int(replicas))
 		}
 	}
 	return s.ofSet(map[string]any{"metadata": annotated(own), "spec": spec}), nil

@@ -87,7 +87,7 @@ machines:
   nodeSelector: {}
 
 # Of each node's container. The Config object overrides resources, nodeSelector, tolerations and affinity.
-# With Argo CD, set resources to null if the Config has them. Otherwise these values win.
+# With Argo CD, set resources to null if the Config has them. Otherwise each sync undoes them.
 resources:
   requests: {cpu: 100m, memory: 128Mi}
 
