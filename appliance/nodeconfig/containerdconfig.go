@@ -152,7 +152,13 @@ type configPathAdvice struct {
 }
 
 func (a configPathAdvice) String() string {
-	note := fmt.Sprintf("containerd looks for hosts in %q. In %s, set\n", a.have, a.file)
+	note := fmt.Sprintf("containerd looks for hosts in %q", a.have)
+	if a.have == "" {
+		note = "config_path is not set"
+	} else if slices.Contains(filepath.SplitList(a.have), a.want) {
+		note += ", and from version 2.1 on takes this list for one name"
+	}
+	note += fmt.Sprintf(". In %s, set\n", a.file)
 	if a.version != 0 {
 		note += fmt.Sprintf("  version = %d\n", a.version)
 	}

@@ -14,6 +14,7 @@ func (m Machine) Plan(s Site, r Runtime) (Plan, error) {
 	if r != Podman {
 		p := s.Plan(r)
 		m.keepCertificates(p.Files)
+		p.warnings = m.keepOwnDefault(p.Files)
 		return p, nil
 	}
 
@@ -29,7 +30,21 @@ func (m Machine) Plan(s Site, r Runtime) (Plan, error) {
 	p := s.Plan(r)
 	p.Files = append(signatures.files(), p.Files...) // first, so that no pull finds a mirror without them
 	p.Problems = signatures.problems
+	p.warnings = s.redirectWarnings()
 	return p, nil
+}
+
+// redirectWarnings names each registry that the machine has replaced with another location.
+func (s Site) redirectWarnings() (all []string) {
+	for _, u := range s.podmanUpstreams() {
+		own, _ := s.ownTables.closest(u.Registry)
+		if s.scopes[u.Registry][u.Registry] && own.Location != "" && own.Location != own.Prefix {
+			all = append(all, fmt.Sprintf("this machine redirects %s to %s, but Skerry now comes first, and may have other "+
+				"images under these names: to keep the redirect, name the other registries by --upstream",
+				u.Registry, own.Location))
+		}
+	}
+	return all
 }
 
 // earlierTables returns the tables that skerry.conf can override.
@@ -37,7 +52,7 @@ func (pp podmanPaths) earlierTables() (s PullSources) {
 	for i, file := range pp.registryFiles() {
 		if i == 0 || filepath.Base(file) < path.Base(podmanFile) {
 			conf, _ := readRegistriesConf(file) // tablesTwice reports an invalid file
-			s.tables = append(s.tables, conf.Registries...)
+			s.tables = slices.Concat(s.tables, conf.version1Tables(), conf.Registries)
 		}
 	}
 	return s

@@ -165,15 +165,20 @@ func (m Machine) jobs(r Runtime, wanted []File) (jobs []fileChange, err error) {
 	return jobs, err
 }
 
-// keepNeededCAs drops the removal of a CA file if an edited hosts.toml remains that names it. containerd would fail all
-// pulls from that registry.
+// keepNeededCAs drops the removal of a CA file if an edited mirror remains that needs it. Its pulls would fail.
 func keepNeededCAs(jobs []fileChange) []fileChange {
 	return slices.DeleteFunc(slices.Clone(jobs), func(ca fileChange) bool {
-		hosts := filepath.Join(filepath.Dir(ca.path), "hosts.toml")
-		return ca.want == nil && slices.ContainsFunc(jobs, func(j fileChange) bool {
-			return j.path == hosts && j.left && mentions(j.want, filepath.Base(ca.path))
-		})
+		return ca.want == nil && slices.ContainsFunc(jobs, func(j fileChange) bool { return j.left && j.needsCA(ca.path) })
 	})
+}
+
+// needsCA reports whether the changed file has a mirror that depends on a CA file.
+func (c fileChange) needsCA(file string) bool {
+	dir := filepath.Dir(file)
+	if c.path == podmanFile {
+		return bytes.Contains(c.want, []byte(`"`+filepath.Base(dir)+"/"))
+	}
+	return c.path == filepath.Join(dir, "hosts.toml") && mentions(c.want, filepath.Base(file))
 }
 
 // configured reports whether the directory for a host has settings that this package has not written.
@@ -240,7 +245,8 @@ func (m Machine) job(r Runtime, f File) (fileChange, error) {
 		case marked && ours == nil && bytes.Equal(have, f.Content):
 			j.base = nil // this package wrote the file, but the records are lost
 		case marked && j.base != nil && !bytes.HasPrefix(j.base, []byte(Mark)):
-			err = fmt.Errorf("%s was not written by skerry and is left unchanged: move it away first", f.Path)
+			err = fmt.Errorf("%s was not written by skerry and is left unchanged: move it away first, "+
+				"unless pulls need its settings", f.Path)
 		}
 	}
 	return j, err

@@ -42,8 +42,8 @@ func (s Site) fallbackNotes(r Runtime) (notes []string) {
 			"leave it out where you need these")
 	}
 	return append(notes,
-		"without the fallback, pulls from "+names+" fail while this registry is down or lacks the image: "+
-			"if Skerry's own image is among them, keep it on the machines",
+		"without the fallback, pulls from "+names+" fail while this registry is down or lacks the image, "+
+			"and without credentials for a private cache: if Skerry's own image is among them, keep it on the machines",
 		"other registries keep their fallback: run this again after you add an upstream")
 }
 

@@ -85,7 +85,7 @@ func (s Site) mirroredTable(u Upstream, scope string) registryTable {
 		return table
 	}
 	own := s.ownTable(scope)
-	table.Insecure = own.Insecure
+	table.Insecure, table.Blocked = own.Insecure, own.Blocked
 	for _, mirror := range own.Mirrors {
 		if !slices.Contains(table.Mirrors, mirror) {
 			table.Mirrors = append(table.Mirrors, mirror)

@@ -15,6 +15,19 @@ import (
 type registriesConf struct {
 	CredentialHelpers []string        `toml:"credential-helpers"`
 	Registries        []registryTable `toml:"registry"`
+
+	Version1 struct{ Insecure, Block struct{ Registries []string } } `toml:"registries"`
+}
+
+// version1Tables returns a table for each registry in the lists of the older format.
+func (c registriesConf) version1Tables() (all []registryTable) {
+	insecure, blocked := c.Version1.Insecure.Registries, c.Version1.Block.Registries
+	for _, name := range slices.Concat(insecure, blocked) {
+		all = append(all, registryTable{
+			Prefix: name, Insecure: slices.Contains(insecure, name), Blocked: slices.Contains(blocked, name),
+		})
+	}
+	return all
 }
 
 // A registryTable has the settings for the images below one prefix.

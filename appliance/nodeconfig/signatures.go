@@ -116,7 +116,8 @@ func (s *signatureSettings) mirroredScopes(u Upstream, endpoints []Endpoint) map
 		if !keep {
 			s.problems = append(s.problems, scope+" gets no mirror: "+obstacle)
 		} else if obstacle != "" {
-			s.problems = append(s.problems, "podman rejects the images of "+scope+" from this registry: "+obstacle)
+			s.problems = append(s.problems, "podman rejects the images of "+scope+" from this registry: "+obstacle+
+				". To pull from the upstream again, run skerry node-config --remove podman")
 		}
 		if enclosing, found := closestValue(mirrored, scope); !found || enclosing != keep {
 			mirrored[scope] = keep

@@ -171,6 +171,7 @@ type Plan struct {
 	Problems []string
 
 	live     bool     // the plan is from [Machine.InstallLive]
+	warnings []string // on the administrator's settings that the files hide
 	bypasses []string // notes on the mirrors that were left out for the administrator's own files
 }
 

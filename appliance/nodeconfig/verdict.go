@@ -36,7 +36,7 @@ func (m Machine) Judge(p Plan, program Program) Verdict {
 			v.Notes = append(v.Notes, note)
 		}
 	}
-	v.Notes = slices.Concat(v.Notes, m.hiddenDockerHosts(p, program), m.daemonSetNotes(p.Runtime))
+	v.Notes = slices.Concat(v.Notes, p.warnings, m.hiddenDockerHosts(p, program), m.daemonSetNotes(p.Runtime))
 	return v
 }
 

@@ -33,6 +33,7 @@ func (m Machine) WithdrawMirrors(s Site, r Runtime) ([]Change, error) {
 			_, hosts, _ := bytes.Cut(j.have, []byte("\n[host."))
 			open := []File{{Path: file, Content: append([]byte(Mark+"\n[host."), hosts...)}}
 			m.keepCertificates(open)
+			m.keepOwnDefault(open) // the next InstallLive has the same warnings
 			j.ours, j.want = open[0].Content, open[0].Content
 			jobs = append(jobs, j)
 		}

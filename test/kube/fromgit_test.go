@@ -79,7 +79,7 @@ func TestACopyOfTheChartWorksBelowAParent(t *testing.T) {
 		if err := os.CopyFS(chart, os.DirFS("../../packaging/helm")); err != nil {
 			t.Fatal(err)
 		}
-		want := "kind: StatefulSet"
+		want := "# WARNING: the machines can pull" // above the StatefulSet, because Helm drops the notes of a subchart
 		if missing != "" {
 			want = missing + " is missing"
 			if err := os.Remove(filepath.Join(chart, missing)); err != nil {
@@ -88,7 +88,7 @@ func TestACopyOfTheChartWorksBelowAParent(t *testing.T) {
 		}
 
 		out, err := exec.CommandContext(t.Context(), "helm", "template", parent, "--kube-version", "1.34",
-			"--set", "skerry.enabled=true").CombinedOutput()
+			"--set", "skerry.enabled=true,skerry.names={a.test},skerry.image=a.test/skerry:1").CombinedOutput()
 		if !strings.Contains(string(out), want) {
 			t.Errorf("the output lacks %q: %v: %s", want, err, out)
 		}

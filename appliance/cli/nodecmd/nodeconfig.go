@@ -277,6 +277,7 @@ func removeNodeConfig(c *cli.Context, machine nodeconfig.Machine, runtimes []nod
 			printActivation(c, r)
 		}
 		if slices.ContainsFunc(changes, func(f nodeconfig.Change) bool { return f.Done == nodeconfig.Left }) {
+			printWarnings(c, r, "an edited file may still name this registry: remove it from the file, or delete the file")
 			left = cmdutil.ErrFound
 		}
 	}

@@ -35,6 +35,9 @@
 {{- include (print "skerry." $object.kind) (dict "object" $object "values" $.Values "assignsUsers" $assignsUsers "apis" $.Capabilities.APIVersions "files" $.Files) -}}
 {{- end }}
 ---
+{{- if eq $object.kind "StatefulSet" }}{{ with include "skerry.ownImage" $ }}
+# WARNING: the machines can pull Skerry's own image only from Skerry itself, because {{ . }}.
+{{- end }}{{ end }}
 {{ toYaml $object }}
 {{- end -}}
 {{- end -}}
