@@ -42,6 +42,7 @@ func TestSetUpAndRemovalBreakNoPull(t *testing.T) {
 		"stock":                {prepare: func(*pullingMachine) {}},
 		"own hosts.toml":       {prepare: (*pullingMachine).ownHosts, says: "bypass this registry"},
 		"own CA":               {prepare: (*pullingMachine).ownCA},
+		"own default":          {prepare: (*pullingMachine).ownDefault},
 		"GPG signatures":       {prepare: (*pullingMachine).requireGPG, says: "gets no mirror", exit: "exit status 3"},
 		"sigstore signatures":  {prepare: (*pullingMachine).requireSigstore},
 		"a port, behind a gap": {prepare: (*pullingMachine).loadBundle, gap: true},
@@ -160,6 +161,13 @@ func (m *pullingMachine) ownCA() {
 	m.skopeoLogin()
 	m.copyIn(image(m.t, tinyImage), "other/app:1")
 	m.cache, m.flags = false, []string{"--upstream", vendorHost}
+}
+
+// ownDefault is like ownCA, but containerd reaches the vendor only through a host of its default.
+func (m *pullingMachine) ownDefault() {
+	m.ownCA()
+	m.run("mv", machineHosts+vendorHost, machineHosts+"_default")
+	m.write(machineHosts+"_default/hosts.toml", fmt.Sprintf("[host.%q]\nca = 'ca.crt'\n", "https://"+vendorHost))
 }
 
 func (m *pullingMachine) loadBundle() {
