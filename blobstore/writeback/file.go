@@ -4,12 +4,16 @@ import (
 	"cmp"
 	"os"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
 // tailMax is the number of bytes that Finish leaves to the sync. So small files never wait for room.
 const tailMax = 2 * block
+
+// defaultPatience lets a writer outlast the reset of a disk, or the failover of a volume.
+const defaultPatience = 5 * time.Minute
 
 // A FlushFunc writes a range of f to the disk, and waits for it. It must be safe for concurrent use.
 type FlushFunc func(f *os.File, offset, length int64) error
@@ -33,6 +37,9 @@ func Flush(f *os.File, offset, length int64) (lost error) {
 // A File is the writeback of one file that grows at its end. Only one goroutine may use it at a time. The caller may
 // close the file at any time, and open it again.
 type File struct {
+	// Patience is how long the writer waits even for a stalled disk.
+	Patience time.Duration
+
 	window *Window
 	flush  FlushFunc
 	handed int64 // the bytes before this offset were handed to the disk
@@ -41,7 +48,7 @@ type File struct {
 
 // NewFile returns the writeback for the bytes of a file from offset on.
 func (w *Window) NewFile(flush FlushFunc, offset int64) *File {
-	return &File{window: w, flush: flush, handed: offset / block * block}
+	return &File{Patience: defaultPatience, window: w, flush: flush, handed: offset / block * block}
 }
 
 // Grown hands all complete pieces before size to the disk. It waits while the window is full. It returns [File.Lost],
@@ -65,7 +72,7 @@ func (f *File) Finish(file *os.File, size int64) error {
 	}
 
 	own := func(p *piece) bool { return p.file == f }
-	err := f.window.await(func() bool { return !slices.ContainsFunc(f.window.running, own) })
+	err := f.window.await(f.Patience, func() bool { return !slices.ContainsFunc(f.window.running, own) })
 	return cmp.Or(f.Lost(), err)
 }
 

@@ -41,7 +41,7 @@ type piece struct {
 
 func (p *piece) overdue() bool { return time.Since(p.begun) >= overdue }
 
-// NewWindow returns an empty window. While stalled returns an error, writers get that error instead of waiting.
+// NewWindow returns an empty window. While stalled returns an error, writers get that error after [File.Patience].
 func NewWindow(stalled func() error) *Window {
 	return &Window{
 		stalled: stalled, turn: make(chan struct{}, 1), changed: make(chan struct{}), sizer: sizer{size: windowStart},
@@ -61,8 +61,9 @@ func (w *Window) pieceSizeLocked() int64 {
 	return w.sizer.pieceSize()
 }
 
-// await blocks until done returns true, or the disk is stalled. It calls done with mu held.
-func (w *Window) await(done func() bool) error {
+// await blocks until done returns true, or the disk is stalled and patience is over. It calls done with mu held.
+func (w *Window) await(patience time.Duration, done func() bool) error {
+	begun := time.Now()
 	for {
 		w.mu.Lock()
 		ok, changed := done(), w.changed
@@ -70,7 +71,7 @@ func (w *Window) await(done func() bool) error {
 		if ok {
 			return nil
 		}
-		if err := w.stalled(); err != nil {
+		if err := w.stalled(); err != nil && time.Since(begun) >= patience {
 			return err
 		}
 		select {
@@ -84,13 +85,13 @@ func (w *Window) await(done func() bool) error {
 // finish.
 func (w *Window) admit(p *piece) error {
 	ownOverdue := func(other *piece) bool { return other.file == p.file && other.overdue() }
-	if err := w.await(func() bool { return !slices.ContainsFunc(w.running, ownOverdue) }); err != nil {
+	if err := w.await(p.file.Patience, func() bool { return !slices.ContainsFunc(w.running, ownOverdue) }); err != nil {
 		return err
 	}
 
 	w.turn <- struct{}{}
 	defer func() { <-w.turn }()
-	return w.await(func() bool { return w.tryAdmitLocked(p) })
+	return w.await(p.file.Patience, func() bool { return w.tryAdmitLocked(p) })
 }
 
 func (w *Window) tryAdmitLocked(p *piece) bool {
