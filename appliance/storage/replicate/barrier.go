@@ -230,7 +230,13 @@ func (b *barrier) check(ctx context.Context) (copyCheck, error) {
 		return verdict, nil
 	}
 
-	if err := b.cfg.Confirm(ctx); err != nil {
+	limited := ctx
+	if !verdict.unknown { // nodes may respond, and yet never elect a leader
+		var cancel context.CancelFunc
+		limited, cancel = context.WithTimeout(ctx, b.cfg.Patience)
+		defer cancel()
+	}
+	if err := b.cfg.Confirm(limited); err != nil {
 		return copyCheck{}, fmt.Errorf("%w: %w", meta.ErrUnavailable, err)
 	}
 	b.confirmed = true
@@ -247,8 +253,9 @@ func (b *barrier) doubts(verdict copyCheck) bool {
 	case verdict.refused && verdict.hopeless:
 		return true
 	}
-	// Nothing arrives. Without a quorum, the push must fail soon (I5).
-	return time.Since(b.begun) >= nudgeSmall && time.Since(b.progress.advancedAt) >= nudgeEvery
+	// A push that begins without a quorum must fail soon (I5). The barrier asks only once, so a push that has had a
+	// quorum keeps all its patience, and outlasts the restart of a node.
+	return time.Since(b.begun) >= lookEvery && b.progress.advancedAt.IsZero()
 }
 
 // checkCopies checks the copies, and asks other nodes for the missing ones.

@@ -104,7 +104,7 @@ type Config struct {
 	// If nil, they are always up to date.
 	Refresh func(context.Context)
 	// Confirm returns when this node has applied everything that any node has acknowledged before the call. It is called
-	// if the barrier finds an unknown blob. If nil, nothing can be acknowledged elsewhere.
+	// if the barrier doubts its view. If nil, nothing can be acknowledged elsewhere.
 	Confirm func(context.Context) error
 	// Upstream returns another registry that has a blob which no node can provide, or nil. waited reports whether a client
 	// waits for the blob. If Upstream is nil, there are no such registries.

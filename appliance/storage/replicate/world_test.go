@@ -37,6 +37,8 @@ type cluster struct {
 
 	hang  atomic.Int64 // duration of the next proposal
 	young atomic.Bool  // blobs are as old as they are, and not old enough to move
+
+	leaderless atomic.Bool // a confirmation that begins now never succeeds
 }
 
 // A node is one of a cluster.
@@ -130,7 +132,11 @@ func (n *node) replicator(cfg replicate.Config) *replicate.Replicator {
 		cfg.Bytes = n.bytes
 	}
 	cfg.Self = func() meta.NodeID { return n.id }
-	cfg.Confirm = func(context.Context) error {
+	cfg.Confirm = func(ctx context.Context) error {
+		if n.c.leaderless.Load() {
+			<-ctx.Done()
+			return ctx.Err()
+		}
 		n.catchUp()
 		return nil
 	}
