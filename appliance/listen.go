@@ -142,7 +142,7 @@ func (a *Appliance) listen(ctx context.Context) (err error) {
 // the drain timeout is over.
 func (a *Appliance) serve(ctx context.Context) error {
 	public := a.server.HTTPServer(a.server.Counted(a.publicHandler()))
-	local := a.server.HTTPServer(a.server.Guarded(a.socketHandler()))
+	local := a.server.HTTPServer(a.server.WhenDecided(a.server.Guarded(a.socketHandler())))
 	stopScrapers := a.server.ServeScrapers(a.metricsListener, a.metrics.all)
 	g, ctx := errgroup.WithContext(ctx)
 	listeners := []net.Listener{a.publicListener}

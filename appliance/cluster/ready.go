@@ -37,7 +37,8 @@ func (c *Cluster) AddReadiness(ctx context.Context, members []api.Member) {
 
 func (c *Cluster) isReady(ctx context.Context, m api.Member) bool {
 	if m.Here {
-		return c.Node.Status().Err == nil && c.LeaderError() == nil && c.Confirm(ctx) == nil
+		healthy := c.Node.Status().Err == nil && c.Undecided() == nil
+		return healthy && c.LeaderError() == nil && c.Confirm(ctx) == nil
 	}
 	if m.Away() || c.statusOf(m.Server).unhealthy {
 		return false

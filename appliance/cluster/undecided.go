@@ -16,7 +16,7 @@ import (
 // registry becomes used. That takes a joining node, or a change through the local socket.
 
 // ErrUndecided is the result of [Cluster.Undecided]. Clients get it without a login, so it names no nodes.
-var ErrUndecided = errors.New("this node is new, and waits for its peers; skerry status shows why")
+var ErrUndecided = errors.New("this node is new, and waits for its peers; start them, or use another node")
 
 // A peerWait is the wait of an undecided node.
 type peerWait struct {
@@ -67,7 +67,7 @@ func (c *Cluster) waitProblems() []problem.Problem {
 		return nil
 	}
 	return problem.ClusterIncomplete.If("This registry is unused, and waits for its peers: " + *w.cause.Load() +
-		". To use it without them, remove the settings peers and expect, and restart it")
+		". Start the peers. To use this node without them, remove the settings peers and expect, and restart it")
 }
 
 // neverJoinedProblems warns if the registry has never had as many nodes as its settings expect. Removed nodes count.

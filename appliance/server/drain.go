@@ -53,6 +53,19 @@ func (s *Server) Counted(h http.Handler) http.Handler {
 	})
 }
 
+// WhenDecided refuses backups and garbage collections on an undecided node, and passes all other requests to h. Timers
+// run these commands, which would end the wait, and report a backup of an empty registry.
+func (s *Server) WhenDecided(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		routine := strings.HasPrefix(r.URL.Path, backupPath) || r.URL.Path == api.Prefix+"/collect"
+		if routine && s.Cluster.Undecided() != nil {
+			respondUnavailable(w, r, cluster.ErrUndecided.Error())
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
+}
+
 // IsMetricsPath reports whether the public address serves metrics at a path. OpenShift scrapes the longer one.
 func IsMetricsPath(path string) bool { return path == "/metrics" || path == "/extensions/v2/metrics" }
 

@@ -58,6 +58,17 @@ func TestAnUndecidedNodeLeavesNoTraceOutside(t *testing.T) {
 		t.Errorf("backups %v (%v), bucket %q, %d requests upstream", backups, err, s3.Objects(), requests.Load())
 	}
 
+	// The commands of a timer do not end the wait.
+	if _, err := local.Collect(t.Context(), api.CollectRequest{}); err == nil {
+		t.Error("a waiting node has collected garbage")
+	}
+	if err := local.NoteBackup(t.Context(), api.BackupNote{}); err == nil {
+		t.Error("a waiting node has recorded a backup")
+	}
+	if members, err := local.Members(t.Context()); err != nil || len(members) != 1 || !members[0].NotReady() {
+		t.Errorf("members of a waiting node: %+v, %v", members, err)
+	}
+
 	// A local change is a use. The jobs start, and the status still misses the peer.
 	n.noError(local.SetTeam(t.Context(), api.Team{Name: "team", Title: "Team"}))
 	awaitProblem(t, local, problem.ClusterIncomplete, "1 of 2 expected nodes")

@@ -79,7 +79,8 @@ func (j joinHandler) conflictError(ctx context.Context, n meta.Node) error {
 			raft.ErrAddressInUse, n.Name, n.Address, rename)
 	}
 	return fmt.Errorf("%w: there is already a node %s at %s; if its disk is lost, remove it with "+
-		"skerry cluster remove %s; otherwise %s", raft.ErrAddressInUse, n.Name, n.Address, plain.Command(n.Name), rename)
+		"skerry cluster remove %s on another node; otherwise %s",
+		raft.ErrAddressInUse, n.Name, n.Address, plain.Command(n.Name), rename)
 }
 
 // AddNonvoter implements [peer.JoinBackend]. It first updates the members, because a removed node may still have the
