@@ -39,8 +39,9 @@ func TestTheBarrierCatchesUpBeforeItRejectsBlobsWithoutAHolder(t *testing.T) {
 
 func TestAWaitingManifestOutlastsARestartThatCostsTheQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := (&network{rate: 64 << 10}).cluster(t, 2)
-		d := c.nodes[0].push(content(1, 2*mib))
+		c := (&network{rate: 2 * mib}).cluster(t, 2)
+		d := c.nodes[0].push(content(1, 32*mib))
+		<-time.After(2 * time.Second) // the first poll must see the copy advance
 		result := make(chan error, 1)
 		go func() { result <- c.nodes[0].manifest(d, 0) }()
 
