@@ -281,7 +281,7 @@ func (a *Appliance) openServices(ctx context.Context) error {
 	}})
 	a.access = access.New(access.Config{
 		Settings: a.cfg, Live: &a.live, Dir: a.dir, Log: a.log, Cluster: a.cluster, Meta: a.meta,
-		Kubernetes: a.kubernetes.Auth(),
+		Kubernetes: a.kubernetes.Auth(), Migrating: a.kubernetes.Migrating,
 		JoinTokens: func() access.JoinTokens { return a.members.Operator() },
 		SiteTokens: func() ([]api.UnusedSiteToken, error) { return a.sites.AsCentre.UnusedTokens() },
 	})

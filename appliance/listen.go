@@ -31,7 +31,7 @@ func (a *Appliance) publicHandler() http.Handler {
 	control := api.Handler(guard)
 	guard.Admit = a.access.Scrapes
 	scrape := api.Admitted(guard, server.Scrapes(a.metrics.all, a.log))
-	limited := a.server.Limited(a.server.WatchPushes(a.registry))
+	limited := a.kubernetes.ClosingInStandby(a.server.Limited(a.server.WatchPushes(a.registry)))
 	rest := console.Handler(console.Config{
 		Off: a.cfg.ConsoleOff, CA: a.CA() != nil, Log: a.log, Operator: a.operator(), Catalog: a.catalog,
 		Authority: a.access.Authority, View: a.access.Views, Pushable: a.server.Pushable,
@@ -52,8 +52,8 @@ func (a *Appliance) publicHandler() http.Handler {
 			files.ServeHTTP(w, r)
 		case path == "/token":
 			a.access.Authority.ServeHTTP(w, r)
-		case a.kube != nil && r.Method == http.MethodGet && strings.HasPrefix(path, "/openshift/token"):
-			a.access.Authority.OpenShiftToken(w, r)
+		case a.kube != nil && strings.HasPrefix(path, auth.OpenShiftTokenPath):
+			a.access.OpenShiftToken(w, r)
 		case strings.HasPrefix(path, updates.Prefix):
 			graph.ServeHTTP(w, r)
 		case strings.HasPrefix(path, "/apis/"), strings.HasPrefix(path, "/api/"):

@@ -3,10 +3,12 @@ package kube
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"net/netip"
 	"net/url"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/rest"
 )
 
 // ServiceAddress returns the cluster IP and the first port of a Service.
@@ -51,4 +53,17 @@ func (c *Cluster) ContainerRuntime(ctx context.Context, machine string) (string,
 // corePath returns the path of an object in the core API group.
 func corePath(resource string, name Name) string {
 	return "/api/v1/namespaces/" + url.PathEscape(name.Namespace) + "/" + resource + "/" + url.PathEscape(name.Name)
+}
+
+// ServiceTransport returns a transport to the pods of a Service that accepts the cluster's tokens. It sends the token
+// of this registry, so each pod must have a certificate for host from the authority ca. It uses no proxy.
+func (c *Cluster) ServiceTransport(host string, ca []byte) (http.RoundTripper, error) {
+	if len(ca) == 0 {
+		return nil, fmt.Errorf("the CA of %s is unknown", host)
+	}
+	return rest.TransportFor(&rest.Config{
+		TLSClientConfig: rest.TLSClientConfig{ServerName: host, CAData: ca},
+		BearerToken:     c.at.server.BearerToken, BearerTokenFile: c.at.server.BearerTokenFile,
+		UserAgent: c.cfg.UserAgent, Proxy: http.ProxyURL(nil),
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -35,6 +36,8 @@ type Config struct {
 	Cluster    *cluster.Cluster
 	Meta       *meta.Store
 	Kubernetes auth.Kubernetes // authenticates users of the Kubernetes cluster; nil without a cluster
+	// Migrating, if not nil, reports whether OpenShift's integrated registry can still get the Service back.
+	Migrating func() bool
 
 	// These parts are opened later. They have credentials that a user can create.
 	JoinTokens func() JoinTokens
@@ -66,6 +69,8 @@ type Control struct {
 	Audit       *auditLog
 	Authority   *auth.Authority
 	Directories *directory.Directories
+
+	namedOpenShiftPath atomic.Bool // whether a challenge has named [auth.OpenShiftTokenPath]
 }
 
 // New returns a Control that must be opened.
@@ -201,18 +206,4 @@ func (a *Control) signOutLoop(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// tokenPathLevel is the level from which on all programs have the token service below /v2/.
-const tokenPathLevel = 7
-
-// tokenPath returns the path of the token service. While the cluster has nodes with an older program, it is the path
-// that these know, because any node may get the request.
-func (a *Control) tokenPath() string {
-	for _, n := range a.Cluster.Others() {
-		if n.Level < tokenPathLevel {
-			return "/token"
-		}
-	}
-	return auth.TokenPath
 }

@@ -38,6 +38,8 @@ type StreamFinding struct {
 	History    bool          `json:"history,omitempty"` // the tag names a newer image
 	State      string        `json:"state"`             // Missing, Locked, Outdated or Unknown
 	Problem    string        `json:"problem"`
+	// Preexisting is set during a migration, if OpenShift's integrated registry serves no more of the image than Skerry.
+	Preexisting bool `json:"preexisting,omitempty"`
 }
 
 // CheckStream is [StreamsOperator.CheckStream].

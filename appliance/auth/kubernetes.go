@@ -169,6 +169,18 @@ func (a *Authority) OpenShiftToken(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// MigrationToken is the token service while a pull can move between this registry and OpenShift's. Anonymous clients
+// get the token that both accept, as the users of the cluster always do.
+func (a *Authority) MigrationToken(w http.ResponseWriter, r *http.Request) {
+	if r.Method == http.MethodGet && r.Header.Get("Authorization") == "" {
+		if _, err := a.Authenticate(r); errors.Is(err, ErrNoCredentials) {
+			writeJSON(w, http.StatusOK, echo(strings.TrimPrefix(bearerOfNobody, "Bearer ")))
+			return
+		}
+	}
+	a.ServeHTTP(w, r)
+}
+
 func echo(token string) map[string]string {
 	return map[string]string{"token": token, "access_token": token}
 }

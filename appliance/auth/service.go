@@ -50,6 +50,14 @@ type tokenRequest struct {
 // /token.
 const TokenPath = "/v2/_token"
 
+// OpenShiftTokenPath is the path of the token service of OpenShift's integrated registry.
+const OpenShiftTokenPath = "/openshift/token" //nolint:gosec // only a path
+
+// IsTokenPath reports whether a challenge can name a path as that of the token service.
+func IsTokenPath(path string) bool {
+	return path == "/token" || path == TokenPath || path == OpenShiftTokenPath
+}
+
 // ServeHTTP implements the token service. It accepts GET with an optional Basic login, and POST in the OAuth2 form with
 // a password or a refresh token.
 func (a *Authority) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -27,7 +28,8 @@ func kubeCheckCommand() *cli.Command {
 		Name: "check", Usage: "verify that every image of every image stream can be pulled", ArgsUsage: "[NAMESPACE...]",
 		Description: "The command checks each tag and each item of its history, with all platforms and layers. It asks\n" +
 			"upstream registries for the parts that are not here, and downloads no layer. The exit code is 3 if a\n" +
-			"reference is missing, locked or outdated, or could not be checked.",
+			"reference is missing, locked or outdated, or could not be checked. During a migration, imports and\n" +
+			"history that also fail in the integrated registry are only listed.",
 		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: kubeCheck,
 	}
 }
@@ -60,20 +62,49 @@ func kubeCheck(c *cli.Context) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	err = cmdutil.Show(c, sum, func(w io.Writer) {
-		result := "all can be pulled."
-		if len(sum.Findings) > 0 {
-			result = cmdutil.Count(len(sum.Findings), "problem") + "."
-			streamFindingRows(w, sum.Findings)
-			cmdutil.Row(w)
-		}
-		cmdutil.Row(w, "Checked "+cmdutil.Count(sum.References, "reference")+" of "+
-			cmdutil.Count(sum.Streams, "image stream")+": "+result)
-	})
-	if err == nil && len(sum.Findings) > 0 {
+
+	if err := cmdutil.Show(c, sum, func(w io.Writer) { printStreamCheck(w, sum) }); err != nil {
+		return err
+	}
+	if problems, _ := splitFindings(sum.Findings); len(problems) > 0 {
 		return cmdutil.ErrFound
 	}
-	return err
+	return nil
+}
+
+func splitFindings(all []api.StreamFinding) (problems, preexisting []api.StreamFinding) {
+	for _, f := range all {
+		if f.Preexisting {
+			preexisting = append(preexisting, f)
+		} else {
+			problems = append(problems, f)
+		}
+	}
+	return problems, preexisting
+}
+
+func printStreamCheck(w io.Writer, sum api.StreamCheck) {
+	problems, preexisting := splitFindings(sum.Findings)
+	result := "all can be pulled."
+
+	if len(preexisting) > 0 {
+		result = "the migration loses none, but " + strconv.Itoa(len(preexisting)) + " cannot be pulled."
+		cmdutil.Row(w, "These also fail in the integrated registry, so they do not block the migration:")
+		streamFindingRows(w, preexisting)
+		cmdutil.Row(w)
+	}
+
+	if len(problems) > 0 {
+		result = cmdutil.Count(len(problems), "problem") + "."
+		if len(preexisting) > 0 {
+			cmdutil.Row(w, "These block the migration:")
+		}
+		streamFindingRows(w, problems)
+		cmdutil.Row(w)
+	}
+
+	cmdutil.Row(w, "Checked "+cmdutil.Count(sum.References, "reference")+" of "+
+		cmdutil.Count(sum.Streams, "image stream")+": "+result)
 }
 
 // quickCheck is [api.Client.QuickCheck]. If that fails, as it does before 1.6.0, all streams are undecided.

@@ -182,6 +182,8 @@ func (o operator) CheckStream(ctx context.Context, repo meta.RepoName) (c api.St
 			c.Findings = append(c.Findings, findingOf(blocks, repo, r, obstacle))
 		}
 	}
+
+	o.markPreexisting(ctx, l, c.Findings)
 	return c, ctx.Err()
 }
 

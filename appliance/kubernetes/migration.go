@@ -28,6 +28,20 @@ func (i *Integration) WithOldSignatures(next http.Handler) http.Handler {
 	})
 }
 
+// Migrating reports whether that registry still exists, and so can get the Service back.
+func (i *Integration) Migrating() bool { return i.standby.HasOldRegistry() }
+
+// ClosingInStandby ends the connections that a return to that registry has left here. Their clients would otherwise
+// never get its new images. A load uses another host name, and keeps its connections.
+func (i *Integration) ClosingInStandby(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.Host, standby.ServiceHost) && i.standby.Active() {
+			w.Header().Set("Connection", "close")
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 // quietInStandby creates no events in standby. The status and the log still show why a pod is held.
 type quietInStandby struct {
 	disruption.API

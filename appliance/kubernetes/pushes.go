@@ -3,12 +3,12 @@ package kubernetes
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/kube/standby"
 	"skerry.dev/skerry/meta"
@@ -19,18 +19,18 @@ func (i *Integration) Pushes() registry.Streams {
 	if i.kube == nil {
 		return nil
 	}
-	return streamPushes{&imagestream.Pushes{Streams: i.streams}, i.pulls, i.standby}
+	return streamPushes{&imagestream.Pushes{Streams: i.streams}, i.pulls, i}
 }
 
 type streamPushes struct {
 	*imagestream.Pushes
 	*imagestream.Pulls
-	standby *standby.Watch
+	integration *Integration
 }
 
 // Admit implements [registry.Streams].
 func (s streamPushes) Admit(ctx context.Context, p registry.TagPush) error {
-	if s.inStandby(ctx) { // the integrated registry could not serve the image
+	if s.integration.inStandby(ctx) { // the integrated registry could not serve the image
 		return &registry.DeniedError{Reason: standby.ErrStandby.Error()}
 	}
 	limit, err := objects.StreamLimit(s.Pushes.Meta.DB, p.Repo.Namespace())
@@ -43,32 +43,18 @@ func (s streamPushes) Admit(ctx context.Context, p registry.TagPush) error {
 	return err
 }
 
-// AdmitDelete implements [registry.Streams]. In standby, a deletion does not reach the stream, which would bring the
-// tag back. So only what the stream lacks may be deleted.
+// AdmitDelete implements [registry.Streams].
 func (s streamPushes) AdmitDelete(ctx context.Context, repo meta.RepoName, tag meta.Tag, d digest.Digest) error {
-	if !s.inStandby(ctx) {
+	listed, err := s.integration.ListedInStandby(ctx, repo)
+	switch {
+	case err != nil:
+		return &registry.DeniedError{Reason: err.Error()}
+	case listed == nil:
 		return nil
-	}
-	stream, err := s.Pushes.Get(ctx, repo)
-	if errors.Is(err, meta.ErrNotFound) {
-		return nil
-	}
-	if err != nil {
-		return &registry.DeniedError{Reason: "the registry is in standby, and cannot read the image stream: " + err.Error()}
-	}
-	for _, r := range stream.References() {
-		if r.Tag == tag || r.Digest == d {
-			return &registry.DeniedError{Reason: fmt.Sprintf(
-				"the registry is in standby, and the image stream lists the image under %s:%s; delete that tag with oc",
-				repo, r.Tag)}
-		}
+	case listed.Tag(repo, tag), listed.Manifest(repo, d):
+		return &registry.DeniedError{Reason: deletion.ErrListedInStandby.Error()}
 	}
 	return nil
-}
-
-// inStandby reports whether a standby is not known to be over. A node that has never seen one needs no cluster (I8).
-func (s streamPushes) inStandby(ctx context.Context) bool {
-	return s.standby.Active() && s.standby.Check(ctx) != nil
 }
 
 // Await implements [registry.Streams].

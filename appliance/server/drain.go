@@ -81,7 +81,7 @@ func (s *Server) isRemoteUpload(path string) bool {
 // running uploads, for tokens, and of probes.
 func servedWhileStopping(r *http.Request) bool {
 	path := r.URL.Path
-	if path == "/token" || path == auth.TokenPath { // a push may need a new token before it can go on
+	if auth.IsTokenPath(path) { // a push may need a new token before it can go on
 		return true
 	}
 	if strings.HasPrefix(path, "/v2/") {

@@ -41,7 +41,7 @@ func (s *Server) Guarded(h http.Handler) http.Handler {
 func forbid(w http.ResponseWriter, path string, err error) {
 	var body any
 	switch why := err.Error(); {
-	case path == "/token", path == auth.TokenPath, path == "/openshift/token", path == "/oauth/token":
+	case auth.IsTokenPath(path), path == "/oauth/token":
 		body = map[string]any{
 			"error": "access_denied", "error_description": why,
 			"errors": []map[string]string{{"code": "DENIED", "message": why}},

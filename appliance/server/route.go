@@ -15,7 +15,7 @@ import (
 func Route(r *http.Request) (route, repository string) {
 	path := r.URL.Path
 	switch {
-	case path == "/token", path == auth.TokenPath:
+	case auth.IsTokenPath(path):
 		return path, ""
 	case path == "/v2", strings.HasPrefix(path, "/v2/"):
 		return registry.Route(r.URL)

@@ -64,9 +64,18 @@ func (s Source) Find(ctx context.Context, q resource.Search) resource.Found {
 // places returns the possible locations of an object, the preferred one first.
 func (s Source) places(q resource.Search) []resource.Place {
 	home := resource.Place{Namespace: s.Home(), Name: q.Name}
-	if !q.ByCluster {
-		return []resource.Place{home}
+	all := clusterPlaces(q, home)
+	switch {
+	case q.ByCluster:
+		return all
+	case q.Last != home && slices.Contains(all, q.Last): // the copy is from the time of the cluster's objects
+		return []resource.Place{home, q.Last}
 	}
+	return []resource.Place{home}
+}
+
+// clusterPlaces returns the possible locations of an object that one of the cluster's objects names.
+func clusterPlaces(q resource.Search, home resource.Place) []resource.Place {
 	k, _ := resource.KindOf(q.Kind)
 	all := slices.Compact([]resource.Place{{Namespace: k.Namespace, Name: q.Name}, home})
 	switch q.Reference {

@@ -60,7 +60,8 @@ func (o Origin) annotate(object metav1.Object) {
 // A Search asks a Kubernetes cluster for a Secret or a ConfigMap.
 type Search struct {
 	Reference
-	// ByCluster is set if an object of the cluster has the reference. Only then are OpenShift's namespaces searched.
+	// ByCluster is set if an object of the cluster has the reference. Only then can a new copy come from OpenShift's
+	// namespaces.
 	ByCluster bool
 	Last      Place // the origin of the registry's copy; zero if it has none
 }

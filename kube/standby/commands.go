@@ -15,6 +15,15 @@ const (
 	selectCommand        = oc + "set selector service/" + registryName + " " + sharedLabel
 	switchCommand        = selectCommand + "," + nameLabel + "=skerry"
 	resumePruningCommand = `oc patch imagepruner cluster --type merge -p '{"spec": {"suspend": false}}'`
+	numberPortCommand    = oc + "patch service/" + registryName +
+		` -p '{"spec": {"ports": [{"port": 5000, "targetPort": 5000}]}}'`
+
+	requireCommand = "sh packaging/openshift/standby/require.sh "
+	// disconnectCommand restarts the old containers. Machines and routers follow the endpoints within the pause.
+	disconnectCommand = requireCommand + "switched && sleep 10 && for pod in $(" + oc + "get pods -o name -l " +
+		sharedLabel + "," + hashLabel + " --field-selector status.phase=Running); do " +
+		oc + `exec "$pod" -- sh -c 'kill 1'; done`
+	checkedSwitchCommand = checkCommand + " && " + switchCommand + " && " + disconnectCommand
 )
 
 // pinCommand returns the command that gives the Service to the newest pods of the integrated registry.
@@ -23,7 +32,12 @@ func (f Facts) pinCommand() string {
 	if len(f.old.pods) > 0 {
 		hash = f.old.pods[0].labels[hashLabel]
 	}
-	return selectCommand + "," + hashLabel + "=" + hash
+
+	pin := selectCommand + "," + hashLabel + "=" + hash
+	if f.namedPort {
+		return numberPortCommand + " && " + pin
+	}
+	return pin
 }
 
 // copyCommand returns the command that copies the storage of the integrated registry into the directory old. It follows

@@ -11,6 +11,10 @@ const (
 	nodesService = "skerry-nodes"
 	routeName    = "skerry"
 	fenceName    = "migration.skerry.dev"
+	port         = "5000"
+
+	// ServiceHost is the name under which the cluster reaches both registries.
+	ServiceHost = registryName + "." + namespace + ".svc"
 
 	sharedLabel = "docker-registry=default" // the pods of both registries have it
 	hashLabel   = "pod-template-hash"       // only the old pods have it
@@ -21,13 +25,15 @@ const (
 type Facts struct {
 	selector   labels.Set // of the Service; nil if there is none
 	ownService bool       // whether Skerry's manifests were applied to the Service
+	namedPort  bool       // whether its targetPort is a name, which the old pods lack
 	old        *oldRegistry
 
 	// These facts are only for the status. They are incomplete if unread is set.
-	own    labels.Set // of this pod
-	fence  bool
-	route  string // the host of the route for loads
-	unread error
+	own         labels.Set // of this pod
+	noEndpoints bool       // whether the Service is known to lead to no ready pod
+	fence       bool
+	route       string // the host of the route for loads
+	unread      error
 }
 
 // An oldRegistry is the Deployment of the integrated registry.
@@ -41,6 +47,7 @@ type oldRegistry struct {
 // An oldPod is a pod of the integrated registry.
 type oldPod struct {
 	name   string
+	ip     string
 	labels labels.Set
 }
 

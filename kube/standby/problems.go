@@ -46,14 +46,20 @@ func (f Facts) ServiceFault() string {
 		return ""
 	case f.SelectsBoth():
 		fault = "The Service image-registry selects both registries"
-	case !f.selectsNone():
+	case f.selectsNone():
+	case f.Pinned() && f.namedPort:
+		return run("The Service image-registry names a port that the integrated registry lacks. Run:", f.pinCommand())
+	case f.noEndpoints:
+		return run("The Service image-registry has no ready pod. To see why, run:", oc+"describe pods -l "+sharedLabel)
+	default:
 		return ""
 	}
+
 	toOld := run(fault+". To use the integrated registry, run:", f.pinCommand())
 	if len(f.old.pods) == 0 {
 		toOld = run(fault+". The integrated registry has no pods. To see why, run:", oc+"describe "+deployment)
 	}
-	return toOld + "\n" + run("To use Skerry, if it has all images, run:", checkCommand+" && "+switchCommand)
+	return toOld + "\n" + run("To use Skerry, if it has all images, run:", checkedSwitchCommand)
 }
 
 // risks returns the preparations that were left out, or "".
@@ -76,12 +82,13 @@ func (f Facts) nextStep() problem.Problem {
 	switch {
 	case f.fence:
 		return problem.PushesPaused.New(
-			run("Next, load the last images, and switch:", f.copyCommand(), loadCommand, checkCommand+" && "+switchCommand) +
+			run("Next, load the last images, and switch:", f.copyCommand(), loadCommand, checkedSwitchCommand) +
 				"\n" + run("To resume pushes without a switch, run:", unfenceCommand))
 	case f.route == "":
 		return problem.Standby.New(run("Next, create a route and a password for the load:",
 			oc+"extract configmap/serviceca --confirm",
 			oc+"create route reencrypt "+routeName+" --service "+nodesService+" --dest-ca-cert service-ca.crt",
+			oc+"annotate route/"+routeName+" haproxy.router.openshift.io/timeout=1h",
 			oc+"exec -it image-registry-0 -- /usr/bin/skerry user passwd admin --generate"))
 	}
 	login := "skerry login " + f.route + " --username admin"
@@ -92,11 +99,17 @@ func (f Facts) nextStep() problem.Problem {
 // finishOrReturn returns the two ways on after the switch.
 func (f Facts) finishOrReturn() string {
 	text := run("When you no longer need the integrated registry, run:",
-		checkCommand+" && "+oc+"delete --ignore-not-found "+deployment+" poddisruptionbudget/image-registry")
+		requireCommand+"switched && "+checkCommand+" && "+
+			oc+"delete --ignore-not-found "+deployment+" poddisruptionbudget/image-registry")
 	if len(f.old.pods) == 0 {
 		return text
 	}
-	return text + "\n" + run("To return to it, and lose the images pushed to Skerry, run:", f.pinCommand(), unfenceCommand)
+
+	return strings.Join([]string{
+		text,
+		run("If clients still have connections to it, run:", disconnectCommand),
+		run("To return to it, and lose the images pushed to Skerry, run:", f.pinCommand(), unfenceCommand),
+	}, "\n")
 }
 
 // cleanUp returns the steps that remain after the deletion of the integrated registry.

@@ -24,6 +24,7 @@ func (w *Watch) readState(ctx context.Context) (f Facts, err error) {
 	for _, s := range services {
 		f.selector, _, _ = unstructured.NestedStringMap(s.Object, "spec", "selector")
 		f.ownService = s.GetLabels()[nameLabel] != ""
+		f.namedPort = hasNamedPort(s)
 	}
 	f.old, err = w.readDeployment(ctx)
 	if err != nil && !f.Pinned() { // without a pin, Skerry serves in any case
@@ -31,6 +32,16 @@ func (w *Watch) readState(ctx context.Context) (f Facts, err error) {
 		return f, nil
 	}
 	return f, err
+}
+
+func hasNamedPort(service unstructured.Unstructured) bool {
+	ports, _, _ := unstructured.NestedSlice(service.Object, "spec", "ports")
+	if len(ports) == 0 {
+		return false
+	}
+	first, _ := ports[0].(map[string]any)
+	_, named := first["targetPort"].(string)
+	return named
 }
 
 // readDeployment returns the integrated registry without its pods, or nil if it is gone.
@@ -75,6 +86,31 @@ func (w *Watch) readDetails(ctx context.Context, f *Facts) {
 	if f.underWay() {
 		f.unread = errors.Join(f.unread, w.readPods(ctx, f), w.readRoute(ctx, f))
 	}
+	if f.old != nil {
+		f.unread = errors.Join(f.unread, w.readEndpoints(ctx, f))
+	}
+}
+
+func (w *Watch) readEndpoints(ctx context.Context, f *Facts) error {
+	ofService := metav1.ListOptions{LabelSelector: "kubernetes.io/service-name=" + registryName}
+	found, err := w.list(ctx, "discovery.k8s.io", "endpointslices", ofService)
+	if err != nil {
+		return err
+	}
+	f.noEndpoints = !slices.ContainsFunc(found, hasReadyEndpoint)
+	return nil
+}
+
+// hasReadyEndpoint reports whether an EndpointSlice takes connections. If the pods lack a named port, it lists them
+// without any port.
+func hasReadyEndpoint(slice unstructured.Unstructured) bool {
+	ports, _, _ := unstructured.NestedSlice(slice.Object, "ports")
+	endpoints, _, _ := unstructured.NestedSlice(slice.Object, "endpoints")
+	return len(ports) > 0 && slices.ContainsFunc(endpoints, func(e any) bool {
+		fields, _ := e.(map[string]any)
+		ready, stated, _ := unstructured.NestedBool(fields, "conditions", "ready")
+		return ready || !stated
+	})
 }
 
 func (w *Watch) readPods(ctx context.Context, f *Facts) error {
@@ -89,7 +125,8 @@ func (w *Watch) readPods(ctx context.Context, f *Facts) error {
 		case p.GetName() == w.pod:
 			f.own = p.GetLabels()
 		case f.old != nil && p.GetLabels()[hashLabel] != "" && !ended:
-			f.old.pods = append(f.old.pods, oldPod{p.GetName(), p.GetLabels()})
+			ip, _, _ := unstructured.NestedString(p.Object, "status", "podIP")
+			f.old.pods = append(f.old.pods, oldPod{p.GetName(), ip, p.GetLabels()})
 		}
 	}
 	return err

@@ -99,6 +99,12 @@ func (w *Watch) UnderWay() bool {
 	return f.underWay()
 }
 
+// HasOldRegistry reports whether the integrated registry existed at the last reading. It reads only memory.
+func (w *Watch) HasOldRegistry() bool {
+	f, _ := w.last()
+	return f.old != nil
+}
+
 // Check returns [ErrStandby] in standby, and another error while that is unknown. It asks the cluster unless Skerry is
 // known to serve, so the switch takes effect at once.
 func (w *Watch) Check(ctx context.Context) error {

@@ -28,9 +28,10 @@ const (
 
 // A state is the model of a cluster. test/kube has the real API server.
 type state struct {
-	selector   string
-	old, fence bool
-	failure    int // the status of all responses, unless it is 0
+	selector           string
+	old, fence         bool
+	namedPort, unready bool
+	failure            int // the status of all responses, unless it is 0
 }
 
 func (s state) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -41,7 +42,12 @@ func (s state) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case s.failure != 0:
 		w.WriteHeader(s.failure)
 	case name == "services":
-		body = fmt.Sprintf(list, `{"metadata": {"labels": `+switched+`}, "spec": {"selector": `+s.selector+`}}`)
+		port := map[bool]string{false: "5000", true: `"registry"`}[s.namedPort]
+		body = fmt.Sprintf(list, `{"metadata": {"labels": `+switched+`},
+			"spec": {"selector": `+s.selector+`, "ports": [{"targetPort": `+port+`}]}}`)
+	case name == "endpointslices":
+		body = fmt.Sprintf(list, fmt.Sprintf(`{"ports": null, "endpoints": [{"conditions": {"ready": true}}]},
+			{"ports": [{"port": 5000}], "endpoints": [{"conditions": {"ready": %v}}]}`, !s.unready))
 	case name == "pods":
 		body = fmt.Sprintf(list, `{"metadata": {"name": "image-registry-0", "labels": `+switched+`}},
 			{"metadata": {"name": "image-registry-7c9-evicted", "labels": `+pinned+`}, "status": {"phase": "Failed"}},
@@ -63,6 +69,10 @@ func (s state) want() (problem.Reason, string) {
 		return problem.ServiceMisdirected, "selects no pod"
 	case s.selector == both && s.old:
 		return problem.ServiceMisdirected, "pod-template-hash=7c9"
+	case s.selector == pinned && s.namedPort:
+		return problem.ServiceMisdirected, `"targetPort": 5000`
+	case s.old && s.unready:
+		return problem.ServiceMisdirected, "no ready pod"
 	case s.selector == pinned && s.fence:
 		return problem.PushesPaused, "rsync image-registry-7c9-x:"
 	case s.selector == pinned:
@@ -100,10 +110,11 @@ func TestRandomStepsAndOutages(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	w, cluster := watch(t)
 	var known state
-	for range 100 {
+	for range 150 {
 		s := state{
 			selector: []string{both, pinned, switched, merged}[random.IntN(4)],
 			old:      random.IntN(3) > 0, fence: random.IntN(2) == 0,
+			namedPort: random.IntN(4) == 0, unready: random.IntN(4) == 0,
 			failure: []int{0, 0, 0, http.StatusBadRequest}[random.IntN(4)],
 		}
 		cluster.Store(&s)

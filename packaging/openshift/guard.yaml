@@ -65,6 +65,9 @@ rules:
     resources: [cronjobs]
     resourceNames: [image-pruner]
     verbs: [get]
+  - apiGroups: [discovery.k8s.io] # where the Service leads during a migration
+    resources: [endpointslices]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -87,6 +90,9 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations]
     resourceNames: [migration.skerry.dev]
+    verbs: [get]
+  - apiGroups: [image.openshift.io] # skerry kube check asks the integrated registry for the images that Skerry lacks
+    resources: [imagestreams/layers]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -37,7 +37,7 @@ func (p integratedPod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	path := strings.Split(r.URL.Path, "/") // "", v2, PROJECT, STREAM, blobs or manifests, REFERENCE
 	project, stream, reference := path[2], path[3], path[5]
 	isTag := path[4] == "manifests" && !strings.HasPrefix(reference, "sha256:")
-	if r.Method == http.MethodGet {
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		if isTag {
 			reference = p.resolve(r.Context(), project, stream, reference)
 		}

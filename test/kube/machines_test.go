@@ -4,12 +4,15 @@ package kube
 
 import (
 	"context"
+	cryptotls "crypto/tls"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -21,20 +24,26 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"skerry.dev/skerry/kube/standby"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
-// registryMachines stand in for kubelet and kube-proxy. They run the pods of the integrated registry, and lead
-// connections to the pods that the Service selects.
+// registryMachines stand in for kubelet, kube-proxy and the controller of endpoints. They run the pods of the
+// integrated registry, and lead connections to the pods that the Service selects.
 type registryMachines struct {
 	t       *testing.T
 	admin   *rest.Config
 	cluster dynamic.Interface
 	volumes string // has a directory with the storage of each pod
 	shared  string // the storage of all pods, or "" for an emptyDir
+	ca      tlstest.Pair
 
 	mu        sync.Mutex        // guards the rest
 	addresses map[string]string // by pod
 	endpoints []string
+	published []string // the pods in the EndpointSlice
+	oldPods   map[string]*httptest.Server
 }
 
 func startMachines(t *testing.T, kubeconfig, shared string) *registryMachines {
@@ -46,7 +55,7 @@ func startMachines(t *testing.T, kubeconfig, shared string) *registryMachines {
 	admin.QPS = -1
 	m := &registryMachines{
 		t: t, admin: admin, cluster: dynamic.NewForConfigOrDie(admin), volumes: t.TempDir(), shared: shared,
-		addresses: map[string]string{},
+		addresses: map[string]string{}, oldPods: map[string]*httptest.Server{}, ca: tlstest.NewCA(t, "service CA"),
 	}
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -77,16 +86,61 @@ func (m *registryMachines) sync(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	_, namedPort := at(service.Object, "spec.ports.0.targetPort").(string)
+	var selected []string
 	for _, pod := range pods.Items {
-		name := pod.GetName()
-		if m.addresses[name] == "" && pod.GetLabels()["pod-template-hash"] != "" {
-			err = errors.Join(err, m.startLocked(ctx, name))
+		name, old := pod.GetName(), pod.GetLabels()["pod-template-hash"] != ""
+		if old {
+			err = errors.Join(err, m.keepLocked(ctx, name))
+		}
+		if old && namedPort {
+			continue
 		}
 		if m.addresses[name] != "" && labels.SelectorFromSet(selector).Matches(labels.Set(pod.GetLabels())) {
-			m.endpoints = append(m.endpoints, m.addresses[name])
+			m.endpoints, selected = append(m.endpoints, m.addresses[name]), append(selected, name)
 		}
 	}
+	return errors.Join(err, m.publishLocked(ctx, selected))
+}
+
+// publishLocked writes the EndpointSlice. Its addresses are invented, because it must not have those of loopback.
+func (m *registryMachines) publishLocked(ctx context.Context, pods []string) error {
+	if slices.Equal(pods, m.published) {
+		return nil
+	}
+
+	endpoints := ""
+	for i, pod := range pods {
+		endpoints += fmt.Sprintf("{addresses: [192.0.2.%d], conditions: {ready: true}, targetRef: {name: %s}},", i+1, pod)
+	}
+	slice := fmt.Appendf(nil, `
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata: {name: image-registry, labels: {kubernetes.io/service-name: image-registry}}
+addressType: IPv4
+ports: [{port: 5000}]
+endpoints: [%s]`, endpoints)
+
+	_, err := clientFor(m.cluster, "discovery.k8s.io", "endpointslices", registryNamespace).
+		Patch(ctx, "image-registry", types.ApplyPatchType, slice, metav1.PatchOptions{FieldManager: "test"})
+	if err == nil {
+		m.published = pods
+	}
 	return err
+}
+
+// keepLocked starts a pod of the integrated registry, or restarts its container if the administrator has killed it.
+func (m *registryMachines) keepLocked(ctx context.Context, pod string) error {
+	server := m.oldPods[pod]
+	if server == nil {
+		return m.startLocked(ctx, pod)
+	}
+
+	if killed := filepath.Join(m.volumes, pod+".killed"); os.Remove(killed) == nil {
+		server.Config.SetKeepAlivesEnabled(false) // as a graceful stop does
+	}
+	return nil
 }
 
 // startLocked starts a pod of the integrated registry, with a token that names the pod.
@@ -106,10 +160,22 @@ func (m *registryMachines) startLocked(ctx context.Context, pod string) error {
 			return err
 		}
 	}
-	server := httptest.NewTLSServer(integratedPod{storage, dynamic.NewForConfigOrDie(own), m.cluster})
+
+	ip := fmt.Sprintf("127.%d.%d.%d", 1+rand.N(254), rand.N(256), 1+rand.N(254))
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", ip+":5000")
+	if err != nil {
+		return err
+	}
+	server := httptest.NewUnstartedServer(integratedPod{storage, dynamic.NewForConfigOrDie(own), m.cluster})
+	_ = server.Listener.Close()
+	server.Listener = listener
+	certificate := m.ca.Issue(m.t, tlstest.Template(pod, standby.ServiceHost)).TLS()
+	server.TLS = &cryptotls.Config{Certificates: []cryptotls.Certificate{certificate}}
+	server.StartTLS()
 	m.t.Cleanup(server.Close)
-	m.addresses[pod] = server.Listener.Addr().String()
-	ready := `{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}`
+	m.addresses[pod], m.oldPods[pod] = listener.Addr().String(), server
+
+	ready := `{"status": {"phase": "Running", "podIP": "` + ip + `", "conditions": [{"type": "Ready", "status": "True"}]}}`
 	_, err = m.objects("pods").Patch(ctx, pod, types.MergePatchType, []byte(ready), metav1.PatchOptions{}, "status")
 	return err
 }

@@ -77,9 +77,9 @@ func TestTheStatusLeadsOutOfEachTrapOfAMigration(t *testing.T) {
 	m.traffic.flows()
 	stop()
 
-	// Steps 2 and 3 are left out.
+	// Steps 2 and 3 are left out, and so is the check of step 4.
 	m.run(m.manual("1."))
-	m.install()
+	m.install("oc apply -k .")
 	m.first.reports("OperatorConflict", "selects both")
 	m.becomes(configKind, ".status.conditions[*].type", "SkerryDegraded")
 	m.run(m.advice("ServiceMisdirected", "pod-template-hash="))
@@ -97,6 +97,17 @@ func TestTheStatusLeadsOutOfEachTrapOfAMigration(t *testing.T) {
 	m.run(selectPods + ",pod-template-hash=gone")
 	m.first.reports("ServiceMisdirected", "selects no pod")
 	m.run(m.advice("ServiceMisdirected", "pod-template-hash="))
+
+	// The manifests are applied without the component. Those of 1.6.0 also name the port.
+	m.kustomize()
+	m.run("oc apply -k .")
+	m.run(m.advice("ServiceMisdirected", "pod-template-hash="))
+	m.first.reports("ServiceMisdirected", "")
+	m.Kubectl("patch", "service/image-registry", inRegistry, "--patch", `{"metadata": {"labels": null},
+		"spec": {"ports": [{"port": 5000, "targetPort": "registry"}]}}`)
+	m.run(m.advice("ServiceMisdirected", "targetPort"))
+	m.first.reports("ServiceMisdirected", "")
+	m.traffic.verifyAll()
 
 	// The switch comes before the load.
 	m.run(m.advice("Standby", "fence.yaml"))
@@ -129,7 +140,7 @@ func (m *migration) untilTheSwitch() {
 	}
 	m.run(m.manual("3."))
 	before := m.visible()
-	m.install()
+	m.install(m.manual("4."))
 	m.logIn()
 	err := m.try(m.load("Standby"))
 	if exit, is := errors.AsType[*exec.ExitError](err); err != nil && (!is || exit.ExitCode() != 3) {
@@ -139,9 +150,7 @@ func (m *migration) untilTheSwitch() {
 	m.rejectsChanges()
 
 	m.run(m.manual("7."))
-	m.first.becomes("the fence rejects pushes", func() bool {
-		return strings.Contains(fmt.Sprint(m.traffic.lastFailure()), "pushes-are-paused")
-	})
+	m.awaitFence()
 	m.run(m.load("PushesPaused"))
 	m.deletesOnlyUnlistedImages()
 	if now := m.visible(); now != before {
@@ -149,10 +158,10 @@ func (m *migration) untilTheSwitch() {
 	}
 }
 
-// install takes step 4.
-func (m *migration) install() {
+// install takes step 4 with a command.
+func (m *migration) install(command string) {
 	m.kustomize("packaging/openshift/standby")
-	m.run(m.manual("4."))
+	m.run(command)
 	m.startPods(m.pods)
 	for i, n := range m.nodes {
 		m.machines.started(fmt.Sprint("image-registry-", i), n.Addr)
@@ -190,6 +199,7 @@ func (m *migration) deletesOnlyUnlistedImages() {
 		m.t.Fatal(err)
 	}
 	m.run("skerry rm shop/app0@" + unlisted.Digest.String())
+	m.refuses("skerry undelete shop/app0@"+unlisted.Digest.String(), "in standby")
 }
 
 func (m *migration) rejectsChanges() {

@@ -76,6 +76,8 @@ func (m *migration) startIntegratedRegistry() {
 	m.Kubectl("patch", configKind, "--subresource", "status", "--type", "merge",
 		"--patch", `{"status": {"storage": {}, "storageManaged": false}}`)
 	m.machines = startMachines(m.t, m.Admin, shared)
+	m.Kubectl("patch", "configmap/serviceca", inRegistry,
+		"--patch", fmt.Sprintf(`{"data": {"service-ca.crt": %q}}`, m.machines.ca.CertPEM))
 	m.Kubectl("rollout", "status", "deployment/image-registry", inRegistry)
 }
 
@@ -143,6 +145,15 @@ func (m *migration) run(commands string) {
 	m.t.Helper()
 	if err := m.try(commands); err != nil {
 		m.t.Fatal(err)
+	}
+}
+
+// refuses checks that commands fail with a text.
+func (m *migration) refuses(commands, text string) {
+	m.t.Helper()
+	err := m.try(commands)
+	if err == nil || !strings.Contains(strings.TrimPrefix(err.Error(), commands), text) {
+		m.t.Fatalf("got %v, want a failure with %q", err, text)
 	}
 }
 

@@ -11,7 +11,7 @@ var (
 		"Skerry is in standby, and the fence pauses all pushes.",
 		"[Switch](openshift-migration.md#switch), or delete the fence.", Steps)
 	ServiceMisdirected = row("ServiceMisdirected", Critical, Kubernetes,
-		"Pulls fail, because the Service selects both registries or none.",
+		"Pulls fail, because the Service leads to both registries or none.",
 		"Give the Service to one registry, with a command from the message.", Steps)
 	MigrationAtRisk = row("MigrationAtRisk", Warning, Kubernetes,
 		"The migration from the integrated registry is at risk.",

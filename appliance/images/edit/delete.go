@@ -112,19 +112,32 @@ func (e *Editor) plan(
 		if err = errors.Join(err, r.Context().Err()); err != nil {
 			return nil, err
 		}
-		p := deletion.NewPlan(name, held, rules, used, keepers...)
+
+		streams, err := e.standbyKeepers(r.Context(), name)
+		if err != nil {
+			return nil, err
+		}
+
+		p := deletion.NewPlan(name, held, rules, used, slices.Concat(streams, keepers)...)
 		p.Decide(chosen)
 		for _, refused := range p.Refused {
 			report.Refused = append(report.Refused, api.RefusedImage{Image: refused.Image, Reason: explain(refused.Err)})
 		}
 		plans = append(plans, p)
 	}
+
+	report.Refused = append(report.Refused, e.unmatched(r, all)...)
+	return plans, nil
+}
+
+// unmatched returns a refusal for each name that has selected nothing.
+func (e *Editor) unmatched(r *http.Request, all []*imageSelector) (refused []api.RefusedImage) {
 	for _, s := range all {
 		if !s.found {
-			report.Refused = append(report.Refused, api.RefusedImage{Image: s.text, Reason: e.missing(r, s)})
+			refused = append(refused, api.RefusedImage{Image: s.text, Reason: e.missing(r, s)})
 		}
 	}
-	return plans, nil
+	return refused
 }
 
 // choice returns what the selections choose in a repository, and notes which of them have found something.

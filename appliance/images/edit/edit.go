@@ -62,6 +62,8 @@ type Config struct {
 	WhoUnprotects func(r *http.Request, rule meta.TagRule) (who, team string)
 	// Stream creates an image stream in the Kubernetes cluster.
 	Stream func(ctx context.Context, repo meta.RepoName, q api.StreamRequest) error
+	// ListedInStandby, if not nil, returns what the stream of a repository lists, or nil outside a standby.
+	ListedInStandby func(context.Context, meta.RepoName) (meta.InUse, error)
 	// ReadOnly reports whether nothing may be changed now.
 	ReadOnly func() bool
 

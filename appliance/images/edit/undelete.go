@@ -39,6 +39,9 @@ func (e *Editor) UndeleteImages(
 	}
 	for _, repo := range repos {
 		who, err := e.allow(r, repo, registry.Pull, registry.Push)
+		if err == nil {
+			err = e.checkUndelete(r.Context(), repo)
+		}
 		if err != nil {
 			return report, err
 		}
@@ -92,6 +95,9 @@ func (e *Editor) Undelete(ctx context.Context, q api.UndeleteRequest, actor stri
 	}
 	if err == nil {
 		err = e.ready(ctx, false)
+	}
+	if err == nil {
+		err = e.checkUndelete(ctx, repo)
 	}
 	if err != nil {
 		return err

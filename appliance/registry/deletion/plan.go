@@ -17,6 +17,10 @@ var (
 
 	// ErrInUse is the refusal to delete what is in use.
 	ErrInUse = errors.New("the Kubernetes cluster uses the image")
+
+	// ErrListedInStandby is the refusal to delete what the integrated registry of OpenShift still serves.
+	ErrListedInStandby = errors.New("the registry is in standby, and the image stream lists the image under a tag; " +
+		"delete that tag with oc")
 )
 
 // A ProtectedError is the refusal to delete a protected tag.

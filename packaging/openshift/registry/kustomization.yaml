@@ -59,6 +59,8 @@ patches:
     patch: |-
       - {op: replace, path: /metadata/name, value: image-registry}
       - {op: replace, path: /spec/ports/0/name, value: 5000-tcp}
+      # The port of the integrated registry has no name, and a migration can give the Service back to it.
+      - {op: replace, path: /spec/ports/0/targetPort, value: 5000}
       - op: add
         path: /metadata/annotations
         value: {service.alpha.openshift.io/serving-cert-secret-name: image-registry-tls}

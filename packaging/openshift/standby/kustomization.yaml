@@ -12,3 +12,15 @@ patches:
     patch: |-
       kind: any
       metadata: {name: any, annotations: {config.kubernetes.io/local-config: "true"}}
+  # In standby, Skerry writes no condition into the Config. But Removed would delete the old registry with its emptyDir,
+  # and Managed would remove the pin. require.sh looks for the annotation.
+  - target: {kind: ValidatingAdmissionPolicy, name: openshift.skerry.dev}
+    patch: |-
+      - {op: add, path: /metadata/annotations, value: {skerry.dev/standby: "true"}}
+      - {op: test, path: /spec/variables/0/name, value: sharedConfig}
+      - {op: replace, path: /spec/variables/0/expression, value: "request.resource.resource == 'configs'"}
+      - op: replace
+        path: /spec/validations/0/message
+        value: >-
+          During the migration to Skerry, the Config must exist and remain Unmanaged. To end the migration, see
+          skerry manual openshift-migration#abort
