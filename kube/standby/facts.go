@@ -10,6 +10,7 @@ const (
 	registryName = "image-registry" // of the Service, the old Deployment and Skerry's StatefulSet
 	nodesService = "skerry-nodes"
 	routeName    = "skerry"
+	guardName    = "openshift.skerry.dev"
 	fenceName    = "migration.skerry.dev"
 	port         = "5000"
 
@@ -19,6 +20,8 @@ const (
 	sharedLabel = "docker-registry=default" // the pods of both registries have it
 	hashLabel   = "pod-template-hash"       // only the old pods have it
 	nameLabel   = "app.kubernetes.io/name"  // only Skerry's objects have it
+
+	componentNote = "skerry.dev/standby" // the component standby gives the admission policy this annotation
 )
 
 // Facts describe a migration at one moment. The zero value means that there is none.
@@ -31,6 +34,7 @@ type Facts struct {
 	// These facts are only for the status. They are incomplete if unread is set.
 	own         labels.Set // of this pod
 	noEndpoints bool       // whether the Service is known to lead to no ready pod
+	unguarded   bool       // whether the admission policy was applied without the component standby
 	fence       bool
 	route       string // the host of the route for loads
 	unread      error

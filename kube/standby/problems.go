@@ -69,6 +69,10 @@ func (f Facts) risks() string {
 		all = append(all, run("A rollout of the integrated registry would leave the Service without pods. Run:",
 			oc+"rollout pause "+deployment))
 	}
+	if f.unguarded {
+		all = append(all, run("A change of the Config could delete the integrated registry. "+
+			"Add packaging/openshift/standby to your components, and run:", requireCommand+"standby && oc apply -k ."))
+	}
 	if f.old.repels {
 		all = append(all, run("The podAntiAffinity of the integrated registry keeps Skerry off its machines. "+
 			"If Skerry's pods share one machine, abort, and start again with step 2. To see the machines, run:",

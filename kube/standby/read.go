@@ -89,6 +89,24 @@ func (w *Watch) readDetails(ctx context.Context, f *Facts) {
 	if f.old != nil {
 		f.unread = errors.Join(f.unread, w.readEndpoints(ctx, f))
 	}
+	if f.Standby() {
+		f.unread = errors.Join(f.unread, w.readGuard(ctx, f))
+	}
+}
+
+func (w *Watch) readGuard(ctx context.Context, f *Facts) error {
+	found, err := w.objects("admissionregistration.k8s.io", "validatingadmissionpolicies", "").List(ctx, named(guardName))
+	if apierrors.IsNotFound(err) { // the operator reports a missing policy
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read the admission policy: %w", err)
+	}
+
+	for _, policy := range found.Items {
+		f.unguarded = policy.GetAnnotations()[componentNote] == ""
+	}
+	return nil
 }
 
 func (w *Watch) readEndpoints(ctx context.Context, f *Facts) error {

@@ -100,9 +100,10 @@ func TestTheStatusLeadsOutOfEachTrapOfAMigration(t *testing.T) {
 
 	// The manifests are applied without the component. Those of 1.6.0 also name the port.
 	m.kustomize()
-	m.run("oc apply -k .")
+	m.refuses("oc apply -k .", "PodDisruptionBudget") // but it changes all other objects
 	m.run(m.advice("ServiceMisdirected", "pod-template-hash="))
-	m.first.reports("ServiceMisdirected", "")
+	m.kustomize("packaging/openshift/standby")
+	m.run(m.advice("MigrationAtRisk", "apply -k"))
 	m.Kubectl("patch", "service/image-registry", inRegistry, "--patch", `{"metadata": {"labels": null},
 		"spec": {"ports": [{"port": 5000, "targetPort": "registry"}]}}`)
 	m.run(m.advice("ServiceMisdirected", "targetPort"))

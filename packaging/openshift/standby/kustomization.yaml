@@ -13,7 +13,7 @@ patches:
       kind: any
       metadata: {name: any, annotations: {config.kubernetes.io/local-config: "true"}}
   # In standby, Skerry writes no condition into the Config. But Removed would delete the old registry with its emptyDir,
-  # and Managed would remove the pin. require.sh looks for the annotation.
+  # and Managed would remove the pin. require.sh and the status look for the annotation.
   - target: {kind: ValidatingAdmissionPolicy, name: openshift.skerry.dev}
     patch: |-
       - {op: add, path: /metadata/annotations, value: {skerry.dev/standby: "true"}}
