@@ -88,8 +88,8 @@ func printStreamCheck(w io.Writer, sum api.StreamCheck) {
 	result := "all can be pulled."
 
 	if len(preexisting) > 0 {
-		result = "the migration loses none, but " + strconv.Itoa(len(preexisting)) + " cannot be pulled."
-		cmdutil.Row(w, "These also fail in the integrated registry, so they do not block the migration:")
+		result = "none blocks the migration, but " + strconv.Itoa(len(preexisting)) + " cannot be pulled in full."
+		cmdutil.Row(w, "The integrated registry lacks the same parts of these images. They need no action:")
 		streamFindingRows(w, preexisting)
 		cmdutil.Row(w)
 	}

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,7 @@ const (
 )
 
 // errOnlyOld means that the switch would lose an image, or one of its platforms.
-var errOnlyOld = errors.New("the integrated registry serves it")
+var errOnlyOld = errors.New("the integrated registry has it")
 
 // An oldPod has the methods of a [standby.OldPod].
 type oldPod interface {
@@ -45,7 +46,9 @@ func (o operator) markPreexisting(ctx context.Context, l imagestream.Listed, fin
 	if len(findings) == 0 || !o.standby.HasOldRegistry() {
 		return
 	}
+
 	pods, unlisted := o.standby.OldPods(ctx)
+	platforms, unread := l.Platforms(ctx) // while this fails, the old pods also give 404 for blobs that they have
 
 	var comparisons errgroup.Group
 	comparisons.SetLimit(comparesAtOnce)
@@ -55,9 +58,9 @@ func (o operator) markPreexisting(ctx context.Context, l imagestream.Listed, fin
 			continue
 		}
 		comparisons.Go(func() error {
-			err := unlisted
+			err := cmp.Or(unlisted, unread)
 			if err == nil {
-				err = o.compareWithOld(ctx, l, *f, pods)
+				err = o.compareWithOld(ctx, l, *f, platforms[f.Digest], pods)
 			}
 			noteComparison(f, err)
 			return nil
@@ -78,7 +81,7 @@ func noteComparison(f *api.StreamFinding, err error) {
 	case err == nil:
 		f.Preexisting = true
 	case errors.Is(err, errOnlyOld):
-		f.Problem += "; " + err.Error()
+		f.Problem = err.Error() + " (here: " + f.Problem + ")"
 	default:
 		f.Problem += "; cannot compare with the integrated registry: " + err.Error()
 	}
@@ -86,20 +89,23 @@ func noteComparison(f *api.StreamFinding, err error) {
 
 // compareWithOld returns nil if no pod serves more of an image than this registry does.
 func (o operator) compareWithOld(
-	ctx context.Context, l imagestream.Listed, f api.StreamFinding, pods []standby.OldPod,
+	ctx context.Context, l imagestream.Listed, f api.StreamFinding, platforms []digest.Digest, pods []standby.OldPod,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, compareMax)
 	defer cancel()
 
 	found, obstacle := o.locate(ctx, l, imagestream.Reference{Tag: f.Tag, Digest: f.Digest, History: f.History})
-	hasIndex := obstacle == nil && found.Giver != ""
-	c := comparison{repo: string(l.Repo), servedHere: func(ctx context.Context, platform digest.Digest) bool {
-		part := imagestream.Found{Digest: platform, Giver: found.Giver, Sources: found.Sources}
-		return hasIndex && platform != f.Digest && o.checkImage(ctx, l.Repo, part) == nil
-	}}
+	c := comparison{repo: string(l.Repo), hasIndex: obstacle == nil && found.Giver != ""}
+	c.servedHere = func(ctx context.Context, platform digest.Digest) bool {
+		part := imagestream.Found{Digest: platform, Giver: cmp.Or(found.Giver, l.Repo), Sources: found.Sources}
+		return platform != f.Digest && o.checkImage(ctx, l.Repo, part) == nil
+	}
 
 	for _, pod := range pods {
 		if err := c.check(ctx, pod, f.Digest, nestedMax); err != nil {
+			return err
+		}
+		if err := c.checkByDigest(ctx, pod, platforms); err != nil {
 			return err
 		}
 	}
@@ -109,7 +115,23 @@ func (o operator) compareWithOld(
 // A comparison looks for a platform that only the integrated registry serves.
 type comparison struct {
 	repo       string
+	hasIndex   bool // whether a pull from this registry gets as far as the platforms
 	servedHere func(ctx context.Context, platform digest.Digest) bool
+}
+
+// checkByDigest is check for clients that name a platform. For them, a pod keeps the platform without its index.
+func (c comparison) checkByDigest(ctx context.Context, pod oldPod, platforms []digest.Digest) error {
+	c.hasIndex = true
+	for _, d := range platforms {
+		err := c.check(ctx, pod, d, nestedMax)
+		if errors.Is(err, errOnlyOld) {
+			return fmt.Errorf("%w in part, without its index: copy %s@%s to Skerry by that digest", errOnlyOld, c.repo, d)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // check returns [errOnlyOld] if the manifest d is such a platform, or lists one.
@@ -128,7 +150,10 @@ func (c comparison) check(ctx context.Context, pod oldPod, d digest.Digest, dept
 			return err
 		}
 	}
-	if len(parts.Manifests) > 0 || c.servedHere(ctx, d) {
+	if len(parts.Manifests) > 0 {
+		return nil
+	}
+	if c.hasIndex && c.servedHere(ctx, d) {
 		return nil
 	}
 
@@ -137,7 +162,7 @@ func (c comparison) check(ctx context.Context, pod oldPod, d digest.Digest, dept
 			return ignoreNotServed(err)
 		}
 	}
-	return errOnlyOld
+	return fmt.Errorf("%w: copy and load again, or give up a corrupt image with oc delete image", errOnlyOld)
 }
 
 func ignoreNotServed(err error) error {

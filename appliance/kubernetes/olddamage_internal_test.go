@@ -66,10 +66,21 @@ func TestOnlyWhatTheSwitchMayLoseBlocksIt(t *testing.T) {
 			}
 		}
 
-		c := comparison{servedHere: func(_ context.Context, d digest.Digest) bool { return here[d] }}
+		c := comparison{hasIndex: true, servedHere: func(_ context.Context, d digest.Digest) bool { return here[d] }}
 		var f api.StreamFinding
 		if noteComparison(&f, c.check(t.Context(), pod, index.Digest, nestedMax)); f.Preexisting == mayLose {
 			t.Fatalf("seed %d: got %+v with the faults %v, and %v here", seed, f, pod.faults, here)
+		}
+	}
+}
+
+func TestAPlatformWithoutItsIndexBlocksTheSwitchUntilItIsCopied(t *testing.T) {
+	platform := ocitest.NewImage("app", []byte("layer"))
+	pod := damagedPod{payloads: map[digest.Digest][]byte{platform.Digest: platform.Payload}}
+	for copied, want := range map[bool]error{false: errOnlyOld, true: nil} {
+		c := comparison{servedHere: func(context.Context, digest.Digest) bool { return copied }}
+		if err := c.checkByDigest(t.Context(), pod, []digest.Digest{platform.Digest}); !errors.Is(err, want) {
+			t.Errorf("copied is %v: got %v, want %v", copied, err, want)
 		}
 	}
 }

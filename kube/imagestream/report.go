@@ -8,7 +8,9 @@ import (
 
 	"github.com/opencontainers/go-digest"
 	imagev1 "github.com/openshift/api/image/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"skerry.dev/skerry/kube/owner"
 	"skerry.dev/skerry/meta"
@@ -104,6 +106,30 @@ func (l Listed) References() (all []Reference) {
 // Imported reports whether the stream names another registry for an image.
 func (l Listed) Imported(d digest.Digest) bool {
 	return len(l.streams.withoutOurs(sourcesAmong(l.live, l.items[d]))) > 0
+}
+
+// Platforms asks the cluster for the entries of each index in the stream.
+func (l Listed) Platforms(ctx context.Context) (map[digest.Digest][]digest.Digest, error) {
+	ctx, cancel := context.WithTimeout(ctx, callMax)
+	defer cancel()
+
+	all := map[digest.Digest][]digest.Digest{}
+	layers, err := l.streams.Cluster.Objects(resource("imagestreams")).Namespace(l.live.Namespace).
+		Get(ctx, l.live.Name, metav1.GetOptions{}, "layers")
+	if apierrors.IsNotFound(err) {
+		return all, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the layers of the image stream: %w", err)
+	}
+
+	for index := range l.items {
+		entries, _, _ := unstructured.NestedStringSlice(layers.Object, "images", index.String(), "manifests")
+		for _, entry := range entries {
+			all[index] = append(all[index], digest.Digest(entry))
+		}
+	}
+	return all, nil
 }
 
 // Behind returns the tags that do not serve the image of the stream to its project. It leaves out tags with a newer

@@ -38,6 +38,9 @@ type Facts struct {
 	fence       bool
 	route       string // the host of the route for loads
 	unread      error
+
+	// unchecked is why the endpoints or the policy are unknown. The manifests of 1.6.0 lack a permission for that.
+	unchecked error
 }
 
 // An oldRegistry is the Deployment of the integrated registry.

@@ -60,7 +60,8 @@ func (w *Watch) OldPods(ctx context.Context) (all []OldPod, err error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, errors.New("it has no running pod")
+		return nil, errors.New("it has no running pod; start one, or give up its images with " +
+			oc + "delete " + deployment + " poddisruptionbudget/" + registryName)
 	}
 	return all, nil
 }
@@ -97,7 +98,9 @@ func (p OldPod) read(ctx context.Context, method, path string) ([]byte, error) {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return nil, fmt.Errorf("pod %s responds with %s; apply the manifests of this version", p.name, response.Status)
 	}
-	return nil, fmt.Errorf("pod %s responds with %s", p.name, response.Status)
+	return nil, fmt.Errorf("pod %s responds with %s; if that lasts, restart its container, "+
+		"or give up the image with oc delete image",
+		p.name, response.Status)
 }
 
 func (p OldPod) send(r *http.Request) (*http.Response, error) {

@@ -21,19 +21,26 @@ func (f Facts) problems() []problem.Problem {
 	case f.old == nil:
 		return problem.MigrationLeftovers.If(f.cleanUp())
 	case f.selects(f.own):
-		return problem.MigrationUnfinished.If(f.finishOrReturn())
+		return append(unknown(f.unchecked), problem.MigrationUnfinished.New(f.finishOrReturn()))
 	case !f.Pinned():
 		return problem.MigrationAtRisk.If(run("The Service has no pin, so Skerry is not in standby. Run:", f.pinCommand()))
 	}
 	return append(problem.MigrationAtRisk.If(f.risks()), f.nextStep())
 }
 
-func unknown(err error) []problem.Problem {
+func unknown(err error) []problem.Problem { return problem.MigrationAtRisk.If(describeUnknown(err)) }
+
+// describeUnknown returns "" for nil.
+func describeUnknown(err error) string {
+	if err == nil {
+		return ""
+	}
+
 	text := "Skerry cannot check the migration: " + err.Error()
 	if apierrors.IsForbidden(err) {
 		text += "; apply the manifests of this version"
 	}
-	return problem.MigrationAtRisk.If(text)
+	return text
 }
 
 // ServiceFault returns why the Service has the wrong pods, with the remedy. It returns "" if no fault is known.
@@ -65,6 +72,9 @@ func (f Facts) ServiceFault() string {
 // risks returns the preparations that were left out, or "".
 func (f Facts) risks() string {
 	var all []string
+	if f.unchecked != nil {
+		all = append(all, describeUnknown(f.unchecked))
+	}
 	if !f.old.paused {
 		all = append(all, run("A rollout of the integrated registry would leave the Service without pods. Run:",
 			oc+"rollout pause "+deployment))

@@ -87,10 +87,10 @@ func (w *Watch) readDetails(ctx context.Context, f *Facts) {
 		f.unread = errors.Join(f.unread, w.readPods(ctx, f), w.readRoute(ctx, f))
 	}
 	if f.old != nil {
-		f.unread = errors.Join(f.unread, w.readEndpoints(ctx, f))
+		f.unchecked = w.readEndpoints(ctx, f)
 	}
 	if f.Standby() {
-		f.unread = errors.Join(f.unread, w.readGuard(ctx, f))
+		f.unchecked = errors.Join(f.unchecked, w.readGuard(ctx, f))
 	}
 }
 

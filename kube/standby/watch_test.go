@@ -31,6 +31,7 @@ type state struct {
 	selector           string
 	old, fence         bool
 	namedPort, unready bool
+	oldRoles           bool
 	failure            int // the status of all responses, unless it is 0
 }
 
@@ -45,6 +46,8 @@ func (s state) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		port := map[bool]string{false: "5000", true: `"registry"`}[s.namedPort]
 		body = fmt.Sprintf(list, `{"metadata": {"labels": `+switched+`},
 			"spec": {"selector": `+s.selector+`, "ports": [{"targetPort": `+port+`}]}}`)
+	case name == "endpointslices" && s.oldRoles:
+		w.WriteHeader(http.StatusForbidden)
 	case name == "endpointslices":
 		body = fmt.Sprintf(list, fmt.Sprintf(`{"ports": null, "endpoints": [{"conditions": {"ready": true}}]},
 			{"ports": [{"port": 5000}], "endpoints": [{"conditions": {"ready": %v}}]}`, !s.unready))
@@ -167,6 +170,19 @@ func TestAnUpgradeWithOlderManifestsStartsNoStandby(t *testing.T) {
 	cluster.Store(&state{failure: http.StatusForbidden})
 	if err := w.Check(t.Context()); err != nil || len(w.Problems()) > 0 {
 		t.Errorf("got %v and %v", err, w.Problems())
+	}
+}
+
+func TestOlderManifestsDoNotHideTheFence(t *testing.T) {
+	w, cluster := watch(t)
+	cluster.Store(&state{selector: pinned, old: true, fence: true, oldRoles: true})
+	if _, err := w.Read(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	got := w.Problems()
+	if len(got) != 2 || !strings.Contains(got[0].Text, "apply the manifests") || got[1].Reason != problem.PushesPaused {
+		t.Errorf("got %+v", got)
 	}
 }
 

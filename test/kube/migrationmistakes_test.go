@@ -68,7 +68,7 @@ func TestAMigrationEndsWithOldDamageAndKeptConnections(t *testing.T) {
 	m.run(m.advice("PushesPaused", "sync "))
 	m.removeBlob(m.dir+"/old", uncopied)
 	m.refuses("skerry bundle load --streams old", "Failed")
-	m.refuses(m.manual("8."), "the integrated registry serves it")
+	m.refuses(m.manual("8."), "the integrated registry has it")
 	m.refuses(m.load("PushesPaused"), lost.Digest.String())
 	m.run("skerry kube check >report && grep 'shop/base:dead' report && grep 'but 2 cannot be pulled' report")
 	m.refuses("skerry rm shop/app@"+uncopied.Digest.String(), "delete that tag with oc")
@@ -89,6 +89,7 @@ func TestAMigrationEndsWithOldDamageAndKeptConnections(t *testing.T) {
 	m.kustomize()
 	m.run(m.manual("9."))
 	m.isFinished()
+	m.run(m.manual("9."))
 	m.challengeNames("/v2/_token")
 	m.refuses("skerry kube check", "2 problems")
 }

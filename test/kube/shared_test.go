@@ -93,6 +93,10 @@ func (c *sharedCluster) omittedStepsAreReported() {
 		c.first.reports("OperatorConflict", text)
 		c.becomes(clusterOperator, degradedMessage, text)
 	}
+	c.first.reports("ServiceMisdirected", "no ready pod")
+	c.Apply(`{"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "metadata": {"name": "image-registry",
+		"namespace": "openshift-image-registry", "labels": {"kubernetes.io/service-name": "image-registry"}},
+		"addressType": "IPv4", "ports": [{"port": 5000}], "endpoints": [{"addresses": ["192.0.2.1"]}]}`)
 	c.first.reports("MigrationUnfinished", "deployment/image-registry") // the Service selects only Skerry
 	c.Kubectl("delete", "deployment/image-registry", inRegistry)
 	c.Kubectl("apply", "--filename", overlay+"/guard.yaml")

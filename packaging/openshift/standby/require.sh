@@ -74,6 +74,10 @@ for condition; do
     read_selector
     [ "$selected" != skerry ] || refuse "Skerry has the Service, and may have newer images. Return first."
     ;;
+  old-deleted) # for a repeated step 9, so it is silent
+    deployment=$(get deployment/image-registry --ignore-not-found -o name)
+    [ -z "$deployment" ] || exit 1
+    ;;
   standby)
     read_component
     [ $component = yes ] || refuse "Add packaging/openshift/standby to the components of kustomization.yaml."
