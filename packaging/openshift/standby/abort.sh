@@ -1,4 +1,3 @@
-#!/bin/sh
 # abort.sh removes a Skerry in standby, and gives the integrated registry back to OpenShift's operator.
 # Run it in the directory of your kustomization. It keeps Skerry's volumes, and you can run it again.
 set -eu

@@ -1,4 +1,3 @@
-#!/bin/sh
 # require.sh CONDITION... fails unless all conditions hold, and then says what to do. It changes nothing.
 # The steps of skerry manual openshift-migration call it, in the directory of your kustomization.
 set -eu
