@@ -319,9 +319,7 @@ func (h *frontHandler) respond(w http.ResponseWriter, r *http.Request, t target,
 // serve calls the method for a route.
 func (h *frontHandler) serve(w http.ResponseWriter, r *http.Request, t target) error {
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if !read {
-		r = r.WithContext(meta.OutlastElections(r.Context()))
-	}
+	r = outlastingElections(r)
 	if t.kind == kindUpload {
 		if answered, err := h.forwardUpload(w, r, &t); answered || err != nil {
 			return err
@@ -358,6 +356,14 @@ func (h *frontHandler) serve(w http.ResponseWriter, r *http.Request, t target) e
 		return h.getBase(w, r)
 	}
 	return h.serveRest(w, r, t)
+}
+
+// outlastingElections lets a write wait for a new leader. A read keeps its short wait.
+func outlastingElections(r *http.Request) *http.Request {
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		return r
+	}
+	return r.WithContext(meta.OutlastElections(r.Context()))
 }
 
 // isContent reports whether the target is a manifest or a blob.

@@ -50,8 +50,8 @@ func TestTheManualsAutomationGivesThreeNodesOneAddress(t *testing.T) {
 
 	cutOff := p.awaitHolder(p.nodes)
 	for _, n := range p.without(cutOff) {
-		n.closePort(cutOff.host, "5000")
-		cutOff.closePort(n.host, "5000")
+		n.closePort(cutOff.host)
+		cutOff.closePort(n.host)
 	}
 	p.awaitHolder(p.without(cutOff))
 	p.eventually("a push while a node is cut off", push)
@@ -105,7 +105,7 @@ func (p playbook) checkWithClosedPort() {
 	cutOff := p.without(p.leader(p.nodes[0]))[0]
 	cutOff.Kill()
 	for _, n := range p.without(cutOff) {
-		cutOff.closePort(n.host, "5000")
+		cutOff.closePort(n.host)
 	}
 	if err := cutOff.Launch(); err != nil {
 		p.t.Fatal(err)

@@ -105,11 +105,11 @@ func (h *host) rule(do string, from *host) {
 	h.net.ip("netns", "exec", h.name(), "iptables", "-w", do, "INPUT", "-s", from.ip(), "-j", "DROP")
 }
 
-// closePort drops the connections of from to a port of h, until heal is called. h can still connect to from.
-func (h *host) closePort(from *host, port string) {
+// closePort drops the connections of from to port 5000 of h, until heal is called. h can still connect to from.
+func (h *host) closePort(from *host) {
 	h.net.t.Helper()
 	h.net.ip("netns", "exec", h.name(), "iptables", "-w", "-A", "INPUT", "-s", from.ip(),
-		"-p", "tcp", "--dport", port, "-j", "DROP")
+		"-p", "tcp", "--dport", "5000", "-j", "DROP")
 }
 
 // heal lets all packets reach h again.

@@ -90,7 +90,7 @@ func TestALeaderThatNobodyCanConnectToStepsDown(t *testing.T) {
 	old := c.leader(c.nodes[0])
 	rest := c.without(old)
 	for _, n := range rest {
-		old.closePort(n.host, "5000")
+		old.closePort(n.host)
 	}
 	c.statusHas(rest[0], "2 of 3 nodes reachable")
 	c.statusHas(old, "This node is cut off from the leader")

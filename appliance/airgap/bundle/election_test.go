@@ -42,10 +42,11 @@ func (e electingRegistry) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
+func openX(int64) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("x")), nil }
+
 func TestAPushIsRepeatedOnlyAfterAnElection(t *testing.T) {
 	const electing = "it has no quorum or is electing a leader"
 	blob := ocispec.Descriptor{Digest: digest.FromString("x"), Size: 1}
-	open := func(int64) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("x")), nil }
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
 			advice, text  string
@@ -58,7 +59,7 @@ func TestAPushIsRepeatedOnlyAfterAnElection(t *testing.T) {
 			{"", "the disk has failed", time.Second, 0},
 		} {
 			for name, push := range map[string]func(bundle.Target) error{
-				"blob":     func(to bundle.Target) error { return to.PushBlob(t.Context(), "app", blob, open) },
+				"blob":     func(to bundle.Target) error { return to.PushBlob(t.Context(), "app", blob, openX) },
 				"manifest": func(to bundle.Target) error { return to.PushManifest(t.Context(), "app", "v1", []byte("{}")) },
 			} {
 				begun := time.Now()
