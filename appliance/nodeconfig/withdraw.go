@@ -68,7 +68,7 @@ func (m Machine) Disconnect(host string, r Runtime) ([]Change, error) {
 	return append(changes, more...), errors.Join(err, failed)
 }
 
-// removeMirrorOf removes a hosts.toml that has only host as its mirror, and that nobody has edited.
+// removeMirrorOf removes an unedited hosts.toml whose only mirror is host.
 func removeMirrorOf(host, file string) ([]Change, error) {
 	text, err := read(file)
 	match := regexp.MustCompile(`"https://(` + regexp.QuoteMeta(host) + `(?::\d+)?)"`).FindSubmatch(text)
