@@ -163,10 +163,10 @@ func (n *node) replicator(cfg replicate.Config) *replicate.Replicator {
 // start runs the replicator until stop.
 func (n *node) start(cfg replicate.Config) {
 	n.c.t.Helper()
-	n.Replicator = n.replicator(cfg)
+	r := n.replicator(cfg)
+	n.set(func() { n.Replicator = r })
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	r := n.Replicator
 	go func() { ended <- r.Run(ctx) }()
 	n.stop = sync.OnceFunc(func() {
 		cancel()
@@ -179,6 +179,13 @@ func (n *node) start(cfg replicate.Config) {
 			n.c.t.Error("the replicator does not end")
 		}
 	})
+}
+
+// running returns the replicator for the request of a peer, which can overlap a restart.
+func (n *node) running() *replicate.Replicator {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.Replicator
 }
 
 // close ends a node and looks whether its records tell the truth (I2).
@@ -318,7 +325,7 @@ func (n *node) Blob(
 		return nil, 0, errDown
 	}
 	n.c.count(d, 1)
-	f, err := other.Serve(ctx, d)
+	f, err := other.running().Serve(ctx, d)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -344,7 +351,7 @@ func (n *node) RequestFetch(_ context.Context, at meta.Node, ds []digest.Digest)
 	if down {
 		return errDown
 	}
-	return other.Hint(ds)
+	return other.running().Hint(ds)
 }
 
 // SendBlobs gives blobs to node, unless it only fetches.
@@ -361,7 +368,7 @@ func (n *node) SendBlobs(
 	for d := range blobs {
 		n.c.count(d, 1)
 	}
-	return other.Accept(ctx, blobs), nil
+	return other.running().Accept(ctx, blobs), nil
 }
 
 // reach returns a node for a request that older versions do not have.
@@ -386,7 +393,7 @@ func (p peers) Progress(_ context.Context, at meta.Node, ds []digest.Digest) (re
 	if err != nil {
 		return replicate.Progress{}, err
 	}
-	return other.Progress(ds), nil
+	return other.running().Progress(ds), nil
 }
 
 func (p peers) OpenRelay(_ context.Context, at meta.Node, id string, alg digest.Algorithm) (string, int64, error) {
@@ -394,7 +401,7 @@ func (p peers) OpenRelay(_ context.Context, at meta.Node, id string, alg digest.
 	if err != nil {
 		return "", 0, err
 	}
-	return other.OpenRelay(id, alg)
+	return other.running().OpenRelay(id, alg)
 }
 
 func (p peers) Relay(ctx context.Context, at meta.Node, id string, offset int64, body io.Reader) error {
@@ -407,7 +414,7 @@ func (p peers) Relay(ctx context.Context, at meta.Node, id string, offset int64,
 			body = other.relayed(ctx, body)
 		}
 	})
-	return other.AcceptRelay(ctx, id, offset, body)
+	return other.running().AcceptRelay(ctx, id, offset, body)
 }
 
 func (p peers) EndRelay(ctx context.Context, at meta.Node, id string, d digest.Digest) error {
@@ -415,7 +422,7 @@ func (p peers) EndRelay(ctx context.Context, at meta.Node, id string, d digest.D
 	if err != nil {
 		return err
 	}
-	return other.EndRelay(ctx, id, d)
+	return other.running().EndRelay(ctx, id, d)
 }
 
 // count counts requests for a blob.
