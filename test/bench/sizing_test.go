@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-var update = flag.Bool("update", false, "rewrite the tables of appliance/doc/sizing.md")
+var update = flag.Bool("update", false, "rewrite the generated tables of README.md and appliance/doc/sizing.md")
 
 // The assumptions of the sizing page, and constants of the program.
 const (
@@ -147,7 +147,7 @@ func TestTheSizingPageIsComputed(t *testing.T) {
 	for _, r := range p.rows(measured(t)) {
 		want += fmt.Sprintf("| %s | %s | %s |\n", r.what, r.how, r.comes)
 	}
-	checkTable(t, "sizing", want)
+	checkTable(t, "README.md", "sizing", want)
 }
 
 func TestTheSizingPageQuotesThePublishedFigures(t *testing.T) {
@@ -168,7 +168,7 @@ func TestTheSizingPageQuotesThePublishedFigures(t *testing.T) {
 	} {
 		want += fmt.Sprintf("| %s | %s |\n", f.what, published(t, f.pattern))
 	}
-	checkTable(t, "figures", want)
+	checkTable(t, "../../appliance/doc/sizing.md", "figures", want)
 }
 
 func TestTheProjectsReadmeQuotesTheSizingPage(t *testing.T) {
@@ -191,10 +191,9 @@ func TestTheProjectsReadmeQuotesTheSizingPage(t *testing.T) {
 	}
 }
 
-// checkTable compares a generated table of the sizing page with want. With -update, it writes the table instead.
-func checkTable(t *testing.T, name, want string) {
+// checkTable compares a generated table of a page with want. With -update, it writes the table instead.
+func checkTable(t *testing.T, file, name, want string) {
 	t.Helper()
-	const file = "../../appliance/doc/sizing.md"
 	begin := "<!-- " + name + ": made by go test ./test/bench -run Sizing -update -->\n"
 	end := "<!-- end of " + name + " -->"
 	b, err := os.ReadFile(file)
