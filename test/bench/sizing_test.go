@@ -140,8 +140,8 @@ func bytesOf(b float64) string {
 	return fmt.Sprintf("%.0f B", b)
 }
 
-// TestTheSizingPageIsComputed compares the table of the manual with the arithmetic.
-func TestTheSizingPageIsComputed(t *testing.T) {
+// TestTheSizingTableIsComputed compares the table in README.md with the arithmetic.
+func TestTheSizingTableIsComputed(t *testing.T) {
 	p := plan{nodes: 100, manifests: 10_000_000, bytes: 50e12, pushes: 100}
 	want := "| What | How | Comes to |\n|---|---|---|\n"
 	for _, r := range p.rows(measured(t)) {
