@@ -158,6 +158,9 @@ func (r *syncRun) planToken(s *planStep, spec resource.TokenSpec) (err error) {
 	case next.Secret == "":
 		return errHidden(fieldSecret)
 	}
+	if creator, known := r.state.creators[next.Secret]; known {
+		next.Actor = creator // the creator still knows the secret, also under a new name or expiry (I16)
+	}
 	if err := r.claimSecret(s, next.Secret); err != nil {
 		return err
 	}

@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 func directoryRequest(docs ...api.Document) api.SyncRequest {
@@ -124,6 +126,30 @@ func TestATokenWorksWhileItsExpiryChanges(t *testing.T) {
 	g.applies(directoryRequest(testDocument(ci, `"secretHash":%q,"expires":"2001-01-01"`, hash)), nil)
 	if _, who := g.login(ci); who != nil {
 		t.Error("the expired token is accepted")
+	}
+}
+
+func TestATokenKeepsItsCreatorWhileItsSecretStays(t *testing.T) {
+	g := newTestRegistry(t)
+	g.must(g.Meta.Founded(t.Context()))
+	first, second := newHash(resource.TokenKind), newHash(resource.TokenKind)
+
+	for _, step := range []struct{ by, name, hash, expires, creator string }{
+		{"leaver", "ci", first, "2100-01-01", "leaver"},
+		{"extender", "ci", first, "2200-01-01", "leaver"},
+		{"renamer", "build", first, "2200-01-01", "leaver"},
+		{"renewer", "build", second, "2200-01-01", "renewer"},
+	} {
+		token := testDocument(itemKey{resource.TokenKind, step.name}, `"secretHash":%q,"expires":%q`, step.hash, step.expires)
+		r := &syncRun{Syncer: g.Syncer, SyncRequest: directoryRequest(token), actor: auth.UserActor(step.by)}
+		r.done = func(api.Applied) {}
+		g.must(r.sync(t.Context()))
+
+		stored, err := g.Meta.AccessOf([]meta.Grantee{{Kind: meta.SubjectToken, Name: step.name}})
+		g.must(err)
+		if len(stored.Tokens) != 1 || stored.Tokens[0].Actor != auth.UserActor(step.creator) {
+			t.Errorf("after the %s: got %+v, want a token of the %s", step.by, stored.Tokens, step.creator)
+		}
 	}
 }
 

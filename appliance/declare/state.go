@@ -15,6 +15,7 @@ import (
 type storedState struct {
 	accounts map[string]meta.Account
 	tokens   map[string]meta.Token
+	creators map[string]string // of the tokens, by their hashes; also of those that this sync has deleted
 	bindings map[string]meta.Binding
 	teams    map[string]api.Team
 	rules    map[string]api.OwnedTagRule
@@ -39,6 +40,7 @@ func newStoredState() *storedState {
 		accounts: map[string]meta.Account{}, tokens: map[string]meta.Token{}, bindings: map[string]meta.Binding{},
 		teams: map[string]api.Team{}, rules: map[string]api.OwnedTagRule{}, roles: map[resource.Subject][]meta.Binding{},
 		members: map[itemKey]setMember{}, revoked: map[string]string{}, revocations: map[itemKey][]string{},
+		creators: map[string]string{},
 	}
 }
 
@@ -77,6 +79,7 @@ func (st *storedState) add(all meta.Access) {
 	}
 	for _, t := range all.Tokens {
 		st.tokens[t.Name] = t
+		st.creators[auth.TokenHash(t)] = t.Actor
 	}
 	for _, b := range all.Bindings {
 		if b.Disables() {
