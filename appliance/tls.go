@@ -40,7 +40,8 @@ func (a *Appliance) localNames() func() []string {
 	peers := &config.PeerNames{Config: a.cfg, Lookup: net.DefaultResolver.LookupHost}
 	return func() []string {
 		machine := tls.LocalNames()
-		return tls.LocalNames(append(a.cfg.Addresses(machine), peers.Own(machine)...)...)
+		addresses := append(a.cfg.Addresses(machine), peers.Own(machine)...)
+		return append(tls.LocalNames(addresses...), tls.FullHostNames()...)
 	}
 }
 
