@@ -25,10 +25,10 @@ func TrustCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "trust",
 		Usage:     "make the clients on this machine trust a registry's CA",
-		ArgsUsage: "[podman|docker|containerd|system]...",
+		ArgsUsage: "[HOST:PORT] [podman|docker|containerd|system]...",
 		Description: "Installs the CA certificate for the named clients. Without arguments, it finds podman, docker\n" +
-			"and containerd on this machine. With system, all programs trust the CA for all hosts. With\n" +
-			"--server, compare the fingerprint with the one that skerry serve prints on the server.",
+			"and containerd on this machine. With system, all programs trust the CA for all hosts. HOST:PORT\n" +
+			"is short for --server. Compare the fingerprint with the one that skerry serve prints on the server.",
 		Flags: []cli.Flag{
 			cmdutil.DataFlag(),
 			&cli.StringFlag{
@@ -54,6 +54,10 @@ func TrustCommand() *cli.Command {
 }
 
 func trust(c *cli.Context) error {
+	clients, err := takeServerArgument(c)
+	if err != nil {
+		return err
+	}
 	if err := cmdutil.CleanServer(c); err != nil {
 		return err
 	}
@@ -68,7 +72,7 @@ func trust(c *cli.Context) error {
 		}
 		return err
 	}
-	places, err := findTrustStores(c.Args().Slice(), c.String("root"))
+	places, err := findTrustStores(clients, c.String("root"))
 	if err != nil {
 		return err
 	}
@@ -80,6 +84,26 @@ func trust(c *cli.Context) error {
 		return err
 	}
 	return places.add(c.Context, c.App.Writer, hosts, ca)
+}
+
+// takeServerArgument sets --server to the argument that is an address, and returns the other arguments. A word without
+// a dot or a colon is no address, because it may be a mistyped client.
+func takeServerArgument(c *cli.Context) (clients []string, err error) {
+	for _, arg := range c.Args().Slice() {
+		if !strings.ContainsAny(arg, ".:") {
+			clients = append(clients, arg)
+			continue
+		}
+
+		other := c.String("server")
+		if other != os.Getenv("SKERRY_SERVER") && cmdutil.BaseURL(other) != cmdutil.BaseURL(arg) {
+			return nil, cmdutil.Usagef("both %s and %s are given as the server: give only one", other, arg)
+		}
+		if err := c.Set("server", arg); err != nil {
+			return nil, err
+		}
+	}
+	return clients, nil
 }
 
 func trustHosts(c *cli.Context) ([]string, error) {

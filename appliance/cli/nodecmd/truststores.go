@@ -49,7 +49,8 @@ func findTrustStores(clients []string, root string) (trustStores, error) {
 	}
 	for _, name := range clients {
 		if !slices.Contains([]string{podman, docker, containerd, system}, name) {
-			return p, cmdutil.Usagef("client %q: expected podman, docker, containerd or system", name)
+			return p, cmdutil.Usagef("client %q: expected podman, docker, containerd or system; "+
+				"for a registry, give HOST:PORT", name)
 		}
 	}
 	for _, name := range []string{podman, docker, containerd} {

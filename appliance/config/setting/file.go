@@ -148,7 +148,7 @@ func wordsOf(s Setting, n *yaml.Node) ([]string, error) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
-	if s.Value.Shape() != Many {
+	if s.Value.Shape() != Many || isOneItem(n) {
 		word, err := word(n)
 		return []string{word}, err
 	}
@@ -163,6 +163,11 @@ func wordsOf(s Setting, n *yaml.Node) ([]string, error) {
 		}
 	}
 	return words, nil
+}
+
+// isOneItem reports whether a value can stand for a list of one. With a comma, the user may mean several items.
+func isOneItem(n *yaml.Node) bool {
+	return n.Kind == yaml.ScalarNode && n.Tag != "!!null" && n.Value != "" && !strings.Contains(n.Value, ",")
 }
 
 func word(n *yaml.Node) (string, error) {
