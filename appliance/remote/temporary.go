@@ -74,6 +74,15 @@ func Unreachable(err error) bool {
 	return silent || e.intercepted || e.Unasked()
 }
 
+// Failing reports whether err is a [Temporary] failure of a host that has responded, now or earlier.
+func Failing(err error) bool {
+	if !Temporary(err) {
+		return false
+	}
+	e := failureOf(err)
+	return e.Status != 0 || e.traffic.responded.ever()
+}
+
 // Overloaded reports whether a registry has rejected a request because of too many other requests.
 func Overloaded(err error) bool {
 	e, is := errors.AsType[*Error](err)

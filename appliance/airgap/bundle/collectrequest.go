@@ -2,7 +2,7 @@ package bundle
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/opencontainers/go-digest"
@@ -39,15 +39,22 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 	if err := v.read(ctx, named); err != nil {
 		return nil, err
 	}
-	if len(v.all) == 0 {
-		return nil, errors.New("no image is named: the file is empty")
-	}
 	if s.Operators, err = named.withhold(ctx, v.listed); err != nil {
 		return nil, err
 	}
 	if err := v.read(ctx, named); err != nil {
 		return nil, err
 	}
+
+	dismissed, err := v.readGuesses(ctx, named.Guesses)
+	if err != nil {
+		return nil, err
+	}
+	s.Notes = slices.Concat(named.Notes, dismissed)
+	if len(v.all) == 0 {
+		return nil, fmt.Errorf("read the file: %w", NoImagesError(slices.Concat(s.Notes, named.Lacking)))
+	}
+
 	for image, record := range named.Records {
 		if f := v.listed[image]; f != nil && f.root.Digest != "" {
 			f.addRecord(record, v.made.content)

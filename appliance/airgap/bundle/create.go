@@ -51,6 +51,8 @@ type Creator struct {
 	// Planned, if not nil, is called before the first layer is fetched, also when a bundle is resumed. It gets the Summary
 	// that Named has returned, and the size of the archive in bytes.
 	Planned func(summary json.RawMessage, size int64)
+	// Noted, if not nil, is called like Planned. It gets the Notes that Named has returned, and those about guesses.
+	Noted func(notes []string)
 	// Progress, if not nil, is called with the number of bytes of the archive that have been written.
 	Progress func(done, total int64)
 }
@@ -61,6 +63,8 @@ type state struct {
 	Index   Index   `json:"index"` // Parts has only the complete parts
 	// Lacking has a message for each requested image that is left out.
 	Lacking []string `json:"lacking,omitempty"`
+	// Notes is for [Creator.Noted].
+	Notes []string `json:"notes,omitempty"`
 	// Lost maps the blobs that their registries do not deliver to the reasons. Index.Blobs does not include these blobs.
 	Lost map[digest.Digest]string `json:"lost,omitempty"`
 	// Unavailable lists the blobs of Lost that their registries may deliver later.
@@ -113,6 +117,9 @@ func (c Creator) Create(ctx context.Context, dir string, q Request) (Index, erro
 	}
 	if c.Planned != nil {
 		c.Planned(s.Summary, w.total())
+	}
+	if c.Noted != nil {
+		c.Noted(s.Notes)
 	}
 	if w.checkFreeSpace() != nil {
 		c.From.Spool.clear()

@@ -181,12 +181,13 @@ func (r Registries) firstPlace(
 	return remote.Repository{}, cmp.Or(ctx.Err(), failed)
 }
 
-// bothFailures joins the errors of two places. The result is [remote.Missing] only if both are (I15). first may be nil.
+// bothFailures joins the errors of two places. The result is [remote.Missing] only if both are, and
+// [remote.Failing] if one is (I15). first may be nil.
 func bothFailures(first, second error) error {
 	switch {
 	case first == nil:
 		return second
-	case remote.Missing(first):
+	case remote.Missing(first), remote.Failing(second) && !remote.Failing(first):
 		return fmt.Errorf("%s; %w", first.Error(), second)
 	}
 	return fmt.Errorf("%w; %s", first, second.Error())

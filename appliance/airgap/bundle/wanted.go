@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"encoding/json"
+	"errors"
 	"strings"
 
 	"skerry.dev/skerry/appliance/oci/naming"
@@ -20,6 +21,10 @@ type Wanted struct {
 	Blocked func(image string) bool
 	// Lacking has a message for each thing that the file asks for, but that no image provides.
 	Lacking []string
+	// Guesses are taken if their registries have them. They must not be in Images.
+	Guesses []Guess
+	// Notes has messages about the parts of the file that a bundle will not cover.
+	Notes []string
 	// Made has the images and artifacts that no registry has. They must not be in Images.
 	Made []Made
 	// Policies has the signature policies that machines apply to an image. If a policy rejects the image, the bundle
@@ -35,6 +40,11 @@ type Wanted struct {
 	Files map[string][]byte
 	// Summary is for [Creator.Planned].
 	Summary json.RawMessage
+}
+
+// NoImagesError returns the error for a file without images. leftOut has the messages about its other content.
+func NoImagesError(leftOut []string) error {
+	return errors.New(strings.Join(append([]string{"it names no images"}, leftOut...), "\n  left out: "))
 }
 
 // Add adds an image for the given platforms, or for all platforms if the list is empty.

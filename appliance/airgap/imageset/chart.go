@@ -92,7 +92,8 @@ func (c chartSpec) addImages(ctx context.Context, s *Set, q chart.Request) (none
 			return none, fmt.Errorf("output of %s: %w", name, err)
 		}
 	}
-	for _, note := range slices.Concat(m.allNotes(), m.unusedPaths(), unrendered(r.Annotations, m.images)) {
+	shown := withGuesses(m.images, m.guesses)
+	for _, note := range slices.Concat(m.allNotes(), m.unusedPaths(), unrendered(r.Annotations, shown)) {
 		s.note("chart %s: %s", c.Name, note)
 	}
 	s.rendered = append(s.rendered, r.Name)
@@ -102,6 +103,9 @@ func (c chartSpec) addImages(ctx context.Context, s *Set, q chart.Request) (none
 	}
 	if len(m.images) == 0 {
 		s.note("chart %s: helm template shows no image with these values", c.Name)
+	}
+	if err := s.addChartGuesses(c, m.guesses); err != nil {
+		return none, err
 	}
 	return r.Package, s.add(c.Platforms, m.images...)
 }

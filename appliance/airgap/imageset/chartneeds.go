@@ -176,6 +176,10 @@ func (f *File) NeedListedCharts(ctx context.Context, n *Needs, found map[string]
 			}
 		}
 	}
+	if err := f.needGuesses(s); err != nil {
+		n.Problems = append(n.Problems, fmt.Sprintf("further images of the listed charts: %v", err))
+	}
+
 	n.Notes = append(n.Notes, s.Notes...)
 	n.Problems = append(n.Problems, s.leftCharts()...)
 	for _, image := range distinct(s.Images) {

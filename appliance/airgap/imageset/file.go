@@ -22,14 +22,16 @@ const ImagesMax = 50_000
 
 // A File is a parsed list of images, a parsed ImageSetConfiguration, or a chart.
 type File struct {
-	Platforms []bundle.Platform // the platforms to take from indexes; empty means all
-	PartSize  int64             // the size of a bundle's parts, in bytes; 0 if the file does not set it
-	Updates   Updates           // the caller sets it; used for channels of OpenShift and chart repositories
-	Catalogs  Extender          // the caller sets it; if nil, catalogs of operators are not filtered
-	Charts    ChartStore        // the caller of Needs sets it
-	Warnings  []string          // about limits that are written without a value
+	Platforms   []bundle.Platform // the platforms to take from indexes; empty means all
+	PartSize    int64             // the size of a bundle's parts, in bytes; 0 if the file does not set it
+	Updates     Updates           // the caller sets it; used for channels of OpenShift and chart repositories
+	Catalogs    Extender          // the caller sets it; if nil, catalogs of operators are not filtered
+	Charts      ChartStore        // the caller of Needs sets it
+	FindMissing FindMissing       // the caller of Needs sets it
+	Warnings    []string          // about limits that are written without a value
 
 	images    []string
+	guesses   []bundle.Guess
 	hub       bool // see [bundle.Wanted.Hub]
 	compose   bool
 	notes     []string
@@ -45,7 +47,6 @@ type File struct {
 // A Set holds the images that a file resolves to.
 type Set struct {
 	bundle.Wanted
-	Notes []string // messages about the parts of the file that a bundle will not cover
 
 	indexes  map[string]*chartIndex // by the URL of the repository
 	rendered []string               // the names of charts
@@ -201,6 +202,7 @@ func (f *File) list(text []byte) error {
 // release images and the catalogs that the file names.
 func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
 	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images), Hub: f.hub, Blocked: f.blocked.covers}}
+	s.Guesses = slices.Clone(f.guesses)
 	s.Notes = slices.Clone(f.notes)
 	s.Lacking = slices.Clone(f.lacking)
 	if f.chart != nil {
@@ -220,9 +222,12 @@ func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
 	}
 	s.Lacking = append(s.Lacking, failed...)
 	s.Notes = slices.Concat(s.Notes, s.leftCharts())
-	for _, entry := range f.blocked.unused(s.Images) {
+
+	for _, entry := range f.blocked.unused(withGuesses(s.Images, s.Guesses)) {
 		s.note("nothing for %s under blocked, which matches no image of the list", entry)
 	}
+
+	s.Guesses = f.openGuesses(s)
 	named, seen := len(s.Images), map[string]bool{}
 	s.Images = slices.DeleteFunc(s.Images, func(image string) bool {
 		twice := seen[image]
@@ -233,13 +238,13 @@ func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
 		return nil, errTooMany
 	}
 	// A signature has no name, and does not come without its release.
-	empty := len(s.Images) == 0 && !slices.ContainsFunc(s.Made, func(m bundle.Made) bool { return m.Image != "" })
+	made := slices.ContainsFunc(s.Made, func(m bundle.Made) bool { return m.Image != "" })
+	empty := len(s.Images)+len(s.Guesses) == 0 && !made
 	if empty && named > 0 {
 		return nil, fmt.Errorf("it blocks all %d images that it names", named)
 	}
 	if empty {
-		return nil, errors.New(strings.Join(slices.Concat([]string{"it names no images"}, s.Notes, s.Lacking),
-			"\n  left out: "))
+		return nil, bundle.NoImagesError(slices.Concat(s.Notes, s.Lacking))
 	}
 	return s, nil
 }

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/util/jsonpath" //nolint:depguard // the syntax of imagePaths; it opens no connection
 	"sigs.k8s.io/yaml"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/oci/olm"
@@ -26,7 +27,8 @@ const manifestEntriesMax = 10 * plain.EntriesMax
 
 // imageCollector collects the images that objects of Kubernetes name. The zero value is ready.
 type imageCollector struct {
-	images  []string // with their registries
+	images  []string       // with their registries
+	guesses []bundle.Guess // they may repeat images
 	notes   []string
 	lacking []string // see lack
 
@@ -107,7 +109,7 @@ func (ic *imageCollector) read(text []byte) error {
 
 // file returns the File with all that was read.
 func (ic *imageCollector) file() *File {
-	return &File{images: ic.images, notes: ic.allNotes(), lacking: ic.lacking, charts: ic.allCharts()}
+	return &File{images: ic.images, guesses: ic.guesses, notes: ic.allNotes(), lacking: ic.lacking, charts: ic.allCharts()}
 }
 
 // documents calls each with the documents in text that have content.
@@ -240,6 +242,7 @@ func (ic *imageCollector) walk(key string, value any) (err error) {
 			ic.addFromConfigFile(v)
 		}
 		ic.addMentions(key, v)
+		ic.addGuesses(v)
 	case []any:
 		for i, item := range v {
 			if key == "args" || key == "command" {
@@ -249,6 +252,7 @@ func (ic *imageCollector) walk(key string, value any) (err error) {
 		}
 	case map[string]any:
 		err = ic.addFromMapping(key, v)
+		ic.addAnnotationGuesses(v["metadata"])
 		for _, inner := range slices.Sorted(maps.Keys(v)) {
 			if inner != "metadata" {
 				err = cmp.Or(err, ic.walk(inner, v[inner]))

@@ -29,7 +29,7 @@ func TestManifestsAreAListOfImages(t *testing.T) {
 			file: pod("{containers: [{args: [--image=r.test/a:1, --gpu=vendor.test/gpu:1, --image-policy=Always], " +
 				"env: [{name: RELATED_IMAGE_B, value: 'r.test/b:1'}, {name: DB, value: 'db.test/c:1'}, " +
 				"{name: BUILDER, value: 'r.test/d:1'}]}]}"),
-			want: "r.test/a:1 r.test/b:1 r.test/d:1", note: "db.test/c:1 has the form of an image",
+			want: "r.test/a:1 r.test/b:1 r.test/d:1",
 		},
 		"custom resources": {
 			file: "apiVersion: a.test/v1\nkind: DB\nmetadata: {name: one}\nspec: {image: 'redis:8', os: {image: ubuntu}, " +
@@ -75,6 +75,34 @@ func TestManifestsAreAListOfImages(t *testing.T) {
 		notes := strings.Join(s.Notes, "\n")
 		if strings.Join(s.Images, " ") != c.want || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
 			t.Errorf("%s: %q with the notes %q; want %s", name, s.Images, notes, c.want)
+		}
+	}
+}
+
+func TestEachFullNameInAValueIsAGuess(t *testing.T) {
+	const object = "apiVersion: v1\nkind: ConfigMap\n"
+	for fields, want := range map[string]string{
+		`data: {a: "g.test/a:1", b: "g.test:5000/b:1", again: "g.test/a:1"}`: "g.test/a:1 g.test:5000/b:1",
+		`data: {set.yaml: "a: g.test/a:1 # g.test/old:1\n# b: g.test/b:1"}`:  "g.test/a:1",
+		`data: {set.json: '{"a":"g.test/a:1","b":["docker://g.test/b:1"]}'}`: "g.test/a:1 g.test/b:1",
+		`args: ["--helpers=g.test/a:1,g.test/b:1"]`:                          "g.test/a:1 g.test/b:1",
+		`template: {metadata: {annotations: {sidecar: "g.test/a:1"}}}`:       "g.test/a:1",
+
+		`data: {required: "r.test/a:1", url: "https://g.test/a:1", taint: "g.test/a:NoSchedule"}`:   "",
+		`data: {noTag: g.test/a, noHost: "team/a:1", noPath: "g.test:5000", invalid: "g.test/A:1"}`: "",
+		`metadata: {annotations: {kubectl.kubernetes.io/last-applied-configuration: "g.test/a:1"}}`: "",
+	} {
+		s, err := imagesOf(t, object+fields+"\n---\n"+pod("{containers: [{image: 'r.test/a:1'}]}"), nil)
+		if err != nil {
+			t.Fatal(fields, err)
+		}
+
+		var got []string
+		for _, g := range s.Guesses {
+			got = append(got, g.Image)
+		}
+		if strings.Join(got, " ") != want || !slices.Equal(s.Images, []string{"r.test/a:1"}) {
+			t.Errorf("%s: got the guesses %q and the images %q, want the guesses %q", fields, got, s.Images, want)
 		}
 	}
 }

@@ -55,19 +55,17 @@ func (ic *imageCollector) addMentions(key, value string) {
 }
 
 // addPossibleImage handles a full image name whose key does not speak of images, such as STRIMZI_DEFAULT_MAVEN_BUILDER.
-// It adds the image if a recent one has the same namespace. Otherwise it leaves a note.
+// The image is required if a recent one has the same namespace. Otherwise it remains a guess.
 func (ic *imageCollector) addPossibleImage(value string) {
 	const recent = 200 // keeps the search linear
-	if ic.apiVersion == "" || !hasRegistry(value) || !hasVersion(value) || taint().MatchString(value) {
+	if ic.apiVersion == "" || !isFullName(value) {
 		return
 	}
+
 	neighbours := ic.images[max(0, len(ic.images)-recent):]
-	switch {
-	case slices.Contains(neighbours, value):
-	case slices.ContainsFunc(neighbours, func(image string) bool { return path.Dir(image) == path.Dir(value) }):
+	sameNamespace := func(image string) bool { return path.Dir(image) == path.Dir(value) }
+	if !slices.Contains(neighbours, value) && slices.ContainsFunc(neighbours, sameNamespace) {
 		ic.images = append(ic.images, value)
-	default:
-		ic.note(value + " has the form of an image; if it is one, add it")
 	}
 }
 

@@ -40,6 +40,7 @@ type Locate func(api.NeededReleases) ([]string, error)
 // counts as one image, because it cannot tell its operators.
 func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, err error) {
 	s := &Set{Wanted: bundle.Wanted{Images: slices.Clone(f.images), Blocked: f.blocked.covers}}
+	s.Guesses = slices.Clone(f.guesses)
 	s.Notes = slices.Clone(f.notes)
 	by := map[string]string{}
 	if f.openshift != nil {
@@ -47,6 +48,9 @@ func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, 
 	}
 	if err == nil {
 		err = f.needCharts(ctx, s, &n)
+	}
+	if err == nil {
+		err = f.needGuesses(s)
 	}
 	if err == nil && n.Releases.KubeVirt {
 		err = f.openshift.Mirror.Platform.needsKubeVirt(ctx, s, files, locate)
@@ -74,7 +78,7 @@ func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, 
 		return n, errTooMany
 	}
 	if len(n.Missing)+len(n.Problems) == 0 && !n.AsksRegistry() {
-		return n, errors.New(strings.Join(append([]string{"it names no images"}, s.Notes...), "\n  left out: "))
+		return n, bundle.NoImagesError(s.Notes)
 	}
 	return n, nil
 }

@@ -101,9 +101,9 @@ func bundleCreate(c *cli.Context) error {
 		if err != nil {
 			return bundle.Wanted{}, fmt.Errorf("%s: %w", c.String("file"), err)
 		}
-		result.Notes = set.Notes
 		return set.Wanted, nil
 	}}
+	creator.Noted = func(notes []string) { result.Notes = notes }
 	creator.Planned = func(summary json.RawMessage, size int64) {
 		_ = json.Unmarshal(summary, &result.Releases) // only a file of oc-mirror has a summary
 		showSize(c, result.Releases, size)

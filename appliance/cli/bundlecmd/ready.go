@@ -159,6 +159,10 @@ func needsOf(c *cli.Context, client *api.Client) (file *imageset.File, needs ima
 		return from.Files(ctx, "/"+r.Places[image], platforms, dir, each)
 	}
 	file.Charts = cmdutil.BundleTarget(client)
+	file.FindMissing = func(images []api.NeededImage) ([]api.Missing, error) {
+		r, err := client.Ready(c.Context, api.ReadyRequest{Images: images})
+		return r.Missing, err
+	}
 	needs, err = file.Needs(c.Context, files, func(q api.NeededReleases) ([]string, error) {
 		r, err := client.Ready(c.Context, api.ReadyRequest{Releases: q, Locate: true})
 		return slices.Sorted(maps.Values(r.Places)), err

@@ -1,0 +1,137 @@
+package imageset
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
+)
+
+// This file handles the values that only have the form of an image. Their registries decide whether they are images.
+
+// lastApplied is the annotation in which kubectl keeps an earlier version of an object.
+const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
+
+// addGuesses adds each full image name in a value, which may be a script or a configuration file with comments.
+func (ic *imageCollector) addGuesses(value string) {
+	if ic.apiVersion == "" {
+		return
+	}
+	for line := range strings.Lines(value) {
+		line, _, _ = strings.Cut(line, "#")
+		for _, word := range listWord().FindAllString(line, -1) {
+			word = strings.TrimPrefix(word, "docker://")
+			if isFullName(word) && hasValidRepository(word) {
+				ic.guesses = append(ic.guesses, bundle.Guess{Image: word, By: ic.object})
+			}
+		}
+	}
+}
+
+// addAnnotationGuesses adds the guesses in the metadata of an object or a template, such as injected sidecars.
+func (ic *imageCollector) addAnnotationGuesses(metadata any) {
+	annotations, _ := dig(metadata, "annotations").(map[string]any)
+	for _, key := range slices.Sorted(maps.Keys(annotations)) {
+		if key != lastApplied {
+			ic.addGuesses(field(annotations, key))
+		}
+	}
+}
+
+// isFullName reports whether text has a host, a path, and a tag or a digest.
+func isFullName(text string) bool {
+	return hasRegistry(text) && hasVersion(text) && !taint().MatchString(text)
+}
+
+// hasValidRepository reports whether a registry can store an image. Another name would fail a whole request.
+func hasValidRepository(image string) bool {
+	repository, err := bundle.RepositoryOf(image)
+	if err != nil {
+		return false
+	}
+	_, err = meta.ParseRepoName(repository)
+	return err == nil
+}
+
+// withGuesses returns the names of images and guesses.
+func withGuesses(images []string, guesses []bundle.Guess) []string {
+	all := slices.Clone(images)
+	for _, g := range guesses {
+		all = append(all, g.Image)
+	}
+	return all
+}
+
+// addChartGuesses adds the guesses in the manifests of a chart.
+func (s *Set) addChartGuesses(c chartSpec, guesses []bundle.Guess) error {
+	platforms, err := platformsOf(c.Platforms)
+	if err != nil {
+		return err
+	}
+	for _, g := range guesses {
+		g.By = "chart " + c.Name + ": " + g.By
+		g.Platforms = platforms
+		s.Guesses = append(s.Guesses, g)
+	}
+	return nil
+}
+
+// openGuesses returns each guess of s once, unless its image is required or blocked.
+func (f *File) openGuesses(s *Set) (open []bundle.Guess) {
+	required := map[string]bool{}
+	for _, image := range s.Images {
+		required[image] = true
+	}
+
+	var guessed bundle.Wanted // it merges the platforms of several charts
+	for _, g := range s.Guesses {
+		if required[g.Image] || f.blocked.covers(g.Image) {
+			continue
+		}
+		if _, seen := guessed.Platforms[g.Image]; !seen {
+			open = append(open, g)
+		}
+		guessed.Add(g.Image, g.Platforms)
+	}
+
+	for i, g := range open {
+		open[i].Platforms = guessed.Platforms[g.Image]
+	}
+	return open
+}
+
+// FindMissing returns the images that the registry lacks, completely or in part.
+type FindMissing func([]api.NeededImage) ([]api.Missing, error)
+
+// needGuesses adds the guesses of s that the registry knows to s.Images. The others get a note.
+func (f *File) needGuesses(s *Set) error {
+	guesses := f.openGuesses(s)
+	if len(guesses) == 0 {
+		return nil
+	}
+
+	var images []api.NeededImage
+	for _, g := range guesses {
+		images = append(images, f.Needed(g.Image, g.Platforms))
+	}
+	missing, err := f.FindMissing(images)
+	if err != nil {
+		return err
+	}
+	absent := map[string]bool{}
+	for _, m := range missing {
+		absent[m.Name] = m.Reason == api.ReasonAbsent
+	}
+
+	for _, g := range guesses {
+		if absent[g.Image] {
+			s.Notes = append(s.Notes, g.Note(api.ReasonAbsent))
+		} else {
+			s.Add(g.Image, g.Platforms)
+		}
+	}
+	return nil
+}
