@@ -2,7 +2,9 @@ package nodeconfig
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -13,8 +15,7 @@ import (
 func (m Machine) Plan(s Site, r Runtime) (Plan, error) {
 	if r != Podman {
 		p := s.Plan(r)
-		m.keepCertificates(p.Files)
-		p.warnings = m.keepOwnDefault(p.Files)
+		p.warnings = m.keepOwnHostSettings(r, p.Files)
 		return p, nil
 	}
 
@@ -58,31 +59,53 @@ func (pp podmanPaths) earlierTables() (s PullSources) {
 	return s
 }
 
-// keepCertificates adds the administrator's certificates for a registry to its hosts.toml. containerd finds them by
-// itself only in a directory without that file, and needs them for the fallback.
-func (m Machine) keepCertificates(files []File) {
+// keepOwnHostSettings copies into each open mirror the administrator's settings that its hosts.toml hides. It returns
+// a warning for each mirror where that is impossible.
+func (m Machine) keepOwnHostSettings(r Runtime, files []File) (warnings []string) {
 	for i, f := range files {
 		if !bytes.HasPrefix(f.Content, []byte(Mark+"\n[host.")) {
 			continue
 		}
-		dir := filepath.Join("/", m.Root, path.Dir(f.Path))
-		var authorities, clients []string
-		for _, file := range glob(dir, "*.crt") {
-			if name := filepath.Base(file); name != "skerry.crt" {
-				authorities = append(authorities, fmt.Sprintf("%q", name))
-			}
+
+		var err error
+		hidden := "the certificates beside it"
+		if fields := m.certificateFields(path.Dir(f.Path)); fields != "" { // such a registry has never used the default
+			f.Content = slices.Concat([]byte(Mark+fields), f.Content[len(Mark):])
+		} else {
+			hidden = path.Join(path.Dir(f.Path), "../_default/hosts.toml")
+			f.Content, err = m.withOwnDefault(f.Content, hidden)
 		}
-		for _, file := range glob(dir, "*.cert") {
-			name := filepath.Base(file)
-			key := strings.TrimSuffix(name, ".cert") + ".key"
-			if !exists(filepath.Join(dir, key)) {
-				key = name
-			}
-			clients = append(clients, fmt.Sprintf("[%q, %q]", name, key))
+
+		if err = cmp.Or(err, m.checkHosts(r, f)); err != nil {
+			warnings = append(warnings, fmt.Sprintf("%s hides %s: %v; if pulls need these settings, correct them, "+
+				"or replace this mirror with a hosts.toml of your own", f.Path, hidden, err))
+			continue
 		}
-		head := Mark + tomlList("ca", authorities) + tomlList("client", clients)
-		files[i].Content = slices.Concat([]byte(head), f.Content[len(Mark):])
+		files[i] = f
 	}
+	return warnings
+}
+
+// certificateFields returns the lines of a hosts.toml for the administrator's certificates in dir. containerd finds
+// them by itself only in a directory without that file, and needs them for the fallback.
+func (m Machine) certificateFields(dir string) string {
+	dir = filepath.Join("/", m.Root, dir)
+	var authorities, clients []string
+	for _, file := range glob(dir, "*.crt") {
+		if name := filepath.Base(file); name != "skerry.crt" {
+			authorities = append(authorities, fmt.Sprintf("%q", name))
+		}
+	}
+
+	for _, file := range glob(dir, "*.cert") {
+		name := filepath.Base(file)
+		key := strings.TrimSuffix(name, ".cert") + ".key"
+		if _, err := os.Lstat(filepath.Join(dir, key)); err != nil { // a pod cannot follow each link
+			key = name
+		}
+		clients = append(clients, fmt.Sprintf("[%q, %q]", name, key))
+	}
+	return tomlList("ca", authorities) + tomlList("client", clients)
 }
 
 // tomlList returns the line for a list of encoded values, or "" if there are none.

@@ -48,8 +48,7 @@ func (m Machine) InstallLive(s Site, r Runtime) (Plan, []Change, error) {
 		}
 	}
 
-	m.keepCertificates(mirrors)
-	p.warnings = m.keepOwnDefault(mirrors)
+	p.warnings = m.keepOwnHostSettings(r, mirrors)
 	p.Files = append(s.certs(r.liveDir()), mirrors...)
 	changes, err := m.Install(p, nil)
 	return p, changes, errors.Join(err, contested, m.checkOwnCA(s, r))

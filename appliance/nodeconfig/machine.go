@@ -168,7 +168,8 @@ func (m Machine) jobs(r Runtime, wanted []File) (jobs []fileChange, err error) {
 // keepNeededCAs drops the removal of a CA file if an edited mirror remains that needs it. Its pulls would fail.
 func keepNeededCAs(jobs []fileChange) []fileChange {
 	return slices.DeleteFunc(slices.Clone(jobs), func(ca fileChange) bool {
-		return ca.want == nil && slices.ContainsFunc(jobs, func(j fileChange) bool { return j.left && j.needsCA(ca.path) })
+		withdrawn := ca.ours == nil && !ca.left
+		return withdrawn && slices.ContainsFunc(jobs, func(j fileChange) bool { return j.left && j.needsCA(ca.path) })
 	})
 }
 
@@ -178,7 +179,15 @@ func (c fileChange) needsCA(file string) bool {
 	if c.path == podmanFile {
 		return bytes.Contains(c.want, []byte(`"`+filepath.Base(dir)+"/"))
 	}
-	return c.path == filepath.Join(dir, "hosts.toml") && mentions(c.want, filepath.Base(file))
+	if filepath.Ext(file) != ".crt" || filepath.Base(c.path) != "hosts.toml" {
+		return false
+	}
+
+	name := filepath.Base(file) // the end of each path that leads to the file
+	if filepath.Dir(c.path) != dir {
+		name = filepath.Join(filepath.Base(dir), name)
+	}
+	return bytes.Contains(c.want, []byte(name))
 }
 
 // configured reports whether the directory for a host has settings that this package has not written.

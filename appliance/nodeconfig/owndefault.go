@@ -13,24 +13,13 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
-// keepOwnDefault copies the administrator's _default/hosts.toml into each open mirror that hides it, behind the
-// endpoints. It returns a warning for each mirror where that is impossible.
-func (m Machine) keepOwnDefault(files []File) (warnings []string) {
-	for i, f := range files {
-		if !bytes.HasPrefix(f.Content, []byte(Mark+"\n[host.")) {
-			continue // with its own certificates, a registry has never used the default
-		}
-		file := path.Join(path.Dir(f.Path), "../_default/hosts.toml")
-		own, err := read(filepath.Join("/", m.Root, file))
-		if err == nil && !bytes.HasPrefix(own, []byte(Mark)) {
-			files[i].Content, err = withDefault(f.Content, own)
-		}
-		if err != nil {
-			warnings = append(warnings, fmt.Sprintf("%s hides %s: %v; if pulls need that file, remove this mirror, "+
-				"and add Skerry as a host there", f.Path, file, err))
-		}
+// withOwnDefault adds the administrator's _default/hosts.toml, if there is one, behind the endpoints of a hosts.toml.
+func (m Machine) withOwnDefault(ours []byte, file string) ([]byte, error) {
+	own, err := read(filepath.Join("/", m.Root, file))
+	if err != nil || bytes.HasPrefix(own, []byte(Mark)) {
+		return ours, err
 	}
-	return warnings
+	return withDefault(ours, own)
 }
 
 // withDefault adds the settings of a default to a hosts.toml. With an error, it returns ours unchanged.

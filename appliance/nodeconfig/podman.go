@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distribution/reference"
+
 	"skerry.dev/skerry/appliance/plain"
 )
 
@@ -66,8 +68,8 @@ func (s Site) registriesConf() []byte {
 		for _, scope := range slices.Sorted(maps.Keys(scopes)) {
 			if scopes[scope] {
 				s.mirroredTable(u, scope).write(&b)
-			} else if scope != u.Registry {
-				s.ownTable(scope).write(&b)
+			} else {
+				s.upstreamFirstTable(u, scope).write(&b)
 			}
 		}
 	}
@@ -78,20 +80,36 @@ func (s Site) registriesConf() []byte {
 // closed, the machine's previous sources follow.
 func (s Site) mirroredTable(u Upstream, scope string) registryTable {
 	table := registryTable{Prefix: scope, Blocked: u.closed()} // blocks the upstream, but not its mirrors
-	for _, e := range s.Endpoints {
-		table.Mirrors = append(table.Mirrors, mirrorTable{Location: path.Join(e.Host, u.placeOf(scope)), Insecure: e.Plain})
-	}
+	table.Mirrors = s.endpointMirrors(u, scope)
 	if u.closed() {
 		return table
 	}
 	own := s.ownTable(scope)
-	table.Insecure, table.Blocked = own.Insecure, own.Blocked
+	table.Insecure = own.Insecure
+	isEndpoint := slices.ContainsFunc(s.Endpoints, func(e Endpoint) bool { return e.Host == u.Registry })
+	table.Blocked = own.Blocked && !isEndpoint // a blocked endpoint would serve no mirror either
 	for _, mirror := range own.Mirrors {
 		if !slices.Contains(table.Mirrors, mirror) {
 			table.Mirrors = append(table.Mirrors, mirror)
 		}
 	}
 	return table
+}
+
+// upstreamFirstTable returns the table for a scope whose signatures podman may not find at the endpoints. They follow
+// the machine's previous sources, because behind an air gap they are the only source.
+func (s Site) upstreamFirstTable(u Upstream, scope string) registryTable {
+	table := s.ownTable(scope)
+	upstream := mirrorTable{Location: scope, Insecure: table.Insecure} // a block also applies to this entry
+	table.Mirrors = slices.Concat(table.Mirrors, []mirrorTable{upstream}, s.endpointMirrors(u, scope))
+	return table
+}
+
+func (s Site) endpointMirrors(u Upstream, scope string) (all []mirrorTable) {
+	for _, e := range s.Endpoints {
+		all = append(all, mirrorTable{Location: path.Join(e.Host, u.placeOf(scope)), Insecure: e.Plain})
+	}
+	return all
 }
 
 // ownTable returns a table with the sources that the machine has for a scope without skerry.conf.
@@ -111,7 +129,14 @@ func (s Site) ownTable(scope string) registryTable {
 		location := strings.TrimRight(own.Location, "/") + rest
 		table.Mirrors = append(table.Mirrors, mirrorTable{Location: location, Insecure: own.Insecure})
 	}
+	table.Mirrors = slices.DeleteFunc(table.Mirrors, mirrorTable.invalid)
 	return table
+}
+
+// invalid reports whether podman cannot form an image name with the location. It then tries no other mirror either.
+func (m mirrorTable) invalid() bool {
+	_, err := reference.ParseNamed(m.Location + "/library/image")
+	return err != nil
 }
 
 func (t registryTable) write(b *strings.Builder) {

@@ -55,6 +55,9 @@ func (s PullSources) Of(repository, reference string) (all []PullSource) {
 	table, rest := s.closest(naming.Name(repository))
 	byDigest := strings.Contains(reference, ":")
 	for _, m := range table.Mirrors {
+		if table.Blocked && m.Location == table.Prefix {
+			continue
+		}
 		servesTags := !table.DigestsOnly && m.Pull != "digest-only"
 		if byDigest && m.Pull != "tag-only" || !byDigest && reference != "" && servesTags {
 			all = append(all, PullSource{strings.TrimRight(m.Location, "/") + rest, m.Insecure})

@@ -85,7 +85,9 @@ func (pp podmanPaths) hosts() (all []string) {
 	for _, table := range pp.installed().Registries {
 		for _, mirror := range table.Mirrors {
 			host, _, _ := strings.Cut(mirror.Location, "/")
-			all = append(all, host)
+			if mirror.Location != table.Prefix {
+				all = append(all, host)
+			}
 		}
 	}
 	slices.Sort(all)

@@ -97,8 +97,8 @@ func parseSources(file string, text []byte) map[string]signatureSource {
 	return all
 }
 
-// mirroredScopes says for an upstream's registry whether it gets the mirror, and for each part of it that differs. A
-// scope is left out only if its pulls would fail at the mirror, and still go to the upstream today.
+// mirroredScopes says for an upstream's registry whether the mirror comes first, and for each part of it that differs.
+// The mirror comes last only if the pulls of a scope would fail there, and still go to the upstream today.
 func (s *signatureSettings) mirroredScopes(u Upstream, endpoints []Endpoint) map[string]bool {
 	scopes := []string{u.Registry}
 	for _, p := range s.policies {
@@ -114,7 +114,7 @@ func (s *signatureSettings) mirroredScopes(u Upstream, endpoints []Endpoint) map
 		}
 		keep := obstacle == "" || u.closed() || s.alreadyMirrored(scope, u)
 		if !keep {
-			s.problems = append(s.problems, scope+" gets no mirror: "+obstacle)
+			s.problems = append(s.problems, scope+" uses the mirror only if its upstream fails: "+obstacle)
 		} else if obstacle != "" {
 			s.problems = append(s.problems, "podman rejects the images of "+scope+" from this registry: "+obstacle+
 				". To pull from the upstream again, run skerry node-config --remove podman")
@@ -135,14 +135,17 @@ func closestValue(byScope map[string]bool, name string) (value, found bool) {
 	return value, found
 }
 
-// alreadyMirrored reports whether the present skerry.conf leads from a scope to this registry.
+// alreadyMirrored reports whether the present skerry.conf leads from a scope to this registry first.
 func (s *signatureSettings) alreadyMirrored(scope string, u Upstream) bool {
 	table, _ := s.installed.closest(scope)
 	if len(table.Mirrors) == 0 {
 		return false
 	}
-	// The table for a part of a registry may have only the machine's own mirrors.
-	return table.Prefix == u.Registry || strings.HasSuffix(table.Mirrors[0].Location, "/"+u.placeOf(table.Prefix))
+
+	// See [Site.upstreamFirstTable].
+	listsUpstream := slices.ContainsFunc(table.Mirrors, func(m mirrorTable) bool { return m.Location == table.Prefix })
+	endsHere := strings.HasSuffix(table.Mirrors[len(table.Mirrors)-1].Location, "/"+u.placeOf(table.Prefix))
+	return !listsUpstream || !endsHere
 }
 
 // prepare adds the setting that podman needs to verify the images of a scope at host/place. If no setting helps, it

@@ -46,7 +46,7 @@ func TestOnlyImagesWithReachableSignaturesGetTheMirror(t *testing.T) {
 	const exception = `{"default": [{"type": "signedBy"}], "transports": {"docker": {"quay.io/team": [{}]}}}`
 	for name, c := range map[string]struct {
 		policy, sources string
-		team, others    bool   // whether these get the mirror
+		team, others    bool   // whether these get the mirror first
 		settingIn       string // the file that gets the setting for attachments
 	}{
 		"no signatures":        {"{}", "", true, true, ""},
@@ -71,6 +71,9 @@ func TestOnlyImagesWithReachableSignaturesGetTheMirror(t *testing.T) {
 			team, others := n.mirrors("quay.io/team/app"), n.mirrors("quay.io/other/app")
 			if team != c.team || others != c.others || (len(p.Problems) == 0) != (team && others) {
 				t.Errorf("mirrored: team %t, others %t; problems %q", team, others, p.Problems)
+			}
+			if all := n.pullSources("quay.io/team/app", "1"); !slices.Contains(all, "a.example:5000/quay.io/team/app") {
+				t.Errorf("behind an air gap, none of %q has the image", all)
 			}
 			for _, file := range []string{"site.yaml", "skerry.yaml"} {
 				if text := n.etc()[registriesD+file]; (text != before[registriesD+file]) != (file == c.settingIn) {

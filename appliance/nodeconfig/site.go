@@ -34,7 +34,7 @@ type Site struct {
 
 	// [Machine.Plan] sets these for podman.
 	ownTables PullSources                // the machine's tables that skerry.conf overrides
-	scopes    map[string]map[string]bool // for each registry, the prefixes with and without the mirror
+	scopes    map[string]map[string]bool // for each registry, the prefixes, and whether the mirror comes first
 }
 
 // An Endpoint is the address of one node of the registry.

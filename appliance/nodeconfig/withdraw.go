@@ -26,14 +26,13 @@ func (m Machine) WithdrawMirrors(s Site, r Runtime) ([]Change, error) {
 		if err != nil {
 			return nil, err
 		}
-		mirrored, closed := s.mirrorState(path.Base(path.Dir(file)))
+		mirrored, closed := m.mirrorState(s, path.Dir(file))
 		if !mirrored {
 			jobs = append(jobs, j)
 		} else if !closed && !j.left && bytes.HasPrefix(j.have, []byte(Mark+"\nserver = ")) {
 			_, hosts, _ := bytes.Cut(j.have, []byte("\n[host."))
 			open := []File{{Path: file, Content: append([]byte(Mark+"\n[host."), hosts...)}}
-			m.keepCertificates(open)
-			m.keepOwnDefault(open) // the next InstallLive has the same warnings
+			m.keepOwnHostSettings(r, open) // the next InstallLive has the same warnings
 			j.ours, j.want = open[0].Content, open[0].Content
 			jobs = append(jobs, j)
 		}
@@ -41,14 +40,18 @@ func (m Machine) WithdrawMirrors(s Site, r Runtime) ([]Change, error) {
 	return m.apply(r, jobs, nil)
 }
 
-// mirrorState reports whether the site wants a directory of certs.d, and whether that has no fallback.
-func (s Site) mirrorState(dir string) (mirrored, closed bool) {
-	if dir == "_default" {
-		return !s.Named, false
+// mirrorState reports whether the site needs a directory of certs.d, and whether that has no fallback. After a change
+// between the default and named mirrors, the old directories serve until the new ones are written.
+func (m Machine) mirrorState(s Site, dir string) (mirrored, closed bool) {
+	parent, name := path.Split(dir)
+	unwritten := func(registry string) bool { return !exists(filepath.Join("/", m.Root, parent, registry, "hosts.toml")) }
+	if name == "_default" {
+		return !s.Named || slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return unwritten(u.Registry) }), false
 	}
-	at := slices.IndexFunc(s.Upstreams, func(u Upstream) bool { return u.Registry == dir })
+
+	at := slices.IndexFunc(s.Upstreams, func(u Upstream) bool { return u.Registry == name })
 	if at < 0 {
-		return false, false
+		return !s.Named, false
 	}
 	return true, s.Upstreams[at].closed()
 }

@@ -43,7 +43,7 @@ func TestSetUpAndRemovalBreakNoPull(t *testing.T) {
 		"own hosts.toml":       {prepare: (*pullingMachine).ownHosts, says: "bypass this registry"},
 		"own CA":               {prepare: (*pullingMachine).ownCA},
 		"own default":          {prepare: (*pullingMachine).ownDefault},
-		"GPG signatures":       {prepare: (*pullingMachine).requireGPG, says: "gets no mirror", exit: "exit status 3"},
+		"GPG signatures":       {prepare: (*pullingMachine).requireGPG, says: "upstream fails", exit: "exit status 3"},
 		"sigstore signatures":  {prepare: (*pullingMachine).requireSigstore},
 		"a port, behind a gap": {prepare: (*pullingMachine).loadBundle, gap: true},
 		"no fallback":          {prepare: (*pullingMachine).noFallback, says: "stops pushes"},
