@@ -15,6 +15,9 @@ import (
 // raisedNote is an annotation of the StatefulSet. It has the number to which the operator has raised a synced one.
 const raisedNote = "skerry.dev/raised-replicas"
 
+// undoneMark follows the number in raisedNote after a sync has undone it. One sync can be a person's.
+const undoneMark = ", undone"
+
 // selfHealMax is the longest time that Argo CD's self-healing waits by default.
 const selfHealMax = 5 * time.Minute
 
@@ -25,7 +28,7 @@ const selfHealMax = 5 * time.Minute
 //
 //   - It would remove nodes that the manifest asks for.
 //   - A Kustomization of Flux holds the manifest's number, and would restore it.
-//   - Drift detection or self-healing has undone it, or it is already ignored.
+//   - Drift detection has undone it, self-healing has done so twice, or it is already ignored.
 //
 // Otherwise the Config can add nodes, and remove them again. Helm keeps such a number.
 func (s observedState) ignoresReplicas() bool {
@@ -45,22 +48,32 @@ func (s observedState) ignoresReplicas() bool {
 
 	tooFew := config < min(manifest, running)
 	held := running == manifest && s.set.Metadata.managedBy(fieldManager.isKustomizeController, "f:replicas")
-	corrected := s.set.selfHealed() || s.set.Metadata.managedBy(fieldManager.isHelmController, "f:replicas")
+	selfHealed := s.set.syncedSoon() && s.set.Metadata.Annotations[raisedNote] == agreed+undoneMark
+	corrected := selfHealed || s.set.Metadata.managedBy(fieldManager.isHelmController, "f:replicas")
 	undone := corrected && agreed == strconv.Itoa(int(config))
 	return tooFew || held || undone
 }
 
-// raisesSyncedNumber reports whether a number of replicas replaces a lower one of a GitOps controller, or has done so.
-func (s *statefulSet) raisesSyncedNumber(replicas int32) bool {
-	if s.Metadata.Annotations[raisedNote] == strconv.Itoa(int(replicas)) {
-		return true
+// nextRaisedNote returns raisedNote for a round that sets or accepts a number of replicas. "" means no annotation.
+func (s *statefulSet) nextRaisedNote(replicas int32) string {
+	note, number := s.Metadata.Annotations[raisedNote], strconv.Itoa(int(replicas))
+	raised := strings.TrimSuffix(note, undoneMark)
+	agreed, _ := s.agreement()
+
+	switch {
+	case number == raised, number == agreed:
+		return note
+	case replicas > s.replicas() && s.Metadata.managedBy(fieldManager.syncs, "f:replicas"):
+		return number
+	case note == agreed && s.syncedSoon():
+		return raised + undoneMark
 	}
-	return replicas > s.replicas() && s.Metadata.managedBy(fieldManager.syncs, "f:replicas")
+	return ""
 }
 
-// selfHealed reports whether a GitOps controller has set the replicas soon after the operator raised them. A later
+// syncedSoon reports whether a GitOps controller has set the replicas soon after the operator raised them. A later
 // sync, such as an upgrade, does not show that the controller would do it again.
-func (s *statefulSet) selfHealed() bool {
+func (s *statefulSet) syncedSoon() bool {
 	own := slices.IndexFunc(s.Metadata.ManagedFields, fieldManager.isOperator)
 	if own < 0 || s.Metadata.Annotations[raisedNote] == "" {
 		return false

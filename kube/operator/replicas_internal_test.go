@@ -3,6 +3,7 @@ package operator
 import (
 	"encoding/json"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -111,12 +112,14 @@ func TestSyncedNumbersAreNeverChanged(t *testing.T) {
 func TestOnlySelfHealingTakesTheConfigsNodes(t *testing.T) {
 	for name, c := range map[string]struct {
 		after   time.Duration
+		syncs   int
 		upgrade bool
 		want    string
 	}{
-		"self-healing":        {time.Minute, false, "3, not 5"},
-		"a later sync":        {time.Hour, false, "5"},
-		"an upgrade from 1.6": {time.Minute, true, "5"},
+		"self-healing":        {time.Minute, 2, false, "3, not 5"},
+		"one manual sync":     {time.Minute, 1, false, "5"},
+		"a later sync":        {time.Hour, 2, false, "5"},
+		"an upgrade from 1.6": {time.Minute, 2, true, "5"},
 	} {
 		s := inPods(t, `{}`)
 		s.spec.Replicas, s.replicasFromFile = 5, true
@@ -124,9 +127,14 @@ func TestOnlySelfHealingTakesTheConfigsNodes(t *testing.T) {
 		m.ManagedFields = managing(t, "gitops", "Apply", `"f:replicas": {}`)
 		m.ManagedFields[0].Time = time.Time{}.Add(c.after)
 		m.Annotations = map[string]string{agreedNote: "3"}
-		for _, running := range []int32{3, 5, 3, 3} {
+		for _, running := range append(slices.Repeat([]int32{3, 5, 3}, c.syncs), 3) {
 			*s.set.Spec.Replicas = running
 			m.Annotations = notesAfter(t, s.desired())
+			if s.set.replicasAsApplied() && !s.ignoresReplicas() { // a round in which the Config has followed
+				followed := s
+				followed.spec.Replicas = running
+				m.Annotations = notesAfter(t, followed.desired())
+			}
 			if c.upgrade {
 				delete(m.Annotations, raisedNote)
 			}

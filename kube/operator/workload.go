@@ -109,8 +109,8 @@ func (s observedState) workload(replicas int32) (object, error) {
 		if s.ignoresReplicas() {
 			own[agreedNote] += ignoredMark + strconv.Itoa(int(s.spec.Replicas))
 		}
-		if s.set.raisesSyncedNumber(replicas) {
-			own[raisedNote] = strconv.Itoa(int(replicas))
+		if note := s.set.nextRaisedNote(replicas); note != "" {
+			own[raisedNote] = note
 		}
 	}
 	return s.ofSet(map[string]any{"metadata": annotated(own), "spec": spec}), nil
