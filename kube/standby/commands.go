@@ -20,9 +20,10 @@ const (
 
 	requireCommand = "sh packaging/openshift/standby/require.sh "
 	// disconnectCommand restarts the old containers. Machines and routers follow the endpoints within the pause.
-	disconnectCommand = requireCommand + "switched && sleep 10 && for pod in $(" + oc + "get pods -o name -l " +
-		sharedLabel + "," + hashLabel + " --field-selector status.phase=Running); do " +
-		oc + `exec "$pod" -- sh -c 'kill 1'; done`
+	// It tries each pod, and fails if one fails. zsh splits only the output of a command into words.
+	disconnectCommand = requireCommand + "switched && sleep 10 && pods=$(" + oc + "get pods -o name -l " +
+		sharedLabel + "," + hashLabel + ` --field-selector status.phase=Running) && (code=0; for pod in $(echo "$pods"); ` +
+		"do " + oc + `exec "$pod" -- sh -c 'kill 1' || code=1; done; exit $code)`
 	checkedSwitchCommand = checkCommand + " && " + switchCommand + " && " + disconnectCommand
 )
 

@@ -12,6 +12,13 @@ import (
 	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
+// These lines precede step 8. An administrator's shell goes on after an error.
+const (
+	onlyRestarts   = "set +e; skerry() { :; }; "
+	failingList    = onlyRestarts + `oc() { case $3 in get) echo no list >&2; false;; esac; }; `
+	failingRestart = onlyRestarts + `oc() { case $3 in get) echo a b;; exec) echo restart of $4; [ $4 = b ];; esac; }; `
+)
+
 func TestNoForgottenStepOfAMigrationStopsAPull(t *testing.T) {
 	t.Parallel()
 	const component = "packaging/openshift/standby"
@@ -43,6 +50,10 @@ func TestNoForgottenStepOfAMigrationStopsAPull(t *testing.T) {
 
 	m.kustomize(component)
 	m.run(m.manual("8."))
+	for _, restart := range []string{m.manual("8."), m.advice("MigrationUnfinished", "kill 1")} {
+		m.refuses(failingList+restart, "no list")
+		m.refuses(failingRestart+restart, "restart of b")
+	}
 	m.refuses(m.manual("## Abort"), "Return first")
 	m.refuses(m.manual("9."), "Remove "+component)
 
