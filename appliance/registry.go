@@ -31,6 +31,7 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 	a.webhooks = webhook.New(webhook.Config{
 		Version: Version(), Settings: a.cfg, Log: a.log, Cluster: a.cluster, Objects: a.objects, Meta: a.meta,
 	})
+	a.objects.WebhookWarning = a.webhooks.Warning
 	a.registry, err = registry.Handler(ctx, registry.Config{
 		Meta:       a.meta,
 		Blobs:      a.storage.Bytes(),

@@ -11,7 +11,8 @@ type Feature int
 
 // These are the features. [Feature.About] describes them.
 const (
-	GatedPushes Feature = iota
+	SlackWebhooks Feature = iota
+	GatedPushes
 	BlockedCopies
 	Gates
 	Blocks
@@ -45,6 +46,8 @@ type FeatureInfo struct {
 // About returns the row of f in the table of features.
 func (f Feature) About() FeatureInfo {
 	return [featureCount]FeatureInfo{
+		SlackWebhooks: {17, "the webhook format Slack", nil, "`format: Slack` in a `Webhook`"},
+
 		GatedPushes:   {16, "the gate for pushes", nil, "`pushes` in the gate"},
 		BlockedCopies: {16, "blocks of image IDs", nil, "`skerry block`, or a new `Block`"},
 

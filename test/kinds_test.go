@@ -47,7 +47,7 @@ func kindDecisions() map[string][4]kindDecision {
 		resource.RetentionKind:    {ungated, handled, handled, noSecret},
 		resource.QuotaKind:        {ungated, anyOrder, handled, noSecret},
 		resource.LimitRangeKind:   {ungated, anyOrder, handled, noSecret},
-		resource.WebhookKind:      {ungated, anyOrder, handled, handled},
+		resource.WebhookKind:      {handled, anyOrder, handled, handled},
 		resource.LDAPKind:         {ungated, anyOrder, onRequest, noSecret},
 		resource.SiteKind:         {handled, anyOrder, onRequest, noSecret},
 		resource.RolloutKind:      {handled, anyOrder, handled, noSecret},

@@ -127,12 +127,19 @@ func applyOne(c *cli.Context, client *api.Client, text []byte, dryRun bool) (api
 }
 
 // referredFirst moves the documents of single-object kinds, such as Config, to the end, because they may refer to the
-// other objects. are[i] must be the result of the dry run of docs[i].
+// other objects. It also moves a webhook that stands before a Secret or a ConfigMap, which its check may need. are[i]
+// must be the result of the dry run of docs[i].
 func referredFirst(docs []resource.Part, are []api.Applied) []resource.Part {
+	referable := func(a api.Applied) bool {
+		return strings.HasPrefix(a.Object, "secret/") || strings.HasPrefix(a.Object, "configmap/")
+	}
 	var first, then []resource.Part
 	for i, doc := range docs {
 		kind, _, _ := strings.Cut(are[i].Object, "/")
-		if k, err := resource.FindKind(kind); err == nil && k.Single() {
+		k, err := resource.FindKind(kind)
+		single := err == nil && k.Single()
+		earlyWebhook := k.Name == resource.WebhookKind && slices.ContainsFunc(are[i:], referable)
+		if single || earlyWebhook {
 			then = append(then, doc)
 			continue
 		}

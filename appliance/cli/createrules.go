@@ -45,8 +45,11 @@ func retentionFields(c *cli.Context, _ string) (map[string]any, error) {
 func createWebhookCommand() *cli.Command {
 	return &cli.Command{
 		Name: "create", Usage: "send events to an endpoint", ArgsUsage: "NAME",
-		Description: "skerry explain webhook.spec lists the events and formats. Example:\n" +
-			"   skerry webhook create ci --url https://ci.example.com/hook --events Push",
+		Description: "skerry explain webhook.spec lists the events and formats. Push reports a new tag, and\n" +
+			"TagMoved each later push of that tag. To report all pushes, or to send problems to a chat:\n" +
+			"   skerry webhook create ci --url https://ci.example.com/hook --events Push,TagMoved\n" +
+			"   skerry webhook create ops --url https://chat.example.com/hooks/KEY --events Problem --format Slack\n" +
+			"For an endpoint in your own network, add --addresses Private.",
 		Flags: createFlags(
 			&cli.StringFlag{Name: "url", Usage: "send the events to `URL`"},
 			&cli.StringSliceFlag{

@@ -100,7 +100,8 @@ func taskHint(guess string) string {
 		return "skerry prune --retention --dry-run shows what the policies would delete; " +
 			"an administrator can omit --dry-run to delete now"
 	case "webhook test", "webhook ping":
-		return "push a tag, and then an administrator can run skerry webhook list to see whether the delivery failed"
+		return "the registry tests the connection when a webhook is created or changed; " +
+			"an administrator can run skerry webhook list to see failures"
 	}
 	return ""
 }

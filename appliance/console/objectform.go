@@ -218,6 +218,9 @@ func (pr *pageRequest) editable(k objectKind, name string) (string, error) {
 		if err != nil {
 			return "", err
 		}
+		if stored, err = hideChatURL(k, stored); err != nil {
+			return "", err
+		}
 		if err := json.Unmarshal(stored, &o); err != nil {
 			return "", fmt.Errorf("read %s: %w", name, err)
 		}

@@ -68,3 +68,24 @@ func TestAWebhooksSecretIsStoredAndNeverShown(t *testing.T) {
 	wantStored("own", "012345")
 	wantStored("own", "other")
 }
+
+func TestNoPageShowsTheURLOfAChatsWebhook(t *testing.T) {
+	t.Parallel()
+	r := startRegistry(t)
+	root := r.visitor(r.admin.User, r.admin.Password)
+	r.apply("Webhook", "{name: ops}", "{url: '"+r.url+"/hunter2', format: Slack, suspend: true}")
+	const list, path = "/console/webhooks/", "/console/webhooks/change?name=ops"
+	_, listed := root.get(list)
+	_, opened := root.get(path)
+	form := filled(t, opened, "events", "Problem")
+	form.Set("do", "check")
+	_, preview, _ := root.post(path, form)
+	if strings.Contains(listed+opened+preview, "hunter2") {
+		t.Error("a page shows the URL")
+	}
+
+	root.leads(path, filled(t, preview), list)
+	wantText(t, r.stored("Webhook", "ops"), "/hunter2'", "Problem")
+	root.leads(path, root.form(path, "url", r.url+"/other"), list)
+	wantText(t, r.stored("Webhook", "ops"), "/other'")
+}

@@ -133,12 +133,12 @@ func retentionKind() objectKind {
 func webhookKind() objectKind {
 	return objectKind{
 		kind: resource.WebhookKind, key: "webhooks", title: "Webhooks", one: "a webhook",
-		about: "Endpoints that receive a request when a tag changes.",
+		about: "Endpoints that receive a request when a tag changes or the registry has a problem.",
 		help:  "The registry retries each event until the endpoint accepts it. The name and the URL are required.",
 		more:  "a CA, and how long events are retried",
 		gone:  "The endpoint receives no more events, including queued events.",
 		status: []objectField{
-			{label: "The last delivery failed", path: "status problem"},
+			{label: "Events cannot be delivered", path: "status problem"},
 			{label: "Undeliverable events", path: "status deadLetters"},
 		},
 		fields: []objectField{
@@ -151,7 +151,8 @@ func webhookKind() objectKind {
 			}},
 			{
 				name: "events", label: "Events", path: "spec events", is: listValue, column: true,
-				hint: "Some of Push TagMoved Delete Import Degraded Problem Pull. If empty, all except Problem and Pull.",
+				hint: "Some of Push TagMoved Delete Import Degraded Problem Pull. If empty, all except Problem and Pull. " +
+					"Push reports a new tag, and TagMoved each later push of that tag.",
 			},
 			{
 				name: "repositories", label: "Repositories", path: "spec repositories", is: listValue, column: true,
@@ -159,6 +160,7 @@ func webhookKind() objectKind {
 			},
 			{name: "format", label: "Format", path: "spec format", choices: []selectOption{
 				{Name: resource.CloudEvents},
+				{Value: resource.Slack, Name: "Slack, Mattermost or Rocket.Chat"},
 				{Value: resource.GitHub, Name: resource.GitHub},
 				{Value: resource.ArgoCD, Name: "Argo CD Image Updater"},
 				{Value: resource.Distribution, Name: resource.Distribution},

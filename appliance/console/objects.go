@@ -81,6 +81,9 @@ func (pr *pageRequest) objects(k objectKind) error {
 
 // row returns the row for a stored object.
 func (k objectKind) row(doc []byte) (r objectRow, err error) {
+	if doc, err = resource.HideWebhookURL(doc); err != nil {
+		return r, err
+	}
 	text, err := resource.YAML(doc)
 	if err != nil {
 		return r, err

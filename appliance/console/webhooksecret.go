@@ -47,6 +47,9 @@ func (pr *pageRequest) applyWebhook(q api.ApplyRequest, create bool) (api.Applie
 	if err != nil {
 		return api.Applied{}, err
 	}
+	if q.Document, err = pr.restoreChatURL(q.Document); err != nil {
+		return api.Applied{}, err
+	}
 	if secret == "" {
 		return pr.applyOrCreate(q, create)
 	}

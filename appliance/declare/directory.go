@@ -205,6 +205,7 @@ func (d *Directory) round(ctx context.Context, files directoryFiles) roundResult
 func (d *Directory) newRun(q api.SyncRequest) *syncRun {
 	return &syncRun{
 		Syncer: d.Syncer, SyncRequest: q, actor: auth.ActorLocal, record: d.Access.RecorderFor("objects-dir", "sync"),
+		byNode: true,
 	}
 }
 

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -33,6 +35,41 @@ func (r *syncRun) droppedMembers() (items []item) {
 // isDropped reports whether the request prunes a set, and its files no longer name this member.
 func (r *syncRun) isDropped(k itemKey) bool {
 	return r.Prune && r.state.members[k].Set == r.Set && !r.state.planned[k]
+}
+
+// unprunedMax limits the names in the warning of warnOfUnpruned.
+const unprunedMax = 10
+
+// warnOfUnpruned names the members of the set that the files no longer have, if the request does not prune them.
+func (r *syncRun) warnOfUnpruned(ctx context.Context) error {
+	if r.Set == "" || r.Prune || r.Delete {
+		return nil
+	}
+	var names []string
+	for k, member := range r.state.members {
+		kind, known := resource.KindOf(k.kind)
+		if !known || member.Set != r.Set || r.state.planned[k] {
+			continue
+		}
+		exists, err := r.exists(item{kind: kind, name: k.name})
+		if err != nil {
+			return err
+		}
+		if exists {
+			names = append(names, k.String())
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+
+	slices.Sort(names)
+	if more := len(names) - unprunedMax; more > 0 {
+		names = append(names[:unprunedMax], fmt.Sprintf("and %d more", more))
+	}
+	outcome.Warn(ctx, "the set "+r.Set+" keeps objects that these files lack: "+strings.Join(names, ", ")+
+		"; to delete them, apply all files of the set with --prune")
+	return nil
 }
 
 // planRemovals returns the steps that delete items, which must be in the order of their writes.

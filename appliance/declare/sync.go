@@ -65,6 +65,7 @@ type syncRun struct {
 	record  access.Recorder   // nil if the caller writes the audit record
 	done    func(api.Applied) // gets the result for each object
 	edit    bool              // the request is about one object, as in skerry patch, and not about files
+	byNode  bool              // the node syncs its own directory
 	state   *storedState
 	summary api.SyncSummary
 }
@@ -84,6 +85,9 @@ func (r *syncRun) sync(ctx context.Context) error {
 	planAndWrite := func(ctx context.Context) error {
 		steps, err := r.plan(ctx, items)
 		if err != nil {
+			return err
+		}
+		if err := r.warnOfUnpruned(ctx); err != nil {
 			return err
 		}
 		if r.Set == directorySet && !r.DryRun {
@@ -155,6 +159,9 @@ func (s *Syncer) locked(ctx context.Context, f func(context.Context) error) erro
 func (r *syncRun) write(ctx context.Context, steps []*planStep) error {
 	if !r.Delete { // which is a deletion by hand
 		ctx = context.WithValue(ctx, bySync{}, true)
+	}
+	if r.byNode {
+		ctx = objects.Unattended(ctx)
 	}
 	var refused []error
 	for _, s := range steps {

@@ -88,13 +88,15 @@ func (o operator) apply(ctx context.Context, doc []byte, dryRun bool) (api.Appli
 	applied, err := o.objects.Apply(ctx, doc, dryRun)
 	switch {
 	case err != nil || o.objects.Kubernetes == nil:
-		return applied, err
 	case d.Kind.Referable():
 		return o.objects.withNamesake(ctx, applied, resource.Reference{Kind: d.Kind.Name, Name: d.Name})
 	case d.Kind.Refers() && !dryRun:
-		return o.withReferences(ctx, applied, d)
+		applied, err = o.withReferences(ctx, applied, d)
 	}
-	return applied, nil
+	if err == nil && d.Kind.Name == resource.WebhookKind { // after its CA was copied from the cluster
+		return o.objects.withWebhookWarnings(ctx, applied, dryRun)
+	}
+	return applied, err
 }
 
 // withReferences copies what a stored object names from the Kubernetes cluster, and updates the result of its apply.

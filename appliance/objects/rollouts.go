@@ -25,6 +25,8 @@ func (o *Objects) requireFeature(ctx context.Context, k resource.Kind, doc []byt
 		f, err = scannerFeature(doc)
 	case resource.BlockKind:
 		f, err = blockFeature(doc)
+	case resource.WebhookKind:
+		return o.requireWebhookFormat(ctx, doc, dryRun)
 	default:
 		return nil
 	}

@@ -45,6 +45,7 @@ const (
 	Distribution = "Distribution"
 	GitHub       = "GitHub" // CloudEvents with the media type and the headers of GitHub's webhooks
 	ArgoCD       = "ArgoCD" // CloudEvents with types that Argo CD Image Updater accepts
+	Slack        = "Slack"  // a chat message, which Mattermost and Rocket.Chat also read
 )
 
 // The addresses to which a [Webhook] may be sent. Each value includes those before it.
@@ -161,7 +162,7 @@ func (WebhookSpec) SwaggerDoc() map[string]string {
 			"If empty, all.",
 		"format": "CloudEvents (default); GitHub: for programs that expect the headers of GitHub; ArgoCD: for Argo CD " +
 			"Image Updater, set for you if the URL has type=cloudevents; Distribution: the notifications of the CNCF " +
-			"Distribution registry",
+			"Distribution registry; Slack: a chat message for Slack, Mattermost or Rocket.Chat",
 		"secretName": "a Secret whose key " + SigningKey + " signs the events. Each request then has the HMAC-SHA256 of " +
 			"its body in the headers X-Hub-Signature-256 and X-Signature. A key such as " + HeaderPrefix + "Authorization " +
 			"adds that header to each request.",
@@ -304,7 +305,7 @@ func validateWebhook(o *WebhookObject, p *problems) {
 			DegradedEvent, ProblemEvent, PullEvent)
 	}
 	checkEach(p, "spec.repositories", spec.Repositories, naming.CheckRepositories)
-	oneOf(p, "spec.format", spec.Format, "", CloudEvents, Distribution, GitHub, ArgoCD)
+	oneOf(p, "spec.format", spec.Format, "", CloudEvents, Distribution, GitHub, ArgoCD, Slack)
 	oneOf(p, "spec.addresses", spec.Addresses, "", PublicAddresses, PrivateAddresses, LoopbackAddresses)
 	if spec.SecretName != "" && len(validation.IsDNS1123Subdomain(spec.SecretName)) > 0 {
 		p.add("spec.secretName", "%q: not the name of a Secret", spec.SecretName)

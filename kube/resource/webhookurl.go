@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// hideURL returns the scheme and the host of a webhook's URL. The rest is often a secret. A space follows the host,
+// HideURL returns the scheme and the host of a webhook's URL. The rest is often a secret. A space follows the host,
 // so that no release accepts the result as a URL.
-func hideURL(address string) string {
+func HideURL(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {
 		return Hidden
@@ -21,14 +21,14 @@ func hideURL(address string) string {
 	return origin + " " + Hidden
 }
 
-// hideChangedURL applies hideURL to the changes of a Webhook.
+// hideChangedURL applies HideURL to the changes of a Webhook.
 func hideChangedURL(changes []Change) {
 	hidden := func(value string) string {
 		var address string
 		if json.Unmarshal([]byte(value), &address) != nil {
 			return hide(value)
 		}
-		return strconv.Quote(hideURL(address))
+		return strconv.Quote(HideURL(address))
 	}
 	for i, c := range changes {
 		if c.Path != "spec.url" {
@@ -53,7 +53,7 @@ func HideWebhookURL(doc []byte) ([]byte, error) {
 	}
 	spec, _ := tree["spec"].(map[string]any)
 	if address, is := spec["url"].(string); is {
-		spec["url"] = hideURL(address)
+		spec["url"] = HideURL(address)
 	}
 	return encode(tree)
 }

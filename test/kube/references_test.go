@@ -59,7 +59,7 @@ func TestSecretsAndConfigMapsOfPlainKubernetes(t *testing.T) {
 	f.readsNothingElse()
 }
 
-const createWebhook = "webhook create ci --replace --url https://ci.example --secret-name "
+const createWebhook = "webhook create ci --replace --url https://127.0.0.1:1 --secret-name "
 
 func (f *configured) changesOwner() {
 	const reveal = "get secret/key --show-secrets -o yaml"

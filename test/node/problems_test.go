@@ -185,7 +185,7 @@ func TestTheProblemsOfObjectsShowInAllViews(t *testing.T) {
 	w.do(http.MethodGet, "/v2/far/app/manifests/1", "", nil)
 	w.apply(idleScanner)
 	w.apply("apiVersion: skerry.dev/v1\nkind: Webhook\nmetadata: {name: signed}\n" +
-		"spec: {url: 'https://ci.example', events: [Delete], secretName: key}")
+		"spec: {url: '" + w.hook.URL + "', addresses: Loopback, events: [Delete], secretName: key}")
 
 	w.wantState("scanners/cluster", `"state":"ScanDatabaseMissing"`)
 	w.agree(1, problem.UpstreamFails, problem.ScanDatabaseMissing, problem.WebhookFails)

@@ -3,6 +3,7 @@ package webhook
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -26,6 +27,9 @@ const (
 	answerRead = 16 << 10         // bytes of an answer that are searched for secrets
 	secretMin  = 12               // bytes of a part of a URL that counts as a secret
 )
+
+// errURL replaces the error of an invalid URL, which would quote it.
+var errURL = errors.New("spec.url is not a valid URL; correct it")
 
 // A statusError is the answer of a program that does not accept an event.
 type statusError struct {
@@ -75,7 +79,7 @@ func (c *client) send(ctx context.Context, s *Sender, hook resource.Webhook, e e
 	} else if s.Settings.TLS == config.TLSOff {
 		scheme = "http"
 	}
-	body, err := e.encode(hook.Format, scheme, s.Objects.ImageHost())
+	body, err := e.encode(hook.Format, scheme, s.hostFor(hook.Format))
 	if err != nil {
 		return err
 	}
@@ -85,7 +89,7 @@ func (c *client) send(ctx context.Context, s *Sender, hook resource.Webhook, e e
 	defer context.AfterFunc(stopping, func() { time.AfterFunc(sendLast, cancel) })()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, hook.URL, bytes.NewReader(body))
 	if err != nil {
-		return err
+		return errURL
 	}
 	r.Header = e.header(hook.Format)
 	r.Header.Set("User-Agent", "skerry/"+s.Version)
@@ -97,6 +101,17 @@ func (c *client) send(ctx context.Context, s *Sender, hook resource.Webhook, e e
 		return err
 	}
 	return c.postSigned(ctx, r, body, hook.SecretName, data)
+}
+
+// hostFor returns the registry's name in events. A chat gets the external name, because all sites that run in pods have
+// the same internal one.
+func (s *Sender) hostFor(format string) string {
+	if format == resource.Slack {
+		if hosts, err := s.Objects.ImageHosts(); err == nil && len(hosts) > 0 {
+			return hosts[0]
+		}
+	}
+	return s.Objects.ImageHost()
 }
 
 // postSigned sends a request with the signature and the headers of a Secret. If the key has the marks of an editor, the
@@ -128,13 +143,20 @@ func (c *client) postSigned(
 	return second
 }
 
-// secretsIn returns the long parts of the path and the query of a URL. Many programs take such a part as a password.
+// secretsIn returns the path and the query of a URL, and their long parts. Many programs take one as a password.
 func secretsIn(u *url.URL) []string {
 	all := strings.Split(u.Path, "/")
 	for _, values := range u.Query() {
 		all = append(all, values...)
 	}
-	return slices.DeleteFunc(all, func(part string) bool { return len(part) < secretMin })
+	all = slices.DeleteFunc(all, func(part string) bool { return len(part) < secretMin })
+	if len(u.Path) > 1 {
+		all = append(all, u.Path, u.EscapedPath())
+	}
+	if u.RawQuery != "" {
+		all = append(all, "?"+u.RawQuery)
+	}
+	return all
 }
 
 // post sends a request. Its error goes into the status and the log, so it does not have the secrets.
@@ -151,6 +173,8 @@ func (c *client) post(r *http.Request, secrets []string) error {
 		return fmt.Errorf("%w; to allow it, set spec.addresses to Private", err)
 	case errors.Is(err, remote.ErrOwn):
 		return fmt.Errorf("%w; to allow it, set spec.addresses to Loopback", err)
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return errors.New(excerpt(err.Error(), secrets) + "; for a private CA, set spec.trustedCA")
 	case err != nil:
 		return errors.New(excerpt(err.Error(), secrets)) // it quotes an answer that is no HTTP
 	}

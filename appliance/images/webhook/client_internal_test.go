@@ -17,7 +17,7 @@ import (
 func TestAnAnswerDoesNotShowSecrets(t *testing.T) {
 	const key, inPath, inQuery = "the-signing-key", "secret-of-the-path", "secret-of-the-query"
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		http.Error(w, "no "+r.URL.String()+" for "+key, http.StatusForbidden)
+		http.Error(w, "no "+r.URL.String()+" for "+inPath+", "+inQuery+", "+key, http.StatusForbidden)
 	}))
 	defer s.Close()
 	network := remote.NewNetwork()
@@ -28,7 +28,7 @@ func TestAnAnswerDoesNotShowSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := fmt.Sprint(c.post(r, append(secretsIn(r.URL), key)))
-	if want := "403: no /hook/(hidden)?k=(hidden) for (hidden)"; !strings.HasSuffix(got, want) {
+	if want := "403: no (hidden)(hidden) for (hidden), (hidden), (hidden)"; !strings.HasSuffix(got, want) {
 		t.Errorf("the error is %q, want it to end in %q", got, want)
 	}
 }

@@ -75,7 +75,7 @@ func TestDeadLettersAreStoredTogetherAndBeforeTheirPage(t *testing.T) {
 		for err == nil && q.size > 0 {
 			_, err = w.giveUp(t.Context(), resource.Webhook{}, event{})
 		}
-		if s, err := Status(store.DB, q.uid); err != nil || s.DeadLetters != 20 || s.Waiting != 20 {
+		if s, err := Status(store.DB, resource.Webhook{UID: q.uid}); err != nil || s.DeadLetters != 20 || s.Waiting != 20 {
 			t.Errorf("after one command, %d events are dead and %d wait, want 20 each (%v)", s.DeadLetters, s.Waiting, err)
 		}
 	})

@@ -11,4 +11,6 @@
 // Events that a program refuses, or does not accept for long, become dead letters. They stay in the metadata until the
 // user has them sent again. A program can ask for a pause, or say that it is gone. That is stored, too, so it binds the
 // next leader.
+//
+// After each change of a webhook, the leader checks that it can connect to the endpoint (ADR 238).
 package webhook

@@ -130,6 +130,8 @@ func (e event) header(format string) http.Header {
 	switch format {
 	case resource.Distribution:
 		h.Set("Content-Type", notifications.EventsMediaType)
+	case resource.Slack:
+		h.Set("Content-Type", "application/json")
 	case resource.GitHub: // receivers refuse other media types, and select events by the header
 		name := e.name()
 		if e.Kind == resource.TagMovedEvent || e.Kind == resource.ImportEvent {
@@ -148,6 +150,9 @@ func (e event) header(format string) http.Header {
 func (e event) encode(format, scheme, host string) ([]byte, error) {
 	if format == resource.Distribution {
 		return json.Marshal(e.notification(scheme, host))
+	}
+	if format == resource.Slack {
+		return json.Marshal(e.slackMessage(host))
 	}
 	prefix := "dev.skerry."
 	if format == resource.ArgoCD { // the updater refuses a type without the word image

@@ -26,7 +26,7 @@ type problemChange struct {
 
 // observedProblems has the serious problems of the last polls, each as it was when it first appeared.
 type observedProblems struct {
-	always []problem.Problem // in each look
+	always []problem.Problem // in each look, except for failed checks
 	ever   []problem.Problem // in any look
 }
 
@@ -87,11 +87,12 @@ func (pw *problemWatcher) poll(ctx context.Context) (s observedProblems, ok bool
 		if slices.ContainsFunc(s.ever, p.Same) {
 			continue
 		}
-		if i := slices.IndexFunc(pw.last.ever, p.Same); i >= 0 {
+		if i := slices.IndexFunc(pw.last.ever, p.Same); i >= 0 && isFailedCheck(pw.last.ever[i]) == isFailedCheck(p) {
 			p = pw.last.ever[i] // a changed text would wake the workers, and so end their backoff
 		}
 		s.ever = append(s.ever, p)
-		if !slices.ContainsFunc(pw.polls, func(look []problem.Problem) bool { return !slices.ContainsFunc(look, p.Same) }) {
+		lacks := func(look []problem.Problem) bool { return !slices.ContainsFunc(look, p.Same) }
+		if !slices.ContainsFunc(pw.polls, lacks) && !isFailedCheck(p) {
 			s.always = append(s.always, p)
 		}
 	}

@@ -51,6 +51,7 @@ type deliveryState struct {
 	SendAgain    string       `json:"sendAgain,omitempty"` // the setting when dead letters were last sent again
 	Degraded     string       `json:"degraded,omitempty"`  // the reason that was last reported; "" if there was none
 	Hold         deliveryHold `json:"hold,omitzero"`
+	Check        checkResult  `json:"check,omitzero"`
 	Dead         []deadLetter `json:"dead,omitempty"` // oldest first
 
 	Reported []problem.Problem `json:"reported,omitempty"` // the problems whose end was not reported yet
@@ -75,7 +76,7 @@ type queue struct {
 	state deliveryState
 
 	index      uint64    // of the log, up to which all changes were collected; 0 before the first reading
-	stateDirty bool      // state has dead letters that are not stored yet
+	stateDirty bool      // state has changes that are not stored yet
 	saved      time.Time // of the last save
 }
 
@@ -279,6 +280,13 @@ func (q *queue) putState(ctx context.Context, s deliveryState) error {
 	}
 	q.state, q.stateDirty = s, false
 	return nil
+}
+
+// markReached records an accepted event, which proves more than a check.
+func (q *queue) markReached(hook resource.Webhook) {
+	if passed := (checkResult{Settings: settingsDigest(hook)}); q.state.Check != passed {
+		q.state.Check, q.stateDirty = passed, true
+	}
 }
 
 // deadLetterOldest makes the oldest event a dead letter. If there are too many, the oldest dead letter is deleted.

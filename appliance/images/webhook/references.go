@@ -52,12 +52,17 @@ func caOf(o *objects.Objects, hook resource.Webhook) ([]byte, error) {
 	return ca, nil
 }
 
-// StatusOf returns the [Status] of a webhook. It has the problem of its Secret or its CA even before the first event.
-func StatusOf(o *objects.Objects, hook resource.Webhook) (resource.WebhookStatus, error) {
-	s, err := Status(o.Meta.DB, hook.UID)
+// checkReferences returns an error if no request can be made with a webhook's CA or Secret.
+func checkReferences(o *objects.Objects, hook resource.Webhook) error {
 	_, badSecret := secretOf(o, hook)
 	_, badCA := caOf(o, hook)
-	if bad := cmp.Or(badCA, badSecret, checkNodes(o.Meta.Nodes(), hook)); bad != nil {
+	return cmp.Or(badCA, badSecret)
+}
+
+// StatusOf returns the [Status] of a webhook. It has the problem of its Secret or its CA even before the first event.
+func StatusOf(o *objects.Objects, hook resource.Webhook) (resource.WebhookStatus, error) {
+	s, err := Status(o.Meta.DB, hook)
+	if bad := cmp.Or(checkReferences(o, hook), checkNodes(o.Meta.Nodes(), hook)); bad != nil {
 		s.Problem = bad.Error()
 	}
 	return s, err

@@ -44,6 +44,8 @@ type Sender struct {
 	metrics  *metrics
 	instance string // identifies this process
 	pulls    pullBuffer
+
+	applyWaits waitBudget
 }
 
 // New returns a Sender. The caller must run it.
@@ -135,6 +137,7 @@ type worker struct {
 	queue    *queue
 	client   client
 	attempts int // failed ones for the first event
+	recheck  checkRetry
 }
 
 // set replaces the settings.
@@ -217,6 +220,7 @@ func (w *worker) waitForChanges(ctx context.Context, changes <-chan struct{}, pa
 		}
 		select {
 		case <-changes:
+		case <-w.recheck.due():
 		case <-w.changed:
 		case <-ctx.Done():
 		}
@@ -252,7 +256,10 @@ func (w *worker) runOnce(ctx context.Context) (pause time.Duration, err error) {
 	if hook.Suspend {
 		return retryMax, w.queue.save(ctx)
 	}
-	return w.deliver(ctx, hook)
+	if pause, err := w.deliver(ctx, hook); pause > 0 || err != nil {
+		return pause, err
+	}
+	return 0, w.checkEndpoint(ctx, hook)
 }
 
 // deliver sends events until one is not accepted. Its results are those of round.
@@ -279,6 +286,7 @@ func (w *worker) deliver(ctx context.Context, hook resource.Webhook) (pause time
 		w.metrics.sent(hook.Name, nil)
 		w.attempts = 0
 		w.queue.drop()
+		w.queue.markReached(hook)
 		if time.Since(saved) > saveEvery {
 			if err := w.save(ctx, w.healthy(hook)); err != nil {
 				return 0, err

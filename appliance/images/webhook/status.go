@@ -13,10 +13,10 @@ import (
 // shownMax is how many dead letters the status of an object has.
 const shownMax = 10
 
-// Status returns the state of the deliveries for the webhook with this UID. It is the same on every node. Events that
-// the leader is just sending do not count as waiting.
-func Status(db *meta.DB, uid string) (resource.WebhookStatus, error) {
-	stored, err := db.ResourcesIn(string(pageKind), uid)
+// Status returns the state of the deliveries for a webhook. It is the same on every node. Events that the leader is
+// just sending do not count as waiting.
+func Status(db *meta.DB, hook resource.Webhook) (resource.WebhookStatus, error) {
+	stored, err := db.ResourcesIn(string(pageKind), hook.UID)
 	if err != nil {
 		return resource.WebhookStatus{}, err
 	}
@@ -28,11 +28,14 @@ func Status(db *meta.DB, uid string) (resource.WebhookStatus, error) {
 		}
 		s.Waiting += len(p.Events)
 	}
-	is, err := loadState(db, uid)
+	is, err := loadState(db, hook.UID)
 	if err != nil {
 		return s, err
 	}
 	s.Problem = is.Problem
+	if s.Problem == "" && is.Check.Settings == settingsDigest(hook) {
+		s.Problem = is.Check.Problem
+	}
 	s.FailingSince = is.FailingSince
 	s.DeadLetters = len(is.Dead)
 	for _, d := range slices.Backward(is.Dead[max(0, len(is.Dead)-shownMax):]) {
@@ -114,7 +117,7 @@ func (m *metrics) Describe(to chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (m *metrics) Collect(to chan<- prometheus.Metric) {
 	for name, hook := range m.Objects.Effective().Webhooks.All() {
-		s, err := Status(m.Meta.DB, hook.UID)
+		s, err := Status(m.Meta.DB, hook)
 		if err != nil {
 			to <- prometheus.NewInvalidMetric(m.waiting, err)
 			continue

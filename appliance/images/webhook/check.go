@@ -1,0 +1,149 @@
+package webhook
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/kube/resource"
+)
+
+const (
+	checkMax = 15 * time.Second // for a check in the background
+
+	// Within applyPeriod, all applies together wait applyWaitMax for endpoints. Each further one waits applyWaitMin.
+	applyPeriod  = 15 * time.Second
+	applyWaitMax = 2 * time.Second
+	applyWaitMin = 50 * time.Millisecond
+
+	// checkFailed begins the problem of a failed check.
+	checkFailed = "cannot connect to the endpoint: "
+)
+
+// A checkResult tells whether the endpoint was reachable after the last change of a webhook.
+type checkResult struct {
+	Settings digest.Digest `json:"settings"`          // see settingsDigest
+	Problem  string        `json:"problem,omitempty"` // "" once a check or a delivery has succeeded
+}
+
+// settingsDigest identifies the settings of a webhook, and does not reveal its URL.
+func settingsDigest(hook resource.Webhook) digest.Digest {
+	hook.Created = time.Time{} // its text depends on the node's time zone
+	return digest.FromString(fmt.Sprint(hook))
+}
+
+// isFailedCheck reports whether a problem comes from a check. Such a problem causes no event.
+func isFailedCheck(p problem.Problem) bool {
+	return p.Reason == problem.WebhookFails && strings.HasPrefix(p.Text, checkFailed)
+}
+
+// Warning returns why a webhook that a user has just applied may get no events, or "". It connects to the endpoint only
+// if the webhook has changed. It waits briefly, because the leader repeats the check for the status.
+func (s *Sender) Warning(ctx context.Context, hook resource.Webhook, changed bool) string {
+	if hook.Suspend {
+		return ""
+	}
+	if s.Settings.Isolated {
+		return "the endpoint was not checked, because the registry runs with --isolated"
+	}
+	if !changed {
+		status, err := StatusOf(s.Objects, hook)
+		if err != nil {
+			return "cannot read the status: " + err.Error()
+		}
+		return status.Problem
+	}
+	if err := checkReferences(s.Objects, hook); err != nil {
+		return err.Error()
+	}
+
+	began := time.Now()
+	err := s.connect(ctx, hook, s.applyWaits.remaining())
+	s.applyWaits.spend(time.Since(began))
+	switch {
+	case errors.Is(err, errSilent):
+		return fmt.Sprintf("the endpoint has not responded yet, and may be unreachable; run skerry webhook list after %s",
+			sendMax)
+	case err != nil:
+		return checkFailed + err.Error()
+	}
+	return ""
+}
+
+// A waitBudget keeps an apply of many webhooks fast. The zero value is ready, and safe for concurrent use.
+type waitBudget struct {
+	mu    sync.Mutex // guards the other fields
+	since time.Time
+	spent time.Duration
+}
+
+func (b *waitBudget) remaining() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if time.Since(b.since) >= applyPeriod {
+		b.since, b.spent = time.Now(), 0
+	}
+	return max(applyWaitMax-b.spent, applyWaitMin)
+}
+
+func (b *waitBudget) spend(d time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.spent += d
+}
+
+// A checkRetry is the schedule for repeating a check.
+type checkRetry struct {
+	settings digest.Digest
+	pause    time.Duration
+	at       time.Time
+}
+
+// due returns a channel that gets a value at the time of the next check, or nil if none is scheduled.
+func (r checkRetry) due() <-chan time.Time {
+	if r.at.IsZero() {
+		return nil
+	}
+	return time.After(time.Until(r.at))
+}
+
+// checkEndpoint checks an endpoint that was not reached since the webhook has changed, and stores the result. It
+// repeats a failed check, so that the warning ends without a person.
+func (w *worker) checkEndpoint(ctx context.Context, hook resource.Webhook) error {
+	state := w.queue.state
+	result := checkResult{Settings: settingsDigest(hook)}
+	held := state.Hold.remaining(hook.URL, w.Cluster.Clock.Now()) > 0
+	if state.Check == result || held || checkReferences(w.Objects, hook) != nil {
+		w.recheck = checkRetry{}
+		return nil
+	}
+	if w.recheck.settings != result.Settings {
+		w.recheck = checkRetry{settings: result.Settings}
+	}
+	if time.Now().Before(w.recheck.at) {
+		return nil
+	}
+
+	failure := w.connect(ctx, hook, checkMax)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	w.recheck.pause = min(cmp.Or(2*w.recheck.pause, retryFirst), retryMax)
+	w.recheck.at = time.Now().Add(w.recheck.pause)
+
+	if failure != nil {
+		result.Problem = checkFailed + failure.Error()
+		if state.Check.Settings != result.Settings {
+			w.Log.WarnContext(ctx, "cannot connect to a webhook", "webhook", hook.Name, "err", failure)
+		}
+	}
+	state.Check = result
+	return w.queue.setState(ctx, state)
+}

@@ -1,0 +1,71 @@
+package objects
+
+import (
+	"context"
+	"slices"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// unattendedKey is the key of the context value of [Unattended].
+type unattendedKey struct{}
+
+// Unattended returns a context for applies that must not wait for the endpoint of a webhook, such as those at a start.
+// The status still reports an unreachable endpoint.
+func Unattended(ctx context.Context) context.Context {
+	return context.WithValue(ctx, unattendedKey{}, true)
+}
+
+// requireWebhookFormat is requireFeature for a Webhook. An older leader would send CloudEvents to a chat.
+func (o *Objects) requireWebhookFormat(ctx context.Context, doc []byte, dryRun bool) error {
+	hook, err := resource.ReadWebhook(doc)
+	if err != nil || hook.Format != resource.Slack {
+		return err
+	}
+	return o.require(ctx, meta.SlackWebhooks, dryRun)
+}
+
+// withWebhookWarnings adds the reasons for which an applied Webhook may miss events. A dry run contacts no endpoint.
+func (o *Objects) withWebhookWarnings(ctx context.Context, applied api.Applied, dryRun bool) (api.Applied, error) {
+	hook, err := resource.ReadWebhook(applied.Document)
+	if err != nil {
+		return applied, err
+	}
+	applied.Warnings = append(applied.Warnings, omittedEvents(hook)...)
+
+	switch {
+	case dryRun || ctx.Value(unattendedKey{}) != nil:
+	case o.WebhookWarning == nil:
+		applied.Warnings = append(applied.Warnings, "the endpoint was not checked; run skerry status after the next start")
+	default:
+		if warning := o.WebhookWarning(ctx, hook, applied.Result != api.ResultUnchanged); warning != "" {
+			applied.Warnings = append(applied.Warnings, warning)
+		}
+	}
+	return applied, nil
+}
+
+// omittedEvents returns notes for a selection of events that passes a first trial, but does only a part of its job.
+func omittedEvents(hook resource.Webhook) (notes []string) {
+	has := func(event string) bool { return slices.Contains(hook.Events, event) }
+	if has(resource.PushEvent) && !has(resource.TagMovedEvent) {
+		notes = append(notes, "Push reports only new tags; for later pushes of a tag such as latest, add the event TagMoved")
+	}
+	if has(resource.TagMovedEvent) && !has(resource.PushEvent) {
+		notes = append(notes, "TagMoved omits the first push of a tag; for new tags, add the event Push")
+	}
+
+	forAlarms := has(resource.DegradedEvent) || hook.Format == resource.Slack
+	if forAlarms && hook.WantsHealth() && !hook.WantsProblems() {
+		notes = append(notes, "Degraded omits many problems; for all warnings of skerry status, select the event Problem")
+	}
+
+	for _, event := range hook.Events {
+		if !resource.FormatHas(hook.Format, event) {
+			notes = append(notes, "the format "+hook.Format+" omits the event "+event+"; use a second webhook for it")
+		}
+	}
+	return notes
+}
