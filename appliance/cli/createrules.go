@@ -67,8 +67,12 @@ func webhookFields(c *cli.Context, _ string) (map[string]any, error) {
 	if c.String("url") == "" {
 		return nil, cmdutil.Usagef("give the endpoint, for example --url https://ci.example.com/hook")
 	}
-	return map[string]any{"spec": map[string]any{
-		"url": c.String("url"), "events": c.StringSlice("events"), "repositories": c.StringSlice("repositories"),
+	spec := map[string]any{
+		"url": c.String("url"), "events": c.StringSlice("events"),
 		"format": c.String("format"), "secretName": c.String("secret-name"), "addresses": c.String("addresses"),
-	}}, nil
+	}
+	if c.IsSet("repositories") { // an empty list would get a note
+		spec["repositories"] = c.StringSlice("repositories")
+	}
+	return map[string]any{"spec": spec}, nil
 }

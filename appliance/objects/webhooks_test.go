@@ -25,6 +25,7 @@ func TestTheWebhookFormatSlackNeedsAllNodesToKnowIt(t *testing.T) {
 
 func TestAWebhookNamesTheEventsThatItOmits(t *testing.T) {
 	n := newNode(t)
+	n.WebhookWarning = nil // as offline
 	for spec, want := range map[string]string{
 		`"events": ["Push"]`:     "add the event TagMoved",
 		`"events": ["TagMoved"]`: "add the event Push",
