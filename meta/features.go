@@ -12,6 +12,7 @@ type Feature int
 // These are the features. [Feature.About] describes them.
 const (
 	SlackWebhooks Feature = iota
+	AcceptedPackages
 	GatedPushes
 	BlockedCopies
 	Gates
@@ -46,7 +47,8 @@ type FeatureInfo struct {
 // About returns the row of f in the table of features.
 func (f Feature) About() FeatureInfo {
 	return [featureCount]FeatureInfo{
-		SlackWebhooks: {17, "the webhook format Slack", nil, "`format: Slack` in a `Webhook`"},
+		SlackWebhooks:    {17, "the webhook format Slack", nil, "`format: Slack` in a `Webhook`"},
+		AcceptedPackages: {17, "accepted packages", nil, "an allowlist entry without `id`"},
 
 		GatedPushes:   {16, "the gate for pushes", nil, "`pushes` in the gate"},
 		BlockedCopies: {16, "blocks of image IDs", nil, "`skerry block`, or a new `Block`"},

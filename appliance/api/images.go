@@ -263,6 +263,7 @@ type DiskUsage struct {
 	Quarantine int64  `json:"quarantineBytes"`
 	Metadata   int64  `json:"metadataBytes"`
 	Log        int64  `json:"logBytes"`
+	Scans      int64  `json:"scanBytes,omitempty"` // the unpacked vulnerability database, and the results
 	// FreeUnknown is set if the disk could not be measured. Free, Reserve and Other mean nothing then.
 	FreeUnknown bool `json:"freeUnknown,omitempty"`
 	// ImagesHere is set if this disk has the blobs of all images. Otherwise, Blobs is the size of the blobs on this disk.

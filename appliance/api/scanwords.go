@@ -64,6 +64,14 @@ func (s Severities) String() string {
 	return strings.Join(parts, ", ")
 }
 
+// FixableText returns a text such as "; 3 fixable", which follows a summary. It returns "" without findings.
+func (c ScanCounts) FixableText() string {
+	if c.Counts == (Severities{}) {
+		return ""
+	}
+	return fmt.Sprintf("; %d fixable", c.Count(func(_ string, hasFix bool) bool { return hasFix }))
+}
+
 // Summary describes the findings. It says "no known vulnerabilities" only of a platform that is covered.
 func (p ScannedPlatform) Summary() string {
 	packages := english.Plural(p.Packages, "package", "")

@@ -141,6 +141,7 @@ func diskUsageRows(w io.Writer, u api.DiskUsage) {
 		diskRow{"Quarantine", u.Quarantine, "corrupt blobs, kept for the time in scrub-period", false},
 		diskRow{"Metadata", u.Metadata, "repositories, manifests, tags and users", true},
 		diskRow{"Log", u.Log, "the latest changes, in files of a fixed size", true},
+		diskRow{"Scans", u.Scans, "database and results; skerry scanner delete frees them, but ends any gate", false},
 		diskRow{"Reserve", u.Reserve, "released when the disk is full", !u.FreeUnknown},
 		diskRow{"Other files", u.Other, "not part of this registry", !u.FreeUnknown},
 		diskRow{"Free", u.Free, fmt.Sprintf("of %s", human.Size(u.Total)), !u.FreeUnknown},

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
 )
 
 func runScan(t *testing.T, args string, respond http.HandlerFunc) (output string, code int) {
@@ -162,5 +163,45 @@ func TestTheStatusNamesTheDeletionOfOldDatabases(t *testing.T) {
 	want := "nothing is deleted automatically, except old vulnerability databases"
 	if !strings.Contains(out.String(), want) {
 		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestLongResultsNameWhatToUpdate(t *testing.T) {
+	i := &api.ScannedImage{Repository: "a", Tags: []meta.Tag{"1"}}
+	i.Counts.High, i.Fixable.High = 301, 1
+	var p api.ScannedPlatform
+	for n := range 301 {
+		f := api.ScanFinding{ID: fmt.Sprint("CVE-", n), Severity: "high", ScanPackage: api.ScanPackage{Package: "headers"}}
+		if n == 300 {
+			f.Package, f.FixedIn = "openssl", "2"
+		}
+		p.Findings, i.Matches = append(p.Findings, f), append(i.Matches, &f)
+	}
+	const cause = "failed: CVE-300 in openssl (high, fixed in 2)\n"
+	for _, c := range []struct {
+		args, text string
+		times      int
+	}{
+		{"a:1 --fail-on high --fixable", cause, 1},
+		{"a:1 --fail-on high --fixable", "in headers", 0},
+		{"a:1 --fail-on high", cause + "failed: CVE-0 in headers (high, no fix), and 299 more in this package\n", 1},
+		{"--fail-on high --fixable", "failed: 1 finding in a:1\n", 1},
+		{"", "301 high; 1 fixable", 1},
+		{"--id DSA-1", "\na:1", 2},
+		{"--id DSA-1", "CVE-", api.TitlesShown},
+		{"--id DSA-1 -o wide", "CVE-", 301},
+		{"--id DSA-1 -o json", "CVE-", 301},
+	} {
+		out, _ := runScan(t, c.args, func(w http.ResponseWriter, r *http.Request) {
+			report := api.ScanReport{Items: []*api.ScannedImage{new(*i)}}
+			report.Database, report.Images.Covered = new(api.ScanDatabase), 1
+			if r.FormValue("repository") != "" {
+				report.Items[0].Platforms = []api.ScannedPlatform{p, p}
+			}
+			_ = json.NewEncoder(w).Encode(report)
+		})
+		if got := strings.Count(out, c.text); got != c.times {
+			t.Errorf("%s: the output has %q %d times, want %d", c.args, c.text, got, c.times)
+		}
 	}
 }

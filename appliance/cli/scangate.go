@@ -77,18 +77,64 @@ func (g scanGate) evaluate(q api.ScanQuery, r api.ScanReport) ([]string, error) 
 }
 
 func (g scanGate) failures(r api.ScanReport) (all []string) {
-	affected := 0
+	var affected []*api.ScannedImage
 	for _, i := range r.Items {
 		if i.Count(g.Rejects) > 0 {
-			affected++
+			affected = append(affected, i)
 		}
 	}
-	if affected > 0 {
-		all = append(all, fmt.Sprintf("findings of severity %s or above in %s", g.FailOn, cmdutil.Count(affected, "image")))
+	if len(affected) > 0 {
+		images := cmdutil.Count(len(affected), "image")
+		all = append(all, fmt.Sprintf("findings of severity %s or above in %s", g.FailOn, images))
+		all = append(all, g.causes(affected)...)
 	}
 	all = append(all, g.gapFailures(r.Images)...)
 	if r.Database.Stale && !g.AllowsStale() {
 		all = append(all, "the database is stale; import a new one, or add --allow stale")
+	}
+	return all
+}
+
+// causes names the failing packages of one image, or else the failing images of a list.
+func (g scanGate) causes(affected []*api.ScannedImage) []string {
+	const causesMax = 10
+	all, unit := g.failingPackages(affected[0]), "more package"
+	if len(all) == 0 {
+		unit = "more image"
+		for _, i := range affected {
+			all = append(all, cmdutil.Count(i.Count(g.Rejects), "finding")+" in "+scannedNames(i, false)[0])
+		}
+	}
+	if more := len(all) - causesMax; more > 1 {
+		all = append(all[:causesMax], "and "+cmdutil.Count(more, unit))
+	}
+	return all
+}
+
+// failingPackages names the most urgent failing finding of each package. A list of images has no findings.
+func (g scanGate) failingPackages(i *api.ScannedImage) (all []string) {
+	var failing api.ScannedPlatform
+	for _, p := range i.Platforms {
+		failing.Findings = append(failing.Findings, p.Findings...)
+	}
+	failing.Findings = slices.DeleteFunc(failing.Findings, func(f api.ScanFinding) bool { return !f.Fails(g.Rejects) })
+
+	var firsts []api.ScanFinding
+	ids := map[string]map[string]bool{} // by package
+	for _, f := range failing.MostUrgent(len(failing.Findings)) {
+		if ids[f.Package] == nil {
+			ids[f.Package] = map[string]bool{}
+			firsts = append(firsts, f)
+		}
+		ids[f.Package][f.ID] = true
+	}
+
+	for _, f := range firsts {
+		text := f.Text()
+		if more := len(ids[f.Package]) - 1; more > 0 {
+			text += fmt.Sprintf(", and %d more in this package", more)
+		}
+		all = append(all, text)
 	}
 	return all
 }

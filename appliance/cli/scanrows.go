@@ -24,7 +24,7 @@ func scanRows(w io.Writer, q api.ScanQuery, r api.ScanReport, wide bool) {
 	case r.UnknownID:
 	case q.ID+q.Package != "":
 		scanMatchRows(w, q, r.Items, wide)
-		scanTitleRows(w, r.Items)
+		scanTitleRows(w, r.Items, wide)
 		if r.Images.Incomplete+r.Images.Pending+r.Images.Unassessed > 0 {
 			covered += "; skerry scan lists them"
 		}
@@ -57,7 +57,7 @@ func scanListRows(w io.Writer, all []*api.ScannedImage, wide bool) {
 	cmdutil.Row(w, "IMAGE", "COVERAGE", "FINDINGS", "USE")
 	for _, i := range all {
 		for _, name := range scannedNames(i, wide) {
-			cmdutil.Row(w, name, i.CoverageText(), i.Summary(), scanUseText(i.Use))
+			cmdutil.Row(w, name, i.CoverageText(), i.Summary()+i.FixableText(), scanUseText(i.Use))
 		}
 	}
 	cmdutil.Row(w)
@@ -85,9 +85,11 @@ func scanMatchRows(w io.Writer, q api.ScanQuery, all []*api.ScannedImage, wide b
 	}
 	write("IMAGE", "PACKAGE", "VERSION", "FIXED IN", "USE", "PATH")
 	for _, i := range all {
+		groups := i.MatchGroups()
 		for _, name := range scannedNames(i, wide) {
-			for _, f := range i.Matches {
-				write(name, packageText(*f), cmp.Or(f.Version, "-"), cmp.Or(f.FixedIn, "-"), scanUseText(i.Use), f.Path)
+			for _, g := range groups {
+				pkg := packageText(*g.ScanFinding)
+				write(name, pkg, cmp.Or(g.Version, "-"), cmp.Or(g.FixedIn, "-"), scanUseText(i.Use), g.Path)
 			}
 			if i.MoreMatches {
 				write(name, "(and more; give more of the name)", "-", "-", scanUseText(i.Use), "")
@@ -97,15 +99,14 @@ func scanMatchRows(w io.Writer, q api.ScanQuery, all []*api.ScannedImage, wide b
 }
 
 // scanTitleRows describes each vulnerability among the matches once.
-func scanTitleRows(w io.Writer, all []*api.ScannedImage) {
-	seen := map[string]bool{"": true}
-	for _, i := range all {
-		for _, f := range i.Matches {
-			if !seen[f.ID] {
-				seen[f.ID] = true
-				cmdutil.Row(w, "Finding", strings.TrimSuffix(f.ID+": "+f.Title, ": "))
-			}
+func scanTitleRows(w io.Writer, images []*api.ScannedImage, wide bool) {
+	all := api.Vulnerabilities(images)
+	for n, f := range all {
+		if n == api.TitlesShown && !wide {
+			cmdutil.Row(w, "Finding", fmt.Sprintf("and %d more; -o wide lists all", len(all)-n))
+			break
 		}
+		cmdutil.Row(w, "Finding", strings.TrimSuffix(f.ID+": "+f.Title, ": "))
 	}
 }
 
@@ -113,7 +114,7 @@ func scanPlatformRows(w io.Writer, p api.ScannedPlatform, wide bool) {
 	if name := strings.TrimSpace(p.Platform + " " + p.OS); name != "" {
 		cmdutil.Row(w, "Platform", name)
 	}
-	cmdutil.Row(w, "Findings", p.Summary())
+	cmdutil.Row(w, "Findings", p.Summary()+p.FixableText())
 	for _, gap := range p.Gaps {
 		cmdutil.Row(w, "Not checked", gap.Text())
 	}
@@ -124,7 +125,7 @@ func scanPlatformRows(w io.Writer, p api.ScannedPlatform, wide bool) {
 		cmdutil.Row(w, "Note", "the lists are truncated; the numbers of findings are complete")
 	}
 	cmdutil.Row(w)
-	scanFindingRows(w, p.Findings, wide)
+	scanFindingRows(w, p.MostUrgent(len(p.Findings)), wide)
 	unassessedRows(w, p.Unassessed, wide)
 }
 

@@ -21,6 +21,8 @@ type diskLine struct {
 	Bytes       int64
 }
 
+func scansLine(u api.DiskUsage) diskLine { return diskLine{"sk-scans", "Vulnerability scans", u.Scans} }
+
 // diskUsageOf prepares the figures of skerry disk for display.
 func diskUsageOf(u api.DiskUsage) *diskUsage {
 	lines := []diskLine{{"sk-own", "Layer replicas", u.Blobs}}
@@ -32,6 +34,7 @@ func diskUsageOf(u api.DiskUsage) *diskUsage {
 	}
 	lines = append(lines,
 		diskLine{"sk-wait", "Uploads, metadata, log and reserve", u.Uploads + u.Quarantine + u.Metadata + u.Log + u.Reserve},
+		scansLine(u),
 		diskLine{"sk-other", "Other files", u.Other},
 	)
 	d := &diskUsage{Node: u.Node, Used: humanPercent(percent(u.Total-u.Free, u.Total)), Total: u.Total}

@@ -88,6 +88,12 @@ func kindsOf(u api.DiskUsage, p api.PruningStatus) []diskKind {
 	if !u.ImagesHere {
 		return all
 	}
+	if u.Scans > 0 {
+		all = append(all, diskKind{
+			diskLine: scansLine(u),
+			Room:     "The unpacked database and the results. skerry scanner delete frees them, but ends any gate.",
+		})
+	}
 	return append(all,
 		diskKind{
 			diskLine: diskLine{"sk-wait", "Uploads, metadata, log", u.Uploads + u.Quarantine + u.Metadata + u.Log + u.Reserve},

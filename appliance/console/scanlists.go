@@ -73,7 +73,7 @@ func (r scannedRow) Link() string {
 
 // Cell returns the counts of the findings.
 func (r scannedRow) Cell() scanCell {
-	return scanCell{cellOf(r.ScannedImage).State, r.Summary()}
+	return scanCell{State: cellOf(r.ScannedImage).State, Text: r.Summary() + r.FixableText()}
 }
 
 // UseText describes the use, or returns "".
@@ -123,18 +123,22 @@ func (m *scanMatches) Headline() string {
 	return fmt.Sprintf("%s %s; %d in use.", many(len(m.Items), "image has", "images have"), what, used)
 }
 
-// Titles returns one finding of each vulnerability on the page that has a title.
-func (m *scanMatches) Titles() (all []*api.ScanFinding) {
-	seen := map[string]bool{}
+// Titles describes the most severe vulnerabilities on the page that have a title.
+func (m *scanMatches) Titles() (lines []string) {
+	var images []*api.ScannedImage
 	for _, row := range m.Rows {
-		for _, f := range row.Matches {
-			if f.Title != "" && !seen[f.ID] {
-				seen[f.ID] = true
-				all = append(all, f)
-			}
+		images = append(images, row.ScannedImage)
+	}
+	all := api.Vulnerabilities(images)
+	for _, f := range all {
+		if len(lines) == api.TitlesShown {
+			return append(lines, "And "+many(len(all)-len(lines), "more vulnerability", "more vulnerabilities")+".")
+		}
+		if f.Title != "" {
+			lines = append(lines, f.ID+": "+f.Title)
 		}
 	}
-	return all
+	return lines
 }
 
 // Unchecked reports whether the search can have missed images that the Security page lists.

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -91,6 +92,12 @@ func (s *scanView) DatabaseAge() string { return s.Age(time.Now()) }
 type scanCell struct {
 	State string // the colour of its sign; "" for none
 	Text  string
+	Short string // replaces Text in a list of tags
+}
+
+// Parts splits the text at the places where a line may end.
+func (c scanCell) Parts() []string {
+	return strings.Split(strings.NewReplacer(", ", ",\n", "; ", ";\n", " (", "\n(").Replace(c.Text), "\n")
 }
 
 // Cell returns the result of an image.
@@ -100,21 +107,36 @@ func (s *scanView) Cell(d digest.Digest) scanCell {
 			return cellOf(i)
 		}
 	}
-	return scanCell{Text: "unknown"}
+	return scanCell{Text: "unknown", Short: "unknown"}
 }
 
 func cellOf(i *api.ScannedImage) scanCell {
-	c := scanCell{Text: i.Summary()}
+	c := scanCell{Text: i.Summary() + i.FixableText(), Short: firstParts(i.Summary(), 2)}
 	switch i.Coverage {
+	case api.Covered:
+		if i.Counts == (api.Severities{}) && i.Unassessed > 0 { // "none known" would promise too much
+			c.Short = fmt.Sprint(i.Unassessed, " not assessed")
+		}
 	case api.NotApplicable:
-		c.Text = "–"
+		c.Text, c.Short = "–", "–"
 	case api.Incomplete, api.Pending:
-		c = scanCell{"warn", c.Text + " (" + strings.ToLower(i.Coverage) + ")"}
+		coverage := " (" + strings.ToLower(i.Coverage) + ")"
+		c = scanCell{"warn", c.Text + coverage, firstParts(i.Summary(), 1) + coverage}
 	}
 	if i.Counts.Critical+i.Counts.High+i.Counts.Unrated > 0 {
 		c.State = "bad"
 	}
 	return c
+}
+
+// firstParts shortens a summary to its first n counts, as in "1 critical, 4 high …".
+func firstParts(summary string, n int) string {
+	counts, _, more := strings.Cut(summary, "; ")
+	parts := strings.Split(counts, ", ")
+	if len(parts) <= n && !more {
+		return summary
+	}
+	return strings.Join(parts[:min(len(parts), n)], ", ") + " …"
 }
 
 // A scannedPlatform has the first rows of each list.
@@ -129,9 +151,9 @@ func (s *scanView) Platform() *scannedPlatform {
 		return nil
 	}
 	p := s.Items[0].Platforms[0]
-	text := p.Summary()
+	text := p.Summary() + p.FixableText()
 	p.Truncated = p.Truncated || max(len(p.Findings), len(p.Unassessed)) > scanRowsMax
-	p.Findings = p.Findings[:min(len(p.Findings), scanRowsMax)]
+	p.Findings = p.MostUrgent(scanRowsMax)
 	p.Unassessed = p.Unassessed[:min(len(p.Unassessed), scanRowsMax)]
 	return &scannedPlatform{p, strings.ToUpper(text[:1]) + text[1:]}
 }

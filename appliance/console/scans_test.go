@@ -3,6 +3,7 @@ package console_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -67,4 +68,26 @@ func TestPagesShowFindingsAsTextAndUnknownAsUnknown(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestOneNoisyPackageFillsNoPage(t *testing.T) {
+	i := scannedImage("team/app", api.Severities{Critical: 388}, "")
+	p := api.ScannedPlatform{Coverage: api.Covered}
+	for n := range 388 {
+		f := api.ScanFinding{ID: fmt.Sprint("CVE-", n), Severity: "critical", FixedIn: "2", Title: "a flaw"}
+		f.Package = "headers"
+		p.Findings, i.Matches = append(p.Findings, f), append(i.Matches, &f)
+	}
+	p.Findings = append(p.Findings,
+		api.ScanFinding{ID: "CVE-900", Severity: "critical", ScanPackage: api.ScanPackage{Package: "zlib"}},
+		api.ScanFinding{ID: "CVE-901", Severity: "high", FixedIn: "3", ScanPackage: api.ScanPackage{Package: "openssl"}})
+	i.Platforms = []api.ScannedPlatform{p}
+
+	w := newWorld(t)
+	w.push("team/app", "1", "amd64")
+	w.scans = &fleetScans{report: api.ScanReport{Searched: api.SearchedID, Items: []*api.ScannedImage{i}}}
+	w.restart()
+	ann := w.browser().signIn("ann", w.account("ann", true))
+	wantPageText(t, ann, "images/team/app:1", "CVE-901 .* CVE-900 .* truncated", "CVE-300")
+	wantPageText(t, ann, "security/?q=DSA-1", `And 383 more vulnerabilities.* fixed in 2 \(388 findings\)`, "CVE-300")
 }

@@ -88,6 +88,8 @@ func (o *Objects) placeScanner(d resource.Document, old []byte) error {
 func scannerFeature(doc []byte) (meta.Feature, error) {
 	spec, err := resource.ReadScanner(doc)
 	switch {
+	case slices.ContainsFunc(spec.Ignore, resource.ScanIgnore.WholePackage):
+		return meta.AcceptedPackages, err
 	case spec.Gate == nil:
 		return meta.Scanners, err
 	case spec.Gate.Pushes:

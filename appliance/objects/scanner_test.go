@@ -2,6 +2,7 @@ package objects_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -35,6 +36,31 @@ func TestAScannerNamesWhatAnOlderNodeLacks(t *testing.T) {
 			_, err := n.Apply(t.Context(), []byte(object(resource.ScannerKind, "cluster", pushes)), dryRun)
 			if !errors.Is(err, c.err) {
 				t.Errorf("level %d, dry run %t: got %v, want %v", c.node.Level, dryRun, err, c.err)
+			}
+		}
+	}
+}
+
+func TestAnEntryWithoutAnIDNeedsOnePackageAndNewNodes(t *testing.T) {
+	const rest = `"repositories": ["*"], "reason": "headers", "expires": "2999-01-01"`
+	for _, c := range []struct {
+		level       uint16
+		entry, want string
+	}{
+		{17, `"package": "linux-libc-dev", ` + rest, "<nil>"},
+		{16, `"package": "linux-libc-dev", ` + rest, meta.ErrLevel.Error()},
+		{17, `"package": "linux-libc-dev"`, "].expires"},
+		{17, `"package": "linux-*", ` + rest, "an entry for each package"},
+		{17, `"package": " ", ` + rest, "].id"},
+		{17, rest, "].id"},
+	} {
+		n := newNode(t)
+		_, err := n.Meta.PutNode(t.Context(), meta.Node{Server: "a", Name: "a", Level: c.level}, "")
+		n.must(err)
+		doc := object(resource.ScannerKind, "cluster", `{"node": "a", "database": "db:2", "ignore": [{`+c.entry+`}]}`)
+		for _, dryRun := range []bool{true, false} {
+			if _, err := n.Apply(t.Context(), []byte(doc), dryRun); !strings.Contains(fmt.Sprint(err), c.want) {
+				t.Errorf("%+v, dry run %t: %v", c, dryRun, err)
 			}
 		}
 	}

@@ -1,10 +1,12 @@
 package scans
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
+	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"skerry.dev/skerry/appliance/scans/results"
@@ -13,86 +15,148 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// notesMax limits the notes about the allowlist in one report.
-const notesMax = 10
-
-// An allowlist decides which findings and gaps of one report are ignored, and remembers the entries without effect.
+// An allowlist decides which findings and gaps are ignored. Reports share it, so only its tallies change.
 type allowlist struct {
-	all  []*allowlistEntry
-	byID map[string][]*allowlistEntry // those in force, by the IDs of the findings that a search for their ID returns
+	all []allowlistEntry
+
+	// These have the entries in force.
+	byID      map[string][]*allowlistEntry // by the IDs of the findings that a search for their ID returns
+	byPackage map[string][]*allowlistEntry // those without an ID, by their folded name
+	forGaps   []*allowlistEntry
+
+	tallies tallyCache
 }
 
 // An allowlistEntry is an entry of the allowlist.
 type allowlistEntry struct {
 	resource.ScanIgnore
-	idle string // why it has no effect so far, or ""
-	used bool
+	position int
+	idle     string // why it has no effect on any image, or ""
 }
 
-// newAllowlist returns the allowlist of a Scanner. resolve is nil without a database.
-func newAllowlist(spec resource.ScannerSpec, now time.Time, resolve func(string) ([]string, error)) (allowlist, error) {
-	l := allowlist{byID: map[string][]*allowlistEntry{}}
-	for _, entry := range spec.Ignore {
-		e := &allowlistEntry{ScanIgnore: entry, idle: spec.Idle(entry, now)}
-		l.all = append(l.all, e)
-		forGap := scan.IsReason(e.ID)
-		if forGap && e.idle == "" && e.Package != "" {
-			e.idle = "can match nothing, because an incomplete scan has no package; remove that field"
-		}
-		if e.idle != "" || resolve == nil || forGap {
-			continue
-		}
-		ids, err := resolve(e.ID)
+// A resolver returns the IDs that an ID or an alias stands for.
+type resolver func(name string) ([]string, error)
+
+// An allowlistCache keeps an allowlist until an entry changes or expires, or all images are matched again.
+type allowlistCache struct {
+	mu      sync.Mutex // guards the rest
+	source  allowlistSource
+	current *allowlist
+}
+
+// allowlistSource is all that an allowlist depends on.
+type allowlistSource struct {
+	entries  []allowlistEntry
+	database database
+	matched  time.Time
+}
+
+// get returns the allowlist of a Scanner. resolve is nil without a database.
+func (c *allowlistCache) get(
+	spec resource.ScannerSpec, now time.Time, set *resultSet, resolve resolver,
+) (*allowlist, error) {
+	if len(spec.Ignore) > resource.ScanIgnoreMax {
+		return nil, fmt.Errorf("the allowlist has over %d entries; run skerry scanner edit", resource.ScanIgnoreMax)
+	}
+	source := allowlistSource{make([]allowlistEntry, len(spec.Ignore)), set.Database, set.Matched}
+	for at, entry := range spec.Ignore {
+		source.entries[at] = allowlistEntry{entry, at, spec.Idle(entry, now)}
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.current == nil || !reflect.DeepEqual(source, c.source) {
+		next, err := newAllowlist(source.entries, resolve)
 		if err != nil {
-			return l, err
+			return nil, err
 		}
-		if len(ids) == 0 {
-			e.idle = "can match nothing, because the database lacks this ID"
-		}
-		for _, id := range ids {
-			l.byID[id] = append(l.byID[id], e)
+		c.source, c.current = source, next
+	}
+	c.current.tallies.keepOnly(set.segments)
+	return c.current, nil
+}
+
+func newAllowlist(entries []allowlistEntry, resolve resolver) (*allowlist, error) {
+	l := &allowlist{
+		all: slices.Clone(entries), byID: map[string][]*allowlistEntry{}, byPackage: map[string][]*allowlistEntry{},
+	}
+	for at := range l.all {
+		switch e := &l.all[at]; {
+		case e.idle != "":
+		case e.WholePackage():
+			name := scan.Fold(e.Package)
+			l.byPackage[name] = append(l.byPackage[name], e)
+		case scan.IsReason(e.ID) && e.Package != "":
+			e.idle = "can match nothing, because an incomplete scan has no package; remove that field"
+		case scan.IsReason(e.ID):
+			l.forGaps = append(l.forGaps, e)
+		case resolve != nil:
+			ids, err := resolve(e.ID)
+			if err != nil {
+				return nil, err
+			}
+			if len(ids) == 0 {
+				e.idle = "can match nothing, because the database lacks this ID"
+			}
+			for _, id := range ids {
+				l.byID[id] = append(l.byID[id], e)
+			}
 		}
 	}
 	return l, nil
 }
 
-// clone returns an allowlist whose use does not change l.
-func (l allowlist) clone() allowlist {
-	c := allowlist{byID: map[string][]*allowlistEntry{}}
-	copies := map[*allowlistEntry]*allowlistEntry{}
-	for _, e := range l.all {
-		copies[e] = new(*e)
-		c.all = append(c.all, copies[e])
+// reason returns why a finding is ignored, or "". Like the methods below, it records in use what the entries did.
+func (l *allowlist) reason(repo meta.RepoName, h *results.Hit, use *entryUse) string {
+	if h.ID == "" { // a package is not a finding
+		return ""
 	}
-	for id, entries := range l.byID {
-		for _, e := range entries {
-			c.byID[id] = append(c.byID[id], copies[e])
-		}
-	}
-	return c
+	return cmp.Or(l.reasonOfID(repo, h, use), l.reasonOfPackage(repo, h, use))
 }
 
-func (l allowlist) ids() []string { return slices.Collect(maps.Keys(l.byID)) }
+// reasonOfPackage returns why all findings of a package are ignored, or "". The name of its source does not count,
+// because a kernel has the same source as its headers.
+func (l *allowlist) reasonOfPackage(repo meta.RepoName, h *results.Hit, use *entryUse) (reason string) {
+	if len(l.byPackage) == 0 {
+		return ""
+	}
+	for _, name := range h.OwnNames() {
+		for _, e := range l.byPackage[name] {
+			if e.Covers(repo) {
+				use.used.add(e.position)
+				reason = cmp.Or(reason, e.Reason)
+			}
+		}
+	}
+	for _, e := range l.byPackage[scan.Fold(h.Source)] {
+		if e.Covers(repo) {
+			use.otherPackage.add(miss{entry: e.position, found: h.Package})
+		}
+	}
+	return reason
+}
 
-// reason returns why a finding is ignored, or "". A CVE stands only for itself. So it accepts an update that fixes
-// several CVEs only together with entries for all of them.
-func (l allowlist) reason(repo meta.RepoName, h *results.Hit) string {
+// mentions reports whether an entry without an ID names a package or its source.
+func (l *allowlist) mentions(h *results.Hit) bool {
+	names := append(h.OwnNames(), scan.Fold(h.Source))
+	return slices.ContainsFunc(names, func(name string) bool { return l.byPackage[name] != nil })
+}
+
+// reasonOfID returns why entries with an ID ignore a finding, or "". A CVE stands only for itself. So it accepts an
+// update that fixes several CVEs only together with entries for all of them.
+func (l *allowlist) reasonOfID(repo meta.RepoName, h *results.Hit, use *entryUse) string {
 	var parts []*allowlistEntry
 	var whole *allowlistEntry
 	for _, e := range l.byID[h.ID] {
 		switch {
 		case !e.Covers(repo):
 		case !h.Called(e.Package):
-			if e.idle == "" {
-				e.idle = fmt.Sprintf("names the package %s, but the finding is in %s", e.Package, h.Package)
-			}
+			use.otherPackage.add(miss{entry: e.position, found: h.Package})
 		case scan.IsCVE(e.ID) && !strings.EqualFold(e.ID, h.ID):
 			parts = append(parts, e)
 		default:
-			e.used = true
-			if whole == nil {
-				whole = e
-			}
+			use.used.add(e.position)
+			whole = cmp.Or(whole, e)
 		}
 	}
 	switch {
@@ -101,14 +165,14 @@ func (l allowlist) reason(repo meta.RepoName, h *results.Hit) string {
 	case len(parts) == 0 || scan.IsCVE(h.ID):
 		return ""
 	}
-	return reasonOfUpdate(h, parts)
+	return reasonOfUpdate(h, parts, use)
 }
 
 // reasonOfGap returns why a repository may have a kind of gap, or "".
-func (l allowlist) reasonOfGap(repo meta.RepoName, kind string) string {
-	for _, e := range l.all {
-		if e.idle == "" && strings.EqualFold(e.ID, kind) && e.Covers(repo) {
-			e.used = true
+func (l *allowlist) reasonOfGap(repo meta.RepoName, kind string, use *entryUse) string {
+	for _, e := range l.forGaps {
+		if strings.EqualFold(e.ID, kind) && e.Covers(repo) {
+			use.used.add(e.position)
 			return e.Reason
 		}
 	}
@@ -116,7 +180,7 @@ func (l allowlist) reasonOfGap(repo meta.RepoName, kind string) string {
 }
 
 // reasonOfUpdate returns the reasons of the entries if they accept all CVEs of an update, and otherwise "".
-func reasonOfUpdate(h *results.Hit, entries []*allowlistEntry) string {
+func reasonOfUpdate(h *results.Hit, entries []*allowlistEntry, use *entryUse) string {
 	cves := slices.DeleteFunc(slices.Clone(h.Aliases), func(id string) bool { return !scan.IsCVE(id) })
 	if len(cves) == 0 { // results of an earlier version
 		return ""
@@ -127,32 +191,13 @@ func reasonOfUpdate(h *results.Hit, entries []*allowlistEntry) string {
 	var reasons []string
 	for _, e := range entries {
 		if len(left) > 0 {
-			e.idle = fmt.Sprintf("does not accept the update %s, which also fixes %s; accept all its CVEs, or the update",
-				h.ID, left[0])
+			use.partOfUpdate.add(miss{entry: e.position, found: h.ID, lacking: left[0]})
 			continue
 		}
-		e.used = true
+		use.used.add(e.position)
 		if !slices.Contains(reasons, e.Reason) {
 			reasons = append(reasons, e.Reason)
 		}
 	}
 	return strings.Join(reasons, "; ")
-}
-
-// notes describes the entries for these repositories that had no effect. If the repositories are all that exist, it
-// also describes the entries for none of them. Otherwise such entries may be about hidden repositories.
-func (l allowlist) notes(repos []meta.RepoName, complete bool) (all []string) {
-	for _, e := range l.all {
-		switch {
-		case e.used || e.idle == "" && !complete:
-		case e.idle != "" && (complete || slices.ContainsFunc(repos, e.Covers)):
-			all = append(all, e.Note(e.idle))
-		case complete && !slices.ContainsFunc(repos, e.Covers):
-			all = append(all, e.Note("matches no repository that is scanned"))
-		}
-	}
-	if more := len(all) - notesMax; more > 1 {
-		all = append(all[:notesMax], fmt.Sprintf("%d more entries of the allowlist have no effect.", more))
-	}
-	return all
 }

@@ -64,6 +64,42 @@ func BenchmarkQueries(b *testing.B) {
 			runtime.KeepAlive(r)
 		})
 	}
+	b.Run("full-allowlist", func(b *testing.B) { benchmarkFullAllowlist(b, w) })
+}
+
+// benchmarkFullAllowlist fails if 1,000 entries more than double the CPU time of a list. They accept nearly all
+// findings, and every tenth accepts a package. The first list after the change is reported separately.
+func benchmarkFullAllowlist(b *testing.B, w *world) {
+	var entries []resource.ScanIgnore
+	for n := range resource.ScanIgnoreMax {
+		entry := accept(fmt.Sprint("CVE-", n), "team/*", "")
+		if n%10 == 0 {
+			entry = accept("", "team/*", fmt.Sprint("p", n))
+		}
+		entries = append(entries, entry)
+	}
+	cost := func(lists int) float64 {
+		runtime.GC()
+		start := cpuTime()
+		for range lists {
+			w.report(everything)
+		}
+		return (cpuTime() - start).Seconds() * 1000 / float64(lists)
+	}
+
+	var without, first, with float64
+	for b.Loop() {
+		w.configure(resource.ScannerSpec{})
+		without = cost(30)
+		w.configure(resource.ScannerSpec{Ignore: entries})
+		first, with = cost(1), cost(30)
+	}
+	b.ReportMetric(without, "cpu-ms-without")
+	b.ReportMetric(first, "cpu-ms-first")
+	b.ReportMetric(with, "cpu-ms-with")
+	if with > 2*without {
+		b.Errorf("a list takes %.0f ms of CPU with a full allowlist, and %.0f ms without", with, without)
+	}
 }
 
 func liveHeap() float64 {

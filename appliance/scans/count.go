@@ -1,6 +1,7 @@
 package scans
 
 import (
+	"cmp"
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
@@ -14,17 +15,43 @@ const matchesMax = 25
 
 // countAll subtracts the ignored findings from the stored counts.
 func (r *reportBuilder) countAll(
-	repo meta.RepoName, search *results.Search, entry *results.Entry,
+	repo meta.RepoName, segment *results.Segment, entry *results.Entry,
 ) (api.ScanCounts, error) {
 	counts := entry.Counts
-	var ignored int32
-	err := search.In(entry, func(h *results.Hit) {
-		if r.allowlist.reason(repo, h) != "" {
-			counts.Add(h.Level, h.FixedIn != "", -1)
-			ignored++
-		}
-	})
-	return scanCounts(counts, ignored), err
+	if len(r.allowlist.byID)+len(r.allowlist.byPackage) == 0 {
+		return scanCounts(counts, 0), nil
+	}
+	t, err := r.tallier.ofImage(repo, segment, entry)
+	if err != nil {
+		return api.ScanCounts{}, err
+	}
+	r.entryUse.addAll(&t.use)
+	counts.AddAll(&t.ignored, -1)
+	return scanCounts(counts, t.ignored.Total()), nil
+}
+
+// A judgedHit is the finding of a hit in the last repository that had it.
+type judgedHit struct {
+	repo    meta.RepoName
+	finding *api.ScanFinding
+}
+
+// findingOf returns a hit with the reason why it is ignored. Images share the result.
+func (r *reportBuilder) findingOf(repo meta.RepoName, h *results.Hit) *api.ScanFinding {
+	if len(r.allowlist.all) == 0 {
+		return &h.ScanFinding
+	}
+	last := r.judged[h]
+	if last.repo == repo {
+		return last.finding
+	}
+	f := cmp.Or(last.finding, &h.ScanFinding)
+	if reason := r.allowlist.reason(repo, h, r.entryUse); reason != f.Ignored {
+		f = new(*f)
+		f.Ignored = reason
+	}
+	r.judged[h] = judgedHit{repo, f}
+	return f
 }
 
 // countMatches counts the hits of a search. It adds those to the image that no other platform has added.
@@ -33,22 +60,23 @@ func (r *reportBuilder) countMatches(
 ) (api.ScanCounts, error) {
 	var counts results.Counts
 	var ignored int32
-	others := to.Matches
+	others := map[string][]*api.ScanFinding{} // by ID
+	for _, f := range to.Matches {
+		others[f.ID] = append(others[f.ID], f)
+	}
 	err := search.In(entry, func(h *results.Hit) {
 		if r.ID != "" && !h.Named(r.Package) {
 			return
 		}
-		f := &h.ScanFinding
-		if reason := r.allowlist.reason(repo, h); reason != "" {
-			f = new(*f) // other images share the hit
-			f.Ignored = reason
+		f := r.findingOf(repo, h)
+		if f.Ignored != "" {
 			ignored++
 		} else if f.ID != "" {
 			counts.Add(h.Level, h.FixedIn != "", 1)
 		}
-		same := func(o *api.ScanFinding) bool { return o.ID == f.ID && o.ScanPackage == f.ScanPackage }
+		same := func(o *api.ScanFinding) bool { return o.ScanPackage == f.ScanPackage }
 		switch {
-		case slices.ContainsFunc(others, same):
+		case slices.ContainsFunc(others[f.ID], same):
 		case r.Searched == api.SearchedPackage && len(to.Matches) == matchesMax:
 			to.MoreMatches = true
 		default:

@@ -93,23 +93,14 @@ func (r *reportBuilder) list(repo meta.RepoName, p *api.ScannedPlatform, limit i
 		case h.ID == "":
 			p.Unassessed = append(p.Unassessed, h.ScanPackage)
 		default:
-			h.Ignored = r.allowlist.reason(repo, &h)
+			h.Ignored = r.allowlist.reason(repo, &h, r.entryUse)
 			p.Findings = append(p.Findings, h.ScanFinding)
 		}
 		return !p.Truncated
 	})
 	slices.SortFunc(p.Findings, func(a, b api.ScanFinding) int {
-		return cmp.Or(rank(&a)-rank(&b), cmp.Compare(a.Package, b.Package), cmp.Compare(a.ID, b.ID),
+		return cmp.Or(a.Rank()-b.Rank(), cmp.Compare(a.Package, b.Package), cmp.Compare(a.ID, b.ID),
 			cmp.Compare(a.Path, b.Path))
 	})
 	return err
-}
-
-// rank puts the most severe findings first, and the ignored ones last.
-func rank(f *api.ScanFinding) int {
-	order := []string{"critical", "high", "unrated", "medium", "low"}
-	if f.Ignored != "" {
-		return len(order)
-	}
-	return slices.Index(order, f.Severity)
 }

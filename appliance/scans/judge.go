@@ -36,7 +36,7 @@ type judge struct {
 // grounds is all that can change the verdict of an image whose layers are read.
 type grounds struct {
 	policy    scan.Policy
-	allowlist allowlist // before its use
+	allowlist []allowlistEntry
 	database  database
 	matched   time.Time
 	stale     bool
@@ -111,7 +111,7 @@ func (j *judge) newVerdicts() (all []meta.Verdict, err error) {
 	if !j.isCurrent(e, spec) {
 		return nil, nil
 	}
-	if err := r.prepare(spec); err != nil {
+	if err := r.prepare(spec, &j.gateAllowlist); err != nil {
 		return nil, err
 	}
 	return j.judgeAll(r, spec, unpassed)
@@ -144,7 +144,7 @@ func (j *judge) hurry(e *resultSet, unpassed []meta.Unpassed) {
 func (j *judge) judgeAll(
 	r *reportBuilder, spec resource.ScannerSpec, unpassed []meta.Unpassed,
 ) (all []meta.Verdict, first error) {
-	now := grounds{spec.Gate.Policy(), r.allowlist.clone(), r.resultSet.Database, r.resultSet.Matched, r.Database.Stale}
+	now := grounds{spec.Gate.Policy(), r.allowlist.all, r.resultSet.Database, r.resultSet.Matched, r.Database.Stale}
 	if !reflect.DeepEqual(now, j.grounds) {
 		j.grounds, j.failed = now, map[image]storedFailure{}
 	}

@@ -47,7 +47,7 @@ func (s *Service) progressOf(
 	defer done()
 	r := &reportBuilder{service: s, now: s.Now(), resultSet: e}
 	r.ScanState = s.state(spec, e, false)
-	if err := r.prepare(spec); err != nil {
+	if err := r.prepare(spec, &s.gateAllowlist); err != nil {
 		return p, err
 	}
 	j := judge{Service: s, grounds: grounds{policy: spec.Gate.Policy()}, failed: map[image]storedFailure{}}

@@ -22,11 +22,14 @@ type reportBuilder struct {
 	now       time.Time
 	resultSet *resultSet
 	usage     *imageUsage
-	allowlist allowlist
+	allowlist *allowlist
+	entryUse  *entryUse
+	tallier   *tallier
+	judged    map[*results.Hit]judgedHit
 	gate      *resource.ScanGate // nil unless the totals of a gate are needed
 	critical  []rootImage        // see repoTotals
 	parsed    int                // manifests without a result
-	searches  []*results.Search  // for each segment; without an ID and a package, for the findings of the allowlist
+	searches  []*results.Search  // for each segment, if the request is a search
 }
 
 func (s *Service) buildReport(
@@ -52,7 +55,7 @@ func (s *Service) buildReport(
 	defer done()
 	r.resultSet = e
 	r.ScanState = s.state(spec, e, q.Admin)
-	if err := r.prepare(spec); err != nil {
+	if err := r.prepare(spec, &s.queryAllowlist); err != nil {
 		return reportResponse{}, datadir.NamedError(err)
 	}
 	scanned := slices.DeleteFunc(slices.Clone(q.Repositories), func(repo meta.RepoName) bool { return !spec.Scans(repo) })
@@ -60,23 +63,29 @@ func (s *Service) buildReport(
 	if err := r.addRepositories(ctx, scanned); err != nil {
 		return reportResponse{}, datadir.NamedError(err)
 	}
-	r.AllowlistNotes = r.allowlist.notes(scanned, q.Admin && len(q.Digests) == 0)
+	r.AllowlistNotes = r.allowlist.notes(r.entryUse, scanned, q.Admin && len(q.Digests) == 0)
 	return r.reportResponse, nil
 }
 
 // prepare resolves aliases, and starts the searches.
-func (r *reportBuilder) prepare(spec resource.ScannerSpec) (err error) {
+func (r *reportBuilder) prepare(spec resource.ScannerSpec, allowlists *allowlistCache) (err error) {
 	resolve := r.resolve
 	if r.resultSet.Database.Layer == "" {
 		resolve = nil
 	}
-	if r.allowlist, err = newAllowlist(spec, r.now, resolve); err != nil {
+	if r.allowlist, err = allowlists.get(spec, r.now, r.resultSet, resolve); err != nil {
 		return err
 	}
+	r.entryUse, r.tallier = new(entryUse), newTallier(r.allowlist)
+	if !r.isSearch() {
+		return nil
+	}
+
+	r.judged = map[*results.Hit]judgedHit{}
 	if err := r.interpretSearch(); err != nil {
 		return err
 	}
-	ids := r.allowlist.ids()
+	var ids []string
 	if r.ID != "" {
 		if ids, err = r.resolve(r.ID); err != nil {
 			return err
@@ -190,7 +199,7 @@ func (r *reportBuilder) countCoverage(i *api.ScannedImage) {
 	}
 	for _, reason := range i.GapReasons() {
 		r.Images.Gaps = increment(r.Images.Gaps, reason)
-		if r.allowlist.reasonOfGap(i.Repository, reason) != "" {
+		if r.allowlist.reasonOfGap(i.Repository, reason, r.entryUse) != "" {
 			r.Images.IgnoredGaps = increment(r.Images.IgnoredGaps, reason)
 		}
 	}
@@ -230,7 +239,7 @@ func (r *reportBuilder) rollUp(repo meta.RepoName, top rootImage) (api.ScannedIm
 		i.Coverage = api.Incomplete
 		i.Gaps = []api.ScanGap{{
 			Reason: string(scan.PlatformsAbsent), Message: "the registry has no platform of this image; pull or import one",
-			Ignored: r.allowlist.reasonOfGap(repo, string(scan.PlatformsAbsent)),
+			Ignored: r.allowlist.reasonOfGap(repo, string(scan.PlatformsAbsent), r.entryUse),
 		}}
 	}
 	return i, nil
@@ -257,7 +266,7 @@ func (r *reportBuilder) platform(i image, to *api.ScannedImage) (p api.ScannedPl
 		r.explainAbsence(i, &p)
 	}
 	for n, gap := range p.Gaps {
-		p.Gaps[n].Ignored = r.allowlist.reasonOfGap(i.repo, gap.Reason)
+		p.Gaps[n].Ignored = r.allowlist.reasonOfGap(i.repo, gap.Reason, r.entryUse)
 	}
 	to.Unassessed = max(to.Unassessed, entry.Unassessed())
 	p.Digest = i.digest
@@ -268,7 +277,7 @@ func (r *reportBuilder) platform(i image, to *api.ScannedImage) (p api.ScannedPl
 	if r.isSearch() {
 		p.ScanCounts, err = r.countMatches(i.repo, r.searches[at], entry, to)
 	} else {
-		p.ScanCounts, err = r.countAll(i.repo, r.searches[at], entry)
+		p.ScanCounts, err = r.countAll(i.repo, r.resultSet.segments[at], entry)
 	}
 	return p, err
 }

@@ -87,6 +87,9 @@ type Service struct {
 	awaited []image            // by clients, the oldest first
 	abort   context.CancelFunc // ends the running round; nil before the first one
 	preempt context.CancelFunc // ends the newest running read; nil unless that read has a low priority
+
+	// The gate has its own allowlist, because it can read a preview from another database.
+	queryAllowlist, gateAllowlist allowlistCache
 }
 
 const (

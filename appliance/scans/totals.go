@@ -15,15 +15,15 @@ import (
 type totalsCache struct {
 	mu        sync.Mutex // guards the rest; held while repositories are counted
 	cursor    changeCursor
-	allowlist allowlist // before its use
+	allowlist *allowlist
 	gate      *resource.ScanGate
 	repos     map[meta.RepoName]repoTotals
 }
 
 type repoTotals struct {
 	images   api.ScanCoverage
-	critical []rootImage             // with a fixable critical finding; their use can change at any time
-	entries  map[int]*allowlistEntry // those that its findings have changed, by their position in the allowlist
+	critical []rootImage // with a fixable critical finding; their use can change at any time
+	entryUse *entryUse
 	passed   passedCounts
 }
 
@@ -36,9 +36,9 @@ func (r *reportBuilder) addTotals(ctx context.Context, repos []meta.RepoName) er
 	if err != nil {
 		return err
 	}
-	if all || !reflect.DeepEqual(c.allowlist, r.allowlist) || !reflect.DeepEqual(c.gate, r.gate) {
+	if all || c.allowlist != r.allowlist || !reflect.DeepEqual(c.gate, r.gate) {
 		c.gate = r.gate
-		c.allowlist, c.repos = r.allowlist.clone(), map[meta.RepoName]repoTotals{}
+		c.allowlist, c.repos = r.allowlist, map[meta.RepoName]repoTotals{}
 	}
 	for _, repo := range changed {
 		delete(c.repos, repo)
@@ -46,7 +46,7 @@ func (r *reportBuilder) addTotals(ctx context.Context, repos []meta.RepoName) er
 	for _, repo := range repos {
 		t, known := c.repos[repo]
 		if !known {
-			if t, err = r.totalsOf(ctx, repo, c.allowlist); err != nil {
+			if t, err = r.totalsOf(ctx, repo); err != nil {
 				return err
 			}
 			c.repos[repo] = t
@@ -58,20 +58,14 @@ func (r *reportBuilder) addTotals(ctx context.Context, repos []meta.RepoName) er
 	return nil
 }
 
-// totalsOf reads a repository. It does not change unused.
-func (r *reportBuilder) totalsOf(ctx context.Context, repo meta.RepoName, unused allowlist) (repoTotals, error) {
+// totalsOf reads a repository.
+func (r *reportBuilder) totalsOf(ctx context.Context, repo meta.RepoName) (repoTotals, error) {
 	part := *r
-	part.Images, part.allowlist = api.ScanCoverage{}, unused.clone()
+	part.Images, part.entryUse = api.ScanCoverage{}, new(entryUse)
 	part.Passed = passedCounts{}
 	err := part.addRepository(ctx, repo)
 	r.parsed = part.parsed
-	t := repoTotals{part.Images, part.critical, map[int]*allowlistEntry{}, part.Passed}
-	for at, e := range part.allowlist.all {
-		if e.used || e.idle != unused.all[at].idle {
-			t.entries[at] = e
-		}
-	}
-	return t, err
+	return repoTotals{part.Images, part.critical, part.entryUse, part.Passed}, err
 }
 
 func (r *reportBuilder) addRepoTotals(repo meta.RepoName, t repoTotals) error {
@@ -81,11 +75,7 @@ func (r *reportBuilder) addRepoTotals(repo meta.RepoName, t repoTotals) error {
 	r.Images.Unassessed += t.images.Unassessed
 	r.Passed.WouldFail += t.passed.WouldFail
 	r.Passed.Unknown += t.passed.Unknown
-	for at, e := range t.entries {
-		sum := r.allowlist.all[at]
-		sum.used = sum.used || e.used
-		sum.idle = cmp.Or(sum.idle, e.idle)
-	}
+	r.entryUse.addAll(t.entryUse)
 	for _, top := range t.critical {
 		use, err := r.usage.of(repo, top)
 		if err != nil {

@@ -48,14 +48,10 @@ func rejectedGaps(p api.ScannedPlatform, policy scan.Policy) []api.ScanGap {
 func findingsText(all []api.ScanFinding, total int, policy scan.Policy) string {
 	var named []string
 	for _, f := range all {
-		if f.Ignored != "" || !policy.Rejects(f.Severity, f.FixedIn != "") {
+		if !f.Fails(policy.Rejects) {
 			continue
 		}
-		fix := "no fix"
-		if f.FixedIn != "" {
-			fix = fmt.Sprintf("fixed in %.40s", f.FixedIn)
-		}
-		text := fmt.Sprintf("%.40s in %.80s (%s, %s)", f.ID, f.Package, f.Severity, fix)
+		text := f.Text()
 		if !slices.Contains(named, text) { // an image can have a package twice
 			named = append(named, text)
 		}

@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"path/filepath"
+	"syscall"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config/datadir"
@@ -25,10 +26,19 @@ func (p *Parts) DiskUse() (catalog.Disk, error) {
 	dir := filepath.Join(p.Dir.Origin, datadir.Storage) // blobstore/FORMAT.md describes its directories
 	d.Uploads = filepath.Join(dir, "uploads")
 	d.Quarantine = filepath.Join(dir, "quarantine")
+	if scans := p.Dir.Join(datadir.Scans); onOneDisk(scans, dir) {
+		d.Scans = scans + "/" // it may be a link
+	}
 	if p.Storage.Bucket != nil || p.Cluster.Facts().Nodes > 0 {
 		d.Blobs = filepath.Join(dir, "blobs")
 	}
 	return d, err
+}
+
+// onOneDisk reports whether two directories exist on the same file system.
+func onOneDisk(a, b string) bool {
+	var first, second syscall.Stat_t
+	return syscall.Stat(a, &first) == nil && syscall.Stat(b, &second) == nil && first.Dev == second.Dev
 }
 
 // cleanup returns which step frees how many bytes.

@@ -17,10 +17,10 @@ import (
 // ScannerKind is the name of the kind Scanner.
 const ScannerKind = "Scanner"
 
-const (
-	defaultStaleAfter = 7 * 24 * time.Hour
-	ignoreMax         = 1000 // each query looks up each entry
-)
+// ScanIgnoreMax limits the entries of the allowlist.
+const ScanIgnoreMax = 1000
+
+const defaultStaleAfter = 7 * 24 * time.Hour
 
 // The kind has Many, although its only object is called [SingleName], because there is no object by default.
 func scannerKind() Kind {
@@ -93,7 +93,7 @@ func (ScannerSpec) SwaggerDoc() map[string]string {
 func (ScanIgnore) SwaggerDoc() map[string]string {
 	return map[string]string{
 		"id": "the ID of a vulnerability or an alias, such as CVE-2022-22965, " +
-			"or the reason of an incomplete scan, such as NoPackages",
+			"or the reason of an incomplete scan, such as NoPackages. Omit it to accept all findings of one package.",
 		"repositories": "patterns of repositories, such as team/*. At least one is required.",
 		"package":      "the name of a package, not of its source. If empty, the entry applies to all packages.",
 		"reason":       "why the finding is accepted. All users who can pull the image can read it.",
@@ -130,6 +130,9 @@ func (s ScannerSpec) Stale(built, now time.Time) bool {
 // Covers reports whether the entry applies to a repository.
 func (i ScanIgnore) Covers(repo meta.RepoName) bool { return matchesRepository(i.Repositories, repo) }
 
+// WholePackage reports whether the entry accepts all findings of its package.
+func (i ScanIgnore) WholePackage() bool { return i.ID == "" && strings.TrimSpace(i.Package) != "" }
+
 // Expired reports whether the entry no longer applies.
 func (i ScanIgnore) Expired(now time.Time) bool {
 	end, err := time.Parse(time.DateOnly, i.Expires)
@@ -138,7 +141,7 @@ func (i ScanIgnore) Expired(now time.Time) bool {
 
 // Note returns a sentence about an entry that has no effect. why continues the sentence.
 func (i ScanIgnore) Note(why string) string {
-	return "The allowlist entry for " + i.ID + " " + why + "."
+	return "The allowlist entry for " + cmp.Or(i.ID, i.Package) + " " + why + "."
 }
 
 // Idle returns why an entry has no effect on any image, or "". The result is the argument of [ScanIgnore.Note].
@@ -218,8 +221,8 @@ func validateScanner(o *ScannerObject, p *problems) {
 	if d := spec.StaleAfter; d != nil && d.Duration <= 0 {
 		p.add("spec.staleAfter", "%s: must be greater than 0", d.Duration)
 	}
-	if len(spec.Ignore) > ignoreMax {
-		p.add("spec.ignore", "%d entries: expected at most %d", len(spec.Ignore), ignoreMax)
+	if len(spec.Ignore) > ScanIgnoreMax {
+		p.add("spec.ignore", "%d entries: expected at most %d", len(spec.Ignore), ScanIgnoreMax)
 		return
 	}
 	scannerMistakes(o, p)
@@ -232,13 +235,18 @@ func validateScanner(o *ScannerObject, p *problems) {
 }
 
 func (i ScanIgnore) validate(p *problems, at string) {
-	if i.ID == "" || strings.ContainsAny(i.ID, " \t\n,*?") {
-		p.add(at+"id", "%.100q: expected one ID, such as CVE-2022-22965", i.ID)
+	namesNothing := i.ID == "" && !i.WholePackage()
+	if namesNothing || strings.ContainsAny(i.ID, " \t\n,*?") {
+		p.add(at+"id", "%.100q: expected one ID, such as CVE-2022-22965; "+
+			"to accept all findings of a package, set package and omit id", i.ID)
 	}
 	if len(i.Repositories) == 0 {
 		p.add(at+"repositories", `name at least one pattern; "*" means all repositories`)
 	}
-	if strings.ContainsAny(i.Package, "*?") {
+	switch {
+	case i.WholePackage() && strings.ContainsAny(i.Package, ",*?"):
+		p.add(at+"package", "%.100q: expected one name; add an entry for each package", i.Package)
+	case strings.ContainsAny(i.Package, "*?"):
 		p.add(at+"package", "%.100q: expected one name; omit the field for all packages", i.Package)
 	}
 	if strings.TrimSpace(i.Reason) == "" {

@@ -81,6 +81,7 @@ bench-scans: build ## a first scan beside Trivy, a database of the published siz
 	@$(APT) $(SCANS)
 	$(call with,MORE_CLIENTS) $(TAGGED),scans -v -run '^$$' -bench . -benchtime 1x -timeout 30m ./test/scans
 	$(TAGGED),bench -v -run '^$$' -bench LargeFirstScan -benchtime 1x ./test/bench
+	$(TAGGED) -v -run '^$$' -bench Queries/full-allowlist -benchtime 1x ./appliance/scans
 
 bench-logins: build ## the server's CPU for the requests of a user of a directory, beside those of a local account
 	@$(APT) /usr/sbin/slapd=slapd

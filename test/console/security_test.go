@@ -21,7 +21,7 @@ import (
 func (r *registry) scanImages() {
 	r.Options.Env = append(r.Options.Env, "SKERRY_DATA="+r.Options.Data)
 	r.PushTyped("trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
-		scantest.Database(r.t, time.Now().Add(-5*time.Hour), scantest.Advisories()...))
+		scantest.Database(r.t, time.Now().Add(-5*time.Hour), append(scantest.Advisories(), manyAdvisories()...)...))
 	for name, file := range map[string]ocitest.File{
 		"web/pay:4.2": scantest.Spring4Shell(r.t), "payments/batch:7": scantest.Spring4Shell(r.t),
 		"web/ui:1.0": scantest.Node("lodash", "4.17.20"), "web/docs:2.1": scantest.Node("unversioned", ""),
@@ -60,6 +60,8 @@ func testSecurity(t *testing.T, r *registry) {
 	if !strings.Contains(text, "1 image has") || !strings.Contains(text, "web/pay") || strings.Contains(text, "batch") {
 		t.Errorf("a developer's search without JavaScript shows:\n%s", text)
 	}
+
+	admin.wantTagsInOneLine(t, axe)
 
 	r.denyImages()
 	admin.inspect(t, axe, "security-denied", "/console/security/", false)

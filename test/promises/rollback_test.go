@@ -119,6 +119,15 @@ func TestImageIDsAndGatedPushesKeepTheRollbackToTheirRelease(t *testing.T) {
 	}
 }
 
+func TestAnAcceptedPackageEndsTheRollback(t *testing.T) {
+	const entry = `{"package":"tzdata","repositories":["*"],"reason":"notices","expires":"2999-01-01"}`
+	r := upgraded(t, "1.6.0")
+	r.warns(`patch scanner cluster -p {"spec":{"ignore":[`+entry+`]}}`, "accepted packages")
+	if s := r.status().Rollback; s.Possible {
+		t.Errorf("the rollback is %+v", s)
+	}
+}
+
 func TestAPushWarnsOfTheEndOfTheRollback(t *testing.T) {
 	upgraded(t, "format-1").warns("upload shared/notes:v1 README.md", "conditional tag changes")
 }

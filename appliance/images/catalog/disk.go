@@ -23,6 +23,8 @@ type Disk struct {
 	Problem              string // see [api.DiskUsage]
 	// Directories of the data directory. Those on a disk that cannot be used are "".
 	Uploads, Quarantine, Metadata, Spare, Log string
+	// Scans is the directory of vulnerability scans, or "" if it is not on this disk.
+	Scans string
 	// Blobs is the directory of the blobs, or "" if the disk has all blobs of the registry, so that their sizes are known.
 	Blobs string
 
@@ -90,6 +92,7 @@ func (c *Catalog) DiskUsage(ctx context.Context, v api.Viewer) (u api.DiskUsage,
 	var spare int64
 	for dir, size := range map[string]*int64{
 		d.Uploads: &u.Uploads, d.Quarantine: &u.Quarantine, d.Metadata: &u.Metadata, d.Spare: &spare, d.Log: &u.Log,
+		d.Scans: &u.Scans,
 	} {
 		if *size, err = allocated(ctx, dir); err != nil {
 			return u, fmt.Errorf("measure %s: %w", dir, err)
@@ -104,7 +107,7 @@ func (c *Catalog) DiskUsage(ctx context.Context, v api.Viewer) (u api.DiskUsage,
 		blobs = u.Blobs
 	}
 	if !u.FreeUnknown {
-		u.Other = max(0, u.Total-u.Free-u.Reserve-u.Uploads-u.Quarantine-u.Metadata-u.Log-blobs)
+		u.Other = max(0, u.Total-u.Free-u.Reserve-u.Uploads-u.Quarantine-u.Metadata-u.Log-u.Scans-blobs)
 	}
 	return u, nil
 }

@@ -18,7 +18,7 @@ func TestTheDiskOfANodeAddsUp(t *testing.T) {
 	}
 	d := catalog.Disk{
 		Total: 100 << 20, Free: 50 << 20,
-		Uploads: t.TempDir(), Quarantine: t.TempDir(), Metadata: t.TempDir(), Log: t.TempDir(),
+		Uploads: t.TempDir(), Quarantine: t.TempDir(), Metadata: t.TempDir(), Log: t.TempDir(), Scans: dir + "/",
 	}
 	w.Disk = func() (catalog.Disk, error) { return d, nil }
 	for _, blobs := range []string{"", dir} {
@@ -28,7 +28,7 @@ func TestTheDiskOfANodeAddsUp(t *testing.T) {
 		if u.ImagesHere {
 			here = u.Images.Live
 		}
-		if err != nil || u.ImagesHere != (blobs == "") || here == 0 || here+u.Other != 50<<20 {
+		if err != nil || u.ImagesHere != (blobs == "") || here == 0 || u.Scans == 0 || here+u.Scans+u.Other != 50<<20 {
 			t.Errorf("blobs in %q: %+v (%v)", blobs, u, err)
 		}
 	}

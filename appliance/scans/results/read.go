@@ -22,6 +22,17 @@ func (h *Hit) Named(name string) bool {
 // Called is [Hit.Named] without the source, which also stands for other packages.
 func (h *Hit) Called(name string) bool { return scan.Named(h.Package, "", name) || h.assumed(name) }
 
+// OwnNames returns the names by which the package is [Hit.Called], after [scan.Fold].
+func (h *Hit) OwnNames() (all []string) {
+	names := scan.Names(h.Package, "")
+	for _, name := range append(strings.Split(h.Assumed, scan.AssumedSeparator), names[:]...) {
+		if name != "" {
+			all = append(all, scan.Fold(name))
+		}
+	}
+	return slices.Compact(all)
+}
+
 func (h *Hit) assumed(name string) bool {
 	same := func(n string) bool { return scan.Fold(n) == scan.Fold(name) }
 	return h.Assumed != "" && slices.ContainsFunc(strings.Split(h.Assumed, scan.AssumedSeparator), same)

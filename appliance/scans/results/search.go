@@ -29,13 +29,11 @@ func (s *Segment) Findings(names []string) *Search {
 	if len(names) == 0 {
 		return q
 	}
-	q.wanted = func(h *Hit) bool {
-		return slices.ContainsFunc(names, func(id string) bool { return strings.EqualFold(id, h.ID) })
-	}
-	hashes := map[uint32]bool{}
+	hashes, upper := map[uint32]bool{}, map[string]bool{}
 	for _, id := range names {
-		hashes[hash(id)] = true
+		hashes[hash(id)], upper[strings.ToUpper(id)] = true, true
 	}
+	q.wanted = func(h *Hit) bool { return upper[strings.ToUpper(h.ID)] }
 	for _, n := range q.find(ids, 1, hashes) {
 		p := q.row(findings, n).at(findingPackage)
 		q.candidates.add(p)

@@ -27,6 +27,22 @@ func (c *Counts) Add(s scan.Severity, fixable bool, n int32) {
 	}
 }
 
+// AddAll adds other counts n times.
+func (c *Counts) AddAll(other *Counts, n int32) {
+	for s := range c.All {
+		c.All[s] += n * other.All[s]
+		c.Fixable[s] += n * other.Fixable[s]
+	}
+}
+
+// Total returns the number of findings.
+func (c *Counts) Total() (sum int32) {
+	for _, n := range c.All {
+		sum += n
+	}
+	return sum
+}
+
 // An Entry is the summary of an image.
 type Entry struct {
 	Key        Key

@@ -122,11 +122,7 @@ func (w *Writer) Result(k Key, variant uint32, r *scan.Result) error {
 		if !w.unassessed.has(p) {
 			e.Assessed++
 		}
-		c := &w.counts[w.counted[p]]
-		for s := range c.All {
-			e.Counts.All[s] += c.All[s]
-			e.Counts.Fixable[s] += c.Fixable[s]
-		}
+		e.Counts.AddAll(&w.counts[w.counted[p]], 1)
 	}
 	w.row(members, r.Packages...)
 	w.buffer, _ = binary.Append(w.buffer, binary.LittleEndian, &e) // an Entry has a fixed size
