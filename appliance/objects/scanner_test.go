@@ -51,8 +51,8 @@ func TestAnEntryWithoutAnIDNeedsOnePackageAndNewNodes(t *testing.T) {
 		{16, `"package": "linux-libc-dev", ` + rest, meta.ErrLevel.Error()},
 		{17, `"package": "linux-libc-dev"`, "].expires"},
 		{17, `"package": "linux-*", ` + rest, "an entry for each package"},
-		{17, `"package": " ", ` + rest, "].id"},
-		{17, rest, "].id"},
+		{17, `"package": " ", ` + rest, "set id, package or both"},
+		{17, rest, "set id, package or both"},
 	} {
 		n := newNode(t)
 		_, err := n.Meta.PutNode(t.Context(), meta.Node{Server: "a", Name: "a", Level: c.level}, "")

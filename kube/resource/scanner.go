@@ -235,8 +235,10 @@ func validateScanner(o *ScannerObject, p *problems) {
 }
 
 func (i ScanIgnore) validate(p *problems, at string) {
-	namesNothing := i.ID == "" && !i.WholePackage()
-	if namesNothing || strings.ContainsAny(i.ID, " \t\n,*?") {
+	if i.ID == "" && !i.WholePackage() { // an error about one field would make the schema require it
+		p.add(strings.TrimSuffix(at, "."), "set id, package or both")
+	}
+	if strings.ContainsAny(i.ID, " \t\n,*?") {
 		p.add(at+"id", "%.100q: expected one ID, such as CVE-2022-22965; "+
 			"to accept all findings of a package, set package and omit id", i.ID)
 	}
