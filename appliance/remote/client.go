@@ -76,6 +76,10 @@ func New(cfg Config) (*Client, error) {
 	if cfg.Link == nil {
 		cfg.Link = func(string) *Link { return nil }
 	}
+	return newClient(cfg), nil
+}
+
+func newClient(cfg Config) *Client {
 	c := &Client{
 		cfg: cfg, sessions: lru.New[sessionKey, session](sessionsMax), admitted: lru.New[string, Login](sessionsMax),
 		formats: lru.New[string, string](hostsMax), referring: lru.New[string, bool](hostsMax),
@@ -85,7 +89,20 @@ func New(cfg Config) (*Client, error) {
 	c.traffic = lru.New[string, *traffic](hostsMax)
 	c.statuses.hosts = lru.New[string, hostStatus](hostsMax)
 	c.backoff.hosts = lru.New[backoffKey, backoffState](hostsMax)
-	return c, nil
+	return c
+}
+
+// Isolated returns a Client whose failures pause no request of c. It knows which hosts have responded to c. The two
+// share their rejected passwords, so that no account gets locked.
+func (c *Client) Isolated() *Client {
+	other := newClient(c.cfg)
+	other.passwords = c.passwords
+	for _, host := range c.traffic.Keys() {
+		if c.trafficOf(host).responded.ever() {
+			other.trafficOf(host).responded.set()
+		}
+	}
+	return other
 }
 
 // via returns the value of the header Via in the Client's requests (RFC 9110 §7.6.3).

@@ -74,12 +74,12 @@ func Unreachable(err error) bool {
 	return silent || e.intercepted || e.Unasked()
 }
 
-// Failing reports whether err is a [Temporary] failure of a host that has responded, now or earlier.
+// Failing reports whether err is a 5xx, or a [Temporary] failure of a host that has responded, now or earlier.
 func Failing(err error) bool {
-	if !Temporary(err) {
-		return false
-	}
 	e := failureOf(err)
+	if !Temporary(err) {
+		return e.Status >= http.StatusInternalServerError
+	}
 	return e.Status != 0 || e.traffic.responded.ever()
 }
 

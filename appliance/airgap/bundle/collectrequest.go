@@ -46,6 +46,7 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 		return nil, err
 	}
 
+	required := len(v.all)
 	dismissed, err := v.readGuesses(ctx, named.Guesses)
 	if err != nil {
 		return nil, err
@@ -60,6 +61,7 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 			f.addRecord(record, v.made.content)
 		}
 	}
+	s.Guessed = newGuessedBlobs(v.all[:required], v.all[required:])
 	s.Lacking = named.Lacking
 	s.made = v.made.content
 	v.settlePins(ctx)

@@ -65,6 +65,8 @@ type state struct {
 	Lacking []string `json:"lacking,omitempty"`
 	// Notes is for [Creator.Noted].
 	Notes []string `json:"notes,omitempty"`
+	// Guessed has the blobs that only guesses need.
+	Guessed guessedBlobs `json:"guessed,omitempty"`
 	// Lost maps the blobs that their registries do not deliver to the reasons. Index.Blobs does not include these blobs.
 	Lost map[digest.Digest]string `json:"lost,omitempty"`
 	// Unavailable lists the blobs of Lost that their registries may deliver later.
@@ -216,6 +218,9 @@ func (c Creator) begin(ctx context.Context, dir string, q Request) (*state, erro
 	if err != nil {
 		return nil, err
 	}
+	layers := s.Index.Blobs[len(payloads):]
+	copy(layers, s.Guessed.movedToEnd(layers))
+
 	w, err := newWriter(dir, s, c)
 	if err != nil {
 		return nil, err

@@ -3,8 +3,10 @@ package bundle
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash"
+	"slices"
 
 	"github.com/opencontainers/go-digest"
 
@@ -34,15 +36,40 @@ func (w *writer) fetch(ctx context.Context, e *entry, sum hash.Hash) error {
 	if err != nil {
 		return err
 	}
-	if w.ahead == nil {
-		w.ahead = w.from.readAhead(ctx, w.downloads())
-	}
+
+	w.startDownloads(ctx, w.state.Guessed[e.digest])
 	err = w.ahead.take(ctx, restOf(from, e.digest, e.size, w.at-e.content()), into)
-	if remote.Missing(err) || remote.OfOneObject(err) && w.hasSeveralImages() ||
-		remote.Declined(err) && !w.pullNeeds(e.digest) {
+	if w.isLost(e.digest, err) {
 		return &lostBlobError{e.digest, err}
 	}
 	return err
+}
+
+// isLost reports whether the bundle goes on without a blob whose download has returned err.
+func (w *writer) isLost(blob digest.Digest, err error) bool {
+	switch {
+	case remote.Missing(err):
+		return true
+	case w.state.Guessed[blob]:
+		return errors.As(err, new(*remote.Error))
+	case remote.OfOneObject(err) && w.hasSeveralImages():
+		return true
+	}
+	return remote.Declined(err) && !w.pullNeeds(blob)
+}
+
+// startDownloads reads either the guessed or the required blobs ahead, unless that has begun.
+func (w *writer) startDownloads(ctx context.Context, guessed bool) {
+	if w.ahead != nil {
+		if w.atGuesses == guessed {
+			return
+		}
+		w.ahead.stop()
+	}
+
+	w.atGuesses = guessed
+	isOther := func(b blobRange) bool { return w.state.Guessed[b.Digest] != guessed }
+	w.ahead = w.from.readAhead(ctx, slices.DeleteFunc(w.downloads(), isOther))
 }
 
 // downloads returns the parts of blobs that must still come from registries, in the order of the archive.
@@ -108,7 +135,7 @@ func (w *writer) learnSources() error {
 			return err
 		}
 		for _, m := range r.Manifests {
-			for _, b := range all[m.Digest].blobs {
+			for _, b := range w.state.Guessed.toFetch(all[m.Digest].blobs) {
 				if _, known := w.sources[b.Digest]; !known {
 					w.sources[b.Digest] = w.place(r, m.Digest)
 				}

@@ -3,7 +3,11 @@ package bundle
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/remote"
 )
@@ -23,6 +27,10 @@ func (g Guess) Note(why string) string {
 // readGuesses adds the guesses that are images, and returns notes about the others. If a registry is failing, its
 // guesses count as lacking images (I15). It must run after read, so that guesses use up no quota of required images.
 func (c *requestCollector) readGuesses(ctx context.Context, guesses []Guess) (notes []string, err error) {
+	if len(guesses) == 0 {
+		return nil, nil
+	}
+
 	wanted := make([]reference, len(guesses))
 	for i, g := range guesses {
 		if wanted[i], err = parseReference(g.Image); err != nil {
@@ -32,7 +40,11 @@ func (c *requestCollector) readGuesses(ctx context.Context, guesses []Guess) (no
 		wanted[i].platforms = g.Platforms
 	}
 
-	results, err := collectEach(ctx, c.from, wanted, c.request.Platforms)
+	// The layers of required images are still to come, so a failure here must not pause their hosts.
+	from := c.from
+	from.Client = from.Client.Isolated()
+	ctx = remote.Job{Waits: from.Waits}.Begin(ctx)
+	results, err := collectEach(ctx, from, wanted, c.request.Platforms)
 	if err != nil {
 		return nil, err
 	}
@@ -52,4 +64,45 @@ func (c *requestCollector) readGuesses(ctx context.Context, guesses []Guess) (no
 		}
 	}
 	return notes, nil
+}
+
+// guessedBlobs has the blobs that only guesses need. They are fetched after all others, and no failure of their
+// registries ends a bundle.
+type guessedBlobs map[digest.Digest]bool
+
+func newGuessedBlobs(required, guesses []*repoContent) guessedBlobs {
+	g := guessedBlobs{}
+	for _, content := range guesses {
+		for _, b := range content.blobs {
+			g[b.Digest] = true
+		}
+	}
+	for _, content := range required {
+		for _, b := range content.blobs {
+			delete(g, b.Digest)
+		}
+	}
+	return g
+}
+
+// movedToEnd returns all blobs, with the guessed ones last.
+func (g guessedBlobs) movedToEnd(all []Blob) []Blob {
+	var required, guessed []Blob
+	for _, b := range all {
+		if g[b.Digest] {
+			guessed = append(guessed, b)
+		} else {
+			required = append(required, b)
+		}
+	}
+	return append(required, guessed...)
+}
+
+// toFetch returns those blobs of a manifest that may come from its repository. A guess supplies no required blob.
+func (g guessedBlobs) toFetch(blobs []ocispec.Descriptor) []ocispec.Descriptor {
+	guessed := slices.DeleteFunc(slices.Clone(blobs), func(b ocispec.Descriptor) bool { return !g[b.Digest] })
+	if len(guessed) > 0 {
+		return guessed
+	}
+	return blobs
 }

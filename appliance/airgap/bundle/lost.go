@@ -19,7 +19,7 @@ import (
 // A lostBlobError is returned for a blob that its registry no longer has, or delivers with wrong bytes. Old registries
 // often have images with such blobs, because their garbage collection removed layers that were in use. If a bundle has
 // several images, a blob is also lost if the registry keeps failing for this blob alone. So is the blob of an
-// attachment that a policy blocks.
+// attachment that a policy blocks, and a guessed blob after any failure of its registry.
 type lostBlobError struct {
 	blob digest.Digest
 	err  error
@@ -112,7 +112,7 @@ func (w *writer) leaveOut(lost *lostBlobError) (err error) {
 		w.state.Lost = map[digest.Digest]string{}
 	}
 	w.state.Lost[lost.blob] = lost.Error()
-	if remote.OfOneObject(lost) && !remote.Rejected(lost) {
+	if errors.As(lost, new(*remote.Error)) && !remote.Rejected(lost) {
 		w.state.Unavailable = append(w.state.Unavailable, lost.blob)
 	}
 	x := &w.state.Index

@@ -44,7 +44,8 @@ type writer struct {
 	file  *os.File  // the current part
 	sum   hash.Hash // the hash of the current part up to at
 
-	imageCount int // 0 until [writer.hasSeveralImages] needs it
+	imageCount int  // 0 until [writer.hasSeveralImages] needs it
+	atGuesses  bool // ahead has the guessed blobs, and not the required ones
 }
 
 func newWriter(dir string, s *state, c Creator) (*writer, error) {
