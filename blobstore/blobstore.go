@@ -83,7 +83,6 @@ type Store struct {
 	metrics *metrics
 	watches *stallWatches
 	window  *writeback.Window // shared by all uploads
-	ahead   atomic.Int64      // bytes; see Upload.RunAhead
 	scrapes stall.Calls
 
 	attached atomic.Pointer[attachedDir]

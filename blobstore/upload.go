@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -19,7 +20,7 @@ type Upload struct {
 	state *uploadSession
 	held  bool // false after Close, Commit and Cancel
 
-	aheadUntil time.Time // see RunAhead
+	endAhead func() // nil before RunAhead
 }
 
 // ID returns the id of the upload for [Store.Resume].
@@ -117,30 +118,17 @@ func (u *Upload) Write(p []byte) (int, error) {
 	if st.observer != nil {
 		st.observer.Grown(u)
 	}
-	if time.Now().Before(u.aheadUntil) {
-		return n, nil
-	}
 	if err := st.writeback.Grown(st.file, u.dueOnDisk()); err != nil {
 		return n, fmt.Errorf("write upload: %w", u.store.writeError(err))
 	}
 	return n, nil
 }
 
-// These limit [Upload.RunAhead]: the bytes of all uploads together, and the time of each. The window must write the
-// bytes within half a minute. Otherwise the kernel puts them into the disk's queue all at once.
-const aheadMax, aheadFor = 48 << 20, 5 * time.Second
-
-// RunAhead lets a blob of size bytes arrive faster than the disk writes, if there is room. It is for a blob that a
-// client reads meanwhile. Commit still waits for the disk. The caller must call done when the upload has ended.
-func (u *Upload) RunAhead(size int64) (done func()) {
-	u.state.writeback.Patience = 0 // after an error, the client gets the blob without this disk
-
-	if u.store.ahead.Add(size) > aheadMax {
-		u.store.ahead.Add(-size)
-		return func() {}
-	}
-	u.aheadUntil = time.Now().Add(aheadFor)
-	return func() { u.store.ahead.Add(-size) }
+// RunAhead lets a blob of size bytes arrive faster than the disk writes. Closing awaited means that a client reads it.
+// Commit still waits for the disk. The caller must call done when the upload has ended.
+func (u *Upload) RunAhead(size int64, awaited <-chan struct{}) (done func()) {
+	u.endAhead = sync.OnceFunc(u.state.writeback.RunAhead(size, awaited))
+	return u.endAhead
 }
 
 // transitMax is how many bytes of an upload for another storage stay in the page cache. So most such uploads never
@@ -302,6 +290,9 @@ func (u *Upload) trim() error {
 func (u *Upload) Close() error {
 	if !u.held {
 		return nil
+	}
+	if u.endAhead != nil { // before another caller can resume the upload
+		u.endAhead()
 	}
 	if err := u.state.writeback.Lost(); err != nil {
 		return errors.Join(fmt.Errorf("close upload: %w", u.store.writeError(err)), u.Cancel())

@@ -55,7 +55,9 @@ func TestAHungWindowIsAStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openLate(t, 2*stall.Limit, nil)
 		u := create(t, s)
-		u.RunAhead(2 * aheadMax) // a pull does not wait for a stalled disk
+		awaited := make(chan struct{})
+		u.RunAhead(1<<30, awaited)
+		time.AfterFunc(10*time.Second, func() { close(awaited) }) // a pull joins, and does not wait for a stalled disk
 		if _, err := u.Write(make([]byte, 4<<20)); !errors.Is(err, stall.ErrStalled) || s.Stalled() == nil {
 			t.Errorf("write: %v; store: %v", err, s.Stalled())
 		}
@@ -87,29 +89,5 @@ func TestSlowSyncsOfBlobsAreReported(t *testing.T) {
 		if got := s.SlowSync(); got != 3*time.Second {
 			t.Errorf("got %v", got)
 		}
-	})
-}
-
-func TestOnlyAFewBytesRunAheadOfTheDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, content := openLate(t, time.Second, nil), make([]byte, 2<<20)
-		wantWait := func(what string, u *Upload, want bool) {
-			begun := time.Now()
-			if _, err := u.Write(content); err != nil || (time.Since(begun) > 0) != want {
-				t.Errorf("%s: %v after %v", what, err, time.Since(begun))
-			}
-		}
-
-		early, late := create(t, s), create(t, s)
-		done := early.RunAhead(aheadMax)
-		wantWait("with room", early, false)
-		late.RunAhead(2 << 20)
-		wantWait("without room", late, true)
-		done()
-		late.RunAhead(aheadMax)
-		wantWait("with freed room", late, false)
-		<-time.After(aheadFor)
-		wantWait("after the time", late, true)
-		<-time.After(time.Minute)
 	})
 }

@@ -4,16 +4,12 @@ import (
 	"cmp"
 	"os"
 	"slices"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
 
 // tailMax is the number of bytes that Finish leaves to the sync. So small files never wait for room.
 const tailMax = 2 * block
-
-// defaultPatience lets a writer outlast the reset of a disk, or the failover of a volume.
-const defaultPatience = 5 * time.Minute
 
 // A FlushFunc writes a range of f to the disk, and waits for it. It must be safe for concurrent use.
 type FlushFunc func(f *os.File, offset, length int64) error
@@ -37,27 +33,39 @@ func Flush(f *os.File, offset, length int64) (lost error) {
 // A File is the writeback of one file that grows at its end. Only one goroutine may use it at a time. The caller may
 // close the file at any time, and open it again.
 type File struct {
-	// Patience is how long the writer waits even for a stalled disk.
-	Patience time.Duration
-
 	window *Window
 	flush  FlushFunc
 	handed int64 // the bytes before this offset were handed to the disk
 	lost   error // the first error of a piece; guarded by Window.mu
+
+	// See RunAhead.
+	awaited   <-chan struct{}
+	finalSize int64
+	backlog   int64 // this file's part of Window.backlog
 }
 
 // NewFile returns the writeback for the bytes of a file from offset on.
 func (w *Window) NewFile(flush FlushFunc, offset int64) *File {
-	return &File{Patience: defaultPatience, window: w, flush: flush, handed: offset / block * block}
+	return &File{window: w, flush: flush, handed: offset / block * block}
 }
 
-// Grown hands all complete pieces before size to the disk. It waits while the window is full. It returns [File.Lost],
-// or the error of a stalled disk.
+// Grown hands all complete pieces before size to the disk. It waits while the window is full, unless the file may run
+// ahead. It returns [File.Lost], or the error of a stalled disk.
 func (f *File) Grown(file *os.File, size int64) error {
+	if f.isAwaited() {
+		f.setBacklog(max(size-f.handed, 0))
+	}
+
 	for size-f.handed >= f.window.pieceSize() {
-		if err := f.startPiece(file, size/block*block); err != nil {
+		p := f.nextPiece(size / block * block)
+		if f.mayRunAhead(size) {
+			if !f.window.admitIfFree(p) {
+				break
+			}
+		} else if err := f.window.admit(p); err != nil {
 			return err
 		}
+		f.start(file, p)
 	}
 	return f.Lost()
 }
@@ -66,13 +74,15 @@ func (f *File) Grown(file *os.File, size int64) error {
 // caller must discard the file.
 func (f *File) Finish(file *os.File, size int64) error {
 	for size-f.handed > tailMax {
-		if err := f.startPiece(file, size); err != nil {
+		p := f.nextPiece(size)
+		if err := f.window.admit(p); err != nil {
 			return err
 		}
+		f.start(file, p)
 	}
 
 	own := func(p *piece) bool { return p.file == f }
-	err := f.window.await(f.Patience, func() bool { return !slices.ContainsFunc(f.window.running, own) })
+	err := f.window.await(f, func() bool { return !slices.ContainsFunc(f.window.running, own) })
 	return cmp.Or(f.Lost(), err)
 }
 
@@ -83,15 +93,16 @@ func (f *File) Lost() error {
 	return f.lost
 }
 
-// startPiece starts the next piece, which ends at end or earlier.
-func (f *File) startPiece(file *os.File, end int64) error {
-	p := &piece{file: f, offset: f.handed, length: end - f.handed}
-	if err := f.window.admit(p); err != nil {
-		return err
-	}
+// nextPiece returns the bytes before end that the disk does not have yet.
+func (f *File) nextPiece(end int64) *piece {
+	return &piece{file: f, offset: f.handed, length: end - f.handed}
+}
+
+// start hands an admitted piece to the disk.
+func (f *File) start(file *os.File, p *piece) {
 	f.handed += p.length
+	f.setBacklog(max(f.backlog-p.length, 0))
 	go func() { // ends when the disk has responded
 		f.window.finish(p, f.flush(file, p.offset, p.length))
 	}()
-	return nil
 }

@@ -26,6 +26,8 @@ const (
 	latencyDelayMax = time.Second
 	// The latency is measured at most every latencyEvery. A high value must be confirmed after latencyValid.
 	latencyEvery, latencyValid = 250 * time.Millisecond, 5 * time.Second
+	// crowdedSize is the least window behind a long queue of another program. A slow disk writes it in under a second.
+	crowdedSize = 8 << 20
 )
 
 // A sizer derives the size of a window from the times of its pieces.
@@ -77,4 +79,12 @@ func (s *sizer) needsLatency() bool {
 func (s *sizer) addLatency(took time.Duration) {
 	copy(s.latencies[1:], s.latencies[:])
 	s.latencies[0], s.measured = took, time.Now()
+}
+
+// growIfCrowded enlarges the window if a piece and then a single block were very late. One pause of the disk does not
+// explain both. Each piece then waits for another program, so small pieces would hardly advance.
+func (s *sizer) growIfCrowded() {
+	if min(s.last, s.latencies[0]) > latencyDelayMax {
+		s.size = max(s.size, crowdedSize)
+	}
 }

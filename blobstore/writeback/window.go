@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -20,6 +21,7 @@ const (
 type Window struct {
 	stalled func() error
 	turn    chan struct{} // has a value while a writer waits for room; the others queue behind it
+	backlog atomic.Int64  // bytes of awaited files that were not handed to the disk yet
 
 	mu      sync.Mutex // guards the rest, and File.lost; never held during I/O
 	sizer   sizer
@@ -34,6 +36,7 @@ type piece struct {
 	file           *File
 	offset, length int64
 	timesLatency   bool // it is a single block, and is alone in the queue
+	first          bool // no piece was running at its start, not even an overdue one
 
 	begun                       time.Time
 	sizeAtStart, writtenAtStart int64 // of the window
@@ -41,7 +44,7 @@ type piece struct {
 
 func (p *piece) overdue() bool { return time.Since(p.begun) >= overdue }
 
-// NewWindow returns an empty window. While stalled returns an error, writers get that error after [File.Patience].
+// NewWindow returns an empty window. While stalled returns an error, writers get that error after five minutes.
 func NewWindow(stalled func() error) *Window {
 	return &Window{
 		stalled: stalled, turn: make(chan struct{}, 1), changed: make(chan struct{}), sizer: sizer{size: windowStart},
@@ -61,8 +64,8 @@ func (w *Window) pieceSizeLocked() int64 {
 	return w.sizer.pieceSize()
 }
 
-// await blocks until done returns true, or the disk is stalled and patience is over. It calls done with mu held.
-func (w *Window) await(patience time.Duration, done func() bool) error {
+// await blocks until done returns true, or the disk is stalled and f's patience is over. It calls done with mu held.
+func (w *Window) await(f *File, done func() bool) error {
 	begun := time.Now()
 	for {
 		w.mu.Lock()
@@ -71,7 +74,7 @@ func (w *Window) await(patience time.Duration, done func() bool) error {
 		if ok {
 			return nil
 		}
-		if err := w.stalled(); err != nil && time.Since(begun) >= patience {
+		if err := w.stalled(); err != nil && time.Since(begun) >= f.patience() {
 			return err
 		}
 		select {
@@ -84,14 +87,25 @@ func (w *Window) await(patience time.Duration, done func() bool) error {
 // admit waits for room, and adds p to the running pieces. It may shorten p. Unless it fails, the caller must call
 // finish.
 func (w *Window) admit(p *piece) error {
-	ownOverdue := func(other *piece) bool { return other.file == p.file && other.overdue() }
-	if err := w.await(p.file.Patience, func() bool { return !slices.ContainsFunc(w.running, ownOverdue) }); err != nil {
+	if err := w.await(p.file, func() bool { return !w.hasOverdueLocked(p.file) }); err != nil {
 		return err
 	}
 
 	w.turn <- struct{}{}
 	defer func() { <-w.turn }()
-	return w.await(p.file.Patience, func() bool { return w.tryAdmitLocked(p) })
+	return w.await(p.file, func() bool { return w.tryAdmitLocked(p) })
+}
+
+// admitIfFree is admit without a wait. It reports whether p was added.
+func (w *Window) admitIfFree(p *piece) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	othersWait := len(w.turn) > 0
+	return !othersWait && !w.hasOverdueLocked(p.file) && w.tryAdmitLocked(p)
+}
+
+func (w *Window) hasOverdueLocked(f *File) bool {
+	return slices.ContainsFunc(w.running, func(p *piece) bool { return p.file == f && p.overdue() })
 }
 
 func (w *Window) tryAdmitLocked(p *piece) bool {
@@ -113,7 +127,7 @@ func (w *Window) tryAdmitLocked(p *piece) bool {
 		return false // only an empty queue shows the latency
 	}
 
-	p.length = length
+	p.length, p.first = length, len(w.running) == 0
 	p.timesLatency = queued == 0 && w.sizer.wantsLatency()
 	if p.timesLatency {
 		p.length = block
@@ -139,6 +153,9 @@ func (w *Window) finish(p *piece, err error) {
 	w.active = time.Now()
 	if p.timesLatency {
 		w.sizer.addLatency(time.Since(p.begun))
+		if p.first {
+			w.sizer.growIfCrowded()
+		}
 		return
 	}
 	w.sizer.adjust(time.Since(p.begun), p.sizeAtStart, w.written-p.writtenAtStart)

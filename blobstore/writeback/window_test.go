@@ -2,8 +2,10 @@ package writeback_test
 
 import (
 	"errors"
+	"math"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -92,6 +94,84 @@ func TestTheWindowFollowsADiskThatChanges(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestALongQueueOfAnotherProgramDoesNotStopAWriter(t *testing.T) {
+	for _, files := range []int{1, 5} {
+		synctest.Test(t, func(t *testing.T) {
+			d := &disk{rate: 10e6, latency: 1500 * time.Millisecond}
+			if share := d.fill(t, newWindow(), files, 20); share < 0.15 {
+				t.Errorf("%d files: %.3f of the rate", files, share)
+			}
+		})
+	}
+}
+
+// pull receives files for clients at a rate. It returns when the last byte has arrived, and when the disk has it.
+func (d *disk) pull(t *testing.T, w *writeback.Window, files int, size, rate int64) (arrived, written float64) {
+	t.Helper()
+	const step = 100_000
+	begun, awaited, times := time.Now(), make(chan struct{}), make([]float64, files)
+	close(awaited)
+
+	var all sync.WaitGroup
+	for i := range files {
+		all.Go(func() {
+			f := w.NewFile(d.flush, 0)
+			done := f.RunAhead(size, awaited)
+			defer done()
+
+			var err error
+			for at := int64(step); at <= size && err == nil; at += step {
+				<-time.After(step * time.Second / time.Duration(rate))
+				err = f.Grown(nil, at)
+			}
+			times[i] = time.Since(begun).Seconds()
+			if err := errors.Join(err, f.Finish(nil, size)); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	return slices.Max(times), time.Since(begun).Seconds()
+}
+
+func TestPullsOfAnySizeRunAheadOfTheDisk(t *testing.T) {
+	for _, c := range []struct {
+		files            int
+		size, rate       int64
+		arrived, written float64 // seconds
+	}{
+		{1, 60e6, 100e6, 0.6, 6},
+		{1, 200e6, 100e6, 13.3, 20},
+		{3, 100e6, 100e6, 23.3, 30},
+		{1, 40e6, 8e6, 5, 5}, // the disk keeps up with a slow upstream
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d := &disk{rate: 10e6}
+			arrived, written := d.pull(t, newWindow(), c.files, c.size, c.rate)
+			if math.Abs(arrived-c.arrived) > 1 || written > c.written+1 || d.queue > 100*time.Millisecond {
+				t.Errorf("%+v: arrived after %.1f s, written after %.1f s, queue of %v", c, arrived, written, d.queue)
+			}
+		})
+	}
+}
+
+func TestAnAbandonedPullFreesItsBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, d, awaited := newWindow(), &disk{rate: 10e6}, make(chan struct{})
+		close(awaited)
+		abandoned := w.NewFile(d.flush, 0)
+		done := abandoned.RunAhead(60e6, awaited)
+		if err := abandoned.Grown(nil, 50e6); err != nil {
+			t.Fatal(err)
+		}
+		done()
+
+		if arrived, _ := d.pull(t, w, 1, 60e6, 100e6); arrived > 1 {
+			t.Errorf("the next pull took %.1f s", arrived)
+		}
+	})
 }
 
 func TestAStalledFileHoldsUpNoOther(t *testing.T) {

@@ -142,10 +142,8 @@ func (r *Replicator) receive(ctx context.Context, tr *transfer) (*blobstore.Pin,
 		return nil, err
 	}
 	defer func() { _ = u.Cancel() }() // has no effect after Commit
-	if tr.least.Load() == 0 {         // a client waits
-		done := u.RunAhead(c.Size)
-		defer done()
-	}
+	done := u.RunAhead(c.Size, tr.awaited)
+	defer done()
 	file, err := u.Follow()
 	if err != nil {
 		first.discard()
