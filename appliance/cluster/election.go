@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,9 +29,26 @@ const (
 type leaderWait struct {
 	readIndex func(context.Context) error // see [raft.Node.ReadIndex]
 	hasQuorum func(context.Context) bool  // whether waiting can help
+	latency   func() time.Duration        // to the nearest other node
 }
 
-func (c *Cluster) leaderWait() leaderWait { return leaderWait{c.Node.ReadIndex, c.hasQuorum} }
+func (c *Cluster) leaderWait() leaderWait {
+	return leaderWait{c.Node.ReadIndex, c.hasQuorum, c.leastLatency}
+}
+
+// leastLatency returns the shortest time that another node took for its last poll, or 0 if no poll has succeeded.
+func (c *Cluster) leastLatency() time.Duration {
+	var latencies []time.Duration
+	for _, n := range c.Others() {
+		if seen := c.statusOf(n.Server); seen.cause == nil && seen.Latency > 0 {
+			latencies = append(latencies, seen.Latency)
+		}
+	}
+	if len(latencies) == 0 {
+		return 0
+	}
+	return slices.Min(latencies)
+}
 
 // ConfirmWhileQuorum is [Cluster.Confirm] without a time limit. It fails if no quorum responds.
 func (c *Cluster) ConfirmWhileQuorum(ctx context.Context) error {
@@ -41,6 +59,11 @@ func (c *Cluster) ConfirmWhileQuorum(ctx context.Context) error {
 func (w leaderWait) whileQuorum(ctx context.Context, grace time.Duration) error {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
+
+	// On a congested line, the voters miss the survey, and the leader's confirmation is still on its way.
+	if w.latency() >= surveyMax/2 {
+		grace += CallMax - electionMax
+	}
 
 	earliest := time.Now().Add(grace)
 	slow := time.AfterFunc(grace-surveyAhead, func() { // ends with the wait
@@ -121,7 +144,11 @@ func (c *Cluster) hasQuorum(ctx context.Context) bool {
 		return true
 	}
 
+	begun := time.Now()
 	voters, responding := c.surveyVoters(ctx)
+	if c.canCatchUp(begun) { // heartbeats are rare on a congested line
+		return true
+	}
 	if followOneLeader(voters, responding) { // the nodes notice the start and the end of an election at different times
 		wait.For(ctx, surveyMax)
 		voters, responding = c.surveyVoters(ctx)

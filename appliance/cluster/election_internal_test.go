@@ -20,6 +20,7 @@ type election struct {
 	quorum   bool
 	inFlight bool // the first command enters the log of the old leader
 	entries  int
+	lag      time.Duration // of the line to the other nodes
 }
 
 func (e *election) Propose(ctx context.Context, _ []byte) ([]byte, error) {
@@ -42,6 +43,25 @@ func (e *election) readIndex(ctx context.Context) error {
 }
 
 func (e *election) hasQuorum(ctx context.Context) bool { return wait.For(ctx, surveyMax) && e.quorum }
+
+func (e *election) latency() time.Duration { return e.lag }
+
+func TestACongestedLineIsNoLostQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct{ lag, lasts, want time.Duration }{
+			{time.Second, 4 * time.Second, 4 * time.Second},
+			{time.Second, time.Hour, 5 * time.Second},
+			{100 * time.Millisecond, 4 * time.Second, 2 * time.Second},
+		} {
+			begun := time.Now()
+			e := &election{ends: begun.Add(c.lasts), lag: c.lag}
+			err := leaderWait{e.readIndex, e.hasQuorum, e.latency}.confirm(t.Context(), begun)
+			if took := time.Since(begun); took != c.want || (err == nil) != (took == c.lasts) {
+				t.Errorf("%+v: %v after %v", c, err, took)
+			}
+		}
+	})
+}
 
 func TestOnlyAWriteWithAQuorumOutlastsAnElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -68,7 +88,7 @@ func checkElection(t *testing.T, e *election, write bool) {
 	hopeful := e.quorum || lasts < limit
 	repeatable := write && !succeeds && hopeful
 
-	_, err := electionProposer{e, leaderWait{e.readIndex, e.hasQuorum}}.Propose(ctx, nil)
+	_, err := electionProposer{e, leaderWait{e.readIndex, e.hasQuorum, e.latency}}.Propose(ctx, nil)
 
 	took := time.Since(begun)
 	if (err == nil) != succeeds || errors.Is(err, meta.ErrElection) != repeatable || e.entries > 1 || took > limit {
