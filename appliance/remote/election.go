@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 )
 
@@ -17,16 +16,10 @@ const electionMax = 30 * time.Second
 
 var errElection = errors.New("the cluster is changing its leader, or the node is behind")
 
-// OfElection reports whether a Skerry has rejected a request only for a moment, as during an election (ADR 233). text
-// is the body or the message of the response. Nodes before 1.7.0 do not say whether they have a quorum.
-func OfElection(status int, head http.Header, text string) bool {
-	if status != http.StatusServiceUnavailable {
-		return false
-	}
-	if advice := head.Get(HeaderRetry); advice != "" {
-		return advice == "true"
-	}
-	return strings.Contains(text, "is electing a leader")
+// OfElection reports whether a Skerry has rejected a request only for a moment, as during an election (ADR 233).
+// Nodes before 1.7.0 do not say whether they have a quorum, so their rejections do not count.
+func OfElection(status int, head http.Header) bool {
+	return status == http.StatusServiceUnavailable && head.Get(HeaderRetry) == "true"
 }
 
 // AfterElection pauses and returns true if a request must be repeated after a response that is [OfElection].

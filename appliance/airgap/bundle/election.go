@@ -24,14 +24,14 @@ func (t Target) ask(r *http.Request) (*http.Response, error) {
 		if err != nil {
 			return nil, err
 		}
-		if answer.StatusCode != http.StatusServiceUnavailable {
+		if !remote.OfElection(answer.StatusCode, answer.Header) {
 			return answer, nil
 		}
 
 		text, _ := io.ReadAll(io.LimitReader(answer.Body, refusalBytesMax)) // a part is enough for a message
 		_ = answer.Body.Close()                                             // text replaces it
 		answer.Body = io.NopCloser(bytes.NewReader(text))
-		if !remote.OfElection(answer.StatusCode, answer.Header, string(text)) || !retry.AfterElection(r.Context()) {
+		if !retry.AfterElection(r.Context()) {
 			return answer, nil
 		}
 
@@ -45,5 +45,5 @@ func (t Target) ask(r *http.Request) (*http.Response, error) {
 // ofElection is [remote.OfElection] for an error.
 func ofElection(err error) bool {
 	refused, is := errors.AsType[*RefusedError](err)
-	return is && remote.OfElection(refused.Status, refused.head, refused.Words)
+	return is && remote.OfElection(refused.Status, refused.head)
 }

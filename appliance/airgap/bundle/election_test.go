@@ -53,7 +53,7 @@ func TestAPushIsRepeatedOnlyAfterAnElection(t *testing.T) {
 			lasts, within time.Duration
 		}{
 			{"true", "", 5 * time.Second, 6 * time.Second},
-			{"", electing, 5 * time.Second, 6 * time.Second}, // 1.6.0
+			{"", electing, time.Second, 0}, // 1.6.0
 			{"true", electing, time.Hour, 30 * time.Second},
 			{"false", electing, time.Second, 0},
 			{"", "the disk has failed", time.Second, 0},

@@ -191,7 +191,7 @@ func (e *Editor) ask(r *http.Request, q registryRequest) (*responseRecorder, err
 	pushes := q.method == http.MethodPut || q.method == http.MethodPost
 	for retry := new(remote.Retry); ; {
 		a, err := e.askOnce(r, q)
-		if !pushes || !remote.OfElection(a.status, a.head, "") || !retry.AfterElection(r.Context()) {
+		if !pushes || !remote.OfElection(a.status, a.head) || !retry.AfterElection(r.Context()) {
 			return a, err
 		}
 	}
