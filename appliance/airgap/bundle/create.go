@@ -71,6 +71,8 @@ type state struct {
 	Lost map[digest.Digest]string `json:"lost,omitempty"`
 	// Unavailable lists the blobs of Lost that their registries may deliver later.
 	Unavailable []digest.Digest `json:"unavailable,omitempty"`
+	// Postponed has these blobs with their sizes, unless 1.6.0 has left them out.
+	Postponed []Blob `json:"postponed,omitempty"`
 	// Mirrored has the place of each manifest that was read from a mirror.
 	Mirrored map[digest.Digest]Place `json:"mirrored,omitempty"`
 	// Operators has the operators whose bundle images must be left out if another of their images is lost.
@@ -87,7 +89,7 @@ var ErrBusy = errors.New("another process writes this bundle")
 
 // Create writes a bundle into dir, and creates dir if necessary. After an interruption, a call with the same request
 // resumes the bundle. Tags then keep the digests that they had in the first call. Create fails if dir holds a finished
-// bundle, even one that lacks images.
+// bundle, unless the same request has left out blobs that were unavailable.
 //
 // If some images are left out, Create returns a [*LackingError]. If other images remain, it also returns the index of a
 // bundle with these images.
@@ -103,12 +105,12 @@ func (c Creator) Create(ctx context.Context, dir string, q Request) (Index, erro
 		return Index{}, err
 	}
 	defer unlock()
-	ctx = remote.Job{Waits: c.From.Waits}.Begin(ctx)
+	job := remote.Job{Waits: c.From.Waits}.Begin(ctx)
 	c.From.Spool.clear()
 	defer c.From.Spool.clear()
 	s, err := c.resume(dir, q)
 	if errors.Is(err, fs.ErrNotExist) {
-		s, err = c.begin(ctx, dir, q)
+		s, err = c.begin(job, dir, q)
 	}
 	if err != nil {
 		return Index{}, err
@@ -129,7 +131,18 @@ func (c Creator) Create(ctx context.Context, dir string, q Request) (Index, erro
 	if err := w.checkFreeSpace(); err != nil {
 		return Index{}, err
 	}
-	if err := w.writeRemainder(ctx); err != nil {
+	if err := w.writeRemainder(job); err != nil {
+		return Index{}, err
+	}
+	if err := w.appendPostponed(ctx); err != nil {
+		return Index{}, err
+	}
+	return s.conclude(dir, c.Key)
+}
+
+// conclude returns the results of [Creator.Create] for a complete archive.
+func (s *state) conclude(dir string, key crypto.Signer) (Index, error) {
+	if err := s.saveIncomplete(dir); err != nil {
 		return Index{}, err
 	}
 	if err := s.withoutLost(dir); err != nil {
@@ -138,7 +151,7 @@ func (c Creator) Create(ctx context.Context, dir string, q Request) (Index, erro
 	if len(s.Index.Repositories) == 0 {
 		return Index{}, errors.Join(&LackingError{s.Lacking}, s.abandon(dir))
 	}
-	if err := s.finish(dir, c.Key); err != nil || len(s.Lacking) == 0 {
+	if err := s.finish(dir, key); err != nil || len(s.Lacking) == 0 {
 		return s.Index, err
 	}
 	return s.Index, &LackingError{s.Lacking}
@@ -161,9 +174,8 @@ func (c Creator) resume(dir string, q Request) (*state, error) {
 	var s state
 	text, err := os.ReadFile(filepath.Join(dir, stateName))
 	if errors.Is(err, fs.ErrNotExist) {
-		if _, done := readIndex(dir, nil); done == nil {
-			return nil, fmt.Errorf("there is already a bundle in %s, and nothing can be added to it: for new images or "+
-				"images that were left out, choose another directory, or remove that bundle", dir)
+		if x, done := readIndex(dir, nil); done == nil {
+			return resumeIncomplete(dir, x, q)
 		}
 		return nil, err
 	}
@@ -296,7 +308,7 @@ func (s *state) finish(dir string, key crypto.Signer) error {
 	if err := s.removeParts(dir); err != nil {
 		return err
 	}
-	if err := durable.Remove(filepath.Join(dir, stateName)); err != nil {
+	if err := removeFiles(dir, stateName); err != nil {
 		return err
 	}
 	return removeMade(dir)

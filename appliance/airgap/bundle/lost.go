@@ -86,6 +86,7 @@ func (w *writer) writeRemainder(ctx context.Context) error {
 	defer func() {
 		if w.ahead != nil {
 			w.ahead.stop()
+			w.ahead = nil
 		}
 	}()
 	for {
@@ -114,6 +115,7 @@ func (w *writer) leaveOut(lost *lostBlobError) (err error) {
 	w.state.Lost[lost.blob] = lost.Error()
 	if errors.As(lost, new(*remote.Error)) && !remote.Rejected(lost) {
 		w.state.Unavailable = append(w.state.Unavailable, lost.blob)
+		w.state.Postponed = append(w.state.Postponed, Blob{Digest: lost.blob, Size: w.entries[at].size})
 	}
 	x := &w.state.Index
 	x.Blobs = slices.DeleteFunc(x.Blobs, func(b Blob) bool { return b.Digest == lost.blob })
@@ -201,7 +203,7 @@ func (s *state) lostOf(refs references, removed map[digest.Digest]string) (lost 
 // abandon removes the files of a bundle that would have no image.
 func (s *state) abandon(dir string) error {
 	s.Index.Parts = nil
-	return errors.Join(s.removeParts(dir), os.Remove(filepath.Join(dir, stateName)), removeMade(dir))
+	return errors.Join(s.removeParts(dir), removeFiles(dir, stateName, incompleteName, madeName))
 }
 
 // removeParts removes the part files that the index does not list. An attempt for other images may have left them, and

@@ -27,7 +27,13 @@ func Remove(dir string) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range append([]string{IndexName, IndexName + signatureSuffix, stateName}, parts...) {
+	others := []string{IndexName, IndexName + signatureSuffix, stateName, incompleteName}
+	return removeFiles(dir, append(others, parts...)...)
+}
+
+// removeFiles durably removes those of the files that exist.
+func removeFiles(dir string, names ...string) error {
+	for _, name := range names {
 		if err := durable.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
