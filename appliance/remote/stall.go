@@ -17,6 +17,8 @@ import (
 // suspectAfter is how long a failed request must have waited, so that the other connections are replaced, too.
 const suspectAfter = 2 * time.Second
 
+var errAllClosed = errors.New("each connection was closed without a response")
+
 // A pool has the connections of a [Transport].
 type pool struct{ soon, late *http.Transport } // late is for blobs
 
@@ -32,14 +34,15 @@ func (t *Transport) retire(p *pool) {
 	p.closeIdle()
 }
 
-// send sends a request over a connection of p. It retires p if the request or its body fails after a silence.
+// send sends a request over a connection of p. It retires p if the request or its body fails after a silence, or if
+// many connections of p were dead.
 func (t *Transport) send(p *pool, r *http.Request) (*http.Response, error) {
 	over := p.soon
 	if forBlob(r) || r.Context().Value(pushKey{}) != nil {
 		over = p.late
 	}
 	failed := func(waitingSince time.Time) {
-		if time.Since(waitingSince) >= suspectAfter {
+		if time.Since(waitingSince) >= suspectAfter || errors.Is(context.Cause(r.Context()), errAllClosed) {
 			t.retire(p)
 		}
 	}
@@ -134,7 +137,7 @@ func limitConnections(ctx context.Context, cancel context.CancelCauseFunc) conte
 	var used atomic.Int64
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) {
 		if used.Add(1) > RequestsMax {
-			cancel(errors.New("each connection was closed without a response"))
+			cancel(errAllClosed)
 		}
 	}})
 }

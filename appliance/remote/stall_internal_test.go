@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -102,4 +103,45 @@ func stall(t *testing.T, diesAfter time.Duration) {
 	if !arrived || time.Since(began) > time.Minute {
 		t.Errorf("arrived: %t, after %v", arrived, time.Since(began))
 	}
+}
+
+// A firewall that has lost its state resets each idle connection at its next use.
+func TestDeadIdleConnectionsCostOnlyOneAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		type connKey struct{}
+		f := &forgetful{conns: make(chan net.Conn)}
+		server := &http.Server{
+			ConnContext: func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
+			Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				<-time.After(150 * time.Millisecond)
+				if c, _ := r.Context().Value(connKey{}).(forgettable); c.epoch < f.epoch.Load() {
+					panic(http.ErrAbortHandler)
+				}
+			}),
+		}
+		go func() { _ = server.Serve(f) }()
+		defer server.Close()
+
+		network := NewNetwork()
+		network.dial = f.dial
+		over := network.Over(&http.Transport{MaxIdleConnsPerHost: 32}, "")
+		fetch := func() bool {
+			r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://registry.test/v2/app/blobs/sha256:0", nil)
+			answer, err := over.RoundTrip(r)
+			return err == nil && answer.Body.Close() == nil
+		}
+
+		var crowd sync.WaitGroup
+		for range 32 {
+			crowd.Go(func() { fetch() })
+		}
+		crowd.Wait()
+
+		f.epoch.Add(1)
+		fetch()
+		if !fetch() {
+			t.Error("the second attempt has failed")
+		}
+		<-time.After(time.Second) // for the handlers of canceled requests
+	})
 }
