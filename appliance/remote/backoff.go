@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/http"
@@ -28,6 +29,14 @@ const (
 type backoff struct {
 	mu    sync.Mutex
 	hosts lru.Cache[backoffKey, backoffState] // guarded by mu, because entries are read, changed and written back
+}
+
+type noBackoffKey struct{}
+
+// WithoutBackoff returns a context whose failures pause no other requests, unless the host demands that. The caller
+// must make its own pauses.
+func WithoutBackoff(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noBackoffKey{}, true)
 }
 
 // A backoffKey stands for the requests that pause together. A key with only a host stands for all requests to that

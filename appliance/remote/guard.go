@@ -158,6 +158,11 @@ func (g *guardTransport) failed(r *http.Request, q backoffKeys, e *Error) error 
 
 // pause records the failure of a host or an object.
 func (g *guardTransport) pause(r *http.Request, q backoffKeys, e *Error) {
+	if r.Context().Value(noBackoffKey{}) != nil && e.RetryAfter == 0 {
+		e.general = q.forFailure(e.Status, e.Err).path == ""
+		return
+	}
+
 	g.backoff.failed(q, e)
 	e.general = e.general && !countedAsProgress(r) // otherwise its own bytes would justify the next attempt
 

@@ -82,7 +82,7 @@ func (c *Cache) chooseEarlier(ctx context.Context, key repoTag, lookupErr error)
 	}
 
 	outage := c.lookupShowsOutage(of, lookupErr)
-	if outage && !needsProbe(h.LastPulled, lookupErr) {
+	if outage && !c.needsProbe(key.repo, h.LastPulled, lookupErr) {
 		return h.LastPulled.Digest, lookupErr
 	}
 	if !outage && !c.mayFail(of.Upstream, key.repo) {
@@ -103,7 +103,12 @@ func (c *Cache) chooseEarlier(ctx context.Context, key repoTag, lookupErr error)
 
 // needsProbe reports whether the present image may be the better choice after a failed lookup. A partial earlier image
 // needs the upstream too, and an upstream that rejects lookups may still deliver blobs.
-func needsProbe(earlier keep.Revision, lookupErr error) bool {
+//
+// A quota usually counts only manifests. So the present image also gets its chance then, until a client misses a part.
+func (c *Cache) needsProbe(repo meta.RepoName, earlier keep.Revision, lookupErr error) bool {
+	if remote.Throttled(lookupErr) && !happenedWithin(c.misses.repos, repo, missFor) {
+		return true
+	}
 	if !remote.Rejected(lookupErr) && !remote.Throttled(lookupErr) {
 		return false
 	}

@@ -427,3 +427,22 @@ func TestOnlyTheFirstClientWaitsLongForASilentProbe(t *testing.T) {
 		f.pass(time.Minute)
 	})
 }
+
+func TestASpentQuotaGivesTheNewImageIfItNeedsOnlyBlobs(t *testing.T) {
+	spent := func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/manifests/") }
+	for _, c := range []struct {
+		rejected func(*http.Request) bool
+		signed   bool
+		want     int
+	}{{spent, false, 2}, {spent, true, 1}, {anyRequest, false, 1}} {
+		afterUpdateCheck(t, 0, func(f *factory) {
+			f.want(2, f.pullOn(&machine{inspects: true}))
+			f.fail(responds(http.StatusTooManyRequests, c.rejected))
+			if c.signed {
+				_, tag := f.releases[1].Entries[0].Signature("")
+				f.send(http.MethodGet, "manifests/"+tag)
+			}
+			f.want(c.want, f.pullOn(new(machine)))
+		})
+	}
+}

@@ -42,6 +42,7 @@ type pendingBlob struct {
 	offset   int64     // at which the last download has begun; -1 before the first
 	repeats  int
 	declined bool // the upstream lacks or denies the blob
+	inOutage bool // the last attempt has failed temporarily
 }
 
 func newPendingBlobs() pendingBlobs {
@@ -60,6 +61,15 @@ func (p pendingBlobs) add(b repoBlob) *pendingBlob {
 	default:
 	}
 	return fresh
+}
+
+// byRepo returns the blobs of each repository, the oldest first.
+func (p pendingBlobs) byRepo() map[meta.RepoName][]repoBlob {
+	all := map[meta.RepoName][]repoBlob{}
+	for _, b := range p.all.Keys() {
+		all[b.repo] = append(all[b.repo], b)
+	}
+	return all
 }
 
 // prefetch starts the download of a blob, if the link allows that now. [Cache.pendingLoop] repeats it.
@@ -83,22 +93,67 @@ func (c *Cache) prefetch(ctx context.Context, b repoBlob) {
 
 // pendingLoop repeats unfinished prefetches, until ctx ends. It does not wake an idle node.
 func (c *Cache) pendingLoop(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+
+	var busy sync.Map // by repository, so that a silent upstream delays no others
 	for wait.Closed(ctx, c.pending.added) == nil {
 		for c.pending.all.Len() > 0 && wait.For(ctx, prefetchAgain) {
-			for _, b := range c.pending.all.Keys() {
-				c.repeatPrefetch(ctx, b)
+			for repo, blobs := range c.pending.byRepo() {
+				if _, is := busy.LoadOrStore(repo, true); is {
+					continue
+				}
+				running.Go(func() {
+					defer busy.Delete(repo)
+					c.repeatPrefetches(ctx, blobs)
+				})
 			}
 		}
 	}
 	return nil
 }
 
-func (c *Cache) repeatPrefetch(ctx context.Context, b repoBlob) {
-	p, is := c.pending.all.Peek(b)
-	if !is || ctx.Err() != nil {
-		return
+// repeatPrefetches starts the prefetches of one repository that are due. It ends at the first sign of an outage.
+func (c *Cache) repeatPrefetches(ctx context.Context, blobs []repoBlob) {
+	for _, b := range blobs {
+		p, is := c.pending.all.Peek(b)
+		if !is || ctx.Err() != nil || !c.isDue(ctx, b, p) {
+			continue
+		}
+
+		if p.isInOutage() || happenedWithin(c.misses.parts, b, prefetchAgainMax) {
+			if err := c.probePending(ctx, b); remote.Temporary(err) {
+				p.noteFailure(err)
+				c.pending.all.Get(b) // the others come first in the next round
+				return
+			}
+		}
+		c.prefetch(ctx, b)
+	}
+}
+
+// probePending requests one byte of a blob. A failing transfer would harm the first pulls after the outage: they would
+// join it while it hangs, or meet the pause that it has caused.
+func (c *Cache) probePending(ctx context.Context, b repoBlob) error {
+	rb, here, err := c.claim(ctx, b.repo, b.digest)
+	if err != nil {
+		return err
+	}
+	if here {
+		return nil
 	}
 
+	ctx = remote.WithoutBackoff(ctx)
+	names := c.mirrors.all(ctx).Of(rb.Origin.Name, false)
+	round := c.askRound(ctx, rb.Origin, names, func(r remote.Repository) error { return c.requestPart(ctx, r, b) })
+	if round.Err != nil && len(round.Failures) > 0 { // a mirror that lacks the blob must not hide the outage
+		return round.Failures[0]
+	}
+	return round.Err
+}
+
+// isDue reports whether a prefetch must be repeated now. It removes one that is finished or hopeless.
+func (c *Cache) isDue(ctx context.Context, b repoBlob, p *pendingBlob) bool {
 	due, hopeless := p.state()
 	switch {
 	case c.isStored(b.repo, b.digest):
@@ -110,8 +165,15 @@ func (c *Cache) repeatPrefetch(ctx context.Context, b repoBlob) {
 	case !c.hasPart(b.repo, b.digest): // its image was deleted
 		c.pending.all.Remove(b)
 	default:
-		c.prefetch(ctx, b)
+		return true
 	}
+	return false
+}
+
+func (p *pendingBlob) isInOutage() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.inOutage
 }
 
 func (p *pendingBlob) state() (due, hopeless bool) {
@@ -155,6 +217,7 @@ func (p *pendingBlob) noteFailure(err error) {
 	defer p.mu.Unlock()
 	missing := remote.Missing(err) && !remote.MayExistElsewhere(err)
 	p.declined = missing || meta.Absent(err) || deniedAtUpstream(err)
+	p.inOutage = remote.Temporary(err) || remote.MayExistElsewhere(err)
 	p.pause = min(p.pause+prefetchAgain, prefetchAgainMax)
 	p.next = time.Now().Add(p.pause)
 }
@@ -165,5 +228,5 @@ func (p *pendingBlob) noteStart(offset int64) {
 	if offset <= p.offset {
 		p.repeats++
 	}
-	p.offset = offset
+	p.offset, p.inOutage = offset, false
 }

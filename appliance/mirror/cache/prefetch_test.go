@@ -150,7 +150,7 @@ func TestAHopelessPrefetchEnds(t *testing.T) {
 
 				f.pass(time.Hour)
 				f.wantBase(false, i)
-				if n := f.far.requests(); n > 3 {
+				if n := f.far.requests(); n > 4 { // one probe, and three downloads
 					f.t.Errorf("%d requests", n)
 				}
 			})
@@ -162,9 +162,26 @@ func TestThePrefetchOfABlobThatDoesNotFitEnds(t *testing.T) {
 	inFactory(t, resource.Upstream{}, func(f *factory) {
 		f.pullWithoutBase()
 		f.disk.tooSmall.Store(true)
+		f.fail(healthy)
 		f.pass(time.Hour)
 		if n := f.disk.refused.Load(); n != 2 {
 			f.t.Errorf("%d attempts, want 2", n)
 		}
 	})
+}
+
+func TestAWaitingPrefetchDoesNotFailThePullAfterAnOutage(t *testing.T) {
+	for _, status := range []int{http.StatusBadGateway, http.StatusTooManyRequests} {
+		for lasts := 30 * time.Second; lasts < 3*time.Minute; lasts += 35 * time.Second {
+			inFactory(t, resource.Upstream{}, func(f *factory) {
+				base := f.release(f.build("amd64")).Blobs[1]
+				f.fail(responds(status, gets(base.Digest.String())))
+				f.want(0, f.pullOn(new(machine)))
+				f.pass(lasts)
+
+				f.fail(healthy)
+				f.want(1, f.pullOn(new(machine)))
+			})
+		}
+	}
 }
