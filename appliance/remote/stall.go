@@ -37,12 +37,12 @@ func (t *Transport) retire(p *pool) {
 // send sends a request over a connection of p. It retires p if the request or its body fails after a silence, or if
 // many connections of p were dead.
 func (t *Transport) send(p *pool, r *http.Request) (*http.Response, error) {
-	over := p.soon
-	if forBlob(r) || r.Context().Value(pushKey{}) != nil {
+	ctx, over := r.Context(), p.soon
+	if forBlob(r) || ctx.Value(pushKey{}) != nil {
 		over = p.late
 	}
 	failed := func(waitingSince time.Time) {
-		if time.Since(waitingSince) >= suspectAfter || errors.Is(context.Cause(r.Context()), errAllClosed) {
+		if time.Since(waitingSince) >= suspectAfter || errors.Is(context.Cause(ctx), errAllClosed) {
 			t.retire(p)
 		}
 	}
