@@ -57,7 +57,7 @@ func apply(c *cli.Context) error {
 	if err != nil || c.Bool("dry-run") {
 		return cmp.Or(errors.Join(showApplied(c, would), err), skipped)
 	}
-	did, err := applyAll(c, client, referredFirst(docs, would), false)
+	did, err := applyReferredFirst(c, client, docs, would)
 	return cmp.Or(errors.Join(showApplied(c, did), err), skipped)
 }
 
@@ -126,26 +126,55 @@ func applyOne(c *cli.Context, client *api.Client, text []byte, dryRun bool) (api
 	return client.ApplyObject(c.Context, api.ApplyRequest{Document: string(text), DryRun: dryRun})
 }
 
-// referredFirst moves the documents of single-object kinds, such as Config, to the end, because they may refer to the
-// other objects. It also moves a webhook that stands before a Secret or a ConfigMap, which its check may need. are[i]
-// must be the result of the dry run of docs[i].
-func referredFirst(docs []resource.Part, are []api.Applied) []resource.Part {
-	referable := func(a api.Applied) bool {
-		return strings.HasPrefix(a.Object, "secret/") || strings.HasPrefix(a.Object, "configmap/")
+// applyReferredFirst applies the documents in the order of applyOrder. Scripts read the results by position, so a
+// delayed webhook keeps its place in them. are[i] must be the result of the dry run of docs[i].
+func applyReferredFirst(
+	c *cli.Context, client *api.Client, docs []resource.Part, are []api.Applied,
+) (results []api.Applied, err error) {
+	others, singles := applyOrder(are)
+	order := slices.Concat(others, singles)
+	var ordered []resource.Part
+	for _, i := range order {
+		ordered = append(ordered, docs[i])
 	}
-	var first, then []resource.Part
-	for i, doc := range docs {
-		kind, _, _ := strings.Cut(are[i].Object, "/")
-		k, err := resource.FindKind(kind)
-		single := err == nil && k.Single()
-		earlyWebhook := k.Name == resource.WebhookKind && slices.ContainsFunc(are[i:], referable)
-		if single || earlyWebhook {
-			then = append(then, doc)
-			continue
+	did, err := applyAll(c, client, ordered, false)
+
+	slices.Sort(others)
+	for _, i := range slices.Concat(others, singles) {
+		if at := slices.Index(order, i); at < len(did) {
+			results = append(results, did[at])
 		}
-		first = append(first, doc)
 	}
-	return append(first, then...)
+	return results, err
+}
+
+// applyOrder returns the indexes of objects. Single-object kinds, such as Config, come last, because they may refer to
+// the others. A webhook waits for the last Secret or ConfigMap, which its check may need.
+func applyOrder(objects []api.Applied) (others, singles []int) {
+	lastReferable := -1
+	for i, a := range objects {
+		if strings.HasPrefix(a.Object, "secret/") || strings.HasPrefix(a.Object, "configmap/") {
+			lastReferable = i
+		}
+	}
+
+	var delayed []int
+	for i, a := range objects {
+		kind, _, _ := strings.Cut(a.Object, "/")
+		k, err := resource.FindKind(kind)
+		switch {
+		case err == nil && k.Single():
+			singles = append(singles, i)
+		case k.Name == resource.WebhookKind && i < lastReferable:
+			delayed = append(delayed, i)
+		default:
+			others = append(others, i)
+		}
+		if i == lastReferable {
+			others = append(others, delayed...)
+		}
+	}
+	return others, singles
 }
 
 // objectFiles returns the files of --filename and the arguments. Arguments count because a shell expands -f *.yaml to

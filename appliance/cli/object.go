@@ -89,8 +89,11 @@ func get(c *cli.Context) error {
 			return showObjects(c, items[0], items)
 		}
 	}
-	list := map[string]any{"apiVersion": "v1", "kind": "List", "items": items}
-	return errors.Join(append(missing, table(c, list, items))...)
+	return errors.Join(append(missing, table(c, objectList(items), items))...)
+}
+
+func objectList(items []json.RawMessage) map[string]any {
+	return map[string]any{"apiVersion": "v1", "kind": "List", "items": items}
 }
 
 // getAll returns the objects of some kinds. Of several kinds, it skips those that an older registry lacks.

@@ -12,6 +12,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -27,10 +28,19 @@ const (
 	checkFailed = "cannot connect to the endpoint: "
 )
 
+// portsAndTimes matches the parts of an error that differ in each attempt.
+var portsAndTimes = lazy.Regexp(`:\d+`)
+
 // A checkResult tells whether the endpoint was reachable after the last change of a webhook.
 type checkResult struct {
 	Settings digest.Digest `json:"settings"`          // see settingsDigest
 	Problem  string        `json:"problem,omitempty"` // "" once a check or a delivery has succeeded
+}
+
+// same reports whether two results are equal except for ports and times, which are not worth a write.
+func (r checkResult) same(other checkResult) bool {
+	return r.Settings == other.Settings &&
+		portsAndTimes().ReplaceAllString(r.Problem, "") == portsAndTimes().ReplaceAllString(other.Problem, "")
 }
 
 // settingsDigest identifies the settings of a webhook, and does not reveal its URL.
@@ -71,6 +81,8 @@ func (s *Sender) Warning(ctx context.Context, hook resource.Webhook, changed boo
 	case errors.Is(err, errSilent):
 		return fmt.Sprintf("the endpoint has not responded yet, and may be unreachable; run skerry webhook list after %s",
 			sendMax)
+	case errors.Is(err, errUnclear):
+		return err.Error()
 	case err != nil:
 		return checkFailed + err.Error()
 	}
@@ -114,16 +126,19 @@ func (r checkRetry) due() <-chan time.Time {
 	return time.After(time.Until(r.at))
 }
 
-// checkEndpoint checks an endpoint that was not reached since the webhook has changed, and stores the result. It
-// repeats a failed check, so that the warning ends without a person.
+// checkEndpoint checks the endpoint, unless it has asked for a pause, or its CA or Secret is unusable.
 func (w *worker) checkEndpoint(ctx context.Context, hook resource.Webhook) error {
-	state := w.queue.state
-	result := checkResult{Settings: settingsDigest(hook)}
-	held := state.Hold.remaining(hook.URL, w.Cluster.Clock.Now()) > 0
-	if state.Check == result || held || checkReferences(w.Objects, hook) != nil {
+	held := w.queue.state.Hold.remaining(hook.URL, w.Cluster.Clock.Now()) > 0
+	if !w.queue.needsCheck(hook) || held || checkReferences(w.Objects, hook) != nil {
 		w.recheck = checkRetry{}
 		return nil
 	}
+	return w.checkIfDue(ctx, hook, func(ctx context.Context) error { return w.connect(ctx, hook, checkMax) })
+}
+
+// checkIfDue calls connect, and stores the result. It schedules another check, so that a warning ends without a person.
+func (w *worker) checkIfDue(ctx context.Context, hook resource.Webhook, connect func(context.Context) error) error {
+	result := checkResult{Settings: settingsDigest(hook)}
 	if w.recheck.settings != result.Settings {
 		w.recheck = checkRetry{settings: result.Settings}
 	}
@@ -131,19 +146,37 @@ func (w *worker) checkEndpoint(ctx context.Context, hook resource.Webhook) error
 		return nil
 	}
 
-	failure := w.connect(ctx, hook, checkMax)
-	if err := ctx.Err(); err != nil {
-		return err
+	checking, stop := context.WithCancel(ctx)
+	defer stop()
+	w.stopOnChange(hook, stop)
+	failure := connect(checking)
+	if checking.Err() != nil {
+		return ctx.Err()
 	}
 	w.recheck.pause = min(cmp.Or(2*w.recheck.pause, retryFirst), retryMax)
 	w.recheck.at = time.Now().Add(w.recheck.pause)
 
-	if failure != nil {
+	state := w.queue.state
+	if failure != nil && state.Check.Settings != result.Settings {
+		w.Log.WarnContext(ctx, "a webhook may be unreachable", "webhook", hook.Name, "err", failure)
+	}
+	if failure != nil && !errors.Is(failure, errUnclear) {
 		result.Problem = checkFailed + failure.Error()
-		if state.Check.Settings != result.Settings {
-			w.Log.WarnContext(ctx, "cannot connect to a webhook", "webhook", hook.Name, "err", failure)
-		}
+	}
+	if result.same(state.Check) {
+		return nil
 	}
 	state.Check = result
 	return w.queue.setState(ctx, state)
+}
+
+// stopOnChange calls stop when the settings differ from hook. Otherwise the check of a wrong URL would delay the events
+// for the corrected one.
+func (w *worker) stopOnChange(hook resource.Webhook, stop context.CancelFunc) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stopCheck = stop
+	if settingsDigest(w.hook) != settingsDigest(hook) {
+		stop()
+	}
 }

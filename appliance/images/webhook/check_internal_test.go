@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -46,21 +47,33 @@ func TestAFailedCheckIsNoEventButALaterFailedDeliveryIs(t *testing.T) {
 	}
 }
 
-func TestACheckReportsOnlyTheStatusOfAFailingProxy(t *testing.T) {
-	for status, fails := range map[int]bool{200: false, 404: false, 501: false, 403: true, 407: true, 502: true} {
+func TestACheckTellsAFailingProxyFromAnUnclearStatus(t *testing.T) {
+	const passed, unclear, failed = "<nil>", "the endpoint may be unreachable", "the proxy responded"
+	for _, c := range []struct {
+		status              int
+		header, value, want string
+	}{
+		{200, "Server", "chat", passed},
+		{404, "Server", "chat", passed},
+		{501, "Server", "chat", passed},
+		{403, "Server", "chat", unclear},
+		{503, "Server", "router", unclear},
+		{403, "X-Squid-Error", "ERR_ACCESS_DENIED 0", unclear}, // it may deny only the method or the path
+		{407, "Server", "proxy", failed},
+		{503, "X-Squid-Error", "ERR_CONNECT_FAIL 111", failed},
+		{502, "Proxy-Status", "proxy; error=dns_error", failed},
+	} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, "private page", status)
+			w.Header().Set(c.header, c.value)
+			http.Error(w, "private page", c.status)
 		}))
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodOptions, s.URL, nil)
 		r.RequestURI = ""
-		c := client{over: &http.Transport{}}
-		err := c.askProxy(r)
-		if (err != nil) != fails {
-			t.Errorf("%d: %v", status, err)
-		} else if fails && strings.Contains(err.Error(), "private page") {
-			t.Errorf("%d: the error has the body: %v", status, err)
+		to := client{over: &http.Transport{}}
+		if got := fmt.Sprint(to.askProxy(r)); !strings.HasPrefix(got, c.want) || strings.Contains(got, "private page") {
+			t.Errorf("%+v: got %s", c, got)
 		}
-		c.close()
+		to.close()
 		s.Close()
 	}
 }

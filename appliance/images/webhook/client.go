@@ -36,6 +36,8 @@ type statusError struct {
 	code  int
 	text  string
 	pause time.Duration // that the program asks for; 0 if it asks for none
+
+	unreached bool // a proxy says that it cannot connect to the program
 }
 
 // Error implements error.
@@ -181,7 +183,7 @@ func (c *client) post(r *http.Request, secrets []string) error {
 	defer func() { _ = answer.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, answerRead)) // only for the message
 	if answer.StatusCode < 200 || answer.StatusCode > 299 {
-		return &statusError{answer.StatusCode, excerpt(string(text), secrets), pauseOf(answer)}
+		return &statusError{answer.StatusCode, excerpt(string(text), secrets), pauseOf(answer), proxyFailed(answer)}
 	}
 	return nil
 }

@@ -10,11 +10,19 @@ import (
 	"sync/atomic"
 	"time"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/kube/resource"
 )
 
 // errSilent is returned for a check that reaches its time limit.
 var errSilent = errors.New("the connection timed out; check spec.url, DNS and the firewall")
+
+// errUnclear is returned for an error status that a working endpoint can cause, too. It is no problem in the status,
+// because no later check would end it.
+var errUnclear = errors.New("the endpoint may be unreachable")
+
+// proxyConnectError matches the values of X-Squid-Error and Proxy-Status (RFC 9209) for a failed connection.
+var proxyConnectError = lazy.Regexp(`ERR_(CONNECT|DNS)_FAIL|error=(dns_|destination_ip_|connection_(refused|timeout))`)
 
 // connect opens a new connection to an endpoint as a delivery does, with the same limits, proxy and CA.
 func (s *Sender) connect(ctx context.Context, hook resource.Webhook, limit time.Duration) error {
@@ -69,9 +77,20 @@ func (c *client) askProxy(r *http.Request) error {
 	if !responded {
 		return err
 	}
-	if hasStatus(err, http.StatusForbidden, http.StatusProxyAuthRequired, http.StatusInternalServerError,
-		http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout) {
-		return fmt.Errorf("the proxy responded with status %d; check the proxy, or add the host to NO_PROXY", status.code)
+
+	const advice = "check the proxy, or add the host to NO_PROXY"
+	if status.unreached {
+		return fmt.Errorf("the proxy responded with status %d; %s", status.code, advice)
+	}
+	if hasStatus(err, http.StatusForbidden, http.StatusInternalServerError, http.StatusBadGateway,
+		http.StatusServiceUnavailable, http.StatusGatewayTimeout) {
+		return fmt.Errorf("%w: it or the proxy responded to OPTIONS / with status %d; %s", errUnclear, status.code, advice)
 	}
 	return nil
+}
+
+// proxyFailed reports whether a response proves that a proxy has not connected to the endpoint.
+func proxyFailed(r *http.Response) bool {
+	return r.StatusCode == http.StatusProxyAuthRequired ||
+		proxyConnectError().MatchString(r.Header.Get("X-Squid-Error")+" "+r.Header.Get("Proxy-Status"))
 }

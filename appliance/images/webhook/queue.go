@@ -282,10 +282,22 @@ func (q *queue) putState(ctx context.Context, s deliveryState) error {
 	return nil
 }
 
+// needsCheck reports whether the endpoint was not reached since the webhook has changed.
+func (q *queue) needsCheck(hook resource.Webhook) bool {
+	return q.state.Check != checkResult{Settings: settingsDigest(hook)}
+}
+
 // markReached records an accepted event, which proves more than a check.
 func (q *queue) markReached(hook resource.Webhook) {
-	if passed := (checkResult{Settings: settingsDigest(hook)}); q.state.Check != passed {
-		q.state.Check, q.stateDirty = passed, true
+	if q.needsCheck(hook) {
+		q.state.Check, q.stateDirty = checkResult{Settings: settingsDigest(hook)}, true
+	}
+}
+
+// forgetOldCheck drops the result for former settings. These can return, for example after a suspension.
+func (q *queue) forgetOldCheck(hook resource.Webhook) {
+	if checked := q.state.Check.Settings; checked != "" && checked != settingsDigest(hook) {
+		q.state.Check, q.stateDirty = checkResult{}, true
 	}
 }
 

@@ -128,10 +128,11 @@ type worker struct {
 	end     context.CancelFunc
 	changed chan struct{} // gets a value when a field below mu has changed
 
-	mu       sync.Mutex // guards the next three fields
-	hook     resource.Webhook
-	health   *health           // nil until it is known; never changed, only replaced
-	problems *observedProblems // the same
+	mu        sync.Mutex // guards the next four fields
+	hook      resource.Webhook
+	health    *health            // nil until it is known; never changed, only replaced
+	problems  *observedProblems  // the same
+	stopCheck context.CancelFunc // nil before the first check
 
 	// Only run uses these fields.
 	queue    *queue
@@ -148,6 +149,9 @@ func (w *worker) set(hook resource.Webhook) {
 		return
 	}
 	w.hook = hook
+	if w.stopCheck != nil {
+		w.stopCheck()
+	}
 	w.wake()
 }
 
@@ -239,6 +243,7 @@ func (w *worker) waitForChanges(ctx context.Context, changes <-chan struct{}, pa
 // runOnce reads new changes and sends all events. It returns the pause before the next attempt, or 0 if no event waits.
 func (w *worker) runOnce(ctx context.Context) (pause time.Duration, err error) {
 	hook := w.settings()
+	w.queue.forgetOldCheck(hook)
 	if hook.SendAgain != w.queue.state.SendAgain {
 		if err := w.queue.requeueDeadLetters(ctx, hook.SendAgain); err != nil {
 			return 0, err
