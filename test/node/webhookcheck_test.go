@@ -66,7 +66,7 @@ func TestAWebhookTellsAChatTheProblemAndItsRemedy(t *testing.T) {
 	n.applyWebhook(r, ", format: Slack, events: [Problem]")
 	for _, c := range []struct{ spec, start, want string }{
 		{"{readOnly: true}", "Warning in registry `", "Remedy: To allow pushes"},
-		{"{}", "Resolved in registry `", "read-only"},
+		{"{}", "Resolved in registry `", "has ended: `The registry is set to read-only"},
 	} {
 		n.config(c.spec)
 		waitFor(t, func() error {

@@ -30,7 +30,7 @@ func (e event) slackMessage(host string) slackMessage {
 	var lines []string
 	switch {
 	case e.Change != nil && e.Change.Resolved:
-		heading, lines = "Resolved", []string{literal(e.Change.Title)}
+		heading, lines = "Resolved", []string{"This problem has ended: " + literal(e.Change.Title)}
 	case e.Change != nil && e.Change.Level == problem.Critical:
 		heading, lines = "Critical problem", problemLines(e.Change.Problem)
 	case e.Change != nil:
