@@ -113,7 +113,7 @@ func readPatch(c *cli.Context) (change patch.Func, err error) {
 	if err != nil {
 		return nil, cmdutil.Usagef("read patch: %w", err)
 	}
-	return change, nil
+	return change, resource.CheckAllowlistIDs(text) // a merge drops null, so the server cannot check that
 }
 
 // oneObject reads KIND NAME or KIND/NAME. If a kind has only one object, the name is optional.

@@ -120,7 +120,6 @@ func limitEffects(kind string) LimitEffects {
 	case ScannerKind:
 		return LimitEffects{
 			"spec.repositories":     "all repositories are scanned",
-			"spec.ignore[].id":      "the entry accepts all findings of its package",
 			"spec.ignore[].package": "the entry applies to all packages",
 			"spec.ignore[].expires": "the entry never expires",
 		}

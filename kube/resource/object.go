@@ -165,6 +165,9 @@ func (o Object) decode(doc []byte, read func(doc []byte, v any, p *problems) err
 	noteBits(d.object, p.rates)
 	d.Name, d.Version = d.object.GetName(), d.object.GetResourceVersion()
 	d.validate(&p)
+	if k.Name == ScannerKind {
+		rejectEmptyIDs(doc, &p)
+	}
 	d.Name = k.FullName(d.Namespace(), d.Name)
 	return d, p.err()
 }

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -256,5 +258,27 @@ func (i ScanIgnore) validate(p *problems, at string) {
 	}
 	if _, err := time.Parse(time.DateOnly, i.Expires); err != nil {
 		p.add(at+"expires", "%.100q: expected a date, such as 2027-03-31", i.Expires)
+	}
+}
+
+// CheckAllowlistIDs returns an error if a Scanner or its merge patch has an id without a value. Otherwise a variable
+// that is not set would accept a whole package.
+func CheckAllowlistIDs(doc []byte) error {
+	var p problems
+	rejectEmptyIDs(doc, &p)
+	return p.err()
+}
+
+func rejectEmptyIDs(doc []byte, p *problems) {
+	var written struct {
+		Spec struct {
+			Ignore []map[string]any `json:"ignore"`
+		} `json:"spec"`
+	}
+	_ = yaml.Unmarshal(plain.JSONForYAML(doc), &written) // Decode reports values of a wrong type
+	for i, entry := range written.Spec.Ignore {
+		if id, has := entry["id"]; has && (id == nil || id == "") {
+			p.add("spec.ignore["+itoa(i)+"].id", "is empty; give an ID, or omit the field to accept a whole package")
+		}
 	}
 }

@@ -40,3 +40,17 @@ spec:
 		}
 	}
 }
+
+func TestAnEmptyIDAcceptsNoPackage(t *testing.T) {
+	for id, rejected := range map[string]bool{``: false, `"id": "",`: true, `"id": null,`: true} {
+		doc := `{"apiVersion": "skerry.dev/v1", "kind": "Scanner", "metadata": {"name": "cluster"}, "spec": {` +
+			`"database": "db:2", "ignore": [{` + id +
+			`"package": "zlib", "repositories": ["a\/b"], "reason": "unused", "expires": "2027-03-31"}]}}`
+		for _, decode := range []func([]byte) (resource.Document, error){resource.Decode, resource.DecodeJSON} {
+			_, err := decode([]byte(doc))
+			if (err != nil) != rejected || rejected && !strings.Contains(err.Error(), "ignore[0].id: is empty") {
+				t.Errorf("with %q: %v", id, err)
+			}
+		}
+	}
+}
