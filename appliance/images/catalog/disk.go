@@ -92,13 +92,13 @@ func (c *Catalog) DiskUsage(ctx context.Context, v api.Viewer) (u api.DiskUsage,
 	var spare int64
 	for dir, size := range map[string]*int64{
 		d.Uploads: &u.Uploads, d.Quarantine: &u.Quarantine, d.Metadata: &u.Metadata, d.Spare: &spare, d.Log: &u.Log,
-		d.Scans: &u.Scans,
 	} {
 		if *size, err = allocated(ctx, dir); err != nil {
 			return u, fmt.Errorf("measure %s: %w", dir, err)
 		}
 	}
 	u.Metadata += spare
+	u.Scans = scanBytes(ctx, d.Scans)
 	blobs := images.Live + images.Cached + images.Deleted
 	if u.ImagesHere = d.Blobs == ""; !u.ImagesHere {
 		if u.Blobs, err = allocated(ctx, d.Blobs); err != nil {
@@ -110,6 +110,15 @@ func (c *Catalog) DiskUsage(ctx context.Context, v api.Viewer) (u api.DiskUsage,
 		u.Other = max(0, u.Total-u.Free-u.Reserve-u.Uploads-u.Quarantine-u.Metadata-u.Log-u.Scans-blobs)
 	}
 	return u, nil
+}
+
+// scanBytes measures the directory of scans, as far as it can be read in a second. It has a file for each layer, and
+// must not keep an administrator from seeing a full disk. The database comes first, by its name.
+func scanBytes(ctx context.Context, dir string) int64 {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	size, _ := allocated(ctx, dir) // the rest counts as other files
+	return size
 }
 
 // diskUse counts the images of rollouts as live, although they were fetched like cached ones.

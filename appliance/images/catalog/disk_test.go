@@ -33,3 +33,11 @@ func TestTheDiskOfANodeAddsUp(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadableScansDoNotHideTheDisk(t *testing.T) {
+	w := newWorld(t)
+	w.Disk = func() (catalog.Disk, error) { return catalog.Disk{Total: 100, Free: 40, Scans: os.DevNull + "/"}, nil }
+	if u, err := w.DiskUsage(t.Context(), api.Viewer{Admin: true}); err != nil || u.Other != 60 {
+		t.Errorf("%+v (%v)", u, err)
+	}
+}
