@@ -26,6 +26,7 @@ type Search struct {
 // Findings returns a search for the findings that have one of these IDs.
 func (s *Segment) Findings(names []string) *Search {
 	q := &Search{reader: reader{Segment: s}, findings: map[uint32][]uint32{}, hits: map[uint32][]*Hit{}}
+	q.blocks = new(blockCache)
 	if len(names) == 0 {
 		return q
 	}

@@ -2,6 +2,7 @@ package results_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -38,5 +39,33 @@ func TestAFullNameFindsProbableAndOwnedJars(t *testing.T) {
 		if err != nil || strings.Join(got, " ") != want {
 			t.Errorf("a part of a name, %s: %q, %v; want %s", text, got, err, want)
 		}
+	}
+}
+
+func TestASearchReadsTablesThatExceedItsCache(t *testing.T) {
+	const count, stride = 20_000, 7919
+	var members []uint32
+	segment, err := results.Write(t.TempDir(), 1<<24, func(w *results.Writer) error {
+		err := w.Vulnerability(&scan.Vulnerability{ID: "CVE-1"})
+		for n := range uint32(count) {
+			p := scan.Package{Name: fmt.Sprint("p", n), Findings: []scan.Finding{{FixedIn: fmt.Sprint("v", n)}}}
+			err = errors.Join(err, w.Package(&p))
+			members = append(members, n*stride%count)
+		}
+		return errors.Join(err, w.Result(results.Key{}, 0, &scan.Result{Packages: members}))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer segment.Close()
+
+	err = segment.Findings([]string{"CVE-1"}).In(segment.Entry(results.Key{}), func(h *results.Hit) {
+		if want := fmt.Sprint("p", members[0], "v", members[0]); h.Package+h.FixedIn != want {
+			t.Fatalf("got %+v, want %s", h, want)
+		}
+		members = members[1:]
+	})
+	if err != nil || len(members) > 0 {
+		t.Errorf("%d packages are missing: %v", len(members), err)
 	}
 }

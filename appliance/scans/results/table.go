@@ -64,12 +64,13 @@ func hash(name string) uint32 { return crc32.ChecksumIEEE([]byte(scan.Fold(name)
 // A reader reads from a segment. After an error it returns zeros, so the caller checks err once, at the end.
 type reader struct {
 	*Segment
-	err error
+	blocks *blockCache // may be nil
+	err    error
 }
 
 func (r *reader) fill(w rowData, t table, first uint32) rowData {
 	if r.err == nil {
-		if _, err := r.files[t].ReadAt(w, int64(first)*int64(t.width())); err != nil {
+		if err := r.blocks.readAt(r.Segment, t, w, int64(first)*int64(t.width())); err != nil {
 			r.err = fmt.Errorf("%w: read %s: %w", ErrCorrupt, t.name(), err)
 		}
 	}
