@@ -67,8 +67,8 @@ func BenchmarkQueries(b *testing.B) {
 	b.Run("full-allowlist", func(b *testing.B) { benchmarkFullAllowlist(b, w) })
 }
 
-// benchmarkFullAllowlist fails if 1,000 entries more than double the CPU time of a list. They accept nearly all
-// findings, and every tenth accepts a package. The first list after the change is reported separately.
+// benchmarkFullAllowlist fails if 1,000 entries more than double the CPU time of a repeated list. They accept nearly
+// all findings, and every tenth accepts a package. The first list after the change is reported separately.
 func benchmarkFullAllowlist(b *testing.B, w *world) {
 	var entries []resource.ScanIgnore
 	for n := range resource.ScanIgnoreMax {
