@@ -41,6 +41,20 @@ func (ic *imageCollector) addAnnotationGuesses(metadata any) {
 	}
 }
 
+// addEmbeddedGuesses adds the names in parts that a YAML or JSON file in a ConfigMap has, such as values of a chart.
+func (ic *imageCollector) addEmbeddedGuesses(text string) {
+	if !strings.Contains(text, "repository") && !strings.Contains(text, "registry") {
+		return
+	}
+
+	var inner imageCollector
+	walk := func(doc any) error { return inner.walk("", doc) }
+	_ = inner.documents([]byte(text), walk) // the file may have any other format
+	for _, image := range inner.images {
+		ic.addGuesses(image)
+	}
+}
+
 // isFullName reports whether text has a host, a path, and a tag or a digest.
 func isFullName(text string) bool {
 	return hasRegistry(text) && hasVersion(text) && !taint().MatchString(text)

@@ -240,6 +240,7 @@ func (ic *imageCollector) walk(key string, value any) (err error) {
 	case string:
 		if ic.configMap && (strings.Contains(key, ".") || !imageKey().MatchString(key)) { // the key may name a file
 			ic.addFromConfigFile(v)
+			ic.addEmbeddedGuesses(v)
 		}
 		ic.addMentions(key, v)
 		ic.addGuesses(v)

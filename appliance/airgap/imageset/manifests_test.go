@@ -85,6 +85,8 @@ func TestEachFullNameInAValueIsAGuess(t *testing.T) {
 		`data: {a: "g.test/a:1", b: "g.test:5000/b:1", again: "g.test/a:1"}`: "g.test/a:1 g.test:5000/b:1",
 		`data: {set.yaml: "a: g.test/a:1 # g.test/old:1\n# b: g.test/b:1"}`:  "g.test/a:1",
 		`data: {set.json: '{"a":"g.test/a:1","b":["docker://g.test/b:1"]}'}`: "g.test/a:1 g.test/b:1",
+		`data: {v.yaml: "image: {repository: g.test/a, tag: v1}"}`:           "g.test/a:v1",
+		`data: {app.ini: "[registry\nhelper = g.test/a:1"}`:                  "g.test/a:1",
 		`args: ["--helpers=g.test/a:1,g.test/b:1"]`:                          "g.test/a:1 g.test/b:1",
 		`template: {metadata: {annotations: {sidecar: "g.test/a:1"}}}`:       "g.test/a:1",
 
