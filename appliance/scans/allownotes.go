@@ -69,8 +69,8 @@ func (m *misses) addAll(other misses, used *entrySet) {
 	}
 }
 
-// notes describes the entries for these repositories that had no effect. If the repositories are all that exist, it
-// also describes the entries for none of them. Otherwise such entries may be about hidden repositories.
+// notes describes the entries that had no effect in repos. complete means that repos has all scanned repositories.
+// Only then does notes report entries that match no repository, because they could reveal hidden repositories.
 func (l *allowlist) notes(use *entryUse, repos []meta.RepoName, complete bool) (all []string) {
 	entries := slices.Clone(l.all)
 	for _, m := range use.otherPackage.list {

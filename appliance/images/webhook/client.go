@@ -37,7 +37,7 @@ type statusError struct {
 	text  string
 	pause time.Duration // that the program asks for; 0 if it asks for none
 
-	unreached bool // a proxy says that it cannot connect to the program
+	unreached bool // the status is from a proxy that cannot connect to the endpoint
 }
 
 // Error implements error.
