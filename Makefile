@@ -13,7 +13,7 @@ stages.test    = unit+sites+crash+conformance
 stages.base    = cluster+lint
 stages.share-1 = race
 stages.share-2 = packaging+storage+console+boot
-stages.share-3 = kube+system+directories+alerts+acme kubelet
+stages.share-3 = kube+runtimes+system+directories+alerts+acme kubelet
 stages.share-4 = clients+all-rounds+powerloss+corruption-slice upgrades
 
 SHARES = share-1 share-2 share-3 share-4

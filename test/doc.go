@@ -24,6 +24,7 @@
 //	packaging/    the packages and the image
 //	promises/     what later releases keep: names, and data directories of earlier releases
 //	routes/       each shape of image through each route between registries
+//	runtimes/     the manual's first steps with current Docker, podman and containerd
 //	scans/        vulnerability scans, compared with Trivy
 //	sites/        a centre and its sites
 //	storage/      blobs in object stores, by the servers that can be had here

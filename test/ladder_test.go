@@ -14,7 +14,7 @@ import (
 const module = "skerry.dev/skerry"
 
 // tags turns on every file that is only built for a special test.
-const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash,identities," +
+const tags = "acme,alerts,boot,bundle,clients,conformance,console,crash,identities,runtimes," +
 	"directories,drains,bench,kube,kubelet,lines,packaging,sites,storage,system,vm"
 
 // wings are the folders of appliance, from top to bottom; "" is the root package, which joins the parts. A package may
@@ -120,6 +120,7 @@ var ladder = map[string][]string{
 	"test/vm":              {"test/skerry"},
 	"test/boot":            {"test/skerry"},
 	"test/bundle":          {"test/skerry"},
+	"test/runtimes":        {"test/skerry"},
 	"test/clients":         {"test/line", "test/skerry"},
 	"test/cluster":         {"test/await", "test/line", "test/skerry"},
 	"test/conformance":     {"test/skerry"},

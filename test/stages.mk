@@ -97,6 +97,11 @@ clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, h
 	$(call with,CRANE REGCTL DISTRIBUTION TRAEFIK OC MORE_CLIENTS TALOS KO CRICTL VERIFIER SCHEMA_TOOLS) \
 	sigstore=$(SIGSTORE) && SIGSTORE_SKOPEO=$$sigstore/skopeo $(TAGGED),clients -timeout 20m ./test/clients
 
+runtimes: build ## the manual's steps with current Docker, podman and containerd; DOCKERD is the full path of another daemon (RUN)
+	@$(APT) $(NETNS) patchelf=patchelf runc=runc conmon=conmon curl=curl /usr/sbin/update-ca-certificates=ca-certificates
+	$(call with,RUNTIMES DEBIAN_DISTRIBUTION) PATH=$$PATH:/usr/sbin && \
+	$(TAGGED),runtimes $(AS_ROOT_WITH_PATH) -timeout 20m -v -run '$(value RUN)' ./test/runtimes
+
 storage: build ## blobs in S3, Google Cloud Storage and Azure, as versitygw, SeaweedFS, Garage, fake-gcs-server and Azurite serve them
 	@$(APT) $(NODEJS) skopeo=skopeo
 	$(call with,GO_STORES AZURITE CONDA_STORES OLLAMA) $(TAGGED),storage -timeout 20m -parallel 4 ./test/storage

@@ -24,6 +24,9 @@ REGCTL       = $$(packaging/tools/install packaging/tools/clients)
 CRICTL       = $$(packaging/tools/install test/clients/crictl)
 VERIFIER     = $$(packaging/tools/install test/clients/verifier)
 
+# Docker, containerd and podman of Debian's next release. They are not pinned, so that the tests meet new versions.
+RUNTIMES     = $$(packaging/tools/runtimes forky)
+
 # Upstream registries.
 DISTRIBUTION        = $$(packaging/tools/install test/bench/distribution)
 DEBIAN_DISTRIBUTION = $$(packaging/tools/debian-registry)
