@@ -17,13 +17,13 @@ import (
 
 const registry = "registry.example:5000"
 
-// serve starts Skerry with its own CA. It also answers under the name second.example.
+// serve starts Skerry with its own CA.
 func (m *machine) serve() *skerry.Server {
 	m.t.Helper()
 	m.t.Setenv("SKERRY_DATA", "/var/lib/skerry")
 	return skerry.Start(m.t, skerry.Options{
-		Data: "/var/lib/skerry", Listen: "0.0.0.0:5000",
-		Args: []string{"--name", "registry.example", "--name", "second.example"},
+		Data: "/var/lib/skerry", Listen: "10.7.0.1:5000",
+		Args: []string{"--name", "registry.example", "--name", "10.7.0.1"},
 	})
 }
 
