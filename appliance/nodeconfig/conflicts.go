@@ -46,7 +46,8 @@ func (m Machine) ownHosts(dir string) (notes []string) {
 		name := other.Name()
 		hosts, _ := read(filepath.Join(dir, name, "hosts.toml"))
 		self := strings.Contains(string(ours), "//"+name+`"`)
-		if ours != nil && name != "_default" && !self && !bytes.HasPrefix(hosts, []byte(Mark)) {
+		installed := bytes.HasPrefix(hosts, []byte(Mark)) || exists(filepath.Join(dir, name, placeholder))
+		if ours != nil && name != "_default" && !self && !installed {
 			notes = append(notes, passedBy(filepath.Join(dir, name), name))
 		}
 	}
@@ -97,6 +98,10 @@ func (m Machine) podmanConflicts() (notes []string, lost bool) {
 		twice, passed := v.tablesTwice()
 		hidden := v.shadowedFileNotes()
 		lost = lost || passed || len(hidden) > 0
+		if note := v.userFileNote(); note != "" {
+			hidden = append(hidden, note)
+			lost = lost || m.podman.Older
+		}
 		for _, note := range slices.Concat(twice, hidden, v.userSignatureNotes()) {
 			if !slices.Contains(notes, note) {
 				notes = append(notes, note)
@@ -121,6 +126,7 @@ func (pp podmanPaths) tablesTwice() (notes []string, lost bool) {
 		for _, prefix := range conf.prefixes() {
 			switch {
 			case ours < 0 || i == ours:
+			case i == 0 && slices.Contains(own, prefix) && pp.userFileNote() != "": // the version decides which counts
 			case slices.Contains(own, prefix):
 				lost = lost || i > ours
 				last := files[max(i, ours)]
@@ -132,6 +138,16 @@ func (pp podmanPaths) tablesTwice() (notes []string, lost bool) {
 		}
 	}
 	return notes, lost
+}
+
+// userFileNote returns a note if a user's registries.conf makes podman skip skerry.conf, and "" otherwise.
+func (pp podmanPaths) userFileNote() string {
+	onlyNewer := pp.versions.Newer && !pp.versions.Older
+	if onlyNewer || !pp.hasUserFile() || !exists(pp.ownFile()) {
+		return ""
+	}
+	return fmt.Sprintf("%s hides the mirrors and blocks of %s from that user, before podman 6: move it into %[1]s.d/",
+		filepath.Join(pp.home, "registries.conf"), pp.ownFile())
 }
 
 // shadowedFileNotes returns a note for each installed file that podman does not read, because a directory with
@@ -146,7 +162,9 @@ func (pp podmanPaths) shadowedFileNotes() (notes []string) {
 			}
 		}
 	}
-	check(pp.ownFile(), pp.dirs("registries", ".conf.d"), "")
+	if !pp.versions.onlyOlder() {
+		check(pp.ownFile(), pp.dirs("registries", ".conf.d"), "")
+	}
 	for _, host := range pp.hosts() {
 		check(filepath.Join(pp.root, adminDir, "certs.d", host), pp.dirs("certs", ".d"), "*.crt")
 	}

@@ -1,6 +1,7 @@
 package nodeconfig
 
 import (
+	"bytes"
 	"fmt"
 	"path"
 	"slices"
@@ -17,6 +18,20 @@ const shown = "containerd also sends a pod's pull secret for another registry to
 // podLogins says where containerd gets its logins.
 const podLogins = "credentials come from the pull secrets of pods, or from the kubelet's credential provider"
 
+// mirrorCA is the CA's file beside the hosts.toml of a mirror.
+const mirrorCA = "skerry.crt"
+
+// Lines of a hosts.toml.
+const (
+	onlyPull    = `capabilities = ["pull", "resolve"]` + "\n"
+	onlyPush    = `capabilities = ["push"]` + "\n"
+	pullAndPush = `capabilities = ["pull", "resolve", "push"]` + "\n"
+	skipVerify  = "skip_verify = true\n"
+	// Each step of a pull waits this long for a node that drops packets. Old releases of containerd wait 30 s. The
+	// time includes DNS. It covers the 5 s of a lost query, and then two round trips of 1.2 s on a satellite link.
+	dialTimeout = `dial_timeout = "8s"` + "\n"
+)
+
 // containerd returns the plan for containerd, which reads one directory for each registry and a default directory.
 // https://github.com/containerd/containerd/blob/main/docs/hosts.md
 func (s Site) containerd() Plan {
@@ -32,21 +47,23 @@ func (s Site) containerd() Plan {
 // hosts returns containerd's host files below dir. They are a default for all registries unless Named is set, and a
 // directory for each upstream that is named or closed. containerd sends the upstream's name in the query parameter ns.
 func (s Site) hosts(dir string) (files []File) {
-	add := func(name string, hosts []byte) {
-		if s.CA != nil {
-			files = append(files, File{Path: path.Join(dir, name, "skerry.crt"), Content: s.CA})
-		}
-		files = append(files, File{Path: path.Join(dir, name, "hosts.toml"), Content: hosts})
-	}
 	if !s.Named {
-		add("_default", s.hostsTOML(false))
+		files = s.mirrorFiles(path.Join(dir, "_default"), mirrorCA, false)
 	}
 	for _, u := range s.Upstreams {
 		if s.Named || u.closed() {
-			add(u.Registry, s.hostsTOML(u.closed()))
+			files = append(files, s.mirrorFiles(path.Join(dir, u.Registry), mirrorCA, u.closed())...)
 		}
 	}
 	return files
+}
+
+// mirrorFiles returns the CA under the name ca, and the hosts.toml, for one directory.
+func (s Site) mirrorFiles(dir, ca string, closed bool) (files []File) {
+	if s.CA != nil {
+		files = append(files, File{Path: path.Join(dir, ca), Content: s.CA})
+	}
+	return append(files, File{Path: path.Join(dir, "hosts.toml"), Content: s.hostsTOML(ca, closed)})
 }
 
 // endpointHosts returns a directory for each endpoint, for images whose names begin with that endpoint. If no host of
@@ -54,8 +71,8 @@ func (s Site) hosts(dir string) (files []File) {
 // error in place of "not found". The CA must not be at the top of the default, where it would count for all registries.
 func (s Site) endpointHosts(in string) (files []File) {
 	for _, e := range s.Endpoints {
-		closed := slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return u.closed() && u.Registry == e.Host })
-		if s.Named || closed || s.CA == nil && !e.Plain {
+		trusted := s.CA == nil && !e.Plain
+		if s.Named || s.closes(e.Host) || trusted {
 			continue
 		}
 		dir, ca := path.Join(in, e.Host), ""
@@ -72,27 +89,42 @@ func (s Site) endpointHosts(in string) (files []File) {
 // hostsTOML returns a hosts.toml that lists the endpoints as hosts. If no host has an image, containerd asks the
 // server, which by default is the registry in the image's name. For a closed upstream, the server is the first
 // endpoint. That endpoint is also listed as a host, because some releases of containerd require a host in each file.
-func (s Site) hostsTOML(closed bool) []byte {
+func (s Site) hostsTOML(ca string, closed bool) []byte {
 	server := ""
-	if closed {
-		server = fmt.Sprintf("\nserver = %q\n%s", s.Endpoints[0].URL(), s.hostFields("", s.Endpoints[0], "skerry.crt"))
+	if closed { // the last source has no reason to give up early
+		server = fmt.Sprintf("\nserver = %q\n%s%s", s.Endpoints[0].URL(), onlyPull, s.caField(s.Endpoints[0], ca))
 	}
-	return []byte(Mark + server + s.mirrors("skerry.crt"))
+	return append([]byte(Mark+server), s.mirrors(ca)...)
 }
 
 // mirrors returns a table of hosts.toml for each endpoint. ca is the name of the file with the CA.
-func (s Site) mirrors(ca string) string {
-	var b strings.Builder
+func (s Site) mirrors(ca string) (tables []byte) {
 	for _, e := range s.Endpoints {
-		fmt.Fprintf(&b, "\n[host.%q]\n%s", e.URL(), s.hostFields("  ", e, ca))
+		tables = withTable(tables, e.URL(), onlyPull+s.connectionFields(e, ca))
 	}
-	return b.String()
+	return tables
 }
 
-func (s Site) hostFields(indent string, e Endpoint, ca string) string {
-	fields := indent + "capabilities = [\"pull\", \"resolve\"]\n"
-	if s.CA != nil && !e.Plain {
-		fields += fmt.Sprintf("%sca = %q\n", indent, ca)
+func (s Site) connectionFields(e Endpoint, ca string) string { return s.caField(e, ca) + dialTimeout }
+
+func (s Site) caField(e Endpoint, ca string) string {
+	if s.CA == nil || e.Plain {
+		return ""
 	}
-	return fields
+	return fmt.Sprintf("ca = %q\n", ca)
+}
+
+// withTable appends a host to a hosts.toml. TOML allows a name only once, so a repeated URL gets another spelling:
+// URL/v2, then URL/v2/, and so on.
+func withTable(hosts []byte, url, fields string) []byte {
+	name, next := url, strings.TrimSuffix(url, "/v2")+"/v2"
+	for bytes.Contains(hosts, fmt.Appendf(nil, "[host.%q]", name)) {
+		name, next = next, next+"/"
+	}
+
+	hosts = fmt.Appendf(slices.Clip(hosts), "\n[host.%q]\n", name)
+	for line := range strings.Lines(fields) {
+		hosts = append(hosts, "  "+line...)
+	}
+	return hosts
 }

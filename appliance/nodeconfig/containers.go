@@ -15,12 +15,22 @@ const (
 	vendorDir = "/usr/share/containers"
 )
 
+// PodmanVersions says which programs on a machine read podman's files. The zero value means that this is unknown.
+type PodmanVersions struct {
+	Older bool // one of them has the rules of podman 5
+	Newer bool // one of them has the rules of podman 6
+}
+
+func (v PodmanVersions) onlyOlder() bool { return v.Older && !v.Newer }
+
 // A podmanPaths has the places in which podman looks for its configuration, for one user.
 type podmanPaths struct {
 	root string
 	home string // the user's own directory containers, with root; "" for none
 	mode string // rootful or rootless
 	uid  string // "" if no directory is named after it
+
+	versions PodmanVersions
 }
 
 // views returns the paths of root, of ordinary users, and of each user with own settings.
@@ -38,10 +48,31 @@ func (m Machine) views() []podmanPaths {
 	for _, home := range glob(root, "root/.config/containers") {
 		all = append(all, podmanPaths{root: root, home: home, mode: "rootful"})
 	}
-	for _, home := range glob(root, "home/*/.config/containers") {
+	for _, home := range userDirs(root) {
 		all = append(all, podmanPaths{root: root, home: home, mode: "rootless"})
 	}
+
+	for i := range all {
+		all[i].versions = m.podman
+	}
 	return all
+}
+
+// userDirs returns the directories with the settings of users other than root. A service's home is often not in /home.
+func userDirs(root string) []string {
+	const homeField = 5
+	dirs := glob(root, "home/*/.config/containers")
+	accounts, _ := read(filepath.Join(root, "etc/passwd")) // an image may lack the file
+	for account := range strings.Lines(string(accounts)) {
+		fields := strings.Split(account, ":")
+		if len(fields) <= homeField || fields[homeField] == "/root" {
+			continue
+		}
+		if dir := filepath.Join(root, fields[homeField], ".config/containers"); exists(dir) && !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
 }
 
 // glob returns the paths below root that match a pattern.
@@ -67,6 +98,9 @@ func (pp podmanPaths) mainFile(name string) string {
 func (pp podmanPaths) dirs(name, ending string) (all []string) {
 	if pp.home != "" {
 		all = append(all, filepath.Join(pp.home, name+ending))
+	}
+	if pp.versions.onlyOlder() {
+		return append(all, filepath.Join(pp.root, adminDir, name+ending))
 	}
 	for _, dir := range []string{adminDir, vendorDir} {
 		special := filepath.Join(pp.root, dir, name+"."+pp.mode+ending)
@@ -98,7 +132,24 @@ func dropIns(dirs []string, extension string) (files []string) {
 
 // registryFiles returns the files with the tables of registries, in the order in which podman reads them.
 func (pp podmanPaths) registryFiles() []string {
-	return append([]string{pp.mainFile("registries.conf")}, dropIns(pp.dirs("registries", ".conf.d"), ".conf")...)
+	dirs := pp.dirs("registries", ".conf.d")
+	if !pp.versions.onlyOlder() {
+		return append([]string{pp.mainFile("registries.conf")}, dropIns(dirs, ".conf")...)
+	}
+
+	// Older versions read one directory after the other, and the user's last.
+	files := []string{filepath.Join(pp.root, adminDir, "registries.conf")}
+	if pp.hasUserFile() {
+		files[0], dirs = filepath.Join(pp.home, "registries.conf"), dirs[:1]
+	}
+	for _, dir := range slices.Backward(dirs) {
+		files = append(files, dropIns([]string{dir}, ".conf")...)
+	}
+	return files
+}
+
+func (pp podmanPaths) hasUserFile() bool {
+	return pp.home != "" && exists(filepath.Join(pp.home, "registries.conf"))
 }
 
 // ownFile returns the path of the file that this package installs.

@@ -101,3 +101,33 @@ func TestPodmanIsFoundByTheFilesOfItsVendor(t *testing.T) {
 		t.Errorf("the mirrors are %v", got)
 	}
 }
+
+func TestTheVerdictFollowsPodmansVersion(t *testing.T) {
+	const own = "/.config/containers/registries.conf"
+	older, newer := nodeconfig.PodmanVersions{Older: true}, nodeconfig.PodmanVersions{Newer: true}
+	for _, c := range []struct {
+		versions   nodeconfig.PodmanVersions
+		file, note string
+		lost       bool
+	}{
+		{older, "/home/ann" + own, "/home/ann" + own + " hides", true},
+		{older, "/root" + own, "/root" + own + " hides", true},
+		{older, "/var/lib/ci" + own, "/var/lib/ci" + own + " hides", true},
+		{nodeconfig.PodmanVersions{}, "/home/ann" + own, "before podman 6", false},
+		{newer, "/home/ann" + own, "skerry.conf count", false},
+		{older, "/home/ann" + own + ".d/a.conf", "a.conf count", true},
+		{newer, "/home/ann" + own + ".d/a.conf", "skerry.conf count", false},
+		{older, "/usr/share/containers/registries.conf.d/z.conf", "", false},
+		{older, "/etc/containers/registries.rootful.conf.d/skerry.conf", "", false},
+	} {
+		n := newNode(t)
+		n.write("/etc/passwd", "ci:x:900:900::/var/lib/ci:/bin/sh\n")
+		n.write(c.file, "[[registry]]\nlocation = 'quay.io'\n")
+
+		v := n.Judge(n.fit(oneNode(), nodeconfig.Podman), nodeconfig.Program{Podman: c.versions})
+		got := strings.Join(v.Notes, "\n")
+		if v.NoEffect != "" || v.Bypassed != c.lost || len(v.Notes) != min(len(c.note), 1) || !strings.Contains(got, c.note) {
+			t.Errorf("%+v: %+v", c, v)
+		}
+	}
+}

@@ -15,6 +15,9 @@ const daemonRecords = "/var/lib/skerry-machines"
 
 // daemonSets returns the machine as each DaemonSet sees it that has records for a runtime.
 func (m Machine) daemonSets(r Runtime) (all []Machine) {
+	if m.inPod {
+		return nil
+	}
 	for _, dir := range glob(filepath.Join("/", m.Root), daemonRecords+"/*") {
 		d := Machine{Root: m.Root, namespace: filepath.Base(dir)}
 		if paths, err := d.known(r); err != nil || len(paths) > 0 {
@@ -39,6 +42,32 @@ func (m Machine) daemonSetNotes(r Runtime) (notes []string) {
 		}
 	}
 	return notes
+}
+
+// withoutDaemonSets returns the content that a file would have if no DaemonSet had written it.
+func (m Machine) withoutDaemonSets(r Runtime, file string, have []byte) ([]byte, error) {
+	for _, d := range m.daemonSets(r) {
+		ours, _ := read(d.record(r, "ours", file)) // Judge reports unreadable records
+		if ours != nil && same(ours, have) {
+			return read(d.record(r, "before", file))
+		}
+	}
+	return have, nil
+}
+
+// shareWithDaemonSets tells each DaemonSet that has the same file what it must leave behind at its removal. A pod
+// cannot notice a change that gives the file the pod's own content, or that deletes it.
+func (m Machine) shareWithDaemonSets(w *undoWriter, r Runtime, j fileChange) error {
+	for _, d := range m.daemonSets(r) {
+		record := d.record(r, "ours", j.path)
+		if j.left || !exists(record) {
+			continue
+		}
+		if err := w.put(d.record(r, "before", j.path), j.want, record); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // adoptRecords moves the records of a DaemonSet to those of m.

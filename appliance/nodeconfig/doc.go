@@ -9,6 +9,6 @@
 // [Site.Plan] is a pure function. A [Machine] keeps two records for each file that it writes. The previous content lets
 // it undo the change. The content that it wrote lets it recognize later changes by other programs.
 //
-// The package only reads and writes files. It contacts no registry and runs no program. It writes no credentials,
-// because each runtime has a safer place for them than world-readable files.
+// The package only reads and writes files. It contacts no registry and runs no program. It writes no passwords,
+// because each runtime has a safer place for them than world-readable files. Only root can read a copied client key.
 package nodeconfig

@@ -15,18 +15,18 @@ const dockerDir = "/etc/docker/certs.d"
 // mirrors from daemon.json. The containerd store reads the same host files as containerd, and prefers them.
 // https://docs.docker.com/engine/daemon/configure-registry/
 func (s Site) docker() Plan {
-	var daemon struct {
-		Mirrors []string `json:"registry-mirrors"`
-	}
+	var daemon daemonJSON
 	for _, e := range s.Endpoints {
 		daemon.Mirrors = append(daemon.Mirrors, e.URL())
 	}
 	p := Plan{
 		Runtime: Docker,
-		Files:   append(s.certs(dockerDir), s.hosts(dockerDir)...),
+		Files:   append(s.certs(dockerDir), s.dockerHosts()...),
 		Notes: []string{
 			"docker's classic image store can mirror docker.io only; other registries need the store of containerd " +
 				`(docker info says "driver-type: io.containerd.snapshotter.v1"), or names that start with ` + s.Endpoints[0].Host,
+			"run this again when the registry has images of another registry, " +
+				"and after you change insecure-registries, registry-mirrors or certificates in " + dockerDir,
 			"to store credentials, run docker login " + plain.Command(s.Endpoints[0].Host),
 		},
 	}
@@ -40,7 +40,7 @@ func (s Site) docker() Plan {
 			"system:unauthenticated --on "+plain.Command(s.Hub()))
 	default:
 		text, _ := json.MarshalIndent(daemon, "", "  ") // encoding strings cannot fail
-		p.Files = append(p.Files, File{Path: "/etc/docker/daemon.json", Content: append(text, '\n')})
+		p.Files = append(p.Files, File{Path: DockerFile, Content: append(text, '\n')})
 		p.Notes = append(p.Notes, "if docker is logged in to Docker Hub, it sends those credentials to the mirror, "+
 			"which rejects them: docker then pulls from Docker Hub")
 		if at < 0 || !s.Upstreams[at].Offline && !s.Upstreams[at].ShortNames {

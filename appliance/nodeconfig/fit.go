@@ -4,31 +4,70 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 )
 
 // Plan is like [Site.Plan], but keeps the pulls working that depend on the machine's own settings (I20).
 func (m Machine) Plan(s Site, r Runtime) (Plan, error) {
-	if r != Podman {
+	switch r {
+	case Podman:
+		return m.podmanPlan(s)
+	case Docker:
+		return m.dockerPlan(s), nil
+	default:
 		p := s.Plan(r)
-		p.warnings = m.keepOwnHostSettings(r, p.Files)
+		p.Files, p.warnings = m.keepOwnHostSettings(r, p.Files)
+		p.Notes = append(p.Notes, copyNotes(p.Files)...)
 		return p, nil
 	}
+}
 
+func (m Machine) dockerPlan(s Site) Plan {
+	var unread error
+	s.dockerd, unread = m.readDockerdSettings(s)
+	p := s.basicPlan(Docker)
+
+	p.Files = slices.DeleteFunc(p.Files, func(f File) bool {
+		dir := path.Dir(f.Path)
+		if f.Optional && m.handMade(Docker, dir) {
+			p.bypasses = append(p.bypasses, dir+"/hosts.toml was not installed by this command and is left unchanged: "+
+				"move its directory away to get the current mirror")
+			return true
+		}
+		return f.Optional && m.configured(dir) // Judge names it
+	})
+	p.Files, p.warnings = m.keepOwnHostSettings(Docker, p.Files)
+	s.completeDockerHosts(p.Files)
+
+	p.Notes = append(p.Notes, copyNotes(p.Files)...)
+	p.warnings = append(p.warnings, s.dockerd.rangeWarnings()...)
+	if unread != nil {
+		p.warnings = append(p.warnings, fmt.Sprintf("cannot keep docker's insecure registries and mirrors: %v; "+
+			"correct the file, and run this command again", unread))
+	}
+	return p
+}
+
+// handMade reports whether the hosts.toml in dir has the [Mark], but no record, as an edited copy of the default does.
+func (m Machine) handMade(r Runtime, dir string) bool {
+	file := path.Join(dir, "hosts.toml")
+	hosts, _ := read(filepath.Join("/", m.Root, file)) // Install reports this error
+	return bytes.HasPrefix(hosts, []byte(Mark)) && !exists(m.record(r, "ours", file))
+}
+
+func (m Machine) podmanPlan(s Site) (Plan, error) {
 	signatures, err := m.readSignatureSettings()
 	if err != nil {
 		return Plan{}, err
 	}
 	s.ownTables = m.views()[0].earlierTables()
 	s.scopes = map[string]map[string]bool{}
-	for _, u := range s.podmanUpstreams() {
+	for _, u := range s.knownUpstreams() {
 		s.scopes[u.Registry] = signatures.mirroredScopes(u, s.Endpoints)
 	}
-	p := s.Plan(r)
+	p := s.Plan(Podman)
 	p.Files = append(signatures.files(), p.Files...) // first, so that no pull finds a mirror without them
 	p.Problems = signatures.problems
 	p.warnings = s.redirectWarnings()
@@ -37,7 +76,7 @@ func (m Machine) Plan(s Site, r Runtime) (Plan, error) {
 
 // redirectWarnings names each registry that the machine has replaced with another location.
 func (s Site) redirectWarnings() (all []string) {
-	for _, u := range s.podmanUpstreams() {
+	for _, u := range s.knownUpstreams() {
 		own, _ := s.ownTables.closest(u.Registry)
 		if s.scopes[u.Registry][u.Registry] && own.Location != "" && own.Location != own.Prefix {
 			all = append(all, fmt.Sprintf("this machine redirects %s to %s, but Skerry now comes first, and may have other "+
@@ -61,57 +100,35 @@ func (pp podmanPaths) earlierTables() (s PullSources) {
 
 // keepOwnHostSettings copies into each open mirror the administrator's settings that its hosts.toml hides. It returns
 // a warning for each mirror where that is impossible.
-func (m Machine) keepOwnHostSettings(r Runtime, files []File) (warnings []string) {
-	for i, f := range files {
+func (m Machine) keepOwnHostSettings(r Runtime, files []File) (fitted []File, warnings []string) {
+	for _, f := range files {
 		if !bytes.HasPrefix(f.Content, []byte(Mark+"\n[host.")) {
+			fitted = append(fitted, f)
 			continue
 		}
 
-		var err error
-		hidden := "the certificates beside it"
-		if fields := m.certificateFields(path.Dir(f.Path)); fields != "" { // such a registry has never used the default
-			f.Content = slices.Concat([]byte(Mark+fields), f.Content[len(Mark):])
-		} else {
-			hidden = path.Join(path.Dir(f.Path), "../_default/hosts.toml")
-			f.Content, err = m.withOwnDefault(f.Content, hidden)
-		}
-
-		if err = cmp.Or(err, m.checkHosts(r, f)); err != nil {
-			warnings = append(warnings, fmt.Sprintf("%s hides %s: %v; if pulls need these settings, correct them, "+
-				"or replace this mirror with a hosts.toml of your own", f.Path, hidden, err))
+		hosts, err := m.withOwnHostSettings(r, f)
+		if err != nil {
+			fitted, warnings = append(fitted, f), append(warnings, err.Error())
 			continue
 		}
-		files[i] = f
+		fitted = append(fitted, m.withCopiedCertificates(r, hosts)...)
 	}
-	return warnings
+	return fitted, warnings
 }
 
-// certificateFields returns the lines of a hosts.toml for the administrator's certificates in dir. containerd finds
-// them by itself only in a directory without that file, and needs them for the fallback.
-func (m Machine) certificateFields(dir string) string {
-	dir = filepath.Join("/", m.Root, dir)
-	var authorities, clients []string
-	for _, file := range glob(dir, "*.crt") {
-		if name := filepath.Base(file); name != "skerry.crt" {
-			authorities = append(authorities, fmt.Sprintf("%q", name))
-		}
+func (m Machine) withOwnHostSettings(r Runtime, f File) (_ File, err error) {
+	hidden := "the certificates beside it"
+	if fields := m.certificateFields(path.Dir(f.Path)); fields != "" { // such a registry has never used the default
+		f.Content = slices.Concat([]byte(Mark+fields), f.Content[len(Mark):])
+	} else {
+		hidden = path.Join(path.Dir(f.Path), "../_default/hosts.toml")
+		f.Content, err = m.withOwnDefault(f.Content, hidden)
 	}
 
-	for _, file := range glob(dir, "*.cert") {
-		name := filepath.Base(file)
-		key := strings.TrimSuffix(name, ".cert") + ".key"
-		if _, err := os.Lstat(filepath.Join(dir, key)); err != nil { // a pod cannot follow each link
-			key = name
-		}
-		clients = append(clients, fmt.Sprintf("[%q, %q]", name, key))
+	if err = cmp.Or(err, m.checkHosts(r, f)); err != nil {
+		return f, fmt.Errorf("%s hides %s: %w; if pulls need these settings, correct them, "+
+			"or replace this mirror with a hosts.toml of your own", f.Path, hidden, err)
 	}
-	return tomlList("ca", authorities) + tomlList("client", clients)
-}
-
-// tomlList returns the line for a list of encoded values, or "" if there are none.
-func tomlList(key string, values []string) string {
-	if len(values) == 0 {
-		return ""
-	}
-	return key + " = [" + strings.Join(values, ", ") + "]\n"
+	return f, nil
 }

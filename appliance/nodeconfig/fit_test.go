@@ -3,6 +3,7 @@ package nodeconfig_test
 import (
 	"encoding/pem"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,15 +15,20 @@ const skerryConf = "/etc/containers/registries.conf.d/skerry.conf"
 
 func TestANamedMirrorKeepsTheMachinesDefault(t *testing.T) {
 	const (
-		dir  = "/etc/containerd/certs.d/"
-		own  = "server = 'https://last'\n[host.'https://z']\nca = ['z.crt']\n[host.'https://a.example:5000']\n"
-		want = "\n[host.\"https://z\"]\nca = [\"../_default/z.crt\"]\n\n[host.\"https://last\"]\n"
+		dir = "/etc/containerd/certs.d/"
+		own = "server = 'https://last'\n[host.'https://z']\nca = ['z.crt']\n[host.'https://a.example:5000']\n"
 	)
+	want := regexp.MustCompile(`\[host."https://z"]\nca = \["(skerry-z.*)"]\n\n\[host."https://last"]\n$`)
 	n, site := newNode(t), oneNode()
 	site.Named = true
 	check := func(step string, kept bool) {
-		if got := n.etc()[dir+"quay.io/hosts.toml"]; strings.HasSuffix(got, want) != kept {
-			t.Errorf("%s: %s", step, got)
+		got := n.etc()[dir+"quay.io/hosts.toml"]
+		match := want.FindStringSubmatch(got)
+		if (match != nil) != kept {
+			t.Fatalf("%s: %s", step, got)
+		}
+		if kept {
+			n.want(dir+"quay.io/"+match[1], validCertificate()+"\n")
 		}
 	}
 	n.write(dir+"_default/hosts.toml", own)

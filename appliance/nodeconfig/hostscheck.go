@@ -47,7 +47,7 @@ func (m Machine) checkHost(r Runtime, dir string, h hostSettings) error {
 	}
 
 	for _, ca := range asList(h.CA) {
-		if ca == "skerry.crt" {
+		if ca == mirrorCA || ca == dockerCA {
 			continue // the plan has it
 		}
 		if text, visible := m.readOwnPEM(r, dir, ca); visible && !hasCertificate(text) {
@@ -57,7 +57,7 @@ func (m Machine) checkHost(r Runtime, dir string, h hostSettings) error {
 
 	for _, pair := range asList(h.Client) {
 		text, visible := m.readOwnPEM(r, dir, pair)
-		complete := hasCertificate(text) && bytes.Contains(text, []byte("PRIVATE KEY-----"))
+		complete := hasCertificate(text) && hasPrivateKey(text)
 		if visible && !complete {
 			return fmt.Errorf("the client certificate or its key is missing in %v", pair)
 		}
@@ -91,6 +91,8 @@ func (m Machine) readOwnPEM(r Runtime, dir string, setting any) (text []byte, vi
 }
 
 func hasCertificate(text []byte) bool { return x509.NewCertPool().AppendCertsFromPEM(text) }
+
+func hasPrivateKey(text []byte) bool { return bytes.Contains(text, []byte("PRIVATE KEY-----")) }
 
 // asList returns the items of a setting that is absent, one value, or a list.
 func asList(setting any) []any {

@@ -27,6 +27,7 @@ func (r Runtime) liveDir() string {
 // site must have one endpoint. The runtime must be Containerd, K3s, RKE2, or Podman with a site that mirrors nothing.
 // A registry that has the administrator's own hosts.toml gets no mirror. The returned plan is for [Machine.Judge].
 func (m Machine) InstallLive(s Site, r Runtime) (Plan, []Change, error) {
+	m.inPod = true
 	p := Plan{Runtime: r, live: true}
 	var contested error
 	mirrors := s.hosts(r.liveDir())
@@ -48,7 +49,7 @@ func (m Machine) InstallLive(s Site, r Runtime) (Plan, []Change, error) {
 		}
 	}
 
-	p.warnings = m.keepOwnHostSettings(r, mirrors)
+	mirrors, p.warnings = m.keepOwnHostSettings(r, mirrors)
 	p.Files = append(s.certs(r.liveDir()), mirrors...)
 	changes, err := m.Install(p, nil)
 	return p, changes, errors.Join(err, contested, m.checkOwnCA(s, r))

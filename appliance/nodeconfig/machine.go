@@ -17,8 +17,12 @@ import (
 // content that this package has added.
 type Machine struct {
 	Root string // the absolute path that stands for /, such as the root of an OS image; "" means /
+	// DockerdFlags are the arguments of the running dockerd.
+	DockerdFlags []string
 
-	namespace string // if set, the records are those of this namespace's DaemonSet
+	namespace string         // if set, the records are those of this namespace's DaemonSet
+	inPod     bool           // the records of skerry node-config are out of sight
+	podman    PodmanVersions // [Machine.Judge] sets it
 }
 
 // records is the directory for the records. It has two trees for each runtime, before and ours. They hold copies of the
@@ -110,6 +114,9 @@ func (m Machine) apply(r Runtime, jobs []fileChange, check func() error) (change
 		if err := m.do(&w, r, j); err != nil {
 			return nil, err
 		}
+		if err := m.shareWithDaemonSets(&w, r, j); err != nil {
+			return nil, err
+		}
 		changes = append(changes, Change{Path: filepath.Join(m.Root, j.path), Done: j.done()})
 	}
 	if check != nil {
@@ -179,7 +186,7 @@ func (c fileChange) needsCA(file string) bool {
 	if c.path == podmanFile {
 		return bytes.Contains(c.want, []byte(`"`+filepath.Base(dir)+"/"))
 	}
-	if filepath.Ext(file) != ".crt" || filepath.Base(c.path) != "hosts.toml" {
+	if !slices.Contains([]string{".crt", ".pem"}, filepath.Ext(file)) || filepath.Base(c.path) != "hosts.toml" {
 		return false
 	}
 
@@ -194,6 +201,7 @@ func (c fileChange) needsCA(file string) bool {
 func (m Machine) configured(dir string) bool {
 	dir = filepath.Join("/", m.Root, dir)
 	files, _ := os.ReadDir(dir) // a missing directory has no settings
+	files = slices.DeleteFunc(files, func(f fs.DirEntry) bool { return f.Name() == placeholder || f.Name() == dockerCA })
 	hosts, _ := read(filepath.Join(dir, "hosts.toml"))
 	return len(files) > 0 && !bytes.HasPrefix(hosts, []byte(Mark))
 }
@@ -232,7 +240,11 @@ func (m Machine) job(r Runtime, f File) (fileChange, error) {
 	if err != nil {
 		return j, err
 	}
-	if ours != nil {
+	if ours == nil {
+		if j.base, err = m.withoutDaemonSets(r, f.Path, have); err != nil {
+			return j, err
+		}
+	} else {
 		before, err := read(m.record(r, "before", f.Path))
 		if err != nil {
 			return j, err
@@ -251,7 +263,7 @@ func (m Machine) job(r Runtime, f File) (fileChange, error) {
 		j.left, j.want = false, f.Content
 		marked := bytes.HasPrefix(f.Content, []byte(Mark))
 		switch {
-		case marked && ours == nil && bytes.Equal(have, f.Content):
+		case marked && ours == nil && !m.inPod && bytes.Equal(have, f.Content):
 			j.base = nil // this package wrote the file, but the records are lost
 		case marked && j.base != nil && !bytes.HasPrefix(j.base, []byte(Mark)):
 			err = fmt.Errorf("%s was not written by skerry and is left unchanged: move it away first, "+

@@ -18,7 +18,7 @@ const podmanFile = adminDir + "/registries.conf.d/skerry.conf"
 // podman returns the plan for podman, buildah, skopeo and CRI-O. They all read containers-registries.conf(5) and
 // containers-certs.d(5).
 func (s Site) podman() Plan {
-	s.Upstreams = s.podmanUpstreams()
+	s.Upstreams = s.knownUpstreams()
 	files := s.certs(adminDir + "/certs.d")
 	if len(s.Upstreams) > 0 || len(s.Endpoints) > 1 || len(s.Search) > 0 {
 		files = append(files, File{
@@ -34,15 +34,6 @@ func (s Site) podman() Plan {
 			"CRI-O needs credentials in its global_auth_file, because it does not send a pod's pull secret to a mirror",
 		},
 	}
-}
-
-// podmanUpstreams returns the upstreams, and Docker Hub if the site has images without a registry in their names.
-func (s Site) podmanUpstreams() []Upstream {
-	isHub := func(u Upstream) bool { return u.Registry == hub }
-	if s.ShortNames && !s.Named && !slices.ContainsFunc(s.Upstreams, isHub) {
-		return append(slices.Clip(s.Upstreams), Upstream{Name: hub, Registry: hub})
-	}
-	return s.Upstreams
 }
 
 // registriesConf returns a registries.conf with a table for each upstream. If no mirror has an image, podman asks the

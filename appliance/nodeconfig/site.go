@@ -35,6 +35,8 @@ type Site struct {
 	// [Machine.Plan] sets these for podman.
 	ownTables PullSources                // the machine's tables that skerry.conf overrides
 	scopes    map[string]map[string]bool // for each registry, the prefixes, and whether the mirror comes first
+	// [Machine.Plan] sets this for docker.
+	dockerd dockerdSettings
 }
 
 // An Endpoint is the address of one node of the registry.
@@ -68,6 +70,20 @@ type Upstream struct {
 
 // closed reports whether runtimes must not contact the upstream.
 func (u Upstream) closed() bool { return u.Offline || u.NoFallback }
+
+// closes reports whether runtimes must not contact a registry.
+func (s Site) closes(registry string) bool {
+	return slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return u.closed() && u.Registry == registry })
+}
+
+// knownUpstreams returns the upstreams, and Docker Hub if the site has images without a registry in their names.
+func (s Site) knownUpstreams() []Upstream {
+	isHub := func(u Upstream) bool { return u.Registry == hub }
+	if s.ShortNames && !s.Named && !slices.ContainsFunc(s.Upstreams, isHub) {
+		return append(slices.Clip(s.Upstreams), Upstream{Name: hub, Registry: hub})
+	}
+	return s.Upstreams
+}
 
 // placeOf returns the name that a part of the upstream, such as quay.io/team, has in the site.
 func (u Upstream) placeOf(scope string) string { return u.Name + strings.TrimPrefix(scope, u.Registry) }
@@ -183,6 +199,8 @@ type File struct {
 	// Optional is true for a file in a directory for one host. It is not installed if the administrator, or skerry trust,
 	// has configured that host already.
 	Optional bool
+
+	copied bool // it is a copy of the administrator's certificate or key
 }
 
 // Shared reports whether other programs write the file too.
@@ -197,6 +215,15 @@ const Mark = "# Written by skerry node-config.\n"
 // Plan returns the configuration that makes a runtime pull through the site. It panics if the runtime is unknown.
 // The site must have passed [Site.Check].
 func (s Site) Plan(r Runtime) Plan {
+	p := s.basicPlan(r)
+	if r == Docker {
+		s.completeDockerHosts(p.Files)
+	}
+	return p
+}
+
+// basicPlan returns a plan in which each hosts.toml has only the endpoints.
+func (s Site) basicPlan(r Runtime) Plan {
 	var notes []string
 	if r.rejectsIPv6() {
 		s, notes = s.withoutIPv6Registries()

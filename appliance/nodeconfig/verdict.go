@@ -12,6 +12,7 @@ import (
 type Program struct {
 	Version string // of containerd, such as 2.1.4
 	Dump    string // the output of containerd config dump; if empty, the configuration files are read
+	Podman  PodmanVersions
 }
 
 // A Verdict says whether the files of a plan work on a machine.
@@ -23,6 +24,7 @@ type Verdict struct {
 
 // Judge returns the verdict on an installed plan. Both skerry node-config and the DaemonSet rely on it.
 func (m Machine) Judge(p Plan, program Program) Verdict {
+	m.podman = program.Podman
 	v := Verdict{NoEffect: m.unreadFiles(p, program)}
 	if !p.live {
 		v.Notes, v.Bypassed = m.Conflicts(p.Runtime)
@@ -94,7 +96,8 @@ func (m Machine) hiddenDockerHosts(p Plan, program Program) (notes []string) {
 		return nil
 	}
 	for _, dir := range glob(root, dockerDir+"/*") {
-		if !exists(filepath.Join(root, ContainerdDir, filepath.Base(dir))) {
+		own := m.configured(path.Join(dockerDir, filepath.Base(dir)))
+		if own && !exists(filepath.Join(root, ContainerdDir, filepath.Base(dir))) {
 			notes = append(notes, fmt.Sprintf("containerd no longer reads %s: copy it into %s", dir, ContainerdDir))
 		}
 	}

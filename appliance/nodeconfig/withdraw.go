@@ -13,6 +13,7 @@ import (
 // WithdrawMirrors removes the mirrors of [Machine.InstallLive] that the site no longer has, and reopens the fallbacks
 // that it no longer closes. It adds nothing, so the site needs no endpoint and no CA.
 func (m Machine) WithdrawMirrors(s Site, r Runtime) ([]Change, error) {
+	m.inPod = true
 	known, err := m.known(r)
 	if err != nil {
 		return nil, err
@@ -30,14 +31,30 @@ func (m Machine) WithdrawMirrors(s Site, r Runtime) ([]Change, error) {
 		if !mirrored {
 			jobs = append(jobs, j)
 		} else if !closed && !j.left && bytes.HasPrefix(j.have, []byte(Mark+"\nserver = ")) {
-			_, hosts, _ := bytes.Cut(j.have, []byte("\n[host."))
-			open := []File{{Path: file, Content: append([]byte(Mark+"\n[host."), hosts...)}}
-			m.keepOwnHostSettings(r, open) // the next InstallLive has the same warnings
-			j.ours, j.want = open[0].Content, open[0].Content
-			jobs = append(jobs, j)
+			more, err := m.reopen(r, j)
+			if err != nil {
+				return nil, err
+			}
+			jobs = append(jobs, more...)
 		}
 	}
 	return m.apply(r, jobs, nil)
+}
+
+// reopen plans the changes that give a closed hosts.toml its fallback.
+func (m Machine) reopen(r Runtime, closed fileChange) (jobs []fileChange, err error) {
+	_, hosts, _ := bytes.Cut(closed.have, []byte("\n[host."))
+	open := File{Path: closed.path, Content: append([]byte(Mark+"\n[host."), hosts...)}
+	files, _ := m.keepOwnHostSettings(r, []File{open}) // the next InstallLive has the same warnings
+
+	for _, f := range files {
+		j, err := m.job(r, f)
+		if err != nil {
+			return nil, err
+		}
+		jobs = append(jobs, j)
+	}
+	return jobs, nil
 }
 
 // mirrorState reports whether the site needs a directory of certs.d, and whether that has no fallback. After a change
@@ -59,6 +76,7 @@ func (m Machine) mirrorState(s Site, dir string) (mirrored, closed bool) {
 // Disconnect undoes [Machine.InstallLive] and [Machine.SetAddress] for a registry that no longer exists. It also
 // removes the mirrors that skerry node-config has written for this host alone.
 func (m Machine) Disconnect(host string, r Runtime) ([]Change, error) {
+	m.inPod = true
 	changes, err := m.reconcileFiles(r, nil, nil)
 	if err != nil {
 		return nil, err
@@ -80,15 +98,21 @@ func removeMirrorOf(host, file string) ([]Change, error) {
 	}
 
 	s := Site{Endpoints: []Endpoint{{Host: string(match[1])}}}
-	ca := filepath.Join(filepath.Dir(file), "skerry.crt")
-	if mentions(text, "skerry.crt") {
+	ca := filepath.Join(filepath.Dir(file), mirrorCA)
+	if mentions(text, mirrorCA) {
 		s.CA = []byte{}
 	}
-	if !bytes.Equal(text, s.hostsTOML(true)) && !bytes.Equal(text, s.hostsTOML(false)) {
+	if !sameHosts(text, s.hostsTOML(mirrorCA, true)) && !sameHosts(text, s.hostsTOML(mirrorCA, false)) {
 		return nil, fmt.Errorf("%s still names %s among other settings: remove that host from the file", file, host)
 	}
 	if err := discard(file); err != nil {
 		return nil, err
 	}
 	return []Change{{Path: file, Done: removed}}, discard(ca)
+}
+
+// sameHosts compares two hosts.toml files. It ignores the dial timeout, which older releases do not write.
+func sameHosts(a, b []byte) bool {
+	timeout := []byte("  " + dialTimeout)
+	return bytes.Equal(bytes.ReplaceAll(a, timeout, nil), bytes.ReplaceAll(b, timeout, nil))
 }

@@ -57,7 +57,12 @@ func replace(path string, content []byte, like fs.FileInfo) error {
 	if err := durable.MkdirAll(filepath.Dir(path), 0o755); err != nil { // the runtimes of all users read it
 		return err
 	}
-	return durable.WriteShared(path, content, func(f *os.File) error { return copyModeAndOwner(f, like) })
+	return durable.WriteShared(path, content, func(f *os.File) error {
+		if like == nil && hasPrivateKey(content) {
+			return f.Chmod(0o600)
+		}
+		return copyModeAndOwner(f, like)
+	})
 }
 
 // copyModeAndOwner gives f the mode and the owner of like. If like is nil, all users may read f.

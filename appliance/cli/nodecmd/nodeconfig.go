@@ -131,6 +131,9 @@ func printPlans(c *cli.Context, site nodeconfig.Site, runtimes []nodeconfig.Runt
 		if err := printPlan(c, p); err != nil {
 			return err
 		}
+		if r == nodeconfig.Docker {
+			printDockerSteps(c, site.Endpoints[0].URL(), site.CA)
+		}
 	}
 	return nil
 }
@@ -191,13 +194,13 @@ func printPlan(c *cli.Context, p nodeconfig.Plan) error {
 			return err
 		}
 	}
-	printActivation(c, p.Runtime, append(p.Notes, p.Needs)...)
+	printActivation(c, p.Runtime, p.Runtime.Effect(), append(p.Notes, p.Needs)...)
 	return nil
 }
 
 // printActivation prints on standard error how a change takes effect in a runtime, and then the notes.
-func printActivation(c *cli.Context, r nodeconfig.Runtime, notes ...string) {
-	_, _ = fmt.Fprintf(c.App.ErrWriter, "%s: %s.\n", r, r.Effect())
+func printActivation(c *cli.Context, r nodeconfig.Runtime, effect string, notes ...string) {
+	_, _ = fmt.Fprintf(c.App.ErrWriter, "%s: %s.\n", r, effect)
 	for _, n := range notes {
 		if strings.Contains(n, "\n") { // a full stop would become part of the line to paste
 			_, _ = fmt.Fprintf(c.App.ErrWriter, "  note: %s\n", n)
@@ -212,6 +215,7 @@ func installNodeConfig(
 ) error {
 	here := machine.Root == ""
 	if here {
+		machine.DockerdFlags = dockerdArgs("/proc")
 		if err := checkEndpoints(c, site); err != nil {
 			return fmt.Errorf("nothing was written: %w", err)
 		}
@@ -250,7 +254,7 @@ func installAll(c *cli.Context, machine nodeconfig.Machine, plans []nodeconfig.P
 	now := installResult{plan: plans[0]}
 	now.changes, err = machine.Install(now.plan, func() (err error) {
 		if machine.Root == "" && now.plan.Runtime == nodeconfig.Docker {
-			if now.needs, err = judgeDocker(c.Context, dockerdArgs("/proc")); err != nil {
+			if now.needs, err = judgeDocker(c.Context, machine.DockerdFlags); err != nil {
 				return err
 			}
 		}
@@ -274,7 +278,7 @@ func removeNodeConfig(c *cli.Context, machine nodeconfig.Machine, runtimes []nod
 			return refused(r, err)
 		}
 		if tellChanges(c, r, changes) {
-			printActivation(c, r)
+			printActivation(c, r, machine.Effect(r, changes))
 		}
 		if slices.ContainsFunc(changes, func(f nodeconfig.Change) bool { return f.Done == nodeconfig.Left }) {
 			printWarnings(c, r, "an edited file may still name this registry: remove it from the file, or delete the file")

@@ -29,11 +29,18 @@ func isInstalled(r nodeconfig.Runtime) bool {
 	})
 }
 
-// programOf asks containerd for its version and its configuration. It runs no program for --root or other runtimes.
+// programOf asks a runtime for its version, and containerd for its configuration. It runs no program for --root.
 func programOf(ctx context.Context, machine nodeconfig.Machine, r nodeconfig.Runtime) (p nodeconfig.Program) {
-	if r != nodeconfig.Containerd || machine.Root != "" {
+	if machine.Root != "" {
 		return p
 	}
+	if r == nodeconfig.Podman {
+		p.Podman = podmanVersions(ctx)
+	}
+	if r != nodeconfig.Containerd {
+		return p
+	}
+
 	// The output is, for example: containerd github.com/containerd/containerd/v2 v2.3.4 COMMIT
 	version, _ := exec.CommandContext(ctx, "containerd", "--version").Output() // the version may be unknown
 	if fields := strings.Fields(string(version)); len(fields) > 2 {
@@ -45,6 +52,25 @@ func programOf(ctx context.Context, machine nodeconfig.Machine, r nodeconfig.Run
 	return p
 }
 
+// podmanVersions asks the programs that share podman's files for their versions.
+func podmanVersions(ctx context.Context) (v nodeconfig.PodmanVersions) {
+	firstNewer := map[string][]int{"podman": {6, 0}, "buildah": {1, 44}, "skopeo": {1, 23}}
+	for name, first := range firstNewer {
+		out, _ := exec.CommandContext(ctx, name, "--version").Output() // the program may be absent
+		var major, minor int
+		if _, err := fmt.Sscanf(string(out), name+" version %d.%d", &major, &minor); err != nil {
+			continue
+		}
+
+		if slices.Compare([]int{major, minor}, first) < 0 {
+			v.Older = true
+		} else {
+			v.Newer = true
+		}
+	}
+	return v
+}
+
 // judgeDocker lets dockerd validate daemon.json together with flags, which are the flags of the running dockerd.
 func judgeDocker(ctx context.Context, flags []string) (notes []string, err error) {
 	all := strings.Join(flags, " ")
@@ -52,8 +78,8 @@ func judgeDocker(ctx context.Context, flags []string) (notes []string, err error
 		return nil, errors.New("dockerd is started with --registry-mirror and does not start if daemon.json also has " +
 			"mirrors; nothing was changed. Remove the flag first")
 	}
-	if strings.Contains(all, "--config-file") && !strings.Contains(all, dockerFile) {
-		notes = []string{"dockerd is started with --config-file and does not read " + dockerFile +
+	if strings.Contains(all, "--config-file") && !strings.Contains(all, nodeconfig.DockerFile) {
+		notes = []string{"dockerd is started with --config-file and does not read " + nodeconfig.DockerFile +
 			": copy registry-mirrors from there"}
 	}
 	out, failed := exec.CommandContext(ctx, "dockerd", append([]string{"--validate"}, flags...)...).CombinedOutput()
@@ -82,5 +108,3 @@ func readText(file string) string {
 	text, _ := plain.ReadBytes(file, plain.FileBytesMax)
 	return string(text)
 }
-
-const dockerFile = "/etc/docker/daemon.json"

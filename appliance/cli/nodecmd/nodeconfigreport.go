@@ -26,7 +26,10 @@ func reportInstall(c *cli.Context, machine nodeconfig.Machine, site nodeconfig.S
 			notes = append(notes, done.plan.Needs)
 		}
 		if tellChanges(c, done.plan.Runtime, done.changes) {
-			printActivation(c, done.plan.Runtime, notes...)
+			printActivation(c, done.plan.Runtime, machine.Effect(done.plan.Runtime, done.changes), notes...)
+		}
+		if done.plan.Runtime == nodeconfig.Docker {
+			printDockerSteps(c, site.Endpoints[0].URL(), site.CA)
 		}
 	}
 	if needsAttention(all, c.NArg() > 0, site.Named) {

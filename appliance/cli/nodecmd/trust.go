@@ -83,7 +83,11 @@ func trust(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return places.add(c.Context, c.App.Writer, hosts, ca)
+	if err := places.add(c.Context, c.App.Writer, hosts, ca); err != nil {
+		return err
+	}
+	places.adviseDocker(c, hosts[0], ca)
+	return nil
 }
 
 // takeServerArgument sets --server to the argument that is an address, and returns the other arguments. A word without
