@@ -102,6 +102,7 @@ func everyCommand(t testing.TB) [][]byte {
 	w.everyGateCommand(1)
 	w.must(w.RaiseLevel(ctx, 16))
 	w.must(w.RaiseLevel(ctx, 17))
+	w.must(w.RaiseLevel(ctx, 18))
 	w.step(time.Hour)
 	seen := map[string]bool{}
 	for _, c := range w.log {

@@ -90,11 +90,12 @@ var theCommands = sync.OnceValue(func() *commandIndex {
 		{205, "SetVerdicts", 15, changesImages, by((*commandTx).setVerdicts)},
 		{206, "Level16", 16, 0, by((*commandTx).level16)},
 		{207, "Level17", 17, 0, by((*commandTx).level17)},
+		{208, "Level18", 18, 0, by((*commandTx).level18)},
 	})
 })
 
 // Level is the highest level in the table of commands. A command is not proposed before all nodes have its level.
-const Level = 17
+const Level = 18
 
 // A commandType is a row in the table of commands.
 type commandType struct {

@@ -54,3 +54,8 @@ func (*commandTx) level16(*level16) (any, error) { return nil, nil }
 type level17 struct{ stamp }
 
 func (*commandTx) level17(*level17) (any, error) { return nil, nil }
+
+// level18 is a command behind [Store.Require]. It only raises the cluster to the level of release 1.8.
+type level18 struct{ stamp }
+
+func (*commandTx) level18(*level18) (any, error) { return nil, nil }
