@@ -113,6 +113,9 @@ func additionsWork(r *registry, have inventory) {
 			r.t.Error(err)
 		}
 	}
+	if have.Pulled != "" {
+		cacheRemembersPullsAndRuns(r, have.Pulled)
+	}
 }
 
 // works uses what the earlier release has stored.

@@ -12,6 +12,7 @@ type inventory struct {
 	Secrets map[string]string `json:"secrets"` // of tokens, by their names
 	Upload  string            `json:"upload"`  // where the unfinished upload goes on
 	Shown   map[string]any    `json:"shown"`   // what the program said, by question
+	Pulled  string            `json:"pulled"`  // the digest of the last pulled image of a cached tag
 }
 
 const (
@@ -74,6 +75,7 @@ func fill(t *testing.T, data string) inventory {
 	blockAtUpstream(r, admin)
 
 	have.Shown = r.shown()
+	have.Pulled = moveCachedTag(r, admin)
 	judgeImages(r, admin) // the inventory takes only blobs that are text
 	have.Shown["skerry get scanner"] = r.objects("scanner")
 	uploadFiles(r, 1, splitFiles) // too large for the inventory
@@ -208,6 +210,11 @@ metadata: {name: ci}
 spec: {url: "https://ci.example/hook", repositories: ["team/*"], events: [Push, Pull], suspend: true}
 ---
 apiVersion: skerry.dev/v1
+kind: Webhook
+metadata: {name: chat}
+spec: {url: "https://chat.example/a", format: Slack, repositories: ["team/*"], events: [Push, TagMoved], suspend: true}
+---
+apiVersion: skerry.dev/v1
 kind: Scanner
 metadata: {name: cluster}
 spec:
@@ -216,4 +223,5 @@ spec:
   ignore:
   - {id: CVE-2022-22965, repositories: ["team/*"], reason: not deployed, expires: "2095-03-31"}
   - {id: NoPackages, repositories: [team/pause], reason: one static program, expires: "2095-03-31"}
+  - {package: linux-libc-dev, repositories: [team/builder], reason: only headers, expires: "2095-03-31"}
 `

@@ -90,7 +90,7 @@ func TestCommandsWarnOfTheEndOfTheRollback(t *testing.T) {
 }
 
 func TestFeaturesOfTheLastReleaseKeepTheRollback(t *testing.T) {
-	for _, release := range []string{"1.3", "1.4", "1.5", "1.6"} {
+	for _, release := range []string{"1.3", "1.4", "1.5", "1.6", "1.7"} {
 		r := upgraded(t, release+".0")
 		r.warns("key rotate token", "")
 		r.warns("upload shared/notes:v1 README.md", "")
@@ -124,6 +124,16 @@ func TestAnAcceptedPackageEndsTheRollback(t *testing.T) {
 	r := upgraded(t, "1.6.0")
 	r.warns(`patch scanner cluster -p {"spec":{"ignore":[`+entry+`]}}`, "accepted packages")
 	if s := r.status().Rollback; s.Possible {
+		t.Errorf("the rollback is %+v", s)
+	}
+}
+
+func TestAcceptedPackagesAndSlackKeepTheRollbackToTheirRelease(t *testing.T) {
+	const entry = `{"package":"tzdata","repositories":["*"],"reason":"notices","expires":"2999-01-01"}`
+	r := upgraded(t, "1.7.0")
+	r.warns(`patch scanner cluster -p {"spec":{"ignore":[`+entry+`]}}`, "")
+	r.warns(`patch webhook chat -p {"spec":{"format":"Slack","repositories":["prod/*"]}}`, "")
+	if s := r.status().Rollback; !s.Possible {
 		t.Errorf("the rollback is %+v", s)
 	}
 }
