@@ -15,7 +15,7 @@ func TestCacheOutageAndRemoval(t *testing.T) {
 		server := m.serve()
 		c.install(m)
 		m.cache(hub.host)
-		const files = "find /etc/docker /etc/container* -type f -exec sha256sum {} + 2>&1 | sort"
+		const files = "find /etc/docker /etc/container* -type f -exec sha256sum {} + 2>/dev/null | sort"
 		before := m.run(files)
 
 		m.configure()
