@@ -113,7 +113,7 @@ func (c chartSpec) addImages(ctx context.Context, s *Set, q chart.Request) (none
 // Mark returns the text by which an interrupted bundle recognizes the file that was parsed from text. The mark is saved
 // beside the bundle, so it has no credentials of chart repositories.
 func (f *File) Mark(text []byte) (string, error) {
-	if f.compose { // the text often has passwords, and variables change its meaning
+	if f.services { // the text often has passwords, and variables or other files change its meaning
 		return digest.FromString(strings.Join(f.images, "\n")).String(), nil
 	}
 	if len(f.charts) > 0 {

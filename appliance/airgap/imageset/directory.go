@@ -67,6 +67,9 @@ func (d *dirCollector) visit(name string, e fs.DirEntry, err error) error {
 	case strings.Contains(name, "helmfile") && strings.HasSuffix(name, ".gotmpl"):
 		d.skipChart(filepath.Dir(name), "in "+e.Name(), "the file is a template")
 		return nil
+	case quadletName().MatchString(name):
+		d.notes = append(d.notes, name+", which is a Quadlet file; name it with --file")
+		return nil
 	case !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)):
 		return nil
 	}

@@ -33,7 +33,7 @@ type File struct {
 	images    []string
 	guesses   []bundle.Guess
 	hub       bool // see [bundle.Wanted.Hub]
-	compose   bool
+	services  bool // it is a Compose or Quadlet file
 	notes     []string
 	lacking   []string // messages about the parts whose images are unknown
 	charts    []namedChart
@@ -78,14 +78,19 @@ func Parse(text []byte) (*File, error) {
 	return f, err
 }
 
-// ParseFile is like [Parse] for the text of the file at path, which may also be a Compose file.
+// ParseFile is like [Parse] for the text of the file at path, which may also be a Compose or Quadlet file.
 func ParseFile(path string, text []byte, env Env) (f *File, err error) {
-	if text = plain.Text(text); isCompose(path, text) {
+	text = plain.Text(text)
+	if isQuadlet(path, text) {
+		return parseQuadlet(path, text)
+	}
+
+	if isCompose(path, text) {
 		var ic imageCollector
 		err = ic.readCompose(path, text, env)
 		ic.noteOverrides(path)
 		f = ic.file()
-		f.compose = true
+		f.services = true
 	} else {
 		f, err = Parse(text)
 	}

@@ -54,7 +54,7 @@ func bundleCreateCommand() *cli.Command {
 			&cli.StringFlag{
 				Name: "file", Aliases: []string{"f"},
 				Usage: "add the images in `FILE`: one image per line, a YAML list, Kubernetes manifests or their " +
-					"directory, a Compose file, a Helm chart, or a configuration of oc-mirror",
+					"directory, a Compose or Quadlet file, a Helm chart, or a configuration of oc-mirror",
 			},
 			&cli.StringFlag{
 				Name: "split", Value: humanize.IBytes(bundle.PartSizeDefault),
