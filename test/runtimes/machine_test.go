@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 	runtime.LockOSThread() // for Pdeathsig
 	again := exec.Command("unshare", append(args, os.Args...)...)
 	again.Env = []string{inside + "=1"}
-	for _, name := range []string{"PATH", "PROGRAM", "DOCKERD"} {
+	for _, name := range []string{"PATH", "SKERRY_BINARY", "DOCKERD"} {
 		again.Env = append(again.Env, name+"="+os.Getenv(name))
 	}
 	again.Stdout, again.Stderr = os.Stdout, os.Stderr
