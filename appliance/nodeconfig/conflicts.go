@@ -46,8 +46,7 @@ func (m Machine) ownHosts(dir string) (notes []string) {
 		name := other.Name()
 		hosts, _ := read(filepath.Join(dir, name, "hosts.toml"))
 		self := strings.Contains(string(ours), "//"+name+`"`)
-		installed := bytes.HasPrefix(hosts, []byte(Mark)) || exists(filepath.Join(dir, name, placeholder))
-		if ours != nil && name != "_default" && !self && !installed {
+		if ours != nil && name != "_default" && !self && !bytes.HasPrefix(hosts, []byte(Mark)) {
 			notes = append(notes, passedBy(filepath.Join(dir, name), name))
 		}
 	}
@@ -100,7 +99,6 @@ func (m Machine) podmanConflicts() (notes []string, lost bool) {
 		lost = lost || passed || len(hidden) > 0
 		if note := v.userFileNote(); note != "" {
 			hidden = append(hidden, note)
-			lost = lost || m.podman.Older
 		}
 		for _, note := range slices.Concat(twice, hidden, v.userSignatureNotes()) {
 			if !slices.Contains(notes, note) {
@@ -143,7 +141,8 @@ func (pp podmanPaths) tablesTwice() (notes []string, lost bool) {
 // userFileNote returns a note if a user's registries.conf makes podman skip skerry.conf, and "" otherwise.
 func (pp podmanPaths) userFileNote() string {
 	onlyNewer := pp.versions.Newer && !pp.versions.Older
-	if onlyNewer || !pp.hasUserFile() || !exists(pp.ownFile()) {
+	linked := exists(filepath.Join(pp.home, "registries.conf.d", filepath.Base(podmanFile)))
+	if onlyNewer || linked || !pp.hasUserFile() || !exists(pp.ownFile()) {
 		return ""
 	}
 	return fmt.Sprintf("%s hides the mirrors and blocks of %s from that user, before podman 6: move it into %[1]s.d/",

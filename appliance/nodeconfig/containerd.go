@@ -27,9 +27,14 @@ const (
 	onlyPush    = `capabilities = ["push"]` + "\n"
 	pullAndPush = `capabilities = ["pull", "resolve", "push"]` + "\n"
 	skipVerify  = "skip_verify = true\n"
-	// Each step of a pull waits this long for a node that drops packets. Old releases of containerd wait 30 s. The
-	// time includes DNS. It covers the 5 s of a lost query, and then two round trips of 1.2 s on a satellite link.
+)
+
+// Each step of a pull waits this long for a node that drops packets. Old releases of containerd always wait 30 s. The
+// time includes DNS, where a silent name server costs 5 s. Two round trips of 1.2 s on a satellite link must also fit.
+const (
 	dialTimeout = `dial_timeout = "8s"` + "\n"
+	// Behind a gap, nothing follows the last node. So it outlasts two silent name servers.
+	lastDialTimeout = `dial_timeout = "15s"` + "\n"
 )
 
 // containerd returns the plan for containerd, which reads one directory for each registry and a default directory.
@@ -105,7 +110,12 @@ func (s Site) mirrors(ca string) (tables []byte) {
 	return tables
 }
 
-func (s Site) connectionFields(e Endpoint, ca string) string { return s.caField(e, ca) + dialTimeout }
+func (s Site) connectionFields(e Endpoint, ca string) string {
+	if e == s.Endpoints[len(s.Endpoints)-1] {
+		return s.caField(e, ca) + lastDialTimeout
+	}
+	return s.caField(e, ca) + dialTimeout
+}
 
 func (s Site) caField(e Endpoint, ca string) string {
 	if s.CA == nil || e.Plain {
@@ -127,4 +137,15 @@ func withTable(hosts []byte, url, fields string) []byte {
 		hosts = append(hosts, "  "+line...)
 	}
 	return hosts
+}
+
+// supersedes reports whether have is the planned content, or its form in older releases. There, a hosts.toml has no
+// dial timeouts, and lacks docker's further tables.
+func supersedes(planned, have []byte) bool {
+	older := strings.NewReplacer("  "+dialTimeout, "", "  "+lastDialTimeout, "").Replace(string(planned))
+	rest, found := strings.CutPrefix(older, string(have))
+	if !found {
+		return bytes.Equal(planned, have)
+	}
+	return rest == "" || strings.HasPrefix(rest, "\n[host.")
 }

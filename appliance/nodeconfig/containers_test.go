@@ -110,9 +110,9 @@ func TestTheVerdictFollowsPodmansVersion(t *testing.T) {
 		file, note string
 		lost       bool
 	}{
-		{older, "/home/ann" + own, "/home/ann" + own + " hides", true},
-		{older, "/root" + own, "/root" + own + " hides", true},
-		{older, "/var/lib/ci" + own, "/var/lib/ci" + own + " hides", true},
+		{older, "/home/ann" + own, "/home/ann" + own + " hides", false},
+		{older, "/root" + own, "/root" + own + " hides", false},
+		{older, "/var/lib/ci" + own, "/var/lib/ci" + own + " hides", false},
 		{nodeconfig.PodmanVersions{}, "/home/ann" + own, "before podman 6", false},
 		{newer, "/home/ann" + own, "skerry.conf count", false},
 		{older, "/home/ann" + own + ".d/a.conf", "a.conf count", true},

@@ -10,5 +10,5 @@
 // it undo the change. The content that it wrote lets it recognize later changes by other programs.
 //
 // The package only reads and writes files. It contacts no registry and runs no program. It writes no passwords,
-// because each runtime has a safer place for them than world-readable files. Only root can read a copied client key.
+// because each runtime has a safer place for them than world-readable files.
 package nodeconfig

@@ -27,7 +27,8 @@ func (s Site) docker() Plan {
 				`(docker info says "driver-type: io.containerd.snapshotter.v1"), or names that start with ` + s.Endpoints[0].Host,
 			"run this again when the registry has images of another registry, " +
 				"and after you change insecure-registries, registry-mirrors or certificates in " + dockerDir,
-			"to store credentials, run docker login " + plain.Command(s.Endpoints[0].Host),
+			"docker sends no credentials to a mirror, so its images must be public: for names that start with this " +
+				"registry, run docker login " + plain.Command(s.Endpoints[0].Host),
 		},
 	}
 	at := slices.IndexFunc(s.Upstreams, func(u Upstream) bool { return u.Registry == hub })

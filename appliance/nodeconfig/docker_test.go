@@ -77,24 +77,19 @@ func TestDockerAsksTheMirrorForReferrersAndPushesElsewhere(t *testing.T) {
 	}
 }
 
-func TestAnInsecureRegistryHasAMirrorOnlyIfTheSiteMayServeIt(t *testing.T) {
+func TestInsecureRegistriesGetADirectoryAndRangesAWarning(t *testing.T) {
 	n, site := newNode(t), oneNode()
 	n.write(daemonJSON, `{"insecure-registries": ["old:8082", "10.0.0.0/8", "127.0.0.0/8", "..", "../x"]}`)
 	before := n.etc()
 
-	for _, served := range []bool{false, true, false} {
-		site.ShortNames = served
-		notes := n.Judge(n.fit(site, nodeconfig.Docker), nodeconfig.Program{}).Notes
-		if len(notes) != 1 || !strings.Contains(notes[0], "10.0.0.0/8") {
-			t.Errorf("the warnings are %q", notes)
-		}
-
-		files := n.etc()
-		mirrored, hidden := files[dockerCerts+"old:8082/hosts.toml"] != "", files[dockerCerts+"old:8082/skerry.txt"] != ""
-		if mirrored != served || hidden == served || files["/etc/docker/skerry.txt"] != "" {
-			t.Errorf("served %t: the files are %q", served, slices.Sorted(maps.Keys(files)))
-		}
+	notes := n.Judge(n.fit(site, nodeconfig.Docker), nodeconfig.Program{}).Notes
+	if len(notes) != 1 || !strings.Contains(notes[0], "10.0.0.0/8") {
+		t.Errorf("the warnings are %q", notes)
 	}
+	if got := n.dockerSources("old:8082", "pull"); slices.Index(got, "http://old:8082!") != 1 {
+		t.Errorf("pulls come from %q", got)
+	}
+	n.want("/etc/docker/hosts.toml", "")
 
 	n.remove(nodeconfig.Docker)
 	if !maps.Equal(n.etc(), before) {
@@ -129,4 +124,27 @@ func TestDockerRestartsOnlyToLoseItsLastMirror(t *testing.T) {
 			t.Errorf("%s: %s, %v", own, got, err)
 		}
 	}
+}
+
+func TestAKnownRegistryKeepsTheCertificatesOfTheDefault(t *testing.T) {
+	n := newNode(t)
+	n.write(dockerCerts+"_default/company.crt", validCertificate())
+	n.fit(oneNode(), nodeconfig.Docker)
+
+	if got := n.etc()[dockerCerts+"quay.io/hosts.toml"]; !strings.Contains(got, "\"push\"]\n  ca = [\"skerry-company") {
+		t.Error(got)
+	}
+}
+
+func TestAnOlderMirrorWithoutRecordsIsNotRestored(t *testing.T) {
+	n, site := newNode(t), oneNode()
+	site.Named = true
+	n.write(dockerCerts+"quay.io/hosts.toml", nodeconfig.Mark+`
+[host."https://a.example:5000"]
+  capabilities = ["pull", "resolve"]
+  ca = "skerry.crt"
+`)
+	n.fit(site, nodeconfig.Docker)
+	n.remove(nodeconfig.Docker)
+	n.want(dockerCerts+"quay.io/hosts.toml", "")
 }

@@ -19,11 +19,8 @@ import (
 // The default cannot have this form, because it does not know the registry's name.
 
 const (
-	// dockerCA is the CA's file in the directory of another registry. The classic store would trust a *.crt for that
-	// registry.
-	dockerCA = "skerry.pem"
-	// placeholder is the only file in the directory of an insecure registry without a mirror.
-	placeholder = "skerry.txt"
+	// hiddenCA is a name for the CA that only a hosts.toml leads to.
+	hiddenCA = "skerry.pem"
 	// noPushes is a path that the site does not serve. It takes the pushes for a closed upstream, so that they fail.
 	// Otherwise they would land in the site, without the upstream's name.
 	noPushes = "/upstream-is-closed"
@@ -35,23 +32,25 @@ func (s Site) dockerHosts() (files []File) {
 		files = s.mirrorFiles(path.Join(dockerDir, "_default"), mirrorCA, false)
 	}
 
-	mirrored := s.dockerRegistries()
-	for _, registry := range mirrored {
-		closed := s.closes(registry)
-		for _, f := range s.mirrorFiles(path.Join(dockerDir, registry), dockerCA, closed) {
-			f.Optional = !s.Named && !closed
+	for _, registry := range s.dockerRegistries() {
+		for _, f := range s.mirrorFiles(path.Join(dockerDir, registry), s.dockerCA(registry), s.closes(registry)) {
+			f.Optional = !s.wasChosen(registry)
 			files = append(files, f)
 		}
 	}
-
-	for _, registry := range s.dockerd.insecure {
-		if s.Named || slices.Contains(mirrored, registry) || s.hasCAFor(registry) {
-			continue
-		}
-		text := Mark + "# This directory hides _default, so that docker's insecure-registries applies.\n"
-		files = append(files, File{Path: path.Join(dockerDir, registry, placeholder), Content: []byte(text), Optional: true})
-	}
 	return files
+}
+
+// wasChosen reports whether the administrator has asked for a directory of a registry, by naming or closing it.
+func (s Site) wasChosen(registry string) bool { return s.Named || s.closes(registry) }
+
+// dockerCA returns the name of the CA's file in the directory of a registry. The classic store trusts each *.crt there
+// for that registry. Pulls from a chosen registry may rely on this, but no other registry must gain that trust.
+func (s Site) dockerCA(registry string) string {
+	if s.wasChosen(registry) {
+		return mirrorCA
+	}
+	return hiddenCA
 }
 
 // dockerRegistries returns the registries that get a hosts.toml of their own.
@@ -64,12 +63,7 @@ func (s Site) dockerRegistries() (all []string) {
 		if len(s.dockerd.mirrors) > 0 {
 			all = append(all, hub)
 		}
-		for _, registry := range s.dockerd.insecure {
-			// An image without a registry in its name counts for each registry (ADR 46).
-			if s.ShortNames || s.hasEndpoint(registry) {
-				all = append(all, registry)
-			}
-		}
+		all = append(all, s.dockerd.insecure...)
 		all = slices.DeleteFunc(all, func(registry string) bool { return s.hasCAFor(registry) && !s.closes(registry) })
 	}
 	slices.Sort(all)
@@ -93,8 +87,8 @@ func (s Site) completeDockerHosts(files []File) {
 
 		if s.closes(registry) {
 			first := s.Endpoints[0]
-			hosts := withTable(f.Content, first.URL()+noPushes, onlyPush+s.connectionFields(first, dockerCA))
-			files[i].Content = s.withUnrestrictedEndpoints(hosts)
+			hosts := withTable(f.Content, first.URL()+noPushes, onlyPush+s.connectionFields(first, mirrorCA))
+			files[i].Content = s.withUnrestrictedEndpoints(hosts, registry)
 		} else {
 			files[i].Content = s.withOpenRegistry(f.Content, registry)
 		}
@@ -124,7 +118,7 @@ func (s Site) withOpenRegistry(hosts []byte, registry string) []byte {
 	}
 	hosts = withTable(hosts, url, pullAndPush+fields)
 
-	hosts = s.withUnrestrictedEndpoints(hosts)
+	hosts = s.withUnrestrictedEndpoints(hosts, registry)
 	for _, mirror := range mirrors {
 		hosts = withTable(hosts, mirror, s.dockerd.mirrorFields(mirror, fields))
 	}
@@ -134,9 +128,9 @@ func (s Site) withOpenRegistry(hosts []byte, registry string) []byte {
 	return hosts
 }
 
-func (s Site) withUnrestrictedEndpoints(hosts []byte) []byte {
+func (s Site) withUnrestrictedEndpoints(hosts []byte, registry string) []byte {
 	for _, e := range s.Endpoints {
-		hosts = withTable(hosts, e.URL(), s.connectionFields(e, dockerCA))
+		hosts = withTable(hosts, e.URL(), s.connectionFields(e, s.dockerCA(registry)))
 	}
 	return hosts
 }

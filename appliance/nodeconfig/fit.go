@@ -31,12 +31,11 @@ func (m Machine) dockerPlan(s Site) Plan {
 
 	p.Files = slices.DeleteFunc(p.Files, func(f File) bool {
 		dir := path.Dir(f.Path)
-		if f.Optional && m.handMade(Docker, dir) {
-			p.bypasses = append(p.bypasses, dir+"/hosts.toml was not installed by this command and is left unchanged: "+
-				"move its directory away to get the current mirror")
-			return true
+		if !f.Optional || !m.administratorsDir(dir) {
+			return false
 		}
-		return f.Optional && m.configured(dir) // Judge names it
+		p.bypasses = append(p.bypasses, passedBy(filepath.Join("/", m.Root, dir), path.Base(dir)))
+		return true
 	})
 	p.Files, p.warnings = m.keepOwnHostSettings(Docker, p.Files)
 	s.completeDockerHosts(p.Files)
@@ -50,11 +49,16 @@ func (m Machine) dockerPlan(s Site) Plan {
 	return p
 }
 
-// handMade reports whether the hosts.toml in dir has the [Mark], but no record, as an edited copy of the default does.
-func (m Machine) handMade(r Runtime, dir string) bool {
+// administratorsDir reports whether docker's directory for a registry exists, and is not the work of this package. Even
+// an empty one has an effect. The [Mark] proves nothing, because an edited copy of the default also has it.
+func (m Machine) administratorsDir(dir string) bool {
 	file := path.Join(dir, "hosts.toml")
-	hosts, _ := read(filepath.Join("/", m.Root, file)) // Install reports this error
-	return bytes.HasPrefix(hosts, []byte(Mark)) && !exists(m.record(r, "ours", file))
+	hosts, _ := read(filepath.Join("/", m.Root, file)) // an unreadable file is left alone
+	ours := exists(m.record(Docker, "ours", file)) || bytes.Contains(hosts, []byte(pullAndPush))
+	if ours && bytes.HasPrefix(hosts, []byte(Mark)) {
+		return false
+	}
+	return exists(filepath.Join("/", m.Root, dir))
 }
 
 func (m Machine) podmanPlan(s Site) (Plan, error) {
@@ -119,7 +123,7 @@ func (m Machine) keepOwnHostSettings(r Runtime, files []File) (fitted []File, wa
 
 func (m Machine) withOwnHostSettings(r Runtime, f File) (_ File, err error) {
 	hidden := "the certificates beside it"
-	if fields := m.certificateFields(path.Dir(f.Path)); fields != "" { // such a registry has never used the default
+	if fields := m.certificateFields(path.Dir(f.Path), "."); fields != "" { // such a registry never uses the default
 		f.Content = slices.Concat([]byte(Mark+fields), f.Content[len(Mark):])
 	} else {
 		hidden = path.Join(path.Dir(f.Path), "../_default/hosts.toml")

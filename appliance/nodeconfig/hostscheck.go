@@ -47,7 +47,7 @@ func (m Machine) checkHost(r Runtime, dir string, h hostSettings) error {
 	}
 
 	for _, ca := range asList(h.CA) {
-		if ca == mirrorCA || ca == dockerCA {
+		if ca == mirrorCA || ca == hiddenCA {
 			continue // the plan has it
 		}
 		if text, visible := m.readOwnPEM(r, dir, ca); visible && !hasCertificate(text) {

@@ -133,6 +133,7 @@ type fileChange struct {
 	base       []byte // have without the content of this package
 	ours       []byte
 	left       bool
+	like       string // see [File]
 }
 
 func (c fileChange) done() string {
@@ -201,7 +202,6 @@ func (c fileChange) needsCA(file string) bool {
 func (m Machine) configured(dir string) bool {
 	dir = filepath.Join("/", m.Root, dir)
 	files, _ := os.ReadDir(dir) // a missing directory has no settings
-	files = slices.DeleteFunc(files, func(f fs.DirEntry) bool { return f.Name() == placeholder || f.Name() == dockerCA })
 	hosts, _ := read(filepath.Join(dir, "hosts.toml"))
 	return len(files) > 0 && !bytes.HasPrefix(hosts, []byte(Mark))
 }
@@ -230,7 +230,7 @@ func (m Machine) record(r Runtime, tree, path string) string {
 
 // job plans the change of one file. If f.Content is nil, the file is no longer wanted.
 func (m Machine) job(r Runtime, f File) (fileChange, error) {
-	j := fileChange{path: f.Path, ours: f.Content}
+	j := fileChange{path: f.Path, ours: f.Content, like: f.like}
 	have, err := read(filepath.Join("/", m.Root, f.Path))
 	if err != nil {
 		return j, err
@@ -263,7 +263,7 @@ func (m Machine) job(r Runtime, f File) (fileChange, error) {
 		j.left, j.want = false, f.Content
 		marked := bytes.HasPrefix(f.Content, []byte(Mark))
 		switch {
-		case marked && ours == nil && !m.inPod && bytes.Equal(have, f.Content):
+		case marked && ours == nil && !m.inPod && supersedes(f.Content, have):
 			j.base = nil // this package wrote the file, but the records are lost
 		case marked && j.base != nil && !bytes.HasPrefix(j.base, []byte(Mark)):
 			err = fmt.Errorf("%s was not written by skerry and is left unchanged: move it away first, "+
@@ -307,7 +307,7 @@ func (m Machine) do(w *undoWriter, r Runtime, j fileChange) error {
 		path    string
 		content []byte
 		like    string
-	}{{before, j.base, target}, {ours, j.ours, target}, {target, j.want, ""}}
+	}{{before, j.base, target}, {ours, j.ours, target}, {target, j.want, j.like}}
 	if j.ours == nil {
 		steps[0], steps[2] = steps[2], steps[0]
 		steps[0].like, steps[2].content = before, nil

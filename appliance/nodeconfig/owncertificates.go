@@ -35,6 +35,7 @@ func (m Machine) withCopiedCertificates(r Runtime, hosts File) (files []File) {
 		sum := sha256.Sum256(text)
 		name := fmt.Sprintf("skerry-%s-%x.pem", path.Base(original), sum[:4])
 		file := File{Path: path.Join(dir, name), Content: text, Optional: hosts.Optional, copied: true}
+		file.like = m.modeSource(dir, original)
 		if !slices.ContainsFunc(files, func(f File) bool { return f.Path == file.Path }) {
 			files = append(files, file)
 		}
@@ -45,6 +46,17 @@ func (m Machine) withCopiedCertificates(r Runtime, hosts File) (files []File) {
 		return quotedText().ReplaceAllFunc(line, copyOf)
 	})
 	return append(files, hosts)
+}
+
+// modeSource returns the file whose mode and owner a copy gets, or "" for the defaults of [replace]. A key elsewhere may
+// rely on the mode of its directory, and a pod cannot change owners.
+func (m Machine) modeSource(dir, original string) string {
+	file := filepath.Join("/", m.Root, dir, original)
+	target, _ := os.Readlink(file) // "" unless it is a link
+	if m.inPod || target != "" || path.Dir(original) != "." {
+		return ""
+	}
+	return file
 }
 
 // copyNotes names each directory with copies of the administrator's certificates.
@@ -59,13 +71,14 @@ func copyNotes(files []File) (notes []string) {
 }
 
 // certificateFields returns the lines of a hosts.toml for the administrator's certificates in dir. containerd finds
-// them by itself only in a directory without that file, and needs them for the fallback.
-func (m Machine) certificateFields(dir string) string {
+// them by itself only in a directory without that file, and needs them for the fallback. via is the path from
+// the hosts.toml to dir.
+func (m Machine) certificateFields(dir, via string) string {
 	dir = filepath.Join("/", m.Root, dir)
 	var authorities, clients []string
 	for _, file := range glob(dir, "*.crt") {
 		if name := filepath.Base(file); name != mirrorCA {
-			authorities = append(authorities, fmt.Sprintf("%q", name))
+			authorities = append(authorities, fmt.Sprintf("%q", path.Join(via, name)))
 		}
 	}
 
@@ -75,7 +88,7 @@ func (m Machine) certificateFields(dir string) string {
 		if _, err := os.Lstat(filepath.Join(dir, key)); err != nil { // a pod cannot follow each link
 			key = name
 		}
-		clients = append(clients, fmt.Sprintf("[%q, %q]", name, key))
+		clients = append(clients, fmt.Sprintf("[%q, %q]", path.Join(via, name), path.Join(via, key)))
 	}
 	return tomlList("ca", authorities) + tomlList("client", clients)
 }

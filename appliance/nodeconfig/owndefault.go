@@ -14,10 +14,15 @@ import (
 )
 
 // withOwnDefault adds the administrator's _default/hosts.toml, if there is one, behind the endpoints of a hosts.toml.
+// Otherwise it adds the certificates in that directory.
 func (m Machine) withOwnDefault(ours []byte, file string) ([]byte, error) {
 	own, err := read(filepath.Join("/", m.Root, file))
-	if err != nil || bytes.HasPrefix(own, []byte(Mark)) {
+	if err != nil {
 		return ours, err
+	}
+	if len(own) == 0 || bytes.HasPrefix(own, []byte(Mark)) {
+		fields := m.certificateFields(path.Dir(file), "../_default")
+		return slices.Concat([]byte(Mark+fields), ours[len(Mark):]), nil
 	}
 	return withDefault(ours, own)
 }

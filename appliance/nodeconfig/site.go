@@ -200,7 +200,8 @@ type File struct {
 	// has configured that host already.
 	Optional bool
 
-	copied bool // it is a copy of the administrator's certificate or key
+	copied bool   // it is a copy of the administrator's certificate or key
+	like   string // if set, a new file gets the mode and the owner of this one
 }
 
 // Shared reports whether other programs write the file too.

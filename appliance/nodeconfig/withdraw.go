@@ -102,17 +102,11 @@ func removeMirrorOf(host, file string) ([]Change, error) {
 	if mentions(text, mirrorCA) {
 		s.CA = []byte{}
 	}
-	if !sameHosts(text, s.hostsTOML(mirrorCA, true)) && !sameHosts(text, s.hostsTOML(mirrorCA, false)) {
+	if !supersedes(s.hostsTOML(mirrorCA, true), text) && !supersedes(s.hostsTOML(mirrorCA, false), text) {
 		return nil, fmt.Errorf("%s still names %s among other settings: remove that host from the file", file, host)
 	}
 	if err := discard(file); err != nil {
 		return nil, err
 	}
 	return []Change{{Path: file, Done: removed}}, discard(ca)
-}
-
-// sameHosts compares two hosts.toml files. It ignores the dial timeout, which older releases do not write.
-func sameHosts(a, b []byte) bool {
-	timeout := []byte("  " + dialTimeout)
-	return bytes.Equal(bytes.ReplaceAll(a, timeout, nil), bytes.ReplaceAll(b, timeout, nil))
 }

@@ -49,7 +49,7 @@ func (w *undoWriter) put(path string, content []byte, like string) error {
 	return replace(path, content, info)
 }
 
-// replace replaces the file at path durably, or removes it if content is nil.
+// replace replaces the file at path durably, or removes it if content is nil. Without like, a key is private.
 func replace(path string, content []byte, like fs.FileInfo) error {
 	if content == nil {
 		return discard(path)

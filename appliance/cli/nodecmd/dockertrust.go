@@ -6,9 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"skerry.dev/skerry/appliance/nodeconfig"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/tls"
 )
@@ -20,6 +22,11 @@ const restartDocker = "sudo systemctl restart docker    # stops its containers, 
 
 // adviseDocker prints the steps that docker still needs after skerry trust.
 func (s trustStores) adviseDocker(c *cli.Context, host string, ca []byte) {
+	hosts := s.path("etc", "docker", "certs.d", host, "hosts.toml")
+	if slices.Contains(s.clients, docker) && strings.HasPrefix(readText(hosts), nodeconfig.Mark) {
+		warnf(c, "%s hides a new CA from docker: run skerry node-config --install again", hosts)
+	}
+
 	if slices.Contains(s.clients, system) {
 		if s.root == "" && s.hasClient(docker) {
 			_, _ = fmt.Fprintf(c.App.ErrWriter, "docker reads the system's CAs only once. Run:\n  %s\n", restartDocker)
@@ -59,4 +66,13 @@ func (s trustStores) systemHas(ca []byte) bool {
 	return slices.ContainsFunc(files, func(f os.DirEntry) bool {
 		return readText(filepath.Join(dir, f.Name())) == string(ca)
 	})
+}
+
+// warnOfSystemTrust names each CA that the system still trusts after a removal (I16).
+func (s trustStores) warnOfSystemTrust(c *cli.Context, hosts []string) {
+	for _, host := range hosts {
+		if file := s.files(system, host, nil)[0].path; readText(file) != "" {
+			warnf(c, "all programs still trust %s: to remove it, repeat this command with the argument system", file)
+		}
+	}
 }

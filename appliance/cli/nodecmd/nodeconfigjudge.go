@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -96,11 +97,22 @@ func dockerdArgs(proc string) []string {
 	lines, _ := filepath.Glob(filepath.Join(proc, "[0-9]*", "cmdline")) // fails only for a bad pattern
 	for _, file := range lines {
 		args := strings.Split(strings.TrimSuffix(readText(file), "\x00"), "\x00")
-		if filepath.Base(args[0]) == "dockerd" {
+		if filepath.Base(args[0]) == "dockerd" && !inContainer(filepath.Dir(file)) {
 			return args[1:]
 		}
 	}
 	return nil
+}
+
+// inContainer reports whether a process, given by its directory in /proc, has another network than this one. Such a
+// dockerd reads other files.
+func inContainer(process string) bool {
+	theirs, err := os.Readlink(filepath.Join(process, "ns/net"))
+	if err != nil {
+		return false
+	}
+	ours, _ := os.Readlink("/proc/self/ns/net")
+	return theirs != ours
 }
 
 // readText returns the content of a file, or "" if the file cannot be read.

@@ -77,6 +77,7 @@ func trust(c *cli.Context) error {
 		return err
 	}
 	if c.Bool("remove") {
+		defer places.warnOfSystemTrust(c, hosts)
 		return places.remove(c.Context, c.App.Writer, hosts)
 	}
 	ca, err := trustCA(c)
