@@ -1,6 +1,7 @@
 package nodecmd
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,5 +24,13 @@ func TestFlagsOfDockerdCount(t *testing.T) {
 	_, err := judgeDocker(t.Context(), dockerdArgs(proc))
 	if err == nil || !strings.Contains(err.Error(), "--registry-mirror") {
 		t.Errorf("a mirror among its flags: %v", err)
+	}
+
+	namespaces := filepath.Join(proc, "23", "ns")
+	if err := errors.Join(os.Mkdir(namespaces, 0o700), os.Symlink("net:[1]", namespaces+"/net")); err != nil {
+		t.Fatal(err)
+	}
+	if flags := dockerdArgs(proc); flags != nil {
+		t.Errorf("the flags of a dockerd in a container count: %q", flags)
 	}
 }

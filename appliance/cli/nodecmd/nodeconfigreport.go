@@ -25,9 +25,11 @@ func reportInstall(c *cli.Context, machine nodeconfig.Machine, site nodeconfig.S
 		if !done.present && done.verdict.NoEffect == "" {
 			notes = append(notes, done.plan.Needs)
 		}
-		if tellChanges(c, done.plan.Runtime, done.changes) {
-			printActivation(c, done.plan.Runtime, machine.Effect(done.plan.Runtime, done.changes), notes...)
+		if !tellChanges(c, done.plan.Runtime, done.changes) {
+			continue
 		}
+
+		printActivation(c, done.plan.Runtime, machine.Effect(done.plan.Runtime, done.changes), notes...)
 		if done.plan.Runtime == nodeconfig.Docker {
 			printDockerSteps(c, site.Endpoints[0].URL(), site.CA)
 		}
