@@ -251,11 +251,11 @@ func sendLarge(w http.ResponseWriter, r *http.Request, f io.Reader) error {
 	return err
 }
 
-// discardWriter is a response writer for questions to the Authorizer that must not change the answer.
-type discardWriter struct{}
+// discardWriter keeps only the header. It is for questions that must not change the response to the client.
+type discardWriter http.Header
 
 // Header implements [http.ResponseWriter].
-func (discardWriter) Header() http.Header { return http.Header{} }
+func (w discardWriter) Header() http.Header { return http.Header(w) }
 
 // Write implements [http.ResponseWriter].
 func (discardWriter) Write(p []byte) (int, error) { return len(p), nil }

@@ -2,11 +2,11 @@ package node_test
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
@@ -25,20 +25,29 @@ func (n *node) cacheOfOrigin(upstream http.Handler, spec string) string {
 	return host
 }
 
-// One node fetches for all. Each of the others must see for itself that its client has got only a part of a layer.
-func TestEachNodeFallsBackAfterALayerBreaksOff(t *testing.T) {
+// Only one node requests blobs, so the others do not see that the host of the blobs is down.
+func TestAllNodesAgreeOnTheFallback(t *testing.T) {
 	t.Parallel()
-	old := ocitest.New(ocitest.Config("{}"), ocitest.Noise("old", 1000))
-	next := ocitest.New(ocitest.Config("{}"), ocitest.Noise("next", mib))
-	next.Blobs[1].Content[100] ^= 1 // no probe shows this
+	old := ocitest.New(ocitest.Config(`{"author":"old"}`), ocitest.Noise("old", 1000))
+	next := ocitest.New(ocitest.Config(`{"author":"next"}`), ocitest.Noise("next", 1000))
+	config := "/v2/far/app/blobs/" + next.Blobs[0].Digest.String()
+
+	var down atomic.Bool
 	origin := new(ocitest.Origin)
+	upstream := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if down.Load() && line.Blob(r) {
+			http.NotFound(w, r)
+			return
+		}
+		origin.ServeHTTP(w, r)
+	})
 
 	appliances, client, password := startThree(t)
 	var nodes []*node
 	for _, a := range appliances {
 		nodes = append(nodes, &node{t: t, url: "https://" + a.Addr().String(), password: password, over: client})
 	}
-	nodes[0].cacheOfOrigin(origin, "freshFor: 0s")
+	nodes[0].cacheOfOrigin(upstream, "freshFor: 0s")
 	serves := func(n *node, i ocitest.Image) bool {
 		_, got := n.do(http.MethodGet, "/v2/far/app/manifests/1", "", nil)
 		return got == string(i.Payload)
@@ -60,30 +69,21 @@ func TestEachNodeFallsBackAfterALayerBreaksOff(t *testing.T) {
 		eventually(t, "the new image", func() bool { return serves(n, next) })
 	}
 
+	down.Store(true)
 	for _, n := range nodes {
-		eventually(t, "a part of the layer", func() bool {
-			return n.breaksOff("/v2/far/app/blobs/" + next.Blobs[1].Digest.String())
-		})
+		n.want(http.StatusNotFound, http.MethodGet, config, "", nil)
 		if !serves(n, old) {
 			t.Errorf("%s does not serve the old image", n.url)
 		}
+		wantText(t, n.status(), old.Digest.String())
 	}
-}
 
-// breaksOff reports whether a response ends early.
-func (n *node) breaksOff(path string) bool {
-	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, n.url+path, nil)
-	n.noError(err)
-	req.SetBasicAuth("admin", n.password)
-
-	response, err := n.over.Do(req)
-	if err != nil {
-		return true
+	down.Store(false)
+	for _, n := range nodes {
+		if !serves(n, next) {
+			t.Errorf("%s does not serve the new image", n.url)
+		}
 	}
-	defer response.Body.Close()
-
-	_, err = io.Copy(io.Discard, response.Body)
-	return err != nil
 }
 
 func TestTheStatusShowsWhatEachMirrorSelects(t *testing.T) {

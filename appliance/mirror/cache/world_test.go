@@ -95,8 +95,7 @@ func newDir(t *testing.T) *datadir.Dir {
 	return dir
 }
 
-// start runs a new Cache on the same data, as a new process does.
-func (w *world) start() {
+func (w *world) newCache(line http.RoundTripper) *cache.Cache {
 	c, err := cache.New(cache.Config{
 		DiskLow: 50, Dir: w.dir, Inbound: new(remote.Link), Log: slog.New(slog.DiscardHandler), Meta: w.meta,
 		Objects: &w.objects, Nodes: &w.nodes, Leadership: &w.nodes, Zones: &w.nodes,
@@ -107,7 +106,13 @@ func (w *world) start() {
 		Audit:        func(context.Context, meta.Import, trust.Verdict, error) {},
 	})
 	w.must(err)
-	w.must(c.UseTransport(w.line))
+	w.must(c.UseTransport(line))
+	return c
+}
+
+// start runs a new Cache on the same data, as a new process does.
+func (w *world) start() {
+	c := w.newCache(w.line)
 	ctx, cancel := context.WithCancel(w.t.Context())
 	ended := make(chan error)
 	go func() { ended <- c.Run(ctx) }()

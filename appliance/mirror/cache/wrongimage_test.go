@@ -1,0 +1,133 @@
+package cache_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/kube/resource"
+)
+
+// withEachShape runs a test for single images and for indexes. Version 1 is pulled, and version 2 is released.
+func withEachShape(t *testing.T, test func(*factory)) {
+	for name, build := range map[string]func(*factory) ocitest.Image{
+		"image": func(f *factory) ocitest.Image { return f.build("amd64") },
+		"index": (*factory).buildIndex,
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFactory(t, resource.Upstream{}, func(f *factory) {
+				f.release(build(f))
+				f.want(1, f.pullOn(new(machine)))
+				f.release(build(f))
+				test(f)
+			})
+		})
+	}
+}
+
+func TestAPromotionHoldsIfItsProofWasEvicted(t *testing.T) {
+	withEachShape(t, func(f *factory) {
+		m := new(machine)
+		f.inStaging(func() { f.want(2, f.pullOn(m)) })
+
+		for _, b := range f.releases[0].Platforms()[0].Blobs { // as last copies, they stay
+			f.far.content.Delete(b.Digest.String())
+		}
+		f.disk.room.Store(6)
+		f.pass(5 * time.Minute)
+		if f.stores(f.releases[1].Platforms()[0].Blobs[0]) {
+			f.t.Fatal("the configuration is stored")
+		}
+
+		f.want(2, f.pullOn(m))
+		f.fail(unreachable)
+		f.want(2, f.pullOn(m))
+	})
+}
+
+func TestAPromotionPermitsNoBlob(t *testing.T) {
+	withEachShape(t, func(f *factory) {
+		f.inStaging(func() { f.want(2, f.pullOn(new(machine))) })
+		f.want(2, f.check())
+
+		f.fail(unreachable)
+		f.want(0, f.pullTwice(new(machine)))
+	})
+}
+
+func TestAManifestInAnotherRepositoryIsNoPull(t *testing.T) {
+	withEachShape(t, func(f *factory) {
+		f.inStaging(func() { f.get(new(machine), "manifests/", f.releases[1].Platforms()[0].Digest) })
+		f.want(2, f.check())
+
+		f.fail(unreachable)
+		f.want(1, f.pullOn(new(machine)))
+	})
+}
+
+func TestARollbackHoldsAfterPruning(t *testing.T) {
+	withEachShape(t, func(f *factory) {
+		m := preloaded(f.releases[1])
+		f.want(2, f.pullOn(m))
+		f.releasePulled()
+		f.release(f.releases[1])
+		f.want(4, f.pullOn(m))
+
+		f.prune(2)
+		f.restart()
+		f.fail(unreachable)
+		f.want(4, f.pullOn(m))
+	})
+}
+
+func TestAConfigurationThatPassesThroughEndsTheFallbackAtOnce(t *testing.T) {
+	withEachShape(t, func(f *factory) {
+		f.get(new(machine), "manifests/", f.releases[1].Platforms()[0].Digest)
+		f.disk.broken.Store(true)
+		f.want(2, f.pullOn(&machine{inspects: true}))
+
+		f.objects.set(resource.Upstream{Offline: true})
+		f.want(2, f.check())
+	})
+}
+
+func TestANodeThatIsCutOffGivesTheNewImageToEachPlatform(t *testing.T) {
+	inFactory(t, resource.Upstream{}, func(f *factory) {
+		f.releasePulled()
+		f.want(1, f.pullOn(&machine{platform: 1}))
+		f.releaseChecked()
+
+		f.atCutOffNode(func() { f.want(2, f.pullOn(&machine{platform: 1})) })
+	})
+}
+
+func TestTheFetchingNodeProbesForAnotherNode(t *testing.T) {
+	afterUpdateCheck(t, 20*time.Minute, func(f *factory) {
+		f.fail(unreachable)
+		f.atCutOffNode(func() { f.want(1, f.pullOn(new(machine))) })
+	})
+}
+
+func TestANodeProbesItselfIfTheFetchingNodeIsDown(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		f.handler = nil
+		f.atCutOffNode(func() { f.want(1, f.pullOn(new(machine))) })
+	})
+}
+
+func TestABrokenPlatformDoesNotHoldOneThatIsNewHere(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		f.fail(responds(http.StatusBadGateway, gets(f.releases[1].Entries[0].Digest.String())))
+		f.want(0, f.pullOn(new(machine)))
+		f.want(2, f.pullOn(&machine{platform: 1}))
+	})
+}
+
+func TestAClientWaitsLessThanContainerdForAProbe(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		f.far.answer(time.Hour)
+		f.takes(25*time.Second, func() { f.want(2, f.check()) })
+		f.pass(2 * time.Minute)
+	})
+}
