@@ -346,6 +346,10 @@ func (c *Client) tryLogin(ctx context.Context, q request, login Login) (*http.Re
 
 // recordResult records a result for the status, unless the caller has ended the request. Either response or e is nil.
 func (c *Client) recordResult(ctx context.Context, q request, login Login, response *http.Response, e *Error) {
+	if ctx.Value(unreportedKey{}) != nil {
+		return
+	}
+
 	unclear := e != nil && c.explainWebPage(ctx, q, login, e)
 	if e != nil && abandoned(ctx) {
 		return

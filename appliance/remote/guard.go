@@ -92,6 +92,7 @@ func (g *guardTransport) send(r *http.Request) (*http.Response, error) {
 		// During the pause, requests with other logins get this error, too.
 		return nil, g.failed(r, q, &Error{From: r.URL.Host, Err: redactError(err, g.secrets()), sent: sent})
 	}
+	g.traffic.recordQuota(answer)
 	acceptMissingRoot(r, answer)
 	if r.URL.Path == "/v2/" && (answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusUnauthorized) {
 		g.deltas(answer.Header.Get(HeadDeltas))

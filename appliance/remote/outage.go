@@ -24,6 +24,14 @@ type Outage struct {
 	Refused bool `json:"refused,omitempty"`
 }
 
+type unreportedKey struct{}
+
+// Unreported returns a context for optional requests, whose results neither begin nor end an [Outage]. It includes
+// [WithoutBackoff].
+func Unreported(ctx context.Context) context.Context {
+	return context.WithValue(WithoutBackoff(ctx), unreportedKey{}, true)
+}
+
 // A hostStatus has the last results of the requests to a registry.
 type hostStatus struct {
 	Outage             // zero if the last request was answered

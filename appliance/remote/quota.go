@@ -33,6 +33,19 @@ func renewalOf(answer *http.Response) time.Time {
 	return at
 }
 
+// recordQuota records whether a response shows a quota.
+func (t *traffic) recordQuota(response *http.Response) {
+	announced := response.Header["Ratelimit-Limit"] != nil || response.Header["Ratelimit-Remaining"] != nil
+	if announced || response.StatusCode == http.StatusTooManyRequests {
+		t.quota.set()
+	}
+}
+
+// HasShownQuota reports whether the registry of a repository has sent 429, or the headers of a quota, within a day.
+func (c *Client) HasShownQuota(repository string) bool {
+	return c.trafficOf(repository).quota.within(24 * time.Hour)
+}
+
 // RateLimits returns the hosts whose last response to some kind of request was 429. Each has the time at which it
 // accepts requests again, or the zero Time if it has not said so.
 func (c *Client) RateLimits() map[string]time.Time {

@@ -28,6 +28,7 @@ type traffic struct {
 	advanced    moment // such a response about an object, or any of its bytes
 	transferred moment // bytes of a blob
 	flowing     moment // the first such bytes after a gap
+	quota       moment // a response that announces or enforces a quota
 }
 
 func newTraffic() *traffic { return &traffic{ledger: newLedger()} }

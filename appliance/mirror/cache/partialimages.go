@@ -68,6 +68,8 @@ func (c *Cache) reviewImage(ctx context.Context, image repoManifest) {
 			}
 		}
 	}
+
+	c.queueAttestations(ctx, repo, image.digest)
 }
 
 // noteSharedTop starts the prefetch if d is the top layer of a partial image that was just requested.

@@ -64,6 +64,10 @@ func (c *Cache) prefetchBeside(ctx context.Context, read readBlob) error {
 			c.prefetch(ctx, repoBlob{read.repo, d})
 		}
 	}
+
+	if len(rest) > 0 {
+		c.queueAttestations(ctx, read.repo, rest[0])
+	}
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
@@ -76,6 +77,9 @@ func (o Options) links(entries []ocispec.Descriptor) (all []link) {
 	}
 	return all
 }
+
+// Attested returns the platform that an entry of an index describes, or "".
+func Attested(e ocispec.Descriptor) digest.Digest { return digest.Digest(e.Annotations[attests]) }
 
 // IsAttestation reports whether an entry of an index describes another entry, and cannot run.
 func IsAttestation(e ocispec.Descriptor) bool {
