@@ -133,10 +133,10 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 	if fromOllama(req) {
 		r.announceLocation(w, b)
 	}
-	if b.Remote && r.origins != nil { // even if another node fetches, because the client asks this one for the tag
+	if b.Remote && r.origins != nil && !onlyChecks(req) { // even if another node fetches, because this one serves the tag
 		response := &recorder{ResponseWriter: w}
 		w = response
-		defer r.noteBlobDelivery(req, b.Digest, response)
+		defer r.watchDelivery(b, response)()
 	}
 	if b.Remote && r.tryForward(w, req) || r.trySendDelta(w, req, b) {
 		return nil

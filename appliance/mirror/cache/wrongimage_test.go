@@ -2,6 +2,7 @@ package cache_test
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -129,5 +130,23 @@ func TestAClientWaitsLessThanContainerdForAProbe(t *testing.T) {
 		f.far.answer(time.Hour)
 		f.takes(25*time.Second, func() { f.want(2, f.check()) })
 		f.pass(2 * time.Minute)
+	})
+}
+
+// docker keeps the requests of a canceled pull open.
+func TestAConfigurationThatStillHangsCausesAProbe(t *testing.T) {
+	afterUpdateCheck(t, 20*time.Minute, func(f *factory) {
+		image := f.releases[1].Entries[0]
+		f.get(new(machine), "manifests/", image.Digest)
+
+		f.far.answer(5 * time.Minute)
+		config := httptest.NewRequest(http.MethodGet, "/v2/"+app+"/blobs/"+image.Blobs[0].Digest.String(), nil)
+		go f.handler.ServeHTTP(httptest.NewRecorder(), config)
+		f.pass(10 * time.Second)
+
+		f.fail(silent(anyRequest))
+		got := f.check()
+		f.pass(10 * time.Minute)
+		f.want(1, got)
 	})
 }
