@@ -86,6 +86,7 @@ func (a *Appliance) openMirror(secret []byte) (err error) {
 	a.importer = importer.New(importer.Config{
 		Log: a.log, Meta: a.meta, Objects: a.objects, Cluster: a.cluster, Upstreams: a.cache, Client: a.cache.Client,
 		Cache: a.cache, Links: a.cache.Links, Keep: a.gc.KeepImported, Room: a.storage.Room,
+		WarnAboutMove: func(ctx context.Context, r meta.RepoName, t meta.Tag) { a.editor().WarnAboutMove(ctx, r, t) },
 	})
 	return nil
 }

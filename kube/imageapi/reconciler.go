@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
 )
 
@@ -196,11 +196,10 @@ func (r *specReconciler) next(
 	if t.Generation != nil && *t.Generation > reached {
 		return r.now(), true
 	}
-	fixed := strings.Contains(t.From.Name, "@")
 	if planned.IsZero() {
 		planned = r.now().Add(importEvery)
 	}
-	return planned, failed || t.ImportPolicy.Scheduled && !fixed
+	return planned, failed || imagestream.IsScheduled(t)
 }
 
 // releaseHeld makes the held tags due whose images have new verdicts.

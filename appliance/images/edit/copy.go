@@ -78,6 +78,8 @@ func (e *Editor) setTag(r *http.Request, repo meta.RepoName, t meta.Tag, m meta.
 	if err != nil {
 		return fmt.Errorf("set tag %s:%s: %w", repo, t, err)
 	}
+
+	e.WarnAboutMove(r.Context(), repo, t)
 	return nil
 }
 

@@ -51,8 +51,12 @@ func (e *Editor) DeleteImages(
 		return report, err
 	}
 	for _, p := range plans {
+		before := len(report.Images)
 		if err := e.delete(r, p, &report, progress); err != nil {
 			return report, fmt.Errorf("%d of %d images were deleted: %w", report.Done, report.Total, err)
+		}
+		if !q.DryRun {
+			e.warnAboutDeletion(r.Context(), p.Repo, report.Images[before:])
 		}
 	}
 	slices.SortFunc(report.Images, func(a, b api.ChangedImage) int {

@@ -64,6 +64,8 @@ type Config struct {
 	Stream func(ctx context.Context, repo meta.RepoName, q api.StreamRequest) error
 	// ListedInStandby, if not nil, returns what the stream of a repository lists, or nil outside a standby.
 	ListedInStandby func(context.Context, meta.RepoName) (meta.InUse, error)
+	// Overwriters, if not nil, warn the user of changes that will not last.
+	Overwriters *Overwriters
 	// ReadOnly reports whether nothing may be changed now.
 	ReadOnly func() bool
 

@@ -34,6 +34,8 @@ type Config struct {
 	// Room returns the disk space that new blobs of this size need with all their copies, and the space that is free
 	// for them. onDisks is false if the blobs are in a bucket.
 	Room func(size int64) (need, free int64, onDisks bool)
+	// WarnAboutMove, if not nil, warns the user if the registry will overwrite a tag.
+	WarnAboutMove func(context.Context, meta.RepoName, meta.Tag)
 }
 
 // Objects has the configuration in force. [objects.Objects] implements it.

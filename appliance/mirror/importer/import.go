@@ -95,10 +95,25 @@ func (im *Importer) Import(
 	if q.IsPattern() {
 		return im.runPattern(ctx, q, prepare, progress)
 	}
-	return im.run(ctx, q, func(i *transfer) {
+
+	report, err := im.run(ctx, q, func(i *transfer) {
 		prepare(i)
 		i.progress = progress
 	})
+	im.warnAboutChosenTag(ctx, q, report)
+	return report, err
+}
+
+// warnAboutChosenTag warns about the import of one image whose tag may differ from the upstream's.
+func (im *Importer) warnAboutChosenTag(ctx context.Context, q api.ImportRequest, report api.ImportReport) {
+	if im.WarnAboutMove == nil || q.DryRun || len(report.Images) != 1 {
+		return
+	}
+
+	chosen := q.Tag != "" || q.Repository != "" || strings.Contains(q.Source, "@")
+	if i := report.Images[0]; chosen && i.Tag != "" {
+		im.WarnAboutMove(ctx, i.Repository, i.Tag)
+	}
 }
 
 // ImportAsPush is [Importer.Import] for image streams, whose users need not be administrators. It returns a

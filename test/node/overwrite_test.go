@@ -1,0 +1,101 @@
+package node_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/oci/ocitest"
+)
+
+// warningsOf sends a request that changes tags, and returns its warnings.
+func (n *node) warningsOf(request any) string {
+	n.t.Helper()
+	ctx, client := outcome.WithWarnings(n.t.Context()), n.client()
+	client.HTTP = &http.Client{Transport: warningTransport{http.DefaultTransport}}
+
+	n.noError(changeTags(ctx, client, request))
+	return strings.Join(outcome.Warnings(ctx), "\n")
+}
+
+func changeTags(ctx context.Context, client *api.Client, request any) (err error) {
+	switch q := request.(type) {
+	case api.RevertRequest:
+		_, err = client.RevertTag(ctx, q)
+	case api.CopyRequest:
+		_, err = client.CopyImage(ctx, q)
+	case api.ImportRequest:
+		_, err = client.Import(ctx, q, func(api.ImportReport) {})
+	case api.ImagesRequest:
+		_, err = client.DeleteImages(ctx, q, func(api.ImagesReport) {})
+	default:
+		err = fmt.Errorf("unknown request %T", q)
+	}
+	return err
+}
+
+func (n *node) wantNoWarning(request any) {
+	n.t.Helper()
+	if got := n.warningsOf(request); got != "" {
+		n.t.Errorf("%v has the warning %q", request, got)
+	}
+}
+
+func TestAChangeThatACacheWillUndoGetsAWarning(t *testing.T) {
+	t.Parallel()
+	n, origin := newNode(t), new(ocitest.Origin)
+	host := n.cacheOfOrigin(origin, "freshFor: 0s")
+	good, broken := ocitest.NewImage("good"), ocitest.NewImage("broken")
+	for _, i := range []ocitest.Image{good, broken} {
+		origin.Add("app", "stable", i)
+		n.wantNoWarning(api.ImportRequest{Source: host + "/app:stable"})
+	}
+
+	source, culprit := "far/app@"+good.Digest.String(), "far/app@"+broken.Digest.String()
+	pin := api.CopyRequest{Source: source, Target: "far/app:stable"}
+	for _, q := range []any{
+		api.RevertRequest{Image: pin.Target}, pin,
+		api.ImportRequest{Source: host + "/app@" + good.Digest.String(), Tag: "stable"},
+	} {
+		wantText(t, n.warningsOf(q), "skerry block "+culprit)
+	}
+
+	n.wantNoWarning(api.CopyRequest{Source: source, Target: "far/app:own"})
+	n.wantNoWarning(api.CopyRequest{Source: source, Target: "team/app:stable"})
+	n.wantNoWarning(api.CopyRequest{Source: culprit, Target: pin.Target})
+
+	n.block(culprit)
+	n.wantNoWarning(pin)
+	if _, got, _ := n.head("/v2/far/app/manifests/stable"); got != good.Digest {
+		t.Errorf("despite the block, the tag has %s", got)
+	}
+
+	n.wantNoWarning(api.ImagesRequest{Images: []string{"team/app:stable"}})
+	wantText(t, n.warningsOf(api.ImagesRequest{Images: []string{pin.Target}}), "skerry block")
+
+	n.cacheOfOrigin(origin, "offline: true")
+	wantText(t, n.warningsOf(pin), "may overwrite it later")
+}
+
+func TestAChangeThatAScheduledImportWillUndoGetsAWarning(t *testing.T) {
+	t.Parallel()
+	n, origin := newNode(t), new(ocitest.Origin)
+	host := n.cacheOfOrigin(origin, "")
+	origin.Add("app", "1", ocitest.NewImage("theirs"))
+	n.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\nspec: {registrySources: " +
+		"{insecureRegistries: ['" + host + "']}, allowedRegistriesForImport: [{domainName: '" + host + "'}]}\n")
+
+	for tag, scheduled := range map[string]bool{"follows": true, "once": false} {
+		n.want(http.StatusCreated, http.MethodPost, "/apis/image.openshift.io/v1/namespaces/team/imagestreamimports",
+			"application/json", fmt.Appendf(nil, `{"metadata":{"name":"app"},"spec":{"import":true,"images":[{"to":{"name":%q},
+			"from":{"kind":"DockerImage","name":"%s/app:1"},"importPolicy":{"scheduled":%t}}]}}`, tag, host, scheduled))
+	}
+	n.pushImage("team/app", "own", ocitest.NewImage("own"))
+
+	n.wantNoWarning(api.CopyRequest{Source: "team/app:own", Target: "team/app:once"})
+	wantText(t, n.warningsOf(api.CopyRequest{Source: "team/app:own", Target: "team/app:follows"}), "skerry block")
+}
