@@ -133,10 +133,10 @@ func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) er
 	if fromOllama(req) {
 		r.announceLocation(w, b)
 	}
-	if b.Remote && r.origins != nil { // even if another node fetches, because the client asks this one for the tag
+	if b.Remote && r.origins != nil && !onlyChecks(req) { // even if another node fetches, because this one serves the tag
 		response := &recorder{ResponseWriter: w}
 		w = response
-		defer r.noteBlobDelivery(req, b.Digest, response)
+		defer r.watchDelivery(b, response)()
 	}
 	if b.Remote && r.tryForward(w, req) || r.trySendDelta(w, req, b) {
 		return nil
@@ -251,11 +251,11 @@ func sendLarge(w http.ResponseWriter, r *http.Request, f io.Reader) error {
 	return err
 }
 
-// discardWriter is a response writer for questions to the Authorizer that must not change the answer.
-type discardWriter struct{}
+// discardWriter keeps only the header. It is for questions that must not change the response to the client.
+type discardWriter http.Header
 
 // Header implements [http.ResponseWriter].
-func (discardWriter) Header() http.Header { return http.Header{} }
+func (w discardWriter) Header() http.Header { return http.Header(w) }
 
 // Write implements [http.ResponseWriter].
 func (discardWriter) Write(p []byte) (int, error) { return len(p), nil }
