@@ -66,6 +66,16 @@ type probeResult struct {
 // probe returns the results for the platforms of the present image, or nil after probeWait. Concurrent calls share the
 // requests, which outlast ctx.
 func (c *Cache) probe(ctx context.Context, repo meta.RepoName, h keep.TagHistory) []probeResult {
+	of, is := c.cached(repo)
+	if !is {
+		return nil
+	}
+
+	sources := c.mirrors.all(ctx).Of(of.At.Name, false)
+	if err := c.Links.refuses(of.At.Name); err != nil && slices.Equal(sources, []string{of.At.Name}) {
+		return []probeResult{{err: blame(of.At, err)}} // a probe has the same result, but costs more CPU
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
 
@@ -73,12 +83,12 @@ func (c *Cache) probe(ctx context.Context, repo meta.RepoName, h keep.TagHistory
 	all, _ := lookOnce(ctx, c.lookups, key, false, func(ctx context.Context) []probeResult {
 		used, unused := platformsToProbe(h)
 		began := time.Now()
-		all := c.probeEach(ctx, repo, used)
+		all := c.probeEach(ctx, of, used)
 
 		// Perhaps only these platforms are broken. One other shows that, because each costs a manifest of the quota.
 		conclusive := slices.ContainsFunc(all, func(p probeResult) bool { return !remote.OfOneObject(p.err) })
 		if !conclusive && len(unused) > 0 && time.Since(began) < probeWait/3 {
-			all = append(all, c.probeEach(ctx, repo, unused[:1])...)
+			all = append(all, c.probeEach(ctx, of, unused[:1])...)
 		}
 
 		if ctx.Err() != nil {
@@ -105,12 +115,12 @@ func platformsToProbe(h keep.TagHistory) (used, unused []digest.Digest) {
 }
 
 // probeEach probes platforms concurrently, because their timeouts would otherwise add up.
-func (c *Cache) probeEach(ctx context.Context, repo meta.RepoName, platforms []digest.Digest) []probeResult {
+func (c *Cache) probeEach(ctx context.Context, of cachedRepo, platforms []digest.Digest) []probeResult {
 	all := make([]probeResult, len(platforms))
 	var running sync.WaitGroup
 	for n, d := range platforms {
 		running.Go(func() {
-			err := c.probePlatform(ctx, repo, d)
+			err := c.probePlatform(ctx, of, d)
 			all[n] = probeResult{err, remote.Crowded(err)}
 		})
 	}
@@ -121,11 +131,8 @@ func (c *Cache) probeEach(ctx context.Context, repo meta.RepoName, platforms []d
 
 // probePlatform begins a pull, with its repetitions. It keeps the manifest, which counts against quotas. It does not
 // keep the configuration, which would prove a pull.
-func (c *Cache) probePlatform(ctx context.Context, repo meta.RepoName, d digest.Digest) error {
-	of, is := c.cached(repo)
-	if !is {
-		return nil
-	}
+func (c *Cache) probePlatform(ctx context.Context, of cachedRepo, d digest.Digest) error {
+	repo := of.At.Via
 	if err := c.importManifest(ctx, repo, "", d); err != nil {
 		return err
 	}
