@@ -22,6 +22,8 @@ func (n *node) warningsOf(request any) string {
 	return strings.Join(outcome.Warnings(ctx), "\n")
 }
 
+type undeletion api.ImagesRequest
+
 func changeTags(ctx context.Context, client *api.Client, request any) (err error) {
 	switch q := request.(type) {
 	case api.RevertRequest:
@@ -32,6 +34,8 @@ func changeTags(ctx context.Context, client *api.Client, request any) (err error
 		_, err = client.Import(ctx, q, func(api.ImportReport) {})
 	case api.ImagesRequest:
 		_, err = client.DeleteImages(ctx, q, func(api.ImagesReport) {})
+	case undeletion:
+		_, err = client.UndeleteImages(ctx, api.ImagesRequest(q), func(api.ImagesReport) {})
 	default:
 		err = fmt.Errorf("unknown request %T", q)
 	}
@@ -63,6 +67,10 @@ func TestAChangeThatACacheWillUndoGetsAWarning(t *testing.T) {
 	} {
 		wantText(t, n.warningsOf(q), "skerry block "+culprit)
 	}
+
+	deletion := api.ImagesRequest{Images: []string{pin.Target}}
+	wantText(t, n.warningsOf(deletion), "skerry block")
+	wantText(t, n.warningsOf(undeletion(deletion)), "skerry block "+culprit)
 
 	n.wantNoWarning(api.CopyRequest{Source: source, Target: "far/app:own"})
 	n.wantNoWarning(api.CopyRequest{Source: source, Target: "team/app:stable"})

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
@@ -213,6 +214,10 @@ func platformFlag(c *cli.Context, ofFile []bundle.Platform) (all []bundle.Platfo
 
 // imageFile reads --file. By mark, an interrupted bundle recognizes the same file.
 func imageFile(c *cli.Context, name string) (file *imageset.File, mark string, err error) {
+	if hasSeveralFiles(c) {
+		cmdutil.PrintNotes(c, []string{"only the last --file is read, " + name + ": run the command once for each file"})
+	}
+
 	if imageset.HasFiles(name) {
 		file, err = imageset.Open(name, os.LookupEnv)
 		return file, name, err
@@ -226,6 +231,17 @@ func imageFile(c *cli.Context, name string) (file *imageset.File, mark string, e
 	}
 	mark, err = file.Mark(text)
 	return file, mark, err
+}
+
+// hasSeveralFiles reports whether --file is repeated. Only the parent command still has the words of the flags.
+func hasSeveralFiles(c *cli.Context) bool {
+	count := 0
+	for _, word := range c.Lineage()[1].Args().Slice() {
+		if flag, _, _ := strings.Cut(word, "="); flag == "--file" || flag == "-f" {
+			count++
+		}
+	}
+	return count > 1
 }
 
 func leftOut(w io.Writer, all []string) {

@@ -29,6 +29,14 @@ func (e *Editor) WarnAboutMove(ctx context.Context, repo meta.RepoName, tag meta
 	}
 }
 
+// warnAboutMoves is WarnAboutMove for the first few tags, because each may cost a request to an upstream.
+func (e *Editor) warnAboutMoves(ctx context.Context, repo meta.RepoName, tags []meta.Tag) {
+	const checkedMax = 3
+	for _, tag := range tags[:min(len(tags), checkedMax)] {
+		e.WarnAboutMove(ctx, repo, tag)
+	}
+}
+
 // warnAboutDeletion warns a user who has deleted images of a repository, if the registry will restore their tags.
 func (e *Editor) warnAboutDeletion(ctx context.Context, repo meta.RepoName, images []api.ChangedImage) {
 	var tags []meta.Tag

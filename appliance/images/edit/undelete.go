@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -52,6 +53,9 @@ func (e *Editor) UndeleteImages(
 		u := &restorer{Editor: e, r: r, who: who, repo: repo, report: &report, seen: map[meta.Tag]bool{}}
 		if err := u.restoreAll(r.Context(), all, deleted, progress); err != nil {
 			return report, err
+		}
+		if !q.DryRun {
+			e.warnAboutMoves(r.Context(), repo, slices.Sorted(maps.Keys(u.seen)))
 		}
 	}
 	for _, s := range all {

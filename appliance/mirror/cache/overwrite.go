@@ -26,10 +26,10 @@ func (c *Cache) WarnAboutMove(ctx context.Context, repo meta.RepoName, tag meta.
 	case remote.Missing(err):
 	case err != nil:
 		outcome.Warn(ctx, fmt.Sprintf("the upstream has not confirmed %s:%s, and may overwrite it later; "+
-			"to prevent that, an administrator can run skerry block for the upstream's image", repo, tag))
+			"to prevent that, an administrator can run skerry block for the bad image's digest", repo, tag))
 	case next != now.Digest && !admission.Denied(c.admission.CheckBlock(next)):
-		outcome.Warn(ctx, fmt.Sprintf("the upstream will overwrite the tag %s; "+
-			"to prevent that, run skerry block %s@%s, and then check the tag", tag, repo, next))
+		outcome.Warn(ctx, fmt.Sprintf("the upstream will overwrite the tag %s with its present image; "+
+			"if that image is bad, run skerry block %s@%s, and set the tag again if it has moved", tag, repo, next))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -164,7 +165,7 @@ func (c *Cache) requestPart(ctx context.Context, r remote.Repository, part repoB
 	}
 
 	body, err := c.Client.Range(ctx, r, remote.Range{Digest: b.Digest, Size: b.Size, Offset: b.Size - 1, Length: 1})
-	if errors.Is(err, remote.ErrNoRange) {
+	if rejectsRange(err) {
 		return nil
 	}
 	if err != nil {
@@ -174,4 +175,13 @@ func (c *Cache) requestPart(ctx context.Context, r remote.Repository, part repoB
 
 	_, err = io.CopyN(io.Discard, body, 1)
 	return blame(meta.Origin{Name: r.Name}, err)
+}
+
+// rejectsRange reports whether a request may have failed only for its range, which a pull does not send.
+func rejectsRange(err error) bool {
+	statuses := []int{http.StatusBadRequest, http.StatusRequestedRangeNotSatisfiable, http.StatusNotImplemented}
+	if said, is := errors.AsType[*remote.Error](err); is && slices.Contains(statuses, said.Status) {
+		return true
+	}
+	return errors.Is(err, remote.ErrNoRange)
 }

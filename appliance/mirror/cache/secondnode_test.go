@@ -3,6 +3,7 @@ package cache_test
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/meta"
@@ -22,6 +23,19 @@ func (f *factory) atCutOffNode(do func()) {
 type secondOrigins struct{ registry.Origins }
 
 func (secondOrigins) Node(context.Context, meta.RepoName) string { return "first" }
+
+// losingOrigins notices at a time that the first node is gone.
+type losingOrigins struct {
+	registry.Origins
+	at time.Time
+}
+
+func (o losingOrigins) Node(context.Context, meta.RepoName) string {
+	if time.Now().Before(o.at) {
+		return "first"
+	}
+	return "second"
+}
 
 // secondNode has the part of [registry.Cluster] that pulls need.
 type secondNode struct {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -148,5 +149,36 @@ func TestAConfigurationThatStillHangsCausesAProbe(t *testing.T) {
 		got := f.check()
 		f.pass(10 * time.Minute)
 		f.want(1, got)
+	})
+}
+
+func TestARejectedRangeIsNoOutage(t *testing.T) {
+	withEachShape(t, func(f *factory) {
+		f.want(2, f.check())
+		hasRange := func(r *http.Request) bool { return r.Header.Get("Range") != "" }
+		f.fail(responds(http.StatusRequestedRangeNotSatisfiable, hasRange))
+		f.cache.NoteDelivery(app, "", false)
+		f.want(2, f.pullOn(new(machine)))
+	})
+}
+
+func TestASpentQuotaIsAnOutageAfterARecentDownload(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		other := f.releases[0].Entries[1]
+		f.get(new(machine), "manifests/", other.Digest)
+		f.get(new(machine), "blobs/", other.Blobs[1].Digest)
+		f.pass(2 * time.Second)
+
+		f.fail(responds(http.StatusTooManyRequests, gets("/manifests/")))
+		f.want(1, f.pullTwice(new(machine)))
+	})
+}
+
+func TestANodeProbesItselfIfTheFetchingNodeIsFrozen(t *testing.T) {
+	afterUpdateCheck(t, 0, func(f *factory) {
+		f.fail(unreachable)
+		frozen := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { wait.For(r.Context(), time.Minute) })
+		f.handler = f.newHandler(losingOrigins{f.cache, time.Now().Add(10 * time.Second)}, secondNode{first: frozen})
+		f.takes(25*time.Second, func() { f.want(1, f.check()) })
 	})
 }
