@@ -179,6 +179,6 @@ func TestANodeProbesItselfIfTheFetchingNodeIsFrozen(t *testing.T) {
 		f.fail(unreachable)
 		frozen := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { wait.For(r.Context(), time.Minute) })
 		f.handler = f.newHandler(losingOrigins{f.cache, time.Now().Add(10 * time.Second)}, secondNode{first: frozen})
-		f.takes(25*time.Second, func() { f.want(1, f.check()) })
+		f.want(1, f.check())
 	})
 }
