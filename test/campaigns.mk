@@ -95,6 +95,17 @@ disks: build ## pushes, pulls and starts on slow disks, and upload rates beside 
 	$(TAGGED),disks -exec '$(if $(AS_ROOT),sudo -E) unshare --mount' -v -run '$(DISK)' -timeout 30m \
 	  ./test/disks -args -older $(CURDIR)/bin/upgrade/older
 
+# JOBS is a pattern for the names in test/bench/jobs.go, and MEMORY is in MiB. SKERRY names another program. The filled
+# registries stay in bin/large-*.
+SIZES  ?= 10000 100000
+JOBS   ?= .
+MEMORY ?= 128
+
+large: $(if $(SKERRY),,build) ## each job of a large registry under a memory limit (SIZES, JOBS, MEMORY, SKERRY); needs root and 6 GB
+	@$(BUILD) -o bin/bench ./test/bench
+	@for images in $(SIZES); do \
+	  $(HEAP) bin/bench -jobs $$images -rows '$(value JOBS)' -memory $(MEMORY) -skerry $(or $(SKERRY),bin/skerry) || exit; done
+
 # The faults for each kind of file, or for the database in make lost-state.
 FAULTS ?= 2000
 

@@ -232,7 +232,7 @@ func (b *crowdBench) startColdCache(ctx context.Context, dir string) (*site, err
 
 // startInCgroup starts a Skerry in a cgroup with crowdMemory.
 func (b *crowdBench) startInCgroup(ctx context.Context, dir string) (*site, error) {
-	group, err := memoryGroup(crowdMemory)
+	group, err := memoryGroup(crowdMemory, crowdMemory/3)
 	if err != nil {
 		return nil, fmt.Errorf("make a cgroup, which needs root: %w", err)
 	}
@@ -241,7 +241,7 @@ func (b *crowdBench) startInCgroup(ctx context.Context, dir string) (*site, erro
 	kind.Program = "sh"
 	kind.arguments = func(dir, addr string, tls bool) ([]string, error) {
 		args, err := arguments(dir, addr, tls)
-		return append([]string{"-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group, b.opts.Skerry}, args...), err
+		return inGroup(group, b.opts.Skerry, args...), err
 	}
 	at, err := b.siteOf(ctx, kind, dir)
 	if err != nil {
@@ -252,9 +252,14 @@ func (b *crowdBench) startInCgroup(ctx context.Context, dir string) (*site, erro
 	return at, nil
 }
 
+// inGroup returns the arguments with which sh runs a program in a cgroup.
+func inGroup(group, program string, args ...string) []string {
+	return append([]string{"-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group, program}, args...)
+}
+
 // memoryGroup makes a cgroup with a limit, and returns its directory. Version 2 counts sockets within the limit.
-// Version 1 has another limit for them, so there they get a third, and the process gets the rest.
-func memoryGroup(limit int) (string, error) {
+// Version 1 has another limit for them, so there they get their share, if any, and the process gets the rest.
+func memoryGroup(limit, sockets int) (string, error) {
 	own, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
 		return "", err
@@ -264,7 +269,10 @@ func memoryGroup(limit int) (string, error) {
 	if _, rest, one := strings.Cut(string(own), ":memory:"); one {
 		path, _, _ := strings.Cut(rest, "\n")
 		parent = filepath.Join(parent, "memory", path)
-		limits = map[string]int{"memory.limit_in_bytes": limit - limit/3, "memory.kmem.tcp.limit_in_bytes": limit / 3}
+		limits = map[string]int{"memory.limit_in_bytes": limit - sockets}
+		if sockets > 0 {
+			limits["memory.kmem.tcp.limit_in_bytes"] = sockets
+		}
 	}
 	group, err := os.MkdirTemp(parent, "skerry-bench-")
 	if err != nil {

@@ -35,6 +35,8 @@ type Options struct {
 	Growth       bool  // a registry beside one of a tenth of its size
 	Idle         bool  // servers without clients
 	Crowd        []int // numbers of machines that pull at once
+	Jobs         int   // images in the registry whose jobs are measured
+	Memory       int   // its limit in MiB
 	HTTP2        bool
 	Htpasswd     bool
 	Format       string // table, markdown, json
@@ -80,6 +82,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		err = benchCache(ctx, opts, stdout, stderr)
 	case opts.Crowd != nil:
 		err = benchCrowd(ctx, opts, stdout, stderr)
+	case opts.Jobs != 0:
+		err = benchJobs(ctx, opts, stdout)
 	case opts.Idle:
 		err = benchIdle(ctx, opts, stdout, stderr)
 	case opts.Logins:
@@ -131,6 +135,8 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	f.DurationVar(&o.Settle, "settle", 11*time.Minute, "with -idle: the wait for the first jobs of a new registry")
 	f.DurationVar(&o.Span, "span", 12*time.Minute, "with -idle: how long to measure; Go collects garbage every 2m")
 	f.Func("crowd", "so many machines pull at once, from Skerry, nginx and distribution; `N`, repeatable", o.addCrowd)
+	f.IntVar(&o.Jobs, "jobs", 0, "the jobs of a registry with `N` images, which stays in -dir for later runs; needs root")
+	f.IntVar(&o.Memory, "memory", 128, "with -jobs: the memory limit of each node in `MiB`")
 	f.BoolVar(&o.HTTP2, "http2", false, "let the TLS rows negotiate HTTP/2")
 	f.BoolVar(&o.Htpasswd, "htpasswd", false, "let distribution check passwords too (bcrypt, cost 5)")
 	f.StringVar(&o.Format, "o", "table", "`format` of the output: table, markdown or json")

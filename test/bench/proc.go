@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
@@ -78,4 +79,31 @@ func traced(pid int) (bool, error) {
 		}
 	}
 	return true, nil
+}
+
+// A jobCost has CPU time, and the bytes from and to the disk.
+type jobCost struct {
+	cpu           time.Duration
+	read, written int64
+}
+
+// jobCostSoFar adds up the running servers and all child processes that have ended, such as commands.
+func jobCostSoFar(servers []*Server) (jobCost, error) {
+	const block = 512
+	var ended unix.Rusage
+	if err := unix.Getrusage(unix.RUSAGE_CHILDREN, &ended); err != nil {
+		return jobCost{}, err
+	}
+	sum := jobCost{time.Duration(ended.Utime.Nano() + ended.Stime.Nano()), ended.Inblock * block, ended.Oublock * block}
+
+	for _, s := range servers {
+		cpu, cpuErr := cpuTime(s.pid)
+		in, inErr := procField(s.pid, "io", "read_bytes:")
+		out, outErr := written(s.pid)
+		if err := errors.Join(cpuErr, inErr, outErr); err != nil {
+			return jobCost{}, err
+		}
+		sum = jobCost{sum.cpu + cpu, sum.read + in, sum.written + out}
+	}
+	return sum, nil
 }
