@@ -166,7 +166,7 @@ func answer[Q, A any](f func(r *http.Request, actor string, q Q) (A, error)) ope
 
 func writeJSON(w http.ResponseWriter, v any) error {
 	w.Header().Set("Content-Type", contentJSON)
-	return json.NewEncoder(w).Encode(v)
+	return encodeResponse(w, v)
 }
 
 // withProgress returns a long operation. It decodes a Q from the request and calls f. Each report of progress and the
