@@ -40,7 +40,8 @@ func (r *jobRig) jobs() []job {
 		{"replicas", "join", r.awaitReplicas},
 		{"removal", "join", r.remove},
 		{"pruner", "scans", command(grownRepo, "prune", "--keep-tag-revisions", "1", "--keep-younger-than", "0s")},
-		{"retention", "scans", r.retain},
+		{"preview", "scans", r.previewRetention},
+		{"retention", "preview", r.retain},
 		{"gc", "retention", command("", "gc", "--now", "--yes")},
 	}
 }
@@ -130,14 +131,19 @@ func (r *jobRig) remove(ctx context.Context) error {
 	return r.awaitSpare(ctx)
 }
 
+// previewRetention creates rules that match nearly all tags, and shows their decisions.
+func (r *jobRig) previewRetention(context.Context) error {
+	return r.first.commands(
+		[]string{"retention", "create", "builds", "--repositories", "*/*", "--tags", "pr-*", "--keep-newest", "1"},
+		[]string{"retention", "create", "releases", "--repositories", "*/*", "--tags", "v*", "--keep-pushed-within", "999d"},
+		[]string{"prune", "--retention", "--dry-run"},
+	)
+}
+
 // retain deletes half of the images. When the first tags are gone, it makes the node write a new spare copy.
 func (r *jobRig) retain(ctx context.Context) error {
 	if r.second != nil {
 		return errors.New("only a single node has a spare copy; select the job removal too")
-	}
-	_, err := r.first.command("retention", "create", "half", "--repositories", "*/*", "--tags", "pr-*", "--keep-newest=1")
-	if err != nil {
-		return err
 	}
 	before, err := metricOf(ctx, r.first, "skerry_meta_tags")
 	if err != nil {
