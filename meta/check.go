@@ -39,6 +39,7 @@ func (db *DB) Check(ctx context.Context) iter.Seq2[Problem, error] {
 }
 
 func (db *DB) checkRecords(ctx context.Context, yield func(Problem, error) bool) error {
+	defer db.long.begin()()
 	return db.view(func(tx *txn) error {
 		c := &checker{ctx: ctx, tx: tx, yield: yield, links: map[repoID]uint64{}, servers: map[string]NodeID{}}
 		return c.run()

@@ -241,6 +241,7 @@ func (db *DB) updateOn(h *dbHandle, need int64, fn func(*txn) error) (err error)
 	h.readers.outdate() // later reads see this transaction
 	stats := tx.Stats()
 	written := stats.GetPageAlloc()
+	db.long.wrote(written)
 	db.dirty.Add(written + pageSize) // the meta page is written too
 	// If the pages came from the end of the file, the next checkpoint corrects this.
 	h.free.Store(max(0, h.free.Load()-written))

@@ -192,16 +192,19 @@ func (gr *gcRun) sweep(ctx context.Context) error {
 		return err
 	}
 	for chunk := range slices.Chunk(gr.garbage, batch) {
+		gr.pause(ctx)
 		if err := gr.condemn(ctx, condemn{Blobs: gr.untouched(chunk)}); err != nil {
 			return err
 		}
 	}
 	for ids := range slices.Chunk(gr.orphans, batch) {
+		gr.pause(ctx)
 		if err := gr.condemn(ctx, condemn{Contents: ids}); err != nil {
 			return err
 		}
 	}
 	for ids := range slices.Chunk(gr.heldElse, batch) {
+		gr.pause(ctx)
 		if err := gr.condemn(ctx, condemn{Held: ids}); err != nil {
 			return err
 		}
@@ -281,6 +284,7 @@ func (gr *gcRun) expire(ctx context.Context) error {
 		return err
 	}
 	propose := func(cmd expire) error {
+		gr.pause(ctx)
 		cmd.stamp = gr.store.stamp("")
 		var reply expireReply
 		if err := gr.store.propose(ctx, gr.chooseCommand(cmd, expireNow(cmd)), &reply); err != nil {

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -29,6 +30,13 @@ func (gr *gcRun) chooseCommand(later, now commandBody) commandBody {
 		return now
 	}
 	return later
+}
+
+// pause waits for long reads, unless the space is needed now.
+func (gr *gcRun) pause(ctx context.Context) {
+	if !gr.want.Now {
+		gr.store.AwaitLongReads(ctx)
+	}
 }
 
 // findPushing looks up the repositories of [Collect.Pushing].

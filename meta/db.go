@@ -87,6 +87,7 @@ type DB struct {
 	findings *scanResults
 	start    *startGate // nil if OpenDB has scanned everything
 	recent   totalsLog
+	long     longReads
 
 	current atomic.Pointer[dbHandle] // what reads and writes use; nil once closed
 

@@ -89,6 +89,7 @@ func (t *checksummedTx) scan(file io.ReaderAt) (_ *fileScan, err error) {
 // scanCurrent scans s, records the result, and ends s. It stops if ended returns an error. The caller must have the
 // turn.
 func (db *DB) scanCurrent(ended func() error, s *checksummedTx, fromDisk bool) error {
+	defer db.long.begin()()
 	defer func() { _ = s.end() }() // cannot fail for an open read transaction
 	stopped := func() error {
 		if db.current.Load() != s.h {

@@ -22,6 +22,7 @@ type Snapshot struct {
 	tx     *bbolt.Tx
 	h      *dbHandle
 	verify func() error
+	ended  func() // ends the long read
 	once   sync.Once
 }
 
@@ -48,7 +49,9 @@ func (db *DB) Snapshot() (*Snapshot, error) {
 		return nil, fmt.Errorf("open snapshot: %w", err)
 	}
 	sealed := &checksummedTx{h: h, tx: tx, txID: h.txID, seal: h.seal}
-	verify := sync.OnceValue(func() error {
+	s := &Snapshot{Index: m.index, Position: m.position, Size: tx.Size(), tx: tx, h: h, ended: func() {}}
+	s.verify = sync.OnceValue(func() error {
+		s.ended = db.long.begin() // not earlier, because raft keeps opening snapshots for a follower that is down
 		file := db.stoppable(h.file, db.corruption)
 		preload(file, tx.Size())
 		if _, err := sealed.scan(file); err != nil {
@@ -58,7 +61,7 @@ func (db *DB) Snapshot() (*Snapshot, error) {
 		// Checksums do not show what was corrupt before they were adopted.
 		return guarded(h.name, func() error { return db.verifyManifestsOf(h, tx) })
 	})
-	return &Snapshot{Index: m.index, Position: m.position, Size: tx.Size(), tx: tx, h: h, verify: verify}, nil
+	return s, nil
 }
 
 // verifyManifestsOf returns the error of the first corrupt manifest. A scan must have verified the order of the keys.
@@ -133,11 +136,22 @@ func (s *Snapshot) UnusedBlobs() (unused map[digest.Digest]bool, err error) {
 const anyNode NodeID = 0
 
 func (s *Snapshot) blobs(n NodeID) iter.Seq2[Blob, error] {
+	return blobsIn(n, func(read func(*txn) error) error {
+		return guarded(s.h.name, func() error { return read(&txn{Tx: s.tx}) })
+	})
+}
+
+// BlobsOf is like [Snapshot.Blobs], but has no transaction open while the caller works. So it may or may not yield the
+// blobs that come or go meanwhile.
+func (db *DB) BlobsOf(n NodeID) iter.Seq2[Blob, error] { return blobsIn(n, db.view) }
+
+// blobsIn calls view for each page of blobs.
+func blobsIn(n NodeID, view func(func(*txn) error) error) iter.Seq2[Blob, error] {
 	return func(yield func(Blob, error) bool) {
 		for last, more := id(0), true; more; {
 			var blobs []Blob
-			err := guarded(s.h.name, func() (err error) { // does not cover the code of the caller
-				blobs, last, more, err = heldBlobs(&txn{Tx: s.tx}, n, last, blobsAtOnce)
+			err := view(func(tx *txn) (err error) {
+				blobs, last, more, err = heldBlobs(tx, n, last, blobsAtOnce)
 				return err
 			})
 			for _, b := range blobs {
@@ -185,6 +199,7 @@ func (s *Snapshot) Close() error {
 	s.once.Do(func() {
 		err = s.tx.Rollback()
 		s.h.release()
+		s.ended()
 	})
 	return err
 }

@@ -111,6 +111,7 @@ func (db *DB) beginRead() (*dbHandle, *bbolt.Tx, error) {
 
 // walkFrom reads the sums of a transaction, and ends it. It stops if ended returns an error or h is no longer current.
 func (db *DB) walkFrom(ended func() error, h *dbHandle, tx *bbolt.Tx) (s *usageSums, err error) {
+	defer db.long.begin()()
 	defer h.release()
 	defer func() { _ = tx.Rollback() }() // never fails: it is open, and reads
 	defer h.returnPages()                // while the transaction keeps the file where it is mapped

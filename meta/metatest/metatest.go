@@ -76,3 +76,23 @@ func (l *Log) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	}
 	return results[0], nil
 }
+
+// BeginLongRead opens a snapshot, and writes so much that [meta.DB.AwaitLongReads] waits until it is closed.
+func BeginLongRead(t testing.TB, s *meta.Store) *meta.Snapshot {
+	t.Helper()
+	snap, err := s.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = snap.Close() }) // only read
+	if err := snap.Verify(); err != nil {
+		t.Fatal(err)
+	}
+
+	for range 256 {
+		if err := s.PutSecret(t.Context(), "filler", make([]byte, 32<<10)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return snap
+}

@@ -66,7 +66,8 @@ func indexOf(name string) (index uint64, ok bool) {
 	return index, ok && err == nil
 }
 
-// write adds a verified copy to dir. A crash leaves the earlier copy, or both.
+// write adds a verified copy to dir. A crash leaves the earlier copy, or both. It closes snap as soon as it has read
+// it, because the database grows until then.
 func write(ctx context.Context, dir string, snap *meta.Snapshot) error {
 	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -80,7 +81,7 @@ func write(ctx context.Context, dir string, snap *meta.Snapshot) error {
 	if _, err := snap.WriteTo(w); err != nil {
 		return durable.Discard(f, err)
 	}
-	if err := w.Finish(); err != nil {
+	if err := errors.Join(snap.Close(), w.Finish()); err != nil {
 		return durable.Discard(f, err)
 	}
 	if err := meta.CheckFile(f.Name()); err != nil {

@@ -12,8 +12,31 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// deleteTags deletes tags of one repository. It decides again, because images may be pushed or used meanwhile.
+// pausesMax is how often the deletion in one repository stops for long reads of the metadata.
+const pausesMax = 20
+
+// deleteTags deletes tags of one repository.
 func (n *retentionRun) deleteTags(ctx context.Context, name meta.RepoName, report *api.RetentionReport) error {
+	for pauses := 0; ; pauses++ {
+		n.Meta.AwaitLongReads(ctx)
+		run := deletion.Run{Meta: n.Meta, Actor: n.actor}
+		if pauses < pausesMax {
+			run.Pause = n.Meta.AwaitLongReads
+		}
+
+		if err := n.deleteUntilPause(ctx, name, &run, report); err != nil {
+			return err
+		}
+		if !run.Paused {
+			return nil
+		}
+	}
+}
+
+// deleteUntilPause decides again, because images may be pushed or used meanwhile, and then deletes.
+func (n *retentionRun) deleteUntilPause(
+	ctx context.Context, name meta.RepoName, run *deletion.Run, report *api.RetentionReport,
+) error {
 	n.savePullsFor(ctx, n.rules)
 	p, all, err := n.plan(ctx, name)
 	if err != nil || p == nil {
@@ -25,15 +48,18 @@ func (n *retentionRun) deleteTags(ctx context.Context, name meta.RepoName, repor
 			waiting[all[i].Tag] = &all[i]
 		}
 	}
-	run := deletion.Run{
-		Meta: n.Meta, Actor: n.actor, Done: func(did deletion.Result) { n.recordDeleted(name, did, waiting) },
-	}
+
+	run.Done = func(did deletion.Result) { n.recordDeleted(name, did, waiting) }
 	err = run.Do(ctx, p)
 	for _, t := range waiting {
 		if t.Delete {
 			t.Delete = false
 			t.Reason = "retention stopped before the tag was deleted"
 		}
+	}
+
+	if run.Paused && err == nil { // the next decision reports the tags that are left
+		all = slices.DeleteFunc(all, func(t api.RetainedTag) bool { return !t.Delete })
 	}
 	report.Images = append(report.Images, all...)
 	report.Deleted += count(all)

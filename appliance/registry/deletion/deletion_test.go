@@ -196,3 +196,12 @@ func TestANewIndexRecallsAPartThatWentWithAnotherImage(t *testing.T) {
 	w.must(deletion.Recall(t.Context(), w.store, repo, []digest.Digest{of("arm")}, "ann"))
 	w.wantLeft("arm sbom shared two")
 }
+
+func TestAPausedRunFinishesOnlyTheImagesThatAreGone(t *testing.T) {
+	w := newWorld(t)
+	run := w.run()
+	run.Pause = func(context.Context) bool { return true }
+
+	w.must(run.Do(t.Context(), w.plan(nil, "one", "two")))
+	w.wantLeft("shared two")
+}

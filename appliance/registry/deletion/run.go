@@ -31,6 +31,10 @@ type Run struct {
 	Via func(ctx context.Context, repo meta.RepoName, reference string, was *digest.Digest) error
 	// Done is called for each item that was to change, for one at a time.
 	Done func(Result)
+	// Pause, if not nil, is called between images, and reports whether it has waited. Then the plan is out of date. So Do
+	// sets Paused, and deletes only what belongs to the images that are gone. The caller must make a new plan for the rest.
+	Pause  func(context.Context) bool
+	Paused bool
 
 	mu sync.Mutex // held while Done runs
 }
@@ -76,7 +80,15 @@ func (r *Run) deleteBatch(ctx context.Context, repo meta.RepoName, items []*Item
 	}
 	g, deleting := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
-	for _, i := range single {
+	for n, i := range single {
+		if n > 0 && r.Pause != nil && r.Pause(deleting) {
+			r.Paused = true
+		}
+		if r.Paused && !i.Follows() {
+			i.Gone = false
+			continue
+		}
+
 		g.Go(func() error {
 			removed, err := r.deleteOne(deleting, repo, i)
 			return r.done(Result{Item: i, Removed: removed, Err: err})

@@ -174,13 +174,8 @@ func (g *Collector) removeOrphan(ctx context.Context, b blobstore.Info, report *
 
 // Expected calls f with each blob that this disk should have according to the metadata, and whether it is present. It
 // may leave out blobs that are collected meanwhile.
-func (g *Collector) Expected(ctx context.Context, f func(b meta.Blob, present bool)) (err error) {
-	snap, err := g.Meta.Snapshot()
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, snap.Close()) }()
-	for b, err := range snap.Blobs(g.Meta.Self()) {
+func (g *Collector) Expected(ctx context.Context, f func(b meta.Blob, present bool)) error {
+	for b, err := range g.Meta.BlobsOf(g.Meta.Self()) {
 		if err != nil {
 			return err
 		}
@@ -204,7 +199,7 @@ func (g *Collector) Expected(ctx context.Context, f func(b meta.Blob, present bo
 }
 
 // present reports whether a blob is on the disk. If it is not, known reports whether the metadata still expects it,
-// because b comes from a snapshot that may be older than the last collection. Since the blob may be collected and
+// because b may have been read before the last collection. Since the blob may be collected and
 // pushed again between the two checks, they are done twice.
 func (g *Collector) present(ctx context.Context, b meta.Blob) (present, known bool, err error) {
 	for range 2 {
