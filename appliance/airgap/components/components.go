@@ -56,13 +56,14 @@ func (f *Finder) Guard(s keep.Search) keep.Guard {
 	var known meta.InUse
 	var generation uint64
 	var until time.Time
+	skipped := &skippedRepos{names: map[meta.RepoName]bool{}}
 	return func(ctx context.Context) (meta.InUse, error) {
 		began := time.Now()
 		current := f.meta.GenerationBesidePruning()
 		if !until.IsZero() && (current == generation || began.Before(until)) {
 			return known, nil
 		}
-		found, err := f.search(ctx, s)
+		found, err := f.search(ctx, s, skipped)
 		if err != nil {
 			return nil, err
 		}
@@ -72,8 +73,36 @@ func (f *Finder) Guard(s keep.Search) keep.Guard {
 	}
 }
 
+// skippedRepos has the repositories without candidates. A job changes the metadata all the time, so without this list
+// it would read all manifests again and again.
+type skippedRepos struct {
+	names map[meta.RepoName]bool
+	index uint64 // of the log; the names were read after it
+}
+
+// forgetChanged must be called before each search.
+func (s *skippedRepos) forgetChanged(db *meta.DB) error {
+	changes, err := db.ChangedRepositories(s.index)
+	if err != nil {
+		return err
+	}
+
+	if changes.All {
+		clear(s.names)
+	}
+	for _, name := range changes.Names {
+		delete(s.names, name)
+	}
+	s.index = changes.Index
+	return nil
+}
+
 // search returns the components of all repositories, or nil if there are none.
-func (f *Finder) search(ctx context.Context, s keep.Search) (meta.InUse, error) {
+func (f *Finder) search(ctx context.Context, s keep.Search, skipped *skippedRepos) (meta.InUse, error) {
+	if err := skipped.forgetChanged(f.meta); err != nil {
+		return nil, err
+	}
+
 	found := componentSet{}
 	for last, more := "", true; more; {
 		var repos []meta.RepoName
@@ -82,10 +111,19 @@ func (f *Finder) search(ctx context.Context, s keep.Search) (meta.InUse, error) 
 			return nil, err
 		}
 		for _, repo := range repos {
-			if err := f.searchIn(ctx, repo, s, found); err != nil {
+			last = string(repo)
+			if skipped.names[repo] {
+				continue
+			}
+
+			candidates, err := f.candidates(repo, s.Everywhere)
+			if err != nil {
 				return nil, err
 			}
-			last = string(repo)
+			skipped.names[repo] = len(candidates) == 0
+			if err := f.searchIn(ctx, repo, candidates, s, found); err != nil {
+				return nil, err
+			}
 		}
 	}
 	if len(found) == 0 {
@@ -95,11 +133,9 @@ func (f *Finder) search(ctx context.Context, s keep.Search) (meta.InUse, error) 
 }
 
 // searchIn adds the components of the releases and catalogs in one repository to found.
-func (f *Finder) searchIn(ctx context.Context, repo meta.RepoName, s keep.Search, found componentSet) error {
-	candidates, err := f.candidates(repo, s.Everywhere)
-	if err != nil {
-		return err
-	}
+func (f *Finder) searchIn(
+	ctx context.Context, repo meta.RepoName, candidates []digest.Digest, s keep.Search, found componentSet,
+) error {
 	for _, d := range candidates {
 		images, err := f.List(ctx, repo, d)
 		switch {
