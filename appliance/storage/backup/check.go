@@ -78,7 +78,7 @@ func (d *Dir) Check(
 	if err != nil {
 		return nil, err
 	}
-	seen := map[digest.Digest]bool{}
+	seen := newStoredBlobs()
 	for _, p := range snapshots {
 		v, err := check(ctx, scratch, log, func(r *restorer) error { return d.checkSnapshot(ctx, r, p, identities, seen) })
 		if err != nil {
@@ -95,7 +95,7 @@ func (d *Dir) Check(
 
 // checkSnapshot gives the files of a snapshot to a restorer, and the blobs that are not in seen.
 func (d *Dir) checkSnapshot(
-	ctx context.Context, r *restorer, p Point, identities []encryption.Identity, seen map[digest.Digest]bool,
+	ctx context.Context, r *restorer, p Point, identities []encryption.Identity, seen storedBlobs,
 ) (err error) {
 	if r.identity, err = p.identityAmong(identities); err != nil {
 		return err
@@ -147,16 +147,21 @@ func (v *Verdict) checkMetadata(ctx context.Context, db *meta.DB) error {
 }
 
 // markAll marks the blobs that are not good, and removes the marks of good ones.
-func (d *Dir) markAll(good map[digest.Digest]bool) error {
-	for blob, ok := range good {
-		var err error
-		switch _, unmarked := d.root.Lstat(damagedPath(blob)); {
-		case ok && unmarked == nil:
-			err = d.unmark(blob)
-		case !ok && unmarked != nil:
-			err = d.markDamaged(blob)
+func (d *Dir) markAll(seen storedBlobs) error {
+	for blob := range seen.damaged.all {
+		if _, err := d.root.Lstat(damagedPath(blob)); err == nil {
+			continue
 		}
-		if err != nil {
+		if err := d.markDamaged(blob); err != nil {
+			return err
+		}
+	}
+
+	for blob := range seen.good.all {
+		if _, err := d.root.Lstat(damagedPath(blob)); err != nil {
+			continue
+		}
+		if err := d.unmark(blob); err != nil {
 			return err
 		}
 	}
