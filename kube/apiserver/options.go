@@ -5,6 +5,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -13,6 +14,9 @@ import (
 type ListOptions struct {
 	// Limit is the largest number of objects in the answer. 0 means all.
 	Limit int64
+	// Part, if not nil, lets a resource bound its memory. With a Limit, the page may end early. Without one, the resource
+	// may call Part with leading parts of the list, and returns the rest. All parts have the same metadata.
+	Part func(list runtime.Object) error
 	// Continue is the token in the metadata of the previous page. Each resource chooses what its tokens contain.
 	Continue string
 	// Name is the only object that the client wants, from the field selector metadata.name. "" means all.

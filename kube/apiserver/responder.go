@@ -6,6 +6,7 @@ import (
 	"compress/gzip"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"path"
 	"strings"
@@ -48,19 +49,30 @@ func (r responder) send(code int, obj runtime.Object) error {
 	if err := encoder.Encode(obj, &body); err != nil {
 		return err
 	}
-	r.w.Header().Set("Content-Type", contentType)
-	if body.Len() < compressMin || !acceptsGzip(r.r) {
-		r.w.WriteHeader(code)
-		_, _ = body.WriteTo(r.w) // fails if the client has gone
-		return nil
-	}
-	r.w.Header().Set("Content-Encoding", "gzip")
-	r.w.WriteHeader(code)
-	compressed := gzip.NewWriter(r.w)
-	_, _ = body.WriteTo(compressed)
-	_ = compressed.Close()
+
+	out := r.begin(code, contentType, body.Len() >= compressMin)
+	_, _ = body.WriteTo(out) // fails if the client has gone
+	_ = out.Close()
 	return nil
 }
+
+// begin sends the header, and returns the writer of the body. It compresses a large body if the client accepts that.
+func (r responder) begin(code int, contentType string, large bool) io.WriteCloser {
+	r.w.Header().Set("Content-Type", contentType)
+	if !large || !acceptsGzip(r.r) {
+		r.w.WriteHeader(code)
+		return plainBody{r.w}
+	}
+
+	r.w.Header().Set("Content-Encoding", "gzip")
+	r.w.WriteHeader(code)
+	return gzip.NewWriter(r.w)
+}
+
+type plainBody struct{ io.Writer }
+
+// Close implements [io.Closer].
+func (plainBody) Close() error { return nil }
 
 func (r responder) get(k Key) error {
 	get := r.res.Get
@@ -72,22 +84,6 @@ func (r responder) get(k Key) error {
 		return err
 	}
 	return r.send(http.StatusOK, obj)
-}
-
-func (r responder) list(namespace string) error {
-	o, _, namespace, err := listOptions(r.r.URL.Query(), namespace)
-	if err != nil {
-		return err
-	}
-	read := r.res.List
-	if r.format.onlyRows() && r.res.ListRows != nil {
-		read = r.res.ListRows
-	}
-	list, err := read(r.r.Context(), namespace, o)
-	if err != nil {
-		return err
-	}
-	return r.send(http.StatusOK, list)
 }
 
 // kind returns the kind of the objects that the resource accepts.

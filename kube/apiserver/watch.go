@@ -36,34 +36,47 @@ func (r responder) watch(namespace string) error {
 	}
 	ctx, cancel := context.WithTimeout(r.r.Context(), watchLimit(raw))
 	defer cancel()
-	var first runtime.Object
-	if raw.SendInitialEvents != nil && *raw.SendInitialEvents {
+
+	s := eventWriter{responder: r}
+	err = s.run(ctx, namespace, o, raw.SendInitialEvents != nil && *raw.SendInitialEvents)
+	if err != nil && s.opened {
+		r.abort(err)
+	}
+	return err
+}
+
+// run sends the changes. If initial is set, it first sends all objects.
+func (w *eventWriter) run(ctx context.Context, namespace string, o ListOptions, initial bool) (err error) {
+	var rest runtime.Object
+	if initial {
 		all := ListOptions{Name: o.Name, Labels: o.Labels, Fields: o.Fields}
-		if first, err = r.res.List(ctx, namespace, all); err != nil {
+		all.Part = func(part runtime.Object) error {
+			w.open()
+			return w.batch(func() error { return w.sendItems(part) })
+		}
+		if rest, err = w.res.List(ctx, namespace, all); err != nil {
 			return err
 		}
-		o.ResourceVersion = listMeta(first).ResourceVersion
+		o.ResourceVersion = listMeta(rest).ResourceVersion
 	}
-	changes, err := r.res.Watch(ctx, namespace, o)
+
+	changes, err := w.res.Watch(ctx, namespace, o)
 	expired := apierrors.IsResourceExpired(err) || apierrors.IsGone(err)
 	if err != nil && !expired {
 		return err
 	}
 
-	r.w.Header().Set("Content-Type", contentJSON)
-	r.w.Header().Set("X-Accel-Buffering", "no") // nginx must not keep events until it has more of them
-	r.w.WriteHeader(http.StatusOK)
-	s := eventWriter{responder: r}
+	w.open()
 	if expired { // clients expect this error in the stream
 		status := statusOf(err)
-		_ = s.batch(func() error { return s.send(watch.Event{Type: watch.Error, Object: &status}) })
+		_ = w.batch(func() error { return w.send(watch.Event{Type: watch.Error, Object: &status}) })
 		return nil
 	}
 	defer changes.Stop()
-	if first != nil && s.batch(func() error { return s.sendInitial(first) }) != nil {
+	if rest != nil && w.batch(func() error { return w.sendInitial(rest) }) != nil {
 		return nil
 	}
-	s.follow(ctx, changes.ResultChan())
+	w.follow(ctx, changes.ResultChan())
 	return nil
 }
 
@@ -71,8 +84,21 @@ func (r responder) watch(namespace string) error {
 // encoded.
 type eventWriter struct {
 	responder
-	begun bool
-	out   *bufio.Writer // during a call of batch
+	opened bool          // the header is sent
+	begun  bool          // an event is sent
+	out    *bufio.Writer // during a call of batch
+}
+
+// open sends the header once.
+func (w *eventWriter) open() {
+	if w.opened {
+		return
+	}
+
+	w.opened = true
+	w.w.Header().Set("Content-Type", contentJSON)
+	w.w.Header().Set("X-Accel-Buffering", "no") // nginx must not keep events until it has more of them
+	w.w.WriteHeader(http.StatusOK)
 }
 
 // batch calls f, which sends events, and transmits them with as few writes as possible.
@@ -124,12 +150,16 @@ func (w *eventWriter) sendWaiting(e watch.Event, events <-chan watch.Event) erro
 	return nil
 }
 
-// sendInitial sends an event for each object in a list, and a bookmark that ends them.
-func (w *eventWriter) sendInitial(list runtime.Object) error {
-	err := meta.EachListItem(list, func(item runtime.Object) error {
+// sendItems sends an event for each object in a list.
+func (w *eventWriter) sendItems(list runtime.Object) error {
+	return meta.EachListItem(list, func(item runtime.Object) error {
 		return w.send(watch.Event{Type: watch.Added, Object: item})
 	})
-	if err != nil {
+}
+
+// sendInitial sends the last part of the initial objects, and a bookmark that ends them.
+func (w *eventWriter) sendInitial(list runtime.Object) error {
+	if err := w.sendItems(list); err != nil {
 		return err
 	}
 	end := w.res.New()

@@ -1,9 +1,9 @@
 package imageapi
 
 import (
+	"cmp"
 	"context"
 	"slices"
-	"strconv"
 
 	"github.com/opencontainers/go-digest"
 	imagev1 "github.com/openshift/api/image/v1"
@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"skerry.dev/skerry/kube/apiserver"
-	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
 )
 
@@ -53,49 +52,74 @@ func (a *API) listImages(ctx context.Context, _ string, o apiserver.ListOptions)
 	if err := checkFields(o); err != nil {
 		return nil, err
 	}
-	a.confirm(ctx)
-	_, version := a.Meta.StreamVersions()
-	m := metav1.ListMeta{ResourceVersion: strconv.FormatUint(version, 10)}
-	var repos []meta.RepoName
-	err := a.eachName(ctx, "", "", func(repo meta.RepoName) (bool, error) {
-		may, err := mayPull(ctx, repo)
-		if may && imagestream.CanBe(repo) {
-			repos = append(repos, repo)
-		}
-		return true, err
+
+	p := newPage(ctx, a, o, func(m metav1.ListMeta, items []imagev1.Image) runtime.Object {
+		return &imagev1.ImageList{ListMeta: m, Items: items}
 	})
-	if err != nil {
-		return nil, err
+	count := imagesAtOnce
+	if o.Limit > 0 && o.Labels == nil {
+		count = int(min(o.Limit, imagesAtOnce)) + 1 // one more shows whether the list continues
 	}
-	places, err := a.Meta.Places(repos)
-	if err != nil {
-		return nil, err
-	}
-	names := make([]digest.Digest, 0, len(places))
-	for d := range places {
-		if d.String() > o.Continue {
-			names = append(names, d)
-		}
-	}
-	slices.Sort(names)
-	p := &page[imagev1.Image]{options: o, items: []imagev1.Image{}}
-	for _, d := range names {
-		if o.Name != "" && o.Name != d.String() {
-			continue
-		}
-		i, err := a.image(ctx, places[d], d, false)
-		if meta.Absent(err) {
-			continue
-		}
+
+	for {
+		places, err := a.nextImages(ctx, o, count)
 		if err != nil {
 			return nil, err
 		}
-		if !p.add(d.String(), i, *i) {
-			m.Continue = p.last
-			break
+
+		for _, place := range places {
+			o.Continue = place.digest.String()
+			i, err := a.image(ctx, place.repo, place.digest, false)
+			if meta.Absent(err) {
+				continue
+			}
+			if err != nil {
+				return nil, err
+			}
+			if !p.add(o.Continue, i, *i) {
+				return p.list(), p.err
+			}
+		}
+		if len(places) < count {
+			return p.list(), nil
 		}
 	}
-	return &imagev1.ImageList{ListMeta: m, Items: p.items}, nil
+}
+
+// imagesAtOnce is how many images one scan of all streams selects. The metadata has no index in the order of the list.
+const imagesAtOnce = 20_000
+
+// An imagePlace is an image with the first stream that has it.
+type imagePlace struct {
+	digest digest.Digest
+	repo   meta.RepoName
+}
+
+// nextImages returns the first count images after the continue token that the user may see, sorted by digest.
+func (a *API) nextImages(ctx context.Context, o apiserver.ListOptions, count int) (next []imagePlace, err error) {
+	trim := func() {
+		slices.SortFunc(next, func(a, b imagePlace) int {
+			return cmp.Or(cmp.Compare(a.digest, b.digest), cmp.Compare(a.repo, b.repo))
+		})
+		next = slices.CompactFunc(next, func(a, b imagePlace) bool { return a.digest == b.digest })
+		next = next[:min(len(next), count)]
+	}
+
+	err = a.each(ctx, "", apiserver.ListOptions{}, func(repo meta.RepoName) (goOn bool, err error) {
+		places, err := a.Meta.Places([]meta.RepoName{repo})
+		for d := range places {
+			wanted := o.Name == "" || o.Name == d.String()
+			if wanted && d.String() > o.Continue {
+				next = append(next, imagePlace{d, repo})
+			}
+			if len(next) == 2*count {
+				trim()
+			}
+		}
+		return true, err
+	})
+	trim()
+	return next, err
 }
 
 // fill adds to an image of a stream what its manifest and its configuration say. It keeps the name and the reference.

@@ -9,6 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"skerry.dev/skerry/kube/apiserver"
 	"skerry.dev/skerry/kube/imagestream"
@@ -18,47 +19,31 @@ import (
 // namesMax is how many names of streams are read at once.
 const namesMax = 1000
 
-// A page collects the objects of a list, up to the limit of the client.
-type page[T any] struct {
-	options apiserver.ListOptions
-	items   []T
-	last    string // the token to continue after the last item
-	more    bool
-}
-
-// add appends an object if the client wants it. token is its place in the list. It returns false if the page is full.
-func (p *page[T]) add(token string, o metav1.Object, item T) bool {
-	if !p.options.Matches(o) {
-		return true
-	}
-	if p.options.Limit > 0 && int64(len(p.items)) >= p.options.Limit {
-		p.more = true
-		return false
-	}
-	p.items, p.last = append(p.items, item), token
-	return true
+// newPage begins a list. wrap returns the list kind with some items.
+func newPage[T any](
+	ctx context.Context, a *API, o apiserver.ListOptions, wrap func(metav1.ListMeta, []T) runtime.Object,
+) *page[T] {
+	a.confirm(ctx)
+	_, version := a.Meta.StreamVersions() // before the streams, so that a watch from this version misses nothing
+	head := metav1.ListMeta{ResourceVersion: strconv.FormatUint(version, 10)}
+	return &page[T]{options: o, wrap: wrap, head: head, items: []T{}}
 }
 
 // list returns a page with the objects that add makes of each stream. add may return [meta.ErrNotFound].
 func list[T any](
 	ctx context.Context, a *API, namespace string, o apiserver.ListOptions,
-	add func(p *page[T], repo meta.RepoName) error,
-) (items []T, m metav1.ListMeta, err error) {
+	wrap func(metav1.ListMeta, []T) runtime.Object, add func(p *page[T], repo meta.RepoName) error,
+) (runtime.Object, error) {
 	if err := checkFields(o); err != nil {
-		return nil, m, err
+		return nil, err
 	}
-	a.confirm(ctx)
-	_, version := a.Meta.StreamVersions() // before the streams, so that a watch from this version misses nothing
-	m.ResourceVersion = strconv.FormatUint(version, 10)
-	p := &page[T]{options: o, items: []T{}}
-	err = a.each(ctx, namespace, o, func(repo meta.RepoName) (goOn bool, err error) {
+
+	p := newPage(ctx, a, o, wrap)
+	err := a.each(ctx, namespace, o, func(repo meta.RepoName) (goOn bool, err error) {
 		err = add(p, repo)
-		return !p.more, err
+		return !p.ended(), err
 	})
-	if p.more {
-		m.Continue = p.last
-	}
-	return p.items, m, err
+	return p.list(), cmp.Or(err, p.err)
 }
 
 func checkFields(o apiserver.ListOptions) error {

@@ -36,14 +36,16 @@ func (a *API) getStreamRow(ctx context.Context, k apiserver.Key) (runtime.Object
 }
 
 func (a *API) listStreamRows(ctx context.Context, namespace string, o apiserver.ListOptions) (runtime.Object, error) {
-	items, m, err := list(ctx, a, namespace, o, func(p *page[runtime.RawExtension], repo meta.RepoName) error {
+	wrap := func(m metav1.ListMeta, items []runtime.RawExtension) runtime.Object {
+		return &metav1.List{ListMeta: m, Items: items}
+	}
+	return list(ctx, a, namespace, o, wrap, func(p *page[runtime.RawExtension], repo meta.RepoName) error {
 		row, err := a.row(repo)
 		if err == nil {
 			p.add(string(repo), row, runtime.RawExtension{Object: row})
 		}
 		return err
 	})
-	return &metav1.List{ListMeta: m, Items: items}, err
 }
 
 // row returns the row of a stream in a table. It reads all tags only if the stream has no usable ranking.

@@ -5,6 +5,7 @@ import (
 
 	imagev1 "github.com/openshift/api/image/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"skerry.dev/skerry/kube/apiserver"
@@ -28,14 +29,16 @@ func (a *API) getStream(ctx context.Context, k apiserver.Key) (runtime.Object, e
 }
 
 func (a *API) listStreams(ctx context.Context, namespace string, o apiserver.ListOptions) (runtime.Object, error) {
-	items, m, err := list(ctx, a, namespace, o, func(p *page[imagev1.ImageStream], repo meta.RepoName) error {
+	wrap := func(m metav1.ListMeta, items []imagev1.ImageStream) runtime.Object {
+		return &imagev1.ImageStreamList{ListMeta: m, Items: items}
+	}
+	return list(ctx, a, namespace, o, wrap, func(p *page[imagev1.ImageStream], repo meta.RepoName) error {
 		s, err := a.read(repo, allTags())
 		if err == nil {
 			p.add(string(repo), s, *s)
 		}
 		return err
 	})
-	return &imagev1.ImageStreamList{ListMeta: m, Items: items}, err
 }
 
 func (a *API) createStream(

@@ -3,7 +3,6 @@ package imageapi
 import (
 	"context"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
@@ -47,7 +46,10 @@ func (a *API) getStreamTag(ctx context.Context, k apiserver.Key) (runtime.Object
 }
 
 func (a *API) listStreamTags(ctx context.Context, namespace string, o apiserver.ListOptions) (runtime.Object, error) {
-	items, m, err := list(ctx, a, namespace, o, func(p *page[imagev1.ImageStreamTag], repo meta.RepoName) error {
+	wrap := func(m metav1.ListMeta, items []imagev1.ImageStreamTag) runtime.Object {
+		return &imagev1.ImageStreamTagList{ListMeta: m, Items: items}
+	}
+	return list(ctx, a, namespace, o, wrap, func(p *page[imagev1.ImageStreamTag], repo meta.RepoName) error {
 		return a.eachTag(repo, o, func(s *imagev1.ImageStream, tag, token string) bool {
 			if latest(s, tag) == nil {
 				return true
@@ -56,7 +58,6 @@ func (a *API) listStreamTags(ctx context.Context, namespace string, o apiserver.
 			return p.add(token, t, *t)
 		})
 	})
-	return &imagev1.ImageStreamTagList{ListMeta: m, Items: items}, err
 }
 
 // eachTag calls f for the tags of a stream that come after the continue token, until f returns false. It reads the
@@ -89,15 +90,18 @@ func (a *API) eachTag(
 	}
 }
 
+// tagsAtOnce is how many tags of a stream a list reads at once.
+const tagsAtOnce = 2000
+
 // firstPart selects the tags that usually fill a page that begins after a tag.
 func firstPart(o apiserver.ListOptions, after string) meta.TagSelection {
 	if o.Name != "" {
 		_, tag, _ := strings.Cut(o.Name, ":")
 		return oneTag(tag)
 	}
-	part := meta.TagSelection{From: meta.Tag(after)}
+	part := meta.TagSelection{From: meta.Tag(after), Limit: tagsAtOnce}
 	if o.Limit > 0 {
-		part.Limit = int(min(o.Limit, math.MaxInt16)) + 2 // with the tags before and after the page
+		part.Limit = int(min(o.Limit, tagsAtOnce)) + 2 // with the tags before and after the page
 	}
 	return part
 }

@@ -5,6 +5,7 @@ import (
 
 	imagev1 "github.com/openshift/api/image/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"skerry.dev/skerry/kube/apiserver"
@@ -43,13 +44,15 @@ func (a *API) getTag(ctx context.Context, k apiserver.Key) (runtime.Object, erro
 }
 
 func (a *API) listTags(ctx context.Context, namespace string, o apiserver.ListOptions) (runtime.Object, error) {
-	items, m, err := list(ctx, a, namespace, o, func(p *page[imagev1.ImageTag], repo meta.RepoName) error {
+	wrap := func(m metav1.ListMeta, items []imagev1.ImageTag) runtime.Object {
+		return &imagev1.ImageTagList{ListMeta: m, Items: items}
+	}
+	return list(ctx, a, namespace, o, wrap, func(p *page[imagev1.ImageTag], repo meta.RepoName) error {
 		return a.eachTag(repo, o, func(s *imagev1.ImageStream, tag, token string) bool {
 			t := newTag(s, tag)
 			return p.add(token, t, *t)
 		})
 	})
-	return &imagev1.ImageTagList{ListMeta: m, Items: items}, err
 }
 
 func newTag(s *imagev1.ImageStream, tag string) *imagev1.ImageTag {

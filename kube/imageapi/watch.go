@@ -74,6 +74,7 @@ type watcher struct {
 	after     uint64          // the client does not want events up to this version
 	rounds    chan []event    // closed if the watcher is too slow, or if changes were lost
 	known     map[string]bool // streams that match the labels; nil if the client has given none
+	unread    []meta.RepoName // initial streams beyond pageBytes, which are read when they are sent
 }
 
 // begin returns the events between the version that the client knows and the first round. If the client knows no
@@ -84,12 +85,22 @@ func (w *watcher) begin(ctx context.Context, version uint64) (missed []event, er
 	}
 	if version == 0 || w.options.Labels != nil {
 		o := apiserver.ListOptions{Name: w.options.Name}
+		tags, size := allTags(), 0
+		if version != 0 {
+			tags = noTags() // only the labels matter
+		}
 		err = w.api.each(ctx, w.namespace, o, func(repo meta.RepoName) (goOn bool, err error) {
-			s, err := w.api.read(repo, allTags())
+			if size >= pageBytes {
+				w.unread = append(w.unread, repo)
+				return true, nil
+			}
+
+			s, err := w.api.read(repo, tags)
 			switch {
 			case err != nil:
 			case version == 0:
 				missed = append(missed, event{kind: watch.Added, stream: s})
+				size += s.Size() + itemBytes
 			case w.options.Matches(s):
 				w.known[string(repo)] = true
 			}
@@ -132,9 +143,19 @@ func (w *watcher) run(ctx context.Context, missed []event, out chan<- watch.Even
 		}
 		return true
 	}
+
+	if !sendAll(missed) {
+		return
+	}
+	sent, err := w.sendUnread(sendAll)
+	if err != nil { // after a plain end, the client would resume without the remaining streams (I15)
+		w.api.Log.WarnContext(ctx, "cannot read an image stream for a watch", "err", err)
+		send(watch.Error, &apierrors.NewResourceExpired("a stream cannot be read; list the image streams again").ErrStatus)
+	}
+
 	tick := time.NewTicker(bookmarkEvery)
 	defer tick.Stop()
-	for goOn := sendAll(missed); goOn; {
+	for goOn := sent; goOn; {
 		select {
 		case <-ctx.Done():
 			return
@@ -148,6 +169,25 @@ func (w *watcher) run(ctx context.Context, missed []event, out chan<- watch.Even
 			goOn = more && sendAll(slices.DeleteFunc(slices.Clone(round), known))
 		}
 	}
+}
+
+// sendUnread sends the remaining initial streams one by one, until send returns false.
+func (w *watcher) sendUnread(send func([]event) bool) (sent bool, err error) {
+	for _, repo := range w.unread {
+		s, err := w.api.read(repo, allTags())
+		if errors.Is(err, meta.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return false, err
+		}
+		if !send([]event{{kind: watch.Added, stream: s}}) {
+			return false, nil
+		}
+	}
+
+	w.unread = nil
+	return true, nil
 }
 
 func bookmark(version uint64) *imagev1.ImageStream {
