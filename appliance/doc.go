@@ -23,7 +23,7 @@
 //	kubernetes/  the cluster around Skerry      api
 //	images/      what the registry holds        catalog · edit · blocks · newest · whole · webhook
 //	access/      who may do what, the audit     imagepolicy · directory
-//	storage/     blobs on disks or in a bucket  replicate · gc · keep · ruleruns · backup
+//	storage/     blobs on disks or in a bucket  replicate · gc · keep · ruleruns · attempts · backup
 //	objects/     the configuration that all nodes share
 //	cluster/     the other nodes, and the log   peer · bootstrap · membership · clock · spare · history
 //	config/      the settings of one node       setting · datadir · service · foreign

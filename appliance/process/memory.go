@@ -3,6 +3,7 @@ package process
 import (
 	"io/fs"
 	"math"
+	"os"
 	"path"
 	"strconv"
 	"strings"
@@ -17,33 +18,60 @@ func freeMemory(root fs.FS) int64 {
 	if kB, known := number(root, "proc/meminfo", "MemAvailable:"); known {
 		free = kB << 10
 	}
+
+	for _, c := range limitedCgroups(root) {
+		used, _ := number(root, path.Join(c.dir, c.usage), "")
+		active, _ := number(root, path.Join(c.dir, "memory.stat"), c.prefix+"active_file ")
+		inactive, _ := number(root, path.Join(c.dir, "memory.stat"), c.prefix+"inactive_file ")
+		free = min(free, c.bytes-max(0, used-active-inactive))
+	}
+	return free
+}
+
+// MemoryLimit returns the lowest limit of the cgroups of this process, if they have one.
+func MemoryLimit() (bytes int64, limited bool) {
+	bytes = noLimit
+	for _, c := range limitedCgroups(os.DirFS("/")) {
+		bytes = min(bytes, c.bytes)
+	}
+	return bytes, bytes < noLimit
+}
+
+// noLimit is below the number by which version 1 of cgroups means that there is no limit.
+const noLimit = 1 << 62
+
+// A limitedCgroup is one cgroup with its memory limit.
+type limitedCgroup struct {
+	cgroupFiles
+	bytes int64
+}
+
+// limitedCgroups returns the cgroups that limit this process.
+func limitedCgroups(root fs.FS) (all []limitedCgroup) {
 	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // without it, there are no cgroups
 	for line := range strings.Lines(string(groups)) {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		switch name, group, _ := strings.Cut(rest, ":"); name {
 		case "":
-			free = min(free, cgroupFiles{"sys/fs/cgroup", "memory.max", "memory.current", ""}.free(root, group))
+			all = append(all, cgroupFiles{"sys/fs/cgroup", "memory.max", "memory.current", ""}.limits(root, group)...)
 		case "memory":
 			v1 := cgroupFiles{"sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_"}
-			free = min(free, v1.free(root, group))
+			all = append(all, v1.limits(root, group)...)
 		}
 	}
-	return free
+	return all
 }
 
-// free returns the least free memory of a cgroup and of its parents.
-func (c cgroupFiles) free(root fs.FS, group string) int64 {
-	free := int64(math.MaxInt64)
+// limits returns a cgroup and its parents, as far as they have a limit.
+func (c cgroupFiles) limits(root fs.FS, group string) (all []limitedCgroup) {
+	top := c.dir
 	for group = path.Join("/", group); ; group = path.Dir(group) {
-		dir := path.Join(c.dir, group)
-		if limit, limited := number(root, path.Join(dir, c.limit), ""); limited {
-			used, _ := number(root, path.Join(dir, c.usage), "")
-			active, _ := number(root, path.Join(dir, "memory.stat"), c.prefix+"active_file ")
-			inactive, _ := number(root, path.Join(dir, "memory.stat"), c.prefix+"inactive_file ")
-			free = min(free, limit-max(0, used-active-inactive))
+		c.dir = path.Join(top, group)
+		if limit, limited := number(root, path.Join(c.dir, c.limit), ""); limited {
+			all = append(all, limitedCgroup{c, limit})
 		}
 		if group == "/" {
-			return free
+			return all
 		}
 	}
 }

@@ -39,6 +39,7 @@ import (
 //   - Logins: after a restart, clients may have to wait while other clients send wrong passwords.
 //   - Pulls: a full cache evicts the oldest blobs first, even if they are in use.
 //   - Scans, Scrub, Missing: the node repeats its scans or its scrub, and finds missing blobs again.
+//   - Unfinished: the node repeats a job during which it has died.
 //   - Conditions: objects show the time of the next start.
 const (
 	lock            = "lock"             // locked by the process that uses the directory
@@ -57,6 +58,7 @@ const (
 	Corrupt         = "corrupt"          // marks metadata that waits for its repair
 	Repaired        = "repaired"         // the last repair of the metadata
 	Salvaging       = "salvaging"        // marks a salvage that has not finished
+	Unfinished      = "unfinished-"      // followed by a scheduled job; see package attempts
 	Position        = "position"         // an index that the metadata has reached
 	Spare           = "spare"            // the data of package spare
 	Pulls           = "pulls"            // the times of the last pulls of cached blobs

@@ -226,3 +226,33 @@ func TestAFailedCommandCountsOnlyForAKnownDirectory(t *testing.T) {
 		b.after(0, 0)
 	})
 }
+
+// die stops the box during its backup, and leaves the count of attempts as a killed process does.
+func (b *box) die() {
+	const name = datadir.Unfinished + "backup"
+	left := must(os.ReadFile(b.data.Join(name)))
+	b.stop()
+	ok(b.t, b.data.Write(name, string(left)))
+}
+
+func TestAFatalBackupWaitsForItsNextTime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBox(t)
+		b.hangs = true
+		for range 2 {
+			b.restart()
+			b.after(time.Minute, 1)
+			b.die()
+		}
+		b.hangs = false
+		b.restart()
+		b.after(time.Hour, 0, problem.BackupFailed)
+
+		b.stop() // off at night
+		<-time.After(8 * time.Hour)
+		b.restart()
+		b.after(time.Minute, 1)
+		ok(t, b.attempts.Err())
+	})
+}

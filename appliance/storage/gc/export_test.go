@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/objects"
 )
 
 // RunPruning runs the scheduled pruner without a raft node.
@@ -18,3 +19,9 @@ func (g *Collector) RunRetention(ctx context.Context, leading func() bool) error
 
 // MissedRuns returns the leader's warnings about missed runs.
 func (g *Collector) MissedRuns() []problem.Problem { return g.missedRuns() }
+
+// FailedRuns returns the leader's problems with failed runs.
+func (g *Collector) FailedRuns() []problem.Problem {
+	return append(g.failedRun(objects.PrunerJob, problem.PruningFails, ""),
+		g.failedRun(objects.RetentionJob, problem.RetentionFails, "")...)
+}

@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/storage"
+	"skerry.dev/skerry/appliance/storage/attempts"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/meta"
 )
@@ -67,6 +68,8 @@ func New(cfg Config) *Collector {
 	g.storeResult(&g.results.prune, objects.PrunerJob)
 	g.storeResult(&g.results.retain, objects.RetentionJob)
 	g.storeResult(&g.results.scrub, objects.ScrubJob(cfg.Cluster.Server))
+	g.results.prune.attempts = attempts.Open(cfg.Dir, "pruner", cfg.Log)
+	g.results.retain.attempts = attempts.Open(cfg.Dir, "retention", cfg.Log)
 	return g
 }
 

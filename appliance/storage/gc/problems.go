@@ -80,7 +80,13 @@ func (g *Collector) failedRun(job objects.Job, reason problem.Reason, command st
 	if !g.Objects.Active(job) {
 		return nil
 	}
-	return g.results.of(job).problems(reason, command)
+
+	result := g.results.of(job)
+	all := result.problems(reason, command)
+	if err := result.attempts.Err(); err != nil {
+		all = append(all, reason.New(err.Error()+repeatAdvice+command))
+	}
+	return all
 }
 
 // missedRuns returns the jobs that have missed a run, and do not catch up by themselves.

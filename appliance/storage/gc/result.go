@@ -13,12 +13,16 @@ import (
 	"skerry.dev/skerry/appliance/cluster/history"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/appliance/storage/attempts"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
 )
 
 // saveTimeout limits how long the end of a run waits for the other nodes.
 const saveTimeout = 5 * time.Second
+
+// repeatAdvice stands between a failure and the command that repeats the task.
+const repeatAdvice = ". Correct the cause, and run on that node: "
 
 // A taskResult is the state of a task's last run. Its failure is in the metadata, so that it outlasts a restart and a
 // change of the leader.
@@ -28,6 +32,8 @@ type taskResult struct {
 
 	unsaved atomic.Pointer[string] // replaces the stored failure, for example on a full disk
 	late    atomic.Bool            // the run was missed, and has not started since
+
+	attempts *attempts.Counter // only for the pruner and retention
 }
 
 // storeResult connects r to the record of a job.
@@ -71,5 +77,5 @@ func (r *taskResult) problems(reason problem.Reason, command string) []problem.P
 	if last.Failure == "" {
 		return nil
 	}
-	return reason.If(last.Failure + ". Correct the cause, and run on that node: " + command)
+	return reason.If(last.Failure + repeatAdvice + command)
 }

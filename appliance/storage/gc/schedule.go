@@ -53,12 +53,22 @@ func (g *Collector) runIfDue(ctx context.Context, job *scheduledJob) error {
 	now := g.Cluster.Clock.Now()
 	job.ready, job.ended = earlier(job.ready, now), earlier(job.ended, now)
 	last := g.lastRun(ctx, job, now)
+
+	attempts := g.results.of(job.name).attempts
+	if last.CatchesUp() {
+		attempts.ResetBefore(ctx, last.At)
+	}
+	if attempts.Waits(now, p.Next) {
+		return nil
+	}
+
 	since := later(last.At, job.ended)
 	onTime := due(p, later(since, job.ready), now)
 	missed := !onTime && due(p, since, now)
 	starts := onTime || missed && last.CatchesUp() && g.untilCatchUp() == 0
 	if starts {
-		if job.postponed = job.run(g.withScheduledGrace(ctx), job.postponed); !job.postponed {
+		attempts.Run(ctx, now, func() { job.postponed = job.run(g.withScheduledGrace(ctx), job.postponed) })
+		if !job.postponed {
 			job.ended = now
 		}
 	}
@@ -90,6 +100,7 @@ func (g *Collector) lastRun(ctx context.Context, job *scheduledJob, now time.Tim
 
 // recordRun records a successful run, scheduled or not. If that fails, the next process repeats the run.
 func (g *Collector) recordRun(ctx context.Context, job objects.Job) {
+	g.results.of(job).attempts.Reset(ctx)
 	if !g.Objects.Active(job) {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	mathrand "math/rand/v2"
 	"net/http"
+	"os"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -18,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/cluster/clock"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/images/edit"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/registry"
@@ -42,12 +44,14 @@ type node struct {
 	keep.Rollouts
 
 	t        *testing.T
+	dir      *datadir.Dir
 	store    *meta.Store
 	untagged digest.Digest
 	gc       *gc.Collector
 	stop     func()
 
 	follower    atomic.Bool
+	hangs       atomic.Bool  // runs last until the stop
 	unreachable atomic.Bool  // the Kubernetes cluster
 	clockStep   atomic.Int64 // of the wall clock, as a time.Duration
 	runs        atomic.Int64 // of both jobs
@@ -55,6 +59,10 @@ type node struct {
 
 func startNode(t *testing.T) *node {
 	n := &node{t: t, store: metatest.Open(t)}
+	var err error
+	n.dir, err = datadir.Open(t.TempDir())
+	n.must(err)
+	t.Cleanup(func() { _ = n.dir.Close() })
 	n.setSuspended(false)
 	n.apply(resource.RetentionKind, `{"rules": [{"repositories": ["*"], "tags": ["*"],
 		"keep": {"mostRecentlyPushedCount": 1}}]}`)
@@ -95,7 +103,7 @@ func (n *node) start() {
 	nodes := new(cluster.Cluster)
 	nodes.Clock = &cluster.Clock{Clock: c}
 	n.gc = gc.New(gc.Config{
-		Live: live, Log: log, Cluster: nodes, Objects: o, Meta: n.store, Keep: kept, Retain: editor.Retain,
+		Live: live, Log: log, Cluster: nodes, Objects: o, Meta: n.store, Keep: kept, Retain: editor.Retain, Dir: n.dir,
 	})
 	ctx, cancel := context.WithCancel(n.t.Context())
 	leading := func() bool { return !n.follower.Load() }
@@ -134,7 +142,11 @@ func (n *node) RetentionGuard(young time.Duration) keep.Guard { return n.PruneGu
 
 func (n *node) PruneGuard(time.Duration) keep.Guard {
 	n.runs.Add(1)
-	return func(context.Context) (meta.InUse, error) {
+	return func(ctx context.Context) (meta.InUse, error) {
+		if n.hangs.Load() {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
 		if n.unreachable.Load() {
 			return nil, usage.ErrUnknown
 		}
@@ -368,4 +380,55 @@ func TestScheduledRunsPassTheirGraceToEachDeletion(t *testing.T) {
 			t.Errorf("after two days, %v can be restored: %v", deleted, err)
 		}
 	})
+}
+
+// dieInRuns lets both jobs begin, and starts again with the files that a killed process leaves.
+func (n *node) dieInRuns() {
+	n.hangs.Store(true)
+	n.after(12*time.Minute, outcome{})
+	left := map[string]string{}
+	for _, name := range []string{datadir.Unfinished + "pruner", datadir.Unfinished + "retention"} {
+		text, err := os.ReadFile(n.dir.Join(name))
+		n.must(err)
+		left[name] = string(text)
+	}
+
+	n.stop()
+	for name, text := range left {
+		n.must(n.dir.Write(name, text))
+	}
+	n.hangs.Store(false)
+	n.start()
+}
+
+func TestFatalRunsWaitForTheirNextTime(t *testing.T) {
+	both := outcome{untagged: true, oldTag: true}
+	for name, story := range map[string]func(*node){
+		"on at night": func(n *node) { n.after(16*time.Hour, both) },
+		"off at night": func(n *node) {
+			n.switchOff(day)
+			n.after(time.Hour, both)
+		},
+		"another leader succeeds": func(n *node) {
+			n.recordRuns(time.Now())
+			n.after(time.Hour, outcome{})
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := startNode(t)
+			n.recordRuns(time.Now())
+			n.switchOff(day + 8*time.Hour)
+			n.dieInRuns()
+			n.dieInRuns()
+			n.after(time.Hour, outcome{})
+			if got := n.gc.FailedRuns(); len(got) != 2 {
+				t.Errorf("%s: after two deaths: %v", name, got)
+			}
+
+			story(n)
+			if got := n.gc.FailedRuns(); len(got) != 0 {
+				t.Errorf("%s: after a success: %v", name, got)
+			}
+		})
+	}
 }

@@ -8,14 +8,16 @@ import (
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/appliance/config/datadir"
 )
 
 func TestTasksWaitForTheirWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var live config.Live
 		live.Set(config.Config{MaintenanceWindows: []string{"Fri Sat 01:30-02:30", "00:30-00:40"}})
+		dir := &datadir.Dir{Path: t.TempDir()}
 		g := New(Config{
-			Live: &live, Log: slog.New(slog.DiscardHandler),
+			Dir: dir, Live: &live, Log: slog.New(slog.DiscardHandler),
 			Cluster: &cluster.Cluster{Config: cluster.Config{Clock: cluster.NewClock(time.Now)}},
 		})
 		at := func(want string, urgent func() bool) {
