@@ -192,6 +192,7 @@ func (s *Store) condition(id meta.NodeID) replicate.Condition {
 		c.Free, c.Full, c.Latency = seen.Free, c.Full || seen.Full(), seen.Latency
 		c.RoundTrip = seen.RoundTrip
 		c.NeverAnswered = seen.NeverAnswered
+		c.Joining = seen.Joining
 		c.Down = s.Cluster.Down(id)
 		c.Away = c.Away || time.Since(seen.At) > s.Settings.RepairAfter
 	}

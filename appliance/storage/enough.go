@@ -15,7 +15,7 @@ func (s *Store) CopiesError() error {
 	var all, able []replicate.Place
 	for _, n := range s.Meta.Nodes() {
 		seen, _ := s.Cluster.LastStatus(n.ID)
-		if n.State != meta.NodeActive || n.Role != meta.RoleFull || seen.NeverAnswered {
+		if n.State != meta.NodeActive || n.Role != meta.RoleFull || seen.NeverAnswered || seen.Joining {
 			continue
 		}
 		place := replicate.Place{ID: n.ID, Host: n.Name, Zone: n.Zone}

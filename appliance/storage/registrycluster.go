@@ -56,6 +56,8 @@ func (c registryCluster) Spread(
 	if c.store.Cluster.SingleNode() || c.store.Copies == nil {
 		return put()
 	}
+
+	c.store.Cluster.RefreshJoining(ctx)
 	degraded, err := c.store.Copies.Admit(ctx, blobs, limit, put)
 	if copying, is := errors.AsType[*replicate.CopyingError](err); is {
 		return &registry.CopyingError{Done: copying.Done, Total: copying.Total}

@@ -178,7 +178,7 @@ func (r *Replicator) refuses(ds []digest.Digest) (bool, error) {
 		return false, fmt.Errorf("read copies again: %w", err)
 	}
 	r.arrived.addToHolders(copies)
-	v := r.currentView()
+	v := r.pushView()
 	return slices.ContainsFunc(copies, func(c meta.BlobCopies) bool {
 		if !v.underReplicated(c) {
 			return false
@@ -268,7 +268,7 @@ func (b *barrier) checkCopies(ctx context.Context) (copyCheck, error) {
 		return copyCheck{unknown: true}, nil
 	}
 	b.arrived.addToHolders(copies)
-	v := b.currentView()
+	v := b.pushView()
 	short := slices.DeleteFunc(copies, func(c meta.BlobCopies) bool { return !v.underReplicated(c) && len(c.Holders) > 0 })
 	if b.asked != nil && len(short) < len(b.missing) { // small blobs arrive between two polls
 		b.progress.advancedAt = time.Now()

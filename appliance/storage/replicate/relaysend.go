@@ -98,7 +98,7 @@ func (l *relay) chooseFollower(from relaySource) (_ follower, found bool) {
 	}
 	// Without a digest, the upload's ID spreads the load in the same way. A later scan moves the copy if necessary.
 	c := l.r.copiesAfterPush(cmp.Or(l.expected, digest.FromString(from.id)), l.size)
-	v := l.r.currentView()
+	v := l.r.pushView()
 	unfit := func(id meta.NodeID) bool { return slices.Contains(l.unfit, id) || l.r.cfg.Condition(id).Down }
 	nodes := l.r.lackingNearFirst(v, c, func(id meta.NodeID) bool { return unfit(id) || l.r.health.slow(id) })
 	if len(nodes) == 0 {

@@ -82,6 +82,8 @@ type Condition struct {
 	Machine string        // see [Place]
 	// NeverAnswered is set for a node that was recorded, but never took part. It holds no blobs, and does not count.
 	NeverAnswered bool
+	// Joining is set for a new node that cannot take copies yet, because it lacks the metadata.
+	Joining bool
 	// Down is set for an unreachable node that pushes should not wait for. Its copies still count.
 	Down bool
 	// RoundTrip is the shortest recent Latency, so it does not rise with the load. It is 0 for this node.

@@ -36,6 +36,15 @@ func (r *Replicator) currentView() clusterView {
 	return v
 }
 
+// pushView is currentView without the joining nodes, so that a push needs the same copies as before the join. Repairs
+// and drains count these nodes, so that no copy is dropped earlier.
+func (r *Replicator) pushView() clusterView {
+	v := r.currentView()
+	v.places = slices.DeleteFunc(v.places, func(p Place) bool { return r.cfg.Condition(p.ID).Joining })
+	v.rule = v.policy.Rule(v.places)
+	return v
+}
+
 // keeps reports whether n should hold blobs.
 func keeps(n meta.Node) bool { return n.State == meta.NodeActive && n.Role == meta.RoleFull }
 
