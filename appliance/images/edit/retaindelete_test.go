@@ -12,6 +12,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/metatest"
@@ -33,6 +34,8 @@ func (r runningTag) Tag(_ meta.RepoName, t meta.Tag) bool     { return t == meta
 func TestRetentionWaitsForALongReadAndDecidesAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRetained(t, metatest.Open(t), 1)
+		r.ReadOnly = func() bool { return false }
+		r.Audit = func(*http.Request, registry.Event) {}
 		for i := range 10 {
 			r.put(fmt.Sprint("build-", i), "ann", january(1))
 			time.Sleep(time.Second)
