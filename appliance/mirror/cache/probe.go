@@ -121,8 +121,9 @@ func (c *Cache) probeEach(ctx context.Context, of cachedRepo, platforms []digest
 	var running sync.WaitGroup
 	for n, d := range platforms {
 		running.Go(func() {
+			began := time.Now()
 			err := c.probePlatform(ctx, of, d)
-			all[n] = probeResult{err, remote.Crowded(err)}
+			all[n] = probeResult{err, remote.Crowded(err, began)}
 		})
 	}
 

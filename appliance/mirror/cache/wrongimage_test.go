@@ -167,7 +167,6 @@ func TestASpentQuotaIsAnOutageAfterARecentDownload(t *testing.T) {
 		other := f.releases[0].Entries[1]
 		f.get(new(machine), "manifests/", other.Digest)
 		f.get(new(machine), "blobs/", other.Blobs[1].Digest)
-		f.pass(2 * time.Second)
 
 		f.fail(responds(http.StatusTooManyRequests, gets("/manifests/")))
 		f.want(1, f.pullTwice(new(machine)))
