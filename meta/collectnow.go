@@ -34,9 +34,10 @@ func (gr *gcRun) chooseCommand(later, now commandBody) commandBody {
 
 // pause waits for long reads, unless the space is needed now.
 func (gr *gcRun) pause(ctx context.Context) {
-	if !gr.want.Now {
-		gr.store.AwaitLongReads(ctx)
+	if gr.want.Now || gr.want.Early != nil {
+		return
 	}
+	gr.store.awaitLongReads(ctx, gr.want.Urgent)
 }
 
 // findPushing looks up the repositories of [Collect.Pushing].

@@ -70,11 +70,17 @@ func (l *longReads) delay() (longest time.Duration) {
 
 // AwaitLongReads waits while a scan or a snapshot makes writes enlarge the file, for up to five minutes or until ctx
 // ends. A job with many commands calls it between them. If it has waited, the job's decisions may be out of date.
-func (db *DB) AwaitLongReads(ctx context.Context) (waited bool) {
+func (db *DB) AwaitLongReads(ctx context.Context) (waited bool) { return db.awaitLongReads(ctx, nil) }
+
+// awaitLongReads also ends within a second if urgent, which may be nil, returns true.
+func (db *DB) awaitLongReads(ctx context.Context, urgent func() bool) (waited bool) {
 	for deadline := time.Now().Add(longReadMax); ctx.Err() == nil; waited = true {
 		ended := db.long.ended.Next()
-		delay := min(db.long.delay(), time.Until(deadline))
+		delay := min(db.long.delay(), time.Until(deadline), time.Second)
 		if delay <= 0 {
+			break
+		}
+		if urgent != nil && urgent() {
 			break
 		}
 

@@ -33,6 +33,7 @@ func TestJobsWaitForALongRead(t *testing.T) {
 		"pruner":         {prune, time.Minute, time.Minute},
 		"collection":     {collect(meta.Collect{}), time.Minute, time.Minute},
 		"stalled reader": {collect(meta.Collect{}), time.Hour, 5 * time.Minute},
+		"urgent":         {collect(meta.Collect{Urgent: func() bool { return true }}), time.Minute, 0},
 		"without grace":  {collect(meta.Collect{Now: true}), time.Minute, 0},
 	} {
 		t.Run(name, func(t *testing.T) {

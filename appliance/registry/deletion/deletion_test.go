@@ -200,7 +200,10 @@ func TestANewIndexRecallsAPartThatWentWithAnotherImage(t *testing.T) {
 func TestAPausedRunFinishesOnlyTheImagesThatAreGone(t *testing.T) {
 	w := newWorld(t)
 	run := w.run()
-	run.Pause = func(context.Context) bool { return true }
+	run.Pause = func(context.Context) bool {
+		w.wantLeft("shared two") // during the pause, a push may need the parts of an image again
+		return true
+	}
 
 	w.must(run.Do(t.Context(), w.plan(nil, "one", "two")))
 	w.wantLeft("shared two")

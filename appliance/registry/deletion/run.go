@@ -19,6 +19,9 @@ import (
 // their turn between them.
 const atOnce = 8
 
+// roundImages is how many images lose their tags between two calls of [Run.Pause].
+const roundImages = 64
+
 var errChanged = errors.New("it was pushed or tagged again while images were deleted")
 
 // A Run carries out plans. It must not be copied.
@@ -31,8 +34,8 @@ type Run struct {
 	Via func(ctx context.Context, repo meta.RepoName, reference string, was *digest.Digest) error
 	// Done is called for each item that was to change, for one at a time.
 	Done func(Result)
-	// Pause, if not nil, is called between images, and reports whether it has waited. Then the plan is out of date. So Do
-	// sets Paused, and deletes only what belongs to the images that are gone. The caller must make a new plan for the rest.
+	// Pause, if not nil, is called when no image is partly deleted, and reports whether it has waited. Then the plan is
+	// out of date, so Do sets Paused and returns. The caller must make a new plan for the rest.
 	Pause  func(context.Context) bool
 	Paused bool
 
@@ -50,18 +53,49 @@ type Result struct {
 // Do carries out a plan, each image before the manifests that belong to it. Items that have changed since the plan was
 // made stay. Do returns an error only if nothing more can be deleted.
 func (r *Run) Do(ctx context.Context, p *Plan) error {
-	waves := map[int][]*Item{}
-	for _, i := range p.Items {
-		if !i.Deleted && (i.Gone || len(i.Remove) > 0) {
-			waves[i.depth()] = append(waves[i.depth()], i)
+	for n, round := range r.rounds(p) {
+		if n > 0 && r.Pause(ctx) {
+			r.Paused = true
+			return nil
 		}
-	}
-	for _, depth := range slices.Sorted(maps.Keys(waves)) {
-		if err := r.deleteBatch(ctx, p.Repo, waves[depth]); err != nil {
-			return err
+
+		for _, depth := range slices.Sorted(maps.Keys(round)) {
+			if err := r.deleteBatch(ctx, p.Repo, round[depth]); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// rounds splits the items that change into the work between two pauses, each by depth. A manifest that belongs to
+// images is in the round of the last of them. The first round has one image, because planning has taken time too.
+func (r *Run) rounds(p *Plan) []map[int][]*Item {
+	var items []*Item
+	for _, i := range p.Items {
+		if changes := i.Gone || len(i.Remove) > 0; changes && !i.Deleted {
+			items = append(items, i)
+		}
+	}
+	slices.SortStableFunc(items, func(a, b *Item) int { return a.depth() - b.depth() })
+
+	rounds, roundOf, images := []map[int][]*Item{{}}, map[*Item]int{}, 0
+	for _, i := range items {
+		if r.Pause != nil && len(i.Remove) > 0 {
+			if images%roundImages == 1 {
+				rounds = append(rounds, map[int][]*Item{})
+			}
+			roundOf[i] = len(rounds) - 1
+			images++
+		}
+		for _, whole := range i.parentImages() {
+			roundOf[i] = max(roundOf[i], roundOf[whole])
+		}
+
+		round := rounds[roundOf[i]]
+		round[i.depth()] = append(round[i.depth()], i)
+	}
+	return rounds
 }
 
 // deleteBatch deletes items that do not belong to each other. Those with tags go one by one, and the others in pages.
@@ -80,15 +114,7 @@ func (r *Run) deleteBatch(ctx context.Context, repo meta.RepoName, items []*Item
 	}
 	g, deleting := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
-	for n, i := range single {
-		if n > 0 && r.Pause != nil && r.Pause(deleting) {
-			r.Paused = true
-		}
-		if r.Paused && !i.Follows() {
-			i.Gone = false
-			continue
-		}
-
+	for _, i := range single {
 		g.Go(func() error {
 			removed, err := r.deleteOne(deleting, repo, i)
 			return r.done(Result{Item: i, Removed: removed, Err: err})
