@@ -9,8 +9,8 @@ import (
 
 // Docker 29.1 and newer ask for the referrers of each attestation, and only at hosts with the capability referrers. If
 // none of these responds, the pull fails. A file cannot name that capability, because older versions would ignore the
-// entire file. A host without a list has all capabilities, but the first host that can push gets all pushes. So docker's
-// hosts.toml for a registry has these tables, in this order (ADR 241):
+// entire file. A host without a list has all capabilities, but the first host that can push gets all pushes. So
+// docker's hosts.toml for a registry has these tables, in this order (ADR 241):
 //
 //	the endpoints, and the machine's own mirrors  pull and resolve
 //	the registry itself                           pull, resolve and push

@@ -48,8 +48,8 @@ func (m Machine) withCopiedCertificates(r Runtime, hosts File) (files []File) {
 	return append(files, hosts)
 }
 
-// modeSource returns the file whose mode and owner a copy gets, or "" for the defaults of [replace]. A key elsewhere may
-// rely on the mode of its directory, and a pod cannot change owners.
+// modeSource returns the file whose mode and owner a copy gets, or "" for the defaults of [replace]. A key elsewhere
+// may rely on the mode of its directory, and a pod cannot change owners.
 func (m Machine) modeSource(dir, original string) string {
 	file := filepath.Join("/", m.Root, dir, original)
 	target, _ := os.Readlink(file) // "" unless it is a link

@@ -62,7 +62,8 @@ func TestAChangeThatACacheWillUndoGetsAWarning(t *testing.T) {
 	source, culprit := "far/app@"+good.Digest.String(), "far/app@"+broken.Digest.String()
 	pin := api.CopyRequest{Source: source, Target: "far/app:stable"}
 	for _, q := range []any{
-		api.RevertRequest{Image: pin.Target}, pin,
+		api.RevertRequest{Image: pin.Target},
+		pin,
 		api.ImportRequest{Source: host + "/app@" + good.Digest.String(), Tag: "stable"},
 	} {
 		wantText(t, n.warningsOf(q), "skerry block "+culprit)
