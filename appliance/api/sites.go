@@ -173,6 +173,7 @@ type RolloutStatus struct {
 	Problem  string         `json:"problem,omitempty"`
 	Warning  string         `json:"warning,omitempty"` // why the rollout may not send the newest images
 	LeftOut  []string       `json:"leftOut,omitempty"` // the selected images that are denied, and why
+	Note     string         `json:"note,omitempty"`    // names the build caches that the rollout sends
 	// Names and Table are set only if the request names the rollout. The rows count only its images.
 	Names []string     `json:"names,omitempty"`
 	Table []SiteStatus `json:"table,omitempty"`

@@ -174,6 +174,10 @@ func rolloutStatus(c *cli.Context) error {
 		for _, r := range all.Rollouts {
 			section(w, "Images:", r.Names)
 			section(w, "Not sent by "+r.Name+":", r.LeftOut)
+			if r.Note != "" {
+				cmdutil.Row(w)
+				cmdutil.Row(w, "Note: "+r.Note)
+			}
 			if len(r.Table) > 0 {
 				cmdutil.Row(w)
 				siteTable(w, r.Table, c.String("output") == "wide")

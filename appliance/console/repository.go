@@ -1,15 +1,16 @@
 package console
 
 import (
-	"cmp"
 	"strconv"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/images/catalog"
+	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/meta"
 )
 
@@ -166,8 +167,17 @@ func (pr *pageRequest) listImages(p *repositoryPage) error {
 	return err
 }
 
-// FirstCommand returns the command for the first image that can be pulled, or nil.
-func (p repositoryPage) FirstCommand() *shellCommand { return cmp.Or(p.Commands...) }
+// FirstCommand returns the command for the first image that can be pulled and is no build cache, or nil.
+func (p repositoryPage) FirstCommand() *shellCommand {
+	for at, command := range p.Commands {
+		// The catalog gives both forms of a cache the type of their configuration.
+		isCache := graph.IsCacheConfig(ocispec.Descriptor{MediaType: p.Images[at].Type})
+		if command != nil && !isCache {
+			return command
+		}
+	}
+	return nil
+}
 
 // pullCommand returns the usual command that pulls an image of a list, or nil if the image is denied.
 func (pr *pageRequest) pullCommand(i api.TaggedImage) *shellCommand {

@@ -35,6 +35,10 @@ func (c *repoCollector) collectTags(ctx context.Context, r reference) error {
 		}
 		err := c.addTag(ctx, t)
 		if err == nil {
+			if isPattern(r.tag) && graph.IsBuildCache(c.payloads[t.root.Digest]) {
+				c.notes = append(c.notes, fmt.Sprintf("%s:%s is a build cache, which can contain source code; "+
+					"to leave it out, name the tags or use a narrower pattern, such as 'v*'", c.Name, tag))
+			}
 			continue
 		}
 		if !isPattern(r.tag) || ctx.Err() != nil {

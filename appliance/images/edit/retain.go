@@ -203,7 +203,7 @@ func (n *retentionRun) decideRepository(
 		return nil, err
 	}
 	due := n.decide(p, all, rollouts)
-	changed, err := n.review(p, pushes, results)
+	changed, err := n.review(ctx, p, pushes, results)
 	if changed {
 		p.Reset()
 		due = n.decide(p, all, rollouts)

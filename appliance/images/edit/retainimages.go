@@ -2,6 +2,7 @@ package edit
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"iter"
 	"maps"
@@ -59,7 +60,9 @@ type imageReview struct {
 }
 
 // review reports whether it has changed a decision. Then the caller must decide the plan again.
-func (n *retentionRun) review(p *deletion.Plan, pushes map[meta.Tag]meta.LastPush, all []ruleResult) (bool, error) {
+func (n *retentionRun) review(
+	ctx context.Context, p *deletion.Plan, pushes map[meta.Tag]meta.LastPush, all []ruleResult,
+) (bool, error) {
 	v := imageReview{n, p, pushes, all, map[digest.Digest]bool{}, map[meta.Tag]bool{}}
 	for _, r := range all {
 		if count(r.decisions) == 0 {
@@ -68,13 +71,14 @@ func (n *retentionRun) review(p *deletion.Plan, pushes map[meta.Tag]meta.LastPus
 		if err := v.keepPulled(r); err != nil {
 			return false, err
 		}
-		v.keepCounted(r)
-		v.keepLastAdmitted(r)
-		if err := v.keepAdmittedRevisions(r); err != nil {
+		if err := v.keepLatest(r); err != nil {
 			return false, err
 		}
 	}
 	err := v.keepPrevious() // first, so that no tag waits for a confirmation that would not delete it
+	if err == nil {
+		err = v.separateCaches(ctx)
+	}
 	if err == nil && v.postpone() {
 		err = v.keepPrevious()
 	}
@@ -99,6 +103,13 @@ func (v imageReview) keepPulled(r ruleResult) error {
 		}
 	}
 	return err
+}
+
+// keepLatest keeps the images that stay because of their rank among the tags of r.
+func (v imageReview) keepLatest(r ruleResult) error {
+	v.keepCounted(r)
+	v.keepLastAdmitted(r)
+	return v.keepAdmittedRevisions(r)
 }
 
 func (v imageReview) keepCounted(r ruleResult) {

@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -50,8 +51,24 @@ func IsCacheBlob(d ocispec.Descriptor) bool {
 	return strings.Contains(d.MediaType, ".layer.") || strings.Contains(d.MediaType, ".rootfs.diff.") || IsCacheConfig(d)
 }
 
+// cacheConfigMark is a part of the media type of a BuildKit cache's configuration.
+const cacheConfigMark = ".cacheconfig."
+
 // IsCacheConfig reports whether d is the configuration of a BuildKit cache.
-func IsCacheConfig(d ocispec.Descriptor) bool { return strings.Contains(d.MediaType, ".cacheconfig.") }
+func IsCacheConfig(d ocispec.Descriptor) bool { return strings.Contains(d.MediaType, cacheConfigMark) }
+
+// IsBuildCache reports whether a manifest is a BuildKit cache, in the form of an image or of an index.
+func IsBuildCache(payload []byte) bool {
+	if !bytes.Contains(payload, []byte(cacheConfigMark)) { // most manifests need not be parsed
+		return false
+	}
+
+	m := manifest.Stored(payload)
+	if m.Config != nil {
+		return IsCacheConfig(*m.Config)
+	}
+	return slices.ContainsFunc(m.Manifests, IsCacheConfig)
+}
 
 // links returns the links to those entries of an index that the options select.
 func (o Options) links(entries []ocispec.Descriptor) (all []link) {

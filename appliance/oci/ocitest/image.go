@@ -71,6 +71,16 @@ func Index(entries ...Image) Image {
 	return image
 }
 
+// BuildCaches returns a BuildKit cache in both forms: as an image, and as an index of blobs.
+func BuildCaches(name string) []Image {
+	config := NewBlob("application/vnd.buildkit.cacheconfig.v0", fmt.Sprintf(`{"name":%q}`, name))
+	layer := NewBlob(ocispec.MediaTypeImageLayer, name)
+
+	index := Index(Image{Descriptor: layer.Descriptor}, Image{Descriptor: config.Descriptor})
+	index.Entries, index.Blobs = nil, []Blob{config, layer}
+	return []Image{New(config, layer), index}
+}
+
 func encode(mediaType string, manifest any) Image {
 	payload, _ := json.Marshal(manifest) // never fails for these types
 	return Image{Descriptor: NewBlob(mediaType, payload).Descriptor, Payload: payload}

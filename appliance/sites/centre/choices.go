@@ -63,16 +63,11 @@ func (c *Centre) choose(ctx context.Context, r *rollout, repo meta.RepoName, n i
 	if known && !withdrawn && last.version == r.version && slices.Equal(last.present, present) {
 		return last.selectedImages, nil
 	}
-	tags, err := c.candidates(ctx, r, repo, n)
+	s, stable, err := c.chooseAnew(ctx, r, repo, n)
 	if err != nil {
 		return s, err
 	}
-	tags.addTo(&s)
-	s.leftOut = tags.leftOut(s.images)
-	if err := tags.noteArrivals(&s, s.images); err != nil {
-		return s, c.stallForDate(err)
-	}
-	if withdrawn || tags.fellBack || len(tags.reordered) > 0 {
+	if withdrawn || !stable {
 		return s, nil
 	}
 	if c.choices.repos[repo] == nil {

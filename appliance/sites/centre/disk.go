@@ -129,6 +129,9 @@ func addSurprises(d *api.SiteDisk, site string, rollouts []*rollout) {
 		default:
 			d.Notes = append(d.Notes, r.history.LeftOut...)
 		}
+		if r.history.Note != "" {
+			d.Notes = append(d.Notes, r.history.Note)
+		}
 	}
 }
 

@@ -52,6 +52,8 @@ type rolloutHistory struct {
 	Pending digest.Digest `json:"pending,omitempty"`
 	// Warning says why the present revision may not have the newest images.
 	Warning string `json:"warning,omitempty"`
+	// Note names the build caches of the present revision.
+	Note string `json:"note,omitempty"`
 	// LeftOut has the selected images that the gate or a block denies, with the reasons.
 	LeftOut []string `json:"leftOut,omitempty"`
 	// AwaitsPass is set if one of them waits for its scan, or if all selected images of a repository are left out.

@@ -183,6 +183,7 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 		h.putFirst(entry{Revision: d, Content: content, Created: c.Now()}, r.content)
 	}
 	h.Warning = s.warning
+	h.Note = s.describeCaches(r.Name)
 	if !r.pinned() || h.present() == "" {
 		h.ByAge, h.ByBuildDate = true, true
 	}

@@ -55,7 +55,7 @@ func (t *tableBuilder) status(r *rollout, all siteCache, details bool) api.Rollo
 	s := api.RolloutStatus{
 		Name: r.Name, Revision: r.history.present(), Images: len(r.images), Sites: len(rows), States: map[string]int{},
 		Pinned: r.Spec.Revision, Paused: r.Spec.Paused, Pending: r.history.Pending, Warning: r.history.Warning,
-		LeftOut: r.history.LeftOut,
+		LeftOut: r.history.LeftOut, Note: r.history.Note,
 	}
 	for _, i := range r.images {
 		s.Bytes += i.Size

@@ -21,15 +21,21 @@ type selectedImages struct {
 	bare       bool   // all selected images of a repository are left out
 	warning    string // why a selected tag may not be the newest
 	byArrivals bool   // the order of imported tags may have decided
+
+	caches     []string // the names of the images that are build caches
+	onlyCaches bool     // see competingTags
 }
 
 func (s *selectedImages) add(part selectedImages) {
 	s.images = append(s.images, part.images...)
 	s.displaced = append(s.displaced, part.displaced...)
 	s.leftOut = append(s.leftOut, part.leftOut...)
+	s.caches = append(s.caches, part.caches...)
 	s.warning = cmp.Or(s.warning, part.warning)
 	s.byArrivals = s.byArrivals || part.byArrivals
 }
+
+func (s selectedImages) isEmpty() bool { return len(s.images)+len(s.leftOut) == 0 }
 
 func byName(a, b sites.Image) int {
 	return cmp.Or(cmp.Compare(a.Repository, b.Repository), cmp.Compare(a.Tag, b.Tag))
@@ -49,6 +55,10 @@ func (s selectedImages) describeDisplaced() string {
 func (c *Centre) selection(ctx context.Context, r *rollout) (s selectedImages, err error) {
 	if r.pinned() {
 		s.images, err = c.pinnable(r, r.Spec.Revision)
+		if err != nil {
+			return s, err
+		}
+		s.caches, err = c.cachesAmong(s.images)
 		return s, err
 	}
 	rules, err := c.admissionRules()
@@ -57,22 +67,15 @@ func (c *Centre) selection(ctx context.Context, r *rollout) (s selectedImages, e
 	}
 	c.choices.dropUnless(rules)
 	for n, spec := range r.Spec.Images {
-		repos, err := c.repositories(spec)
+		part, err := c.selectEntry(ctx, r, n)
 		if err != nil {
 			return s, err
 		}
-		before := len(s.images) + len(s.leftOut)
-		for _, repo := range repos {
-			part, err := c.choose(ctx, r, repo, n)
-			if err != nil {
-				return s, err
-			}
-			s.add(part)
-		}
-		if len(s.images)+len(s.leftOut) == before {
+		if part.isEmpty() {
 			return s, degraded("spec.images[%d] matches no tag of %s; push one, or run skerry rollout edit %s",
 				n, spec.Repository, r.Name)
 		}
+		s.add(part)
 	}
 	c.keepUntilReplaced(r, &s)
 	slices.SortFunc(s.images, byName)
@@ -80,6 +83,32 @@ func (c *Centre) selection(ctx context.Context, r *rollout) (s selectedImages, e
 	if len(s.images) > resource.RolloutImagesMax {
 		return s, degraded("spec.images selects %d images: expected at most %d; set newest, or split the rollout",
 			len(s.images), resource.RolloutImagesMax)
+	}
+	return s, nil
+}
+
+// selectEntry returns the images that spec.images[n] selects in all its repositories.
+func (c *Centre) selectEntry(ctx context.Context, r *rollout, n int) (s selectedImages, err error) {
+	repos, err := c.repositories(r.Spec.Images[n])
+	if err != nil {
+		return s, err
+	}
+
+	var caches selectedImages
+	for _, repo := range repos {
+		part, err := c.choose(ctx, r, repo, n)
+		if err != nil {
+			return s, err
+		}
+		if part.onlyCaches {
+			caches.add(part)
+		} else {
+			s.add(part)
+		}
+	}
+
+	if s.isEmpty() {
+		return caches, nil
 	}
 	return s, nil
 }
@@ -142,26 +171,63 @@ func usesPushOrder(spec resource.RolloutImages, tags []newest.Tag) bool {
 	return spec.Order == resource.OrderPushed || slices.ContainsFunc(tags, noVersion)
 }
 
-// candidates returns the tags of a repository from which spec.images[n] chooses.
-func (c *Centre) candidates(ctx context.Context, r *rollout, repo meta.RepoName, n int) (*candidateTags, error) {
-	all := &candidateTags{spec: r.Spec.Images[n], present: r.tags}
+// chooseAnew is choose without its cache. stable is set if the choice depends neither on the history nor on build dates.
+func (c *Centre) chooseAnew(
+	ctx context.Context, r *rollout, repo meta.RepoName, n int,
+) (s selectedImages, stable bool, err error) {
+	spec := r.Spec.Images[n]
 	tags, err := c.tagged(repo, func(tag string) bool {
-		return r.Fits[n](tag) && (all.spec.Order != resource.OrderVersion || resource.IsVersion(tag))
+		return r.Fits[n](tag) && (spec.Order != resource.OrderVersion || resource.IsVersion(tag))
 	})
-	if err == nil && usesPushOrder(all.spec, tags) {
+	if err != nil {
+		return s, false, err
+	}
+	groups, onlyCaches, err := c.competingTags(spec, repo, tags)
+	if err != nil {
+		return s, false, err
+	}
+
+	stable = true
+	for _, group := range groups {
+		all := &candidateTags{spec: spec, present: r.tags}
+		if err := c.addCandidates(ctx, all, r, repo, group); err != nil {
+			return s, false, err
+		}
+
+		var part selectedImages
+		all.addTo(&part)
+		part.leftOut = all.leftOut(part.images)
+		if err := all.noteArrivals(&part, part.images); err != nil {
+			return s, false, c.stallForDate(err)
+		}
+		s.add(part)
+		stable = stable && !all.fellBack && len(all.reordered) == 0
+	}
+
+	s.onlyCaches = onlyCaches
+	s.caches, err = c.cachesAmong(s.images)
+	return s, stable, err
+}
+
+// addCandidates adds tags of a repository, the newest first.
+func (c *Centre) addCandidates(
+	ctx context.Context, all *candidateTags, r *rollout, repo meta.RepoName, tags []newest.Tag,
+) (err error) {
+	if usesPushOrder(all.spec, tags) {
 		all.reordered = fromLastArrival(tags)
 		all.order, err = c.orderByAge(ctx, repo, tags)
+		if err != nil {
+			return err
+		}
 		tags = all.order.Tags
 	}
-	if err != nil {
-		return nil, err
-	}
+
 	for _, t := range tags {
 		if err := c.addCandidate(all, r, sites.Image{Repository: repo, Tag: t.Name, Digest: t.Digest}); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return all, nil
+	return nil
 }
 
 func (c *Centre) addCandidate(to *candidateTags, r *rollout, i sites.Image) error {
