@@ -67,6 +67,21 @@ func (c *Centre) cachesAmong(images []sites.Image) (names []string, err error) {
 	return names, nil
 }
 
+// describeLostReleases is describeLargeRemoval, except that dropping blocked images or build caches stops no rollout.
+func (c *Centre) describeLostReleases(r *rollout, next []sites.Image) (string, error) {
+	present := slices.DeleteFunc(slices.Clone(r.images), c.isBlocked)
+	if r.describeLargeRemoval(present, next) == "" {
+		return "", nil // no manifest needs to be read
+	}
+
+	caches, err := c.cachesAmong(slices.Concat(present, next))
+	if err != nil {
+		return "", err
+	}
+	isCache := func(i sites.Image) bool { return slices.Contains(caches, i.String()) }
+	return r.describeLargeRemoval(slices.DeleteFunc(present, isCache), slices.DeleteFunc(slices.Clone(next), isCache)), nil
+}
+
 // describeCaches names the selected build caches and the way to leave them out, or returns "".
 func (s selectedImages) describeCaches(rollout string) string {
 	const namesMax = 10

@@ -54,8 +54,10 @@ func TestBuildCachesDisplaceNoRelease(t *testing.T) {
 
 func TestAPatternSkipsARepositoryOfBuildCaches(t *testing.T) {
 	withRollout(t, `{"repository":"team/*","newest":1}`, func(w world) {
-		w.release("team/app:a")
 		w.exportCache("team/app/cache", ocitest.BuildCaches("source")[0])
+		w.sends("team/app/cache:cache")
+
+		w.release("team/app:a")
 		w.sends("team/app:a")
 	})
 }

@@ -165,7 +165,10 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 	}
 	upgrade := r.describeUpgrade(s, images)
 	d := digest.FromBytes(doc)
-	removal := r.describeLargeRemoval(slices.DeleteFunc(slices.Clone(r.images), c.isBlocked), images)
+	removal, err := c.describeLostReleases(r, images)
+	if err != nil {
+		return err
+	}
 	if loss := cmp.Or(upgrade, removal, s.describeDisplaced()); loss != "" && d != accepted {
 		h.Pending = d
 		if upgrade != "" { // no user has caused this, so the status must show it

@@ -171,7 +171,7 @@ func usesPushOrder(spec resource.RolloutImages, tags []newest.Tag) bool {
 	return spec.Order == resource.OrderPushed || slices.ContainsFunc(tags, noVersion)
 }
 
-// chooseAnew is choose without its cache. stable is set if the choice depends neither on the history nor on build dates.
+// chooseAnew is choose without its cache. stable is set unless the choice depends on the history or on dates.
 func (c *Centre) chooseAnew(
 	ctx context.Context, r *rollout, repo meta.RepoName, n int,
 ) (s selectedImages, stable bool, err error) {
