@@ -98,7 +98,8 @@ clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, h
 	sigstore=$(SIGSTORE) && SIGSTORE_SKOPEO=$$sigstore/skopeo $(TAGGED),clients -timeout 20m ./test/clients
 
 runtimes: build ## the manual's steps with current Docker, podman and containerd; DOCKERD is the full path of another daemon (RUN)
-	@$(APT) $(NETNS) patchelf=patchelf runc=runc conmon=conmon curl=curl /usr/sbin/update-ca-certificates=ca-certificates
+	@$(APT) $(NETNS) patchelf=patchelf runc=runc conmon=conmon curl=curl /usr/sbin/haproxy=haproxy \
+	  /usr/sbin/update-ca-certificates=ca-certificates
 	$(call with,RUNTIMES DEBIAN_DISTRIBUTION) PATH=$$PATH:/usr/sbin && \
 	$(TAGGED),runtimes $(AS_ROOT_WITH_PATH) -timeout 20m -v -run '$(value RUN)' ./test/runtimes
 
