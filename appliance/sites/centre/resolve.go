@@ -165,7 +165,10 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 	}
 	upgrade := r.describeUpgrade(s, images)
 	d := digest.FromBytes(doc)
-	removal := r.describeLargeRemoval(slices.DeleteFunc(slices.Clone(r.images), c.isBlocked), images)
+	removal, err := c.describeLostReleases(r, images)
+	if err != nil {
+		return err
+	}
 	if loss := cmp.Or(upgrade, removal, s.describeDisplaced()); loss != "" && d != accepted {
 		h.Pending = d
 		if upgrade != "" { // no user has caused this, so the status must show it
@@ -183,6 +186,7 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 		h.putFirst(entry{Revision: d, Content: content, Created: c.Now()}, r.content)
 	}
 	h.Warning = s.warning
+	h.Note = s.describeCaches(r.Name)
 	if !r.pinned() || h.present() == "" {
 		h.ByAge, h.ByBuildDate = true, true
 	}
