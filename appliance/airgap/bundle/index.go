@@ -43,7 +43,7 @@ type Index struct {
 	Parts        []Part       `json:"parts"`
 	// Base identifies the list of the blobs that the bundle leaves out. It is nil if the bundle stands alone.
 	Base *Base `json:"base,omitempty"`
-	// Foreign has a message for each foreign layer that its source lacked.
+	// Foreign has notes, such as one for each foreign layer that its source lacked.
 	Foreign []string `json:"foreign,omitempty"`
 }
 

@@ -205,7 +205,7 @@ var (
 var (
 	BackupFailed = row("BackupFailed", Warning, Backups,
 		"The last backup has failed.",
-		"Do what the message says. The schedule retries automatically, and a successful backup clears the problem.",
+		"Do what the message says. Then wait for the schedule, or run `skerry backup create DIR/` for its directory.",
 		Degrades)
 	BackupOverdue = row("BackupOverdue", Warning, Backups,
 		"A backup is overdue.",

@@ -22,35 +22,80 @@ import (
 // competingTags returns the groups of tags from each of which an entry takes its newest. onlyCaches is set if these are
 // build caches that the entry does not name.
 func (c *Centre) competingTags(
-	spec resource.RolloutImages, repo meta.RepoName, tags []newest.Tag,
+	r *rollout, spec resource.RolloutImages, repo meta.RepoName, tags []newest.Tag,
 ) (groups [][]newest.Tag, onlyCaches bool, err error) {
 	if spec.Newest == 0 {
 		return [][]newest.Tag{tags}, false, nil
 	}
 
-	var images, named []newest.Tag
+	var images, caches []newest.Tag
 	for _, t := range tags {
 		isCache, err := newest.IsBuildCache(c.Meta.DB, repo, t.Digest)
 		if err != nil {
 			return nil, false, err
 		}
-		if !isCache {
+		if isCache {
+			caches = append(caches, t)
+		} else {
 			images = append(images, t)
-		} else if namesTag(spec, t.Name) {
-			named = append(named, t)
 		}
 	}
 
+	named := namedCaches(spec, caches, images)
 	if len(images)+len(named) == 0 {
 		return [][]newest.Tag{tags}, true, nil
 	}
-	return [][]newest.Tag{images, named}, false, nil
+	return [][]newest.Tag{images, named, r.chosenByPushOrder(spec, repo, tags, images)}, false, nil
 }
 
-// namesTag reports whether an entry spells out a tag, in tags or as an alternative of tagRegex.
-func namesTag(spec resource.RolloutImages, tag meta.Tag) bool {
-	alternatives := strings.FieldsFunc(spec.TagRegex, func(r rune) bool { return strings.ContainsRune("^(:|)$", r) })
-	return slices.Contains(spec.Tags, string(tag)) || slices.Contains(alternatives, string(tag))
+// namedCaches returns the caches that an entry spells out, or matches by a pattern that matches none of the images.
+func namedCaches(spec resource.RolloutImages, caches, images []newest.Tag) []newest.Tag {
+	var patterns []resource.TagFilter
+	for _, glob := range spec.Tags {
+		patterns = append(patterns, resource.TagFilter{Tags: []string{glob}})
+	}
+	separates := func(r rune) bool { return strings.ContainsRune("^(:|)$", r) }
+	for text := range strings.FieldsFuncSeq(spec.TagRegex, separates) {
+		patterns = append(patterns, resource.TagFilter{TagRegex: text})
+	}
+
+	named := map[meta.Tag]bool{}
+	for _, pattern := range patterns {
+		fits, err := pattern.Compile()
+		if err != nil { // a piece of an expression need not be valid
+			continue
+		}
+
+		fitsImage := slices.ContainsFunc(images, func(t newest.Tag) bool { return fits(string(t.Name)) })
+		if fitsImage || fits(anyTag) {
+			continue
+		}
+		for _, t := range caches {
+			named[t.Name] = named[t.Name] || fits(string(t.Name))
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(caches), func(t newest.Tag) bool { return !named[t.Name] })
+}
+
+// anyTag shows a pattern such as *, which names nothing, even in a repository without images.
+const anyTag = "_any_"
+
+// chosenByPushOrder returns the images of the present revision that are among the last pushed tags, if only a cache is
+// no version. Releases before 1.8 then chose by the push time, and their sites must not lose a hotfix (I20).
+func (r *rollout) chosenByPushOrder(
+	spec resource.RolloutImages, repo meta.RepoName, tags, images []newest.Tag,
+) (kept []newest.Tag) {
+	if !usesPushOrder(spec, tags) || usesPushOrder(spec, images) {
+		return nil
+	}
+
+	for _, t := range tags[:min(len(tags), spec.Newest)] {
+		isImage := slices.ContainsFunc(images, func(i newest.Tag) bool { return i.Name == t.Name })
+		if isImage && r.tags[sites.Image{Repository: repo, Tag: t.Name}.Name()] != "" {
+			kept = append(kept, t)
+		}
+	}
+	return kept
 }
 
 // cachesAmong returns the names of the images that are build caches.

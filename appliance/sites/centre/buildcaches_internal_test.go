@@ -34,6 +34,8 @@ func TestBuildCachesDisplaceNoRelease(t *testing.T) {
 		{`"newest":1,"tags":["c*"]`, "a b", "cache"},
 		{`"newest":1,"tags":["?","cache"]`, "a b", "b cache"},
 		{`"newest":1,"tagRegex":"(.|cache)"`, "a b", "b cache"},
+		{`"newest":1,"tags":["?","ca*"]`, "a b", "b cache"},
+		{`"newest":1,"tagRegex":".|c.che"`, "a b", "b cache"},
 		{`"newest":0`, "a b", "a b cache"},
 	} {
 		for _, cache := range ocitest.BuildCaches("source") {
@@ -59,5 +61,18 @@ func TestAPatternSkipsARepositoryOfBuildCaches(t *testing.T) {
 
 		w.release("team/app:a")
 		w.sends("team/app:a")
+	})
+}
+
+func TestAHotfixThatThePushOrderChoseIsKept(t *testing.T) {
+	withRollout(t, `{"repository":"app","newest":2}`, func(w world) {
+		w.release("2.0 2.1 1.9 cache") // an image under that tag gives the revision of an older centre
+		w.sends("1.9 cache")
+
+		w.exportCache("app", ocitest.BuildCaches("source")[0])
+		w.sends("1.9 2.0 2.1")
+
+		w.release("2.2")
+		w.sends("2.1 2.2")
 	})
 }

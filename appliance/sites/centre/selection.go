@@ -182,7 +182,7 @@ func (c *Centre) chooseAnew(
 	if err != nil {
 		return s, false, err
 	}
-	groups, onlyCaches, err := c.competingTags(spec, repo, tags)
+	groups, onlyCaches, err := c.competingTags(r, spec, repo, tags)
 	if err != nil {
 		return s, false, err
 	}
