@@ -5,12 +5,10 @@ import (
 	"strings"
 
 	"github.com/opencontainers/go-digest"
-	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/images/catalog"
-	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/meta"
 )
 
@@ -170,9 +168,7 @@ func (pr *pageRequest) listImages(p *repositoryPage) error {
 // FirstCommand returns the command for the first image that can be pulled and is no build cache, or nil.
 func (p repositoryPage) FirstCommand() *shellCommand {
 	for at, command := range p.Commands {
-		// The catalog gives both forms of a cache the type of their configuration.
-		isCache := graph.IsCacheConfig(ocispec.Descriptor{MediaType: p.Images[at].Type})
-		if command != nil && !isCache {
+		if command != nil && !catalog.IsBuildCache(p.Images[at]) {
 			return command
 		}
 	}

@@ -155,6 +155,11 @@ func cacheAsArtifact(m manifest.Manifest) manifest.Manifest {
 	return artifact
 }
 
+// IsBuildCache reports whether a listed image is a build cache. Both forms have the type of their configuration.
+func IsBuildCache(i api.TaggedImage) bool {
+	return graph.IsCacheConfig(ocispec.Descriptor{MediaType: i.Type})
+}
+
 func (c *Catalog) addIndex(
 	ctx context.Context, o *manifestTree, repo meta.RepoName, children []ocispec.Descriptor, depth int,
 ) error {
