@@ -57,10 +57,12 @@ func TestBuildInCI(t *testing.T) {
 	m.run("COMMIT=a1f ARCH=arm64;" + job)
 	m.run("COMMIT=a1f;" + m.ci("docker buildx imagetools"))
 
-	// An empty builder gets its base and its cache from Skerry.
+	// An empty builder gets its base and its cache from Skerry. Without the cache, the file's time changes the layer.
+	const layersOf = skopeo + "--override-arch amd64 inspect -f '{{.Layers}}' docker://" + registry
 	hub.stop()
 	m.run("docker system prune --all --force")
-	m.says(m.run("COMMIT=b2e ARCH=amd64;"+job), "CACHED")
+	m.run("touch -d yesterday app/Dockerfile; COMMIT=b2e ARCH=amd64;" + job)
+	m.says(m.run(layersOf+"/cache/app:b2e-amd64"), m.run(layersOf+"/team/app:a1f"))
 
 	m.says(m.run("skerry prune --retention --dry-run"), "cache/app:arm64")
 	m.run("skerry rollout create all cache/app")
