@@ -119,9 +119,9 @@ func start(ctx context.Context, kind Kind, dir string, opts clientOptions) (_ *S
 	return s, s.client.logIn(account, password)
 }
 
-// waitReady asks until every path of the kind answers, at most for two minutes.
+// waitReady asks until every path of the kind answers, at most for ten minutes, which a large join can need.
 func (s *Server) waitReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	for _, path := range s.kind.ready {
 		for !s.answers(ctx, path) {
