@@ -96,15 +96,17 @@ disks: build ## pushes, pulls and starts on slow disks, and upload rates beside 
 	  ./test/disks -args -older $(CURDIR)/bin/upgrade/older
 
 # JOBS is a pattern for the names in test/bench/jobs.go, and MEMORY is in MiB. SKERRY names another program. The filled
-# registries stay in bin/large-*.
+# registries stay in FILLED, outside the sources, because go and several tests walk those.
 SIZES  ?= 10000 100000
 JOBS   ?= .
 MEMORY ?= 128
+FILLED ?= $(HOME)/.cache/skerry-large
 
 large: $(if $(SKERRY),,build) ## each job of a large registry under a memory limit (SIZES, JOBS, MEMORY, SKERRY); needs root and 6 GB
 	@$(BUILD) -o bin/bench ./test/bench
 	@for images in $(SIZES); do \
-	  $(HEAP) bin/bench -jobs $$images -rows '$(value JOBS)' -memory $(MEMORY) -skerry $(or $(SKERRY),bin/skerry) || exit; done
+	  $(HEAP) bin/bench -jobs $$images -rows '$(value JOBS)' -memory $(MEMORY) -dir $(FILLED) \
+	    -skerry $(or $(SKERRY),bin/skerry) || exit; done
 
 # The faults for each kind of file, or for the database in make lost-state.
 FAULTS ?= 2000
