@@ -42,12 +42,17 @@ type deaths struct {
 	Began time.Time `json:"began"` // of the last fatal attempt
 }
 
-// Open returns the counter of a job.
+// Open returns the counter of a job. dir may be nil if the job never runs on a schedule.
 func Open(dir *datadir.Dir, job string, log *slog.Logger) *Counter {
 	c := &Counter{dir: dir, name: datadir.Unfinished + job, log: log}
 	c.memoryLimit = sync.OnceValues(process.MemoryLimit)
 
 	var past deaths
+	c.past.Store(&past)
+	if dir == nil {
+		return c
+	}
+
 	text, err := os.ReadFile(dir.Join(c.name))
 	if err == nil {
 		err = json.Unmarshal(text, &past)
@@ -55,7 +60,6 @@ func Open(dir *datadir.Dir, job string, log *slog.Logger) *Counter {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("cannot read the count of interrupted runs", "file", c.name, "err", err)
 	}
-	c.past.Store(&past)
 	return c
 }
 
