@@ -65,14 +65,14 @@ func TestAPatternSkipsARepositoryOfBuildCaches(t *testing.T) {
 }
 
 func TestAHotfixThatThePushOrderChoseIsKept(t *testing.T) {
-	withRollout(t, `{"repository":"app","newest":2}`, func(w world) {
-		w.release("2.0 2.1 1.9 cache") // an image under that tag gives the revision of an older centre
-		w.sends("1.9 cache")
+	withRollout(t, `{"repository":"app","newest":3}`, func(w world) {
+		w.release("2.0 2.1 2.2 1.9 cache") // an image under that tag gives the revision of an older centre
+		w.sends("1.9 2.2 cache")
 
 		w.exportCache("app", ocitest.BuildCaches("source")[0])
-		w.sends("1.9 2.0 2.1")
+		w.sends("1.9 2.0 2.1 2.2")
 
-		w.release("2.2")
-		w.sends("2.1 2.2")
+		w.release("2.3 2.4")
+		w.sends("2.2 2.3 2.4")
 	})
 }
