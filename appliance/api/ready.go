@@ -95,6 +95,9 @@ const (
 	MissingOperators        = "operators" // the catalog is here, but does not have the wanted operators
 )
 
+// UncheckedNote begins a note about a check that could not run, and that does not change [Readiness.Ready].
+const UncheckedNote = "not checked: "
+
 // ReasonAbsent is the reason for an item of which nothing is here.
 const ReasonAbsent = "it is not here"
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,6 +25,9 @@ const (
 
 // A Setup has the settings that decide how a cluster pulls images and finds updates.
 type Setup struct {
+	Subscriptions       []Subscription
+	SubscriptionsUnread error // why Subscriptions is incomplete
+
 	Platforms []string // of the machines, such as linux/amd64; sorted
 	Version   *Version // nil if the cluster is no OpenShift; the fields below are then empty
 	Catalogs  []Use    // the images of CatalogSources and ClusterCatalogs
@@ -70,6 +74,7 @@ func ReadSetup(ctx context.Context, c *kube.Cluster) Setup {
 	r := setupReader{c, &Setup{Unread: map[Part]error{}}}
 	r.note(PartMachines, r.machines(ctx))
 	r.note(PartVersion, r.version(ctx))
+	r.SubscriptionsUnread = errors.Join(r.subscriptions(ctx), r.extensions(ctx))
 	if r.Version == nil {
 		return *r.Setup
 	}
@@ -155,12 +160,10 @@ func (r setupReader) catalogs(ctx context.Context) error {
 			}
 		}
 	}
-	old := kube.Resource{Group: "operators.coreos.com", Version: "v1alpha1", Resource: "catalogsources"}
-	if err := each(ctx, r.cluster, old, "", "", add("spec", "image")); err != nil {
+	if err := each(ctx, r.cluster, olmV0("catalogsources"), "", "", add("spec", "image")); err != nil {
 		return err
 	}
-	present := kube.Resource{Group: "olm.operatorframework.io", Version: "v1", Resource: "clustercatalogs"}
-	return each(ctx, r.cluster, present, "", "", add("spec", "source", "image", "ref"))
+	return each(ctx, r.cluster, olmV1("clustercatalogs"), "", "", add("spec", "source", "image", "ref"))
 }
 
 func (r setupReader) mirrors(ctx context.Context) error {

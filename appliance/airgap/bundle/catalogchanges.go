@@ -10,13 +10,15 @@ import (
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/oci/olm"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // A catalogChange pairs an image of the source with its predecessor in the registry. Both may be operator catalogs.
 type catalogChange struct {
 	old, next Named
-	renamed   bool // clusters keep the old catalog, because the next one has another name
-	first     bool // the registry has no catalog of that other name yet
+	renamed   bool   // clusters keep the old catalog, because the next one has another name
+	first     bool   // the registry has no catalog of that other name yet
+	unknown   string // why the search for old has failed
 }
 
 func (n Named) tagged() string { return n.Repository + ":" + n.Tag }
@@ -80,6 +82,9 @@ func (j *loadJob) catalogChanges(ctx context.Context) (changes []catalogChange, 
 		if old.Digest != "" && old.Digest != next.Digest {
 			changes = append(changes, catalogChange{old: old, next: next})
 		}
+		if old.Digest == "" {
+			changes = append(changes, j.changeFromPreviousTag(ctx, c.Named, next)...)
+		}
 		alsoLoaded := slices.ContainsFunc(catalogs, func(o sourceCatalog) bool { return o.tagged() == c.renamedFrom })
 		if c.renamedFrom == "" || alsoLoaded {
 			continue
@@ -93,6 +98,42 @@ func (j *loadJob) catalogChanges(ctx context.Context) (changes []catalogChange, 
 		}
 	}
 	return changes, nil
+}
+
+// changeFromPreviousTag pairs a new tag with the catalog for the previous version of OpenShift, if there is one.
+func (j *loadJob) changeFromPreviousTag(ctx context.Context, source, next Named) []catalogChange {
+	repositories := []string{source.Repository}
+	if _, withoutHost, _ := strings.Cut(source.Repository, "/"); naming.Origin(source.Repository) != "" {
+		repositories = append(repositories, withoutHost)
+	}
+
+	for _, repository := range repositories {
+		old, err := j.previous(ctx, repository, source.Tag)
+		if err != nil {
+			return []catalogChange{{next: next, unknown: err.Error()}}
+		}
+		if old.Digest != "" {
+			return []catalogChange{{old: old, next: next}}
+		}
+	}
+	return nil
+}
+
+// previous is like present for the tag that [olm.Previous] chooses.
+func (j *loadJob) previous(ctx context.Context, repository, tag string) (Named, error) {
+	tags, err := j.To.Tags(ctx, j.Into(repository))
+	if isDenial(err) || remote.Nonexistent(err) || j.To.unreadable(err) {
+		return Named{}, nil
+	}
+	if err != nil {
+		return Named{}, err
+	}
+
+	var images []string
+	for _, other := range tags {
+		images = append(images, repository+":"+other)
+	}
+	return j.present(ctx, olm.Previous(repository+":"+tag, images))
 }
 
 // present returns the registry's image for a REPOSITORY:TAG of the source. It has no digest if the registry shows none.

@@ -88,6 +88,8 @@ type repoContent struct {
 
 	root    ocispec.Descriptor // the image of a reference to one image; zero if it is left out
 	partial bool               // root lacks a requested platform
+
+	optional bool // see [Wanted.AddOptional]
 }
 
 // errNoTagFits is returned for a pattern that matches no tag.

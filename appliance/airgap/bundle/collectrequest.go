@@ -39,6 +39,7 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 	if err := v.read(ctx, named); err != nil {
 		return nil, err
 	}
+	named.excuseOptional(v.listed)
 	if s.Operators, err = named.withhold(ctx, v.listed); err != nil {
 		return nil, err
 	}
@@ -46,7 +47,7 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 		return nil, err
 	}
 
-	required := len(v.all)
+	required := slices.DeleteFunc(slices.Clone(v.all), func(c *repoContent) bool { return c.optional })
 	dismissed, err := v.readGuesses(ctx, named.Guesses)
 	if err != nil {
 		return nil, err
@@ -61,7 +62,9 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 			f.addRecord(record, v.made.content)
 		}
 	}
-	s.Guessed = newGuessedBlobs(v.all[:required], v.all[required:])
+	s.Guessed = newGuessedBlobs(required, v.all)
+	s.Optional = optionalManifests(v.all)
+	s.Advice = named.Advice
 	s.Lacking = named.Lacking
 	s.made = v.made.content
 	v.settlePins(ctx)

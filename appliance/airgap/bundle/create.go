@@ -53,19 +53,25 @@ type Creator struct {
 	Planned func(summary json.RawMessage, size int64)
 	// Noted, if not nil, is called like Planned. It gets the Notes that Named has returned, and those about guesses.
 	Noted func(notes []string)
+	// Advised, if not nil, is called when the bundle is finished.
+	Advised func(Advice)
 	// Progress, if not nil, is called with the number of bytes of the archive that have been written.
 	Progress func(done, total int64)
 }
 
 // state describes an unfinished bundle. It is saved in the file stateName.
 type state struct {
+	Advice
+
 	Request Request `json:"request"`
 	Index   Index   `json:"index"` // Parts has only the complete parts
 	// Lacking has a message for each requested image that is left out.
 	Lacking []string `json:"lacking,omitempty"`
 	// Notes is for [Creator.Noted].
 	Notes []string `json:"notes,omitempty"`
-	// Guessed has the blobs that only guesses need.
+	// Optional has the manifests whose loss is only a warning.
+	Optional map[digest.Digest]bool `json:"optional,omitempty"`
+	// Guessed has the blobs that only guesses and optional images need.
 	Guessed guessedBlobs `json:"guessed,omitempty"`
 	// Lost maps the blobs that their registries do not deliver to the reasons. Index.Blobs does not include these blobs.
 	Lost map[digest.Digest]string `json:"lost,omitempty"`
@@ -137,7 +143,12 @@ func (c Creator) Create(ctx context.Context, dir string, q Request) (Index, erro
 	if err := w.appendPostponed(ctx); err != nil {
 		return Index{}, err
 	}
-	return s.conclude(dir, c.Key)
+
+	x, err := s.conclude(dir, c.Key)
+	if c.Advised != nil {
+		c.Advised(s.Advice)
+	}
+	return x, err
 }
 
 // conclude returns the results of [Creator.Create] for a complete archive.

@@ -66,13 +66,13 @@ func (c *requestCollector) readGuesses(ctx context.Context, guesses []Guess) (no
 	return notes, nil
 }
 
-// guessedBlobs has the blobs that only guesses need. They are fetched after all others, and no failure of their
-// registries ends a bundle.
+// guessedBlobs has the blobs that only guesses and optional images need. They are fetched after all others, and no
+// failure of their registries ends a bundle.
 type guessedBlobs map[digest.Digest]bool
 
-func newGuessedBlobs(required, guesses []*repoContent) guessedBlobs {
+func newGuessedBlobs(required, all []*repoContent) guessedBlobs {
 	g := guessedBlobs{}
-	for _, content := range guesses {
+	for _, content := range all {
 		for _, b := range content.blobs {
 			g[b.Digest] = true
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 )
@@ -28,6 +29,8 @@ type Have struct {
 	Version int             `json:"version"`
 	Created time.Time       `json:"created"`
 	Blobs   []digest.Digest `json:"blobs"` // sorted
+	// Catalogs has the offers of each operator catalog, by REPOSITORY:TAG. Release 1.7 neither writes nor reads it.
+	Catalogs map[string]olm.Offers `json:"catalogs,omitempty"`
 	// Skipped lists what the registry did not show. The file does not have it.
 	Skipped []Refusal `json:"-"`
 }
@@ -60,7 +63,12 @@ func (t Target) Have(ctx context.Context) (h Have, err error) {
 	}
 	h.Blobs = slices.Sorted(maps.Keys(found.blobs))
 	h.Skipped = append(h.Skipped, found.skipped...)
-	return h, nil
+
+	h.Catalogs = map[string]olm.Offers{}
+	for _, repository := range slices.Sorted(maps.Keys(found.tags)) {
+		h.addCatalogs(ctx, t, repository, found.tags[repository])
+	}
+	return h, ctx.Err()
 }
 
 // Repositories lists the repositories that hold an image.

@@ -148,7 +148,7 @@ func (s *state) withoutLost(dir string) error {
 			for _, name := range m.names(r.Name) {
 				for _, l := range lost {
 					damaged[m.Digest] = name
-					s.Lacking = append(s.Lacking, l.Name+name+": "+l.Why)
+					s.reportLoss(m.Digest, l.Name+name+": "+l.Why)
 				}
 			}
 		}

@@ -36,6 +36,15 @@ func (open Opener) Catalog(image digest.Digest) (olm.Walk, error) {
 	}, nil
 }
 
+// Packages returns the packages of a catalog, or nil for another image.
+func (open Opener) Packages(image digest.Digest) (olm.Catalog, error) {
+	walk, err := open.Catalog(image)
+	if walk == nil {
+		return nil, err
+	}
+	return olm.Packages(walk)
+}
+
 // Image returns the manifest of an image. From an index, it takes the first platform that is present.
 func (open Opener) Image(d digest.Digest) (manifest.Manifest, error) {
 	text, err := open.read("manifests", d)

@@ -17,20 +17,32 @@ type Catalog struct {
 	// Without changes the catalog in w so that it does not offer the operators with the given names. It is nil if the
 	// catalog must remain unchanged.
 	Without func(ctx context.Context, w *Wanted, incomplete map[string]bool) error
+	// Finish, if not nil, adds the record and the advice to w, once the offered operators are known.
+	Finish func(w *Wanted)
 }
 
 // An Operator is one version of a package. OLM can install it as soon as its bundle image is present, so that image
 // travels only together with all the others.
 type Operator struct {
-	Name   string   // for messages; unique in its catalog
-	Bundle string   // the bundle image
-	Images []string // including Bundle; those that are not in [Wanted.Images] do not count
+	Name     string   // for messages; unique in its catalog
+	Bundle   string   // the bundle image
+	Images   []string // including Bundle; those that are not in [Wanted.Images] do not count
+	Optional bool     // only an update path needs it
 }
 
 // Incomplete returns the message for an operator that lacks an image.
 func (o Operator) Incomplete(why string) string {
 	return fmt.Sprintf("%s cannot be installed, because %s: select another version, or add the image to blockedImages "+
 		"if the cluster does not need it", o.Name, why)
+}
+
+// ReportIncomplete records that an operator lacks an image.
+func (w *Wanted) ReportIncomplete(o Operator, why string) {
+	if o.Optional {
+		w.Warnings = append(w.Warnings, fmt.Sprintf("%s is left out of the update path, because %s", o.Name, why))
+	} else {
+		w.Lacking = append(w.Lacking, o.Incomplete(why))
+	}
 }
 
 // bundleImages returns the bundle images of all operators. They have only manifests, and usually claim to be for amd64.
@@ -83,7 +95,10 @@ func (w *Wanted) withhold(ctx context.Context, listed map[string]*repoContent) (
 				continue
 			}
 			incomplete[o.Name] = true
-			w.Lacking = append(w.Lacking, o.Incomplete(absent+" is missing"))
+			w.ReportIncomplete(o, absent+" is missing")
+			if o.Optional && !w.optional[o.Bundle] { // another entry of the file asks for the image
+				continue
+			}
 			if f := listed[o.Bundle]; f != nil && !withheld[o.Bundle] {
 				withheld[o.Bundle] = true
 				w.Lacking = append(w.Lacking, f.lacking...)
@@ -94,6 +109,12 @@ func (w *Wanted) withhold(ctx context.Context, listed map[string]*repoContent) (
 		}
 		if err := c.Without(ctx, w, incomplete); err != nil {
 			return nil, err
+		}
+	}
+
+	for _, c := range w.Catalogs {
+		if c.Finish != nil {
+			c.Finish(w)
 		}
 	}
 	w.Images = slices.DeleteFunc(w.Images, func(image string) bool { return withheld[image] })
@@ -107,7 +128,7 @@ func (s *state) dropIncompleteOperators(damaged map[digest.Digest]string) {
 	for _, o := range s.Operators {
 		if i := slices.IndexFunc(o.Images, func(d digest.Digest) bool { return damaged[d] != "" }); i >= 0 {
 			withheld[o.Bundle] = true
-			s.Lacking = append(s.Lacking, Operator{Name: o.Name}.Incomplete(damaged[o.Images[i]]+" lacks a layer"))
+			s.reportLoss(o.Bundle, Operator{Name: o.Name}.Incomplete(damaged[o.Images[i]]+" lacks a layer"))
 		}
 	}
 	for i, r := range s.Index.Repositories {

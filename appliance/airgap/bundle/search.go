@@ -21,6 +21,7 @@ type blobSearch struct {
 	Target
 	visited map[string]bool          // by REPOSITORY@DIGEST
 	blobs   map[digest.Digest]string // a repository that keeps each blob
+	tags    map[string][]Named       // the readable tags of each repository
 	skipped []Refusal                // the images and repositories that the registry did not show
 	unread  []string                 // their repositories
 }
@@ -28,6 +29,7 @@ type blobSearch struct {
 // search reads the tagged images of the repositories, and the untagged images that the registry keeps.
 func (t Target) search(ctx context.Context, repositories []string) (*blobSearch, error) {
 	s := &blobSearch{Target: t, visited: map[string]bool{}, blobs: map[digest.Digest]string{}}
+	s.tags = map[string][]Named{}
 	for _, repository := range repositories {
 		if err := s.visitTags(ctx, repository); err != nil {
 			return nil, err
@@ -45,6 +47,9 @@ func (s *blobSearch) visitTags(ctx context.Context, repository string) error {
 		d, err := s.resolveTag(ctx, repository, tag)
 		if err == nil && d != "" { // d is "" if the tag has been deleted meanwhile
 			err = s.visitManifest(ctx, repository, d, 0)
+			if err == nil {
+				s.tags[repository] = append(s.tags[repository], Named{Repository: repository, Tag: tag, Digest: d})
+			}
 		}
 		if err := s.skip(repository, repository+":"+tag, err); err != nil {
 			return err

@@ -79,7 +79,7 @@ func (s *state) withoutFailedImages(
 		kept[m.Digest] = why == ""
 		if why != "" {
 			for _, name := range m.names(r.Name) {
-				s.Lacking = append(s.Lacking, name+": an attachment is unavailable: "+why)
+				s.reportLoss(m.Digest, name+": an attachment is unavailable: "+why)
 			}
 		}
 	}

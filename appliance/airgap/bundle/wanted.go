@@ -12,6 +12,8 @@ import (
 
 // Wanted holds the images that a file lists.
 type Wanted struct {
+	Advice
+
 	Images []string
 	// Platforms has the wanted platforms of each image. An image without platforms is wanted for all platforms.
 	Platforms map[string][]Platform
@@ -40,6 +42,14 @@ type Wanted struct {
 	Files map[string][]byte
 	// Summary is for [Creator.Planned].
 	Summary json.RawMessage
+
+	optional map[string]bool // see [Wanted.AddOptional]
+}
+
+// Advice has messages about operator updates. They do not make a bundle incomplete.
+type Advice struct {
+	Added    []string `json:"added,omitempty"`    // versions that the file does not select
+	Warnings []string `json:"warnings,omitempty"` // subscriptions that cannot continue, and missing added images
 }
 
 // NoImagesError returns the error for a file without images. leftOut has the messages about its other content.
@@ -60,6 +70,7 @@ func (w *Wanted) Add(image string, platforms []Platform) {
 	}
 	w.Platforms[image] = platforms
 	w.Images = append(w.Images, image)
+	delete(w.optional, image)
 }
 
 // Record sets the record of an image.

@@ -9,14 +9,15 @@ import (
 	"strings"
 
 	"github.com/Masterminds/semver/v3"
+
+	"skerry.dev/skerry/appliance/oci/olm"
 )
 
 // bundles returns the names of the operator bundles that oc-mirror v2 selects from one channel. The list is empty if
 // the channel has no version in the range.
 func (c channelSpec) bundles(p *operatorPackage, full bool, note func(string)) (names []string, err error) {
-	ranged := c.MinVersion != "" || c.MaxVersion != ""
 	switch {
-	case full && ranged:
+	case full && c.ranged():
 		return nil, errors.New("full: true takes all versions: remove either full, or minVersion and maxVersion")
 	case full:
 		for _, e := range p.channels[c.Name] {
@@ -31,7 +32,7 @@ func (c channelSpec) bundles(p *operatorPackage, full bool, note func(string)) (
 		return nil, fmt.Errorf("%w: tell the publisher of the catalog; meanwhile select other channels or packages, "+
 			"one version, or full: true", err)
 	}
-	if !ranged {
+	if !c.ranged() {
 		return []string{chain[0].Name}, nil
 	}
 	within, err := c.constraints()
@@ -48,6 +49,8 @@ func (c channelSpec) bundles(p *operatorPackage, full bool, note func(string)) (
 	}
 	return names, nil
 }
+
+func (c channelSpec) ranged() bool { return c.MinVersion != "" || c.MaxVersion != "" }
 
 // exact reports whether the range names one version.
 func (c channelSpec) exact() bool { return c.MinVersion != "" && c.MinVersion == c.MaxVersion }
@@ -129,16 +132,8 @@ func (p *operatorPackage) chain(channel string) ([]entry, error) {
 	return chain, nil
 }
 
-// headsOf returns the sorted names of the entries that no other entry replaces or skips.
 func headsOf(entries map[string]entry) []string {
-	heads := maps.Clone(entries)
-	for _, e := range entries {
-		delete(heads, e.Replaces)
-		for _, skipped := range e.Skips {
-			delete(heads, skipped)
-		}
-	}
-	return slices.Sorted(maps.Keys(heads))
+	return olm.Heads(slices.Collect(maps.Values(entries)))
 }
 
 // cut returns the names in the shortest piece of a chain that reaches all wanted bundles, and the wanted bundles that
@@ -178,6 +173,14 @@ func (p *operatorPackage) remainingEntries(channel string, taken []string, wante
 // lists reports whether a channel has an entry for a bundle.
 func (p *operatorPackage) lists(channel, bundle string) bool {
 	return slices.ContainsFunc(p.channels[channel], func(e entry) bool { return e.Name == bundle })
+}
+
+// version returns the version of a bundle, or its name if it has no valid version.
+func (p *operatorPackage) version(bundle string) string {
+	if v := p.bundles[bundle].version; v != nil {
+		return v.Original()
+	}
+	return bundle
 }
 
 // versions lists the versions in a channel for a message.

@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/lazy"
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -29,6 +30,11 @@ type File struct {
 	Charts      ChartStore        // the caller of Needs sets it
 	FindMissing FindMissing       // the caller of Needs sets it
 	Warnings    []string          // about limits that are written without a value
+
+	// Far is [bundle.Have.Catalogs]. The caller of Images may set it, to add update paths.
+	Far map[string]olm.Offers
+	// Record returns the record of a catalog that Needs has read. If it is nil, no catalog has a record.
+	Record func(ctx context.Context, image string) (olm.Record, error)
 
 	images    []string
 	guesses   []bundle.Guess
@@ -51,6 +57,7 @@ type Set struct {
 	indexes  map[string]*chartIndex // by the URL of the repository
 	rendered []string               // the names of charts
 	left     []namedChart           // with obstacles
+	far      map[string]olm.Offers  // see [File.Far]
 }
 
 // Files reads the files in an image, as [bundle.Registries.Files] does.
@@ -210,6 +217,7 @@ func (f *File) Images(ctx context.Context, files Files) (*Set, error) {
 	s.Guesses = slices.Clone(f.guesses)
 	s.Notes = slices.Clone(f.notes)
 	s.Lacking = slices.Clone(f.lacking)
+	s.far = f.Far
 	if f.chart != nil {
 		if err := f.chart.resolve(ctx, s); err != nil {
 			return nil, err

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"skerry.dev/skerry/appliance/oci/olm"
 )
 
 // anyChannel stands for all channels that list a selected bundle.
@@ -83,15 +85,20 @@ func (p *operatorPackage) entries(channel string, names []string) map[string]ent
 	return all
 }
 
-// reachableEntries returns the newest head of the entries, the entries that it reaches along replaces, and the entries
-// that any of them skips.
+// reachableEntries is reachableFrom for the newest head of the entries.
 func (p *operatorPackage) reachableEntries(entries map[string]entry) map[string]bool {
-	kept, heads := map[string]bool{}, headsOf(entries)
+	heads := headsOf(entries)
 	if len(heads) == 0 {
-		return kept
+		return nil
 	}
+	return reachableFrom(slices.MaxFunc(heads, p.compare), entries)
+}
+
+// reachableFrom returns a head, the entries that it reaches along replaces, and the entries that any of them skips.
+func reachableFrom(head string, entries map[string]entry) map[string]bool {
+	kept := map[string]bool{}
 	var skipped []string
-	for e, is := entries[slices.MaxFunc(heads, p.compare)]; is && !kept[e.Name]; e, is = entries[e.Replaces] {
+	for e, is := entries[head]; is && !kept[e.Name]; e, is = entries[e.Replaces] {
 		kept[e.Name] = true
 		skipped = append(skipped, e.Skips...)
 	}
@@ -110,6 +117,15 @@ func (p *operatorPackage) compare(a, b string) int {
 		return v.Compare(w)
 	}
 	return strings.Compare(a, b)
+}
+
+// graph returns the entries of p that the filter keeps.
+func (f filteredPackage) graph(p *operatorPackage) olm.Package {
+	channels := map[string][]entry{}
+	for channel, kept := range f.channels {
+		channels[channel] = slices.DeleteFunc(slices.Clone(p.channels[channel]), func(e entry) bool { return !kept[e.Name] })
+	}
+	return olm.Package{Channels: channels}
 }
 
 // isAll reports whether the filter keeps the whole package.

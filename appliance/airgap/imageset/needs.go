@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -26,6 +27,7 @@ type Needs struct {
 	Missing  []api.Missing      // charts, and operators that the catalogs in the registry do not have
 	Problems []string           // messages about the parts that cannot be checked
 	Notes    []string           // messages about the parts of the file that are not covered
+	Remarks  []string           // other messages that do not change the result
 }
 
 // AsksRegistry reports whether there are images or releases for which the registry must look.
@@ -44,7 +46,7 @@ func (f *File) Needs(ctx context.Context, files Files, locate Locate) (n Needs, 
 	s.Notes = slices.Clone(f.notes)
 	by := map[string]string{}
 	if f.openshift != nil {
-		err = f.openshift.needs(ctx, s, files, &n, by)
+		err = f.needConfiguration(ctx, s, files, &n, by)
 	}
 	if err == nil {
 		err = f.needCharts(ctx, s, &n)
@@ -118,9 +120,9 @@ func platformNames(platforms []bundle.Platform) (names []string) {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// needs adds the images to s, and the rest to n. by gets the package for each image of an operator.
-func (c *configuration) needs(ctx context.Context, s *Set, files Files, n *Needs, by map[string]string) (err error) {
-	m := &c.Mirror
+// needConfiguration adds the images to s, and the rest to n. by gets the package for each image of an operator.
+func (f *File) needConfiguration(ctx context.Context, s *Set, files Files, n *Needs, by map[string]string) (err error) {
+	m := &f.openshift.Mirror
 	for _, i := range m.AdditionalImages {
 		if err := s.add(i.Platforms, i.listedName()); err != nil {
 			return fmt.Errorf("mirror.additionalImages: %s: %w", i.Name, err)
@@ -130,7 +132,7 @@ func (c *configuration) needs(ctx context.Context, s *Set, files Files, n *Needs
 		return err
 	}
 	for _, o := range m.Operators {
-		if err := o.needs(ctx, s, files, n, by); err != nil {
+		if err := f.needOperators(ctx, o, s, files, n, by); err != nil {
 			return fmt.Errorf("mirror.operators: %s: %w", o.Catalog, err)
 		}
 	}
@@ -181,8 +183,8 @@ func (p platform) needsKubeVirt(ctx context.Context, s *Set, files Files, locate
 	return nil
 }
 
-// needs adds the catalog, and the operators that the entry selects from the catalog in the registry.
-func (o operator) needs(ctx context.Context, s *Set, files Files, n *Needs, by map[string]string) error {
+// needOperators adds the catalog, and the operators that the entry selects from the catalog in the registry.
+func (f *File) needOperators(ctx context.Context, o operator, s *Set, files Files, n *Needs, by map[string]string) error {
 	if strings.HasPrefix(o.Catalog, "oci:") {
 		return errors.New("a catalog in a directory is not read: name one in a registry")
 	}
@@ -206,6 +208,8 @@ func (o operator) needs(ctx context.Context, s *Set, files Files, n *Needs, by m
 	selected, unfit := o.selections(r.packages, &Set{}) // its notes are for the maker of a bundle
 	if err := cmp.Or(err, unfit); err != nil {
 		missing(err.Error())
+	} else if err := f.needOmitted(ctx, o, r.packages, n); err != nil {
+		return err
 	}
 	for _, p := range slices.Sorted(maps.Keys(selected)) {
 		for _, b := range selected[p].bundles() {
@@ -219,5 +223,29 @@ func (o operator) needs(ctx context.Context, s *Set, files Files, n *Needs, by m
 			_ = s.add(o.Platforms, images...) // the platforms were checked with the catalog
 		}
 	}
+	return nil
+}
+
+// needOmitted adds the operators that the entry selects from the vendor's catalog, and that the loaded catalog lacks.
+func (f *File) needOmitted(ctx context.Context, o operator, loaded catalog, n *Needs) (err error) {
+	name := o.loadedName()
+	var record olm.Record
+	if f.Record != nil {
+		if record, err = f.Record(ctx, name); err != nil {
+			return err
+		}
+	}
+
+	reasons, checked := o.unmet(loaded, record.Omissions)
+	for _, reason := range reasons {
+		n.Missing = append(n.Missing, api.Missing{Kind: api.MissingOperators, Name: name, Reason: reason})
+	}
+
+	unfiltered := record.Catalog && !record.Filtered
+	if pinned := strings.Contains(name, "@"); !checked && !unfiltered && !pinned {
+		n.Remarks = append(n.Remarks, api.UncheckedNote+"whether "+name+" has all versions that the file selects, "+
+			"because no selection is recorded for it: the next bundle records one")
+	}
+	n.Remarks = append(n.Remarks, o.exceededLimits(loaded)...)
 	return nil
 }

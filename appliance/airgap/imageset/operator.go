@@ -56,6 +56,8 @@ func (o operator) add(s *Set, all catalog, union map[string]selection) error {
 	if err != nil {
 		return err
 	}
+	s.Lacking = append(s.Lacking, o.exceededLimits(all)...)
+
 	var images []string
 	some := false
 	for _, name := range slices.Sorted(maps.Keys(selected)) {
@@ -79,19 +81,14 @@ func (o operator) add(s *Set, all catalog, union map[string]selection) error {
 // selections returns the operator bundles that oc-mirror v2 selects, by package.
 func (o operator) selections(all catalog, s *Set) (map[string]selection, error) {
 	selected := map[string]selection{}
-	wanted := o.Packages
-	if len(wanted) == 0 {
-		for _, name := range slices.Sorted(maps.Keys(all)) {
-			if o.Full {
-				selected[name] = selection{channels: map[string][]string{
-					anyChannel: slices.Collect(maps.Keys(all[name].bundles)),
-				}}
-			} else {
-				wanted = append(wanted, packageSpec{Name: name})
-			}
+	if o.isWhole() {
+		for name, p := range all {
+			selected[name] = selection{channels: map[string][]string{anyChannel: slices.Collect(maps.Keys(p.bundles))}}
 		}
+		return selected, nil
 	}
-	for _, w := range wanted {
+
+	for _, w := range o.packageSpecs(all) {
 		p, known := all[w.Name]
 		if !known {
 			return nil, fmt.Errorf("it has no package %s: correct the name or remove it (oc-mirror ignores such a name)",
@@ -107,6 +104,17 @@ func (o operator) selections(all catalog, s *Set) (map[string]selection, error) 
 		selected[w.Name] = selected[w.Name].with(selection{names, w.DefaultChannel})
 	}
 	return selected, nil
+}
+
+// packageSpecs returns the named packages, or all packages if none is named.
+func (o operator) packageSpecs(all catalog) (specs []packageSpec) {
+	if len(o.Packages) > 0 {
+		return o.Packages
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		specs = append(specs, packageSpec{Name: name})
+	}
+	return specs
 }
 
 // bundles returns the names of the operator bundles that are selected from one package, by channel.
@@ -168,21 +176,25 @@ func (s packageSpec) named(p *operatorPackage) (names []string, err error) {
 
 // channels returns the named channels, or all channels if none is named. Each has the range that holds for it.
 func (s packageSpec) channels(p *operatorPackage) ([]channelSpec, error) {
+	return s.channelsAmong(slices.Sorted(maps.Keys(p.channels)))
+}
+
+func (s packageSpec) channelsAmong(names []string) ([]channelSpec, error) {
 	all := slices.Clone(s.Channels)
 	if len(all) == 0 {
-		for _, name := range slices.Sorted(maps.Keys(p.channels)) {
+		for _, name := range names {
 			all = append(all, channelSpec{Name: name})
 		}
 	}
 	for i, c := range all {
-		if _, known := p.channels[c.Name]; !known {
+		if !slices.Contains(names, c.Name) {
 			return nil, fmt.Errorf("it has no channel %s (oc-mirror ignores such a name): there are %s", c.Name,
-				keys(p.channels))
+				strings.Join(names, ", "))
 		}
 		if s.MinVersion == "" && s.MaxVersion == "" {
 			continue
 		}
-		if c.MinVersion != "" || c.MaxVersion != "" {
+		if c.ranged() {
 			return nil, fmt.Errorf("the package and its channel %s both have a range: give minVersion and maxVersion "+
 				"either to the package or to its channels", c.Name)
 		}

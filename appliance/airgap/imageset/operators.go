@@ -69,7 +69,7 @@ func resolveOperators(ctx context.Context, s *Set, entries []operator, files Fil
 	for _, wanted := range requests {
 		c, err := wanted.read(ctx, s, files, from)
 		if err == nil {
-			err = c.add(ctx, s, wanted.entries)
+			err = c.add(ctx, s, wanted)
 		}
 		if err != nil {
 			return fmt.Errorf("mirror.operators: %s: %w", wanted.entries[0].Catalog, err)
@@ -90,6 +90,12 @@ type catalogSelection struct {
 	platforms []bundle.Platform // of the catalog; empty means all
 	selected  map[string]selection
 	told      []string // the notes before any image was found missing
+
+	entries  []operator
+	names    []string     // of the catalog in [bundle.Wanted.Records]
+	far      []olm.Offers // of the catalog's predecessors behind the air gap
+	paths    []updatePath
+	required map[string]bool // the operators that the file itself selects, as describe names them
 }
 
 func (r catalogRequest) read(ctx context.Context, s *Set, files Files, from Extender) (*catalogSelection, error) {
@@ -126,6 +132,11 @@ func (r catalogRequest) read(ctx context.Context, s *Set, files Files, from Exte
 	}
 	if c.target == nil {
 		s.Record(c.image, olm.Record{Catalog: true, OwnName: true, Pinned: tag == "" && d != ""})
+		c.names = []string{c.image}
+	} else {
+		for _, name := range c.target.names {
+			c.names = append(c.names, "/"+name)
+		}
 	}
 	return c, nil
 }
@@ -148,25 +159,22 @@ func (c *catalogSelection) addWhole(s *Set, entries []operator) error {
 }
 
 // add adds the catalog and the operators that the entries select. It leaves out operators with an invalid image name.
-func (c *catalogSelection) add(ctx context.Context, s *Set, entries []operator) error {
-	if err := c.addWhole(s, entries); err != nil {
+func (c *catalogSelection) add(ctx context.Context, s *Set, r catalogRequest) error {
+	if err := c.selectOperators(s, r); err != nil {
 		return err
 	}
-	for _, o := range entries {
-		if err := o.add(s, c.packages, c.selected); err != nil {
-			return err
-		}
-	}
-	var listed bundle.Catalog
+
+	listed := bundle.Catalog{Finish: c.finish}
 	invalid := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(c.selected)) {
 		for _, version := range c.selected[name].bundles() {
 			b := c.packages[name].bundles[version]
 			images, err := b.pulledImages(s.Blocked)
 			o := bundle.Operator{Name: c.describe(name, version), Images: images}
+			o.Optional = !c.required[o.Name]
 			if err != nil {
 				invalid[o.Name] = true
-				s.Lacking = append(s.Lacking, o.Incomplete(err.Error()))
+				s.ReportIncomplete(o, err.Error())
 				continue
 			}
 			o.Bundle, _ = olm.ImageName(b.image) // a bundle that embeds its manifests needs no image
@@ -185,6 +193,57 @@ func (c *catalogSelection) add(ctx context.Context, s *Set, entries []operator) 
 	return nil
 }
 
+// selectOperators adds the images of the entries, and then those of their update paths.
+func (c *catalogSelection) selectOperators(s *Set, r catalogRequest) error {
+	c.entries = r.entries
+	if err := c.addWhole(s, c.entries); err != nil {
+		return err
+	}
+	for _, o := range c.entries {
+		if err := o.add(s, c.packages, c.selected); err != nil {
+			return err
+		}
+	}
+
+	c.required = map[string]bool{}
+	for name, selected := range c.selected {
+		for _, version := range selected.bundles() {
+			c.required[c.describe(name, version)] = true
+		}
+	}
+
+	c.far = r.farOffers(s.far, c.selected)
+	for _, o := range c.entries {
+		c.addPaths(s, o)
+	}
+	return nil
+}
+
+// finish is [bundle.Catalog.Finish].
+func (c *catalogSelection) finish(w *bundle.Wanted) {
+	offered := olm.Catalog{}
+	if c.from == nil {
+		for name, p := range c.packages {
+			offered[name] = olm.Package{Channels: p.channels}
+		}
+	} else {
+		offers, _ := c.filteredPackages(&Set{}) // filter has reported the notes
+		for name, f := range offers {
+			offered[name] = f.graph(c.packages[name])
+		}
+		for _, name := range c.names {
+			record := w.Records[name]
+			record.Omissions = []string{c.encodeOmissions(offers)}
+			w.Record(name, record)
+		}
+	}
+
+	w.Added = append(w.Added, c.describePaths(offered)...)
+	for _, far := range c.far {
+		w.Warnings = append(w.Warnings, c.describeLosses(far, offered)...)
+	}
+}
+
 // describe returns the name of a [bundle.Operator].
 func (c *catalogSelection) describe(name, version string) string {
 	return fmt.Sprintf("%s: package %s: %s", c.image, name, version)
@@ -196,21 +255,30 @@ func (c *catalogSelection) deselect(operators map[string]bool) {
 			s.channels[channel] = slices.DeleteFunc(versions, func(v string) bool { return operators[c.describe(name, v)] })
 		}
 	}
+	c.prunePaths()
 }
 
-// without is [bundle.Catalog.Without]. It reports the effects on other versions as lacking.
+// without is [bundle.Catalog.Without]. It reports the effects on other versions as lacking, unless only
+// added versions are incomplete.
 func (c *catalogSelection) without(ctx context.Context, w *bundle.Wanted, incomplete map[string]bool) error {
 	c.deselect(incomplete)
 	s := &Set{Wanted: *w}
+	s.Notes = nil
 	if err := c.filter(ctx, s); err != nil {
 		return fmt.Errorf("mirror.operators: %s: %w", c.image, err)
 	}
+
+	notes := slices.DeleteFunc(s.Notes, func(note string) bool { return slices.Contains(c.told, note) })
+	s.Notes = w.Notes
 	*w = s.Wanted
-	for _, note := range s.Notes {
-		if !slices.Contains(c.told, note) {
-			w.Lacking = append(w.Lacking, note)
+
+	for name := range incomplete {
+		if c.required[name] {
+			w.Lacking = append(w.Lacking, notes...)
+			break
 		}
 	}
+	w.Notes = append(w.Notes, notes...)
 	return nil
 }
 
@@ -246,6 +314,7 @@ func (c *catalogSelection) filter(ctx context.Context, s *Set) error {
 	var name string
 	if c.target == nil {
 		name = c.replaceWhole(s, made)
+		c.names = []string{name}
 	} else {
 		c.target.publish(s, made, c.platforms)
 		name = c.target.names[0]

@@ -95,15 +95,18 @@ func bundleCreate(c *cli.Context) error {
 	from.Spool = bundle.SpoolIn(dir)
 	from.Manifests = bundle.UserManifestCache()
 	var result createResult
-	creator := bundle.Creator{From: from, Progress: m.Show, Named: func(ctx context.Context) (bundle.Wanted, error) {
+	creator := bundle.Creator{From: from, Progress: m.Show}
+	creator.Named = func(ctx context.Context) (bundle.Wanted, error) {
 		file.Catalogs = from
+		file.Far = creator.Have.Catalogs
 		file.Updates.From = from
 		set, err := file.Images(ctx, from.Files)
 		if err != nil {
 			return bundle.Wanted{}, fmt.Errorf("%s: %w", c.String("file"), err)
 		}
 		return set.Wanted, nil
-	}}
+	}
+	creator.Advised = func(a bundle.Advice) { result.Advice = a }
 	creator.Noted = func(notes []string) { result.Notes = notes }
 	creator.Planned = func(summary json.RawMessage, size int64) {
 		_ = json.Unmarshal(summary, &result.Releases) // only a file of oc-mirror has a summary
@@ -146,6 +149,7 @@ func bundleCreate(c *cli.Context) error {
 type createResult struct {
 	bundle.Index
 	imageset.Releases
+	bundle.Advice
 	Lacking []string `json:"lacking,omitempty"` // requested images that are not in the bundle
 	Notes   []string `json:"notes,omitempty"`   // entries of --file that a bundle cannot carry
 
@@ -165,7 +169,13 @@ func (r createResult) print(w io.Writer, dir string) {
 	cmdutil.Row(w, "Wrote", dir, human.Size(r.Bytes()), cmdutil.Count(len(r.Parts), "file"))
 	printContents(w, r.contents)
 	showKeys(w, r.Releases)
+	for _, versions := range r.Added {
+		cmdutil.Row(w, "Added", versions)
+	}
 	leftOut(w, r.Notes)
+	for _, warning := range r.Warnings {
+		cmdutil.Row(w, "Warning", warning)
+	}
 	if len(r.Lacking) > 0 {
 		cmdutil.Row(w, "Incomplete", "the bundle lacks "+cmdutil.Count(len(r.Lacking), "item")+
 			"; standard error has the reasons")
@@ -294,7 +304,8 @@ func bundleHaveCommand() *cli.Command {
 		Usage:     "list the blobs of the registry, so that new bundles can leave them out",
 		ArgsUsage: "FILE",
 		Description: "Carry FILE to the other side, and FILE.sig if the list is signed. Run skerry bundle create\n" +
-			"--base FILE there. The list contains only the digests of the blobs.",
+			"--base FILE there. The list contains the digests of the blobs, and the names and versions in\n" +
+			"operator catalogs.",
 		Flags:  anyRegistryFlags(append(signingFlags(), cmdutil.OutputFlag())...),
 		Action: bundleHave,
 	}

@@ -11,12 +11,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/opencontainers/go-digest"
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/airgap/imageset"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/blobstore/durable"
 )
@@ -87,6 +89,7 @@ func ready(c *cli.Context) error {
 	for _, note := range needs.Notes {
 		r.Notes = append(r.Notes, leftOutNote+note)
 	}
+	r.Notes = append(r.Notes, slices.Compact(needs.Remarks)...)
 	if file != nil {
 		r.Notes = append(r.Notes, file.Warnings...)
 		file.KeepLocalNames(needs, r.Missing)
@@ -100,6 +103,10 @@ func ready(c *cli.Context) error {
 
 // leftOutNote begins the notes about the parts of a file that are not checked.
 const leftOutNote = "left out: "
+
+func isUnchecked(note string) bool {
+	return strings.HasPrefix(note, leftOutNote) || strings.HasPrefix(note, api.UncheckedNote)
+}
 
 // readiness asks the registry. If it finds charts among the images of the file, it adds their images to needs.
 func readiness(c *cli.Context, client *api.Client, file *imageset.File, needs *imageset.Needs) (api.Readiness, error) {
@@ -144,6 +151,7 @@ func needsOf(c *cli.Context, client *api.Client) (file *imageset.File, needs ima
 	if err != nil {
 		return nil, needs, err
 	}
+	places := map[string]string{} // of the images that were read
 	// The server first finds the image, with all its blobs. So no cache asks its upstream while the image is read.
 	files := func(
 		ctx context.Context, image string, platforms []bundle.Platform, dir string, each func(string, io.Reader) error,
@@ -156,7 +164,12 @@ func needsOf(c *cli.Context, client *api.Client) (file *imageset.File, needs ima
 		if len(file.Platforms) > 0 {
 			platforms = file.Platforms
 		}
+		places[image] = r.Places[image]
 		return from.Files(ctx, "/"+r.Places[image], platforms, dir, each)
+	}
+	file.Record = func(ctx context.Context, image string) (olm.Record, error) {
+		repository, d, _ := strings.Cut(places[image], "@")
+		return cmdutil.BundleTarget(client).Record(ctx, repository, digest.Digest(d))
 	}
 	file.Charts = cmdutil.BundleTarget(client)
 	file.FindMissing = func(images []api.NeededImage) ([]api.Missing, error) {
@@ -231,7 +244,7 @@ func showReadiness(c *cli.Context, r api.Readiness, wrote string) error {
 	}
 	switch {
 	case !r.Ready:
-	case slices.ContainsFunc(r.Notes, func(note string) bool { return strings.HasPrefix(note, leftOutNote) }):
+	case slices.ContainsFunc(r.Notes, isUnchecked):
 		line("Ready", "all checked items are here; the notes name what was not checked")
 	default:
 		line("Ready", "everything is here")

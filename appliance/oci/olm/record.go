@@ -21,6 +21,7 @@ const (
 	filteredKey   = "dev.skerry.catalog.filtered"
 	ownNameKey    = "dev.skerry.catalog.own-name"
 	renamedKey    = "dev.skerry.catalog.renamed-from"
+	omissionsKey  = "dev.skerry.catalog.omissions"
 	registriesKey = "dev.skerry.registries"
 )
 
@@ -39,6 +40,9 @@ type Record struct {
 	RenamedFrom string
 	// Registries lists the hosts that oc-mirror has removed from the name of the image, or from those of its operators.
 	Registries []string
+	// Omissions describes what the selection has left out of the vendor's catalog, in one line of JSON for each bundle.
+	// Release 1.7 and oc-mirror record none.
+	Omissions []string
 }
 
 // Manifest returns the artifact for the record. Its only blob is [ocispec.DescriptorEmptyJSON]. Equal records for one
@@ -71,6 +75,9 @@ func (r Record) annotations() map[string]string {
 	if r.RenamedFrom != "" {
 		all[renamedKey] = r.RenamedFrom
 	}
+	if len(r.Omissions) > 0 {
+		all[omissionsKey] = strings.Join(r.Omissions, "\n")
+	}
 	return all
 }
 
@@ -81,5 +88,6 @@ func (r *Record) Add(annotations map[string]string) {
 	r.Filtered = r.Filtered || annotations[filteredKey] == "true"
 	r.OwnName = r.OwnName || annotations[ownNameKey] == "true"
 	r.RenamedFrom = cmp.Or(r.RenamedFrom, annotations[renamedKey])
+	r.Omissions = slices.AppendSeq(r.Omissions, strings.Lines(annotations[omissionsKey]))
 	r.Registries = append(r.Registries, strings.Fields(annotations[registriesKey])...)
 }

@@ -8,26 +8,43 @@ import (
 	"github.com/Masterminds/semver/v3"
 )
 
+// A Catalog has packages by their names.
+type Catalog map[string]Package
+
+// Offers has the versions in a catalog by package and channel, the lowest first.
+type Offers map[string]map[string][]Offer
+
+// An Offer is an operator bundle in a channel.
+type Offer struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`        // see [Package.Version]
+	Head    bool   `json:"head,omitempty"` // no other entry replaces or skips it
+}
+
 // A Package has the channels of an operator, and its versions.
 type Package struct {
 	Channels map[string][]Entry
 	versions map[string]*semver.Version // by bundle; nil for an invalid version
+	images   map[string]string          // by bundle
 }
 
 // Packages reads the packages of a catalog, by name.
-func Packages(walk Walk) (map[string]Package, error) {
-	all := map[string]Package{}
+func Packages(walk Walk) (Catalog, error) {
+	all := Catalog{}
 	_, err := Read(walk, func(d Document) {
 		if !d.Defines() {
 			return
 		}
 		p, known := all[d.Owner()]
 		if !known {
-			p = Package{Channels: map[string][]Entry{}, versions: map[string]*semver.Version{}}
+			p = Package{Channels: map[string][]Entry{}, versions: map[string]*semver.Version{}, images: map[string]string{}}
 			all[d.Owner()] = p
 		}
 		if d.Schema == SchemaChannel {
 			p.Channels[d.Name] = append(p.Channels[d.Name], d.Entries...)
+		}
+		if d.Schema == SchemaBundle {
+			p.images[d.Name] = d.Image
 		}
 		for _, property := range d.Properties {
 			if d.Schema == SchemaBundle && property.Type == ProvidesPackage {
@@ -46,32 +63,39 @@ func (p Package) Version(bundle string) string {
 	return bundle
 }
 
-// Stranded returns the versions of a channel that the next catalog neither offers nor updates, the lowest first. If
-// next lacks the channel, all its channels count, because a subscription can change its channel.
-func (p Package) Stranded(channel string, next Package) (versions []string) {
-	successors := next.Channels[channel]
-	if len(successors) == 0 {
-		successors = slices.Concat(slices.Collect(maps.Values(next.Channels))...)
-	}
-	named := map[string]bool{}
-	var ranges []*semver.Constraints
-	for _, e := range successors {
-		for _, name := range append([]string{e.Name, e.Replaces}, e.Skips...) {
-			named[name] = true
-		}
-		if r, err := semver.NewConstraint(e.SkipRange); err == nil && e.SkipRange != "" {
-			r.IncludePrerelease = true // as in OLM
-			ranges = append(ranges, r)
+// Offers returns the versions in all channels.
+func (c Catalog) Offers() Offers {
+	all := Offers{}
+	for name, p := range c {
+		all[name] = map[string][]Offer{}
+		for channel, entries := range p.Channels {
+			heads := Heads(entries)
+			for _, e := range slices.SortedFunc(slices.Values(entries), p.compare) {
+				o := p.offer(e.Name)
+				o.Head = slices.Contains(heads, e.Name)
+				all[name][channel] = append(all[name][channel], o)
+			}
 		}
 	}
-	for _, e := range slices.SortedFunc(slices.Values(p.Channels[channel]), p.compare) {
-		v := p.versions[e.Name]
-		inRange := v != nil && slices.ContainsFunc(ranges, func(r *semver.Constraints) bool { return r.Check(v) })
-		if !named[e.Name] && !inRange {
-			versions = append(versions, p.Version(e.Name))
+	return all
+}
+
+func (p Package) offer(bundle string) Offer { return Offer{Name: bundle, Version: p.Version(bundle)} }
+
+// Heads returns the sorted names of the entries that no other entry replaces or skips.
+func Heads(entries []Entry) []string {
+	heads := map[string]bool{}
+	for _, e := range entries {
+		heads[e.Name] = true
+	}
+
+	for _, e := range entries {
+		delete(heads, e.Replaces)
+		for _, skipped := range e.Skips {
+			delete(heads, skipped)
 		}
 	}
-	return versions
+	return slices.Sorted(maps.Keys(heads))
 }
 
 // Ends returns the lowest and the highest version of a channel, or "" if the channel is empty.

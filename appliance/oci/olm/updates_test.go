@@ -9,7 +9,7 @@ import (
 )
 
 func TestVersionsWithoutAnUpdateAreStranded(t *testing.T) {
-	read := func(channel, entries string) olm.Package {
+	read := func(channel, entries string) olm.Catalog {
 		text := `{"schema":"olm.channel","package":"a","name":"` + channel + `","entries":[` + entries + `]}`
 		for name, version := range map[string]string{"nine": "1.9.0-202501", "ten": "1.10.0"} {
 			text += `{"schema":"olm.bundle","package":"a","name":"` + name +
@@ -21,7 +21,7 @@ func TestVersionsWithoutAnUpdateAreStranded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return all["a"]
+		return all
 	}
 	old := read("stable", `{"name":"ten"},{"name":"nine"}`)
 	for _, c := range []struct{ channel, entries, want string }{
@@ -33,7 +33,13 @@ func TestVersionsWithoutAnUpdateAreStranded(t *testing.T) {
 		{"stable", `{"name":"ten","skipRange":"invalid"}`, "1.9.0-202501"},
 		{"stable-2", `{"name":"new","replaces":"ten"}`, "1.9.0-202501"},
 	} {
-		if got := strings.Join(old.Stranded("stable", read(c.channel, c.entries)), " "); got != c.want {
+		var stranded []string
+		for _, o := range old.Offers()["a"]["stable"] {
+			if read(c.channel, c.entries).Obstacle(olm.Subscription{Package: "a", Installed: o}) != olm.NoObstacle {
+				stranded = append(stranded, o.Version)
+			}
+		}
+		if got := strings.Join(stranded, " "); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

@@ -51,6 +51,7 @@ type cluster struct {
 	unmirrored []string                   // needed repositories from which no mirror leads to the image here
 	hidden     map[string][]string        // such repositories, by the mirror set that hides this registry
 	skipped    map[string][]string        // the images that are not checked, by the reason
+	catalogs   map[string]catalogResult   // by image
 }
 
 // knowsMirrors reports whether the mirrors of the machines are known. Only OpenShift has objects for them.
@@ -65,6 +66,7 @@ func (k *readinessCheck) checkCluster(ctx context.Context) error {
 	}
 	c := &cluster{
 		Setup: setup, mirrored: map[string][]meta.RepoName{}, skipped: map[string][]string{}, hidden: map[string][]string{},
+		catalogs: map[string]catalogResult{},
 	}
 	if c.mirrorSets, err = readMirrorSets(setup.MirrorSets); err != nil {
 		return err

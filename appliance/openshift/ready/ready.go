@@ -3,9 +3,12 @@ package ready
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"sync/atomic"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
@@ -26,6 +29,8 @@ const (
 type Checker struct {
 	Whole   whole.Checker
 	Updates *updates.Service
+	// Open opens a blob on any node.
+	Open func(context.Context, digest.Digest) (io.ReadSeekCloser, error)
 	// Places returns the repositories in which a pull finds an image of the registry called host. "" is this registry.
 	Places func(host string, repo meta.RepoName) []meta.RepoName
 	// Ours reports whether host is a name of this registry.
@@ -121,6 +126,7 @@ func (k *readinessCheck) run(ctx context.Context, q api.ReadyRequest, cluster, r
 	}
 	if k.cluster != nil {
 		k.checkSettings(ctx)
+		k.checkSubscriptions(ctx, q.Versions)
 	}
 	k.signaturesLast()
 	return k.checkList(ctx, q.Images)

@@ -89,10 +89,10 @@ rules:
     resources: [imagecontentsourcepolicies]
     verbs: [list]
   - apiGroups: [operators.coreos.com]
-    resources: [catalogsources]
+    resources: [catalogsources, subscriptions]
     verbs: [list]
   - apiGroups: [olm.operatorframework.io]
-    resources: [clustercatalogs]
+    resources: [clustercatalogs, clusterextensions]
     verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

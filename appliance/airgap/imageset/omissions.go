@@ -1,0 +1,173 @@
+package imageset
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// omissions describes the parts of the vendor's catalog that a filtered catalog lacks. It travels in the catalog's
+// record, so that any file can be checked behind the air gap (ADR 112).
+type omissions struct {
+	OtherPackages int `json:"otherPackages,omitempty"`
+	// Channels has all the vendor's channels of each offered package.
+	Channels map[string]map[string]channelOmissions `json:"channels"`
+	// MaxVersions has the file's upper bounds by package. The vendor may publish higher versions later.
+	MaxVersions map[string][]string `json:"maxVersions,omitempty"`
+}
+
+// channelOmissions has the versions that a channel lacks, by the selection that takes them.
+type channelOmissions struct {
+	Head     []string `json:"head,omitempty"` // at most one
+	InRanges []string `json:"inRanges,omitempty"`
+	OnlyFull []string `json:"onlyFull,omitempty"`
+}
+
+// encodeOmissions returns the omissions of the filtered catalog as JSON.
+func (c *catalogSelection) encodeOmissions(offers map[string]filteredPackage) string {
+	all := omissions{Channels: map[string]map[string]channelOmissions{}, MaxVersions: map[string][]string{}}
+	for name, p := range c.packages {
+		offer, offered := offers[name]
+		if offered {
+			all.Channels[name] = map[string]channelOmissions{}
+			for channel := range p.channels {
+				all.Channels[name][channel] = p.omissions(channel, offer.channels[channel])
+			}
+		} else if len(p.channels) > 0 && len(p.bundles) > 0 {
+			all.OtherPackages++
+		}
+	}
+
+	for _, o := range c.entries {
+		for _, w := range o.Packages {
+			all.MaxVersions[w.Name] = distinct(append(all.MaxVersions[w.Name], w.maxVersions()...))
+		}
+	}
+
+	text, _ := json.Marshal(all) // it has only strings and numbers
+	return string(text)
+}
+
+func (s packageSpec) maxVersions() []string {
+	all := []string{s.MaxVersion}
+	for _, c := range s.Channels {
+		all = append(all, c.MaxVersion)
+	}
+	return slices.DeleteFunc(all, func(bound string) bool { return bound == "" })
+}
+
+func (p *operatorPackage) omissions(channel string, offered map[string]bool) (o channelOmissions) {
+	chain, _ := p.chain(channel) // without a chain, only full: true selects from the channel
+	inRanges := cut(chain, func(string) bool { return true })
+	all := p.reachableEntries(p.entries(channel, slices.Collect(maps.Keys(p.bundles))))
+
+	for _, name := range slices.SortedFunc(maps.Keys(all), p.compare) {
+		if offered[name] {
+			continue
+		}
+
+		if len(chain) > 0 && name == chain[0].Name {
+			o.Head = []string{p.version(name)}
+		}
+		if slices.Contains(inRanges, name) {
+			o.InRanges = append(o.InRanges, p.version(name))
+		} else {
+			o.OnlyFull = append(o.OnlyFull, p.version(name))
+		}
+	}
+	return o
+}
+
+// unmet returns the reasons why a loaded catalog does not satisfy the entry. Several files can lead to one catalog, so
+// one fitting record is enough. checked is false if no record is readable.
+func (o operator) unmet(loaded catalog, records []string) (reasons []string, checked bool) {
+	for _, text := range records {
+		var omitted omissions
+		if err := json.Unmarshal([]byte(text), &omitted); err != nil {
+			continue
+		}
+
+		checked = true
+		if reasons = omitted.neededBy(o, loaded); len(reasons) == 0 {
+			break
+		}
+	}
+	return reasons, checked
+}
+
+// neededBy describes the omissions that an entry selects. loaded must have the entry's packages.
+func (all omissions) neededBy(o operator, loaded catalog) (reasons []string) {
+	if len(o.Packages) == 0 && all.OtherPackages > 0 {
+		reasons = append(reasons, fmt.Sprintf("it lacks %d of the vendor's packages", all.OtherPackages))
+	}
+
+	for _, w := range o.packageSpecs(loaded) {
+		if len(w.Bundles) > 0 {
+			continue
+		}
+
+		channels, _ := w.channelsAmong(slices.Sorted(maps.Keys(all.Channels[w.Name]))) // they fit the loaded catalog
+		for _, c := range channels {
+			if versions := all.Channels[w.Name][c.Name].neededBy(c, o.Full); len(versions) > 0 {
+				reasons = append(reasons, fmt.Sprintf("package %s: channel %s lacks %s", w.Name, c.Name,
+					strings.Join(versions, ", ")))
+			}
+		}
+		if bound := all.raisedBound(w, loaded[w.Name]); bound != "" {
+			reasons = append(reasons, fmt.Sprintf("package %s: it was selected with a maxVersion below %s", w.Name, bound))
+		}
+	}
+	return reasons
+}
+
+// raisedBound returns a maxVersion that is above the recorded bounds and all known versions of its channels, or "".
+func (all omissions) raisedBound(w packageSpec, loaded *operatorPackage) string {
+	recorded := all.MaxVersions[w.Name]
+	if len(recorded) == 0 {
+		return ""
+	}
+
+	for _, c := range append([]channelSpec{{Name: anyChannel, MaxVersion: w.MaxVersion}}, w.Channels...) {
+		known := slices.Clone(recorded)
+		if c.Name != anyChannel && len(recorded) > 1 && !slices.Contains(recorded, c.MaxVersion) {
+			known = nil // a higher bound may belong to another channel
+		}
+		for channel, entries := range loaded.channels {
+			if c.Name != anyChannel && c.Name != channel {
+				continue
+			}
+			known = append(known, all.Channels[w.Name][channel].InRanges...)
+			for _, e := range entries {
+				known = append(known, loaded.version(e.Name))
+			}
+		}
+
+		reaches := func(version string) bool { return compareVersions(version, c.MaxVersion) >= 0 }
+		if c.MaxVersion != "" && !slices.ContainsFunc(known, reaches) {
+			return c.MaxVersion
+		}
+	}
+	return ""
+}
+
+func (o channelOmissions) neededBy(c channelSpec, full bool) []string {
+	switch {
+	case full:
+		return slices.Concat(o.InRanges, o.OnlyFull)
+	case c.exact(): // the catalog itself shows whether it has the version
+		return nil
+	case !c.ranged():
+		return o.Head
+	}
+
+	within, err := c.constraints()
+	if err != nil {
+		return o.InRanges
+	}
+	return slices.DeleteFunc(slices.Clone(o.InRanges), func(version string) bool {
+		v, _ := parseBound(version) // no range has a bundle without a version
+		return v == nil || !within.Check(v)
+	})
+}

@@ -1,0 +1,197 @@
+package imageset
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/Masterminds/semver/v3"
+
+	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/oci/olm"
+)
+
+// An updatePath has the versions that lead from the far side's head of a channel to the vendor's head.
+type updatePath struct {
+	pkg, channel string
+	head         string   // the vendor's
+	added        []string // the bundles that the file does not select in this channel, the lowest first
+}
+
+// farOffers returns the offers of the catalogs behind the air gap whose subscriptions the request must continue.
+func (r catalogRequest) farOffers(far map[string]olm.Offers, selected map[string]selection) []olm.Offers {
+	names := r.target.names
+	_, withoutHost, _ := strings.Cut(r.target.vendor, "/") // the name that oc-mirror gives
+	if !r.hasTarget() {
+		names = []string{r.target.vendor, withoutHost}
+	}
+	if found := findOffers(far, "", names); found != nil {
+		return []olm.Offers{found}
+	}
+
+	var all []olm.Offers
+	repository, _, _ := strings.Cut(names[0], ":")
+	seen := map[string]bool{}
+	for _, name := range slices.Sorted(maps.Keys(far)) {
+		if prefix, _, below := strings.Cut(name, "/"+repository+":"); below && !seen[prefix] { // of bundle load --to
+			seen[prefix] = true
+			all = append(all, findOffers(far, prefix+"/", names))
+		}
+	}
+	if len(all) > 0 {
+		return all
+	}
+
+	// A new target takes over only its own packages, because the catalog with the vendor's name remains.
+	renamed := maps.Clone(findOffers(far, "", []string{r.target.vendor, withoutHost}))
+	maps.DeleteFunc(renamed, func(name string, _ map[string][]olm.Offer) bool { return selected[name].channels == nil })
+	return []olm.Offers{renamed}
+}
+
+// findOffers returns the catalog with one of the names, or else with the previous version's tag, or else nil.
+func findOffers(far map[string]olm.Offers, prefix string, names []string) olm.Offers {
+	for _, name := range names {
+		if found := far[prefix+name]; found != nil {
+			return found
+		}
+	}
+	for _, name := range names {
+		if previous := olm.Previous(prefix+name, slices.Collect(maps.Keys(far))); previous != "" {
+			return far[previous]
+		}
+	}
+	return nil
+}
+
+// addPaths selects the update paths for the channels of an entry that have no bounds.
+func (c *catalogSelection) addPaths(s *Set, o operator) {
+	platforms, _ := platformsOf(o.Platforms) // operator.add has checked the entry
+	for _, w := range o.packageSpecs(c.packages) {
+		if o.Full || len(w.Bundles) > 0 {
+			continue
+		}
+
+		channels, _ := w.channels(c.packages[w.Name])
+		for _, channel := range slices.DeleteFunc(channels, channelSpec.ranged) {
+			for _, name := range c.selectPath(w.Name, channel.Name) {
+				images, _ := c.packages[w.Name].bundles[name].pulledImages(s.Blocked) // the caller reports invalid names
+				for _, image := range images {
+					s.AddOptional(image, platforms)
+				}
+			}
+		}
+	}
+}
+
+// selectPath selects the update path of a channel, and returns its bundles. The channel must have a head.
+func (c *catalogSelection) selectPath(pkg, channel string) (names []string) {
+	p := c.packages[pkg]
+	chain, _ := p.chain(channel)
+	for _, offers := range c.far {
+		for _, from := range offers[pkg][channel] {
+			if from.Head && c.vendorContinues(pkg, channel, from) {
+				names = append(names, p.pathFrom(from, channel, chain)...)
+			}
+		}
+	}
+	slices.SortFunc(names, p.compare)
+
+	path := updatePath{pkg: pkg, channel: channel, head: chain[0].Name}
+	selected := c.selected[pkg].channels
+	for _, name := range names {
+		if !slices.Contains(selected[channel], name) {
+			selected[channel] = append(selected[channel], name)
+			path.added = append(path.added, name)
+		}
+	}
+	if len(path.added) > 0 {
+		c.paths = append(c.paths, path)
+	}
+	return names
+}
+
+func (c *catalogSelection) vendorContinues(pkg, channel string, from olm.Offer) bool {
+	vendor := olm.Catalog{pkg: {Channels: c.packages[pkg].channels}}
+	return vendor.Obstacle(olm.Subscription{Package: pkg, Channels: []string{channel}, Installed: from}) == olm.NoObstacle
+}
+
+// pathFrom selects as minVersion does. It also takes versions with a suffix, and those that a skipped version skips.
+func (p *operatorPackage) pathFrom(from olm.Offer, channel string, chain []entry) []string {
+	head := chain[0].Name
+	if from.Name == head {
+		return nil
+	}
+
+	lowest, _ := semver.NewVersion(from.Version) // without a version, only the name counts
+	wanted := func(name string) bool {
+		v := p.bundles[name].version
+		higher := v != nil && lowest != nil && !v.LessThan(lowest)
+		return higher || name == from.Name || name == head
+	}
+	names := slices.Concat(cut(chain, wanted), p.remainingEntries(channel, nil, wanted))
+	return slices.Collect(maps.Keys(reachableFrom(head, p.entries(channel, names))))
+}
+
+// prunePaths deselects the added versions that no longer lead to their head, so that none of them replaces the head.
+func (c *catalogSelection) prunePaths() {
+	for _, path := range c.paths {
+		selected := c.selected[path.pkg].channels
+		kept := reachableFrom(path.head, c.packages[path.pkg].entries(path.channel, selected[path.channel]))
+		if len(kept) == 0 { // the head itself is incomplete, and an earlier version keeps the channel alive
+			continue
+		}
+
+		selected[path.channel] = slices.DeleteFunc(selected[path.channel], func(name string) bool {
+			return !kept[name] && slices.Contains(path.added, name)
+		})
+	}
+}
+
+// describePaths returns a message for each channel that offers added versions.
+func (c *catalogSelection) describePaths(offered olm.Catalog) (messages []string) {
+	for _, path := range c.paths {
+		var versions []string
+		for _, name := range path.added {
+			if slices.ContainsFunc(offered[path.pkg].Channels[path.channel], func(e entry) bool { return e.Name == name }) {
+				versions = append(versions, c.packages[path.pkg].version(name))
+			}
+		}
+		if len(versions) > 0 {
+			messages = append(messages, fmt.Sprintf("%s: package %s: channel %s: %s, for the update from --base",
+				c.image, path.pkg, path.channel, strings.Join(versions, ", ")))
+		}
+	}
+	return messages
+}
+
+// describeLosses returns warnings about the subscriptions to a far catalog that cannot continue after the load.
+func (c *catalogSelection) describeLosses(far olm.Offers, offered olm.Catalog) []string {
+	d := bundle.CompareOffers(far, offered)
+	d.Catalog = c.image
+	warnings := d.Removals()
+
+	for _, s := range d.Stranded {
+		var ours, vendors []string
+		for _, from := range far[s.Package][s.Channel] {
+			switch {
+			case !slices.Contains(s.Versions, from.Version):
+			case c.vendorContinues(s.Package, s.Channel, from):
+				ours = append(ours, from.Version)
+			default:
+				vendors = append(vendors, from.Version)
+			}
+		}
+
+		if len(ours) > 0 {
+			s.Versions = ours
+			warnings = append(warnings, s.Describe(c.image))
+		}
+		if len(vendors) > 0 {
+			warnings = append(warnings, fmt.Sprintf("the vendor's %s has no update path for %s %s of channel %s: if a "+
+				"cluster runs such a version, ask the vendor how to update it",
+				c.image, s.Package, strings.Join(vendors, ", "), s.Channel))
+		}
+	}
+	return warnings
+}
