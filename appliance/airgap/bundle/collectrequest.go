@@ -43,6 +43,9 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 	if s.Operators, err = named.withhold(ctx, v.listed); err != nil {
 		return nil, err
 	}
+	for _, c := range named.Catalogs {
+		c.Finish(&named)
+	}
 	if err := v.read(ctx, named); err != nil {
 		return nil, err
 	}

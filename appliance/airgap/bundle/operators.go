@@ -17,7 +17,7 @@ type Catalog struct {
 	// Without changes the catalog in w so that it does not offer the operators with the given names. It is nil if the
 	// catalog must remain unchanged.
 	Without func(ctx context.Context, w *Wanted, incomplete map[string]bool) error
-	// Finish, if not nil, adds the record and the advice to w, once the offered operators are known.
+	// Finish adds the record and the advice to w, once the offered operators are known.
 	Finish func(w *Wanted)
 }
 
@@ -109,12 +109,6 @@ func (w *Wanted) withhold(ctx context.Context, listed map[string]*repoContent) (
 		}
 		if err := c.Without(ctx, w, incomplete); err != nil {
 			return nil, err
-		}
-	}
-
-	for _, c := range w.Catalogs {
-		if c.Finish != nil {
-			c.Finish(w)
 		}
 	}
 	w.Images = slices.DeleteFunc(w.Images, func(image string) bool { return withheld[image] })

@@ -23,7 +23,9 @@ func (g *gap) says(text, want string) {
 
 func TestAnUpdatePathFindsItsCatalogUnderAnyName(t *testing.T) {
 	const target = "targetCatalog: team/one, targetTag: now, "
-	for _, c := range []struct{ prefix, first, next string }{{}, {"mirror", "", ""}, {"", target, target}, {next: target}} {
+	for _, c := range []struct{ prefix, first, next string }{
+		{}, {prefix: "mirror"}, {first: target, next: target}, {next: target},
+	} {
 		g := newGap(t)
 		g.prefix = c.prefix
 		g.publish(channels{"stable": line("0.9.0", "1.0.0")})
@@ -55,6 +57,9 @@ func TestAMissingAddedImageIsOnlyAWarning(t *testing.T) {
 		result := g.carry(onlyA)
 		g.says(result.lacking, "")
 		g.says(result.warnings, "package a: 1.1.0")
+		if part == "manifest" {
+			g.says(result.warnings, "are available, create a bundle with minVersion: 1.0.0")
+		}
 		g.says(fmt.Sprint(olm.Heads(g.loaded()["stable"])), "[1.2.0]")
 	}
 }
@@ -72,11 +77,11 @@ func TestAVersionAboveMaxVersionIsReported(t *testing.T) {
 func TestALostChannelIsReported(t *testing.T) {
 	for _, tag := range []string{"v4.20", "v4.21"} {
 		g := newGap(t)
-		g.publish(channels{"stable": line("1.0.0"), "old": line("1.0.0")})
+		g.publish(channels{"stable": line("2.0.0"), "old": line("1.0.0")})
 		g.carry(onlyA)
 
 		g.tag = tag
-		g.publish(channels{"stable": line("1.0.0", "2.0.0"), "unrelated": line("3.0.0")})
+		g.publish(channels{"stable": line("1.0.0", "1.5.0", "2.0.0"), "unrelated": line("3.0.0")})
 		result := g.carry(onlyA)
 		g.says(result.warnings, "set spec.channel to stable")
 		g.says(fmt.Sprint(result.dropped), "[{a old [stable]}]")

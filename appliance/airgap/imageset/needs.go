@@ -184,7 +184,9 @@ func (p platform) needsKubeVirt(ctx context.Context, s *Set, files Files, locate
 }
 
 // needOperators adds the catalog, and the operators that the entry selects from the catalog in the registry.
-func (f *File) needOperators(ctx context.Context, o operator, s *Set, files Files, n *Needs, by map[string]string) error {
+func (f *File) needOperators(
+	ctx context.Context, o operator, s *Set, files Files, n *Needs, by map[string]string,
+) error {
 	if strings.HasPrefix(o.Catalog, "oci:") {
 		return errors.New("a catalog in a directory is not read: name one in a registry")
 	}

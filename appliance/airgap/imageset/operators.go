@@ -91,11 +91,12 @@ type catalogSelection struct {
 	selected  map[string]selection
 	told      []string // the notes before any image was found missing
 
-	entries  []operator
-	names    []string     // of the catalog in [bundle.Wanted.Records]
-	far      []olm.Offers // of the catalog's predecessors behind the air gap
-	paths    []updatePath
-	required map[string]bool // the operators that the file itself selects, as describe names them
+	entries    []operator
+	names      []string     // of the catalog in [bundle.Wanted.Records]
+	far        []olm.Offers // of the catalog's predecessors behind the air gap
+	paths      []updatePath
+	required   map[string]bool // the operators that the file itself selects, as describe names them
+	incomplete []string        // the packages of which a selected version lacks an image
 }
 
 func (r catalogRequest) read(ctx context.Context, s *Set, files Files, from Extender) (*catalogSelection, error) {
@@ -253,6 +254,9 @@ func (c *catalogSelection) deselect(operators map[string]bool) {
 	for name, s := range c.selected {
 		for channel, versions := range s.channels {
 			s.channels[channel] = slices.DeleteFunc(versions, func(v string) bool { return operators[c.describe(name, v)] })
+			if len(s.channels[channel]) < len(versions) {
+				c.incomplete = append(c.incomplete, name)
+			}
 		}
 	}
 	c.prunePaths()

@@ -88,11 +88,9 @@ func (c *catalogSelection) addPaths(s *Set, o operator) {
 func (c *catalogSelection) selectPath(pkg, channel string) (names []string) {
 	p := c.packages[pkg]
 	chain, _ := p.chain(channel)
-	for _, offers := range c.far {
-		for _, from := range offers[pkg][channel] {
-			if from.Head && c.vendorContinues(pkg, channel, from) {
-				names = append(names, p.pathFrom(from, channel, chain)...)
-			}
+	for _, from := range c.farHeads(pkg, channel) {
+		if c.vendorContinues(pkg, []string{channel}, from) {
+			names = append(names, p.pathFrom(from, channel, chain)...)
 		}
 	}
 	slices.SortFunc(names, p.compare)
@@ -111,9 +109,21 @@ func (c *catalogSelection) selectPath(pkg, channel string) (names []string) {
 	return names
 }
 
-func (c *catalogSelection) vendorContinues(pkg, channel string, from olm.Offer) bool {
+// farHeads returns the far side's heads of a channel. It adds those of lost channels, whose subscriptions must move.
+func (c *catalogSelection) farHeads(pkg, channel string) (heads []olm.Offer) {
+	for _, offers := range c.far {
+		for name, versions := range offers[pkg] {
+			if lost := len(c.selected[pkg].channels[name]) == 0; lost || name == channel {
+				heads = append(heads, versions...)
+			}
+		}
+	}
+	return slices.DeleteFunc(heads, func(o olm.Offer) bool { return !o.Head })
+}
+
+func (c *catalogSelection) vendorContinues(pkg string, channels []string, from olm.Offer) bool {
 	vendor := olm.Catalog{pkg: {Channels: c.packages[pkg].channels}}
-	return vendor.Obstacle(olm.Subscription{Package: pkg, Channels: []string{channel}, Installed: from}) == olm.NoObstacle
+	return vendor.Obstacle(olm.Subscription{Package: pkg, Channels: channels, Installed: from}) == olm.NoObstacle
 }
 
 // pathFrom selects as minVersion does. It also takes versions with a suffix, and those that a skipped version skips.
@@ -172,11 +182,16 @@ func (c *catalogSelection) describeLosses(far olm.Offers, offered olm.Catalog) [
 	warnings := d.Removals()
 
 	for _, s := range d.Stranded {
+		var channels []string // the subscriptions to a lost channel can move to any other
+		if offered[s.Package].Channels[s.Channel] != nil {
+			channels = []string{s.Channel}
+		}
+
 		var ours, vendors []string
 		for _, from := range far[s.Package][s.Channel] {
 			switch {
 			case !slices.Contains(s.Versions, from.Version):
-			case c.vendorContinues(s.Package, s.Channel, from):
+			case c.vendorContinues(s.Package, channels, from):
 				ours = append(ours, from.Version)
 			default:
 				vendors = append(vendors, from.Version)
@@ -185,7 +200,7 @@ func (c *catalogSelection) describeLosses(far olm.Offers, offered olm.Catalog) [
 
 		if len(ours) > 0 {
 			s.Versions = ours
-			warnings = append(warnings, s.Describe(c.image))
+			warnings = append(warnings, c.describeStranded(s))
 		}
 		if len(vendors) > 0 {
 			warnings = append(warnings, fmt.Sprintf("the vendor's %s has no update path for %s %s of channel %s: if a "+
@@ -194,4 +209,14 @@ func (c *catalogSelection) describeLosses(far olm.Offers, offered olm.Catalog) [
 		}
 	}
 	return warnings
+}
+
+// describeStranded returns the warning about versions for which only the vendor has a path.
+func (c *catalogSelection) describeStranded(s bundle.Stranded) string {
+	if !slices.Contains(c.incomplete, s.Package) {
+		return s.Describe(c.image)
+	}
+	return fmt.Sprintf("%s has no update path for %s %s of channel %s: when the missing images are available, create "+
+		"a bundle with minVersion: %s, because --base no longer finds that version after this load",
+		c.image, s.Package, strings.Join(s.Versions, ", "), s.Channel, s.Versions[0])
 }

@@ -138,7 +138,8 @@ func (k *readinessCheck) readCatalog(ctx context.Context, image string) (olm.Cat
 	if err != nil {
 		return nil, err
 	}
-	if p.skipped != "" || p.why != "" || p.host == "" {
+	elsewhere := p.host == "" && k.cluster.knowsMirrors()
+	if p.skipped != "" || p.why != "" || elsewhere {
 		return nil, errOtherCatalog
 	}
 
