@@ -40,7 +40,7 @@ func (a *Appliance) checker() *ready.Checker {
 			Meta: a.meta.DB, Stat: a.storage.Glance, Read: a.storage.ReadBlob, Admission: admission.New(a.meta.DB),
 		},
 		Updates: a.updates, Places: a.cache.Places, Ours: a.objects.Ours, CA: a.caOf, Confirm: a.cluster.Confirm,
-		Authenticate: a.access.Authority.Authenticate, Cluster: ready.ReadCluster(a.kube), Open: a.storage.OpenOnce,
+		Authenticate: a.access.Authority.Authenticate, Cluster: ready.ReadCluster(a.kube), Packages: a.components.Packages,
 	}
 }
 

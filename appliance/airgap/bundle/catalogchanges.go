@@ -103,7 +103,8 @@ func (j *loadJob) catalogChanges(ctx context.Context) (changes []catalogChange, 
 // changeFromPreviousTag pairs a new tag with the catalog for the previous version of OpenShift, if there is one.
 func (j *loadJob) changeFromPreviousTag(ctx context.Context, source, next Named) []catalogChange {
 	repositories := []string{source.Repository}
-	if _, withoutHost, _ := strings.Cut(source.Repository, "/"); naming.Origin(source.Repository) != "" {
+	if naming.Origin(source.Repository) != "" {
+		_, withoutHost, _ := strings.Cut(source.Repository, "/")
 		repositories = append(repositories, withoutHost)
 	}
 

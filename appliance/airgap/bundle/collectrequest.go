@@ -91,13 +91,8 @@ func (c *requestCollector) read(ctx context.Context, named Wanted) error {
 		}
 		wanted = append(wanted, r)
 	}
-	fresh := slices.DeleteFunc(slices.Clone(wanted), func(r reference) bool { return c.known[r.key()] != nil })
-	results, err := collectEach(ctx, c.from, fresh, c.request.Platforms)
-	if err != nil {
+	if err := c.readUnknown(ctx, wanted, named.optional); err != nil {
 		return err
-	}
-	for i, r := range fresh {
-		c.known[r.key()] = results[i]
 	}
 	c.wanted = wanted
 	c.all = nil
@@ -113,6 +108,35 @@ func (c *requestCollector) read(ctx context.Context, named Wanted) error {
 		if r.listed {
 			c.listed[r.text] = f
 		}
+	}
+	return nil
+}
+
+// readUnknown adds images to c.known. Optional images come last, so that they use up no quota of required ones.
+func (c *requestCollector) readUnknown(ctx context.Context, wanted []reference, isOptional map[string]bool) error {
+	var required, optional []reference
+	for _, r := range wanted {
+		switch {
+		case c.known[r.key()] != nil:
+		case r.listed && isOptional[r.text]:
+			optional = append(optional, r)
+		default:
+			required = append(required, r)
+		}
+	}
+
+	results, err := collectEach(ctx, c.from, required, c.request.Platforms)
+	if err != nil {
+		return err
+	}
+	more, err := c.collectIsolated(ctx, optional)
+	if err != nil {
+		return err
+	}
+
+	results = append(results, more...)
+	for i, r := range slices.Concat(required, optional) {
+		c.known[r.key()] = results[i]
 	}
 	return nil
 }

@@ -40,11 +40,7 @@ func (c *requestCollector) readGuesses(ctx context.Context, guesses []Guess) (no
 		wanted[i].platforms = g.Platforms
 	}
 
-	// The layers of required images are still to come, so a failure here must not pause their hosts.
-	from := c.from
-	from.Client = from.Client.Isolated()
-	ctx = remote.Job{Waits: from.Waits}.Begin(ctx)
-	results, err := collectEach(ctx, from, wanted, c.request.Platforms)
+	results, err := c.collectIsolated(ctx, wanted)
 	if err != nil {
 		return nil, err
 	}
@@ -64,6 +60,18 @@ func (c *requestCollector) readGuesses(ctx context.Context, guesses []Guess) (no
 		}
 	}
 	return notes, nil
+}
+
+// collectIsolated is collectEach for images that the bundle can do without. The layers of required images are still to
+// come, so a failure here must not pause their hosts.
+func (c *requestCollector) collectIsolated(ctx context.Context, wanted []reference) ([]*repoContent, error) {
+	if len(wanted) == 0 {
+		return nil, nil
+	}
+
+	from := c.from
+	from.Client = from.Client.Isolated()
+	return collectEach(remote.Job{Waits: from.Waits}.Begin(ctx), from, wanted, c.request.Platforms)
 }
 
 // guessedBlobs has the blobs that only guesses and optional images need. They are fetched after all others, and no

@@ -59,19 +59,32 @@ func TestAMissingAddedImageIsOnlyAWarning(t *testing.T) {
 		g.says(result.warnings, "package a: 1.1.0")
 		if part == "manifest" {
 			g.says(result.warnings, "are available, create a bundle with minVersion: 1.0.0")
+			g.says(fmt.Sprint(g.needs(onlyA).Remarks), "still runs a 1.0.0")
 		}
 		g.says(fmt.Sprint(olm.Heads(g.loaded()["stable"])), "[1.2.0]")
 	}
 }
 
+func TestAPathWithoutItsHeadStartsAtTheInstalledVersion(t *testing.T) {
+	g := newGap(t)
+	g.publish(channels{"stable": line("1.0.0")})
+	g.carry(onlyA)
+	g.says(fmt.Sprint(g.needs(aWith("maxVersion: 1.4.0")).Remarks), "not checked")
+
+	g.images["1.2.0"], g.images["1.4.0"] = image{}, image{}
+	g.publish(channels{"stable": line("1.0.0", "1.1.0", "1.2.0", "1.3.0", "1.4.0")})
+	g.says(g.carry(onlyA).lacking, "1.4.0 cannot be installed")
+	g.says(fmt.Sprint(follow(g.loaded()["stable"], "1.0.0")), "[1.0.0 1.1.0]")
+}
+
 func TestAVersionAboveMaxVersionIsReported(t *testing.T) {
 	g := newGap(t)
 	g.publish(channels{"stable": {{Name: "1.4.0"}, {Name: "1.4.1"}, {Name: "1.4.7", Skips: []string{"1.4.0", "1.4.1"}}}})
-	lacking := g.carry(aWith("maxVersion: 1.4.2")).lacking
-	g.says(lacking, "1.4.7 despite maxVersion 1.4.2")
-	g.says(lacking, "minVersion and maxVersion to 1.4.1")
-	g.says(g.carry(aWith("minVersion: 1.4.1, maxVersion: 1.4.1")).lacking, "")
-	g.says(g.carry(aWith("maxVersion: '1.4'")).lacking, "")
+	exceeded := g.carry(aWith("maxVersion: 1.4.2")).exceeded
+	g.says(exceeded, "1.4.7 despite maxVersion 1.4.2")
+	g.says(exceeded, "minVersion and maxVersion to 1.4.1")
+	g.says(g.carry(aWith("minVersion: 1.4.1, maxVersion: 1.4.1")).exceeded, "")
+	g.says(g.carry(aWith("maxVersion: '1.4'")).exceeded, "")
 }
 
 func TestALostChannelIsReported(t *testing.T) {

@@ -84,9 +84,9 @@ func (g *gap) file(fields string) *imageset.File {
 
 // A trip is the result of one bundle.
 type trip struct {
-	added, warnings, lacking string
-	bytes                    int64
-	dropped                  []bundle.Dropped
+	added, warnings, exceeded, lacking string
+	bytes                              int64
+	dropped                            []bundle.Dropped
 }
 
 // carry writes an inventory, creates a bundle for it, and loads the bundle.
@@ -107,6 +107,7 @@ func (g *gap) carry(fields string) (result trip) {
 		return s.Wanted, nil
 	}
 	c.Advised = func(a bundle.Advice) {
+		result.exceeded = strings.Join(a.Exceeded, "\n")
 		result.added, result.warnings = strings.Join(a.Added, "\n"), strings.Join(a.Warnings, "\n")
 	}
 	x, err := c.Create(g.t.Context(), dir, bundle.Request{File: "x", PartSize: bundle.PartSizeDefault, Base: &base})

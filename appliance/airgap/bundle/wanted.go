@@ -50,6 +50,7 @@ type Wanted struct {
 type Advice struct {
 	Added    []string `json:"added,omitempty"`    // versions that the file does not select
 	Warnings []string `json:"warnings,omitempty"` // subscriptions that cannot continue, and missing added images
+	Exceeded []string `json:"exceeded,omitempty"` // versions above a maxVersion; the command must not exit with 0
 }
 
 // NoImagesError returns the error for a file without images. leftOut has the messages about its other content.

@@ -13,7 +13,7 @@ func (o operator) exceededLimits(all catalog) (messages []string) {
 		channels, _ := w.channels(p) // the selection has checked them
 		for _, c := range channels {
 			if allowed, above := c.highestVersions(p); above != "" {
-				messages = append(messages, fmt.Sprintf("%s: package %s: the limit of channel %s: a cluster updates to %s "+
+				messages = append(messages, fmt.Sprintf("%s: package %s: channel %s: a cluster updates to %s "+
 					"despite maxVersion %s, because the range needs that version, and OLM has no downgrade: to avoid it, "+
 					"set both minVersion and maxVersion to %s", o.Catalog, w.Name, c.Name, above, c.MaxVersion, allowed))
 			}

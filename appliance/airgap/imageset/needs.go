@@ -238,15 +238,19 @@ func (f *File) needOmitted(ctx context.Context, o operator, loaded catalog, n *N
 		}
 	}
 
-	reasons, checked := o.unmet(loaded, record.Omissions)
-	for _, reason := range reasons {
+	verdict := o.compareRecords(loaded, record)
+	for _, reason := range verdict.reasons {
 		n.Missing = append(n.Missing, api.Missing{Kind: api.MissingOperators, Name: name, Reason: reason})
 	}
 
 	unfiltered := record.Catalog && !record.Filtered
-	if pinned := strings.Contains(name, "@"); !checked && !unfiltered && !pinned {
+	if pinned := strings.Contains(name, "@"); !verdict.checked && !unfiltered && !pinned {
 		n.Remarks = append(n.Remarks, api.UncheckedNote+"whether "+name+" has all versions that the file selects, "+
-			"because no selection is recorded for it: the next bundle records one")
+			"because no bundle has recorded this selection: load a new bundle of the file")
+	}
+	for _, version := range distinct(verdict.brokenPaths) {
+		n.Remarks = append(n.Remarks, api.UncheckedNote+"whether a cluster still runs "+version+", for which "+name+
+			" has no update path: if so, set minVersion to it, and load a new bundle")
 	}
 	n.Remarks = append(n.Remarks, o.exceededLimits(loaded)...)
 	return nil

@@ -6,7 +6,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"skerry.dev/skerry/appliance/oci/olm"
 )
+
+// omissionsBytesMax keeps a record well below the limit that registries have for manifests.
+const omissionsBytesMax = 1 << 20
 
 // omissions describes the parts of the vendor's catalog that a filtered catalog lacks. It travels in the catalog's
 // record, so that any file can be checked behind the air gap (ADR 112).
@@ -16,6 +21,8 @@ type omissions struct {
 	Channels map[string]map[string]channelOmissions `json:"channels"`
 	// MaxVersions has the file's upper bounds by package. The vendor may publish higher versions later.
 	MaxVersions map[string][]string `json:"maxVersions,omitempty"`
+	// BrokenPaths has the far side's heads that have lost their update path because of a missing image.
+	BrokenPaths []string `json:"brokenPaths,omitempty"`
 }
 
 // channelOmissions has the versions that a channel lacks, by the selection that takes them.
@@ -25,8 +32,8 @@ type channelOmissions struct {
 	OnlyFull []string `json:"onlyFull,omitempty"`
 }
 
-// encodeOmissions returns the omissions of the filtered catalog as JSON.
-func (c *catalogSelection) encodeOmissions(offers map[string]filteredPackage) string {
+// encodeOmissions returns the value for [olm.Record.Omissions]. It is empty if the list is too long.
+func (c *catalogSelection) encodeOmissions(offers map[string]filteredPackage, graph olm.Catalog) []string {
 	all := omissions{Channels: map[string]map[string]channelOmissions{}, MaxVersions: map[string][]string{}}
 	for name, p := range c.packages {
 		offer, offered := offers[name]
@@ -46,8 +53,13 @@ func (c *catalogSelection) encodeOmissions(offers map[string]filteredPackage) st
 		}
 	}
 
+	all.BrokenPaths = c.brokenPaths(graph)
+
 	text, _ := json.Marshal(all) // it has only strings and numbers
-	return string(text)
+	if len(text) > omissionsBytesMax {
+		return nil
+	}
+	return []string{string(text)}
 }
 
 func (s packageSpec) maxVersions() []string {
@@ -80,21 +92,36 @@ func (p *operatorPackage) omissions(channel string, offered map[string]bool) (o 
 	return o
 }
 
-// unmet returns the reasons why a loaded catalog does not satisfy the entry. Several files can lead to one catalog, so
-// one fitting record is enough. checked is false if no record is readable.
-func (o operator) unmet(loaded catalog, records []string) (reasons []string, checked bool) {
-	for _, text := range records {
+// A catalogVerdict is the result of comparing an entry with the records of a loaded catalog.
+type catalogVerdict struct {
+	reasons     []string // why the catalog does not satisfy the entry
+	checked     bool     // false if the records cannot decide
+	brokenPaths []string
+}
+
+// compareRecords checks the entry. Several files can lead to one catalog, so one fitting record is enough.
+func (o operator) compareRecords(loaded catalog, record olm.Record) (v catalogVerdict) {
+	fits, mayFit := false, false
+	for _, text := range record.Omissions {
 		var omitted omissions
 		if err := json.Unmarshal([]byte(text), &omitted); err != nil {
 			continue
 		}
 
-		checked = true
-		if reasons = omitted.neededBy(o, loaded); len(reasons) == 0 {
-			break
+		raised, unknown := omitted.raisedBounds(o, loaded, record.Unrecorded)
+		v.reasons = append(omitted.neededBy(o, loaded), raised...)
+		v.brokenPaths = append(v.brokenPaths, omitted.BrokenPaths...)
+		if len(v.reasons) == 0 {
+			fits = fits || !unknown
+			mayFit = true
 		}
 	}
-	return reasons, checked
+
+	if mayFit {
+		v.reasons = nil
+	}
+	v.checked = fits || len(v.reasons) > 0
+	return v
 }
 
 // neededBy describes the omissions that an entry selects. loaded must have the entry's packages.
@@ -115,20 +142,28 @@ func (all omissions) neededBy(o operator, loaded catalog) (reasons []string) {
 					strings.Join(versions, ", ")))
 			}
 		}
-		if bound := all.raisedBound(w, loaded[w.Name]); bound != "" {
+	}
+	return reasons
+}
+
+// raisedBounds describes the upper bounds that the file has raised since the bundle. A high bound proves nothing if the
+// bundle had no bound, or if another bundle is unrecorded. Then unknown is true.
+func (all omissions) raisedBounds(o operator, loaded catalog, unrecorded bool) (reasons []string, unknown bool) {
+	for _, w := range o.Packages {
+		switch bound := all.raisedBound(w, loaded[w.Name]); {
+		case bound == "":
+		case unrecorded || len(all.MaxVersions[w.Name]) == 0:
+			unknown = true
+		default:
 			reasons = append(reasons, fmt.Sprintf("package %s: it was selected with a maxVersion below %s", w.Name, bound))
 		}
 	}
-	return reasons
+	return reasons, unknown
 }
 
 // raisedBound returns a maxVersion that is above the recorded bounds and all known versions of its channels, or "".
 func (all omissions) raisedBound(w packageSpec, loaded *operatorPackage) string {
 	recorded := all.MaxVersions[w.Name]
-	if len(recorded) == 0 {
-		return ""
-	}
-
 	for _, c := range append([]channelSpec{{Name: anyChannel, MaxVersion: w.MaxVersion}}, w.Channels...) {
 		known := slices.Clone(recorded)
 		if c.Name != anyChannel && len(recorded) > 1 && !slices.Contains(recorded, c.MaxVersion) {

@@ -56,7 +56,7 @@ func (o operator) add(s *Set, all catalog, union map[string]selection) error {
 	if err != nil {
 		return err
 	}
-	s.Lacking = append(s.Lacking, o.exceededLimits(all)...)
+	s.Exceeded = append(s.Exceeded, o.exceededLimits(all)...)
 
 	var images []string
 	some := false

@@ -234,7 +234,7 @@ func (c *catalogSelection) finish(w *bundle.Wanted) {
 		}
 		for _, name := range c.names {
 			record := w.Records[name]
-			record.Omissions = []string{c.encodeOmissions(offers)}
+			record.Omissions = c.encodeOmissions(offers, offered)
 			w.Record(name, record)
 		}
 	}

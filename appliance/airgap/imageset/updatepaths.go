@@ -147,15 +147,37 @@ func (p *operatorPackage) pathFrom(from olm.Offer, channel string, chain []entry
 func (c *catalogSelection) prunePaths() {
 	for _, path := range c.paths {
 		selected := c.selected[path.pkg].channels
-		kept := reachableFrom(path.head, c.packages[path.pkg].entries(path.channel, selected[path.channel]))
-		if len(kept) == 0 { // the head itself is incomplete, and an earlier version keeps the channel alive
-			continue
-		}
-
+		kept := path.connected(c.packages[path.pkg].entries(path.channel, selected[path.channel]))
 		selected[path.channel] = slices.DeleteFunc(selected[path.channel], func(name string) bool {
 			return !kept[name] && slices.Contains(path.added, name)
 		})
 	}
+}
+
+// connected returns the entries that lead to the head. If the head is incomplete, the path ends as high as it can.
+func (p updatePath) connected(entries map[string]entry) map[string]bool {
+	if kept := reachableFrom(p.head, entries); len(kept) > 0 {
+		return kept
+	}
+	for _, end := range slices.Backward(p.added) {
+		if kept := reachableFrom(end, entries); kept[p.added[0]] {
+			return kept
+		}
+	}
+	return nil
+}
+
+// brokenPaths returns the package and version of each far head whose added path is incomplete.
+func (c *catalogSelection) brokenPaths(offered olm.Catalog) (heads []string) {
+	for _, path := range c.paths {
+		s := olm.Subscription{Package: path.pkg, Channels: []string{path.channel}}
+		for _, s.Installed = range c.farHeads(path.pkg, path.channel) {
+			if c.vendorContinues(s.Package, s.Channels, s.Installed) && offered.Obstacle(s) != olm.NoObstacle {
+				heads = append(heads, s.Package+" "+s.Installed.Version)
+			}
+		}
+	}
+	return distinct(heads)
 }
 
 // describePaths returns a message for each channel that offers added versions.

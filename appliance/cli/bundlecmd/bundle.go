@@ -142,7 +142,7 @@ func bundleCreate(c *cli.Context) error {
 	result.describe(dir)
 	err = cmdutil.Show(c, result, func(w io.Writer) { result.print(w, dir) })
 	cmdutil.PrintNotes(c, x.Foreign)
-	return errors.Join(err, cmdutil.ReportLeftOut(c, lacking.Images))
+	return errors.Join(err, result.reportProblems(c))
 }
 
 // createResult is the result of bundle create.
@@ -154,6 +154,16 @@ type createResult struct {
 	Notes   []string `json:"notes,omitempty"`   // entries of --file that a bundle cannot carry
 
 	contents bundle.Contents
+}
+
+// reportProblems prints how the bundle differs from the request. If it does, the result is [cmdutil.ErrFound].
+func (r createResult) reportProblems(c *cli.Context) error {
+	err := cmdutil.ReportLeftOut(c, r.Lacking)
+	for _, message := range r.Exceeded {
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Problem: %s\n", plain.Line(message))
+		err = cmdutil.ErrFound
+	}
+	return err
 }
 
 // describe reads the contents of the finished bundle.

@@ -43,6 +43,8 @@ type Record struct {
 	// Omissions describes what the selection has left out of the vendor's catalog, in one line of JSON for each bundle.
 	// Release 1.7 and oc-mirror record none.
 	Omissions []string
+	// Unrecorded is set by Add if a bundle has brought the catalog without Omissions.
+	Unrecorded bool
 }
 
 // Manifest returns the artifact for the record. Its only blob is [ocispec.DescriptorEmptyJSON]. Equal records for one
@@ -88,6 +90,7 @@ func (r *Record) Add(annotations map[string]string) {
 	r.Filtered = r.Filtered || annotations[filteredKey] == "true"
 	r.OwnName = r.OwnName || annotations[ownNameKey] == "true"
 	r.RenamedFrom = cmp.Or(r.RenamedFrom, annotations[renamedKey])
+	r.Unrecorded = r.Unrecorded || annotations[omissionsKey] == ""
 	r.Omissions = slices.AppendSeq(r.Omissions, strings.Lines(annotations[omissionsKey]))
 	r.Registries = append(r.Registries, strings.Fields(annotations[registriesKey])...)
 }

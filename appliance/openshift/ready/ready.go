@@ -3,7 +3,6 @@ package ready
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/images/whole"
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/openshift/updates"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
@@ -29,8 +29,8 @@ const (
 type Checker struct {
 	Whole   whole.Checker
 	Updates *updates.Service
-	// Open opens a blob on any node.
-	Open func(context.Context, digest.Digest) (io.ReadSeekCloser, error)
+	// Packages returns the packages of a file-based catalog, or nil for another image.
+	Packages func(context.Context, meta.RepoName, digest.Digest) (olm.Catalog, error)
 	// Places returns the repositories in which a pull finds an image of the registry called host. "" is this registry.
 	Places func(host string, repo meta.RepoName) []meta.RepoName
 	// Ours reports whether host is a name of this registry.

@@ -110,11 +110,11 @@ func TestReleaseUnderTheNamesOfOCMirror(t *testing.T) {
 	w.turnOn("stable-4.20 4.20.1 4.20.2")
 	w.runs(r, "stable-4.20")
 	w.setup.MirrorSets = append(w.setup.MirrorSets, mirrorSet(home, here+"/openshift/release-images"),
-		mirrorSet(components, here+"/openshift/release"))
+		mirrorSet(componentRepo, here+"/openshift/release"))
 	w.want(api.ReadyRequest{}, runsAll)
 	w.publish("4.20.2", "4.20.1") // under the names of the vendor, to which these mirrors do not lead
 	w.want(to("4.20.2"), "path 4.20.1 4.20.2", runsAll, "Release 4.20.2 4/4", "Signatures 1/1",
-		"problem imagedigestmirrorset/release hides this registry for "+components,
+		"problem imagedigestmirrorset/release hides this registry for "+componentRepo,
 		"problem imagedigestmirrorset/release-images hides this registry for "+home)
 }
 

@@ -1,23 +1,16 @@
 package ready
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"slices"
 	"strings"
 
-	"github.com/opencontainers/go-digest"
-
-	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/kube/usage"
-	"skerry.dev/skerry/meta"
 )
 
 var errOtherCatalog = errors.New("the cluster does not get this catalog from here")
@@ -29,7 +22,7 @@ type catalogResult struct {
 }
 
 // checkSubscriptions checks that the operators from this registry's catalogs can continue. It also checks them against
-// the catalogs for the given versions of OpenShift, if these are here.
+// the catalogs for the given versions of OpenShift.
 func (k *readinessCheck) checkSubscriptions(ctx context.Context, versions []string) {
 	if err := k.cluster.SubscriptionsUnread; err != nil {
 		k.addNote(fmt.Sprintf("%sthe updates of operators: %v; for a missing permission, upgrade the chart, or apply "+
@@ -41,20 +34,26 @@ func (k *readinessCheck) checkSubscriptions(ctx context.Context, versions []stri
 			k.addProblem("%s has no CatalogSource %s: correct spec.source and spec.sourceNamespace, or %s",
 				s.Name, s.AbsentSource, applyNodeConfig)
 		}
-		k.checkSubscription(ctx, s, s.Catalogs)
+		if !k.checkSubscription(ctx, s, s.Catalogs) {
+			continue
+		}
 
 		for _, version := range versions {
 			next := slices.Clone(s.Catalogs)
 			for i, image := range next {
 				next[i] = olm.ForRelease(image, version)
 			}
-			k.checkSubscription(ctx, s, next)
+			if !k.checkSubscription(ctx, s, next) {
+				k.addNote(fmt.Sprintf("%sthe operators after the update, because %s is absent or incomplete",
+					api.UncheckedNote, strings.Join(next, ", ")))
+			}
 		}
 	}
 }
 
-// checkSubscription adds a problem if a subscription can continue with none of the catalogs.
-func (k *readinessCheck) checkSubscription(ctx context.Context, s usage.Subscription, catalogs []string) {
+// checkSubscription adds a problem if a subscription can continue with none of the catalogs. It reports whether the
+// cluster gets any of them from this registry.
+func (k *readinessCheck) checkSubscription(ctx context.Context, s usage.Subscription, catalogs []string) bool {
 	wanted := olm.Subscription{
 		Package: s.Package, Channels: s.Channels, Start: s.Start, Range: s.Range,
 		Installed: olm.Offer{Name: s.Installed, Version: cmp.Or(s.Version, olm.VersionInName(s.Installed))},
@@ -76,7 +75,7 @@ func (k *readinessCheck) checkSubscription(ctx context.Context, s usage.Subscrip
 			unknown = fmt.Sprintf("%s: %v", image, c.err)
 		case obstacle == olm.NoObstacle:
 			k.checkUpdateImages(ctx, s, c.packages.UpdateImages(wanted))
-			return
+			return true
 		case obstacle == olm.MissingUpdate && wanted.Installed.Version == "":
 			unknown = "the version of " + s.Installed + " is unknown"
 		case obstacle > closest:
@@ -92,6 +91,7 @@ func (k *readinessCheck) checkSubscription(ctx context.Context, s usage.Subscrip
 	default:
 		k.addProblem("%s cannot continue, because %s", s.Name, problem)
 	}
+	return ours
 }
 
 func describeObstacle(c olm.Catalog, s olm.Subscription) string {
@@ -113,7 +113,7 @@ func describeObstacle(c olm.Catalog, s olm.Subscription) string {
 	}
 }
 
-// checkUpdateImages checks the bundle images of an update. Each travels only together with its related images.
+// checkUpdateImages checks the bundle images of an update. It skips related images, because the file may block them.
 func (k *readinessCheck) checkUpdateImages(ctx context.Context, s usage.Subscription, images []string) {
 	for _, name := range images {
 		var found lookupResult
@@ -143,17 +143,7 @@ func (k *readinessCheck) readCatalog(ctx context.Context, image string) (olm.Cat
 		return nil, errOtherCatalog
 	}
 
-	open := bundle.Opener(func(kind string, d digest.Digest) (io.ReadCloser, error) {
-		if kind == "blobs" {
-			return k.Open(ctx, d)
-		}
-		m, err := k.Whole.Meta.Manifest(p.repo, d)
-		if meta.Absent(err) {
-			return nil, fs.ErrNotExist
-		}
-		return io.NopCloser(bytes.NewReader(m.Payload)), err
-	})
-	packages, err := open.Packages(p.lookupResult.digest)
+	packages, err := k.Packages(ctx, p.repo, p.lookupResult.digest)
 	if err == nil && packages == nil {
 		return nil, errors.New("it is not a file-based catalog")
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/airgap/components"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
@@ -28,9 +29,10 @@ func newOperatorWorld(t *testing.T) *world {
 	t.Helper()
 	w := newWorld(t)
 	w.Cluster = func(context.Context) ([]usage.Use, usage.Setup, error) { return nil, w.setup, nil }
-	w.Open = func(_ context.Context, d digest.Digest) (io.ReadSeekCloser, error) {
+	open := func(_ context.Context, d digest.Digest) (io.ReadSeekCloser, error) {
 		return blobReader{bytes.NewReader(w.blobs[d])}, nil
 	}
+	w.Packages = components.New(w.meta.DB, open).Packages
 
 	channel := func(name, version string) string {
 		return fmt.Sprintf(`{"schema":"olm.channel","package":"a","name":%q,
@@ -76,6 +78,10 @@ func TestSubscriptionsMustBeAbleToContinue(t *testing.T) {
 		}
 	}
 
+	r, err := w.Ready(t.Context(), api.Viewer{Admin: true}, to("4.22.0"))
+	if err != nil || !strings.Contains(fmt.Sprint(r.Notes), "index:v4.22 is absent") {
+		t.Errorf("an absent catalog has no note: %+v, %v", r, err)
+	}
 	if got := w.summary(to("4.21.1")); !strings.Contains(got, "index:v4.21 has no channel stable") {
 		t.Errorf("the catalog of the next version is not checked:\n%s", got)
 	}

@@ -28,9 +28,9 @@ import (
 )
 
 const (
-	here       = "registry.test:5000"
-	home       = releasetest.Repository
-	components = releasetest.ComponentRepository
+	here          = "registry.test:5000"
+	home          = releasetest.Repository
+	componentRepo = releasetest.ComponentRepository
 )
 
 // A world is a Checker with real metadata, a real update service, and blobs in memory.
@@ -100,7 +100,7 @@ func (w *world) publish(version string, previous ...string) releasetest.Release 
 	w.t.Helper()
 	r := releasetest.New(w.t, releasetest.Spec{Version: version, Previous: previous})
 	for _, c := range r.Components {
-		w.push(components, "", c)
+		w.push(componentRepo, "", c)
 	}
 	w.push(home, version+"-x86_64", r.Image)
 	w.push(home, "", releasetest.Of(payload.Signature(r.Descriptor, w.key.Sign(w.t, r.Digest))))
