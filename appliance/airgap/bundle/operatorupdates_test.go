@@ -110,6 +110,10 @@ func TestAFileIsCheckedAgainstTheVendorsCatalog(t *testing.T) {
 		{onlyA, aWith("minVersion: 1.2.0"), "stable lacks 1.2.0"},
 		{stable("minVersion: 1.2.0, maxVersion: 1.2.5"), stable(""), "stable lacks 1.3.0"},
 		{stable("minVersion: 1.2.0, maxVersion: 1.3.0"), stable("minVersion: 1.2.0, maxVersion: 1.4.0"), "below 1.4.0"},
+		{
+			stable("minVersion: 1.2.0, maxVersion: 1.9.0}, {name: fast, maxVersion: 2.9.0"),
+			stable("minVersion: 1.2.0, maxVersion: 1.5.0"), "",
+		},
 		{stable(""), onlyA, "fast lacks 2.0.0"},
 		{onlyA, "full: true, " + onlyA, "stable lacks 1.0.0"},
 		{onlyA, "", "1 of the vendor's packages"},

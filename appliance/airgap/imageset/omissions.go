@@ -19,8 +19,8 @@ type omissions struct {
 	OtherPackages int `json:"otherPackages,omitempty"`
 	// Channels has all the vendor's channels of each offered package.
 	Channels map[string]map[string]channelOmissions `json:"channels"`
-	// MaxVersions has the file's upper bounds by package. The vendor may publish higher versions later.
-	MaxVersions map[string][]string `json:"maxVersions,omitempty"`
+	// MaxVersions has the file's upper bounds by package and channel. The vendor may publish higher versions later.
+	MaxVersions map[string]map[string][]string `json:"maxVersions,omitempty"`
 	// BrokenPaths has the far side's heads that have lost their update path because of a missing image.
 	BrokenPaths []string `json:"brokenPaths,omitempty"`
 }
@@ -34,7 +34,7 @@ type channelOmissions struct {
 
 // encodeOmissions returns the value for [olm.Record.Omissions]. It is empty if the list is too long.
 func (c *catalogSelection) encodeOmissions(offers map[string]filteredPackage, graph olm.Catalog) []string {
-	all := omissions{Channels: map[string]map[string]channelOmissions{}, MaxVersions: map[string][]string{}}
+	all := omissions{Channels: map[string]map[string]channelOmissions{}, MaxVersions: c.maxVersions()}
 	for name, p := range c.packages {
 		offer, offered := offers[name]
 		if offered {
@@ -47,12 +47,6 @@ func (c *catalogSelection) encodeOmissions(offers map[string]filteredPackage, gr
 		}
 	}
 
-	for _, o := range c.entries {
-		for _, w := range o.Packages {
-			all.MaxVersions[w.Name] = distinct(append(all.MaxVersions[w.Name], w.maxVersions()...))
-		}
-	}
-
 	all.BrokenPaths = c.brokenPaths(graph)
 
 	text, _ := json.Marshal(all) // it has only strings and numbers
@@ -62,12 +56,23 @@ func (c *catalogSelection) encodeOmissions(offers map[string]filteredPackage, gr
 	return []string{string(text)}
 }
 
-func (s packageSpec) maxVersions() []string {
-	all := []string{s.MaxVersion}
-	for _, c := range s.Channels {
-		all = append(all, c.MaxVersion)
+func (c *catalogSelection) maxVersions() map[string]map[string][]string {
+	all := map[string]map[string][]string{}
+	for _, o := range c.entries {
+		for _, w := range o.Packages {
+			channels, _ := w.channels(c.packages[w.Name]) // the selection has checked them
+			for _, channel := range channels {
+				if channel.MaxVersion == "" {
+					continue
+				}
+				if all[w.Name] == nil {
+					all[w.Name] = map[string][]string{}
+				}
+				all[w.Name][channel.Name] = append(all[w.Name][channel.Name], channel.MaxVersion)
+			}
+		}
 	}
-	return slices.DeleteFunc(all, func(bound string) bool { return bound == "" })
+	return all
 }
 
 func (p *operatorPackage) omissions(channel string, offered map[string]bool) (o channelOmissions) {
@@ -163,17 +168,13 @@ func (all omissions) raisedBounds(o operator, loaded catalog, unrecorded bool) (
 
 // raisedBound returns a maxVersion that is above the recorded bounds and all known versions of its channels, or "".
 func (all omissions) raisedBound(w packageSpec, loaded *operatorPackage) string {
-	recorded := all.MaxVersions[w.Name]
 	for _, c := range append([]channelSpec{{Name: anyChannel, MaxVersion: w.MaxVersion}}, w.Channels...) {
-		known := slices.Clone(recorded)
-		if c.Name != anyChannel && len(recorded) > 1 && !slices.Contains(recorded, c.MaxVersion) {
-			known = nil // a higher bound may belong to another channel
-		}
+		var known []string
 		for channel, entries := range loaded.channels {
 			if c.Name != anyChannel && c.Name != channel {
 				continue
 			}
-			known = append(known, all.Channels[w.Name][channel].InRanges...)
+			known = slices.Concat(known, all.MaxVersions[w.Name][channel], all.Channels[w.Name][channel].InRanges)
 			for _, e := range entries {
 				known = append(known, loaded.version(e.Name))
 			}
