@@ -39,14 +39,18 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 	if err := v.read(ctx, named); err != nil {
 		return nil, err
 	}
+	named.excuseOptional(v.listed)
 	if s.Operators, err = named.withhold(ctx, v.listed); err != nil {
 		return nil, err
+	}
+	for _, c := range named.Catalogs {
+		c.Finish(&named)
 	}
 	if err := v.read(ctx, named); err != nil {
 		return nil, err
 	}
 
-	required := len(v.all)
+	required := slices.DeleteFunc(slices.Clone(v.all), func(c *repoContent) bool { return c.optional })
 	dismissed, err := v.readGuesses(ctx, named.Guesses)
 	if err != nil {
 		return nil, err
@@ -61,7 +65,9 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 			f.addRecord(record, v.made.content)
 		}
 	}
-	s.Guessed = newGuessedBlobs(v.all[:required], v.all[required:])
+	s.Guessed = newGuessedBlobs(required, v.all)
+	s.Optional = optionalManifests(v.all)
+	s.Advice = named.Advice
 	s.Lacking = named.Lacking
 	s.made = v.made.content
 	v.settlePins(ctx)
@@ -85,13 +91,8 @@ func (c *requestCollector) read(ctx context.Context, named Wanted) error {
 		}
 		wanted = append(wanted, r)
 	}
-	fresh := slices.DeleteFunc(slices.Clone(wanted), func(r reference) bool { return c.known[r.key()] != nil })
-	results, err := collectEach(ctx, c.from, fresh, c.request.Platforms)
-	if err != nil {
+	if err := c.readUnknown(ctx, wanted, named.optional); err != nil {
 		return err
-	}
-	for i, r := range fresh {
-		c.known[r.key()] = results[i]
 	}
 	c.wanted = wanted
 	c.all = nil
@@ -107,6 +108,35 @@ func (c *requestCollector) read(ctx context.Context, named Wanted) error {
 		if r.listed {
 			c.listed[r.text] = f
 		}
+	}
+	return nil
+}
+
+// readUnknown adds images to c.known. Optional images come last, so that they use up no quota of required ones.
+func (c *requestCollector) readUnknown(ctx context.Context, wanted []reference, isOptional map[string]bool) error {
+	var required, optional []reference
+	for _, r := range wanted {
+		switch {
+		case c.known[r.key()] != nil:
+		case r.listed && isOptional[r.text]:
+			optional = append(optional, r)
+		default:
+			required = append(required, r)
+		}
+	}
+
+	results, err := collectEach(ctx, c.from, required, c.request.Platforms)
+	if err != nil {
+		return err
+	}
+	more, err := c.collectIsolated(ctx, optional)
+	if err != nil {
+		return err
+	}
+
+	results = append(results, more...)
+	for i, r := range slices.Concat(required, optional) {
+		c.known[r.key()] = results[i]
 	}
 	return nil
 }

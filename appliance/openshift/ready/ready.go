@@ -7,9 +7,12 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/images/whole"
+	"skerry.dev/skerry/appliance/oci/olm"
 	"skerry.dev/skerry/appliance/openshift/updates"
 	"skerry.dev/skerry/kube/usage"
 	"skerry.dev/skerry/meta"
@@ -26,6 +29,8 @@ const (
 type Checker struct {
 	Whole   whole.Checker
 	Updates *updates.Service
+	// Packages returns the packages of a file-based catalog, or nil for another image.
+	Packages func(context.Context, meta.RepoName, digest.Digest) (olm.Catalog, error)
 	// Places returns the repositories in which a pull finds an image of the registry called host. "" is this registry.
 	Places func(host string, repo meta.RepoName) []meta.RepoName
 	// Ours reports whether host is a name of this registry.
@@ -121,6 +126,7 @@ func (k *readinessCheck) run(ctx context.Context, q api.ReadyRequest, cluster, r
 	}
 	if k.cluster != nil {
 		k.checkSettings(ctx)
+		k.checkSubscriptions(ctx, q.Versions)
 	}
 	k.signaturesLast()
 	return k.checkList(ctx, q.Images)
