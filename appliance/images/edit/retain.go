@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/registry/deletion"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/appliance/storage/ruleruns"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -34,7 +35,7 @@ type retentionRun struct {
 	q     api.RetentionRequest
 	actor string
 	rules []resource.RetentionRule
-	guard func(context.Context) (meta.InUse, error)
+	guard keep.Keepers
 	dates *newest.Dates
 	gate  *admission.Checker
 	now   time.Time // now, clock and wrong are read for each repository
@@ -70,7 +71,7 @@ func (e *Editor) Retain(r *http.Request, q api.RetentionRequest, actor string) (
 		return report, err
 	}
 	run := &retentionRun{
-		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Keep.FromRetention(usedWithin), since: since,
+		Editor: e, r: r, q: q, actor: actor, rules: rules, guard: e.Keep.RetentionKeepers(usedWithin), since: since,
 		chosen: map[meta.RepoName]map[meta.Tag]bool{}, dates: newest.NewDates(e.Meta.DB, e.Open),
 		explain: e.explainerForAdmin(r), gate: admission.New(e.Meta.DB),
 	}
@@ -163,7 +164,7 @@ func (n *retentionRun) plan(ctx context.Context, name meta.RepoName) (*deletion.
 	if err = cmp.Or(err, ctx.Err()); err != nil || len(rules) == 0 {
 		return nil, nil, err
 	}
-	used, err := n.guard(ctx)
+	keepers, err := n.guard(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -176,7 +177,7 @@ func (n *retentionRun) plan(ctx context.Context, name meta.RepoName) (*deletion.
 	if err == nil {
 		held, err = n.Meta.HeldManifests(name, false)
 	}
-	p := deletion.NewPlan(name, held, protected, used)
+	p := deletion.NewPlan(name, held, protected, nil, keepers...)
 	var all []api.RetainedTag
 	if err == nil {
 		all, err = n.decideRepository(ctx, p, pushes, rules)

@@ -113,12 +113,6 @@ func (l *List) FromEviction(ctx context.Context) (meta.InUse, error) {
 	return extend(used, l.Mirrors.nextMirroredImages, l.Mirrors.images, l.Mirrors.addedByUsers)
 }
 
-// FromRetention returns the Guard for one run of the retention rules. The caller must also keep the tags that Mirrors
-// selects.
-func (l *List) FromRetention(young time.Duration) Guard {
-	return l.WithComponents(l.withNextImages(l.needed(l.Kubernetes.RetentionGuard(young))), Search{})
-}
-
 // ForReport returns the images that neither retention nor the pruner deletes now.
 func (l *List) ForReport(ctx context.Context) (meta.InUse, error) {
 	used, err := l.FromRetention(0)(ctx)
