@@ -174,10 +174,7 @@ func (c Creator) resume(dir string, q Request) (*state, error) {
 	var s state
 	text, err := os.ReadFile(filepath.Join(dir, stateName))
 	if errors.Is(err, fs.ErrNotExist) {
-		if x, done := readIndex(dir, nil); done == nil {
-			return resumeIncomplete(dir, x, q)
-		}
-		return nil, err
+		return resumeFinished(dir, q)
 	}
 	if err != nil {
 		return nil, err
@@ -185,11 +182,30 @@ func (c Creator) resume(dir string, q Request) (*state, error) {
 	if err := json.Unmarshal(text, &s); err != nil {
 		return nil, fmt.Errorf("read %s: %w", filepath.Join(dir, stateName), err)
 	}
+	if s.Index.Version != version {
+		return nil, fmt.Errorf("the unfinished bundle in %s has format %d: finish it with the version that began it, "+
+			"or choose another directory", dir, s.Index.Version)
+	}
 	if !s.Request.same(q) {
 		return nil, fmt.Errorf("the unfinished bundle in %s is one of %v: finish it by the same command, "+
 			"name another directory, or remove this one", dir, s.Request.Images)
 	}
 	return &s, s.loadMade(dir)
+}
+
+// resumeFinished is resume for a directory without a state. Parts without an index are no bundle, because an
+// interruption before the first state leaves them.
+func resumeFinished(dir string, q Request) (*state, error) {
+	if _, err := os.Lstat(filepath.Join(dir, IndexName)); err != nil {
+		return nil, err
+	}
+
+	x, err := readIndex(dir, nil)
+	if err != nil {
+		return nil, fmt.Errorf("there is already a bundle in %s: choose another directory, or remove that bundle; "+
+			"it cannot be read: %w", dir, err)
+	}
+	return resumeIncomplete(dir, x, q)
 }
 
 func (q Request) same(other Request) bool {
