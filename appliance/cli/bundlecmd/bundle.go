@@ -66,7 +66,7 @@ func bundleCreateCommand() *cli.Command {
 				Usage: "take only `OS/ARCHITECTURE` of multi-platform images, for example linux/arm64 (repeatable)",
 			},
 			&cli.StringFlag{
-				Name: "base", Usage: "leave out the blobs that are listed in `FILE`; skerry bundle have writes this file",
+				Name: "base", Usage: "leave out the blobs of `PATH`: a file of skerry bundle have, or an earlier bundle",
 			},
 			&cli.StringFlag{
 				Name: "base-key", Usage: "accept --base only if it is signed by a public key in `FILE` (PEM)",
@@ -117,7 +117,7 @@ func bundleCreate(c *cli.Context) error {
 		if err != nil {
 			return err
 		}
-		have, base, err := bundle.ReadHave(file, trusted)
+		have, base, err := readBase(c, file, trusted)
 		if err != nil {
 			return fmt.Errorf("read base: %w", err)
 		}
