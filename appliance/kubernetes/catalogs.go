@@ -46,7 +46,7 @@ func (o operator) Catalogs(ctx context.Context) (api.CatalogSetup, error) {
 	})
 	for _, c := range s.catalogs {
 		c.RenamedTo = s.renamedTo(c)
-		if err := s.locateOperators(ctx, &c); err != nil {
+		if err := cmp.Or(s.locateOperators(ctx, &c), s.setExtractDir(ctx, &c.Catalog)); err != nil {
 			c.Problem = err.Error()
 		}
 		found.Catalogs = append(found.Catalogs, c.Catalog)
@@ -80,6 +80,26 @@ func (s *catalogSearch) add(ctx context.Context, repo meta.RepoName) error {
 			s.catalogs = append(s.catalogs, recordedCatalog{c, record})
 		}
 		s.registries = append(s.registries, record.Registries...)
+	}
+	return nil
+}
+
+// setExtractDir reads from the image of a catalog whether OLM must extract it.
+func (s *catalogSearch) setExtractDir(ctx context.Context, c *api.Catalog) error {
+	first, err := s.firstImage(c.Repository, c.Digest, nestedMax)
+	if err != nil {
+		return err
+	}
+	if !c.FileBased || first.Config == nil {
+		return nil
+	}
+
+	config, found, err := s.imageConfig(ctx, c.Repository, first.Manifest)
+	if err != nil {
+		return fmt.Errorf("cannot check whether the CatalogSource needs extractContent: %w", err)
+	}
+	if found {
+		c.ExtractDir = olm.ExtractDir(config)
 	}
 	return nil
 }

@@ -63,13 +63,22 @@ func (i *Integration) firstImage(repo meta.RepoName, d digest.Digest, depth int)
 func (i *Integration) labels(
 	ctx context.Context, repo meta.RepoName, image manifest.Manifest,
 ) (labels map[string]string, err error) {
+	config, _, err := i.imageConfig(ctx, repo, image)
+	return config.Labels, err
+}
+
+// imageConfig returns the configuration of an image. found is false if it is absent, too large or invalid.
+func (i *Integration) imageConfig(
+	ctx context.Context, repo meta.RepoName, image manifest.Manifest,
+) (config ocispec.ImageConfig, found bool, err error) {
 	content, err := i.Storage.ReadBlob(ctx, repo, image.Config.Digest, configMax)
 	if err != nil && !errors.Is(err, meta.ErrNotFound) && !errors.Is(err, plain.ErrLimit) {
-		return nil, err
+		return config, false, err
 	}
-	var config ocispec.Image
-	if manifest.Decode(content, &config) == nil {
-		labels = config.Config.Labels
+
+	var decoded ocispec.Image
+	if found = manifest.Decode(content, &decoded) == nil; found {
+		config = decoded.Config
 	}
-	return labels, nil
+	return config, found, nil
 }

@@ -47,7 +47,12 @@ func (s Site) catalogObjects() (objects []object, notes []string) {
 	}
 	slices.SortFunc(catalogs, func(a, b namedCatalog) int { return strings.Compare(a.image, b.image) })
 	for _, c := range catalogs {
-		objects = append(objects, catalogSource(c.name, host, c.image))
+		extractDir := s.ExtractDirs[c.image]
+		objects = append(objects, catalogSource(c.name, host, c.image, extractDir))
+		if extractDir != "" {
+			notes = append(notes, "the CatalogSource "+c.name+" has extractContent, because its image runs no opm: "+
+				"if an older cluster rejects that field or demands cacheDir, build the catalog on an image with opm")
+		}
 	}
 	notes = append(notes, defaultSourcesNote)
 	if len(ranking) > 0 {
@@ -63,12 +68,18 @@ func (s Site) catalogObjects() (objects []object, notes []string) {
 
 // catalogSource returns the object that makes the Operator Lifecycle Manager read a catalog from this registry. The
 // manager polls a tag as often as it polls its default catalogs.
-func catalogSource(name, host, image string) object {
+func catalogSource(name, host, image, extractDir string) object {
+	pod := map[string]any{"securityContextConfig": "restricted"}
+	if extractDir != "" {
+		// There is no cacheDir, because the image's cache can be absent, or describe the catalog before it was filtered.
+		pod["extractContent"] = map[string]string{"catalogDir": extractDir}
+	}
+
 	spec := map[string]any{
 		"sourceType":    "grpc",
 		"image":         host + "/" + image,
 		"displayName":   strings.Replace(path.Base(image), ":", " ", 1),
-		"grpcPodConfig": map[string]string{"securityContextConfig": "restricted"},
+		"grpcPodConfig": pod,
 	}
 	if !strings.Contains(image, "@") {
 		spec["updateStrategy"] = map[string]any{"registryPoll": map[string]string{"interval": "10m"}}

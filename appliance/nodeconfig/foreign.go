@@ -16,7 +16,8 @@ type Foreign struct {
 	Catalogs []string  // as in [Site]
 	Releases []Release // only the digests and the signatures are used
 	// NoSources leaves out the CatalogSources, for example because images of their operators may be missing.
-	NoSources bool
+	NoSources   bool
+	ExtractDirs map[string]string // as in [Site]
 }
 
 // A Copy is a repository that has images of another registry.
@@ -36,6 +37,7 @@ func ReleaseSources(repository string) []string {
 // and ConfigMaps end with a hash, so that they do not replace those of another load.
 func (f Foreign) Objects() (text []byte, notes []string) {
 	s := Site{Endpoints: []Endpoint{{Host: f.Host}}, Catalogs: f.Catalogs, Releases: f.Releases}
+	s.ExtractDirs = f.ExtractDirs
 	var digests, tags []mirrorRule
 	bySource := func(a, b Copy) int { return cmp.Compare(a.Source, b.Source) }
 	for _, c := range slices.SortedStableFunc(slices.Values(f.Copies), bySource) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -20,9 +21,9 @@ const (
 
 // An Extension is a change of an image: more layers, and another command.
 type Extension struct {
-	Layers  []Layer // the last one is the topmost
-	Command []string
-	Comment string // for the history of the image
+	Layers  []Layer  // the last one is the topmost
+	Command []string // a subcommand and its arguments, for the program of the image
+	Comment string   // for the history of the image
 }
 
 // A Layer is a tar archive that is compressed with gzip.
@@ -166,13 +167,37 @@ func (x *extender) config(ctx context.Context, old ocispec.Descriptor) (ocispec.
 			f["history"] = c.History
 		}
 	}
-	run["Cmd"] = x.Command
+	if err := x.setCommand(run, text); err != nil {
+		return old, fmt.Errorf("configuration: %w", err)
+	}
 	f["config"], f["rootfs"] = run, c.RootFS
 	if text, err = json.Marshal(f); err != nil {
 		return old, err
 	}
 	x.made.Blobs = append(x.made.Blobs, text)
 	return describe(old.MediaType, text), nil
+}
+
+// setCommand replaces the subcommand and its arguments in run. The old configuration can have the program and the
+// subcommand in Entrypoint or in Cmd.
+func (x *extender) setCommand(run fields, oldConfig []byte) error {
+	var old struct {
+		Config struct{ Entrypoint, Cmd []string }
+	}
+	if err := json.Unmarshal(oldConfig, &old); err != nil {
+		return err
+	}
+
+	run["Cmd"] = x.Command
+	if len(x.Command) == 0 {
+		return nil
+	}
+	if at := slices.Index(old.Config.Entrypoint, x.Command[0]); at > 0 {
+		run["Entrypoint"] = old.Config.Entrypoint[:at]
+	} else if at := slices.Index(old.Config.Cmd, x.Command[0]); at > 0 {
+		run["Cmd"] = slices.Concat(old.Config.Cmd[:at], x.Command)
+	}
+	return nil
 }
 
 func describe(mediaType string, content []byte) ocispec.Descriptor {

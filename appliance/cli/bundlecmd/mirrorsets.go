@@ -2,6 +2,7 @@ package bundlecmd
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -27,6 +28,8 @@ func mirrorSets(c *cli.Context, l bundle.Loader, from bundle.Source, complete bo
 	if !complete && len(s.Catalogs) > 0 {
 		s.NoSources = true
 		s.notes = append(s.notes, "the catalogs get no CatalogSource until a load is complete")
+	} else {
+		s.addExtractDirs(c.Context, l.To)
 	}
 	text, notes := s.Objects()
 	cmdutil.PrintNotes(c, append(s.notes, notes...))
@@ -44,6 +47,8 @@ type mirrorSetCollector struct {
 	from  bundle.Source
 	hosts []string // the registries that oc-mirror has removed from the names
 	notes []string
+
+	catalogImages []bundle.Named // one for each of Catalogs
 }
 
 func collectMirrorSets(l bundle.Loader, from bundle.Source) *mirrorSetCollector {
@@ -121,12 +126,29 @@ func (s *mirrorSetCollector) addCatalogs(r bundle.Repository, into string, recor
 		if !records[m.Digest].Catalog {
 			continue
 		}
+		image := bundle.Named{Repository: into, Digest: m.Digest}
 		tags := imageTags(m)
 		for _, tag := range tags {
 			s.Catalogs = append(s.Catalogs, into+":"+tag)
+			s.catalogImages = append(s.catalogImages, image)
 		}
 		if len(tags) == 0 && records[m.Digest].Pinned {
 			s.Catalogs = append(s.Catalogs, into+"@"+m.Digest.String())
+			s.catalogImages = append(s.catalogImages, image)
 		}
+	}
+}
+
+// addExtractDirs finds the catalogs whose images have no program.
+func (s *mirrorSetCollector) addExtractDirs(ctx context.Context, to bundle.Target) {
+	s.ExtractDirs = map[string]string{}
+	for i, name := range s.Catalogs {
+		image, err := to.LoadedConfig(ctx, s.from, s.catalogImages[i])
+		if err != nil {
+			s.notes = append(s.notes, fmt.Sprintf("cannot check whether %s has opm; without it, its CatalogSource needs "+
+				"grpcPodConfig.extractContent: %v", name, err))
+			continue
+		}
+		s.ExtractDirs[name] = olm.ExtractDir(image.Config)
 	}
 }
