@@ -65,7 +65,7 @@ func TestOneMoreKeptTagCostsARunningImageNoOtherTag(t *testing.T) {
 		r.Keep.Components = func(keep.Search) keep.Guard {
 			return func(context.Context) (meta.InUse, error) { return used, nil }
 		}
-		r.wantReasons(map[meta.Tag]string{"b-1": "not", "b-2": "uses", "b-3": "uses", "b-4": "newest"})
+		r.wantReasons(map[meta.Tag]string{"b-1": "not", "b-2": "lists", "b-3": "lists", "b-4": "newest"})
 	})
 }
 
