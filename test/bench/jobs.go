@@ -76,8 +76,13 @@ func (r *jobRig) firstBackup(ctx context.Context) error {
 	return r.awaitBackup(ctx, 1, time.Now().Add(-time.Hour))
 }
 
+// secondBackup schedules a time that has just passed. A time ahead could pass while the node checks the first snapshot.
 func (r *jobRig) secondBackup(ctx context.Context) error {
-	return r.awaitBackup(ctx, 2, time.Now().Add(time.Minute))
+	at := time.Now().Truncate(time.Minute).Add(time.Minute)
+	if err := rest(ctx, time.Until(at)); err != nil {
+		return err
+	}
+	return r.awaitBackup(ctx, 2, at)
 }
 
 func (r *jobRig) backups() string { return r.path("backups") + "/" }
