@@ -58,7 +58,8 @@ func TestDiffAndLoadNameWhatAClusterLoses(t *testing.T) {
 	s.push(index, "v4.20", s.publishCatalog(0, "a", "b"))
 	for i, wants := range [][]string{{"no longer offer b:", "minVersion: 1.0.0"}, {"no update path for a 1.0.2 of"}} {
 		s.publishCatalog(2*i+2, "a", "b")
-		bundle := s.create(operators("packages: [{name: a}]"))
+		bundle := t.TempDir()
+		s.run(s.createCommand(bundle, operators("packages: [{name: a}]"))...) // an inventory would add the path
 		s.wantText(s.run("bundle", "diff", bundle), wants...)
 		s.wantText(s.run("bundle", "load", bundle), wants...)
 	}
