@@ -105,7 +105,7 @@ FILLED ?= $(HOME)/.cache/skerry-large
 large: $(if $(SKERRY),,build) ## each job of a large registry under a memory limit (SIZES, JOBS, MEMORY, SKERRY); needs root and 6 GB
 	@$(BUILD) -o bin/bench ./test/bench
 	@for images in $(SIZES); do \
-	  $(HEAP) bin/bench -jobs $$images -rows '$(value JOBS)' -memory $(MEMORY) -dir $(FILLED) \
+	  bin/bench -jobs $$images -rows '$(value JOBS)' -memory $(MEMORY) -dir $(FILLED) \
 	    -skerry $(or $(SKERRY),bin/skerry) || exit; done
 
 # The faults for each kind of file, or for the database in make lost-state.

@@ -11,6 +11,11 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
+// FollowMemoryLimit makes a command keep to the memory limit of its cgroup, as a server does.
+func FollowMemoryLimit(ctx context.Context) {
+	limitHeap(ctx, slog.New(slog.DiscardHandler), memlimit.FromCgroup)
+}
+
 // limitHeap gives the garbage collector the memory limit of the cgroup, which Go does not read by itself. GOMEMLIMIT
 // takes precedence.
 func limitHeap(ctx context.Context, log *slog.Logger, cgroupLimit memlimit.Provider) {

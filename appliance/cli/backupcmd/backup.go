@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/daemon"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/plain/screen"
 	"skerry.dev/skerry/appliance/storage/backup"
@@ -66,6 +67,7 @@ func snapshotFlag() cli.Flag {
 // onBackup returns an action that checks the command line, and calls do with the name of the backup.
 func onBackup(do func(c *cli.Context, target string) error) cli.ActionFunc {
 	return func(c *cli.Context) error {
+		daemon.FollowMemoryLimit(c.Context)
 		args, err := cmdutil.WantArgs(c, strings.ReplaceAll(c.Command.ArgsUsage, "|", " or "))
 		if err != nil {
 			return err

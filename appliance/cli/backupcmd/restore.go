@@ -60,6 +60,8 @@ func restore(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+
+	daemon.FollowMemoryLimit(c.Context)
 	log := daemon.NewLogger(c.App.ErrWriter, "text", slog.LevelWarn)
 	var r *backup.Report
 	err = readBackup(c, args[0], "restore", func(d *backup.Dir) (err error) {
