@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"skerry.dev/skerry/test/await"
 )
@@ -36,16 +37,15 @@ func TestPushesOutlastARollingRestart(t *testing.T) {
 		m.run("docker login -u admin --password-stdin " + registry + " </var/lib/n0/admin-password")
 
 		for n, node := range c.nodes {
-			c.pushDuring(node.Stop, fmt.Sprintf("n%d/stopped", n), pushers[docker.name])
-			node.Restart()
+			c.pushDuring(node.Stop, node.Restart, fmt.Sprintf("n%d/stopped", n), pushers[docker.name])
 			c.awaitNodes()
 		}
-		c.pushDuring(c.nodes[1].Kill, "n1/killed", pushers[docker.name])
+		c.pushDuring(c.nodes[1].Kill, c.nodes[1].Restart, "n1/killed", pushers[docker.name])
 	}, classicDocker(), newDocker())
 }
 
 // pushDuring causes a fault while each pusher is in the middle of a layer. Their repositories start with prefix.
-func (c *cluster) pushDuring(fault func(), prefix string, pushers []pusher) {
+func (c *cluster) pushDuring(fault, restart func(), prefix string, pushers []pusher) {
 	c.t.Helper()
 	paused, resume := context.WithCancel(c.t.Context())
 	defer resume()
@@ -66,6 +66,16 @@ func (c *cluster) pushDuring(fault func(), prefix string, pushers []pusher) {
 	})
 	fault()
 	resume()
+
+	// The node may have the only copy of a configuration that it has just accepted. Then a manifest waits for its return.
+	const downtimeMax = 15 * time.Second
+	down, pushed := context.WithTimeout(c.t.Context(), downtimeMax)
+	go func() { // ends with the pushes
+		pushes.Wait()
+		pushed()
+	}()
+	<-down.Done()
+	restart()
 	pushes.Wait()
 
 	for n, p := range pushers {
