@@ -15,7 +15,7 @@ import (
 const (
 	// longReadBytes is how much may be written during a long read before jobs wait.
 	longReadBytes = 8 << 20
-	// longReadMax is the age from which a read delays no job, because a stalled peer or backup must not stop deletion (I9).
+	// longReadMax is the age from which a read delays no job. A stalled peer or backup must not stop deletion (I9).
 	longReadMax = 5 * time.Minute
 )
 

@@ -43,7 +43,7 @@ func TestJobsWaitForALongRead(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(48 * time.Hour)
+				<-time.After(48 * time.Hour)
 
 				snap, begun := metatest.BeginLongRead(t, s), time.Now()
 				defer time.AfterFunc(c.read, func() { _ = snap.Close() }).Stop()
@@ -76,7 +76,7 @@ func TestThePrunerDecidesAgainAfterALongRead(t *testing.T) {
 		report, err := s.Prune(ctx, meta.Prune{
 			InUse: func(context.Context) (meta.InUse, error) {
 				if decisions++; decisions == 2 {
-					metatest.BeginLongRead(t, s)
+					metatest.BeginLongRead(t, s) //nolint:contextcheck // it uses the test's context
 				}
 				return nil, nil
 			},

@@ -1,6 +1,7 @@
 package bundlecmd
 
 import (
+	"fmt"
 	"os"
 
 	"github.com/urfave/cli/v2"
@@ -8,6 +9,24 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
+
+// baseFlag reads --base. Without that flag, the base is nil.
+func baseFlag(c *cli.Context) (bundle.Have, *bundle.Base, error) {
+	path := c.String("base")
+	if path == "" {
+		return bundle.Have{}, nil, nil
+	}
+
+	trusted, err := trustedKeys(c, "base-key")
+	if err != nil {
+		return bundle.Have{}, nil, err
+	}
+	have, base, err := readBase(c, path, trusted)
+	if err != nil {
+		return bundle.Have{}, nil, fmt.Errorf("read base: %w", err)
+	}
+	return have, &base, nil
+}
 
 // readBase reads an inventory, or the directory of an earlier bundle.
 func readBase(c *cli.Context, path string, trusted bundle.Keys) (bundle.Have, bundle.Base, error) {

@@ -115,17 +115,10 @@ func bundleCreate(c *cli.Context) error {
 	if creator.Key, err = signingKey(c); err != nil {
 		return err
 	}
-	if file := c.String("base"); file != "" {
-		trusted, err := trustedKeys(c, "base-key")
-		if err != nil {
-			return err
-		}
-		have, base, err := readBase(c, file, trusted)
-		if err != nil {
-			return fmt.Errorf("read base: %w", err)
-		}
-		creator.Have, q.Base = have, &base
+	if creator.Have, q.Base, err = baseFlag(c); err != nil {
+		return err
 	}
+
 	x, err := creator.Create(c.Context, dir, q)
 	if err != nil && c.Err() == nil {
 		defer cmdutil.PrintNotes(c, rateLimitNotes(from.Client, from.Manifests)) // below the images that are left out
@@ -135,14 +128,9 @@ func bundleCreate(c *cli.Context) error {
 		return m.Fail(err)
 	}
 	m.End()
-	if len(x.Parts) == 0 {
-		return cmdutil.ReportLeftOut(c, lacking.Images)
-	}
+
 	result.Index, result.Lacking = x, lacking.Images
-	result.describe(dir)
-	err = cmdutil.Show(c, result, func(w io.Writer) { result.print(w, dir) })
-	cmdutil.PrintNotes(c, x.Foreign)
-	return errors.Join(err, result.reportProblems(c))
+	return result.report(c, dir)
 }
 
 // createResult is the result of bundle create.
@@ -154,6 +142,18 @@ type createResult struct {
 	Notes   []string `json:"notes,omitempty"`   // entries of --file that a bundle cannot carry
 
 	contents bundle.Contents
+}
+
+// report prints the bundle, if there is one, and then its problems.
+func (r createResult) report(c *cli.Context, dir string) error {
+	if len(r.Parts) == 0 {
+		return cmdutil.ReportLeftOut(c, r.Lacking)
+	}
+
+	r.describe(dir)
+	err := cmdutil.Show(c, r, func(w io.Writer) { r.print(w, dir) })
+	cmdutil.PrintNotes(c, r.Foreign)
+	return errors.Join(err, r.reportProblems(c))
 }
 
 // reportProblems prints how the bundle differs from the request. If it does, the result is [cmdutil.ErrFound].

@@ -38,13 +38,13 @@ func TestRetentionWaitsForALongReadAndDecidesAgain(t *testing.T) {
 		r.Audit = func(*http.Request, registry.Event) {}
 		for i := range 10 {
 			r.put(fmt.Sprint("build-", i), "ann", january(1))
-			time.Sleep(time.Second)
+			<-time.After(time.Second)
 		}
 
 		begun, decisions := time.Now(), 0
 		r.Keep.Kubernetes = changingCluster{guard: func(context.Context) (meta.InUse, error) {
 			if decisions++; decisions == 2 {
-				metatest.BeginLongRead(t, r.Meta)
+				metatest.BeginLongRead(t, r.Meta) //nolint:contextcheck // it uses the test's context
 			}
 			if time.Since(begun) > 0 {
 				return runningTag("build-5"), nil

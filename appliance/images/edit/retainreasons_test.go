@@ -18,7 +18,7 @@ func TestRetentionTellsACatalogFromTheCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	guard := func(context.Context) (meta.InUse, error) { return rollout{image: listed.Digest}, nil }
+	guard := keep.Guard(func(context.Context) (meta.InUse, error) { return rollout{image: listed.Digest}, nil })
 
 	r.Keep.Components = func(keep.Search) keep.Guard { return guard }
 	r.wantReasons(map[meta.Tag]string{"a": "operator catalog", "b": "not among", "c": "newest"})
