@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 	"skerry.dev/skerry/test/kube/plane"
@@ -115,8 +118,10 @@ func (s *site) pushReleases() (all []releasetest.Release) {
 	archive := releasetest.GraphData(s.t, map[string][]string{"stable-4.20": versions}, nil)
 	data := releasetest.Of(payload.GraphData(archive))
 	s.publish(payload.GraphDataRepository, payload.GraphDataTag, data)
-	s.publish("registry.example/redhat/operator-index", "v4.20", releasetest.NewImage(s.t, "amd64",
-		map[string]string{"operators.operatorframework.io.index.configs.v1": "/configs"}, nil))
+	const catalog = `{"os": "linux", "architecture": "amd64", "config": {"Entrypoint": ["/bin/opm"],
+		"Labels": {"operators.operatorframework.io.index.configs.v1": "/configs"}}}`
+	ocitest.New(ocitest.Config(catalog), ocitest.NewBlob(ocispec.MediaTypeImageLayerGzip, ocitest.Layer(s.t))).
+		Push(s.t, s.Target(), "registry.example/redhat/operator-index", "v4.20")
 	file := filepath.Join(s.t.TempDir(), "update-graph.yaml")
 	write(s.t, file, fmt.Sprintf(`{"apiVersion": "skerry.dev/v1", "kind": "UpdateGraph", "metadata": {"name": "cluster"},
 		"spec": {"repositories": [%q], "keys": [%q], "graphData": "%s@%s"}}`,
