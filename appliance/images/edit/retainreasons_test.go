@@ -18,11 +18,13 @@ func TestRetentionTellsACatalogFromTheCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	guard := keep.Guard(func(context.Context) (meta.InUse, error) { return rollout{image: listed.Digest}, nil })
+	cluster := changingCluster{
+		guard: func(context.Context) (meta.InUse, error) { return rollout{image: listed.Digest}, nil },
+	}
 
-	r.Keep.Components = func(keep.Search) keep.Guard { return guard }
+	r.Keep.Components = func(keep.Search) keep.Guard { return cluster.guard }
 	r.wantReasons(map[meta.Tag]string{"a": "operator catalog", "b": "not among", "c": "newest"})
 
-	r.Keep.Kubernetes = changingCluster{guard: guard}
+	r.Keep.Kubernetes = cluster
 	r.wantReasons(map[meta.Tag]string{"a": "cluster uses", "b": "not among", "c": "newest"})
 }
