@@ -20,9 +20,10 @@ import (
 
 // interrupt runs a command against the registry, and holds its requests from the nth one that begins with request. It
 // calls fault at that point. It returns the output of the command, which must fail.
-func (r *registry) interrupt(request string, nth int64, fault func(*os.Process), args ...string) string {
+func (r *registry) interrupt(request string, nth int64, fault func(kill func()), args ...string) string {
 	r.t.Helper()
 	var seen atomic.Int64
+	var killed atomic.Bool
 	reached, released, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	release := sync.OnceFunc(func() { close(released) })
 	defer release()
@@ -34,7 +35,9 @@ func (r *registry) interrupt(request string, nth int64, fault func(*os.Process),
 		if seen.Load() >= nth {
 			<-released
 		}
-		registry.ServeHTTP(w, q)
+		if !killed.Load() { // the held requests could complete the work
+			registry.ServeHTTP(w, q)
+		}
 	})
 	var out bytes.Buffer
 	cmd := exec.CommandContext(r.t.Context(), r.Options.Binary, append(args, "--server", "http://"+l.Addr)...)
@@ -46,7 +49,10 @@ func (r *registry) interrupt(request string, nth int64, fault func(*os.Process),
 	case err := <-ended:
 		r.t.Fatalf("skerry %q has ended before the fault: %v\n%s", args, err, &out)
 	}
-	fault(cmd.Process)
+	fault(func() {
+		killed.Store(true)
+		must(r.t, cmd.Process.Kill())
+	})
 	release()
 	if <-ended == nil {
 		r.t.Fatalf("skerry %q has succeeded despite the fault:\n%s", args, &out)
@@ -76,13 +82,14 @@ func TestAnInterruptedReadGoesOn(t *testing.T) {
 	for n, f := range []struct {
 		says, request string
 		nth           int64
-		fault         func(*os.Process)
+		fault         func(kill func())
 	}{
-		{"", image, 2, func(command *os.Process) { must(t, command.Kill()) }},
-		{"", image, 3, func(*os.Process) { mine.Kill() }},
-		{"", blob, 5, func(command *os.Process) { mine.Kill(); must(t, command.Kill()) }},
-		{"connect the disk", image, 2, func(*os.Process) { must(t, os.Rename(dir, dir+".out")) }},
-		{"the disk is corrupt", blob, 5, func(*os.Process) { must(t, os.Truncate(dir+"/part-0001.tar", 1024)) }},
+		{"", image, 2, func(kill func()) { kill() }},
+		{"", image, 3, func(func()) { mine.Kill() }},
+		{"", blob, 5, func(kill func()) { mine.Kill(); kill() }},
+		// A held manifest does not stop the blobs, so the command may have read the whole disk by then.
+		{"connect the disk", blob, 5, func(func()) { must(t, os.Rename(dir, dir+".out")) }},
+		{"the disk is corrupt", blob, 5, func(func()) { must(t, os.Truncate(dir+"/part-0001.tar", 1024)) }},
 	} {
 		old := mine.digest("team/app:a")
 		c.push(release(n + 1)...)
@@ -114,7 +121,7 @@ func TestAnInterruptedWriteMisleadsNoSite(t *testing.T) {
 	c.carry(dir, 3, mine)
 	for n, lost := range [][]string{nil, {"part-0001.tar"}, {"unfinished.json", "centre.pub", "sites/mine.json"}} {
 		c.push(release(n + 1)...)
-		c.interrupt("GET /v2/team/app/blobs/", 4, func(command *os.Process) { must(t, command.Kill()) },
+		c.interrupt("GET /v2/team/app/blobs/", 4, func(kill func()) { kill() },
 			"site", "write", dir, "mine")
 		for _, file := range lost { // a disk that is pulled out loses the content of its newest files
 			must(t, os.Truncate(filepath.Join(dir, file), 0))
