@@ -113,10 +113,9 @@ func (s *hostStatuses) recordTransfer(q request, login Login, response *http.Res
 	s.hosts.Add(host, c)
 }
 
-// probeBlockage repeats the request that has failed, but does not read the content. If the registry rejects the login,
+// repeat repeats a request that has failed, but does not read the content. If the registry rejects the login,
 // the blockage ends, so that login is not sent again.
-func (c *Client) probeBlockage(ctx context.Context, b blockage) {
-	q := b.request
+func (c *Client) repeat(ctx context.Context, q request, login Login) {
 	if _, err := c.find(q.of); err != nil {
 		return // the registry must not be asked now
 	}
@@ -125,9 +124,9 @@ func (c *Client) probeBlockage(ctx context.Context, b blockage) {
 	}
 	ctx, cancel := limited(ctx)
 	defer cancel()
-	response, e := c.askAs(ctx, q, b.login)
+	response, e := c.askAs(ctx, q, login)
 	if e == nil {
 		defer response.Body.Close()
 	}
-	c.recordResult(ctx, q, b.login, response, e)
+	c.recordResult(ctx, q, login, response, e)
 }

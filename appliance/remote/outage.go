@@ -13,7 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/naming"
 )
 
-// unconfirmedFor is how long the failure of an object or a rate limit counts, if no request confirms or ends it.
+// unconfirmedFor is how long the failure of an object or a rate limit counts before a probe checks it.
 const unconfirmedFor = 5 * time.Minute
 
 // An Outage is a time in which all requests to a registry have failed, or all its downloads.
@@ -22,6 +22,8 @@ type Outage struct {
 	Error string    `json:"error"` // of the last request; it has no secrets
 	// Refused means that the registry answers, but refuses the login. Error then ends with the remedy.
 	Refused bool `json:"refused,omitempty"`
+	// Request lets another process find out whether the outage is over. See [Client.Adopt].
+	Request FailedRequest `json:"request,omitzero"`
 }
 
 type unreportedKey struct{}
@@ -37,16 +39,20 @@ type hostStatus struct {
 	Outage             // zero if the last request was answered
 	answered bool      // whether any request was answered
 	public   bool      // whether any request without a login has succeeded
-	settled  time.Time // from then on, a successful login ends the outage
+	settled  time.Time // no probe is sent before; zero if a login shows the outage
 	request  request   // the last one that failed
 	login    Login     // of that request
 	refusal  loginRefusal
+	untested bool // the refusal is adopted, and the credentials may have changed since
 	blockage blockage
 
 	served    request  // the last successful request for a manifest; zero before the first
 	servedBy  string   // the host to which it was redirected, or ""
 	forbidden []string // the repositories that have got a web page with 403 before the first
 }
+
+// needsRepetition reports whether only the failed request can show that pulls work again.
+func (s hostStatus) needsRepetition() bool { return !s.settled.IsZero() && s.request.isEssential() }
 
 // hostStatuses has the statuses of registries, by their hosts.
 type hostStatuses struct {
@@ -105,17 +111,25 @@ func (c *Client) Answered(host string) bool { return c.statuses.of(host).answere
 func (c *Client) Outage(host string) (o Outage, failing bool) {
 	last := c.statuses.of(host)
 	o = cmp.Or(last.Outage, last.blockage.Outage, last.refusal.Outage)
+	o.Request = last.failedRequest()
 	return o, !o.Since.IsZero()
 }
 
-// Probe logs in to a registry that has an [Outage], to find out whether the outage is over. It asks no other registry.
+// Probe finds out whether the [Outage] of a registry is over, by a login or by the request that has failed.
 // It does not repeat a refused login, because registries lock an account after some attempts.
 func (c *Client) Probe(ctx context.Context, host string) {
 	last := c.statuses.of(host)
+	if last.untested && last.Since.IsZero() {
+		c.testAdoptedRefusal(ctx, last.request, last.login)
+	}
 	if last.Since.IsZero() && !last.blockage.Since.IsZero() {
-		c.probeBlockage(ctx, last.blockage)
+		c.repeat(ctx, last.blockage.request, last.blockage.login)
 	}
 	if last.Since.IsZero() || time.Now().Before(last.settled) {
+		return
+	}
+	if last.needsRepetition() {
+		c.repeat(ctx, last.request, last.login)
 		return
 	}
 	if _, err := c.find(last.request.of); err != nil {

@@ -3,10 +3,12 @@ package cache
 import (
 	"context"
 	"maps"
+	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
 )
 
@@ -23,8 +25,9 @@ const (
 
 // probeLoop asks the failing upstreams whether they are back, until ctx ends.
 func (c *Cache) probeLoop(ctx context.Context) error {
+	c.adoptOutages(ctx, c.Links.name())
 	pacer := wait.NewPacer(probeEvery, c.Meta.Changed)
-	for ok := wait.For(ctx, probeEvery); ok; ok = pacer.Next(ctx, c.Objects.Effective().Upstreams.Len() == 0) {
+	for ok := true; ok; ok = pacer.Next(ctx, c.Objects.Effective().Upstreams.Len() == 0) {
 		for _, u := range c.Objects.Effective().Upstreams.All() {
 			c.Client.Probe(ctx, u.Registry)
 		}
@@ -32,16 +35,25 @@ func (c *Cache) probeLoop(ctx context.Context) error {
 	return nil
 }
 
-// outageLoop saves the outages that this node sees, until ctx ends. One node fetches for all, but each node shows the
-// status. A changed error is not saved, because most errors have a port number that always changes.
+// outageLoop saves the outages that this node sees, until ctx ends. So they outlast a restart, and each node shows
+// them. A changed error is not saved, because most errors have a port number that always changes.
 func (c *Cache) outageLoop(ctx context.Context) error {
+	wasReachable := map[meta.NodeID]bool{}
 	pacer := wait.NewPacer(outagesEvery, c.Meta.Changed)
-	for ok := wait.For(ctx, outagesEvery); ok; ok = pacer.Next(ctx, c.Nodes.SingleNode()) {
+	for ok := wait.For(ctx, outagesEvery); ok; ok = pacer.Next(ctx, c.Objects.Effective().Upstreams.Len() == 0) {
+		c.adoptOutages(ctx, c.Links.name()) // at the start, the metadata may have been behind
+		for _, n := range c.Nodes.Others() {
+			reachable := c.Nodes.Reachable(n.ID)
+			if wasReachable[n.ID] && !reachable {
+				c.adoptOutages(ctx, recordName(n.ID))
+			}
+			wasReachable[n.ID] = reachable
+		}
 		c.clusterOutages.Store(new(c.outages()))
 
 		own, name := c.ownOutages(), c.Links.name()
 		same := func(a, b remote.Outage) bool { return a.Since.Equal(b.Since) }
-		if c.Nodes.SingleNode() || maps.EqualFunc(own, c.savedOutages(name), same) {
+		if maps.EqualFunc(own, c.savedOutages(name), same) {
 			continue
 		}
 		if err := outageKind.Put(ctx, c.Meta, "", name, own); err != nil { // the next round tries again
@@ -49,6 +61,24 @@ func (c *Cache) outageLoop(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// adoptOutages continues the outages in the record of a node, so that only a success ends them (I15).
+func (c *Cache) adoptOutages(ctx context.Context, node string) {
+	saved, own := c.savedOutages(node), node == c.Links.name()
+	for name, u := range c.Objects.Effective().Upstreams.All() {
+		o := saved[name]
+		_, failing := c.Client.Outage(u.Registry)
+		switch {
+		case failing, o.Request.Repository == "":
+		case own && c.Client.Answered(u.Registry):
+		case !own && o.Refused: // no probe would end it, and this node may never fetch
+		default:
+			_, path, _ := strings.Cut(o.Request.Repository, "/")
+			at := meta.Origin{Name: o.Request.Repository, Via: meta.RepoName(name + "/" + path)}
+			c.Client.Adopt(o, c.repository(ctx, at))
+		}
+	}
 }
 
 // ownOutages returns the outages that this node sees, by the names of upstreams.

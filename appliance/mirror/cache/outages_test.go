@@ -2,6 +2,7 @@ package cache_test
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,11 +83,41 @@ func TestEveryNodeShowsTheOutageThatOneNodeSees(t *testing.T) {
 		w.pass(9 * time.Second)
 		restart(true)
 		w.wantOutage(10 * time.Second)
-		restart(false) // the first node forgets the outage, and says so
-		w.pass(9 * time.Second)
-		restart(true)
+
+		w.pass(10 * time.Second)
+		w.nodes.lost.Store(true) // the second node takes the outage over
+		w.pass(time.Hour)
+		w.wantOutage(time.Hour + 20*time.Second)
+		w.far.away.Store(false)
+		w.pass(2 * time.Minute)
 		w.wantOutage(0)
 	})
+}
+
+func TestOnlyASuccessEndsAnOutage(t *testing.T) {
+	for name, fail := range map[string]func(*world){
+		"no connection":    func(w *world) { w.far.away.Store(true) },
+		"failing manifest": func(w *world) { w.far.answer(0, slices.Repeat([]int{http.StatusInternalServerError}, 1000)...) },
+	} {
+		inWorld(t, resource.Upstream{}, func(w *world) {
+			w.far.put("a", "a")
+			fail(w)
+			_, _ = w.refresh("a") // the status has the error
+			for _, pause := range []time.Duration{10 * time.Second, time.Hour, 0} {
+				w.pass(pause)
+				w.stop()
+				w.start()
+				if s := w.cache.UpstreamStatus()[0]; s.State != api.LineFailing {
+					t.Fatalf("%s: the status after %v and a restart is %+v", name, pause, s)
+				}
+			}
+
+			w.far.away.Store(false)
+			w.far.answer(0)
+			w.pass(10 * time.Minute) // without a client
+			w.wantOutage(0)
+		})
+	}
 }
 
 func TestNobodyWaitsForAnUpstreamThatIsAway(t *testing.T) {

@@ -330,6 +330,7 @@ type nodes struct {
 	pulls  atomic.Pointer[[]byte] // the table of another node
 	second atomic.Bool            // this is the second of two nodes, and not the first
 	pair   atomic.Bool            // there are two nodes
+	lost   atomic.Bool            // the other node is unreachable
 }
 
 func (n *nodes) Self() meta.NodeID {
@@ -348,7 +349,7 @@ func (n *nodes) Others() []meta.Node {
 
 func (n *nodes) SingleNode() bool { return len(n.meta.Nodes()) < 2 && !n.pair.Load() }
 
-func (*nodes) Reachable(meta.NodeID) bool                                { return true }
+func (n *nodes) Reachable(meta.NodeID) bool                              { return !n.lost.Load() }
 func (*nodes) Poll(context.Context, meta.Node)                           {}
 func (n *nodes) PollFailed(meta.NodeID) bool                             { return n.silent.Load() }
 func (*nodes) LastStatus(meta.NodeID) (s cluster.NodeStatus, known bool) { return s, false }
