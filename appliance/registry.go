@@ -30,6 +30,7 @@ func (a *Appliance) openRegistry(ctx context.Context) error {
 	a.objects.Problems = a.reporter.Problems
 	a.webhooks = webhook.New(webhook.Config{
 		Version: Version(), Settings: a.cfg, Log: a.log, Cluster: a.cluster, Objects: a.objects, Meta: a.meta,
+		Problems: a.reporter.Findings,
 	})
 	a.objects.WebhookWarning = a.webhooks.Warning
 	a.registry, err = registry.Handler(ctx, registry.Config{

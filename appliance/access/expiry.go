@@ -1,10 +1,7 @@
 package access
 
 import (
-	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,25 +19,17 @@ func (a *Control) TokenProblems() (all []problem.Problem) {
 	if err != nil {
 		return problem.StateUnknown.If("cannot read the tokens: " + err.Error())
 	}
-	counts := map[problem.Reason]int{}
 	for _, t := range tokens {
 		reason, verb := problem.TokenExpiring, " expires on "
 		if !a.Cluster.Clock.Latest().Before(t.Expires) {
 			reason, verb = problem.TokenExpired, " expired on "
 		}
-		if counts[reason]++; counts[reason] <= tokensListed {
-			remedy := "To replace its secret, which all its clients then need, run: " +
-				plain.Command("skerry", "token", "renew", t.Name)
-			all = append(all, reason.New(remedy).About("token/"+t.Name).
-				Titled("The token "+t.Name+verb+t.Expires.UTC().Format(time.DateOnly)+"."))
-		}
+		remedy := "To replace its secret, which all its clients then need, run: " +
+			plain.Command("skerry", "token", "renew", t.Name)
+		all = append(all, reason.New(remedy).About("token/"+t.Name).
+			Titled("The token "+t.Name+verb+t.Expires.UTC().Format(time.DateOnly)+"."))
 	}
-	for _, reason := range slices.Sorted(maps.Keys(counts)) {
-		if more := counts[reason] - tokensListed; more > 0 {
-			all = append(all, reason.New(fmt.Sprintf("This applies to %d more. Run: skerry token list", more)))
-		}
-	}
-	return all
+	return problem.Limited(all, tokensListed, "Run: skerry token list")
 }
 
 // expiringGauge returns the metric for all tokens of [Control.TokenProblems].

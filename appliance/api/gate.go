@@ -40,6 +40,7 @@ type GateStatus struct {
 	// DeniedTags counts the tags that had an admitted image, and now have a failed one. DeniedTagNames has the first few.
 	DeniedTags     int      `json:"deniedTags,omitempty"`
 	DeniedTagNames []string `json:"deniedTagNames,omitempty"`
+	AllDeniedTags  []string `json:"-"`
 	// WouldFail counts the passed images whose findings or gaps would fail today. It is absent if that is unknown,
 	// for example while an image with a pass is being scanned.
 	WouldFail *int `json:"wouldFail,omitempty"`

@@ -178,4 +178,6 @@ type ScansStatus struct {
 	// CriticalInUse counts the images with a fixable critical finding that a cluster or a rollout may use, or that were
 	// pulled within 7 days.
 	CriticalInUse int `json:"criticalInUse"`
+	// CriticalRepositories has the repositories of these images.
+	CriticalRepositories []string `json:"-"`
 }

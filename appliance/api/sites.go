@@ -273,6 +273,9 @@ type SitesSummary struct {
 	Total      int `json:"total,omitempty"`
 	Duplicated int `json:"duplicated,omitempty"` // in the state DuplicateLogin
 	LongAway   int `json:"longAway,omitempty"`   // in the state Away, and without a report for an hour
+
+	// These are the names of the counted sites, and of all in the state Away.
+	FailedNames, DuplicatedNames, LongAwayNames, AwayNames []string `json:"-"`
 }
 
 // The actions of a [CentreChange].

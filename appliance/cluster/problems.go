@@ -18,9 +18,9 @@ func (c *Cluster) Problems() (all []problem.Problem) {
 	for _, n := range others {
 		switch seen, _ := c.LastStatus(n.ID); {
 		case seen.refuses():
-			all = append(all, problem.NodeRefuses.New(seen.trouble(n)))
+			all = append(all, problem.NodeRefuses.New(seen.trouble(n)).AffectingNodes(n.Name))
 		case seen.cause != nil && seen.away(leaderless):
-			all = append(all, problem.NodeUnreachable.New(seen.trouble(n)))
+			all = append(all, problem.NodeUnreachable.New(seen.trouble(n)).AffectingNodes(n.Name))
 		}
 	}
 	return all

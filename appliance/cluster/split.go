@@ -206,7 +206,7 @@ func (c *Cluster) wipeRemedy(names ...string) string {
 // setSplitCheck puts a result into force, and logs it if it is new. Only splitCheckLoop may call it.
 func (c *Cluster) setSplitCheck(ctx context.Context, r splitCheck) {
 	before := c.splitCheck.Load()
-	if ctx.Err() != nil || errors.Is(r.yields, before.yields) && r.problem == before.problem {
+	if ctx.Err() != nil || errors.Is(r.yields, before.yields) && r.problem.Text == before.problem.Text {
 		return
 	}
 	r.ended = make(chan struct{})

@@ -117,17 +117,6 @@ func (s *Syncer) overridesOf(st *storedState, k itemKey) ([]string, error) {
 }
 
 // limited returns at most problemsListed problems of each reason, and counts the others.
-func limited(all []problem.Problem) (listed []problem.Problem) {
-	counts := map[problem.Reason]int{}
-	for _, p := range all {
-		if counts[p.Reason]++; counts[p.Reason] <= problemsListed {
-			listed = append(listed, p)
-		}
-	}
-	for _, reason := range slices.Sorted(maps.Keys(counts)) {
-		if more := counts[reason] - problemsListed; more > 0 {
-			listed = append(listed, reason.New(fmt.Sprintf("This applies to %d more. Run skerry diff with the files.", more)))
-		}
-	}
-	return listed
+func limited(all []problem.Problem) []problem.Problem {
+	return problem.Limited(all, problemsListed, "Run skerry diff with the files.")
 }

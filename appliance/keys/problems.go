@@ -69,7 +69,7 @@ func (r *Rotator) keptNodeProblems() (all []problem.Problem, err error) {
 			remedy := "Until " + n.Name + " reaches the leader, it accepts revoked passwords and tokens. If it runs and " +
 				"this lasts, stop it, run skerry cluster remove --force " + plain.Command(n.Name) +
 				", and let it join again with an empty data directory."
-			all = append(all, problem.NodeKeysOutdated.New(remedy).
+			all = append(all, problem.NodeKeysOutdated.New(remedy).AffectingNodes(n.Name).
 				Titled("The node "+n.Name+" still trusts compromised keys."))
 		}
 	}

@@ -46,7 +46,7 @@ func (o *Objects) BareNameProblems() (all []problem.Problem) {
 	for _, r := range rules {
 		if r.Mistake != "" && r.Team == "" {
 			all = append(all, problem.RuleNamesNamespace.New("In retentionpolicy/"+r.Name+": "+r.Mistake+
-				". Until then, retention keeps all their tags."))
+				". Until then, retention keeps all their tags.").Affecting("retentionpolicy/"+r.Name))
 		}
 	}
 	unknown := func(err error) []problem.Problem {
@@ -62,7 +62,7 @@ func (o *Objects) BareNameProblems() (all []problem.Problem) {
 			return unknown(err)
 		}
 		for _, name := range bare {
-			all = append(all, problem.RuleNamesNamespace.New("In "+owner+": "+bareNameAdvice(name)+"."))
+			all = append(all, problem.RuleNamesNamespace.New("In "+owner+": "+bareNameAdvice(name)+".").Affecting(owner))
 		}
 	}
 	return all

@@ -37,7 +37,7 @@ type Config struct {
 	// Problems returns all problems of the registry, for the status of objects. It is nil offline.
 	Problems func(context.Context) []problem.Problem
 	// WebhookWarning returns why an applied webhook may get no events, or "". It is nil offline.
-	WebhookWarning func(ctx context.Context, hook resource.Webhook, changed bool) string
+	WebhookWarning func(ctx context.Context, hook resource.Webhook, change WebhookChange) string
 	// Brief returns the status of a Site or of a Rollout. If it is nil, they have none.
 	Brief func(kind, name string) resource.Brief
 	Check func(resource.Document) error // returns an error to refuse an object that a user applies

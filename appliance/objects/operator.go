@@ -85,6 +85,8 @@ func (o operator) apply(ctx context.Context, doc []byte, dryRun bool) (api.Appli
 	if err := o.check(ctx, d); err != nil {
 		return api.Applied{}, err
 	}
+
+	formerURL := o.objects.webhookURL(d)
 	applied, err := o.objects.Apply(ctx, doc, dryRun)
 	switch {
 	case err != nil || o.objects.Kubernetes == nil:
@@ -94,7 +96,7 @@ func (o operator) apply(ctx context.Context, doc []byte, dryRun bool) (api.Appli
 		applied, err = o.withReferences(ctx, applied, d)
 	}
 	if err == nil && d.Kind.Name == resource.WebhookKind { // after its CA was copied from the cluster
-		return o.objects.withWebhookWarnings(ctx, applied, dryRun)
+		return o.objects.withWebhookWarnings(ctx, applied, formerURL, dryRun)
 	}
 	return applied, err
 }

@@ -175,7 +175,7 @@ func (o *Objects) QuotaProblems() []problem.Problem {
 			high = append(high, q.Name)
 		}
 	}
-	return append(problem.QuotaUsedUp.If(quotaText(full)), problem.QuotaHigh.If(quotaText(high))...)
+	return append(quotaProblem(problem.QuotaUsedUp, full), quotaProblem(problem.QuotaHigh, high)...)
 }
 
 // share returns the used part of a limit. A limit of 0 means none.
@@ -186,16 +186,17 @@ func share(used, hard int64) float64 {
 	return float64(used) / float64(hard)
 }
 
-// quotaText lists the first quotas with the remedy, or returns "" if there are none.
-func quotaText(names []string) string {
+// quotaProblem lists the first quotas with the remedy, or returns nil if there are none.
+func quotaProblem(reason problem.Reason, names []string) []problem.Problem {
 	const shown = 5
 	if len(names) == 0 {
-		return ""
+		return nil
 	}
 	text := strings.Join(names[:min(len(names), shown)], ", ")
 	if len(names) > shown {
 		text += fmt.Sprintf(" and %d more", len(names)-shown)
 	}
-	return text + ": delete unused images, or raise spec.hard. " +
+	text += ": delete unused images, or raise spec.hard. " +
 		"Old revisions of tags use storage until an ImagePruner deletes them. Run: skerry get resourcequota"
+	return []problem.Problem{reason.New(text).Affecting(names...)}
 }

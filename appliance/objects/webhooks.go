@@ -27,22 +27,46 @@ func (o *Objects) requireWebhookFormat(ctx context.Context, doc []byte, dryRun b
 	return o.require(ctx, meta.SlackWebhooks, dryRun)
 }
 
+// A WebhookChange describes the apply of a Webhook.
+type WebhookChange struct {
+	Changed    bool
+	NewURL     bool // also for a new webhook
+	Unattended bool // see [Unattended]
+}
+
+// webhookURL returns the URL of the stored Webhook that d replaces, or "".
+func (o *Objects) webhookURL(d resource.Document) string {
+	if d.Kind.Name != resource.WebhookKind {
+		return ""
+	}
+	stored, err := o.Get(d.Kind, d.Name)
+	if err != nil {
+		return ""
+	}
+	hook, _ := resource.ReadWebhook(stored.Doc) // an unreadable one has no URL
+	return hook.URL
+}
+
 // withWebhookWarnings adds the reasons for which an applied Webhook may miss events. A dry run contacts no endpoint.
-func (o *Objects) withWebhookWarnings(ctx context.Context, applied api.Applied, dryRun bool) (api.Applied, error) {
+func (o *Objects) withWebhookWarnings(
+	ctx context.Context, applied api.Applied, formerURL string, dryRun bool,
+) (api.Applied, error) {
 	hook, err := resource.ReadWebhook(applied.Document)
 	if err != nil {
 		return applied, err
 	}
 	applied.Warnings = append(applied.Warnings, omittedEvents(hook)...)
 
+	change := WebhookChange{Changed: applied.Result != api.ResultUnchanged, Unattended: ctx.Value(unattendedKey{}) != nil}
+	change.NewURL = change.Changed && hook.URL != formerURL
 	switch {
-	case dryRun || ctx.Value(unattendedKey{}) != nil:
-	case o.WebhookWarning == nil:
-		applied.Warnings = append(applied.Warnings, "the endpoint was not checked; run skerry status after the next start")
-	default:
-		if warning := o.WebhookWarning(ctx, hook, applied.Result != api.ResultUnchanged); warning != "" {
+	case dryRun:
+	case o.WebhookWarning != nil:
+		if warning := o.WebhookWarning(ctx, hook, change); warning != "" && !change.Unattended {
 			applied.Warnings = append(applied.Warnings, warning)
 		}
+	case !change.Unattended:
+		applied.Warnings = append(applied.Warnings, "the endpoint was not checked; run skerry status after the next start")
 	}
 	return applied, nil
 }

@@ -44,7 +44,7 @@ func newNode(t *testing.T, change ...func(*objects.Config)) *node {
 		Meta: store, Addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 5000},
 		Facts: facts{store.DB}, Changed: func(_, _ *objects.Effective) { n.loads.Add(1) },
 		Check: func(resource.Document) error { return nil }, Activity: store.Changed,
-		WebhookWarning: func(context.Context, resource.Webhook, bool) string { return "" },
+		WebhookWarning: func(context.Context, resource.Webhook, objects.WebhookChange) string { return "" },
 	}
 	for _, c := range change {
 		c(&cfg)

@@ -37,6 +37,7 @@ func (s *Service) gateStatus(spec resource.ScannerSpec) *api.GateStatus {
 		status.Error = err.Error()
 	}
 	status.DeniedTags, status.DeniedTagNames = len(tags), tags[:min(len(tags), deniedNamesMax)]
+	status.AllDeniedTags = tags
 	for _, u := range unpassed {
 		if u.State == admission.Failed {
 			status.Failed++

@@ -41,6 +41,8 @@ type reportResponse struct {
 	CriticalInUse int                `json:"criticalInUse"`
 	Passed        passedCounts       `json:"passed,omitzero"`   // only for Totals
 	Progress      admission.Progress `json:"progress,omitzero"` // only for ForPush
+
+	CriticalRepositories []string `json:"criticalRepositories,omitempty"` // those of CriticalInUse
 }
 
 // An unavailableError is [meta.ErrUnavailable] without its text, which is about changes.

@@ -82,6 +82,7 @@ func (s *Service) Status(ctx context.Context) *api.ScansStatus {
 		a.Problems = append(a.Problems, *p)
 	}
 	status.ScanState, status.CriticalInUse = a.ScanState, a.CriticalInUse
+	status.CriticalRepositories = a.CriticalRepositories
 	if status.Gate != nil && a.Database != nil && a.Passed.Unknown == 0 {
 		status.Gate.WouldFail = &a.Passed.WouldFail
 	}

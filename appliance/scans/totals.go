@@ -76,6 +76,8 @@ func (r *reportBuilder) addRepoTotals(repo meta.RepoName, t repoTotals) error {
 	r.Passed.WouldFail += t.passed.WouldFail
 	r.Passed.Unknown += t.passed.Unknown
 	r.entryUse.addAll(t.entryUse)
+
+	before := r.CriticalInUse
 	for _, top := range t.critical {
 		use, err := r.usage.of(repo, top)
 		if err != nil {
@@ -84,6 +86,9 @@ func (r *reportBuilder) addRepoTotals(repo meta.RepoName, t repoTotals) error {
 		if use.MayBeInUse(r.now) {
 			r.CriticalInUse++
 		}
+	}
+	if r.CriticalInUse > before {
+		r.CriticalRepositories = append(r.CriticalRepositories, string(repo))
 	}
 	return nil
 }

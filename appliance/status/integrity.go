@@ -86,7 +86,12 @@ func (p *Parts) clusterIntegrity() (all []api.IntegrityProblem) {
 // ofIntegrity converts problems of integrity. All of them degrade the registry, even those of a newer version.
 func ofIntegrity(found []api.IntegrityProblem) (all []problem.Problem) {
 	for _, f := range found {
-		all = append(all, problem.Reason(f.Reason).New(f.Message).WithLine(f.Message))
+		p := problem.Reason(f.Reason).New(f.Message).WithLine(f.Message)
+		if rest, named := strings.CutPrefix(f.Message, "Node "); named { // other nodes send only the message
+			node, _, _ := strings.Cut(rest, " ")
+			p = p.AffectingNodes(node)
+		}
+		all = append(all, p)
 	}
 	return all
 }

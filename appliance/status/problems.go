@@ -97,6 +97,7 @@ func (p *Parts) logRepairs() []problem.Problem {
 func (p *Parts) list(s api.Status) []problem.Problem {
 	all := once(p.withPeers(slices.Concat(modeProblems(s), s.Problems, health.OfFields(s, time.Now()))))
 	for i := range all {
+		all[i] = p.withAffected(all[i], s)
 		if !all[i].Reason.Row().Has(problem.Steps) {
 			all[i].Text = strings.ReplaceAll(all[i].Text, "\n", "; ")
 		}

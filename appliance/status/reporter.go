@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/objects"
@@ -103,11 +104,17 @@ func (r *Reporter) Recent(ctx context.Context) (api.Status, error) {
 
 // Problems returns the problems of [Reporter.Recent]. A failure to get them is a problem, too.
 func (r *Reporter) Problems(ctx context.Context) []problem.Problem {
+	found, _ := r.Findings(ctx)
+	return found
+}
+
+// Findings returns [Reporter.Problems], and those of [health.Unchecked].
+func (r *Reporter) Findings(ctx context.Context) (found, unchecked []problem.Problem) {
 	s, err := r.Recent(ctx)
 	if err != nil {
-		return problem.StateUnknown.If(text(err))
+		return problem.StateUnknown.If(text(err)), nil
 	}
-	return s.Problems
+	return s.Problems, health.Unchecked(s)
 }
 
 // AddHealth adds the disk and the problems of this node to its response to a poll. It reads only memory.

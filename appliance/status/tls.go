@@ -24,6 +24,7 @@ func (p *Parts) clientCAProblems() (all []problem.Problem) {
 	for _, c := range p.TLS.EndingClientCAs() {
 		subject := c.Subject.String()
 		all = append(all, problem.CertificateEnds.New("Replace "+subject+" in the file of client-ca, or remove it.").
+			Affecting(subject).
 			Titled("A CA of client certificates ends on "+c.NotAfter.Format(time.DateOnly)+"."))
 	}
 	return all

@@ -40,18 +40,21 @@ func (c Cluster) nodeProblems() (all []problem.Problem) {
 		all = append(all, problem.NodesAway.
 			New("Start the unreachable nodes. If a node is permanently lost, remove it from the cluster.").
 			Titled(strings.Join(gone, ", ")+english.PluralWord(len(gone), " is", " are")+" unreachable.").
+			AffectingNodes(gone...).
 			WithLine(line))
 	}
 	if names := strings.Join(c.Copied, ", "); names != "" {
 		all = append(all, problem.NodeCopied.
 			New("The copy of its data directory was rejected.").
 			Titled(names+" was started twice.").
+			AffectingNodes(c.Copied...).
 			WithLine("Started a second time from a copy of the data directory, and rejected: "+names))
 	}
 	if names := strings.Join(c.Clocks, ", "); names != "" {
 		all = append(all, problem.ClocksDiffer.
 			New("Set these clocks. Until then, tokens and grace periods follow the clocks of the other nodes.").
 			Titled("Clocks differ: "+names+".").
+			AffectingNodes(problem.NamesBefore(" (", c.Clocks)...).
 			WithLine("Clocks differ from those of the other nodes: "+names))
 	}
 	return all
@@ -120,7 +123,11 @@ func (c Config) notInForce(f ConfigFacts) (all []problem.Problem) {
 		}
 	}
 	routes = append(routes, f.Kubernetes.Routes...)
-	return append(all, problem.RouteDegraded.If(strings.Join(routes, ", "))...)
+	if len(routes) == 0 {
+		return all
+	}
+	names := problem.NamesBefore(" (", problem.NamesBefore(": ", routes))
+	return append(all, problem.RouteDegraded.New(strings.Join(routes, ", ")).Affecting(names...))
 }
 
 // storageProblems returns the problems of the condition StorageExists that no field of the status shows.

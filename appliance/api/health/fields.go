@@ -8,6 +8,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/opencontainers/go-digest"
+
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube/resource"
@@ -50,11 +52,11 @@ func data(s api.Status) (all []problem.Problem) {
 		remedy = "Push these images again: " + imagesIn(s.Lacking) + "."
 	}
 	if n := len(s.Quarantined); n > 0 {
-		all = append(all, problem.BlobsDamaged.New(remedy).
+		all = append(all, problem.BlobsDamaged.New(remedy).Affecting(layerNames(s.Quarantined)...).
 			Titled(many(n, "layer is", "layers are")+" corrupt."))
 	}
 	if len(s.Missing) > 0 {
-		all = append(all, problem.BlobFilesMissing.New(remedy))
+		all = append(all, problem.BlobFilesMissing.New(remedy).Affecting(layerNames(s.Missing)...))
 	}
 	if e := s.Storage.Error; e != "" {
 		all = append(all, problem.StorageFails.New(e))
@@ -63,6 +65,13 @@ func data(s api.Status) (all []problem.Problem) {
 		all = append(all, problem.NoRedirects.New(e))
 	}
 	return all
+}
+
+func layerNames(layers []digest.Digest) (names []string) {
+	for _, d := range layers {
+		names = append(names, d.String())
+	}
+	return names
 }
 
 func imagesIn(all []api.Lack) string {
@@ -103,7 +112,7 @@ func certificates(s api.TLSStatus, now time.Time) (all []problem.Problem) {
 		case c.Error != "": // the part reports it
 		case c.From == "acme": // it may be valid for only a few days, and a failed renewal sets Error
 		case c.NotAfter != nil && c.NotAfter.Sub(now) < endsSoon:
-			all = append(all, problem.CertificateEnds.New("Renew the certificate.").
+			all = append(all, problem.CertificateEnds.New("Renew the certificate.").Affecting(c.Names...).
 				Titled(subject+" ends on "+c.NotAfter.Format(time.DateOnly)+"."))
 		}
 	}
@@ -120,7 +129,7 @@ func policy(p *api.ImagePolicyStatus) (all []problem.Problem) {
 	}
 	for _, c := range p.Ending {
 		all = append(all, problem.PolicyCertificateEnds.New(
-			"Then images with its signature are rejected by "+c.Scope+".").About(imagePolicy).
+			"Then images with its signature are rejected by "+c.Scope+".").About(imagePolicy).Affecting(c.Subject).
 			Titled("A certificate of the image policy expires on "+c.NotAfter.Format(time.DateOnly)+": "+c.Subject+"."))
 	}
 	return all

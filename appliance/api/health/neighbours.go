@@ -19,7 +19,7 @@ func rates(warnings []string) []problem.Problem {
 	if len(warnings) > 1 {
 		text += fmt.Sprintf(" skerry status -o json lists all %d limits.", len(warnings))
 	}
-	return []problem.Problem{problem.RateInBits.New(text)}
+	return []problem.Problem{problem.RateInBits.New(text).Affecting(problem.NamesBefore(": ", warnings)...)}
 }
 
 func upstreams(upstreams []api.UpstreamStatus) (all []problem.Problem) {
@@ -40,7 +40,7 @@ func upstreams(upstreams []api.UpstreamStatus) (all []problem.Problem) {
 		}
 		if n := len(u.Failing); n > 0 {
 			all = append(all, problem.MirrorsBehind.New(u.Failing[0]+" (see skerry mirror status)").
-				About("upstream/"+u.Name).
+				About("upstream/"+u.Name).Affecting(problem.NamesBefore(": ", u.Failing)...).
 				Titled(u.Registry+": "+many(n, "mirror is", "mirrors are")+" not up to date."))
 		}
 	}

@@ -35,7 +35,7 @@ func references(k *api.KubernetesStatus, now time.Time) (all []problem.Problem) 
 		}
 	}
 	for _, cause := range slices.Sorted(maps.Keys(unreadable)) {
-		all = append(all, problem.ClusterObjectUnreadable.New(cause).
+		all = append(all, problem.ClusterObjectUnreadable.New(cause).Affecting(unreadable[cause]...).
 			Titled("Objects of the Kubernetes cluster may not be in force: "+strings.Join(unreadable[cause], ", ")+"."))
 	}
 	return all

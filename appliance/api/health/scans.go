@@ -37,7 +37,7 @@ func scans(s *api.ScansStatus, now time.Time) (all []problem.Problem) {
 			About(scanner))
 	}
 	if n := s.CriticalInUse; n > 0 { // not about the scanner, which works
-		all = append(all, problem.CriticalImagesInUse.New("Run: skerry scan").
+		all = append(all, problem.CriticalImagesInUse.New("Run: skerry scan").Affecting(s.CriticalRepositories...).
 			Titled(many(n, "image in use has", "images in use have")+" a critical vulnerability that has a fix."))
 	}
 	if s.Database != nil && s.Database.Stale {
@@ -65,6 +65,7 @@ func gate(s *api.GateStatus, now time.Time) (all []problem.Problem) {
 		}
 		all = append(all, problem.GateTagsDenied.
 			New("The gate denies "+names+". Push a fixed image, or run: skerry tag revert "+cmp.Or(s.DeniedTagNames...)).
+			Affecting(s.AllDeniedTags...).
 			Titled(many(s.DeniedTags, "tag that machines could pull has", "tags that machines could pull have")+
 				" moved to a failed image."))
 	}

@@ -38,16 +38,17 @@ func sites(s *api.SitesSummary) (all []problem.Problem) {
 		all = append(all, problem.RolloutMayBeOld.New(r.Warning).About("rollout/"+r.Name))
 	}
 	if s.Duplicated > 0 {
-		all = append(all, problem.SitesDuplicated.New("Run: skerry site list --state DuplicateLogin"))
+		all = append(all, problem.SitesDuplicated.New("Run: skerry site list --state DuplicateLogin").
+			Affecting(s.DuplicatedNames...))
 	}
 	if len(s.SharedKeys) > 0 {
-		all = append(all, sharedKeys(s.SharedKeys))
+		all = append(all, sharedKeys(s.SharedKeys).Affecting(s.SharedKeys...))
 	}
 	if 10*s.LongAway > s.Total {
-		all = append(all, problem.SitesAway.New("Run: skerry site list --state Away"))
+		all = append(all, problem.SitesAway.New("Run: skerry site list --state Away").Affecting(s.LongAwayNames...))
 	}
 	if s.Failed > 0 {
-		all = append(all, problem.SitesFailed.New("Run: skerry site list").
+		all = append(all, problem.SitesFailed.New("Run: skerry site list").Affecting(s.FailedNames...).
 			Titled(many(s.Failed, "site has", "sites have")+" failed."))
 	}
 	return all

@@ -1,6 +1,8 @@
 package problem
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -33,6 +35,9 @@ type Problem struct {
 
 	// Line is its line in the condition Degraded, or "" if it does not degrade the registry.
 	Line string `json:"-"`
+	// Affected names all things that the problem lists or counts, so that a chat learns of further ones. A name must not
+	// change while the problem lasts.
+	Affected []string `json:"-"`
 }
 
 // New returns a problem with the properties of its row. text is the cause or the remedy.
@@ -82,6 +87,29 @@ func (p Problem) About(object string) Problem {
 	return p
 }
 
+// Affecting returns the problem with further names in Affected.
+func (p Problem) Affecting(names ...string) Problem {
+	p.Affected = slices.Concat(p.Affected, names)
+	return p
+}
+
+// AffectingNodes is [Problem.Affecting] for nodes. They get the names that they have as an Object.
+func (p Problem) AffectingNodes(nodes ...string) Problem {
+	for _, node := range nodes {
+		p = p.Affecting("node/" + node)
+	}
+	return p
+}
+
+// NamesBefore returns the names with which some lines begin. A name ends at the separator.
+func NamesBefore(separator string, lines []string) (names []string) {
+	for _, line := range lines {
+		name, _, _ := strings.Cut(line, separator)
+		names = append(names, name)
+	}
+	return names
+}
+
 // WithLine returns the problem with another line for the condition Degraded. With "", it does not degrade.
 func (p Problem) WithLine(line string) Problem {
 	p.Line = line
@@ -111,6 +139,25 @@ func (p Problem) Hides(topic Topic) bool {
 // Sort puts the most serious problems first, and otherwise keeps their order.
 func Sort(all []Problem) {
 	slices.SortStableFunc(all, func(a, b Problem) int { return a.Level.rank() - b.Level.rank() })
+}
+
+// Limited returns the first problems of each reason, and one that counts the rest and ends with the advice.
+func Limited(all []Problem, limit int, advice string) (listed []Problem) {
+	counts, omitted := map[Reason]int{}, map[Reason][]string{}
+	for _, p := range all {
+		counts[p.Reason]++
+		if counts[p.Reason] <= limit {
+			listed = append(listed, p)
+		} else {
+			omitted[p.Reason] = append(omitted[p.Reason], p.Object)
+		}
+	}
+
+	for _, reason := range slices.Sorted(maps.Keys(omitted)) {
+		text := fmt.Sprintf("This applies to %d more. %s", len(omitted[reason]), advice)
+		listed = append(listed, reason.New(text).Affecting(omitted[reason]...))
+	}
+	return listed
 }
 
 // Serious returns the problems that need an administrator, which are all but the notes.

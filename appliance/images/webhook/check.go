@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/lazy"
+	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -56,14 +57,14 @@ func isFailedCheck(p problem.Problem) bool {
 
 // Warning returns why a webhook that a user has just applied may get no events, or "". It connects to the endpoint only
 // if the webhook has changed. It waits briefly, because the leader repeats the check for the status.
-func (s *Sender) Warning(ctx context.Context, hook resource.Webhook, changed bool) string {
+func (s *Sender) Warning(ctx context.Context, hook resource.Webhook, change objects.WebhookChange) string {
 	if hook.Suspend {
 		return ""
 	}
 	if s.Settings.Isolated {
 		return "the endpoint was not checked, because the registry runs with --isolated"
 	}
-	if !changed {
+	if !change.Changed {
 		status, err := StatusOf(s.Objects, hook)
 		if err != nil {
 			return "cannot read the status: " + err.Error()
@@ -74,10 +75,20 @@ func (s *Sender) Warning(ctx context.Context, hook resource.Webhook, changed boo
 		return err.Error()
 	}
 
+	var greeted <-chan error
+	if hook.Format == resource.Slack && change.NewURL {
+		greeted = s.greet(ctx, hook)
+	}
+	if change.Unattended {
+		return ""
+	}
+
 	began := time.Now()
-	err := s.connect(ctx, hook, s.applyWaits.remaining())
-	s.applyWaits.spend(time.Since(began))
-	switch {
+	defer func() { s.applyWaits.spend(time.Since(began)) }()
+	if greeted != nil {
+		return greetingWarning(greeted, s.applyWaits.remaining())
+	}
+	switch err := s.connect(ctx, hook, s.applyWaits.remaining()); {
 	case errors.Is(err, errSilent):
 		return fmt.Sprintf("the endpoint has not responded yet, and may be unreachable; run skerry webhook list after %s",
 			sendMax)

@@ -32,6 +32,8 @@ type event struct {
 	Health    *health        `json:"health,omitempty"`  // only of the events without an image
 	Request   *requestInfo   `json:"request,omitempty"` // only of [resource.PullEvent]
 	Change    *problemChange `json:"change,omitempty"`  // only of [resource.ProblemEvent]
+
+	Greets string `json:"-"` // the name of the webhook, if this is its greeting
 }
 
 // A requestInfo is the pull of a client, as the Distribution registry describes it.
@@ -71,6 +73,14 @@ func (e event) withManifestInfo(m *meta.Store) event {
 func idOf(c meta.TagChange) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s:%s %d %d", c.Repo, c.Tag, c.Generation, c.Time.UnixMilli()))
 	return hex.EncodeToString(sum[:16])
+}
+
+// existsIn reports whether a format has the event. Programs expect one beginning and one end for each problem.
+func (e event) existsIn(format string) bool {
+	if e.Change != nil && e.Change.Addition {
+		return format == resource.Slack
+	}
+	return resource.FormatHas(format, e.Kind)
 }
 
 // image returns the name of the image in this registry, or "" if the event has none.

@@ -4,11 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"maps"
-	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube/resource"
@@ -18,138 +15,125 @@ import (
 // These keep the state of a webhook and its events below the size limit of a record.
 const reportedMax, problemTextMax = 200, 600
 
-// A problemChange is the beginning or the end of a problem.
+// A problemChange is the beginning, the growth or the end of a problem. Only a chat gets the fields after Resolved.
 type problemChange struct {
 	problem.Problem
 	Resolved bool `json:"resolved,omitempty"`
+
+	Addition    bool   `json:"addition,omitempty"`    // the problem was reported before
+	Names       string `json:"names,omitempty"`       // the affected things that were not reported before
+	Became      string `json:"became,omitempty"`      // the title of the worse problem that has replaced this one
+	Unconfirmed bool   `json:"unconfirmed,omitempty"` // nothing shows that it was repaired
 }
 
-// observedProblems has the serious problems of the last polls, each as it was when it first appeared.
-type observedProblems struct {
-	always []problem.Problem // in each look, except for failed checks
-	ever   []problem.Problem // in any look
+// A reportedProblem is a problem whose beginning a webhook has got.
+type reportedProblem struct {
+	problem.Problem
+	Names    nameSet `json:"names,omitempty"`
+	Named    bool    `json:"named,omitempty"`    // false in the record of an older release, which lacks the names
+	Critical bool    `json:"critical,omitempty"` // it has been critical since its beginning
 }
 
-// changes returns what a webhook must learn if it knows the reported problems. A problem ends only when it is known to
-// be gone.
-func (o observedProblems) changes(reported []problem.Problem) (all []problemChange) {
-	for _, p := range reported {
-		remains := func(now problem.Problem) bool {
-			return now.Same(p) || now.Hides(p.Reason.Row().Topic) || now.Reason == problem.NodesAway && p.Node != ""
-		}
-		if !slices.ContainsFunc(o.ever, remains) {
-			all = append(all, problemChange{p, true})
-		}
+// subjects returns the object and the names.
+func (r reportedProblem) subjects() nameSet {
+	if r.Object == "" {
+		return r.Names
 	}
-	room := reportedMax - len(reported) + len(all)
-	for _, p := range o.always {
-		if room > 0 && !slices.ContainsFunc(reported, p.Same) {
-			p.Text = strings.ToValidUTF8(p.Text[:min(len(p.Text), problemTextMax)], "")
-			all = append(all, problemChange{p, false})
-			room--
-		}
-	}
-	return all
+	return r.Names.with([]string{r.Object})
 }
 
-// after returns the reported problems after some changes.
-func after(reported []problem.Problem, changes []problemChange) []problem.Problem {
-	reported = slices.Clone(reported)
-	for _, c := range changes {
-		if c.Resolved {
-			reported = slices.DeleteFunc(reported, c.Same)
-		} else {
-			reported = append(reported, c.Problem)
-		}
-	}
-	return reported
+func isReported(reported []reportedProblem, p problem.Problem) bool {
+	return slices.ContainsFunc(reported, func(r reportedProblem) bool { return r.Same(p) })
 }
 
-// problemWatcher finds the problems that last, and those that stay away. It is owned by one goroutine.
-type problemWatcher struct {
-	list    func(context.Context) []problem.Problem
-	settles time.Duration
-
-	polled time.Time
-	polls  [][]problem.Problem // the oldest first
-	last   observedProblems
-}
-
-// poll returns the observed problems. It returns false unless it is time for a poll, and the polls cover the settling
-// time.
-func (pw *problemWatcher) poll(ctx context.Context) (s observedProblems, ok bool) {
-	if time.Since(pw.polled) < pw.settles/healthLooks {
-		return s, false
-	}
-	pw.polled = time.Now()
-	pw.polls = append(pw.polls[max(0, len(pw.polls)-healthLooks):], problem.Serious(pw.list(ctx)))
-	for _, p := range slices.Concat(pw.polls...) {
-		if slices.ContainsFunc(s.ever, p.Same) {
-			continue
-		}
-		if i := slices.IndexFunc(pw.last.ever, p.Same); i >= 0 && isFailedCheck(pw.last.ever[i]) == isFailedCheck(p) {
-			p = pw.last.ever[i] // a changed text would wake the workers, and so end their backoff
-		}
-		s.ever = append(s.ever, p)
-		lacks := func(look []problem.Problem) bool { return !slices.ContainsFunc(look, p.Same) }
-		if !slices.ContainsFunc(pw.polls, lacks) && !isFailedCheck(p) {
-			s.always = append(s.always, p)
+// changes returns what a webhook must learn if it knows the reported problems, and what it knows afterwards. unrepaired
+// reports whether a problem remains although the status does not list it.
+func (o observedProblems) changes(
+	reported []reportedProblem, unrepaired func(reportedProblem) bool,
+) (all []problemChange, after []reportedProblem) {
+	for _, r := range reported {
+		switch now, found := o.find(r.Problem); {
+		case found:
+			updated, additions := o.update(r, now)
+			all, after = append(all, additions...), append(after, updated)
+		case o.mayRemain(r):
+			after = append(after, r)
+		default:
+			all = append(all, problemChange{
+				Problem: r.Problem, Resolved: true,
+				Became: o.successor(r, reported), Unconfirmed: o.isForgotten(r) || unrepaired(r),
+			})
 		}
 	}
-	pw.last = s
-	return s, len(pw.polls) > healthLooks && ctx.Err() == nil
-}
 
-// notifyWorkers gives the observed problems to the workers that want them. Without such a worker, it does not ask for
-// the problems.
-func (pw *problemWatcher) notifyWorkers(ctx context.Context, workers map[string]*worker) {
-	wanting := slices.DeleteFunc(slices.Collect(maps.Values(workers)), func(w *worker) bool {
-		return !w.settings().WantsProblems()
-	})
-	if len(wanting) == 0 {
-		pw.polls, pw.last = nil, observedProblems{}
-		return
-	}
-	if s, ok := pw.poll(ctx); ok {
-		for _, w := range wanting {
-			w.setProblems(&s)
+	for _, now := range o.found {
+		if now.lasts && len(after) < reportedMax && !isReported(reported, now.Problem) {
+			all = append(all, problemChange{Problem: shortened(now.Problem), Names: now.settled.String()})
+			after = append(after, reportedProblem{
+				Problem: shortened(now.Problem), Names: now.settled.first(namesBytesMax), Named: true,
+				Critical: now.Level == problem.Critical,
+			})
 		}
 	}
+	return all, after
 }
 
-func (w *worker) setProblems(s *observedProblems) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !reflect.DeepEqual(w.problems, s) {
-		w.problems = s
-		w.wake()
+// update returns a reported problem with its present names, and a change if it has grown. It drops the names that are
+// known to be repaired, so that their return is reported.
+func (o observedProblems) update(r reportedProblem, now observedProblem) (reportedProblem, []problemChange) {
+	if !r.Named {
+		r.Names, r.Named, r.Critical = now.settled.first(namesBytesMax), now.lasts, r.Level == problem.Critical
+		return r, nil
 	}
+	if !o.hides(r.Reason) {
+		r.Names = r.Names.within(now.seen.with(o.awayNodes()).with(namesIn(o.unchecked, r.Problem)))
+	}
+
+	names := r.Names.with(now.settled).first(namesBytesMax)
+	added := names.without(r.Names)
+	escalated := now.lasts && now.Level == problem.Critical && !r.Critical
+	if len(added) == 0 && !escalated {
+		return r, nil
+	}
+	r.Names, r.Critical = names, r.Critical || escalated
+	return r, []problemChange{{Problem: shortened(now.Problem), Addition: true, Names: added.String()}}
 }
 
-// reportProblems adds an event to the queue for each problem that has begun or ended.
+func shortened(p problem.Problem) problem.Problem {
+	p.Text = strings.ToValidUTF8(p.Text[:min(len(p.Text), problemTextMax)], "")
+	return p
+}
+
+// reportProblems adds an event to the queue for each problem that has begun, grown or ended.
 func (w *worker) reportProblems(ctx context.Context, hook resource.Webhook) error {
 	w.mu.Lock()
 	seen := w.problems
 	w.mu.Unlock()
-	if seen == nil || !hook.WantsProblems() {
+	if seen == nil || seen == w.reported || !hook.WantsProblems() {
 		return nil
 	}
-	changes := seen.changes(w.queue.state.Reported)
-	if len(changes) == 0 {
-		return nil
-	}
+
+	changes, after := seen.changes(w.queue.state.Reported, w.hasExpiredToken)
 	for _, c := range changes {
-		w.queue.add(event{
+		e := event{
 			ID: rand.Text(), Kind: resource.ProblemEvent, Time: w.Cluster.Clock.Now().UTC(), Change: &c,
 			Health: &health{Reason: string(c.Reason)}, // so that no leader of version 1.2 takes it for an image
-		})
+		}
+		if e.existsIn(hook.Format) {
+			w.queue.add(e)
+		}
 	}
 	if err := w.queue.save(ctx); err != nil {
 		return err
 	}
+
 	s := w.queue.state
-	s.Reported = after(s.Reported, changes)
-	return w.queue.setState(ctx, s)
+	s.Reported = after
+	if err := w.queue.setState(ctx, s); err != nil {
+		return err
+	}
+	w.reported = seen
+	return nil
 }
 
 // problemsLevel is the level of the first version that sends [resource.ProblemEvent].

@@ -3,7 +3,6 @@ package webhook
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,8 +19,8 @@ func TestProblemEventsFollowTheModel(t *testing.T) {
 		const gone, stale = 0, 1
 		var state, looks int
 		var open bool
-		var reported []problem.Problem
-		list := func(context.Context) []problem.Problem { return states[state] }
+		var reported []reportedProblem
+		list := func(context.Context) (_, _ []problem.Problem) { return states[state], nil }
 		l, r := problemWatcher{list: list, settles: healthLooks * time.Second}, rand.New(rand.NewPCG(1, 0))
 		for step := range 5000 {
 			if next := r.IntN(10); next < len(states) && next != state {
@@ -34,9 +33,9 @@ func TestProblemEventsFollowTheModel(t *testing.T) {
 			}
 			<-time.After(time.Second)
 			if s, ok := l.poll(t.Context()); ok {
-				reported = after(reported, s.changes(reported))
+				_, reported = s.changes(reported, func(reportedProblem) bool { return false })
 			}
-			if slices.ContainsFunc(reported, states[stale][0].Same) != open {
+			if isReported(reported, states[stale][0]) != open {
 				t.Fatalf("step %d: reported %v, want open: %t", step, reported, open)
 			}
 		}

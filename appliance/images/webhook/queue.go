@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
@@ -42,25 +41,6 @@ type position struct {
 	Time  int64    `json:"time"` // in Unix milliseconds
 	Seen  []string `json:"seen,omitempty"`
 	Steps uint64   `json:"steps,omitempty"` // of the registry's time, before Time was read
-}
-
-// A deliveryState has the result of the last deliveries.
-type deliveryState struct {
-	Problem      string       `json:"problem,omitempty"` // of the last delivery; "" if it succeeded
-	FailingSince time.Time    `json:"failingSince,omitzero"`
-	SendAgain    string       `json:"sendAgain,omitempty"` // the setting when dead letters were last sent again
-	Degraded     string       `json:"degraded,omitempty"`  // the reason that was last reported; "" if there was none
-	Hold         deliveryHold `json:"hold,omitzero"`
-	Check        checkResult  `json:"check,omitzero"`
-	Dead         []deadLetter `json:"dead,omitempty"` // oldest first
-
-	Reported []problem.Problem `json:"reported,omitempty"` // the problems whose end was not reported yet
-}
-
-// A deadLetter is an event that was given up.
-type deadLetter struct {
-	event
-	Problem string `json:"problem"`
 }
 
 // A queue has the events that a webhook did not accept yet. It is owned by one goroutine.
@@ -289,6 +269,10 @@ func (q *queue) needsCheck(hook resource.Webhook) bool {
 
 // markReached records an accepted event, which proves more than a check.
 func (q *queue) markReached(hook resource.Webhook) {
+	if q.state.Problem != "" || q.state.GivenUp.Problem != "" {
+		q.state, q.stateDirty = q.state.withoutFailure(), true
+		q.state.GivenUp = checkResult{}
+	}
 	if q.needsCheck(hook) {
 		q.state.Check, q.stateDirty = checkResult{Settings: settingsDigest(hook)}, true
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/objects"
@@ -35,6 +36,9 @@ type Config struct {
 	Cluster  *cluster.Cluster
 	Objects  *objects.Objects
 	Meta     *meta.Store
+
+	// Problems returns the problems of the status, and those that it cannot show now.
+	Problems func(context.Context) (found, unchecked []problem.Problem)
 }
 
 // A Sender sends events to the webhooks. It is safe for concurrent use.
@@ -67,7 +71,7 @@ func (s *Sender) lead(ctx context.Context) error {
 	defer running.Wait()
 	workers := map[string]*worker{} // by UID
 	health := healthWatcher{conditions: s.Objects.Conditions, settles: s.Settings.HealthTime}
-	problems := problemWatcher{list: s.Objects.Problems, settles: s.Settings.HealthTime}
+	problems := problemWatcher{list: s.Problems, settles: s.Settings.HealthTime}
 	pacer := wait.NewPacer(min(lookEvery, health.settles), s.Meta.Changed)
 	for first := true; first || pacer.Next(ctx, len(workers) == 0); first = false {
 		ended := s.follow(ctx, workers, &running) || first
@@ -139,6 +143,7 @@ type worker struct {
 	client   client
 	attempts int // failed ones for the first event
 	recheck  checkRetry
+	reported *observedProblems // the last ones whose changes are in the queue
 }
 
 // set replaces the settings.
@@ -275,7 +280,7 @@ func (w *worker) deliver(ctx context.Context, hook resource.Webhook) (pause time
 		if !waits {
 			break
 		}
-		if !resource.FormatHas(hook.Format, e.Kind) { // the format has changed while the event waited
+		if !e.existsIn(hook.Format) { // the format has changed while the event waited
 			w.queue.drop()
 			continue
 		}
@@ -306,9 +311,7 @@ func (w *worker) deliver(ctx context.Context, hook resource.Webhook) (pause time
 func (w *worker) healthy(hook resource.Webhook) deliveryState {
 	s := w.queue.state
 	if s.Hold.remaining(hook.URL, w.Cluster.Clock.Now()) == 0 {
-		s.Problem = ""
-		s.FailingSince = time.Time{}
-		s.Hold = deliveryHold{}
+		return s.withoutFailure()
 	}
 	return s
 }
@@ -342,17 +345,14 @@ func (w *worker) recordFailure(
 ) (time.Duration, error) {
 	w.metrics.sent(hook.Name, failure)
 	w.attempts++
-	s, now := w.queue.state, w.Cluster.Clock.Now().UTC()
-	s.Hold = holdOf(failure, hook.URL, now)
-	s.Problem = failure.Error() + s.Hold.advice()
-	if s.FailingSince.IsZero() || s.FailingSince.After(now) {
-		s.FailingSince = now
+	s := w.queue.state.withFailure(failure, hook.URL, w.Cluster.Clock.Now().UTC())
+	if s.shownProblem() != "" && w.queue.state.shownProblem() == "" {
 		w.Log.WarnContext(ctx, "webhook does not accept events", "webhook", hook.Name, "err", s.Problem)
 	}
 	if err := w.queue.setState(ctx, s); err != nil {
 		return 0, err
 	}
-	if refused(failure) && w.attempts >= refusedMax {
+	if refused(hook.Format, failure) && w.attempts >= refusedMax {
 		return w.giveUp(ctx, hook, e)
 	}
 	return w.postpone(ctx, hook, e, min(retryFirst<<min(w.attempts-1, 10), retryMax))
@@ -379,5 +379,8 @@ func (w *worker) giveUp(ctx context.Context, hook resource.Webhook, e event) (ti
 	cause := w.queue.state.Problem
 	w.Log.WarnContext(ctx, "event given up", "webhook", hook.Name, "event", e.ID, "err", cause)
 	w.queue.deadLetterOldest(cause)
+	if hook.Format == resource.Slack || e.Kind == resource.ProblemEvent { // people take silence for good news
+		w.queue.state.GivenUp = checkResult{Settings: settingsDigest(hook), Problem: cause}
+	}
 	return time.Millisecond, w.queue.saveIfDue(ctx)
 }

@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api/problem"
@@ -29,12 +30,12 @@ func (e event) slackMessage(host string) slackMessage {
 	var heading string
 	var lines []string
 	switch {
+	case e.Greets != "":
+		heading, lines = "New webhook", []string{"Hello. The webhook " + literal(e.Greets) + " sends its events here."}
 	case e.Change != nil && e.Change.Resolved:
-		heading, lines = "Resolved", []string{"This problem has ended: " + literal(e.Change.Title)}
-	case e.Change != nil && e.Change.Level == problem.Critical:
-		heading, lines = "Critical problem", problemLines(e.Change.Problem)
+		heading, lines = e.Change.endLines()
 	case e.Change != nil:
-		heading, lines = "Warning", problemLines(e.Change.Problem)
+		heading, lines = e.Change.alarmLines()
 	case e.Health != nil && e.Health.Reason == "":
 		heading, lines = "Resolved", []string{"The registry is no longer degraded."}
 	case e.Health != nil:
@@ -47,6 +48,34 @@ func (e event) slackMessage(host string) slackMessage {
 	// An event can wait for days, so the time of the chat message is not enough.
 	heading += " in registry " + literal(host) + " at " + e.Time.UTC().Format("2006-01-02 15:04 UTC")
 	return slackMessage{Text: heading + "\n" + strings.Join(lines, "\n"), Parse: "none"}
+}
+
+// endLines describes a problem that has left the status.
+func (c problemChange) endLines() (heading string, lines []string) {
+	switch {
+	case c.Became != "":
+		return "Worse", []string{"This problem has got worse: " + literal(c.Title), "Now: " + literal(c.Became)}
+	case c.Unconfirmed:
+		return "No repair seen", []string{"The status no longer lists this problem, but it may remain: " + literal(c.Title)}
+	}
+	return "Resolved", []string{"This problem has ended: " + literal(c.Title)}
+}
+
+// alarmLines describes a problem that has begun or grown.
+func (c problemChange) alarmLines() (heading string, lines []string) {
+	heading, lines = "Warning", problemLines(c.Problem)
+	if c.Level == problem.Critical {
+		heading = "Critical problem"
+	}
+
+	switch {
+	case c.Names == "":
+	case c.Addition:
+		lines = slices.Insert(lines, 1, "Now also affected: "+literal(c.Names))
+	default:
+		lines = slices.Insert(lines, 1, "Affected: "+literal(c.Names))
+	}
+	return heading, lines
 }
 
 // problemLines describes a problem and its remedy.

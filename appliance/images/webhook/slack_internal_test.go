@@ -23,8 +23,10 @@ func TestNamesInAChatMessageStayText(t *testing.T) {
 		p := problem.ReadOnly.New(name).Titled(name)
 		for _, e := range []event{
 			{Kind: resource.PushEvent, Repo: "app", Tag: "_NAME_", Actor: name},
-			{Change: &problemChange{p, false}},
-			{Change: &problemChange{p, true}},
+			{Change: &problemChange{Problem: p, Names: name}},
+			{Change: &problemChange{Problem: p, Resolved: true}},
+			{Change: &problemChange{Problem: p, Resolved: true, Became: name}},
+			{Greets: name},
 			{Health: &health{name, name}},
 		} {
 			text := e.slackMessage(name).Text

@@ -32,11 +32,15 @@ func Status(db *meta.DB, hook resource.Webhook) (resource.WebhookStatus, error) 
 	if err != nil {
 		return s, err
 	}
-	s.Problem = is.Problem
-	if s.Problem == "" && is.Check.Settings == settingsDigest(hook) {
-		s.Problem = is.Check.Problem
+	s.Problem = is.shownProblem()
+	if s.Problem != "" {
+		s.FailingSince = is.FailingSince
 	}
-	s.FailingSince = is.FailingSince
+	for _, result := range []checkResult{is.GivenUp, is.Check} {
+		if s.Problem == "" && result.Settings == settingsDigest(hook) {
+			s.Problem = result.Problem
+		}
+	}
 	s.DeadLetters = len(is.Dead)
 	for _, d := range slices.Backward(is.Dead[max(0, len(is.Dead)-shownMax):]) {
 		s.LastDeadLetters = append(s.LastDeadLetters, resource.DeadLetter{

@@ -111,16 +111,19 @@ func (c *Cache) upstreamBlockProblems() []problem.Problem {
 	if err != nil {
 		return []problem.Problem{problem.BlockedAtUpstream.New("Their list cannot be read: " + err.Error())}
 	}
-	var commands []string
+	var images, commands []string
 	for _, r := range records {
 		if c.servesCached(repoManifest{meta.RepoName(r.Namespace), digest.Digest(r.Name)}) {
-			commands = append(commands, "skerry block "+r.Namespace+"@"+r.Name)
+			image := r.Namespace + "@" + r.Name
+			images = append(images, image)
+			commands = append(commands, "skerry block "+image)
 		}
 	}
 	if len(commands) == 0 {
 		return nil
 	}
-	return []problem.Problem{problem.BlockedAtUpstream.New("To deny them here, run: " + firstFew(commands))}
+	remedy := "To deny them here, run: " + firstFew(commands)
+	return []problem.Problem{problem.BlockedAtUpstream.New(remedy).Affecting(images...)}
 }
 
 func (c *Cache) heldTagProblems() []problem.Problem {
@@ -143,7 +146,7 @@ func (c *Cache) heldTagProblems() []problem.Problem {
 	if len(lines) == 0 {
 		return nil
 	}
-	return []problem.Problem{problem.CachedTagsHeld.New(firstFew(lines))}
+	return []problem.Problem{problem.CachedTagsHeld.New(firstFew(lines)).Affecting(problem.NamesBefore(": ", lines)...)}
 }
 
 func firstFew(items []string) string {

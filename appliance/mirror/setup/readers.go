@@ -17,19 +17,30 @@ import (
 // Problems returns a warning about the registries whose credentials serve caches with different readers. It needs
 // only the field Objects.
 func (s Setup) Problems() []problem.Problem {
-	return problem.CredentialsShared.If(strings.Join(s.SharedCredentials(), ". "))
+	hosts, texts := s.sharedCredentials()
+	if len(hosts) == 0 {
+		return nil
+	}
+	return []problem.Problem{problem.CredentialsShared.New(strings.Join(texts, ". ")).Affecting(hosts...)}
 }
 
 // SharedCredentials returns the warnings of [Setup.Problems], one for each registry.
-func (s Setup) SharedCredentials() (texts []string) {
+func (s Setup) SharedCredentials() []string {
+	_, texts := s.sharedCredentials()
+	return texts
+}
+
+func (s Setup) sharedCredentials() (affected, texts []string) {
 	hosts := map[string]bool{}
 	for _, u := range s.Objects.Effective().Upstreams.All() {
 		hosts[naming.Host(u.Registry)] = true
 	}
 	for _, host := range slices.Sorted(maps.Keys(hosts)) {
-		texts = append(texts, s.readerWarnings(host)...)
+		for _, text := range s.readerWarnings(host) {
+			affected, texts = append(affected, host), append(texts, text)
+		}
 	}
-	return texts
+	return affected, texts
 }
 
 // RoleWarnings returns the warnings of [Setup.Problems] that concern the caches and the subject of a changed role.

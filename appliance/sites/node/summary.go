@@ -59,13 +59,19 @@ func countSites(sum *api.SitesSummary, rows []api.SiteStatus, now time.Time) {
 		if row.SharedKeys {
 			sum.SharedKeys = append(sum.SharedKeys, row.Name)
 		}
+		if row.State == api.StateAway {
+			sum.AwayNames = append(sum.AwayNames, row.Name)
+		}
 		switch {
 		case row.State == api.StateFailed:
 			sum.Failed++
+			sum.FailedNames = append(sum.FailedNames, row.Name)
 		case row.State == api.StateDuplicateLogin:
 			sum.Duplicated++
+			sum.DuplicatedNames = append(sum.DuplicatedNames, row.Name)
 		case row.State == api.StateAway && now.Sub(row.Seen) > time.Hour:
 			sum.LongAway++
+			sum.LongAwayNames = append(sum.LongAwayNames, row.Name)
 		}
 	}
 }

@@ -91,9 +91,10 @@ func (k *Keeper) last() *api.LastBackup {
 // with the time.
 func (k *Keeper) Problems() (all []problem.Problem) {
 	h, r := k.state()
-	for _, o := range []dirStatus{h.Scheduled, h.Command} {
+	kinds := []string{"scheduled backup", "backup by command"}
+	for i, o := range []dirStatus{h.Scheduled, h.Command} {
 		if o.Failure != "" {
-			all = append(all, problem.BackupFailed.New("the last backup has failed: "+o.Failure))
+			all = append(all, problem.BackupFailed.New("the last backup has failed: "+o.Failure).Affecting(kinds[i]))
 		}
 		if o.Warning != "" {
 			all = append(all, problem.BackupNotFreed.New(o.Warning))

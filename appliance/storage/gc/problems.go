@@ -60,7 +60,7 @@ func (g *Collector) Problems() (all []problem.Problem) {
 	rules, err := g.Objects.RetentionRules()
 	for _, rule := range rules {
 		if rule.Unreadable {
-			all = append(all, problem.RetentionFails.New("In "+rule.Name+": "+rule.Mistake))
+			all = append(all, problem.RetentionFails.New("In "+rule.Name+": "+rule.Mistake).Affecting(rule.Name))
 		}
 	}
 	switch {

@@ -1,0 +1,122 @@
+package webhook
+
+import (
+	"slices"
+
+	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/meta"
+)
+
+// worseReasons returns the reasons that can replace a reason in the status without any repair.
+func worseReasons(reason problem.Reason) []problem.Reason {
+	lostDisk := []problem.Reason{problem.DiskFailed, problem.DiskMissing}
+	badDisk := append([]problem.Reason{problem.DiskStalled, problem.MetadataStalled}, lostDisk...)
+	return map[problem.Reason][]problem.Reason{
+		problem.QuotaHigh:             {problem.QuotaUsedUp},
+		problem.TokenExpiring:         {problem.TokenExpired},
+		problem.CertificateEnds:       {problem.CertificateDegraded},
+		problem.PolicyCertificateEnds: {problem.PolicyInvalid},
+		problem.UpstreamRefusesLogin:  {problem.UpstreamFails},
+		problem.LDAPFails:             {problem.LDAPRefused, problem.LDAPAway},
+		problem.LDAPRefused:           {problem.LDAPAway},
+		problem.ScanDatabaseStale:     {problem.ScanDatabaseMissing, problem.ScanDatabaseUnusable},
+		problem.SitesFailed:           {problem.SitesDuplicated},
+
+		problem.CopiesMissing:     {problem.BlobsCutOff, problem.BlobsLost},
+		problem.BlobsCutOff:       {problem.BlobsLost},
+		problem.ClusterIncomplete: {problem.TwoRegistries},
+		problem.QuorumInOneZone:   {problem.QuorumOnOneMachine},
+		problem.MigrationAtRisk:   {problem.ServiceMisdirected},
+		problem.PushesPaused:      {problem.ServiceMisdirected},
+
+		problem.DiskSlow:           badDisk,
+		problem.DiskPressure:       badDisk,
+		problem.WritesRefused:      badDisk,
+		problem.NodeRefusesWrites:  badDisk,
+		problem.DiskStalled:        lostDisk,
+		problem.BlobsMissing:       lostDisk,
+		problem.DiskFailed:         {problem.DiskMissing},
+		problem.BucketUntested:     {problem.StorageFails, problem.BucketWritesFail},
+		problem.BucketWritesFail:   {problem.StorageFails},
+		problem.MetadataUnverified: {problem.MetadataCorrupt},
+		problem.LogUnverified:      {problem.LogCorrupt},
+		problem.ScrubOverdue:       {problem.ScrubFails},
+		problem.PruningMissed:      {problem.PruningFails},
+		problem.RetentionMissed:    {problem.RetentionFails},
+	}[reason]
+}
+
+// mayRemain reports whether a reported problem that no poll has found can still exist.
+func (o observedProblems) mayRemain(r reportedProblem) bool {
+	away := o.awayNodes()
+	seenByOneNode := r.Node != "" || r.Reason == problem.UpstreamRefusesLogin
+	if o.hides(r.Reason) || away.hasAny(r.subjects()) || len(away) > 0 && seenByOneNode {
+		return true
+	}
+
+	isUnchecked := func(p problem.Problem) bool {
+		return p.Same(r.Problem) && (len(p.Affected) == 0 || r.Names.hasAny(p.Affected))
+	}
+	isListedElsewhere := func(now observedProblem) bool { // see [problem.Limited]
+		return now.Reason == r.Reason && (now.seen.has(r.Object) || r.Names.has(now.Object))
+	}
+	return slices.ContainsFunc(o.unchecked, isUnchecked) || slices.ContainsFunc(o.found, isListedElsewhere)
+}
+
+// hides reports whether the problems with a reason could not be checked.
+func (o observedProblems) hides(reason problem.Reason) bool {
+	topic := reason.Row().Topic
+	return slices.ContainsFunc(o.found, func(now observedProblem) bool { return now.Hides(topic) })
+}
+
+func (o observedProblems) awayNodes() nameSet {
+	away, _ := o.find(problem.Problem{Reason: problem.NodesAway})
+	return away.seen
+}
+
+// successor returns the title of the worse problem that has replaced r, or "".
+func (o observedProblems) successor(r reportedProblem, reported []reportedProblem) string {
+	worse, subjects := worseReasons(r.Reason), r.subjects()
+	for _, now := range o.found {
+		if !slices.Contains(worse, now.Reason) {
+			continue
+		}
+		sameSubject := subjects.has(now.Object) || subjects.hasAny(now.seen)
+		if sameSubject || len(subjects) == 0 && !isReported(reported, now.Problem) {
+			return now.Title
+		}
+	}
+	return ""
+}
+
+// isForgotten reports whether a problem may have left the status only because of time or a restart.
+func (o observedProblems) isForgotten(r reportedProblem) bool {
+	restarted := !slices.Contains(o.witnessed, r.Reason)
+	switch r.Reason {
+	case problem.OIDCGroupOverage:
+		return true
+	case problem.UpstreamFails, problem.UpstreamRefusesLogin:
+		return restarted && !r.Named // older releases do not store an outage
+	case problem.BucketWritesFail, problem.EvictionFails, problem.RetentionUnordered, problem.DiskSlow,
+		problem.FilesUnreadable, problem.BlobsUnreadable, problem.BlobFilesMissing, problem.CheckpointsFail,
+		problem.LDAPFails, problem.ScanLayersUnread:
+		return restarted || r.Node != "" // a node has these only in memory, until it repeats the failed step
+	}
+	return false
+}
+
+// hasExpiredToken reports whether a token of the problem may still be expired. The status lists one only for a week.
+func (s *Sender) hasExpiredToken(r reportedProblem) bool {
+	if r.Reason.Row().Topic != problem.Tokens {
+		return false
+	}
+	tokens, err := s.Meta.Tokens()
+	if err != nil {
+		return true
+	}
+
+	subjects, now := r.subjects(), s.Cluster.Clock.Latest()
+	return slices.ContainsFunc(tokens, func(t meta.Token) bool {
+		return subjects.has("token/"+t.Name) && !t.Expires.IsZero() && !now.Before(t.Expires)
+	})
+}
