@@ -34,6 +34,8 @@ type box struct {
 	wrong   error
 	backups int
 	hangs   bool
+
+	checkTakes time.Duration // for the last snapshot; restart reads it
 }
 
 func newBox(t *testing.T) *box {
@@ -57,6 +59,7 @@ func (b *box) set(change func()) {
 
 func (b *box) restart() {
 	b.stop()
+	checkTakes := b.checkTakes
 	live := new(config.Live)
 	live.Set(config.Config{Backup: config.Backup{Dir: b.path, Schedule: "TZ=UTC 0 2 * * *", Recipients: b.to.Names()}})
 	k := newKeeper(Config{Source: Source{Node: "n1", Dir: b.data, Log: quiet()}, Live: live}, keeperDeps{
@@ -66,7 +69,10 @@ func (b *box) restart() {
 			defer b.mu.Unlock()
 			return b.wrong
 		},
-		registry: func(context.Context) (string, error) { return b.id, nil },
+		registry: func(context.Context) (string, error) {
+			<-time.After(checkTakes)
+			return b.id, nil
+		},
 		past: func() (history.History, error) {
 			b.mu.Lock()
 			defer b.mu.Unlock()
@@ -132,6 +138,19 @@ func TestTheScheduleOutlastsRestarts(t *testing.T) {
 		b.restart()
 		b.after(time.Hour, 1)
 		b.after(2*day, 2)
+	})
+}
+
+func TestABackupThatBecomesDueDuringTheCheckIsMade(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBox(t)
+		b.restart()
+		b.after(2*time.Hour-time.Second, 1)
+
+		b.checkTakes = time.Minute
+		b.restart()
+		b.after(time.Hour, 1)
 	})
 }
 
