@@ -1,6 +1,8 @@
 package backupcmd
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -88,12 +90,28 @@ func sameDisk(a, b string) bool {
 	return syscall.Stat(a, &first) == nil && syscall.Stat(b, &second) == nil && first.Dev == second.Dev
 }
 
+// fetchFrom returns the source of a snapshot. Over a network, it keeps the request's text in memory, because a proxy
+// may redirect the request, or demand its length.
+func fetchFrom(client *api.Client) backup.Fetch {
+	if client.Base == cmdutil.LocalBase {
+		return client.BackupChanges
+	}
+
+	return func(ctx context.Context, have io.Reader, w io.Writer) error {
+		text, err := io.ReadAll(have)
+		if err != nil {
+			return err
+		}
+		return client.BackupChanges(ctx, bytes.NewReader(text), w)
+	}
+}
+
 // addSnapshot makes a backup into a directory.
 func addSnapshot(c *cli.Context, client *api.Client, to encryption.Recipients, name string) error {
 	began := time.Now()
 	var added *backup.Added
 	err := withBackups(c, name, "backup", func(d *backup.Dir) (err error) {
-		added, err = d.Add(c.Context, backup.Fetch(client.BackupChanges).Encrypted(to), c.Int("keep"))
+		added, err = d.Add(c.Context, fetchFrom(client).Encrypted(to), c.Int("keep"))
 		return err
 	})
 	if c.Err() == nil && !errors.Is(err, backup.ErrBusy) {
