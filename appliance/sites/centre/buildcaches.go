@@ -113,6 +113,7 @@ func (c *Centre) cachesAmong(images []sites.Image) (names []string, err error) {
 }
 
 // describeLostReleases is describeLargeRemoval, except that dropping blocked images or build caches stops no rollout.
+// A cache whose tag is deleted here still counts, because the sites may have its last copies.
 func (c *Centre) describeLostReleases(r *rollout, next []sites.Image) (string, error) {
 	present := slices.DeleteFunc(slices.Clone(r.images), c.isBlocked)
 	if r.describeLargeRemoval(present, next) == "" {
@@ -123,8 +124,12 @@ func (c *Centre) describeLostReleases(r *rollout, next []sites.Image) (string, e
 	if err != nil {
 		return "", err
 	}
-	isCache := func(i sites.Image) bool { return slices.Contains(caches, i.String()) }
-	return r.describeLargeRemoval(slices.DeleteFunc(present, isCache), slices.DeleteFunc(slices.Clone(next), isCache)), nil
+
+	exempt := func(i sites.Image) bool {
+		_, err := c.Meta.ResolveTag(i.Repository, i.Tag) // after any error, the image counts
+		return err == nil && slices.Contains(caches, i.String())
+	}
+	return r.describeLargeRemoval(slices.DeleteFunc(present, exempt), slices.DeleteFunc(slices.Clone(next), exempt)), nil
 }
 
 // describeCaches names the selected build caches and the way to leave them out, or returns "".

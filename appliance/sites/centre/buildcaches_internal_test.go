@@ -76,3 +76,14 @@ func TestAHotfixThatThePushOrderChoseIsKept(t *testing.T) {
 		w.sends("2.2 2.3 2.4")
 	})
 }
+
+func TestDeletingAllBuildCachesOfARepositoryNeedsConfirmation(t *testing.T) {
+	withRollout(t, `{"repository":"team/*"}`, func(w world) {
+		w.release("team/app:a")
+		w.exportCache("team/builds", ocitest.BuildCaches("source")[0])
+
+		w.must(w.Meta.DeleteTag(w.t.Context(), "team/builds", "cache", "ann"))
+		w.must(w.resolveAll(w.t.Context()))
+		w.sends("team/app:a team/builds:cache Waiting")
+	})
+}
