@@ -14,6 +14,9 @@ import (
 func baseFlag(c *cli.Context) (bundle.Have, *bundle.Base, error) {
 	path := c.String("base")
 	if path == "" {
+		if c.String("base-key") != "" { // no error, because a script may have no base for its first bundle
+			cmdutil.PrintNotes(c, []string{"--base-key has no effect without --base, so the bundle gets all blobs"})
+		}
 		return bundle.Have{}, nil, nil
 	}
 
