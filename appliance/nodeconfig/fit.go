@@ -19,7 +19,7 @@ func (m Machine) Plan(s Site, r Runtime) (Plan, error) {
 	default:
 		p := s.Plan(r)
 		p.Files, p.warnings = m.keepOwnHostSettings(r, p.Files)
-		p.Notes = append(p.Notes, copyNotes(p.Files)...)
+		p.Notes = append(p.Notes, linkNotes(p.Files)...)
 		return p, nil
 	}
 }
@@ -40,7 +40,7 @@ func (m Machine) dockerPlan(s Site) Plan {
 	p.Files, p.warnings = m.keepOwnHostSettings(Docker, p.Files)
 	s.completeDockerHosts(p.Files)
 
-	p.Notes = append(p.Notes, copyNotes(p.Files)...)
+	p.Notes = append(p.Notes, linkNotes(p.Files)...)
 	p.warnings = append(p.warnings, s.dockerd.rangeWarnings()...)
 	if unread != nil {
 		p.warnings = append(p.warnings, fmt.Sprintf("cannot keep docker's insecure registries and mirrors: %v; "+
@@ -116,7 +116,7 @@ func (m Machine) keepOwnHostSettings(r Runtime, files []File) (fitted []File, wa
 			fitted, warnings = append(fitted, f), append(warnings, err.Error())
 			continue
 		}
-		fitted = append(fitted, m.withCopiedCertificates(r, hosts)...)
+		fitted = append(fitted, m.withLinkedCAs(r, hosts)...)
 	}
 	return fitted, warnings
 }
@@ -127,7 +127,7 @@ func (m Machine) withOwnHostSettings(r Runtime, f File) (_ File, err error) {
 		f.Content = slices.Concat([]byte(Mark+fields), f.Content[len(Mark):])
 	} else {
 		hidden = path.Join(path.Dir(f.Path), "../_default/hosts.toml")
-		f.Content, err = m.withOwnDefault(f.Content, hidden)
+		f.Content, err = m.withOwnDefault(f, hidden)
 	}
 
 	if err = cmp.Or(err, m.checkHosts(r, f)); err != nil {

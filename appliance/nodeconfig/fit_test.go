@@ -28,7 +28,7 @@ func TestANamedMirrorKeepsTheMachinesDefault(t *testing.T) {
 			t.Fatalf("%s: %s", step, got)
 		}
 		if kept {
-			n.want(dir+"quay.io/"+match[1], validCertificate()+"\n")
+			n.want(dir+"quay.io/"+match[1], validCertificate())
 		}
 	}
 	n.write(dir+"_default/hosts.toml", own)

@@ -133,7 +133,7 @@ type fileChange struct {
 	base       []byte // have without the content of this package
 	ours       []byte
 	left       bool
-	like       string // see [File]
+	original   string // see [File]
 }
 
 func (c fileChange) done() string {
@@ -230,7 +230,7 @@ func (m Machine) record(r Runtime, tree, path string) string {
 
 // job plans the change of one file. If f.Content is nil, the file is no longer wanted.
 func (m Machine) job(r Runtime, f File) (fileChange, error) {
-	j := fileChange{path: f.Path, ours: f.Content, like: f.like}
+	j := fileChange{path: f.Path, ours: f.Content, original: f.original}
 	have, err := read(filepath.Join("/", m.Root, f.Path))
 	if err != nil {
 		return j, err
@@ -290,6 +290,11 @@ func contentWithoutOurs(have, before []byte, ours File) (base []byte, left bool,
 		return base, false, err
 	case have == nil:
 		return before, false, nil
+	case caLink().MatchString(ours.Path): // it has changed with its original
+		if before == nil {
+			return nil, false, nil
+		}
+		return have, false, nil
 	}
 	return have, true, nil
 }
@@ -307,7 +312,7 @@ func (m Machine) do(w *undoWriter, r Runtime, j fileChange) error {
 		path    string
 		content []byte
 		like    string
-	}{{before, j.base, target}, {ours, j.ours, target}, {target, j.want, j.like}}
+	}{{before, j.base, target}, {ours, j.ours, target}, {target, j.want, ""}}
 	if j.ours == nil {
 		steps[0], steps[2] = steps[2], steps[0]
 		steps[0].like, steps[2].content = before, nil
@@ -316,6 +321,9 @@ func (m Machine) do(w *undoWriter, r Runtime, j fileChange) error {
 		if err := w.put(s.path, s.content, s.like); err != nil {
 			return err
 		}
+	}
+	if j.original != "" {
+		return replaceWithLink(target, j.original, j.want)
 	}
 	return nil
 }

@@ -14,57 +14,68 @@ import (
 )
 
 var (
-	// ownCertificateLine matches a setting of the administrator. Those for the endpoints are indented.
-	ownCertificateLine = lazy.Regexp(`(?m)^(ca|client) = .*`)
-	quotedText         = lazy.Regexp(`"[^"\\]*"`)
+	// ownCALine matches a setting of the administrator. Those for the endpoints are indented.
+	ownCALine  = lazy.Regexp(`(?m)^ca = .*`)
+	quotedText = lazy.Regexp(`"[^"\\]*"`)
+	caLink     = lazy.Regexp(`/skerry-[^/]+-[0-9a-f]{8}\.pem$`)
 )
 
-// withCopiedCertificates returns copies of the administrator's certificates and keys that a hosts.toml names, and then
-// the hosts.toml with the names of these copies. containerd rejects all hosts if one file is missing, so a renamed
-// original would also stop the pulls from the mirror. A copy's name has a hash of its content. So one write of
-// hosts.toml replaces a certificate together with its key.
-func (m Machine) withCopiedCertificates(r Runtime, hosts File) (files []File) {
-	dir := path.Dir(hosts.Path)
-	copyOf := func(quoted []byte) []byte {
-		original := strings.Trim(string(quoted), `"`)
-		text, visible := m.readOwnPEM(r, dir, original)
-		if original == "" || !visible {
+// withLinkedCAs returns hard links to the administrator's CAs that a hosts.toml names, and then the hosts.toml with the
+// names of these links. containerd rejects all hosts if one file is missing, so a renamed original would also stop the
+// pulls from the mirror. A link outlasts that, and follows each write to the original.
+//
+// Client certificates get no links. If only one link of a pair followed a renewal, containerd would reject all hosts.
+func (m Machine) withLinkedCAs(r Runtime, hosts File) (files []File) {
+	linkName := func(quoted []byte) []byte {
+		link, possible := m.linkTo(r, hosts, strings.Trim(string(quoted), `"`))
+		if !possible {
 			return quoted
 		}
 
-		sum := sha256.Sum256(text)
-		name := fmt.Sprintf("skerry-%s-%x.pem", path.Base(original), sum[:4])
-		file := File{Path: path.Join(dir, name), Content: text, Optional: hosts.Optional, copied: true}
-		file.like = m.modeSource(dir, original)
-		if !slices.ContainsFunc(files, func(f File) bool { return f.Path == file.Path }) {
-			files = append(files, file)
+		if !slices.ContainsFunc(files, func(f File) bool { return f.Path == link.Path }) {
+			files = append(files, link)
 		}
-		return strconv.AppendQuote(nil, name)
+		return strconv.AppendQuote(nil, path.Base(link.Path))
 	}
 
-	hosts.Content = ownCertificateLine().ReplaceAllFunc(hosts.Content, func(line []byte) []byte {
-		return quotedText().ReplaceAllFunc(line, copyOf)
+	hosts.Content = ownCALine().ReplaceAllFunc(hosts.Content, func(line []byte) []byte {
+		return quotedText().ReplaceAllFunc(line, linkName)
 	})
 	return append(files, hosts)
 }
 
-// modeSource returns the file whose mode and owner a copy gets, or "" for the defaults of [replace]. A key elsewhere
-// may rely on the mode of its directory, and a pod cannot change owners.
-func (m Machine) modeSource(dir, original string) string {
-	file := filepath.Join("/", m.Root, dir, original)
-	target, _ := os.Readlink(file) // "" unless it is a link
-	if m.inPod || target != "" || path.Dir(original) != "." {
-		return ""
+// linkTo plans the link for one CA of a hosts.toml. A symbolic link or a file outside certs.d gets none, because other
+// programs replace those. Nor does a file with a key, which may rely on the mode of its directory.
+func (m Machine) linkTo(r Runtime, hosts File, original string) (link File, possible bool) {
+	dir := path.Dir(hosts.Path)
+	if !path.IsAbs(original) {
+		original = path.Join(dir, original)
 	}
-	return file
+	source := filepath.Join("/", m.Root, original)
+	info, err := os.Lstat(source)
+	if err != nil || !info.Mode().IsRegular() || !below(original, path.Dir(dir)) {
+		return File{}, false
+	}
+
+	j, err := m.job(r, File{Path: original})
+	if err != nil {
+		return File{}, false
+	}
+	if hasPrivateKey(j.base) {
+		return File{}, false
+	}
+
+	sum := sha256.Sum256([]byte(original)) // CAs in two directories can have the same name
+	name := fmt.Sprintf("skerry-%s-%x.pem", path.Base(original), sum[:4])
+	return File{Path: path.Join(dir, name), Content: j.base, Optional: hosts.Optional, original: source}, true
 }
 
-// copyNotes names each directory with copies of the administrator's certificates.
-func copyNotes(files []File) (notes []string) {
+// linkNotes names each directory with links to the administrator's CAs.
+func linkNotes(files []File) (notes []string) {
 	for _, f := range files {
-		if f.copied {
-			notes = append(notes, path.Dir(f.Path)+" has copies of your certificates for that registry: "+
-				"run this again after you renew or remove one")
+		if f.original != "" {
+			notes = append(notes, path.Dir(f.Path)+" has hard links to your CAs for that registry: "+
+				"overwrite yours with cp to renew them, and run this again after any other change")
 		}
 	}
 	return slices.Compact(notes)

@@ -11,7 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/nodeconfig"
 )
 
-func TestAMirrorNamesOnlyItsOwnFiles(t *testing.T) {
+func TestAMirrorNamesALinkToACAButTheClientsOwnFiles(t *testing.T) {
 	for r, dir := range map[nodeconfig.Runtime]string{nodeconfig.Containerd: certsD, nodeconfig.Docker: dockerCerts} {
 		n, site := newNode(t), oneNode()
 		site.Named = true
@@ -25,15 +25,10 @@ func TestAMirrorNamesOnlyItsOwnFiles(t *testing.T) {
 		n.fit(site, r)
 
 		hosts := n.etc()[dir+"quay.io/hosts.toml"]
-		for name, content := range own {
-			copied := regexp.MustCompile(`skerry-` + name + `[^"]*`).FindString(hosts)
-			n.want(dir+"quay.io/"+copied, content+"\n")
-			if strings.Contains(hosts, `"`+name) {
-				t.Errorf("%s depends on %s", hosts, name)
-			}
+		n.want(dir+"quay.io/"+regexp.MustCompile(`skerry-own.crt[^"]*`).FindString(hosts), own["own.crt"])
+		if strings.Contains(hosts, `"own.crt`) || !strings.Contains(hosts, `client = [["own.cert", "own.key"]]`) {
+			t.Error(hosts)
 		}
-		n.wantPrivate(dir + "quay.io/skerry-own.key*")
-		n.wantPrivate("var/lib/skerry-node-config/*/ours" + dir + "quay.io/skerry-own.key*")
 
 		n.remove(r)
 		if len(n.etc()) != len(own) {
@@ -42,14 +37,47 @@ func TestAMirrorNamesOnlyItsOwnFiles(t *testing.T) {
 	}
 }
 
-func (n node) wantPrivate(pattern string) {
-	n.t.Helper()
-	files, _ := filepath.Glob(filepath.Join(n.Root, pattern))
-	info, err := os.Stat(strings.Join(files, " "))
-	if err != nil {
-		n.t.Fatalf("%s: %v", pattern, err)
+// namedCA returns the file that the hosts.toml of quay.io names for the fallback.
+func (n node) namedCA() string {
+	_, rest, _ := strings.Cut(n.etc()[certsD+"quay.io/hosts.toml"], `ca = ["`)
+	name, _, _ := strings.Cut(rest, `"`)
+	return certsD + "quay.io/" + name
+}
+
+func TestAMirrorFollowsAnOverwrittenCertificate(t *testing.T) {
+	const ca = certsD + "quay.io/own.crt"
+	n, site := newNode(t), oneNode()
+	site.Named = true
+	content := validCertificate()
+
+	for range 2 {
+		n.write(ca, content)
+		n.fit(site, nodeconfig.Containerd)
+		if err := os.Remove(filepath.Join(n.Root, ca)); err != nil {
+			t.Fatal(err)
+		}
+		n.want(n.namedCA(), content)
+
+		n.write(ca, content) // another file with the same content
+		n.fit(site, nodeconfig.Containerd)
+		content += validCertificate()
+		n.write(ca, content)
+		n.want(n.namedCA(), content)
 	}
-	if info.Mode().Perm() != 0o600 {
-		n.t.Errorf("%s has the mode %v", pattern, info.Mode())
+
+	n.remove(nodeconfig.Containerd)
+	if left := n.etc(); len(left) != 1 || left[ca] != content {
+		t.Errorf("left: %q", left)
+	}
+}
+
+func TestANamedMirrorDoesNotDependOnLooseCertificatesOfTheDefault(t *testing.T) {
+	n, site := newNode(t), oneNode()
+	site.Named = true
+	n.write(certsD+"_default/company.crt", validCertificate())
+	n.fit(site, nodeconfig.Containerd)
+
+	if got := n.etc()[certsD+"quay.io/hosts.toml"]; strings.Contains(got, "company") {
+		t.Error(got)
 	}
 }

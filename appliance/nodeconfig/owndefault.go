@@ -14,17 +14,18 @@ import (
 )
 
 // withOwnDefault adds the administrator's _default/hosts.toml, if there is one, behind the endpoints of a hosts.toml.
-// Otherwise it adds the certificates in that directory.
-func (m Machine) withOwnDefault(ours []byte, file string) ([]byte, error) {
-	own, err := read(filepath.Join("/", m.Root, file))
-	if err != nil {
-		return ours, err
-	}
-	if len(own) == 0 || bytes.HasPrefix(own, []byte(Mark)) {
+// An optional file stands in for this package's default, so it gets the certificates in that directory.
+func (m Machine) withOwnDefault(ours File, file string) ([]byte, error) {
+	if ours.Optional {
 		fields := m.certificateFields(path.Dir(file), "../_default")
-		return slices.Concat([]byte(Mark+fields), ours[len(Mark):]), nil
+		return slices.Concat([]byte(Mark+fields), ours.Content[len(Mark):]), nil
 	}
-	return withDefault(ours, own)
+
+	own, err := read(filepath.Join("/", m.Root, file))
+	if err != nil || bytes.HasPrefix(own, []byte(Mark)) {
+		return ours.Content, err
+	}
+	return withDefault(ours.Content, own)
 }
 
 // withDefault adds the settings of a default to a hosts.toml. With an error, it returns ours unchanged.

@@ -202,8 +202,7 @@ type File struct {
 	// has configured that host already.
 	Optional bool
 
-	copied bool   // it is a copy of the administrator's certificate or key
-	like   string // if set, a new file gets the mode and the owner of this one
+	original string // if set, the file becomes a hard link to this CA of the administrator
 }
 
 // Shared reports whether other programs write the file too.

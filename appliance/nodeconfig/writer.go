@@ -49,7 +49,7 @@ func (w *undoWriter) put(path string, content []byte, like string) error {
 	return replace(path, content, info)
 }
 
-// replace replaces the file at path durably, or removes it if content is nil. Without like, a key is private.
+// replace replaces the file at path durably, or removes it if content is nil.
 func replace(path string, content []byte, like fs.FileInfo) error {
 	if content == nil {
 		return discard(path)
@@ -57,12 +57,25 @@ func replace(path string, content []byte, like fs.FileInfo) error {
 	if err := durable.MkdirAll(filepath.Dir(path), 0o755); err != nil { // the runtimes of all users read it
 		return err
 	}
-	return durable.WriteShared(path, content, func(f *os.File) error {
-		if like == nil && hasPrivateKey(content) {
-			return f.Chmod(0o600)
-		}
-		return copyModeAndOwner(f, like)
-	})
+	return durable.WriteShared(path, content, func(f *os.File) error { return copyModeAndOwner(f, like) })
+}
+
+// replaceWithLink turns a copy into a hard link, if the original still has this content. The copy stays if the system
+// allows no link, as between two file systems.
+func replaceWithLink(path, original string, content []byte) error {
+	ours, _ := os.Stat(path) // nil equals no file
+	theirs, _ := os.Stat(original)
+	text, _ := read(original)
+	if os.SameFile(ours, theirs) || !same(text, content) {
+		return nil
+	}
+
+	temporary := path + ".tmp"
+	_ = durable.Remove(temporary) // only a crash leaves it
+	if os.Link(original, temporary) == nil {
+		return durable.Rename(temporary, path)
+	}
+	return nil
 }
 
 // copyModeAndOwner gives f the mode and the owner of like. If like is nil, all users may read f.

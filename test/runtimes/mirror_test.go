@@ -167,6 +167,30 @@ func TestARenamedCAStopsNoPull(t *testing.T) {
 	}, newDocker(), containerd())
 }
 
+func TestARenewedCACountsAtOnce(t *testing.T) {
+	forEach(t, func(m *machine, c client) {
+		plain, linked := m.vendor("untrusted.example"), m.vendor("quay.io")
+		server := m.serve()
+		c.install(m)
+		m.cache(plain.host, "--upstream-ca", plain.ca)
+		m.cache(linked.host, "--upstream-ca", linked.ca)
+		dir := "/etc/" + c.runtime + "/certs.d/"
+		m.run("install -D " + linked.ca + " " + dir + plain.host + "/ca.crt; install " + plain.ca + " /run/ca.crt")
+		m.run("mkdir " + dir + linked.host + "; ln -s /run/ca.crt " + dir + linked.host)
+		m.configure(c.runtime, "--upstream", plain.host, "--upstream", linked.host)
+
+		m.run("cp " + plain.ca + " " + dir + plain.host + "/ca.crt; mv " + linked.ca + " /run/ca.crt")
+		server.Stop()
+		for _, v := range []*vendor{plain, linked} {
+			name, image := v.release("team/app:1")
+			m.pull(c, name, image)
+			if c.runtime == "docker" {
+				v.acceptsPush()
+			}
+		}
+	}, newDocker(), containerd())
+}
+
 func TestPullsOutlastAFirstNodeThatDropsPackets(t *testing.T) {
 	forEach(t, func(m *machine, c client) {
 		quay := m.publicVendor("quay.io")
