@@ -141,10 +141,12 @@ func TestTheFormatChangesOnlyWithItsNumber(t *testing.T) {
 		}
 		return b
 	}
-	old := read("old.gz")
 	// The layer "letters" has only two letters, so the search runs out of effort.
-	for _, name := range []string{"go", "gnu", "klauspost", "letters"} {
-		layer, sample := read(name+".gz"), name+".skd"+delta.Format
+	// The layer "large" has machine code in two frames, and its old layer has nine chunks.
+	for name, from := range map[string]string{
+		"go": "old", "gnu": "old", "klauspost": "old", "letters": "old", "large": "large-old",
+	} {
+		old, layer, sample := read(from+".gz"), read(name+".gz"), name+".skd"+delta.Format
 		if _, err := os.Stat("testdata/" + sample); err != nil && *update {
 			if err := os.WriteFile("testdata/"+sample, exact(t, old, layer), 0o600); err != nil {
 				t.Fatal(err)
@@ -155,6 +157,15 @@ func TestTheFormatChangesOnlyWithItsNumber(t *testing.T) {
 		}
 		if d := exact(t, old, layer); len(d) > len(read(sample))*21/20 {
 			t.Errorf("%s has grown to %d bytes", sample, len(d))
+		}
+	}
+}
+
+// Chunks grow in layers that are too large for a sample.
+func TestChunkSizesArePartOfTheFormat(t *testing.T) {
+	for size, want := range map[int64]int{1: 1 << 20, 700 << 20: 1 << 20, 7000 << 20: 10 << 20} {
+		if got, err := delta.ChunkSize(size); err != nil || got != want {
+			t.Errorf("a layer of %d bytes has chunks of %d, want %d: %v", size, got, want, err)
 		}
 	}
 }

@@ -27,6 +27,19 @@ func HistoryMemory(layer *io.SectionReader) (n int, err error) {
 	return n, err
 }
 
+// ChunkSize returns how much content the chunks of an old layer have at least.
+func ChunkSize(layerSize int64) (int, error) {
+	o, err := newOld(io.NewSectionReader(nil, 0, layerSize), 0, applyPieces)
+	return o.step, err
+}
+
+// MakeWithoutForecast is Make, but it takes the rest of a layer for new if the beginning is.
+func MakeWithoutForecast(out io.Writer, old, layer *io.SectionReader) error {
+	rest := &forecast{spanBytes: layer.Size() + 1}
+	rest.spans[1].missing = 1
+	return (&writer{out: out, rest: rest}).run(old, layer)
+}
+
 // Sections are the sections of a frame.
 type Sections = [sections][]byte
 
