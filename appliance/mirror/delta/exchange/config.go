@@ -19,8 +19,8 @@ import (
 const LayerMin = 1 << 20
 
 const (
-	// oldsMax is how many old layers a request may name.
-	oldsMax = 4
+	// oldsMax is how many old layers of a request every sender reads. similarMax is how many more may be tried.
+	oldsMax, similarMax = 4, 3
 	// scope is the scope of the uploads of this package. No repository can have this name.
 	scope = "/deltas"
 )

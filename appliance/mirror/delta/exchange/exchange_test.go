@@ -63,6 +63,8 @@ type repository struct {
 	content   map[digest.Digest][]byte
 	manifests []meta.HeldManifest
 	opened    atomic.Int64
+	parsed    atomic.Int64 // manifests
+	described atomic.Int64 // configurations
 	free      atomic.Int64 // memory
 }
 
@@ -84,6 +86,7 @@ func (r *repository) HeldManifests(meta.RepoName, bool) ([]meta.HeldManifest, er
 }
 
 func (r *repository) Manifest(_ meta.RepoName, d digest.Digest) (meta.Manifest, error) {
+	r.parsed.Add(1)
 	return meta.Manifest{Payload: r.content[d]}, nil
 }
 
@@ -94,18 +97,22 @@ func (r *repository) put(content []byte) meta.Blob {
 }
 
 // named adds a large layer without content. If its name begins with "claimed", the repository does not hold it. Each
-// plus in the name adds a tenth to its size.
+// plus in the name adds a tenth to its size, and each tilde a byte.
 func (r *repository) named(name string) meta.Blob {
 	b := meta.Blob{Digest: digest.FromString(name), Size: 2 << 20, Remote: strings.HasPrefix(name, "claimed")}
 	b.Size += b.Size / 10 * int64(strings.Count(name, "+"))
+	b.Size += int64(strings.Count(name, "~"))
 	r.blobs[b.Digest] = b
 	return b
 }
 
-// image adds an image whose layers are given as "command=name". A colon and a tag may follow the architecture.
+// image adds an image whose layers are given as "command=name". A colon and a tag may follow the architecture, and
+// then a space and the label "name".
 func (r *repository) image(arch string, layers ...string) {
+	arch, label, _ := strings.Cut(arch, " ")
 	arch, tag, _ := strings.Cut(arch, ":")
 	config, m := ocispec.Image{Platform: ocispec.Platform{OS: "linux", Architecture: arch}}, ocispec.Manifest{}
+	config.Config.Labels = map[string]string{"name": label}
 	for _, l := range layers {
 		command, name, _ := strings.Cut(l, "=")
 		b := r.named(name)
@@ -136,6 +143,7 @@ func (r *repository) config(uploads exchange.Uploads, diskBytes int64) exchange.
 			return closer{bytes.NewReader(r.content[d])}, nil
 		},
 		ReadBlob: func(_ context.Context, _ meta.RepoName, d digest.Digest, _ int) ([]byte, error) {
+			r.described.Add(1)
 			return r.content[d], nil
 		},
 		Compare: func(context.Context, digest.Digest) {},

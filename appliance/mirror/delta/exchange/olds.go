@@ -3,37 +3,37 @@ package exchange
 import (
 	"cmp"
 	"context"
+	"iter"
 	"slices"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/meta"
 )
 
 const (
-	// imagesMax is how many earlier images are considered, among the manifestsMax newest manifests of a repository.
+	// imagesMax is how many earlier images count as recent, among the manifestsMax newest manifests of a repository.
 	imagesMax    = 32
 	manifestsMax = 500
+	// searchedMax is how many of the newest manifests are searched for similar images.
+	searchedMax = 10_000
 	// oldMin is the size of the smallest old layer that may help.
 	oldMin = 64 << 10
 	// configMax is how long the configuration of the new image may take to come.
 	configMax = time.Minute
 )
 
-// hashes matches the digests in a command, as in "COPY file:4b1f… in /app". They change with each build.
-var hashes = lazy.Regexp(`[0-9a-f]{32,}`)
-
 // An image is a manifest with layers.
 type image struct {
 	manifest.Manifest
+	description
 
 	version  *version // nil if no tag has one
-	platform string   // "" if it is unknown
-	commands []string // that made the layers; nil if they are unknown
+	put      time.Time
+	distance int64 // set by nearestInSize
 }
 
 // index returns the place of a layer in the image, or -1.
@@ -42,44 +42,83 @@ func (i *image) index(d digest.Digest) int {
 }
 
 // baseCandidates returns the layers of the repository from which a delta of the wanted layer is probably small, the
-// best first: by version, then by size, then the newest.
-func (r *Receiver) baseCandidates(ctx context.Context, w Wanted) (olds []meta.Blob) {
-	all := r.cfg.images(w.Repo)
-	next, earlier := r.split(w, all)
-	if next == nil || len(earlier) == 0 {
-		return nil
+// best first. They include recent, the best layers of the newest images.
+func (r *Receiver) baseCandidates(ctx context.Context, w Wanted) (olds, recent []meta.Blob) {
+	newest, older := r.cfg.images(w.Repo)
+	next := firstWith(w.Layer.Digest, slices.Values(newest))
+	if next == nil {
+		next = firstWith(w.Layer.Digest, older)
 	}
+	if next == nil {
+		return nil, nil
+	}
+
+	similar := slices.Concat(r.nearestInSize(w, next, slices.Values(newest)), r.nearestInSize(w, next, older))
+	if len(similar) == 0 {
+		return nil, nil
+	}
+	slices.SortStableFunc(similar, func(a, b *image) int { return cmp.Compare(a.distance, b.distance) })
+
 	ctx, cancel := context.WithTimeout(ctx, configMax)
 	defer cancel()
 	r.describe(ctx, w.Repo, next)
-	at, seen := next.index(w.Layer.Digest), 0
-	for _, i := range earlier {
+
+	recent = r.recentLayers(ctx, w, next, newest)
+	olds = withSimilar(recent, r.candidates(ctx, w, next, similar))
+	sortByVersion(olds, w.Layer.Digest, newest)
+	return olds, recent
+}
+
+// recentLayers returns the best old layers of the first imagesMax images: by version, then by size, then the newest.
+func (r *Receiver) recentLayers(ctx context.Context, w Wanted, next *image, images []*image) (olds []meta.Blob) {
+	usable := func(l ocispec.Descriptor) bool { return r.usable(w, l) }
+	seen := 0
+	for _, i := range images {
+		if i.index(w.Layer.Digest) >= 0 || !slices.ContainsFunc(i.Layers, usable) {
+			continue
+		}
 		if _, held := r.cfg.held(w.Repo, i.Config.Digest); held { // an old configuration is not worth a download
 			r.describe(ctx, w.Repo, i)
 		}
-		if i.platform != next.platform && i.platform != "" && next.platform != "" {
+		if i.otherPlatform(next) {
 			continue
 		}
-		for _, l := range i.counterparts(next, at) {
-			old, held := r.cfg.held(w.Repo, l.Digest)
-			known := slices.ContainsFunc(olds, func(b meta.Blob) bool { return b.Digest == l.Digest })
-			if held && !known && old.Size >= oldMin && w.Near(ctx, old.Digest) {
-				olds = append(olds, old)
-			}
-		}
+		olds = append(olds, r.oldLayers(ctx, w, next, i)...)
 		if seen++; seen == imagesMax {
 			break
 		}
 	}
+
+	olds = distinct(olds)
 	slices.SortStableFunc(olds, func(a, b meta.Blob) int {
 		return sizeGap(a.Size, w.Layer.Size) - sizeGap(b.Size, w.Layer.Size)
 	})
-	sortByVersion(olds, w.Layer.Digest, all)
+	sortByVersion(olds, w.Layer.Digest, images)
 	return olds[:min(len(olds), oldsMax)]
 }
 
-// images returns the newest images of a repository, the newest first. The tags of an index count for its entries.
-func (c *Config) images(repo meta.RepoName) (images []*image) {
+// oldLayers returns the counterparts of the wanted layer in an earlier image, as far as this node can use them.
+func (r *Receiver) oldLayers(ctx context.Context, w Wanted, next, earlier *image) (olds []meta.Blob) {
+	if earlier.otherPlatform(next) {
+		return nil
+	}
+	for _, l := range earlier.counterparts(next, next.index(w.Layer.Digest)) {
+		if old, held := r.cfg.held(w.Repo, l.Digest); held && old.Size >= oldMin && w.Near(ctx, old.Digest) {
+			olds = append(olds, old)
+		}
+	}
+	return olds
+}
+
+// usable reports whether the repository holds a layer, and the layer is large enough to help.
+func (r *Receiver) usable(w Wanted, l ocispec.Descriptor) bool {
+	b, held := r.cfg.held(w.Repo, l.Digest)
+	return held && b.Size >= oldMin
+}
+
+// images returns the images of a repository, the newest first. Those after manifestsMax manifests are read on demand.
+// The tags of an index count for its entries.
+func (c *Config) images(repo meta.RepoName) (newest []*image, older iter.Seq[*image]) {
 	all, _ := c.Meta.HeldManifests(repo, false) // an error costs only the delta
 	slices.SortStableFunc(all, func(a, b meta.HeldManifest) int { return b.Put.Compare(a.Put) })
 	inherited := map[digest.Digest][]meta.Tag{}
@@ -88,59 +127,57 @@ func (c *Config) images(repo meta.RepoName) (images []*image) {
 			inherited[entry] = append(inherited[entry], index.Tags...)
 		}
 	}
+
 	all = slices.DeleteFunc(all, func(m meta.HeldManifest) bool { return len(m.Children) > 0 })
-	for _, held := range all[:min(len(all), manifestsMax)] {
-		stored, err := c.Meta.Manifest(repo, held.Digest)
-		if err != nil {
-			continue // it was just deleted
-		}
-		if m := manifest.Stored(stored.Payload); m.Config != nil {
-			images = append(images, &image{
-				Manifest: manifest.Manifest{Config: m.Config, Layers: m.Layers},
-				version:  versionOf(slices.Concat(held.Tags, inherited[held.Digest])),
-			})
-		}
+	all = slices.Clone(all[:min(len(all), searchedMax)]) // frees the others
+	for n := range all {
+		all[n].Tags = slices.Concat(all[n].Tags, inherited[all[n].Digest])
 	}
-	return images
+
+	cut := min(len(all), manifestsMax)
+	return slices.Collect(c.readImages(repo, all[:cut])), c.readImages(repo, all[cut:])
 }
 
-// split returns the first image with the wanted layer, and the images without that layer that have a large layer here.
-func (r *Receiver) split(w Wanted, all []*image) (next *image, earlier []*image) {
-	here := func(l ocispec.Descriptor) bool {
-		b, held := r.cfg.held(w.Repo, l.Digest)
-		return held && b.Size >= oldMin
-	}
-	for _, i := range all {
-		if i.index(w.Layer.Digest) >= 0 {
-			next = cmp.Or(next, i)
-		} else if slices.ContainsFunc(i.Layers, here) {
-			earlier = append(earlier, i)
+// readImages yields those manifests that are images.
+func (c *Config) readImages(repo meta.RepoName, manifests []meta.HeldManifest) iter.Seq[*image] {
+	return func(yield func(*image) bool) {
+		for _, held := range manifests {
+			stored, err := c.Meta.Manifest(repo, held.Digest)
+			if err != nil {
+				continue // it was just deleted
+			}
+			m := manifest.Stored(stored.Payload)
+			parts := manifest.Manifest{Config: m.Config, Layers: m.Layers}
+			if m.Config != nil && !yield(&image{Manifest: parts, version: versionOf(held.Tags), put: held.Put}) {
+				return
+			}
 		}
 	}
-	return next, earlier
 }
 
-// describe sets the platform and the commands of an image, if its configuration has them.
-func (r *Receiver) describe(ctx context.Context, repo meta.RepoName, i *image) {
-	if !manifest.IsImageConfig(i.Config.MediaType) {
-		return
-	}
-	var config ocispec.Image
-	text, err := r.cfg.ReadBlob(ctx, repo, i.Config.Digest, manifest.ConfigBytesMax)
-	if err != nil || manifest.Decode(text, &config) != nil {
-		return
-	}
-	if config.Architecture != "" {
-		i.platform = config.OS + "/" + config.Architecture
-	}
-	for _, h := range config.History {
-		if !h.EmptyLayer {
-			i.commands = append(i.commands, hashes().ReplaceAllString(h.CreatedBy, ""))
+// firstWith returns the first image with a layer, or nil.
+func firstWith(layer digest.Digest, images iter.Seq[*image]) *image {
+	for i := range images {
+		if i.index(layer) >= 0 {
+			return i
 		}
 	}
-	if len(i.commands) != len(i.Layers) {
-		i.commands = nil
+	return nil
+}
+
+// distinct returns the blobs without repetitions.
+func distinct(blobs []meta.Blob) (once []meta.Blob) {
+	for _, b := range blobs {
+		if !slices.ContainsFunc(once, func(o meta.Blob) bool { return o.Digest == b.Digest }) {
+			once = append(once, b)
+		}
 	}
+	return once
+}
+
+// otherPlatform reports whether both images are known to have different platforms.
+func (i *image) otherPlatform(other *image) bool {
+	return i.platform != other.platform && i.platform != 0 && other.platform != 0
 }
 
 // counterparts returns the layers that may correspond to the layer of next at a place. That is the layer of the same
@@ -176,7 +213,7 @@ func (i *image) counterparts(next *image, at int) (all []ocispec.Descriptor) {
 }
 
 // uniqueIndex returns the index of s if list has it exactly once, and else -1.
-func uniqueIndex(list []string, s string) int {
+func uniqueIndex(list []uint64, s uint64) int {
 	at := slices.Index(list, s)
 	if at >= 0 && slices.Contains(list[at+1:], s) {
 		return -1

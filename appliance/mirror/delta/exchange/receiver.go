@@ -40,7 +40,8 @@ var errWrong = errors.New("wrong delta")
 // A Receiver rebuilds layers from deltas. It is safe for concurrent use.
 type Receiver struct {
 	cfg        Config
-	distrusted lru.Cache[string, time.Time] // when a sender has sent a wrong delta
+	distrusted lru.Cache[string, time.Time]   // when a sender has sent a wrong delta
+	described  lru.Cache[string, description] // by repository and configuration
 	// Each of these admits one process. So a client does not wait for the large layer of a mirror.
 	forClients, forOthers chan struct{}
 	running               atomic.Int32 // processes
@@ -53,6 +54,7 @@ func NewReceiver(cfg Config) *Receiver {
 	return &Receiver{
 		cfg: cfg, forClients: make(chan struct{}, 1), forOthers: make(chan struct{}, 1),
 		distrusted: lru.New[string, time.Time](sendersMax),
+		described:  lru.New[string, description](describedMax),
 		failures: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skerry_delta_failures_total",
 			Help: "Deltas that were damaged or wrong, or whose process has failed. The whole layer came instead.",
@@ -108,13 +110,18 @@ func (r *Receiver) Plan(ctx context.Context, w Wanted) replicate.Delta {
 	if _, is := r.distrustedUntil(w.Sender); is {
 		return nil
 	}
-	olds := r.baseCandidates(ctx, w)
+	olds, recent := r.baseCandidates(ctx, w)
 	if len(olds) == 0 {
 		return nil
 	}
 	if err := r.expectMemory(); err != nil {
 		r.recordShortage(ctx, w, err)
 		return nil
+	}
+
+	if len(olds) > oldsMax { // a sender that reads only the short list must get all recent layers
+		short := distinct(slices.Concat(recent, olds))[:oldsMax]
+		olds = slices.Concat(short, olds)
 	}
 	d := &download{r: r, w: w, olds: olds, request: remote.DeltaRequest{Format: delta.Format, Layer: w.Layer.Digest}}
 	for _, old := range olds {

@@ -120,8 +120,14 @@ func (s *Sender) Serve(w http.ResponseWriter, r *http.Request, repo meta.RepoNam
 // cannot know that order, because it sets the tag of an image last.
 func (s *Sender) olds(repo meta.RepoName, layer digest.Digest, list, actor string) (olds []meta.Blob) {
 	key := string(repo) + "@" + layer.String()
-	names := strings.SplitN(list, ",", oldsMax+1)
-	for _, name := range names[:min(len(names), oldsMax)] {
+	names := strings.SplitN(list, ",", 2*oldsMax+similarMax+1)
+	if len(names) > 2*oldsMax {
+		names = names[oldsMax:min(len(names), 2*oldsMax+similarMax)] // the long list
+	} else {
+		names = names[:min(len(names), oldsMax)]
+	}
+
+	for _, name := range names {
 		if old, held := s.cfg.held(repo, digest.Digest(name)); held && old.Digest != layer {
 			olds = append(olds, old)
 			key += name
@@ -131,7 +137,8 @@ func (s *Sender) olds(repo meta.RepoName, layer digest.Digest, list, actor strin
 		return sorted
 	}
 	if len(olds) > 1 && actor != anonymous {
-		sortByVersion(olds, layer, s.cfg.images(repo))
+		newest, _ := s.cfg.images(repo)
+		sortByVersion(olds, layer, newest)
 		s.sorted.Add(key, olds)
 	}
 	return olds
