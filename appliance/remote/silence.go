@@ -47,6 +47,7 @@ func (t *traffic) roundTrip(over http.RoundTripper, r *http.Request) (*http.Resp
 			b.next = kind.firstByteMax()
 		}
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: b.connected})
+		t.awaited.Store(b, b.sent)
 	}
 	if ctx.Value(pushKey{}) == nil { // see [Pusher.Do]
 		b.start(b.next)
@@ -58,12 +59,25 @@ func (t *traffic) roundTrip(over http.RoundTripper, r *http.Request) (*http.Resp
 			err = errStalled
 		}
 		cancel(nil)
+		t.awaited.Delete(b)
 		return nil, err
 	}
 	b.body = answer.Body
 	b.blob = forBlob(r) && answer.StatusCode < http.StatusMultipleChoices
 	answer.Body, answer.Request = b, r
 	return answer, nil
+}
+
+// Hangs reports whether a download from the registry of a repository has waited a period for its first byte, while no
+// other blob has moved.
+func (c *Client) Hangs(repository string, period time.Duration) bool {
+	t := c.trafficOf(repository)
+	for _, value := range t.awaited.Range {
+		if sent, _ := value.(time.Time); time.Since(sent) >= period {
+			return !t.transferred.within(period)
+		}
+	}
+	return false
 }
 
 // A timedBody fails if it receives nothing, or drips. Only the time in Read counts, so that a slow reader does not look
@@ -112,6 +126,7 @@ func (b *timedBody) Read(p []byte) (int, error) {
 // wait for its connection. [failure.blamesObject] limits how often it begins.
 func (b *timedBody) recordBytes() {
 	if b.firstByte.IsZero() {
+		b.traffic.awaited.Delete(b)
 		b.firstByte, b.isNew = time.Now(), b.ledger.recordSuccess(b.request)
 		if time.Since(b.sent) > pauseLong {
 			b.ledger.recordLateBlob(b.request)
@@ -131,6 +146,7 @@ func (b *timedBody) recordBytes() {
 // Close implements [io.Closer].
 func (b *timedBody) Close() error {
 	defer b.cancel(nil)
+	b.traffic.awaited.Delete(b)
 	return b.body.Close()
 }
 

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,6 +30,8 @@ type traffic struct {
 	transferred moment // bytes of a blob
 	flowing     moment // the first such bytes after a gap
 	quota       moment // a response that announces or enforces a quota
+
+	awaited sync.Map // by *timedBody, when the downloads were sent that wait for their first byte
 }
 
 func newTraffic() *traffic { return &traffic{ledger: newLedger()} }

@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/lru"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -26,7 +27,14 @@ const (
 	// probeWait is how long a client waits for a probe. It covers two connections that time out. With the lookup of
 	// the tag, it is less than the 30 seconds that containerd waits.
 	probeWait = 22 * time.Second
+	// A probe alone cannot tell a silent host from a slow one within probeWait. So it fails after probeSilence only if a
+	// download has hung for hungAfter, which is longer than containerd waits.
+	probeSilence, hungAfter = 18 * time.Second, 40 * time.Second
+	// promptBytes is the size up to which a blob should begin soon, even if the upstream must fetch it first.
+	promptBytes = 1 << 20
 )
+
+var errBlobsHang = errors.New("the host of the blobs accepts connections, but sends nothing")
 
 // happenedWithin reports whether a key has a time that is less than period ago.
 func happenedWithin[K comparable](times lru.Cache[K, time.Time], key K, period time.Duration) bool {
@@ -151,7 +159,32 @@ func (c *Cache) probePlatform(ctx context.Context, of cachedRepo, d digest.Diges
 	if p.Top != "" { // the first part is a configuration, which cannot take minutes to begin
 		ctx = remote.ForDocument(ctx)
 	}
-	return c.Ask(ctx, of.At, func(r remote.Repository) error { return c.requestPart(ctx, r, repoBlob{repo, p.Absent[0]}) })
+	return c.probeBlob(ctx, of.At, repoBlob{repo, p.Absent[0]})
+}
+
+// probeBlob requests a blob from an origin or its mirrors. It gives a small one up if their downloads hang.
+func (c *Cache) probeBlob(ctx context.Context, at meta.Origin, part repoBlob) error {
+	b, err := c.Meta.Blob(part.repo, part.digest)
+	if err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	hangs := func(source string) bool { return c.Client.Hangs(source, hungAfter) }
+	go func() { // ends with ctx
+		for b.Size <= promptBytes && wait.For(ctx, probeSilence) {
+			if slices.ContainsFunc(c.mirrors.all(ctx).Of(at.Name, false), hangs) {
+				cancel(errBlobsHang)
+			}
+		}
+	}()
+
+	err = c.Ask(ctx, at, func(r remote.Repository) error { return c.requestPart(ctx, r, part) })
+	if err != nil && errors.Is(context.Cause(ctx), errBlobsHang) {
+		return &remote.Error{From: at.Name, Err: errBlobsHang}
+	}
+	return err
 }
 
 // requestPart gets the last byte of a blob. A HEAD would not show the failure of the host of the blobs.

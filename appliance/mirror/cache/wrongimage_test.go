@@ -181,3 +181,93 @@ func TestANodeProbesItselfIfTheFetchingNodeIsFrozen(t *testing.T) {
 		f.want(1, f.check())
 	})
 }
+
+func TestOnlyASilentHostOfBlobsGivesTheLastPulledImage(t *testing.T) {
+	for delay, want := range map[time.Duration]int{25 * time.Second: 2, 35 * time.Second: 2, 5 * time.Minute: 1} {
+		for _, secondAttempt := range []time.Duration{6 * time.Second, 30 * time.Second} {
+			withEachShape(t, func(f *factory) {
+				defer f.pass(time.Hour)
+				image := f.releases[1].Platforms()[0]
+				f.want(2, f.check())
+				f.get(new(machine), "manifests/", image.Digest)
+
+				f.fail(delaysBlobs(delay))
+				config := httptest.NewRequest(http.MethodGet, "/v2/"+app+"/blobs/"+image.Blobs[0].Digest.String(), nil)
+				go f.handler.ServeHTTP(httptest.NewRecorder(), config)
+				f.pass(secondAttempt)
+
+				if secondAttempt < 30*time.Second {
+					f.want(2, f.check()) // so far, the host is only slow
+				}
+				f.want(want, f.check())
+
+				f.fail(healthy)
+				f.want(2, f.check())
+			})
+		}
+	}
+}
+
+func delaysBlobs(delay time.Duration) fault {
+	return func(r *http.Request, up http.RoundTripper) (*http.Response, error) {
+		if getsBlob(r) && !wait.For(r.Context(), delay) {
+			return nil, r.Context().Err()
+		}
+		return up.RoundTrip(r)
+	}
+}
+
+func TestARollbackAmongUnpulledImagesCountsUntilTheNextMove(t *testing.T) {
+	withEachShape(t, func(f *factory) {
+		f.want(2, f.check())
+		f.releaseChecked()
+		f.release(f.releases[1])
+		f.want(4, f.check())
+
+		f.prune(1)
+		f.restart()
+		f.objects.set(resource.Upstream{Offline: true})
+		f.want(4, f.check())
+
+		f.objects.set(resource.Upstream{})
+		f.pass(time.Minute)
+		f.releaseChecked()
+		f.fail(unreachable)
+		f.want(1, f.pullOn(new(machine)))
+	})
+}
+
+func TestAWithdrawnImageStaysAwayAfterTheNextMove(t *testing.T) {
+	withEachShape(t, func(f *factory) {
+		f.want(2, f.check())
+		f.releasePulled()
+		f.release(f.releases[1])
+		f.want(4, f.check())
+		f.releaseChecked()
+
+		f.fail(unreachable)
+		if got := f.check(); got < 4 {
+			f.t.Errorf("got version %d", got)
+		}
+	})
+}
+
+func TestALayerInAnotherRepositoryProvesOnlyItsOwnArtifact(t *testing.T) {
+	model := func(weights, licence string) ocitest.Image {
+		return ocitest.New(ocitest.NewBlob("text/plain", "{}"), ocitest.Noise(weights, 100), ocitest.Noise(licence, 100))
+	}
+
+	for staged, want := range map[string]int{"unrelated": 1, "new": 3} {
+		inFactory(t, resource.Upstream{}, func(f *factory) {
+			f.release(model("old", "old licence"))
+			f.want(1, f.pullOn(new(machine)))
+			f.release(model(staged, "new licence"))
+			f.inStaging(func() { f.want(2, f.pullOn(new(machine))) })
+			f.release(model("new", "new licence"))
+			f.want(3, f.check())
+
+			f.fail(unreachable)
+			f.want(want, f.check())
+		})
+	}
+}
