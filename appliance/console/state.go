@@ -62,13 +62,29 @@ func noticesOf(findings []problem.Problem) (all []notice) {
 
 // pageOf returns the page for the problems with a reason.
 func pageOf(reason problem.Reason) breadcrumb {
-	key := reason.Row().Topic.Page()
+	key := pageKeyOf(reason)
 	for _, s := range sections() {
 		if s.key() == key {
 			return breadcrumb{s.name, root + s.path}
 		}
 	}
 	return breadcrumb{}
+}
+
+// pageKeyOf returns the key of the page on which an administrator deals with a problem, or "".
+func pageKeyOf(reason problem.Reason) string {
+	switch reason {
+	case problem.QuotaHigh, problem.QuotaUsedUp:
+		return quotaKind().key
+	case problem.RetentionFails, problem.RetentionMissed, problem.RetentionUnordered, problem.RetentionUnconfirmed:
+		return retentionKind().key
+	case problem.ScrubFails, problem.ScrubOverdue:
+		return "nodes"
+	case problem.DeletedImagesPulled:
+		return "deleted"
+	default:
+		return reason.Row().Topic.Page()
+	}
 }
 
 // clusterNotices returns the notices for the page of the nodes.

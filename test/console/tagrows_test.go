@@ -20,6 +20,7 @@ const crampedCells = `[...document.querySelectorAll("main tbody :is(th, td)")].f
 	const boxes = [...cell.querySelectorAll(":scope > :not(.sk-hidden)")].map(e => e.getBoundingClientRect());
 	const height = Math.max(...boxes.map(b => b.bottom)) - Math.min(...boxes.map(b => b.top));
 	const whole = cell.querySelector("a, .sk-counts");
+	if (whole && whole.scrollWidth > whole.clientWidth) return true;
 	return height > 30 || whole && whole.getBoundingClientRect().right > cell.getBoundingClientRect().right;
 }).map(cell => cell.innerText)`
 
