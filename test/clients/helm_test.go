@@ -8,9 +8,13 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"skerry.dev/skerry/test/kubelet/machine"
 )
 
 // TestHelmKeepsChartsInTheRegistry packages a chart, pushes it, and gets the
@@ -44,6 +48,30 @@ func TestHelmKeepsChartsInTheRegistry(t *testing.T) {
 		dir := b.mkdir(tag)
 		b.run("sh", "-c", html.UnescapeString(command)+" -d "+dir+" && cmp packed/*.tgz "+dir+"/*.tgz")
 	}
+}
+
+func TestTheManualsClassicHelmRepositoryWorks(t *testing.T) {
+	t.Parallel()
+	b := newBox(t)
+	b.env = append(b.env,
+		"PATH="+filepath.Dir(b.program())+":"+os.Getenv("PATH"), "SKERRY_DATA="+b.absolute(b.Options.Data))
+	b.write("ca.crt", b.read(b.CA))
+	b.write("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 0.1.0\n")
+	publish := machine.Manual(t, "files.md", "helm repo index")
+	use := strings.NewReplacer("skerry.example:5000", b.Addr, "--username ann", "--password-stdin --username "+b.User).
+		Replace(machine.Manual(t, "files.md", "helm repo add"))
+
+	b.run("helm", "package", "shop", "-d", "charts")
+	b.run("sh", "-ec", publish)
+	b.input(b.Password, "sh", "-ec", use)
+	b.run("cmp", "shop-0.1.0.tgz", "charts/shop-0.1.0.tgz")
+
+	b.run("helm", "package", "shop", "-d", "charts", "--version", "0.2.0+edge")
+	b.run("sh", "-ec", publish)
+	b.run("helm", "repo", "update")
+	b.run("helm", "pull", "team/shop")
+	b.run("cmp", "shop-0.2.0+edge.tgz", "charts/shop-0.2.0+edge.tgz")
+	b.run("helm", "pull", "team/shop", "--version", "0.1.0")
 }
 
 // page signs in to the console, and returns a page.
