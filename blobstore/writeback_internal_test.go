@@ -51,6 +51,35 @@ func TestAnUploadWithLostBytesCannotBeResumed(t *testing.T) {
 	})
 }
 
+// A losingDisk fails each flush after a second. Its syncs succeed, because the kernel reports a write error once.
+type losingDisk struct{ osDisk }
+
+func (losingDisk) flush(*os.File, int64, int64) error {
+	<-time.After(time.Second)
+	return unix.EIO
+}
+
+func TestAnUploadThatLosesItsLastBytesIsNotCommitted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, under := openFaulty(t)
+		s.disk = losingDisk{under.osDisk}
+		content := make([]byte, 200<<10) // less than a piece, so only the commit flushes it
+		d := digest.FromBytes(content)
+		u := create(t, s)
+		write(t, u, content)
+
+		if _, err := u.Commit(t.Context(), d); !errors.Is(err, unix.EIO) {
+			t.Errorf("commit: %v, want the error of the flush", err)
+		}
+		if _, err := s.Stat(t.Context(), d); !errors.Is(err, ErrNotFound) {
+			t.Errorf("the blob: %v, want ErrNotFound", err)
+		}
+		if _, _, err := s.StatUpload("r", u.ID()); !errors.Is(err, ErrNotFound) {
+			t.Errorf("the upload: %v, want ErrNotFound", err)
+		}
+	})
+}
+
 func TestAHungWindowIsAStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openLate(t, 2*stall.Limit, nil)

@@ -107,7 +107,13 @@ type snapshotSink struct {
 	meta *hraft.SnapshotMeta
 	path string
 	f    *os.File
-	w    *writeback.Writer // of f
+	w    snapshotWriter // of f
+}
+
+// A snapshotWriter has the methods of a [writeback.Writer].
+type snapshotWriter interface {
+	io.Writer
+	Finish() error
 }
 
 // ID implements hraft.SnapshotSink.

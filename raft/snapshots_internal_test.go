@@ -1,7 +1,11 @@
 package raft
 
 import (
+	"errors"
 	"io"
+	"os"
+	"path/filepath"
+	"syscall"
 	"testing"
 	"testing/synctest"
 )
@@ -47,4 +51,44 @@ func TestASnapshotIsWrittenOnlyIfItIsRead(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A losingWriter accepts all bytes, and reports at the end that the disk has lost some.
+type losingWriter struct{ io.Writer }
+
+func (losingWriter) Finish() error { return syscall.EIO }
+
+func receiveSnapshot(t *testing.T) *snapshotSink {
+	t.Helper()
+	sink := &snapshotSink{path: filepath.Join(t.TempDir(), "in.db")}
+	if _, err := io.WriteString(sink, "state"); err != nil {
+		t.Fatal(err)
+	}
+	return sink
+}
+
+// The kernel reports a write error once, so the sync after the writeback succeeds (I1).
+func TestASnapshotWithLostBytesIsRejected(t *testing.T) {
+	sink := receiveSnapshot(t)
+	sink.w = losingWriter{sink.w}
+
+	if err := sink.Close(); !errors.Is(err, syscall.EIO) {
+		t.Errorf("close: %v, want the error of the writeback", err)
+	}
+}
+
+func TestASnapshotWhoseSyncFailsIsRejected(t *testing.T) {
+	sink := receiveSnapshot(t)
+	defer sink.f.Close()
+
+	r, w, err := os.Pipe() // a pipe can be closed, but not synced
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	sink.f = w
+
+	if err := sink.Close(); !errors.Is(err, syscall.EINVAL) {
+		t.Errorf("close: %v, want the error of the sync", err)
+	}
 }
