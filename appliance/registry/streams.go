@@ -68,6 +68,24 @@ func (h *frontHandler) awaitStream(w http.ResponseWriter, r *http.Request, t tar
 	}
 }
 
+// isStreamTag reports whether t is a tag that may exist in an image stream before it exists here.
+func (h *frontHandler) isStreamTag(t target) bool {
+	return t.tag != "" && h.streams != nil && h.streams.Synced(t.repo)
+}
+
+// findOvertaken reads a tag again after its import from the stream has found nothing. A concurrent push causes that
+// result too: it conflicts with the import, or gives the stream an image that this node does not know yet.
+func (h *frontHandler) findOvertaken(
+	w http.ResponseWriter, r *http.Request, t target, stat bool,
+) (meta.Manifest, int64, error) {
+	if w.Header()["Warning"] == nil { // a stale response does not wait for a leader again
+		if err := h.confirm(w, r); err != nil {
+			return meta.Manifest{}, 0, err
+		}
+	}
+	return h.findManifest(t, stat)
+}
+
 // hasEmptyStream reports whether an unknown repository has an image stream, in the cluster or in this registry.
 func (h *frontHandler) hasEmptyStream(w http.ResponseWriter, r *http.Request, repo meta.RepoName) bool {
 	if h.streams == nil || !h.streams.Synced(repo) {

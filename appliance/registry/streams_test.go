@@ -4,6 +4,9 @@ import (
 	"context"
 	"net/http"
 	"testing"
+	"time"
+
+	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/meta"
@@ -42,4 +45,49 @@ func TestAnEmptyStreamHasATagList(t *testing.T) {
 	}
 	w.do("GET", "/v2/cluster/unknown/tags/list", nil).want(http.StatusNotFound).
 		wantHead("Warning", `110 skerry "Response is Stale: its upstream was not asked, or did not respond"`)
+}
+
+// overtakenImports find nothing, as after a conflict with a push. Each import calls meanwhile.
+type overtakenImports struct {
+	registry.Origins
+	meanwhile func()
+}
+
+func (o *overtakenImports) Manifest(*http.Request, meta.RepoName, meta.Tag, digest.Digest) error {
+	o.meanwhile()
+	return meta.ErrNotFound
+}
+
+func (*overtakenImports) Refresh(*http.Request, meta.RepoName, meta.Tag) (time.Duration, error) {
+	return 0, nil
+}
+
+func (*overtakenImports) InDoubt(*http.Request, meta.RepoName, meta.Tag, error) bool { return false }
+func (*overtakenImports) Places(string, meta.RepoName) []meta.RepoName               { return nil }
+func (*overtakenImports) NoteDelivery(meta.RepoName, digest.Digest, bool)            {}
+func (*overtakenImports) Pulled(meta.RepoName, digest.Digest)                        {}
+func (*overtakenImports) Requested(meta.RepoName, digest.Digest)                     {}
+
+func TestATagThatArrivesDuringItsImportIsServed(t *testing.T) {
+	const path = "/v2/cluster/app/manifests/"
+	o, imports := &others{}, &overtakenImports{}
+	w := newWorld(t)
+	d := w.pushImage("team/app", "v1")
+	w.serve(registry.Handler, withStreams, func(c *registry.Config) { c.Cluster, c.Origins = o, imports })
+	arrive := func(tag meta.Tag) error {
+		return w.meta.FollowTag(t.Context(), meta.FollowTag{Repo: "cluster/app", Tag: tag, Digest: d, From: "team/app"})
+	}
+
+	imports.meanwhile = func() { w.must(arrive("here")) }
+	w.do("GET", path+"here", nil).want(http.StatusOK).wantHead("Docker-Content-Digest", d.String())
+
+	// Another node has the tag, and this one gets it only when it catches up.
+	imports.meanwhile = func() { o.confirm = func() error { return arrive("elsewhere") } }
+	w.do("HEAD", path+"elsewhere", nil).want(http.StatusOK)
+
+	imports.meanwhile = func() {}
+	w.do("GET", path+"none", nil).want(http.StatusNotFound, "MANIFEST_UNKNOWN")
+
+	imports.meanwhile = func() { o.behind = errAway }
+	w.do("GET", path+"none", nil).want(http.StatusServiceUnavailable)
 }
