@@ -34,14 +34,14 @@ func TestManySilentEndpointsShareOneWait(t *testing.T) {
 
 func TestAFailedCheckIsNoEventButALaterFailedDeliveryIs(t *testing.T) {
 	var text string
-	w := problemWatcher{list: func(context.Context) []problem.Problem { return problem.WebhookFails.If(text) }}
+	w := problemWatcher{list: func(context.Context) (_, _ []problem.Problem) { return problem.WebhookFails.If(text), nil }}
 	for want, failure := range []string{checkFailed + "refused", "refused"} {
 		text = failure
 		var seen observedProblems
 		for range healthLooks + 1 {
 			seen, _ = w.poll(t.Context())
 		}
-		if got := seen.changes(nil); len(got) != want {
+		if got, _ := seen.changes(nil, nil); len(got) != want {
 			t.Errorf("%s: got %v, want %d events", failure, got, want)
 		}
 	}
