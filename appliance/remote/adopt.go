@@ -1,95 +1,115 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"net/http"
-	"strings"
-	"time"
-
-	"skerry.dev/skerry/appliance/oci/naming"
+	"slices"
 )
 
-// A FailedRequest describes the last request of an [Outage], without its secrets.
-type FailedRequest struct {
-	Repository string `json:"repository"`
-	Method     string `json:"method,omitempty"`
-	Path       string `json:"path,omitempty"` // below the repository; "" if a login shows the outage
-	Accept     string `json:"accept,omitempty"`
-	Anonymous  bool   `json:"anonymous,omitempty"`
-	Blocked    bool   `json:"blocked,omitempty"` // see [blockage]
-	Redirected bool   `json:"redirected,omitempty"`
+// A Fault is one cause of an [Outage], in a form with which another process can continue it. It has no secrets.
+type Fault struct {
+	Outage
+	Kind       string   `json:"kind"`
+	Repository string   `json:"repository"`
+	Method     string   `json:"method"`
+	Path       string   `json:"path"` // below the repository
+	Accept     []string `json:"accept,omitempty"`
+	Login      int      `json:"login"` // its index among those for the repository; -1 for none
 }
 
-// failedRequest returns the request of the outage that [Client.Outage] returns.
-func (s hostStatus) failedRequest() FailedRequest {
-	describe := func(q request, login Login) FailedRequest {
-		return FailedRequest{
-			Repository: q.of.Name, Method: q.method, Path: q.what, Accept: strings.Join(q.head.Values("Accept"), ", "),
-			Anonymous: login == Login{},
+// These are the kinds of faults.
+const (
+	hostFault      = "host"
+	objectFault    = "object"
+	blockageFault  = "blockage"
+	redirectFault  = "redirect" // a blockage at another host
+	refusalFault   = "refusal"
+	anonymousFault = "anonymous" // a refusal for the lack of a login
+)
+
+// Same reports whether two faults differ at most in their last requests and errors.
+func (f Fault) Same(other Fault) bool { return f.Kind == other.Kind && f.Since.Equal(other.Since) }
+
+func (q request) logins() []Login { return q.of.Logins.Of(q.at.RegistryStr(), q.at.RepositoryStr()) }
+
+// Faults returns all causes of the outage of the registry called host.
+func (c *Client) Faults(host string) (all []Fault) {
+	add := func(kind string, o Outage, q request, login Login) {
+		if !o.Since.IsZero() {
+			all = append(all, Fault{
+				Outage: o, Kind: kind, Repository: q.of.Name, Method: q.method, Path: q.what,
+				Accept: q.head.Values("Accept"), Login: slices.IndexFunc(q.logins(), login.same),
+			})
 		}
 	}
 
-	switch {
-	case !s.Since.IsZero() && s.needsRepetition():
-		return describe(s.request, s.login)
-	case !s.Since.IsZero():
-		return FailedRequest{Repository: s.request.of.Name, Anonymous: s.login == Login{}}
-	case !s.blockage.Since.IsZero():
-		failed := describe(s.blockage.request, s.blockage.login)
-		failed.Blocked, failed.Redirected = true, s.blockage.redirected
-		return failed
+	s := c.statuses.of(host)
+	outageKind, blockageKind, refusalKind := hostFault, blockageFault, refusalFault
+	if s.ofObject {
+		outageKind = objectFault
 	}
-	return FailedRequest{Repository: s.refusal.repository, Anonymous: s.refusal.anonymous}
+	if s.blockage.redirected {
+		blockageKind = redirectFault
+	}
+	if s.refusal.anonymous {
+		refusalKind = anonymousFault
+	}
+
+	add(outageKind, s.Outage, s.request, s.login)
+	add(blockageKind, s.blockage.Outage, s.blockage.request, s.blockage.login)
+	add(refusalKind, s.refusal.Outage, s.refusal.request, Login{})
+	return all
 }
 
-// Adopt continues an outage that another process has seen, unless this Client has seen one itself. r is the repository
-// of its request. The outage delays no request, and ends like any other.
-func (c *Client) Adopt(o Outage, r Repository) {
+// Adopt continues a fault that another process has seen, unless this Client has such a fault itself. r is its
+// repository. The fault delays no request, and ends like any other.
+func (c *Client) Adopt(f Fault, r Repository) {
 	at, _ := c.find(r) // a registry that must not be asked now keeps its outage
-	if _, failing := c.Outage(at.RegistryStr()); failing || at.RepositoryStr() == "" {
+	if at.RepositoryStr() == "" {
 		return
 	}
 
-	failed := o.Request
-	q := request{at: at, of: r, method: failed.Method, what: failed.Path, head: http.Header{"Accept": {failed.Accept}}}
+	q := request{at: at, of: r, method: f.Method, what: f.Path, head: http.Header{"Accept": f.Accept}}
 	var login Login
-	if all := r.Logins.Of(at.RegistryStr(), at.RepositoryStr()); len(all) > 0 && (o.Refused || !failed.Anonymous) {
-		login = all[0]
+	if all := q.logins(); f.Login >= 0 && f.Login < len(all) {
+		login = all[f.Login]
 	}
 
-	c.statuses.mu.Lock()
-	defer c.statuses.mu.Unlock()
-	s := c.statuses.of(at.RegistryStr())
-	switch {
-	case o.Refused:
-		s.refusal = loginRefusal{o, at.Name(), failed.Anonymous}
-		s.request, s.login, s.untested = q, login, true
-	case failed.Blocked:
-		s.blockage = blockage{o, q, login, failed.Redirected}
-	default:
-		s.Outage, s.request, s.login, s.settled = o, q, login, time.Now()
-	}
-	c.statuses.hosts.Add(naming.Host(at.RegistryStr()), s)
+	c.statuses.update(q, func(s *hostStatus) {
+		switch f.Kind {
+		case hostFault, objectFault:
+			if !s.ofObject {
+				s.Outage, s.request, s.login, s.ofObject = cmp.Or(s.Outage, f.Outage), q, login, f.Kind == objectFault
+			}
+		case blockageFault, redirectFault:
+			if s.blockage.Since.IsZero() {
+				s.blockage = blockage{f.Outage, q, login, f.Kind == redirectFault}
+			}
+		case refusalFault, anonymousFault:
+			if s.refusal.Since.IsZero() {
+				s.refusal = loginRefusal{Outage: f.Outage, request: q, anonymous: f.Kind == anonymousFault, adopted: true}
+			}
+		}
+	})
 }
 
-// testAdoptedRefusal logs in until the registry has responded once. A success ends the refusal.
-func (c *Client) testAdoptedRefusal(ctx context.Context, q request, login Login) {
-	if _, err := c.find(q.of); err != nil {
-		return // the registry must not be asked now
-	}
+// probeRefusal repeats the request of an adopted refusal, until the registry has responded once.
+func (c *Client) probeRefusal(ctx context.Context, q request) {
 	ctx, cancel := limited(ctx)
 	defer cancel()
-	e := c.logInOnly(ctx, q, login)
-	if e != nil && !Rejected(e) {
+
+	response, err := c.ask(ctx, q.of, q.method, q.what, q.head) // a success ends the refusal
+	if err == nil {
+		_ = response.Body.Close() // only the status counts
 		return
 	}
 
-	c.statuses.mu.Lock()
-	defer c.statuses.mu.Unlock()
-	s := c.statuses.of(q.at.RegistryStr())
-	s.untested = false
-	if e == nil {
-		s.refusal = loginRefusal{}
-	}
-	c.statuses.hosts.Add(naming.Host(q.at.RegistryStr()), s)
+	c.statuses.update(q, func(s *hostStatus) {
+		if Missing(err) && asError(q.of.Name, err).despite == nil {
+			s.refusal = loginRefusal{}
+		} else if Rejected(err) || Missing(err) {
+			s.refusal.adopted = false
+		}
+	})
 }

@@ -22,8 +22,6 @@ type Outage struct {
 	Error string    `json:"error"` // of the last request; it has no secrets
 	// Refused means that the registry answers, but refuses the login. Error then ends with the remedy.
 	Refused bool `json:"refused,omitempty"`
-	// Request lets another process find out whether the outage is over. See [Client.Adopt].
-	Request FailedRequest `json:"request,omitzero"`
 }
 
 type unreportedKey struct{}
@@ -39,20 +37,17 @@ type hostStatus struct {
 	Outage             // zero if the last request was answered
 	answered bool      // whether any request was answered
 	public   bool      // whether any request without a login has succeeded
-	settled  time.Time // no probe is sent before; zero if a login shows the outage
+	settled  time.Time // no probe is sent before
 	request  request   // the last one that failed
 	login    Login     // of that request
+	ofObject bool      // the request has failed after its login, so a login does not end the outage
 	refusal  loginRefusal
-	untested bool // the refusal is adopted, and the credentials may have changed since
 	blockage blockage
 
 	served    request  // the last successful request for a manifest; zero before the first
 	servedBy  string   // the host to which it was redirected, or ""
 	forbidden []string // the repositories that have got a web page with 403 before the first
 }
-
-// needsRepetition reports whether only the failed request can show that pulls work again.
-func (s hostStatus) needsRepetition() bool { return !s.settled.IsZero() && s.request.isEssential() }
 
 // hostStatuses has the statuses of registries, by their hosts.
 type hostStatuses struct {
@@ -67,7 +62,7 @@ func (s *hostStatuses) record(q request, login Login, e *Error) {
 	host := naming.Host(q.at.RegistryStr())
 	c, _ := s.hosts.Get(host)
 	if e == nil || !e.showsOutage() {
-		c.Outage, c.answered = Outage{}, true
+		c.Outage, c.answered, c.ofObject = Outage{}, true, false
 		s.hosts.Add(host, c)
 		return
 	}
@@ -77,10 +72,13 @@ func (s *hostStatuses) record(q request, login Login, e *Error) {
 	cause := *e
 	cause.RetryAfter = 0
 	c.Error = cause.Error()
-	c.request = q
-	c.login = login
+
+	afterLogin := !e.general || e.Status == http.StatusTooManyRequests // a login would succeed all the same
+	if ofObject := afterLogin && q.isEssential(); ofObject || !c.ofObject {
+		c.request, c.login, c.ofObject = q, login, ofObject
+	}
 	c.settled = time.Time{}
-	if !e.general || e.Status == http.StatusTooManyRequests { // a login would succeed all the same
+	if afterLogin {
 		c.settled = time.Now().Add(unconfirmedFor)
 	}
 	s.hosts.Add(host, c)
@@ -98,6 +96,18 @@ func (e *Error) showsOutage() bool {
 	return e.general && !responded
 }
 
+// update changes the status of the registry of a request.
+func (s *hostStatuses) update(q request, change func(*hostStatus)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	status := s.of(q.at.RegistryStr())
+	change(&status)
+	s.hosts.Add(naming.Host(q.at.RegistryStr()), status)
+}
+
+// awaitsProbe reports whether there is an outage that a probe may end now.
+func (s hostStatus) awaitsProbe() bool { return !s.Since.IsZero() && !time.Now().Before(s.settled) }
+
 func (s *hostStatuses) of(host string) hostStatus {
 	c, _ := s.hosts.Get(naming.Host(host))
 	return c
@@ -111,27 +121,41 @@ func (c *Client) Answered(host string) bool { return c.statuses.of(host).answere
 func (c *Client) Outage(host string) (o Outage, failing bool) {
 	last := c.statuses.of(host)
 	o = cmp.Or(last.Outage, last.blockage.Outage, last.refusal.Outage)
-	o.Request = last.failedRequest()
 	return o, !o.Since.IsZero()
 }
 
-// Probe finds out whether the [Outage] of a registry is over, by a login or by the request that has failed.
-// It does not repeat a refused login, because registries lock an account after some attempts.
+// Probe finds out whether the [Outage] of a registry is over. It asks no other registry. It repeats a refused login
+// only once after [Client.Adopt], because registries lock an account after some attempts.
 func (c *Client) Probe(ctx context.Context, host string) {
 	last := c.statuses.of(host)
-	if last.untested && last.Since.IsZero() {
-		c.testAdoptedRefusal(ctx, last.request, last.login)
-	}
-	if last.Since.IsZero() && !last.blockage.Since.IsZero() {
+	switch {
+	case last.awaitsProbe() && last.ofObject:
+		c.probeObject(ctx, last)
+	case last.awaitsProbe():
+		c.probeLogin(ctx, last)
+	case !last.Since.IsZero():
+	case !last.blockage.Since.IsZero():
 		c.repeat(ctx, last.blockage.request, last.blockage.login)
+	case last.refusal.adopted:
+		c.probeRefusal(ctx, last.refusal.request)
 	}
-	if last.Since.IsZero() || time.Now().Before(last.settled) {
-		return
+}
+
+// probeObject repeats the request that has failed. One broken name is no outage, so for a manifest it then tries
+// the last one that has worked.
+func (c *Client) probeObject(ctx context.Context, last hostStatus) {
+	c.repeat(ctx, last.request, last.login)
+
+	failing := !c.statuses.of(last.request.at.RegistryStr()).Since.IsZero()
+	if other := last.served; failing && other.what != "" && !last.request.isDownload() {
+		other.method = last.request.method // a spent quota still allows a HEAD
+		login, _ := c.admitted.Get(other.at.Name())
+		c.repeat(ctx, other, login)
 	}
-	if last.needsRepetition() {
-		c.repeat(ctx, last.request, last.login)
-		return
-	}
+}
+
+// probeLogin ends an outage if the registry responds to a login.
+func (c *Client) probeLogin(ctx context.Context, last hostStatus) {
 	if _, err := c.find(last.request.of); err != nil {
 		return // the registry must not be asked now
 	}
@@ -151,6 +175,8 @@ func (c *Client) StillDown(ctx context.Context, err error) bool {
 	}
 
 	host, _, _ := strings.Cut(e.From, "/")
-	c.Probe(ctx, host)
+	if last := c.statuses.of(host); last.awaitsProbe() {
+		c.probeLogin(ctx, last)
+	}
 	return !c.statuses.of(host).Since.IsZero()
 }

@@ -16,8 +16,9 @@ import (
 // A loginRefusal is the last request that has failed because the registry refused its login. The zero value is none.
 type loginRefusal struct {
 	Outage
-	repository string
-	anonymous  bool // the registry wants a login, and there was none
+	request   request
+	anonymous bool // the registry wants a login, and there was none
+	adopted   bool // another process has seen it, and the credentials may have changed since
 }
 
 // rejectedLogin is a login that a registry has refused, with the answer.
@@ -137,7 +138,7 @@ func (c *Client) conclude(ctx context.Context, q request, tried *loginFailures) 
 	if rejected != nil && c.mayBeTypo(ctx, q, rejected) {
 		rejected = nil
 	}
-	c.statuses.recordRejected(q.at, rejected, worst)
+	c.statuses.recordRejected(q, rejected, worst)
 	worst.ofName = rejected == nil && tried.rejected == nil && tried.withheld == nil && tried.unusable == nil
 	return worst
 }
@@ -156,7 +157,7 @@ func (c *Client) mayBeTypo(ctx context.Context, q request, r *rejectedLogin) boo
 
 // recordRejected records the refusal of a login in a request that has failed with worst. rejected may be nil. A refusal
 // does not count if another login was accepted, and only the object is missing.
-func (s *hostStatuses) recordRejected(at name.Repository, rejected *rejectedLogin, worst *Error) {
+func (s *hostStatuses) recordRejected(q request, rejected *rejectedLogin, worst *Error) {
 	if rejected == nil || worst.Status != http.StatusUnauthorized && worst.Status != http.StatusForbidden {
 		return
 	}
@@ -167,10 +168,10 @@ func (s *hostStatuses) recordRejected(at name.Repository, rejected *rejectedLogi
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	host := naming.Host(at.RegistryStr())
+	host := naming.Host(q.at.RegistryStr())
 	c, _ := s.hosts.Get(host)
 	o := Outage{Since: cmp.Or(c.refusal.Since, time.Now()), Error: rejected.answer.Error() + "; " + remedy, Refused: true}
-	c.refusal = loginRefusal{o, at.Name(), anonymous}
+	c.refusal = loginRefusal{Outage: o, request: q, anonymous: anonymous}
 	s.hosts.Add(host, c)
 }
 
@@ -181,7 +182,7 @@ func (s *hostStatuses) recordAccepted(at name.Repository, login Login) {
 	defer s.mu.Unlock()
 	host := naming.Host(at.RegistryStr())
 	c, _ := s.hosts.Get(host)
-	if r := c.refusal; r.Refused && (login != Login{} || r.anonymous || r.repository == at.Name()) {
+	if r := c.refusal; r.Refused && (login != Login{} || r.anonymous || r.request.at.Name() == at.Name()) {
 		c.refusal = loginRefusal{}
 	}
 	c.public = c.public || login == Login{}

@@ -3,6 +3,7 @@ package cache
 import (
 	"context"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,8 +21,14 @@ const (
 	outagesEvery = 5 * time.Second
 	// outageKind is the kind of the records of outages. Each node has at most one, with the outages by the names of
 	// upstreams.
-	outageKind record.Kind[map[string]remote.Outage] = "UpstreamOutage"
+	outageKind record.Kind[map[string]savedOutage] = "UpstreamOutage"
 )
+
+// A savedOutage is an outage in the record of a node.
+type savedOutage struct {
+	remote.Outage
+	Faults []remote.Fault `json:"faults,omitempty"` // older releases save none
+}
 
 // probeLoop asks the failing upstreams whether they are back, until ctx ends.
 func (c *Cache) probeLoop(ctx context.Context) error {
@@ -52,7 +59,7 @@ func (c *Cache) outageLoop(ctx context.Context) error {
 		c.clusterOutages.Store(new(c.outages()))
 
 		own, name := c.ownOutages(), c.Links.name()
-		same := func(a, b remote.Outage) bool { return a.Since.Equal(b.Since) }
+		same := func(a, b savedOutage) bool { return slices.EqualFunc(a.Faults, b.Faults, remote.Fault.Same) }
 		if maps.EqualFunc(own, c.savedOutages(name), same) {
 			continue
 		}
@@ -67,33 +74,35 @@ func (c *Cache) outageLoop(ctx context.Context) error {
 func (c *Cache) adoptOutages(ctx context.Context, node string) {
 	saved, own := c.savedOutages(node), node == c.Links.name()
 	for name, u := range c.Objects.Effective().Upstreams.All() {
-		o := saved[name]
-		_, failing := c.Client.Outage(u.Registry)
-		switch {
-		case failing, o.Request.Repository == "":
-		case own && c.Client.Answered(u.Registry):
-		case !own && o.Refused: // no probe would end it, and this node may never fetch
-		default:
-			_, path, _ := strings.Cut(o.Request.Repository, "/")
-			at := meta.Origin{Name: o.Request.Repository, Via: meta.RepoName(name + "/" + path)}
-			c.Client.Adopt(o, c.repository(ctx, at))
+		if own && c.Client.Answered(u.Registry) {
+			continue
+		}
+
+		known := c.Client.Faults(u.Registry)
+		for _, f := range saved[name].Faults {
+			// Only a pull ends a refusal, and this node may never fetch.
+			if slices.ContainsFunc(known, f.Same) || f.Refused && !own {
+				continue
+			}
+			_, path, _ := strings.Cut(f.Repository, "/")
+			c.Client.Adopt(f, c.repository(ctx, meta.Origin{Name: f.Repository, Via: meta.RepoName(name + "/" + path)}))
 		}
 	}
 }
 
 // ownOutages returns the outages that this node sees, by the names of upstreams.
-func (c *Cache) ownOutages() map[string]remote.Outage {
-	all := map[string]remote.Outage{}
+func (c *Cache) ownOutages() map[string]savedOutage {
+	all := map[string]savedOutage{}
 	for name, u := range c.Objects.Effective().Upstreams.All() {
 		if o, failing := c.Client.Outage(u.Registry); failing {
-			all[name] = o
+			all[name] = savedOutage{o, c.Client.Faults(u.Registry)}
 		}
 	}
 	return all
 }
 
 // savedOutages returns the outages in the record of a node. There are none if the node has no record.
-func (c *Cache) savedOutages(name string) (all map[string]remote.Outage) {
+func (c *Cache) savedOutages(name string) (all map[string]savedOutage) {
 	all, err := outageKind.Get(c.Meta.DB, "", name)
 	if err != nil {
 		return nil
@@ -104,7 +113,10 @@ func (c *Cache) savedOutages(name string) (all map[string]remote.Outage) {
 // outages returns the longest outage of each upstream that a reachable node sees, or else the longest refusal of
 // a login.
 func (c *Cache) outages() map[string]remote.Outage {
-	all := c.ownOutages()
+	all := map[string]remote.Outage{}
+	for name, o := range c.ownOutages() {
+		all[name] = o.Outage
+	}
 	for _, n := range c.Nodes.Others() {
 		if !c.Nodes.Reachable(n.ID) {
 			continue
@@ -113,8 +125,8 @@ func (c *Cache) outages() map[string]remote.Outage {
 			if o.Refused { // only its next login tells that node of new credentials
 				o.Error += ", and pull through node " + n.Name
 			}
-			if known, is := all[name]; !is || worse(o, known) {
-				all[name] = o
+			if known, is := all[name]; !is || worse(o.Outage, known) {
+				all[name] = o.Outage
 			}
 		}
 	}

@@ -120,6 +120,38 @@ func TestOnlyASuccessEndsAnOutage(t *testing.T) {
 	}
 }
 
+func TestAFaultOutlastsALostConnectionAndARestart(t *testing.T) {
+	states := map[int]string{http.StatusUnauthorized: api.LineRefused, http.StatusInternalServerError: api.LineFailing}
+	for status, want := range states {
+		inWorld(t, resource.Upstream{}, func(w *world) {
+			restart := func() {
+				w.pass(time.Minute)
+				w.stop()
+				w.start()
+			}
+			w.pull("a")
+			w.far.answer(0, slices.Repeat([]int{status}, 1000)...)
+			for _, away := range []bool{false, true} {
+				w.pass(time.Hour)
+				w.far.away.Store(away)
+				_, _ = w.refresh("a") // the status has the error
+			}
+
+			restart()
+			w.far.away.Store(false)
+			w.pass(time.Hour)
+			if s := w.cache.UpstreamStatus()[0]; s.State != want {
+				t.Errorf("after %d, the status is %+v", status, s)
+			}
+
+			w.far.answer(0)
+			restart()
+			w.pass(10 * time.Second)
+			w.wantOutage(0)
+		})
+	}
+}
+
 func TestNobodyWaitsForAnUpstreamThatIsAway(t *testing.T) {
 	inWorld(t, resource.Upstream{}, func(w *world) {
 		w.pull("a")
