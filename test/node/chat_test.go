@@ -2,7 +2,9 @@ package node_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -100,4 +102,36 @@ func TestAChatHearsOfNoRepairForAnExpiredToken(t *testing.T) {
 	r.hears(t, "problems#tokenexpired")
 	days.Store(98)
 	r.hears(t, "may remain: `The token ci expired")
+}
+
+func TestAChatLosesOnlyAMessageThatItSinglesOut(t *testing.T) {
+	t.Parallel()
+	var notices atomic.Int32
+	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if strings.Contains(string(body), "has rejected a message") {
+			notices.Add(1)
+		}
+		if r.URL.Path == "/deleted" || strings.Contains(string(body), "app:odd") {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	}))
+	t.Cleanup(chat.Close)
+
+	const spec = ", format: Slack, addresses: Loopback, events: [Push]"
+	deleted, choosy := startForHooks(t, t.TempDir()), startForHooks(t, t.TempDir())
+	deleted.apply(webhookDoc(chat.URL+"/deleted", spec))
+	choosy.apply(webhookDoc(chat.URL, spec))
+	deleted.push("app", "v1", []byte("one"))
+	choosy.push("app", "odd", []byte("one"))
+	choosy.push("app", "v1", []byte("two"))
+
+	waitFor(t, func() error {
+		if n := notices.Load(); n < 2 {
+			return fmt.Errorf("%d notices", n)
+		}
+		return nil
+	})
+	choosy.shows(t, `"status":{"waiting":0,"deadLetters":1`)
+	deleted.shows(t, `"waiting":1,"problem":"the endpoint responded with status 400`)
 }

@@ -230,9 +230,3 @@ func TestOnlyALastingRateLimitIsAProblem(t *testing.T) {
 		t.Error("a rate limit is a problem although events arrive")
 	}
 }
-
-func TestADeletedHookOfAChatLosesNoAlarm(t *testing.T) {
-	if err := (&statusError{code: http.StatusBadRequest}); refused(resource.Slack, err) || !refused(resource.GitHub, err) {
-		t.Error("400 must give up only the events for programs")
-	}
-}

@@ -50,10 +50,7 @@ func (e *statusError) Error() string {
 
 // refused reports whether the program refuses the event itself, so that further attempts are of little use. Other
 // errors are problems of the program, or of the settings.
-func refused(format string, err error) bool {
-	if format == resource.Slack && hasStatus(err, http.StatusBadRequest) {
-		return false // that is Mattermost's response for a deleted hook
-	}
+func refused(err error) bool {
 	return hasStatus(err, http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity)
 }
 

@@ -33,7 +33,7 @@ type event struct {
 	Request   *requestInfo   `json:"request,omitempty"` // only of [resource.PullEvent]
 	Change    *problemChange `json:"change,omitempty"`  // only of [resource.ProblemEvent]
 
-	Greets string `json:"-"` // the name of the webhook, if this is its greeting
+	Notice string `json:"-"` // the text of a chat message that is about the webhook itself, and is never queued
 }
 
 // A requestInfo is the pull of a client, as the Distribution registry describes it.

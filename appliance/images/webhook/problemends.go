@@ -49,8 +49,10 @@ func worseReasons(reason problem.Reason) []problem.Reason {
 // mayRemain reports whether a reported problem that no poll has found can still exist.
 func (o observedProblems) mayRemain(r reportedProblem) bool {
 	away := o.awayNodes()
-	seenByOneNode := r.Node != "" || r.Reason == problem.UpstreamRefusesLogin
-	if o.hides(r.Reason) || away.hasAny(r.subjects()) || len(away) > 0 && seenByOneNode {
+	if o.hides(r.Reason) || away.hasAny(r.subjects()) || away.has("node/"+r.Node) {
+		return true
+	}
+	if len(away) > 0 && r.Reason == problem.UpstreamRefusesLogin { // any node can be the one that has seen it
 		return true
 	}
 

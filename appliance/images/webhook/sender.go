@@ -143,6 +143,7 @@ type worker struct {
 	client   client
 	attempts int // failed ones for the first event
 	recheck  checkRetry
+	noticed  string            // the ID of the last event of whose rejection a chat has got a notice
 	reported *observedProblems // the last ones whose changes are in the queue
 }
 
@@ -352,7 +353,7 @@ func (w *worker) recordFailure(
 	if err := w.queue.setState(ctx, s); err != nil {
 		return 0, err
 	}
-	if refused(hook.Format, failure) && w.attempts >= refusedMax {
+	if refused(failure) && w.attempts >= refusedMax && w.acceptsOthers(ctx, hook, e) {
 		return w.giveUp(ctx, hook, e)
 	}
 	return w.postpone(ctx, hook, e, min(retryFirst<<min(w.attempts-1, 10), retryMax))

@@ -30,8 +30,8 @@ func (e event) slackMessage(host string) slackMessage {
 	var heading string
 	var lines []string
 	switch {
-	case e.Greets != "":
-		heading, lines = "New webhook", []string{"Hello. The webhook " + literal(e.Greets) + " sends its events here."}
+	case e.Notice != "":
+		heading, lines = "Notice", []string{e.Notice}
 	case e.Change != nil && e.Change.Resolved:
 		heading, lines = e.Change.endLines()
 	case e.Change != nil:

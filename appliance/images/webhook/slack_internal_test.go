@@ -26,7 +26,6 @@ func TestNamesInAChatMessageStayText(t *testing.T) {
 			{Change: &problemChange{Problem: p, Names: name}},
 			{Change: &problemChange{Problem: p, Resolved: true}},
 			{Change: &problemChange{Problem: p, Resolved: true, Became: name}},
-			{Greets: name},
 			{Health: &health{name, name}},
 		} {
 			text := e.slackMessage(name).Text

@@ -16,7 +16,8 @@ func (s *Sender) greet(ctx context.Context, hook resource.Webhook) <-chan error 
 		var c client
 		defer c.close()
 
-		err := c.send(ctx, s, hook, event{Greets: hook.Name, Time: s.Cluster.Clock.Now()})
+		text := "Hello. The webhook " + literal(hook.Name) + " sends its events here."
+		err := c.send(ctx, s, hook, event{Notice: text, Time: s.Cluster.Clock.Now()})
 		if err != nil {
 			s.Log.WarnContext(ctx, "a chat did not get its greeting", "webhook", hook.Name, "err", err)
 		}
@@ -41,4 +42,18 @@ func greetingWarning(result <-chan error, limit time.Duration) string {
 		return "the chat has rejected the greeting, so check spec.url: " + err.Error()
 	}
 	return checkFailed + err.Error()
+}
+
+// acceptsOthers reports whether the rejection of an event is about that event. Mattermost rejects all messages alike if
+// its hook is deleted. So a chat must accept a notice, and then reject the event once more.
+func (w *worker) acceptsOthers(ctx context.Context, hook resource.Webhook, e event) bool {
+	if hook.Format != resource.Slack || w.noticed == e.ID {
+		return true
+	}
+
+	notice := event{Notice: "This chat has rejected a message. Run `skerry status`.", Time: w.Cluster.Clock.Now()}
+	if w.client.send(ctx, w.Sender, hook, notice) == nil {
+		w.noticed = e.ID
+	}
+	return false
 }
