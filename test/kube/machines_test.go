@@ -187,6 +187,19 @@ func (m *registryMachines) started(pod, address string) {
 	m.addresses[pod] = address
 }
 
+// podAt returns the name of the pod with an address. replaced is true for a pod of the integrated registry that has
+// lost the Service.
+func (m *registryMachines) podAt(address string) (pod string, replaced bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for pod, own := range m.addresses {
+		if own == address {
+			return pod, m.oldPods[pod] != nil && !slices.Contains(m.endpoints, address)
+		}
+	}
+	return "no pod", false
+}
+
 // dial connects to a random endpoint of the Service.
 func (m *registryMachines) dial(ctx context.Context, network, _ string) (net.Conn, error) {
 	m.mu.Lock()

@@ -5,11 +5,14 @@ package kube
 import (
 	"context"
 	cryptotls "crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -19,13 +22,15 @@ import (
 
 // traffic pulls and pushes through the Service all the time. A failed or stale pull fails the test. A push may fail.
 type traffic struct {
-	t  *testing.T
-	to ocitest.Registry
+	t        *testing.T
+	to       ocitest.Registry
+	machines *registryMachines
 
-	mu     sync.Mutex // guards the rest
-	pushes []trafficPush
-	pulls  int
-	failed error // of the last push
+	mu       sync.Mutex // guards the rest
+	pushes   []trafficPush
+	pulls    int
+	tagPulls map[string]int // by the pod that has responded
+	failed   error          // of the last push
 }
 
 // A trafficPush is an attempt to push an image.
@@ -42,14 +47,31 @@ func newTraffic(t *testing.T, m *registryMachines, token string) *traffic {
 		TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, // the pods have no certificate of the Service
 	}}
 	to := ocitest.Registry{URL: "https://" + integratedHost, Client: client, User: "ci", Password: token}
-	return &traffic{t: t, to: to}
+	return &traffic{t: t, to: to, machines: m, tagPulls: map[string]int{}}
 }
 
 // start runs the clients until stop is called, or the test ends.
 func (c *traffic) start() (stop func()) {
+	return c.repeat(map[time.Duration]func(){400 * time.Millisecond: c.push, 100 * time.Millisecond: c.pull})
+}
+
+// poll constantly pulls a tag that the clients keep pushing, until stop is called or the test ends.
+func (c *traffic) poll() (stop func()) {
+	return c.repeat(map[time.Duration]func(){10 * time.Millisecond: func() {
+		err := c.pullTag("shop/app1", "latest")
+		if errors.Is(err, errAfterSwitch) { // a push to Skerry has overtaken the request
+			c.t.Log(err)
+		} else if err != nil {
+			c.t.Error(err)
+		}
+	}})
+}
+
+// repeat calls each function in a loop of its own, with its pause.
+func (c *traffic) repeat(acts map[time.Duration]func()) (stop func()) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var running sync.WaitGroup
-	for pause, act := range map[time.Duration]func(){400 * time.Millisecond: c.push, 100 * time.Millisecond: c.pull} {
+	for pause, act := range acts {
 		running.Go(func() {
 			for ; ctx.Err() == nil && !c.t.Failed(); <-time.After(pause) {
 				act()
@@ -105,18 +127,38 @@ func (c *traffic) pull() {
 	}
 }
 
-// verify pulls an image. Its tag must have the last push that was acknowledged before, or a later one.
-func (c *traffic) verify(pushed trafficPush) {
+var errAfterSwitch = errors.New("the integrated registry lacks the image after the switch")
+
+// pullTag pulls a tag. It must have the last push that was acknowledged before, or a later one.
+func (c *traffic) pullTag(repo, tag string) error {
 	oldest := 0
 	for n, p := range c.all() {
-		if p.acknowledged && p.repo == pushed.repo && p.tag == pushed.tag {
+		if p.acknowledged && p.repo == repo && p.tag == tag {
 			oldest = n
 		}
 	}
-	got := c.get(pushed.repo + "/manifests/" + pushed.tag)
-	if !slices.ContainsFunc(c.all()[oldest:], func(p trafficPush) bool { return p.image.Digest.String() == got }) {
-		c.t.Errorf("%s:%s has %s, want push %d or a later one", pushed.repo, pushed.tag, got, oldest)
+
+	got, address := c.getFromPod(repo + "/manifests/" + tag)
+	pod, replaced := c.machines.podAt(address)
+	if replaced && strings.HasPrefix(got, "404 ") {
+		return fmt.Errorf("%s:%s in %s: %w", repo, tag, pod, errAfterSwitch)
 	}
+	if !slices.ContainsFunc(c.all()[oldest:], func(p trafficPush) bool { return p.image.Digest.String() == got }) {
+		return fmt.Errorf("%s:%s has %s in %s, want push %d or a later one", repo, tag, got, pod, oldest)
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.tagPulls[pod]++
+	return nil
+}
+
+// verify pulls an image and its tag.
+func (c *traffic) verify(pushed trafficPush) {
+	if err := c.pullTag(pushed.repo, pushed.tag); err != nil {
+		c.t.Error(err)
+	}
+
 	for _, image := range append([]ocitest.Image{pushed.image}, pushed.image.Entries...) {
 		c.verifyContent(pushed.repo+"/manifests/", image.Digest.String())
 		for _, b := range image.Blobs {
@@ -129,14 +171,22 @@ func (c *traffic) verify(pushed trafficPush) {
 }
 
 func (c *traffic) verifyContent(path, digest string) {
-	if got := c.get(path + digest); got != digest {
-		c.t.Errorf("GET %s%s: %s", path, digest, got)
+	if got, address := c.getFromPod(path + digest); got != digest {
+		pod, _ := c.machines.podAt(address)
+		c.t.Errorf("GET %s%s from %s: %s", path, digest, pod, got)
 	}
 }
 
+// getFromPod is get, and also returns the address of the pod that has responded.
+func (c *traffic) getFromPod(path string) (got, address string) {
+	trace := &httptrace.ClientTrace{GotConn: func(i httptrace.GotConnInfo) { address = i.Conn.RemoteAddr().String() }}
+	got = c.get(httptrace.WithClientTrace(context.Background(), trace), path)
+	return got, address
+}
+
 // get returns the digest of the content at a path below /v2/, or the text of an error.
-func (c *traffic) get(path string) string {
-	r, err := http.NewRequestWithContext(context.Background(), http.MethodGet, c.to.URL+"/v2/"+path, nil)
+func (c *traffic) get(ctx context.Context, path string) string {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, c.to.URL+"/v2/"+path, nil)
 	if err != nil {
 		return err.Error()
 	}
@@ -168,6 +218,7 @@ func (c *traffic) flows() {
 // verifyAll pulls every acknowledged push. The clients must have stopped.
 func (c *traffic) verifyAll() {
 	c.t.Logf("%d pulls; %d of %d pushes were acknowledged", c.pulls, len(c.acknowledged()), len(c.pushes))
+	c.t.Logf("pulls of tags by pod: %v", c.tagPulls)
 	for _, p := range c.acknowledged() {
 		c.verify(p)
 	}
