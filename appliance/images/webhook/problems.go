@@ -21,7 +21,7 @@ type problemChange struct {
 	Resolved bool `json:"resolved,omitempty"`
 
 	Addition    bool   `json:"addition,omitempty"`    // the problem was reported before
-	Names       string `json:"names,omitempty"`       // the affected things that were not reported before
+	Names       string `json:"names,omitempty"`       // the affected things; of an addition, only the new ones
 	Became      string `json:"became,omitempty"`      // the title of the worse problem that has replaced this one
 	Unconfirmed bool   `json:"unconfirmed,omitempty"` // nothing shows that it was repaired
 }
@@ -60,7 +60,7 @@ func (o observedProblems) changes(
 			after = append(after, r)
 		default:
 			all = append(all, problemChange{
-				Problem: r.Problem, Resolved: true,
+				Problem: r.Problem, Resolved: true, Names: r.Names.String(),
 				Became: o.successor(r, reported), Unconfirmed: o.isForgotten(r) || unrepaired(r),
 			})
 		}

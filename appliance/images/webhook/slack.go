@@ -32,10 +32,8 @@ func (e event) slackMessage(host string) slackMessage {
 	switch {
 	case e.Notice != "":
 		heading, lines = "Notice", []string{e.Notice}
-	case e.Change != nil && e.Change.Resolved:
-		heading, lines = e.Change.endLines()
 	case e.Change != nil:
-		heading, lines = e.Change.alarmLines()
+		heading, lines = e.Change.lines()
 	case e.Health != nil && e.Health.Reason == "":
 		heading, lines = "Resolved", []string{"The registry is no longer degraded."}
 	case e.Health != nil:
@@ -61,11 +59,15 @@ func (c problemChange) endLines() (heading string, lines []string) {
 	return "Resolved", []string{"This problem has ended: " + literal(c.Title)}
 }
 
-// alarmLines describes a problem that has begun or grown.
-func (c problemChange) alarmLines() (heading string, lines []string) {
-	heading, lines = "Warning", problemLines(c.Problem)
-	if c.Level == problem.Critical {
-		heading = "Critical problem"
+// lines describes the change of a problem.
+func (c problemChange) lines() (heading string, lines []string) {
+	switch {
+	case c.Resolved:
+		heading, lines = c.endLines()
+	case c.Level == problem.Critical:
+		heading, lines = "Critical problem", problemLines(c.Problem)
+	default:
+		heading, lines = "Warning", problemLines(c.Problem)
 	}
 
 	switch {
