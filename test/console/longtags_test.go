@@ -48,7 +48,7 @@ func TestLongTagsHideNoColumnAndCanBeCopied(t *testing.T) {
 	t.Run("pages", func(t *testing.T) { testLongTags(t, r.in(t)) })
 }
 
-func testLongTags(t *testing.T, r *registry) {
+func testLongTags(_ *testing.T, r *registry) {
 	r.scanImages()
 	longest := strings.Repeat(longTag, 3)[:128]
 	r.addLongTags(longest)
