@@ -134,10 +134,14 @@ func TestAGuardedTagNamesItsMissingPlatformAndHowToDropIt(t *testing.T) {
 	host := n.cacheOfOrigin(origin, "")
 	n.gate("repositories: [prod/*], failOn: high, pushes: true")
 	n.judgeAll("")
-	importStable := func(platforms ...string) string {
+	importStable := func(platforms ...string) (result string) {
 		q := api.ImportRequest{Source: host + "/app:stable", Repository: "prod/app", Platforms: platforms}
-		report, err := n.client().Import(t.Context(), q, func(api.ImportReport) {})
-		return fmt.Sprint(report.Lacking, err)
+		eventually(t, "a verdict", func() bool { // without a database, an import does not wait for one
+			report, err := n.client().Import(t.Context(), q, func(api.ImportReport) {})
+			result = fmt.Sprint(report.Lacking, err)
+			return !strings.Contains(result, "cannot be scanned")
+		})
+		return result
 	}
 
 	first := origin.Add("app", "stable", ocitest.NewIndex("1"))
