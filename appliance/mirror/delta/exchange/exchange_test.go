@@ -376,6 +376,7 @@ func TestASenderKeepsDeltasWithinLimits(t *testing.T) {
 	want("first", v1, v2, http.StatusOK, true)
 	want("kept", v1, v2, http.StatusOK, false)
 	want("second", v1, v3, http.StatusOK, true)
+	want("unlike", unlike, v2, 0, true) // also awaits the end of the second job, which the purge must not overtake
 	if n, bytes, _ := store.IdleUploads(t.Context()); n != 1 || bytes != s.Status().Bytes {
 		t.Errorf("%d deltas with %d bytes are on the disk, and the status has %+v", n, bytes, s.Status())
 	}
@@ -383,7 +384,6 @@ func TestASenderKeepsDeltasWithinLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	want("purged", v1, v3, http.StatusOK, true)
-	want("unlike", unlike, v2, 0, true)
 	want("remembered", unlike, v2, 0, false)
 	r.free.Store(0)
 	want("without memory", v2, v3, 0, false)
