@@ -59,3 +59,8 @@ func (*commandTx) level17(*level17) (any, error) { return nil, nil }
 type level18 struct{ stamp }
 
 func (*commandTx) level18(*level18) (any, error) { return nil, nil }
+
+// level19 is a command behind [Store.Require]. It only raises the cluster to the level of release 1.9.
+type level19 struct{ stamp }
+
+func (*commandTx) level19(*level19) (any, error) { return nil, nil }
