@@ -116,6 +116,9 @@ func additionsWork(r *registry, have inventory) {
 	if have.Pulled != "" {
 		cacheRemembersPullsAndRuns(r, have.Pulled)
 	}
+	if have.Failing != "" {
+		outageContinues(r, have.Failing)
+	}
 }
 
 // works uses what the earlier release has stored.

@@ -13,6 +13,7 @@ type inventory struct {
 	Upload  string            `json:"upload"`  // where the unfinished upload goes on
 	Shown   map[string]any    `json:"shown"`   // what the program said, by question
 	Pulled  string            `json:"pulled"`  // the digest of the last pulled image of a cached tag
+	Failing string            `json:"failing"` // the upstream that has an outage
 }
 
 const (
@@ -76,6 +77,7 @@ func fill(t *testing.T, data string) inventory {
 
 	have.Shown = r.shown()
 	have.Pulled = moveCachedTag(r, admin)
+	have.Failing = leaveAnOutage(r, admin)
 	judgeImages(r, admin) // the inventory takes only blobs that are text
 	have.Shown["skerry get scanner"] = r.objects("scanner")
 	uploadFiles(r, 1, splitFiles) // too large for the inventory
