@@ -124,3 +124,12 @@ func (m *outageModel) breakPlatform() {
 	m.judgePull(&machine{platform: 1 - broken})
 	m.endOutage()
 }
+
+// inspectAndPrune lets an update checker read the configurations of new images, which no machine pulls.
+func (m *outageModel) inspectAndPrune() {
+	for range 1 + m.random.IntN(3) {
+		m.announce()
+		m.inspect()
+	}
+	m.runPruner()
+}
