@@ -1,0 +1,31 @@
+package cluster
+
+import (
+	"testing"
+
+	"skerry.dev/skerry/meta"
+)
+
+func TestASalvageTakesTheSourceThatLosesLess(t *testing.T) {
+	older := meta.Salvaged{Index: 1000, Manifests: 200, Tags: 200}
+	damaged := func(index uint64, manifests, tags int64) meta.Salvaged {
+		return meta.Salvaged{Index: index, Manifests: manifests, Tags: tags, Damaged: []string{"tags"}}
+	}
+
+	for name, c := range map[string]struct {
+		newer meta.Salvaged
+		wins  bool
+	}{
+		"harmless damage":                    {damaged(1005, 200, 200), true},
+		"as many lost tags as later entries": {damaged(1005, 200, 195), true},
+		"more lost tags than later entries":  {damaged(1005, 200, 194), false},
+		"all manifests, but no tag":          {damaged(1005, 200, 0), false},
+		"a much older copy":                  {damaged(5000, 200, 120), true},
+		"most manifests lost":                {damaged(5000, 99, 99), false},
+		"tags that were deleted on purpose":  {meta.Salvaged{Index: 1005, Manifests: 1, Tags: 1}, true},
+	} {
+		if keepsMore(c.newer, older) != c.wins || keepsMore(older, c.newer) == c.wins {
+			t.Errorf("%s: the newer source must win in both orders: %t", name, c.wins)
+		}
+	}
+}

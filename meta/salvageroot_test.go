@@ -1,0 +1,81 @@
+package meta_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"skerry.dev/skerry/meta"
+)
+
+// These tests select pages by their role, because no seed repeats a layout.
+
+// rootPages returns the pages of the root bucket, in the newest state of a file.
+func rootPages(file []byte) [][]byte {
+	const (
+		rootAt, transactionAt = 32, 64 // in a meta page
+		flagsAt, countAt      = 8, 10  // in each page
+		firstChildAt, element = 24, 16 // in a branch
+		branchFlag            = 1
+	)
+	order := binary.NativeEndian
+	pageAt := func(number []byte) []byte { return file[order.Uint64(number)*page:][:page] }
+
+	metaPage := file
+	if order.Uint64(file[page+transactionAt:]) > order.Uint64(file[transactionAt:]) {
+		metaPage = file[page:]
+	}
+
+	top := pageAt(metaPage[rootAt:])
+	pages := [][]byte{top}
+	if order.Uint16(top[flagsAt:]) == branchFlag {
+		for i := range int(order.Uint16(top[countAt:])) {
+			pages = append(pages, pageAt(top[firstChildAt+element*i:]))
+		}
+	}
+	return pages
+}
+
+// laterRootPages returns the root of a push after the last checkpoint.
+func (x *wreck) laterRootPages() [][]byte {
+	checkpoint := read(x.t, filepath.Join(x.dir, "CURRENT"))
+	w := fragile(x.t, x.dir, meta.Seam{})
+	w.push(realImage(1000))
+	w.stop()
+
+	write(x.t, filepath.Join(x.dir, "CURRENT"), checkpoint)
+	return rootPages(read(x.t, filepath.Join(x.dir, firstFile)))
+}
+
+func TestSalvageKeepsAllTagsAfterEachFaultOfTheRoot(t *testing.T) {
+	const numberBytes = 8 // a page begins with its number
+	x := newWreck(t, 240)
+	later := x.laterRootPages()
+
+	cut := bytes.Clone(x.file) // of the later push, only the root has reached the disk
+	for _, p := range later {
+		cut = binary.NativeEndian.AppendUint64(cut, uint64(len(cut)/page))
+		cut = append(cut, p[numberBytes:]...)
+	}
+
+	faults := slices.Concat([][]byte{make([]byte, page)}, rootPages(x.older), later)
+	for name, intact := range map[string][]byte{"stop": x.file, "power cut": cut} {
+		for i := range rootPages(intact) {
+			for j, fault := range faults {
+				file := bytes.Clone(intact)
+				copy(rootPages(file)[i][numberBytes:], fault[numberBytes:])
+
+				w, result, err := x.salvage(file)
+				if err != nil {
+					t.Fatalf("%s, page %d, fault %d: %v", name, i, j, err)
+				}
+				if lost := x.lost(w); len(lost) > 0 || result.Index != uint64(len(x.log)) {
+					t.Errorf("%s, page %d, fault %d: %d tags are lost at entry %d", name, i, j, len(lost), result.Index)
+				}
+				w.must(w.Close())
+			}
+		}
+	}
+}
