@@ -2,9 +2,11 @@ package edit_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/metatest"
 )
@@ -31,16 +34,21 @@ type runningTag meta.Tag
 func (runningTag) Manifest(meta.RepoName, digest.Digest) bool { return false }
 func (r runningTag) Tag(_ meta.RepoName, t meta.Tag) bool     { return t == meta.Tag(r) }
 
+// withTenBuilds returns a registry whose rule deletes nine of ten tags.
+func withTenBuilds(t *testing.T) *retained {
+	r := newRetained(t, metatest.Open(t), 1)
+	r.ReadOnly = func() bool { return false }
+	r.Audit = func(*http.Request, registry.Event) {}
+	for i := range 10 {
+		r.put(fmt.Sprint("build-", i), "ann", january(1))
+		<-time.After(time.Second)
+	}
+	return r
+}
+
 func TestRetentionWaitsForALongReadAndDecidesAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRetained(t, metatest.Open(t), 1)
-		r.ReadOnly = func() bool { return false }
-		r.Audit = func(*http.Request, registry.Event) {}
-		for i := range 10 {
-			r.put(fmt.Sprint("build-", i), "ann", january(1))
-			<-time.After(time.Second)
-		}
-
+		r := withTenBuilds(t)
 		begun, decisions := time.Now(), 0
 		r.Keep.Kubernetes = changingCluster{guard: func(context.Context) (meta.InUse, error) {
 			if decisions++; decisions == 2 {
@@ -65,4 +73,54 @@ func TestRetentionWaitsForALongReadAndDecidesAgain(t *testing.T) {
 			t.Errorf("the report has %d deleted tags of %d, want 8 of 10", report.Deleted, len(report.Images))
 		}
 	})
+}
+
+func TestRetentionStopsIfItIsWithdrawnDuringAWait(t *testing.T) {
+	change := func(do func(*resource.RetentionRule)) func(*retained) {
+		return func(r *retained) {
+			rules, _ := r.Rules()
+			do(&rules[0])
+			r.Rules = func() ([]resource.RetentionRule, error) { return rules, nil }
+		}
+	}
+	list := func(err error) func(*retained) {
+		return func(r *retained) { r.Rules = func() ([]resource.RetentionRule, error) { return nil, err } }
+	}
+
+	for name, c := range map[string]struct {
+		withdraw func(*retained)
+		want     string
+	}{
+		"deleted":    {list(nil), "policies have changed"},
+		"unreadable": {list(errors.New("bad page")), "bad page"},
+		"suspended":  {change(func(r *resource.RetentionRule) { r.Suspend = true }), "policies have changed"},
+		"narrowed":   {change(func(r *resource.RetentionRule) { r.Filter.Tags = []string{"x"} }), "policies have changed"},
+		"read-only":  {func(r *retained) { r.ReadOnly = func() bool { return true } }, "read-only"},
+	} {
+		// The first decision is before any deletion. After the second one, a tag goes before the wait.
+		for waitsAfter, wantLeft := range map[int]int{1: 10, 2: 9} {
+			synctest.Test(t, func(t *testing.T) {
+				r, decisions := withTenBuilds(t), 0
+				r.Keep.Kubernetes = changingCluster{guard: func(context.Context) (meta.InUse, error) {
+					if decisions++; decisions == waitsAfter {
+						metatest.BeginLongRead(t, r.Meta) //nolint:contextcheck // it uses the test's context
+						c.withdraw(r)
+					}
+					return nil, nil
+				}}
+
+				request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", http.NoBody)
+				report, err := r.Retain(request, api.RetentionRequest{}, "ann")
+				if err == nil || !strings.Contains(err.Error(), c.want) {
+					t.Errorf("%s: the error is %v, want %q", name, err, c.want)
+				}
+
+				left, err := r.Meta.LastPushes("app")
+				if err != nil || len(left) != wantLeft || report.Deleted != 10-wantLeft {
+					t.Errorf("%s: %d tags are left and %d reported, error %v; want %d left",
+						name, len(left), report.Deleted, err, wantLeft)
+				}
+			})
+		}
+	}
 }
