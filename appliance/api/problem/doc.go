@@ -4,7 +4,8 @@
 //
 // # Adding a problem
 //
-//  1. Add a row with its remedy to one of the files table*.go. Run go test -update here to write problems.md.
+//  1. Add a row with its remedy and its [End] to one of the files table*.go. Run go test -update here to write
+//     problems.md.
 //  2. Return it from the method Problems of the part that detects it: problem.ReloadFailed.New(text). If a field of
 //     api.Status shows the problem already, return it from health.OfFields instead.
 package problem

@@ -37,6 +37,16 @@ func TestEachReasonHasItsOwnSectionWithARemedy(t *testing.T) {
 	}
 }
 
+func TestEachWorseReasonHasARow(t *testing.T) {
+	for _, row := range problem.Rows() {
+		for _, worse := range row.End.Worse {
+			if worse.Row().Remedy == "" {
+				t.Errorf("%s becomes the unknown reason %s", row.Reason, worse)
+			}
+		}
+	}
+}
+
 func TestAProblemLinksToItsSectionAndKeepsItsReleasedAnchor(t *testing.T) {
 	const general, disk = "troubleshooting#settings-and-the-node", "troubleshooting#disk-and-blobs"
 	for reason, want := range map[problem.Reason]struct{ section, manual string }{

@@ -10,6 +10,7 @@ type Row struct {
 	Reason Reason
 	Level  Level
 	Topic  Topic
+	End    End
 	Title  string
 	Remedy string // Markdown for problems.md
 	traits []Trait
@@ -90,8 +91,8 @@ func (r Row) Manual() string { return "troubleshooting#" + string(r.Topic) }
 var table []Row
 
 // row adds a row to the table. So a reason cannot exist without one.
-func row(r Reason, l Level, t Topic, title, remedy string, traits ...Trait) Reason {
-	table = append(table, Row{r, l, t, title, remedy, traits})
+func row(r Reason, l Level, t Topic, e End, title, remedy string, traits ...Trait) Reason {
+	table = append(table, Row{r, l, t, e, title, remedy, traits})
 	return r
 }
 

@@ -4,33 +4,33 @@ package problem
 //
 //nolint:gochecknoglobals // never changed
 var (
-	UpstreamFails = row("UpstreamFails", Warning, Upstreams,
+	UpstreamFails = row("UpstreamFails", Warning, Upstreams, ends(ByRequest),
 		"An upstream is unavailable.",
 		"Run `skerry upstream test NAME`. See [A pull through a cache "+
 			"fails](troubleshooting.md#a-pull-through-a-cache-fails).")
-	UpstreamRefusesLogin = row("UpstreamRefusesLogin", Warning, Upstreams,
+	UpstreamRefusesLogin = row("UpstreamRefusesLogin", Warning, Upstreams, ends(ByRequest, "UpstreamFails"),
 		"An upstream rejects the credentials.",
 		"Run `skerry upstream edit NAME --upstream-username USER`, or correct the reported Secret. Then pull an "+
 			"image of this upstream.")
-	CredentialsShared = row("CredentialsShared", Warning, Upstreams,
+	CredentialsShared = row("CredentialsShared", Warning, Upstreams, ends(ByRepair),
 		"Caches with different readers share a login.",
 		"Each cache of the host serves its private images. Grant the same roles on all of them, or delete one.")
-	PullSecretInvalid = row("PullSecretInvalid", Warning, Upstreams,
+	PullSecretInvalid = row("PullSecretInvalid", Warning, Upstreams, ends(ByRepair),
 		"Credentials for upstreams cannot be read.",
 		"Put valid [credentials](caches.md#upstream-credentials-and-certificates) into the key `.dockerconfigjson`.")
-	BudgetLow = row("BudgetLow", Warning, Upstreams,
+	BudgetLow = row("BudgetLow", Warning, Upstreams, ends(ByRepair),
 		"The monthly budget of an upstream will not last.",
 		"Mirror less, or raise `spec.link.monthlyBytes` of the `Upstream`.")
-	MirrorsBehind = row("MirrorsBehind", Warning, Upstreams,
+	MirrorsBehind = row("MirrorsBehind", Warning, Upstreams, ends(ByRepair),
 		"Some mirrors are not up to date.",
 		"Run `skerry mirror status` for the cause.")
-	RateInBits = row("RateInBits", Warning, Upstreams,
+	RateInBits = row("RateInBits", Warning, Upstreams, ends(ByRepair),
 		"A bandwidth limit may be eight times too high.",
 		"`bytesPerSecond: 2Mb` is read as bytes. Write `250k` for 2 Mbit/s, or `2MB` to confirm bytes.")
-	PolicyCertificateEnds = row("PolicyCertificateEnds", Warning, Upstreams,
+	PolicyCertificateEnds = row("PolicyCertificateEnds", Warning, Upstreams, ends(ByRepair, "PolicyInvalid"),
 		"A certificate of the image policy expires.",
 		"Add the new certificate to the ConfigMap [`image-policy`](signatures.md).")
-	PolicyInvalid = row("PolicyInvalid", Critical, Upstreams,
+	PolicyInvalid = row("PolicyInvalid", Critical, Upstreams, ends(ByRepair),
 		"The image policy has an error, so it may reject or admit the wrong images.",
 		"Correct the ConfigMap [`image-policy`](signatures.md), and apply it again.")
 )
@@ -39,10 +39,10 @@ var (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	WebhookFails = row("WebhookFails", Warning, Webhooks,
+	WebhookFails = row("WebhookFails", Warning, Webhooks, ends(ByRepair),
 		"A webhook does not get its events.",
 		"Create the missing Secret or ConfigMap, or repair the endpoint. Events wait meanwhile.")
-	EventsGivenUp = row("EventsGivenUp", Note, Webhooks,
+	EventsGivenUp = row("EventsGivenUp", Note, Webhooks, ends(ByRepair),
 		"Some events of a webhook were given up.",
 		"Repair the endpoint, and [send the events again](webhooks.md#if-events-do-not-arrive).")
 )
@@ -51,48 +51,48 @@ var (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	SitesUnknown = row("SitesUnknown", Warning, Sites,
+	SitesUnknown = row("SitesUnknown", Warning, Sites, ends(ByRepair),
 		"The state of the rollouts is unknown.",
 		"Run `skerry status` on the leader.", Unknown)
-	SiteFailed = row("SiteFailed", Warning, Sites,
+	SiteFailed = row("SiteFailed", Warning, Sites, ends(ByRepair),
 		"This site cannot get all images of its centre.",
 		"Run `skerry site show` for the cause. See [the states](sites.md#site-states).")
-	CentreAway = row("CentreAway", Note, Sites,
+	CentreAway = row("CentreAway", Note, Sites, ends(ByRepair),
 		"This site has no contact with its centre.",
 		"Run `skerry site show` for the cause. See [the states](sites.md#site-states).")
-	CentreRejectsLogin = row("CentreRejectsLogin", Warning, Sites,
+	CentreRejectsLogin = row("CentreRejectsLogin", Warning, Sites, ends(ByRepair),
 		"The centre rejects the credentials of this site.",
 		"Join again with a new token from `skerry site token --replace`, or run `skerry site leave`.")
-	SitesHeld = row("SitesHeld", Warning, Sites,
+	SitesHeld = row("SitesHeld", Warning, Sites, ends(ByRepair),
 		"The sites get no changes, because this registry was restored.",
 		"Run `skerry rollout list` to see what the centre has lost. Then follow [the steps after a "+
 			"restore](sites.md#after-a-restore).")
-	RolloutDegraded = row("RolloutDegraded", Warning, Sites,
+	RolloutDegraded = row("RolloutDegraded", Warning, Sites, ends(ByRepair),
 		"A rollout accepts no new images.",
 		"Push the missing image, or edit the rollout.")
-	SitesAway = row("SitesAway", Warning, Sites,
+	SitesAway = row("SitesAway", Warning, Sites, ends(ByRepair),
 		"More than 10% of the sites have not reported for an hour.",
 		"Run `skerry site list --state Away`. If many sites stopped together, check the centre's address and "+
 			"certificate.")
-	SitesDuplicated = row("SitesDuplicated", Warning, Sites,
+	SitesDuplicated = row("SitesDuplicated", Warning, Sites, ends(ByRepair),
 		"Two registries use the credentials of one site.",
 		"Run `skerry site token --replace NAME`, and join one of the two registries again.")
-	SharedKeys = row("SharedKeys", Warning, Sites,
+	SharedKeys = row("SharedKeys", Warning, Sites, ends(ByRepair),
 		"Several registries have the same keys.",
 		"They come from one machine image, so a thief of one can access all. At each listed site, run `skerry key "+
 			"rotate --compromised`, and save the new password of `admin`. The command exits with 3, because steps "+
 			"remain: run `skerry site token --replace NAME` at the centre, and join again. Clients must [trust the new "+
 			"CA](keys.md#a-lost-or-stolen-disk). Replace the other passwords and tokens from the image. "+
 			"[Correct the template](install.md#prepare-a-vm-template).")
-	SitesFailed = row("SitesFailed", Warning, Sites,
+	SitesFailed = row("SitesFailed", Warning, Sites, ends(ByRepair, "SitesDuplicated"),
 		"Some sites have failed.",
 		"Run `skerry site list`. Its first rows have the causes. If a site trusts a compromised or unknown key, "+
 			"[run `skerry site trust`](keys.md#after-a-compromise-of-the-centre) there.")
-	RolloutMayBeOld = row("RolloutMayBeOld", Warning, Sites,
+	RolloutMayBeOld = row("RolloutMayBeOld", Warning, Sites, ends(ByRepair),
 		"A rollout may not send the newest imported images.",
 		"After the upgrade, check the change and run `skerry rollout resume`. If [nothing orders the "+
 			"tags](rollouts.md#choose-images-and-sites), name them in the rollout.")
-	RolloutUnordered = row("RolloutUnordered", Note, Sites,
+	RolloutUnordered = row("RolloutUnordered", Note, Sites, ends(ByRepair),
 		"Other tags can displace the releases of a rollout.",
 		"Set [`order`](rollouts.md) to `version` for releases, or to `pushed`. Either value prevents a "+
 			"[rollback](upgrade.md#rollback) to version 1.1.")
@@ -103,54 +103,55 @@ var (
 //nolint:gochecknoglobals // never changed
 var (
 	ScanDatabaseStale = row("ScanDatabaseStale", Warning, Scans,
+		ends(ByRepair, "ScanDatabaseMissing", "ScanDatabaseUnusable"),
 		"The vulnerability database is stale.",
 		"[Import a new database](scans.md#update-the-database), and check the clock. Scans that gate a CI pipeline "+
 			"fail until then.")
-	ScanDatabasesAccumulate = row("ScanDatabasesAccumulate", Warning, Scans,
+	ScanDatabasesAccumulate = row("ScanDatabasesAccumulate", Warning, Scans, ends(ByRepair),
 		"Old vulnerability databases take up space.",
 		"Set `deleteOldDatabases` in the `Scanner`, or delete them as the message says.")
-	ScansPaused = row("ScansPaused", Warning, Scans,
+	ScansPaused = row("ScansPaused", Warning, Scans, ends(ByRepair),
 		"Vulnerability scans are paused.",
 		"Free memory or disk space. Scans resume within 10 minutes, and earlier results are kept.")
-	ScanLayersUnread = row("ScanLayersUnread", Warning, Scans,
+	ScanLayersUnread = row("ScanLayersUnread", Warning, Scans, ends(ByRestart),
 		"Some layers could not be scanned.",
 		"Check the storage and the free memory. Skerry retries the layers. "+
 			"Their images are pending or incomplete meanwhile.")
-	GateImagesWait = row("GateImagesWait", Warning, Scans,
+	GateImagesWait = row("GateImagesWait", Warning, Scans, ends(ByRepair),
 		"New images wait for their scan, and cannot be pulled.",
 		"Run `skerry scan` with the image in the message. Check the scanning node, the database and the upstream.")
-	GateTagsDenied = row("GateTagsDenied", Warning, Scans,
+	GateTagsDenied = row("GateTagsDenied", Warning, Scans, ends(ByRepair),
 		"Tags that machines could pull now point to failed images.",
 		"Push a fixed image, or run `skerry tag revert`. To prevent this, set `pushes: true` in the gate.")
-	CachedTagsHeld = row("CachedTagsHeld", Warning, Scans,
+	CachedTagsHeld = row("CachedTagsHeld", Warning, Scans, ends(ByRepair),
 		"Cached tags have not followed their upstream for a day, because the next image is denied.",
 		"Machines get the previous image. Run `skerry scan` with the next one, and accept its findings or wait for a fix.")
-	BlockedAtUpstream = row("BlockedAtUpstream", Warning, Scans,
+	BlockedAtUpstream = row("BlockedAtUpstream", Warning, Scans, ends(ByRepair),
 		"This registry serves cached images that their upstream has blocked.",
 		"Run the `skerry block` command in the message, or delete the image with `skerry rm`.")
-	GateNotInEffect = row("GateNotInEffect", Warning, Scans,
+	GateNotInEffect = row("GateNotInEffect", Warning, Scans, ends(ByRepair),
 		"The gate may differ from what the Scanner says.",
 		"Skerry passes the existing images first. If this lasts, check the quorum and the free disk space.")
-	ScanNodeReplaced = row("ScanNodeReplaced", Note, Scans,
+	ScanNodeReplaced = row("ScanNodeReplaced", Note, Scans, ends(ByRepair),
 		"Another node scans than the Scanner names.",
 		"Set `node` to a member of the cluster, with the command in the message.")
-	ScanAllowlistIdle = row("ScanAllowlistIdle", Note, Scans,
+	ScanAllowlistIdle = row("ScanAllowlistIdle", Note, Scans, ends(ByRepair),
 		"Entries of the allowlist have no effect.",
 		"Correct or remove the entries with `skerry scanner edit`.")
-	RolloutMixesDatabase = row("RolloutMixesDatabase", Warning, Scans,
+	RolloutMixesDatabase = row("RolloutMixesDatabase", Warning, Scans, ends(ByRepair),
 		"A rollout mixes the vulnerability database with other images.",
 		"Give the [scan database](scans.md#update-the-database) its own rollout.")
-	CriticalImagesInUse = row("CriticalImagesInUse", Warning, Scans,
+	CriticalImagesInUse = row("CriticalImagesInUse", Warning, Scans, ends(ByRepair),
 		"Images in use have a critical vulnerability that has a fix.",
 		"Run `skerry scan`. Rebuild the images, or [accept the findings](scans.md#accept-a-finding).")
-	ScansUnavailable = row("ScansUnavailable", Warning, Scans,
+	ScansUnavailable = row("ScansUnavailable", Warning, Scans, ends(ByRepair),
 		"The results of vulnerability scans are unavailable.",
 		"Start the scanning node, or change `node` of the `Scanner`. A new node reads all layers again.", Unknown)
-	ScanDatabaseMissing = row("ScanDatabaseMissing", Warning, Scans,
+	ScanDatabaseMissing = row("ScanDatabaseMissing", Warning, Scans, ends(ByRepair),
 		"The registry lacks the configured vulnerability database.",
 		"[Import the database](scans.md#update-the-database), or correct `database` with `skerry scanner edit`. "+
 			"Scans use the previous database meanwhile, if there is one.")
-	ScanDatabaseUnusable = row("ScanDatabaseUnusable", Warning, Scans,
+	ScanDatabaseUnusable = row("ScanDatabaseUnusable", Warning, Scans, ends(ByRepair),
 		"The latest vulnerability database cannot be used.",
 		"The database is corrupt, empty or of a newer schema. Import it again, or upgrade Skerry. Scans use the "+
 			"previous database meanwhile.")

@@ -206,6 +206,15 @@ func TestAProblemThatCannotBeSeenIsNotResolved(t *testing.T) {
 		gets("Warning", "1 more")
 }
 
+func TestAnOutageIsNotResolvedWhileANodeIsAway(t *testing.T) {
+	for _, reason := range []problem.Reason{problem.UpstreamFails, problem.UpstreamRefusesLogin} {
+		c := newChat(t)
+		c.settle(reason.New("x").About("upstream/a")).gets("Warning")
+		c.settle(problem.NodesAway.New("x").AffectingNodes("b")).gets("unreachable")
+		c.settle().gets("Resolved", "Resolved")
+	}
+}
+
 func TestOnlyALastingRateLimitIsAProblem(t *testing.T) {
 	now, limited := time.Now(), &statusError{code: http.StatusTooManyRequests, pause: 30 * time.Second}
 	var none deliveryState
