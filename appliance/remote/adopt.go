@@ -62,7 +62,7 @@ func (c *Client) Faults(host string) (all []Fault) {
 	return all
 }
 
-// Adopt continues a fault that another process has seen, unless this Client has such a fault itself. r is its
+// Adopt continues a fault that an earlier process has seen, unless this Client has such a fault itself. r is its
 // repository. The fault delays no request, and ends like any other.
 func (c *Client) Adopt(f Fault, r Repository) {
 	at, _ := c.find(r) // a registry that must not be asked now keeps its outage

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"context"
 	"net/http"
 	"time"
 
@@ -21,3 +22,15 @@ func (l *Links) Measure(host string) *remote.Link { return l.measure(host) }
 
 // Patience returns how long the delta of a layer is worth waiting for.
 func (l *Links) Patience(host string, size int64) time.Duration { return l.patience(host, size) }
+
+// SavedOutages returns the number of outages in this node's record.
+func (c *Cache) SavedOutages() int { return len(c.savedOutages(c.Links.name())) }
+
+// SaveOutagesAs18 rewrites this node's record in the format of release 1.8.
+func (c *Cache) SaveOutagesAs18(ctx context.Context) error {
+	all := c.savedOutages(c.Links.name())
+	for name, o := range all {
+		all[name] = savedOutage{Outage: o.Outage, Faults: o.Faults}
+	}
+	return outageKind.Put(ctx, c.Meta, "", c.Links.name(), all)
+}
