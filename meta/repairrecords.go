@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +28,8 @@ type recordRepairer struct {
 	digests  map[id][]byte // of the intact payloads
 	dropped  []string
 	err      error // of the first failed write
+
+	lostTagsMax int64 // see [Salvaged]
 }
 
 // idJumpMax is how far a counter in a suspect record may exceed the ids in use.
@@ -168,6 +171,12 @@ func (rr *recordRepairer) counts() {
 	rr.check.counts = recordCounts{}
 	rr.fail(rr.check.run())
 	n := rr.check.counts
+
+	rr.lostTagsMax = rr.state.Tags - n.tags
+	if rr.suspect[bucketSystem] {
+		rr.lostTagsMax = math.MaxInt64
+	}
+
 	rr.state.Repositories, rr.state.Manifests, rr.state.Tags = n.repositories, n.manifests, n.tags
 	rr.state.Blobs, rr.state.BlobBytes, rr.state.Messages = n.blobs, n.blobBytes, n.messages
 	rr.put(bucketSystem, []byte(stateKey), encode(rr.state))

@@ -40,6 +40,9 @@ type Salvaged struct {
 	Tags      int64     `json:"tags"`
 	Damaged   []string  `json:"damaged"` // the kinds of records that failed their checksum; some may be wrong or missing
 	Dropped   []string  `json:"dropped"` // the images, tags and other records that are known to be lost
+
+	// LostTagsMax is how many tags the damage can have cost. It is exact if the source's own count is intact.
+	LostTagsMax int64 `json:"-"`
 }
 
 // ErrNothingLeft is returned by [Salvage] if its source is beyond repair.
@@ -115,7 +118,7 @@ func salvageRecords(ctx context.Context, cfg SalvageConfig, to string) (result S
 		if err := m.run(ctx); err != nil {
 			return err
 		}
-		result = Salvaged{Damaged: m.damagedKinds(), Dropped: m.dropped}
+		result = Salvaged{Damaged: m.damagedKinds(), Dropped: m.dropped, LostTagsMax: m.lostTagsMax}
 		if _, err := tx.CreateBucket(engineBucket); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"math"
 	"testing"
 
 	"skerry.dev/skerry/meta"
@@ -9,8 +10,12 @@ import (
 func TestASalvageTakesTheSourceThatLosesLess(t *testing.T) {
 	older := meta.Salvaged{Index: 1000, Manifests: 200, Tags: 200}
 	damaged := func(index uint64, manifests, tags int64) meta.Salvaged {
-		return meta.Salvaged{Index: index, Manifests: manifests, Tags: tags, Damaged: []string{"tags"}}
+		return meta.Salvaged{
+			Index: index, Manifests: manifests, Tags: tags, Damaged: []string{"images"}, LostTagsMax: math.MaxInt64,
+		}
 	}
+	afterDeletion := damaged(1005, 200, 140)
+	afterDeletion.LostTagsMax = 1
 
 	for name, c := range map[string]struct {
 		newer meta.Salvaged
@@ -21,6 +26,7 @@ func TestASalvageTakesTheSourceThatLosesLess(t *testing.T) {
 		"more lost tags than later entries":  {damaged(1005, 200, 194), false},
 		"all manifests, but no tag":          {damaged(1005, 200, 0), false},
 		"a much older copy":                  {damaged(5000, 200, 120), true},
+		"harmless damage after a deletion":   {afterDeletion, true},
 		"most manifests lost":                {damaged(5000, 99, 99), false},
 		"tags that were deleted on purpose":  {meta.Salvaged{Index: 1005, Manifests: 1, Tags: 1}, true},
 	} {
