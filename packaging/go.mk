@@ -23,8 +23,12 @@ COMMIT    = $$(git describe --always --abbrev=12 --exclude='*' --dirty=.dirty 2>
 COMMITTED = $(shell t=$$(git log -1 --format=%ct 2>/dev/null) && [ $$t -le $$(date +%s) ] && echo $$t)
 STAMPS    = -X skerry.dev/skerry/appliance/build.stamp=$(COMMIT) -X skerry.dev/skerry/appliance/build.committed=$(COMMITTED)
 
+# The program that tests start. Without this variable, they would build their own.
+SKERRY_BINARY ?= $(CURDIR)/bin/skerry
+TEST_ENV       = $(GO_ENV) SKERRY_BINARY='$(SKERRY_BINARY)'
+
 # Lint vets the tests. test/tally sets JSON=-json, and counts the events.
-CACHED_TEST = $(GO_ENV) PROGRAM=$(CURDIR)/bin/skerry $(GO) test $(THRIFTY) $(JSON) -vet=off
+CACHED_TEST = $(TEST_ENV) $(GO) test $(THRIFTY) $(JSON) -vet=off
 TEST        = $(CACHED_TEST) -count=1
 # Further tags follow after a comma, as in $(TAGGED),sites.
 TAGGED      = $(TEST) -tags $(GO_TAGS)

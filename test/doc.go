@@ -41,7 +41,7 @@
 //	fakes3/       an object store in memory
 //	refused/      an address that refuses connections
 //	rounds/       a sample of the rounds for make test, and all for make test-all
-//	skerry/       starts bin/skerry for a test, and stops, kills and restarts it
+//	skerry/       builds the program for a test, and starts, stops, kills and restarts it
 //	tally/        runs the stages of make test and counts
 //
 // Tests of all packages share meta/metatest for metadata, appliance/oci/ocitest for

@@ -16,15 +16,21 @@ import (
 func TestMain(m *testing.M) {
 	skerry.UseDisk()
 	run := func() { os.Exit(cli.Main()) }
-	testscript.Main(m, map[string]func(){"skerry": run, "skerry-credential-provider": run})
+	testscript.Main(isolated{m}, map[string]func(){"skerry": run, "skerry-credential-provider": run})
 }
 
-// TestScripts runs the program that PROGRAM names, if it is set: scripts start hundreds, and under the race detector
-// the test binary takes four times the CPU to start. Only make all-rounds starts a process for every command.
+// isolated isolates only the process that runs the tests. As skerry, the test binary keeps the variables of its caller.
+type isolated struct{ *testing.M }
+
+func (m isolated) Run() int {
+	skerry.Isolate()
+	return m.M.Run()
+}
+
+// TestScripts runs the real program instead of the test binary. Only make all-rounds starts a process for every
+// command.
 func TestScripts(t *testing.T) {
-	if built := os.Getenv("PROGRAM"); built != "" {
-		t.Setenv("PATH", callable(t, built)+string(filepath.ListSeparator)+os.Getenv("PATH"))
-	}
+	t.Setenv("PATH", callable(t, skerry.Binary(t))+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	p := testscript.Params{
 		Dir: "testdata",
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
@@ -63,9 +69,6 @@ func isolateScript(e *testscript.Env) error {
 // callable returns a directory with links to program under all names of skerry.
 func callable(t *testing.T, program string) string {
 	t.Helper()
-	if _, err := os.Stat(program); err != nil {
-		t.Fatalf("the program to test: %v; run make build", err)
-	}
 	dir := t.TempDir()
 	for _, name := range []string{"skerry", "skerry-credential-provider"} {
 		if err := os.Symlink(program, filepath.Join(dir, name)); err != nil {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
+	"skerry.dev/skerry/test/skerry"
 )
 
 // BenchmarkCatalog filters a catalog of 250 MiB to the newest version of each package. GNU time measures the memory,
@@ -27,7 +28,7 @@ func BenchmarkCatalog(b *testing.B) {
 	v.Add("v1", releasetest.NewImage(b, "amd64", nil, files))
 	for b.Loop() {
 		cmd := exec.CommandContext(b.Context(), "/usr/bin/time", "-f", "%M",
-			"../../bin/skerry", "bundle", "create", b.TempDir(), "-f", "-", "--insecure", v.Host)
+			skerry.Binary(b), "bundle", "create", b.TempDir(), "-f", "-", "--insecure", v.Host)
 		cmd.Env = []string{"HOME=" + home, "SKERRY_DATA=" + home}
 		cmd.Stdin = strings.NewReader("kind: ImageSetConfiguration\napiVersion: mirror.openshift.io/v2alpha1\n" +
 			"mirror: {operators: [{catalog: '" + v.Host + "/index:v1'}]}")

@@ -10,13 +10,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"skerry.dev/skerry/test/skerry"
 )
 
 // BenchmarkCommandStart runs a command and a delta worker that have nothing to do. $BEFORE names an earlier program to
 // compare with.
 func BenchmarkCommandStart(b *testing.B) {
 	for _, command := range []string{"version", "delta"} {
-		b.Run(command+"/now", func(b *testing.B) { startCommand(b, "../../bin/skerry", command) })
+		b.Run(command+"/now", func(b *testing.B) { startCommand(b, skerry.Binary(b), command) })
 		if before := os.Getenv("BEFORE"); before != "" {
 			b.Run(command+"/before", func(b *testing.B) { startCommand(b, before, command) })
 		}

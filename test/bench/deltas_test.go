@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/test/skerry"
 )
 
 const (
@@ -191,7 +193,7 @@ type cost struct {
 // work runs skerry delta with two files, in the environment that a registry gives it. The output goes to path.
 func work(b *testing.B, path string, old, second blobFile, verb, last string) (output blobFile, c cost) {
 	b.Helper()
-	cmd := exec.CommandContext(b.Context(), os.Getenv("PROGRAM"), "delta", verb, old.digest.String(), last)
+	cmd := exec.CommandContext(b.Context(), skerry.Binary(b), "delta", verb, old.digest.String(), last)
 	cmd.Env = []string{"GOMEMLIMIT=170MiB", "GOMAXPROCS=1"}
 	for _, in := range []blobFile{old, second} {
 		f := openFile(b, in.path)

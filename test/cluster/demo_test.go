@@ -38,7 +38,7 @@ func startDemo(t *testing.T, data string, port int) *demo {
 		t.Fatal(err)
 	}
 	d.cmd = exec.Command(filepath.Join(root, "packaging", "demo", "cluster"),
-		filepath.Join(root, "bin", "skerry"), data, strconv.Itoa(port))
+		skerry.Binary(t), data, strconv.Itoa(port))
 	// This machine's disk may be nearly full.
 	d.cmd.Env = append(os.Environ(), "SKERRY_DISK_SOFT=100", "SKERRY_DISK_HIGH=100", "SKERRY_DISK_CRITICAL=100")
 	d.cmd.Stdout, d.cmd.Stderr = w, w

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -21,7 +20,7 @@ import (
 func TestStreamsOutliveTheirLeaders(t *testing.T) {
 	t.Parallel()
 	s := newStreamSite(t)
-	program := filepath.Join(skerry.ModuleRoot(t), "bin", "skerry")
+	program := skerry.Binary(t)
 	invitation := strings.TrimSpace(s.command(program, "cluster", "token", "create", "--quiet", "--data", s.Options.Data))
 	nodes := []*skerry.Server{s.Server}
 	for _, name := range []string{"two", "three"} {

@@ -193,7 +193,7 @@ func (s *site) refusesApply(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "config.yaml")
 	write(t, file, "apiVersion: imageregistry.operator.openshift.io/v1\nkind: Config\nmetadata: {name: cluster}\n"+
 		"spec: {replicas: 1}\n", 0o600)
-	program := filepath.Join(skerry.ModuleRoot(t), "bin", "skerry")
+	program := skerry.Binary(t)
 	_, err := s.run(program, "apply", "--data", s.Options.Data, "--filename", file)
 	if err == nil || !strings.Contains(err.Error(), "kubectl edit configs.imageregistry.operator.openshift.io cluster") {
 		t.Errorf("skerry apply: %v", err)
@@ -227,7 +227,7 @@ func (o objects) references(s *site) {
 	o.becomes("configmap/image-registry-certificates", `.data.r\.example\.\.5000`, "CERTIFICATE",
 		"--namespace", "openshift-image-registry")
 	o.condition(configKind, "ImageRegistryCertificatesControllerDegraded", "False", "AsExpected")
-	s.command(filepath.Join(skerry.ModuleRoot(o.t), "bin", "skerry"), "get", "secret/installation-pull-secrets",
+	s.command(skerry.Binary(o.t), "get", "secret/installation-pull-secrets",
 		"--data", s.Options.Data)
 	o.set(configKind, `{"spec": {"storage": {"s3": null, "pvc": {}}}}`)
 	o.condition(configKind, "StorageExists", "True", "PVC Exists")

@@ -124,7 +124,7 @@ func (s *site) command(program string, args ...string) string {
 
 func (s *site) status() string {
 	s.t.Helper()
-	return s.command(filepath.Join(skerry.ModuleRoot(s.t), "bin", "skerry"), "status", "--data", s.Options.Data)
+	return s.command(skerry.Binary(s.t), "status", "--data", s.Options.Data)
 }
 
 // ask sends a request with a bearer token, or with none.

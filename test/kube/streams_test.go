@@ -100,7 +100,7 @@ func (s *streamSite) becomes(t *testing.T, what string, is func() bool) {
 
 func (s *streamSite) kube(command string) string {
 	s.t.Helper()
-	return s.command(filepath.Join(skerry.ModuleRoot(s.t), "bin", "skerry"), "kube", command, "--data", s.Options.Data)
+	return s.command(skerry.Binary(s.t), "kube", command, "--data", s.Options.Data)
 }
 
 // TestImageStreams is one story: every part begins with what the one before left.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -158,7 +157,7 @@ func (s *site) prunedElsewhere(t *testing.T, digests map[string]string) {
 	s.holds(digests, "pod", "replicaset", "revision", "cronjob", "arm", "amd", "index")
 }
 
-func (s *site) binary() string { return filepath.Join(skerry.ModuleRoot(s.t), "bin", "skerry") }
+func (s *site) binary() string { return skerry.Binary(s.t) }
 
 func (s *site) skerry(command string, args ...string) string {
 	s.t.Helper()

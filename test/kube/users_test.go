@@ -89,7 +89,7 @@ exec unshare --mount $map sh -c '
 `, 0o700)
 	server, port, _ := strings.Cut(strings.TrimPrefix(p.URL, "https://"), ":")
 	s := newSite(t, p, skerry.Options{Binary: pod, Env: []string{
-		"FILES=" + files, "SKERRY=" + filepath.Join(skerry.ModuleRoot(t), "bin", "skerry"),
+		"FILES=" + files, "SKERRY=" + skerry.Binary(t),
 		"KUBERNETES_SERVICE_HOST=" + server, "KUBERNETES_SERVICE_PORT=" + port,
 	}})
 	token := s.account("pusher")

@@ -76,7 +76,7 @@ func (s *site) pullsForPods(t *testing.T) {
 }
 
 // program is what make build made.
-func program(t *testing.T) string { return filepath.Join(skerry.ModuleRoot(t), "bin", "skerry") }
+func program(t *testing.T) string { return skerry.Binary(t) }
 
 // soon tries until something works.
 func (s *site) soon(t *testing.T, what string, try func() error) {

@@ -2,7 +2,6 @@ package promises_test
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -13,25 +12,13 @@ import (
 	"strings"
 	"testing"
 
-	"skerry.dev/skerry/appliance/cli"
-	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/test/skerry"
 )
 
-// asProgram is the variable that makes this test binary the program, so that the tests need no other build. They use
-// the program that PROGRAM names, if it is set: that starts faster than this one under the race detector.
-const asProgram = "TEST_AS_PROGRAM"
-
 func TestMain(m *testing.M) {
 	skerry.UseDisk()
-	if len(os.Args) > 1 && os.Args[1] == scan.Command { // a worker gets no variables, and must not run the tests
-		fmt.Fprintln(os.Stderr, "the test binary cannot scan; set PROGRAM")
-		os.Exit(1)
-	}
-	if os.Getenv(asProgram) != "" {
-		os.Exit(cli.Main())
-	}
-	os.Exit(m.Run())
+	skerry.Isolate()
+	m.Run()
 }
 
 const (
@@ -43,30 +30,23 @@ const (
 type registry struct {
 	t *testing.T
 	*skerry.Server
-	program string
-	client  *http.Client
+	client *http.Client
 }
 
 // serve starts the program on a data directory. Nothing in the directory is ever old enough to be removed.
 func serve(t *testing.T, data string) *registry {
 	t.Helper()
-	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	program = cmp.Or(os.Getenv("PROGRAM"), program)
 	s := skerry.Start(t, skerry.Options{
-		Binary: program, Data: data, Env: []string{asProgram + "=1"},
-		Args: []string{"--node", "first", "--grace", "36500d", "--upload-ttl", "36500d"},
+		Data: data, Args: []string{"--node", "first", "--grace", "36500d", "--upload-ttl", "36500d"},
 	})
-	return &registry{t: t, Server: s, program: program, client: s.Client()}
+	return &registry{t: t, Server: s, client: s.Client()}
 }
 
 // run runs a command of the program, which must succeed, and returns its standard output.
 func (r *registry) run(input string, args ...string) string {
 	r.t.Helper()
-	cmd := exec.CommandContext(r.t.Context(), r.program, args...)
-	cmd.Env = append(os.Environ(), asProgram+"=1", "SKERRY_DATA="+r.Options.Data)
+	cmd := exec.CommandContext(r.t.Context(), r.Options.Binary, args...)
+	cmd.Env = append(os.Environ(), "SKERRY_DATA="+r.Options.Data)
 	cmd.Stdin = strings.NewReader(input)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr

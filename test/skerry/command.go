@@ -20,7 +20,7 @@ import (
 func (s *Server) Run(args ...string) (output string, code int) {
 	s.t.Helper()
 	cmd := exec.CommandContext(s.t.Context(), s.Options.Binary, args...)
-	cmd.Env = append(os.Environ(), "XDG_CACHE_HOME="+os.DevNull) // keeps bundles out of the user's cache
+	cmd.Env = environment("XDG_CACHE_HOME=" + os.DevNull) // keeps bundles out of the user's cache
 	cmd.Env = append(cmd.Env, s.Options.Env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil && !errors.As(err, new(*exec.ExitError)) {

@@ -1,4 +1,4 @@
-// Package skerry runs the real bin/skerry for black-box tests.
+// Package skerry runs the real program for black-box tests. [Binary] builds it, unless SKERRY_BINARY names it.
 //
 //	s := skerry.Start(t, skerry.Options{})
 //	resp, err := s.Client().Get(s.URL + "/v2/") // 401, because the client has no credentials

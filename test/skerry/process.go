@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -59,7 +60,7 @@ func launch(o Options) (*process, error) {
 		cmd:  exec.Command(o.Binary, args...),
 		addr: make(chan string, 1), done: make(chan struct{}), stuck: make(chan struct{}, 1),
 	}
-	p.cmd.Env = append(os.Environ(), o.Env...)
+	p.cmd.Env = environment(o.Env...)
 	// Kill the child with its parent, because a test that panics or times out cannot clean up.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setsid: o.OwnCPU}
 	r, w, err := os.Pipe()
@@ -90,6 +91,13 @@ func launch(o Options) (*process, error) {
 		close(p.done)
 	}()
 	return p, nil
+}
+
+// environment returns the variables for a run of the program. Unless extra names a configuration file, the program
+// reads none, because /etc/skerry belongs to a registry of this machine.
+func environment(extra ...string) []string {
+	hideBinaryVariable()
+	return slices.Concat(os.Environ(), []string{"SKERRY_CONFIG=" + os.DevNull}, extra)
 }
 
 // follow stores the log, and finds the server's address in it.

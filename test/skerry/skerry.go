@@ -19,7 +19,7 @@ import (
 // shownMax is how much of the log's end a failed test shows.
 const shownMax = 8 << 10
 
-// Options configures a server. The zero value runs bin/skerry with TLS, a new data directory and default settings.
+// Options configures a server. The zero value runs the program with TLS, a new data directory and default settings.
 type Options struct {
 	// Binary is the path of the program. The default is [Binary].
 	Binary string
@@ -203,30 +203,4 @@ func (s *Server) Log() string {
 		return ""
 	}
 	return s.proc.log.String()
-}
-
-// Binary returns the path of the program to test: $SKERRY_BINARY, for example a packaged binary, or else bin/skerry of
-// this module, which make build creates.
-func Binary(t testing.TB) string {
-	t.Helper()
-	if named := os.Getenv("SKERRY_BINARY"); named != "" {
-		return named
-	}
-	return filepath.Join(ModuleRoot(t), "bin", "skerry")
-}
-
-// ModuleRoot returns the directory of the nearest go.mod above the working directory.
-func ModuleRoot(t testing.TB) string {
-	t.Helper()
-	dir, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			return dir
-		}
-	}
-	t.Fatal("no go.mod above the working directory")
-	return ""
 }

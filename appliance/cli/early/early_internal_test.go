@@ -13,7 +13,9 @@ import (
 func traced(t *testing.T, command string) []byte {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), skerry.Binary(t), command)
-	cmd.Env = []string{"GODEBUG=inittrace=1,gctrace=1", "HOME=" + t.TempDir(), "SKERRY_DATA=" + t.TempDir()}
+	cmd.Env = []string{
+		"GODEBUG=inittrace=1,gctrace=1", "HOME=" + t.TempDir(), "SKERRY_DATA=" + t.TempDir(), "SKERRY_CONFIG=/dev/null",
+	}
 	out, err := cmd.CombinedOutput()
 	if !bytes.Contains(out, []byte("init runtime ")) {
 		t.Fatalf("%v: no trace in %s", err, out)

@@ -2,7 +2,6 @@ package machine
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"embed"
 	"errors"
@@ -67,7 +66,7 @@ func start(t testing.TB, variables ...string) *Machine {
 	state, err := os.MkdirTemp("", "skerry-machine-") //nolint:usetesting // see above
 	check(t, err)
 	m := &Machine{Home: filepath.Join(state, "home"), state: state}
-	if err := m.prepare(skerry.ModuleRoot(t)); err != nil {
+	if err := m.prepare(skerry.ModuleRoot(t), skerry.Binary(t)); err != nil {
 		t.Fatal(errors.Join(err, os.RemoveAll(state)))
 	}
 	m.boot(t, variables)
@@ -81,14 +80,10 @@ func start(t testing.TB, variables ...string) *Machine {
 }
 
 // prepare writes the files that the scripts need.
-func (m *Machine) prepare(root string) error {
-	path, err := filepath.Abs(cmp.Or(os.Getenv("PROGRAM"), filepath.Join(root, "bin", "skerry")))
+func (m *Machine) prepare(root, binary string) error {
+	program, err := os.ReadFile(binary)
 	if err != nil {
 		return err
-	}
-	program, err := os.ReadFile(path)
-	if err != nil {
-		return fmt.Errorf("%w: run make build", err)
 	}
 	if m.pause, err = compilePause(m.file("pause")); err != nil {
 		return err
@@ -96,7 +91,7 @@ func (m *Machine) prepare(root string) error {
 	return errors.Join(
 		os.CopyFS(m.state, scripts), os.Mkdir(m.file("log"), 0o755), os.Mkdir(m.Home, 0o755),
 		os.Symlink(filepath.Join(root, "packaging"), filepath.Join(m.Home, "packaging")),
-		os.Mkdir(m.file("bin"), 0o755), os.Symlink(path, m.file("bin", "skerry")),
+		os.Mkdir(m.file("bin"), 0o755), os.Symlink(binary, m.file("bin", "skerry")),
 		os.WriteFile(m.file("skerry.tar"), skerryImage(program).archive(SkerryImage), 0o644),
 		os.WriteFile(m.file("pause.tar"), m.Pause().archive("localhost/pause:1"), 0o644),
 	)
