@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"skerry.dev/skerry/kube"
@@ -101,23 +102,25 @@ func TestAnswersCountForAWhile(t *testing.T) {
 }
 
 func TestManyWhoWantTheSameAskOnce(t *testing.T) {
-	w := newWorld(t)
-	gate := make(chan struct{})
-	w.gate = gate
-	var all sync.WaitGroup
-	for range 50 {
-		all.Go(func() {
-			if err := w.May(t.Context(), ann(), kube.Pull, "team/app"); !errors.Is(err, kube.ErrDenied) {
-				t.Errorf("%v, want ErrDenied", err)
-			}
-		})
-	}
-	time.Sleep(100 * time.Millisecond) //nolint:forbidigo // for all to wait; if some do not, the test is only weaker
-	close(gate)
-	all.Wait()
-	if got := w.questions(); len(got) != 1 {
-		t.Errorf("asked %d times", len(got))
-	}
+	inFakeTime(t, func(t *testing.T, w *world) {
+		gate := make(chan struct{})
+		w.gate = gate
+		var all sync.WaitGroup
+		for range 50 {
+			all.Go(func() {
+				if err := w.May(t.Context(), ann(), kube.Pull, "team/app"); !errors.Is(err, kube.ErrDenied) {
+					t.Errorf("%v, want ErrDenied", err)
+				}
+			})
+		}
+
+		synctest.Wait()
+		close(gate)
+		all.Wait()
+		if got := w.questions(); len(got) != 1 {
+			t.Errorf("asked %d times", len(got))
+		}
+	})
 }
 
 // The first who come wait a second, while it is found out; then nobody does.
@@ -136,45 +139,49 @@ func TestAnAnswerThatHasJustComeIsNotAskedForAgain(t *testing.T) {
 }
 
 func TestNobodyWaitsForAClusterThatHangs(t *testing.T) {
-	w := newWorld(t)
-	w.run()
-	w.may["ann get imagestreams.layers.image.openshift.io team/app"] = true
-	if err := w.May(t.Context(), ann(), kube.Pull, "team/app"); err != nil {
-		t.Fatal(err)
-	}
-	w.pass(time.Hour)
-	w.hang()
-	timed := func(most time.Duration, want error, repo string) {
-		t.Helper()
-		began := time.Now()
-		err := w.May(t.Context(), ann(), kube.Pull, repo)
-		if took := time.Since(began); !errors.Is(err, want) || took > most {
-			t.Errorf("%s: %v after %v, want %v within %v", repo, err, took, want, most)
+	inFakeTime(t, func(t *testing.T, w *world) {
+		w.run()
+		w.may["ann get imagestreams.layers.image.openshift.io team/app"] = true
+		if err := w.May(t.Context(), ann(), kube.Pull, "team/app"); err != nil {
+			t.Fatal(err)
 		}
-	}
-	timed(4*time.Second, kube.ErrUnavailable, "team/other")
-	w.until("the trouble is known", func(s kube.Status) bool { return s.Error != "" })
-	timed(900*time.Millisecond, kube.ErrUnavailable, "team/other") // the first question has waited for a second
-	timed(900*time.Millisecond, nil, "team/app")                   // as before
+		w.pass(time.Hour)
+		w.hang()
+		timed := func(most time.Duration, want error, repo string) {
+			t.Helper()
+			began := time.Now()
+			err := w.May(t.Context(), ann(), kube.Pull, repo)
+			if took := time.Since(began); !errors.Is(err, want) || took > most {
+				t.Errorf("%s: %v after %v, want %v within %v", repo, err, took, want, most)
+			}
+		}
+		timed(4*time.Second, kube.ErrUnavailable, "team/other")
+		w.until("the trouble is known", func(s kube.Status) bool { return s.Error != "" })
+		timed(900*time.Millisecond, kube.ErrUnavailable, "team/other") // the first question has waited for a second
+		timed(900*time.Millisecond, nil, "team/app")                   // as before
+	})
 }
 
 // Whoever asks for one name after the other, without any login, must not use up the calls that
 // others need, nor have them forgotten.
 func TestStrangersKeepNobodyOut(t *testing.T) {
-	w := newWorld(t)
-	w.run()
-	w.may["ann get imagestreams.layers.image.openshift.io team/app"] = true
-	var all sync.WaitGroup
-	for i := range 400 {
-		all.Go(func() { _ = w.May(t.Context(), kube.Anonymous(), kube.Pull, fmt.Sprintf("team/%d", i)) })
-	}
-	all.Wait()
-	began := time.Now()
-	for err := errors.New("not asked"); err != nil; { // the strangers' calls take five seconds
-		if err = w.May(t.Context(), ann(), kube.Pull, "team/app"); err != nil && time.Since(began) > 3*time.Second {
+	inFakeTime(t, func(t *testing.T, w *world) {
+		w.run()
+		w.may["ann get imagestreams.layers.image.openshift.io team/app"] = true
+		var all sync.WaitGroup
+		for i := range 1000 { // more than the limit for users allows at once
+			all.Go(func() { _ = w.May(t.Context(), kube.Anonymous(), kube.Pull, fmt.Sprintf("team/%d", i)) })
+		}
+		all.Wait()
+
+		began := time.Now()
+		if err := w.May(t.Context(), ann(), kube.Pull, "team/app"); err != nil {
 			t.Fatalf("%v; %+v", err, w.Status())
 		}
-	}
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("the user waited %v for the calls of strangers", waited)
+		}
+	})
 }
 
 // The API server may answer that it is well, and nothing else.

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -69,14 +70,52 @@ func newWorld(t *testing.T) *world {
 	return newWorldFor(t, "{}")
 }
 
-// newWorldFor is newWorld with a user of the kubeconfig.
-func newWorldFor(t *testing.T, user string) *world {
+// unconnectedWorld returns a world without a Cluster and without a server.
+func unconnectedWorld(t *testing.T) *world {
 	t.Helper()
 	w := &world{t: t, clock: time.Now(), users: map[string]string{}, may: map[string]bool{}, groups: []string{"apps"}}
 	var err error
 	if w.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		t.Fatal(err)
 	}
+	return w
+}
+
+// inFakeTime runs a test in a bubble of synctest. The world has no network, so only waiting takes time.
+func inFakeTime(t *testing.T, test func(*testing.T, *world)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		w := unconnectedWorld(t)
+		var err error
+		if w.Cluster, err = kube.Through(w, kube.Config{Host: "here", Now: w.now}); err != nil {
+			t.Fatal(err)
+		}
+
+		// Calls outlive their callers, and the time of a bubble stops when its test has ended.
+		t.Cleanup(func() { <-time.After(time.Minute) })
+		test(t, w)
+	})
+}
+
+// RoundTrip answers a request without a network.
+func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
+	received := r.Clone(r.Context())
+	if received.Body == nil {
+		received.Body = http.NoBody
+	}
+
+	answer := httptest.NewRecorder()
+	w.serve(answer, received)
+	if err := r.Context().Err(); err != nil {
+		return nil, err
+	}
+	return answer.Result(), nil
+}
+
+// newWorldFor is newWorld with a user of the kubeconfig.
+func newWorldFor(t *testing.T, user string) *world {
+	t.Helper()
+	w := unconnectedWorld(t)
 	w.api = httptest.NewUnstartedServer(http.HandlerFunc(w.serve))
 	w.api.EnableHTTP2 = true // as API servers have it: one connection for all
 	w.api.StartTLS()
@@ -87,6 +126,7 @@ func newWorldFor(t *testing.T, user string) *world {
 	w.write(file, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": "a",
 		"contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}], "users": [{"name": "a", "user": %s}],
 		"clusters": [{"name": "a", "cluster": {"server": %q, "certificate-authority": %q}}]}`, user, w.api.URL, ca))
+	var err error
 	if w.Cluster, err = kube.Find(kube.Config{Kubeconfig: file, Host: "here", Now: w.now}); err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +179,11 @@ func (w *world) serve(rw http.ResponseWriter, r *http.Request) {
 	}
 	w.mu.Unlock()
 	if gate != nil {
-		<-gate
+		select {
+		case <-gate:
+		case <-r.Context().Done():
+			return
+		}
 	}
 	if status != 0 {
 		rw.WriteHeader(status)
