@@ -128,25 +128,46 @@ func TestARestartIsNotTakenForACopy(t *testing.T) {
 	}
 }
 
+// A node that has moved waits only for one short probe of its old address.
 func TestANodeThatMovesIsLetIn(t *testing.T) {
 	a, b, at := twins(t)
 	fine(t, b, a)
 	if err := b.Close(); err != nil {
 		t.Fatal(err)
 	}
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // a packet that nobody answers
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = silent.Close() })
+
+	a.clock.stop() // the result of a probe does not expire
+	silent := listenSilently(t)
 	for _, old := range []string{b.address, silent.Addr().String(), a.address} {
 		at.moved(old)
-		begun := time.Now()
 		next := b.copied(t)
 		fine(t, next, a)
 		fine(t, next, a)
-		if took := time.Since(begun); took > 2*time.Second {
-			t.Errorf("let in after %s", took)
+	}
+
+	probes := queued(t, silent)
+	if wait := time.Duration(probes) * tls.WhoMax; probes > 1 || wait > 2*time.Second {
+		t.Errorf("the node waited %s for %d probes of the silent address, want one probe and at most 2s", wait, probes)
+	}
+}
+
+// queued accepts and counts the connections that a listener has got so far. A connection of its own marks their end.
+func queued(t *testing.T, l net.Listener) int {
+	t.Helper()
+	last, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = last.Close() }()
+
+	for n := 0; ; n++ {
+		c, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = c.Close()
+		if c.RemoteAddr().String() == last.LocalAddr().String() {
+			return n
 		}
 	}
 }

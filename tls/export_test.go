@@ -20,3 +20,6 @@ func (p *Public) Show(name string, protocols ...string) (*cryptotls.Certificate,
 
 // ReadGreeting is what a dial ends with.
 var ReadGreeting = readGreeting
+
+// WhoMax is how long a probe of an address may take.
+const WhoMax = whoMax

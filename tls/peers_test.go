@@ -2,6 +2,7 @@ package tls_test
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,12 +34,19 @@ type node struct {
 type skewed struct {
 	mu sync.Mutex
 	by time.Duration
+	at time.Time // when it stopped; zero while it runs
 }
 
 func (s *skewed) now() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return time.Now().Add(s.by)
+	return cmp.Or(s.at, time.Now()).Add(s.by)
+}
+
+func (s *skewed) stop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.at = time.Now()
 }
 
 func (s *skewed) set(by time.Duration) {
@@ -289,38 +297,108 @@ func TestNobodyServesMeansNothingWasSent(t *testing.T) {
 	fine(t, b, a)
 }
 
-// TestDialEndsWithItsContext asks somebody who says nothing, at each step.
-func TestDialEndsWithItsContext(t *testing.T) {
+func TestDialEndsWithItsContextDuringTheHandshake(t *testing.T) {
 	a := founder(t, "a.disk1")
-	mute, err := net.Listen("tcp", "127.0.0.1:0")
+	mute := listenSilently(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	dialed := dialAside(ctx, a, mute.Addr().String())
+
+	c, err := mute.Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = mute.Close() })
-	busy, err := tls.OpenPeers(tls.PeersConfig{Dir: a.cfg.Dir, Server: "busy.disk", Log: a.cfg.Log})
-	if err != nil {
+	defer func() { _ = c.Close() }()
+	if _, err := c.Read(make([]byte, 1)); err != nil {
+		t.Fatalf("the start of the handshake: %v", err)
+	}
+
+	cancel()
+	if err := <-dialed; !errors.Is(err, context.Canceled) {
+		t.Errorf("%v, want the error of the context", err)
+	}
+}
+
+// A dial that ignored its context would end with the refusal that the other node sends later.
+func TestDialEndsWithItsContextBeforeTheGreeting(t *testing.T) {
+	a := founder(t, "a.disk1")
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	_, dialed := dialUnserved(ctx, t, a)
+
+	cancel()
+	if err := <-dialed; !errors.Is(err, context.Canceled) || errors.Is(err, tls.ErrRefused) {
+		t.Errorf("%v, want only the error of the context", err)
+	}
+}
+
+// If Close waited for the connection, the reason of the refusal would be that nobody serves its protocol.
+func TestCloseDoesNotWaitForAnUnservedConnection(t *testing.T) {
+	a := founder(t, "a.disk1")
+	busy, dialed := dialUnserved(t.Context(), t, a)
+
+	if err := busy.Close(); err != nil {
 		t.Fatal(err)
 	}
-	at, err := busy.Listen("tcp", "127.0.0.1:0") // and nobody accepts
-	if err != nil {
-		t.Fatal(err)
+	busy.log.holds(t, "node rejected", "this node is closing")
+	if err := <-dialed; err == nil {
+		t.Error("the waiting connection was served")
 	}
-	for what, address := range map[string]string{"no handshake": mute.Addr().String(), "no greeting": at.String()} {
-		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		begin := time.Now()
-		_, err := a.Dial(ctx, tls.ProtocolPeer, address, "")
-		if !errors.Is(err, context.DeadlineExceeded) || time.Since(begin) > 5*time.Second {
-			t.Errorf("%s: after %s: %v", what, time.Since(begin), err)
-		}
-		cancel()
-	}
-	begin := time.Now()
-	if err := busy.Close(); err != nil || time.Since(begin) > 3*time.Second {
-		t.Errorf("close took %s: %v", time.Since(begin), err)
-	}
-	if _, err := a.Dial(t.Context(), tls.ProtocolPeer, at.String(), ""); err == nil {
+	if _, err := a.Dial(t.Context(), tls.ProtocolPeer, busy.address, ""); err == nil {
 		t.Error("closed, and yet served")
 	}
+}
+
+// listenSilently returns a listener whose connections get no answer.
+func listenSilently(t *testing.T) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
+// dialAside starts a dial, and returns the channel for its error.
+func dialAside(ctx context.Context, from *node, address string) <-chan error {
+	dialed := make(chan error, 1)
+	go func() { // ends with the dial
+		_, err := from.Dial(ctx, tls.ProtocolPeer, address, "")
+		dialed <- err
+	}()
+	return dialed
+}
+
+// dialUnserved starts a dial to a new node that serves no protocol. It returns when that node has finished the
+// handshake.
+func dialUnserved(ctx context.Context, t *testing.T, from *node) (busy *node, dialed <-chan error) {
+	t.Helper()
+	arrived := make(chan struct{}, 1)
+	busy = &node{log: &logged{}}
+	var err error
+	busy.Peers, err = tls.OpenPeers(tls.PeersConfig{
+		Dir: from.cfg.Dir, Server: "busy.disk",
+		Log:   slog.New(slog.NewTextHandler(busy.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+		Admit: func(_, _ string) error { arrived <- struct{}{}; return nil },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = busy.Close() })
+	at, err := busy.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	busy.address = at.String()
+
+	dialed = dialAside(ctx, from, busy.address)
+	select {
+	case <-arrived:
+	case err := <-dialed:
+		t.Fatalf("the dial ended before the greeting: %v", err)
+	}
+	return busy, dialed
 }
 
 func TestServersAreNamedForLogsAndHeaders(t *testing.T) {
