@@ -2,6 +2,25 @@
 
 ##@ Long and special tests, outside make test-all
 
+# The packages of make test whose tests use real time.
+STRESSED = ./kube ./tls ./appliance/mirror/delta/exchange ./appliance/storage/replicate ./appliance/cli ./test/node \
+           ./test/sites ./test/crash ./test/conformance
+# The rounds of each package, and the number of busy processes beside them.
+REPEAT ?= 10
+LOAD   ?= $(shell echo $$((2 * $$(nproc))))
+
+stress: build tally ## the tests that use real time, repeated and shuffled beside CPU load (PKG, RUN, REPEAT, LOAD, SEED)
+	@PKG='$(or $(PKG),$(STRESSED))' REPEAT=$(REPEAT) LOAD=$(LOAD) SEED=$(SEED) RUN='$(value RUN)' \
+	  test/stress env $(TAGGED),sites,crash,conformance
+
+# One round of test/stress, which sets the variables. Only the packages of make unit keep their files in memory.
+stress-round: export SKERRY_CONFIG = /dev/null
+stress-round:
+	@$(TEST_ENV) $(if $(filter $(subst +, ,$(stages.test)),$(notdir $(ROUND_PKG))),env $(HEAP),$(IN_MEMORY)) \
+	  $(GO) tool -C $(ROUND_PKG) test2json -t -p $(ROUND_PKG) $(ROUND_TESTS) -test.v=test2json -test.paniconexit0 \
+	  -test.shuffle=$(ROUND_SEED) -test.parallel=4 -test.timeout=15m \
+	  $(if $(value RUN),-test.run='$(value RUN)',-test.skip="$(LONG)")
+
 FUZZTIME ?= 1m
 
 fuzz: ## every fuzz target for a minute each (FUZZTIME)
