@@ -29,6 +29,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/delta/child"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/rounds"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -59,6 +60,9 @@ func TestMain(m *testing.M) {
 		os.Exit(child.Work(os.Args[2:]))
 	}
 	if err := flag.Set("test.parallel", atOnce); err != nil {
+		panic(err)
+	}
+	if err := rounds.LeaveOutLong(); err != nil {
 		panic(err)
 	}
 	if err := os.Unsetenv("AWS_CA_BUNDLE"); err != nil { // each node with a bucket would parse that file
