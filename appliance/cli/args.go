@@ -49,10 +49,14 @@ func reorder(app *cli.App, args []string) []string {
 			continue
 		}
 		moved = append(moved, decimal(flags, arg, arg))
-		if i+1 < len(args) && takesValue(flags, arg) {
-			i++
-			moved = append(moved, decimal(flags, arg, args[i]))
+		if !takesValue(flags, arg) {
+			continue
 		}
+
+		if i++; i == len(args) { // the parser must miss the value, and not take the first argument for it
+			return append(head, moved...)
+		}
+		moved = append(moved, decimal(flags, arg, args[i]))
 	}
 	return append(append(head, moved...), rest...)
 }
@@ -187,17 +191,5 @@ func named(commands []*cli.Command, name string) *cli.Command {
 
 // takesValue reports whether arg is a flag that takes the next word as its value.
 func takesValue(flags []cli.Flag, arg string) bool {
-	name := strings.TrimLeft(arg, "-")
-	if strings.Contains(name, "=") {
-		return false
-	}
-	for _, f := range flags {
-		for _, n := range f.Names() {
-			if n == name {
-				d, ok := f.(cli.DocGenerationFlag)
-				return ok && d.TakesValue()
-			}
-		}
-	}
-	return false
+	return !strings.Contains(arg, "=") && cmdutil.TakesValue(cmdutil.FlagIn(flags, arg))
 }
