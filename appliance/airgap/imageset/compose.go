@@ -126,9 +126,15 @@ func (ic *imageCollector) readCompose(path string, text []byte, env Env) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(project.Services)) {
 		ic.object = fmt.Sprintf("service %.300s", name)
+		images, notes, lacking := len(ic.images), len(ic.notes), len(ic.lacking)
 		if err := ic.addService(project.Services[name], env); err != nil {
 			return fmt.Errorf("%s: %w", ic.object, err)
 		}
+
+		ic.services = append(ic.services, collectedService{
+			name: name, dir: filepath.Dir(path), hasImage: len(ic.images) > images,
+			messages: slices.Concat(ic.notes[notes:], ic.lacking[lacking:]),
+		})
 	}
 	return nil
 }
@@ -198,7 +204,7 @@ func (ic *imageCollector) noteOverrides(path string) {
 	for _, suffix := range []string{".override.yaml", ".override.yml"} {
 		ic.object = strings.TrimSuffix(path, filepath.Ext(path)) + suffix
 		if _, err := os.Stat(ic.object); err == nil {
-			ic.note("it can change the images; " + mergeAdvice)
+			ic.noteUnread(ic.object, ic.object+": it can change the images; "+mergeAdvice)
 		}
 	}
 }

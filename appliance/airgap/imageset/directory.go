@@ -68,7 +68,7 @@ func (d *dirCollector) visit(name string, e fs.DirEntry, err error) error {
 		d.skipChart(filepath.Dir(name), "in "+e.Name(), "the file is a template")
 		return nil
 	case quadletName().MatchString(name):
-		d.notes = append(d.notes, name+", which is a Quadlet file; name it with --file")
+		d.noteUnread(name, name+", which is a Quadlet file; name it with --file, which you can repeat")
 		return nil
 	case !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)):
 		return nil

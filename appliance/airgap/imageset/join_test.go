@@ -1,0 +1,97 @@
+package imageset_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/appliance/airgap/imageset"
+)
+
+func joined(t *testing.T, paths ...string) *imageset.File {
+	t.Helper()
+	var files []*imageset.File
+	for _, path := range paths {
+		var f *imageset.File
+		text, err := os.ReadFile(path)
+		if imageset.HasFiles(path) {
+			f, err = imageset.Open(path, shell)
+		} else if err == nil {
+			f, err = imageset.ParseFile(path, text, shell)
+		}
+		if err != nil || !f.Joinable() {
+			t.Fatalf("%s cannot be joined: %v", path, err)
+		}
+		files = append(files, f)
+	}
+	return imageset.Join(paths, files)
+}
+
+func TestJoinedFilesGiveAllTheirImages(t *testing.T) {
+	const base = "services: {web: {build: .}, db: {image: r.test/db}}"
+	dir := projectWith(t, map[string]string{
+		"list.txt":              "r.test/listed\n",
+		"web.container":         "[Container]\nImage=r.test/unit\n",
+		"shop.network":          "[Network]\n",
+		"compose.yaml":          base,
+		"compose.override.yaml": "services: {web: {image: r.test/web}, db: {ports: ['1:1']}}",
+	})
+	other := projectWith(t, map[string]string{
+		"compose.yaml":  "services: {web: {image: r.test/other}, db: {image: r.test/db2}}",
+		"job.container": "[Container]\nImage=r.test/job\n",
+	})
+	t.Chdir(dir)
+
+	for _, c := range []struct {
+		paths          []string
+		images         string
+		notes, lacking int
+	}{
+		{[]string{"list.txt", "web.container", "shop.network"}, "listed unit", 0, 0},
+		{[]string{"compose.yaml", "./compose.override.yaml"}, "db web", 0, 0},
+		{[]string{"compose.yaml", "list.txt"}, "db listed", 1, 1},
+		{[]string{"compose.yaml", filepath.Join(other, "compose.yaml")}, "db db2 other", 2, 0},
+		{[]string{other, "list.txt"}, "db2 listed other", 1, 0},
+		{[]string{other, filepath.Join(other, "job.container")}, "db2 job other", 0, 0},
+	} {
+		set, err := joined(t, c.paths...).Images(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		images := strings.ReplaceAll(strings.Join(slices.Sorted(slices.Values(set.Images)), " "), "r.test/", "")
+		if images != c.images || len(set.Notes) != c.notes || len(set.Lacking) != c.lacking {
+			t.Errorf("%v give %s, the notes %q, and lack %q", c.paths, images, set.Notes, set.Lacking)
+		}
+	}
+}
+
+func TestAReleaseFindsItsSourceInAnotherFile(t *testing.T) {
+	t.Chdir(projectWith(t, map[string]string{
+		"release.yaml": "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: app}\n" +
+			"spec: {chart: {spec: {chart: app, sourceRef: {kind: HelmRepository, name: vendor}}}}\n",
+		"source.yaml": "apiVersion: source.toolkit.fluxcd.io/v1\nkind: HelmRepository\nmetadata: {name: vendor}\n" +
+			"spec: {url: 'https://charts.test'}\n",
+	}))
+
+	file := joined(t, "release.yaml", "source.yaml")
+	file.Charts = loadedChart{}
+	needs, err := file.Needs(t.Context(), nil, nil)
+	if err != nil || len(needs.Missing) != 1 || len(needs.Problems) > 0 {
+		t.Errorf("the needs are %+v, error %v; want one missing chart", needs, err)
+	}
+}
+
+func TestFilesWithSettingsStandAlone(t *testing.T) {
+	for _, text := range []string{
+		"images: [r.test/a]\nplatforms: [linux/arm64]\n",
+		"apiVersion: mirror.openshift.io/v2alpha1\nkind: ImageSetConfiguration\n" +
+			"mirror: {additionalImages: [{name: a, localFirst: true}]}\n",
+	} {
+		if f, err := imageset.Parse([]byte(text)); err != nil || f.Joinable() {
+			t.Errorf("%q can be joined, or has the error %v", text, err)
+		}
+	}
+}
