@@ -54,7 +54,7 @@ func replace(path string, content []byte, like fs.FileInfo) error {
 	if content == nil {
 		return discard(path)
 	}
-	if err := durable.MkdirAll(filepath.Dir(path), 0o755); err != nil { // the runtimes of all users read it
+	if err := makeDirectory(filepath.Dir(path)); err != nil {
 		return err
 	}
 	return durable.WriteShared(path, content, func(f *os.File) error { return copyModeAndOwner(f, like) })

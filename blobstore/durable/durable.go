@@ -19,6 +19,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -132,7 +133,31 @@ func Remove(path string) error {
 // MkdirAll is [os.MkdirAll], and syncs the name of each directory that it creates. Otherwise a power cut could lose the
 // directory with all its synced files.
 func MkdirAll(path string, perm fs.FileMode) error {
-	var missing []string
+	missing := missingDirs(path)
+	err := os.MkdirAll(path, perm)
+	for i := len(missing) - 1; i >= 0 && err == nil; i-- {
+		err = SyncName(missing[i])
+	}
+	return err
+}
+
+// MkdirPublic is [MkdirAll] for directories that all users must read. The umask does not apply to them. Existing
+// directories keep their modes.
+func MkdirPublic(path string) error {
+	const public = 0o755
+	for _, dir := range slices.Backward(missingDirs(path)) {
+		if err := os.MkdirAll(dir, public); err != nil {
+			return err
+		}
+		if err := errors.Join(os.Chmod(dir, public), SyncName(dir)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// missingDirs returns path and its parents, up to the first one that exists.
+func missingDirs(path string) (missing []string) {
 	for dir := path; strings.Trim(dir, "/") != ""; dir, _ = filepath.Split(dir) {
 		dir = strings.TrimRight(dir, "/")
 		if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
@@ -140,11 +165,7 @@ func MkdirAll(path string, perm fs.FileMode) error {
 		}
 		missing = append(missing, dir)
 	}
-	err := os.MkdirAll(path, perm)
-	for i := len(missing) - 1; i >= 0 && err == nil; i-- {
-		err = SyncName(missing[i])
-	}
-	return err
+	return missing
 }
 
 // SyncName makes the name path durable, or its absence. Unlike [SyncDir], it accepts every directory in which the user

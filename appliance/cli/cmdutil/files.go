@@ -23,7 +23,7 @@ func ReadFile(c *cli.Context, name string) ([]byte, error) {
 
 // ReplaceFile replaces a file durably, and creates its directory if necessary. The umask does not apply to mode.
 func ReplaceFile(path string, content []byte, mode fs.FileMode) error {
-	if err := durable.MkdirAll(filepath.Dir(path), 0o755); err != nil { // the clients of all users read it
+	if err := durable.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
 	return durable.WriteShared(path, content, func(f *os.File) error { return f.Chmod(mode) })

@@ -2,6 +2,7 @@ package nodecmd
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -19,6 +20,7 @@ func reportInstall(c *cli.Context, machine nodeconfig.Machine, site nodeconfig.S
 		done.verdict = machine.Judge(done.plan, programOf(c.Context, machine, done.plan.Runtime))
 		printWarnings(c, done.plan.Runtime,
 			slices.Concat([]string{done.verdict.NoEffect}, done.needs, done.plan.Problems, done.verdict.Notes)...)
+		printWarnings(c, done.plan.Runtime, hiddenFromUsers(machine, done.plan))
 	}
 	for _, done := range all {
 		notes := done.plan.Notes
@@ -38,6 +40,20 @@ func reportInstall(c *cli.Context, machine nodeconfig.Machine, site nodeconfig.S
 		return cmdutil.ErrFound
 	}
 	return nil
+}
+
+// hiddenFromUsers returns a warning if the clients of other users cannot read the files of a plan, or "". Only root reads
+// the files of the other runtimes.
+func hiddenFromUsers(machine nodeconfig.Machine, p nodeconfig.Plan) string {
+	if p.Runtime != nodeconfig.Podman && p.Runtime != nodeconfig.Docker {
+		return ""
+	}
+
+	var files []string
+	for _, f := range p.Files {
+		files = append(files, filepath.Join("/", machine.Root, f.Path))
+	}
+	return nodeconfig.HiddenDirectories(machine.Root, files...)
 }
 
 // needsAttention reports whether an installation exits with 3. Files without effect count only for a runtime that is

@@ -87,6 +87,7 @@ func trust(c *cli.Context) error {
 	if err := places.add(c.Context, c.App.Writer, hosts, ca); err != nil {
 		return err
 	}
+	places.warnOfHiddenFiles(c, hosts)
 	places.adviseDocker(c, hosts[0], ca)
 	return nil
 }

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/urfave/cli/v2"
+
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/nodeconfig"
 	"skerry.dev/skerry/appliance/plain"
@@ -148,8 +150,34 @@ func (s trustStores) add(ctx context.Context, w io.Writer, hosts []string, ca []
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return "", err
 		}
-		return "written", cmdutil.ReplaceFile(f.path, f.content, 0o644)
+		return "written", s.write(f)
 	})
+}
+
+// write writes a file that the clients of all users can read, unless it is for one user.
+func (s trustStores) write(f trustFile) error {
+	if s.user == "" {
+		if err := durable.MkdirPublic(filepath.Dir(f.path)); err != nil {
+			return err
+		}
+	}
+	return cmdutil.ReplaceFile(f.path, f.content, 0o644)
+}
+
+// warnOfHiddenFiles prints a warning for each client whose other users cannot read the CA. Only root reads the files
+// for containerd and for the system, which copies them.
+func (s trustStores) warnOfHiddenFiles(c *cli.Context, hosts []string) {
+	for _, client := range s.clients {
+		if s.user != "" || client == containerd || client == system {
+			continue
+		}
+
+		var files []string
+		for _, host := range hosts {
+			files = append(files, s.files(client, host, nil)[0].path)
+		}
+		printWarnings(c, nodeconfig.Runtime(client), nodeconfig.HiddenDirectories(s.root, files...))
+	}
 }
 
 // fromNodeConfig reports whether a file is a hosts.toml of skerry node-config that refers to ca.crt as well.
