@@ -33,6 +33,11 @@ func (a *Appliance) checkObject(d resource.Document) error {
 	return cmp.Or(imagepolicy.Check(a.meta, d), updates.CheckObject(d), a.access.CheckDirectory(d))
 }
 
+// objectWarnings returns the warnings of the parts about an object that a user applies.
+func (a *Appliance) objectWarnings(d resource.Document) []string {
+	return imagepolicy.Warnings(d, a.objects.Ours)
+}
+
 // checker returns the part that answers skerry ready.
 func (a *Appliance) checker() *ready.Checker {
 	return &ready.Checker{

@@ -12,6 +12,9 @@ import (
 
 // Ours reports whether host, with or without a port, is a name of this registry.
 func (o *Objects) Ours(host string) bool {
+	if o.Addr == nil {
+		return false
+	}
 	_, port, err := net.SplitHostPort(o.Addr.String())
 	if err != nil {
 		return false

@@ -41,6 +41,9 @@ type Config struct {
 	// Brief returns the status of a Site or of a Rollout. If it is nil, they have none.
 	Brief func(kind, name string) resource.Brief
 	Check func(resource.Document) error // returns an error to refuse an object that a user applies
+
+	// Warn, if not nil, returns further warnings for an object that a user applies.
+	Warn func(resource.Document) []string
 	// Deleted, if not nil, is called after a user has deleted an object. The user gets its error.
 	Deleted func(ctx context.Context, kind, name, actor string) error
 }

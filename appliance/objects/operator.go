@@ -88,6 +88,10 @@ func (o operator) apply(ctx context.Context, doc []byte, dryRun bool) (api.Appli
 
 	formerURL := o.objects.webhookURL(d)
 	applied, err := o.objects.Apply(ctx, doc, dryRun)
+	if err == nil && o.objects.Warn != nil {
+		applied.Warnings = append(applied.Warnings, o.objects.Warn(d)...)
+	}
+
 	switch {
 	case err != nil || o.objects.Kubernetes == nil:
 	case d.Kind.Referable():

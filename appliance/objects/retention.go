@@ -26,7 +26,7 @@ func (o *Objects) RetentionRules() (all []resource.RetentionRule, err error) {
 
 // PoliciesFor returns the central policies and those of some namespaces. If namespaces is sorted, so is the result.
 func (o *Objects) PoliciesFor(namespaces ...string) (all []meta.Resource, err error) {
-	for _, namespace := range append([]string{""}, namespaces...) {
+	for _, namespace := range slices.Compact(append([]string{""}, namespaces...)) {
 		stored, err := o.Meta.ResourcesIn(resource.RetentionKind, namespace)
 		if err != nil {
 			return nil, err
@@ -137,7 +137,8 @@ func (o *Objects) retentionWarnings(team string, shown []byte) ([]string, error)
 	return append(warnings, HiddenRules(applied, readableRules(ofTeams))...), err
 }
 
-// rulesAround returns the rules that are compared with a tag before and after those of a team's policy.
+// rulesAround returns the rules that are compared with a tag before and after those of a policy. team is "" for
+// a central policy.
 func (o *Objects) rulesAround(team string, policy []byte) (earlier, later []resource.RetentionRule, err error) {
 	about, err := resource.Identify(policy)
 	if err != nil {
@@ -147,7 +148,7 @@ func (o *Objects) rulesAround(team string, policy []byte) (earlier, later []reso
 	var before, after []meta.Resource
 	for _, r := range all {
 		switch {
-		case r.Namespace == "", r.Name < about.Metadata.Name:
+		case r.Namespace != team, r.Name < about.Metadata.Name:
 			before = append(before, r)
 		case r.Name > about.Metadata.Name:
 			after = append(after, r)

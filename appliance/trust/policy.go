@@ -79,6 +79,9 @@ func Parse(text []byte, file File) (*Policy, error) {
 	return p, errors.Join(wrong...)
 }
 
+// Scopes returns the cleaned names of the scopes, sorted.
+func (p *Policy) Scopes() []string { return slices.Sorted(maps.Keys(p.scopes)) }
+
 // transports are those that podman knows.
 const transports = `atomic containers-storage dir docker docker-archive docker-daemon oci oci-archive ostree sif
 	tarball`

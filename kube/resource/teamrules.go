@@ -86,6 +86,42 @@ func withoutClasses(pattern string) string {
 	return pattern
 }
 
+// CoveredBy reports whether an earlier rule certainly matches each tag that r matches. It compares only the patterns.
+func (r RetentionRule) CoveredBy(earlier RetentionRule) bool {
+	wide, narrow := earlier.Filter, r.Filter
+	if wide.TagRegex != "" && wide.TagRegex != narrow.TagRegex {
+		return false
+	}
+	if wide.Semver != "" && wide.Semver != narrow.Semver {
+		return false
+	}
+
+	tags := narrow.Tags
+	if len(tags) == 0 {
+		tags = []string{"*"}
+	}
+	coversTags := len(wide.Tags) == 0 || coversAll(wide.Tags, tags)
+	return coversTags && coversAll(earlier.Repos, r.Repos)
+}
+
+// coversAll reports whether each narrow pattern matches only names that one of the wide patterns matches.
+func coversAll(wide, narrow []string) bool {
+	for _, n := range narrow {
+		if !slices.ContainsFunc(wide, func(w string) bool { return covers(w, n) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// covers matches wide against the text of narrow. Only a star of wide can then match a wildcard of narrow.
+func covers(wide, narrow string) bool {
+	if strings.ContainsAny(wide, `?[\`) {
+		return wide == narrow
+	}
+	return meta.MatchGlob(wide, withoutClasses(narrow))
+}
+
 // MayHide returns false only if a central rule matches none of the tags that the rule of a team matches.
 func (r RetentionRule) MayHide(ofTeam RetentionRule) bool {
 	reaching := slices.DeleteFunc(slices.Clone(r.Repos), func(p string) bool { return !ReachesNamespace(p, ofTeam.Team) })

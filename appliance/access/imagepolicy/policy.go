@@ -115,14 +115,10 @@ func (p *Policy) Admit(
 // Check returns an error if d is the ConfigMap of the image policy and is invalid, or if a node of the cluster could
 // not read it. It accepts all other objects.
 func Check(store *meta.Store, d resource.Document) error {
-	if d.Kind.Name != resource.ConfigMapKind || d.Name != resource.ImagePolicy {
+	if !isPolicy(d) {
 		return nil
 	}
-	stored, _, err := d.Revise(nil, resource.Stamp{})
-	if err != nil {
-		return err
-	}
-	data, err := resource.ConfigMapData(stored)
+	data, err := dataOf(d)
 	if err != nil {
 		return err
 	}
@@ -134,6 +130,18 @@ func Check(store *meta.Store, d resource.Document) error {
 		return fmt.Errorf("%w: upgrade all nodes to version 1.2 before you use subjectURI or subjectURIRegexp", meta.ErrLevel)
 	}
 	return nil
+}
+
+func isPolicy(d resource.Document) bool {
+	return d.Kind.Name == resource.ConfigMapKind && d.Name == resource.ImagePolicy
+}
+
+func dataOf(configMap resource.Document) (map[string][]byte, error) {
+	stored, _, err := configMap.Revise(nil, resource.Stamp{})
+	if err != nil {
+		return nil, err
+	}
+	return resource.ConfigMapData(stored)
 }
 
 // Status returns the errors and the expiring certificates of the policy, or nil if there is no policy.

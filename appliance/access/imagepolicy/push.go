@@ -24,6 +24,9 @@ import (
 // pushesKey is the key in the ConfigMap of the image policy that has "true" if the policy applies to pushes, too.
 const pushesKey = "pushes"
 
+// localHost is the host by which the policy knows the images of this registry.
+const localHost = "localhost"
+
 // MayTag returns an error if the image policy applies to pushes and refuses these tags for an image. It allows every
 // push by digest, because an image must be here before it can be signed. It also allows all local pushes, because the
 // local client asks the policy itself before it pushes. The policy applies to local copies and new tags.
@@ -88,11 +91,38 @@ func (p *Policy) MayImport(
 
 // localImage returns the name by which the policy knows an image of this registry.
 func (p *Policy) localImage(repo meta.RepoName, d digest.Digest) trust.Image {
-	image := trust.Image{Repository: "localhost/" + string(repo), Digest: d, Origin: naming.Origin(string(repo))}
+	image := trust.Image{Repository: localHost + "/" + string(repo), Digest: d, Origin: naming.Origin(string(repo))}
 	if name, cached := p.Upstream(repo); cached {
 		image.Repository = name
 	}
 	return image
+}
+
+// Warnings returns a warning for each scope that seems to be meant for pushes, but has a name of this registry instead
+// of localhost. Enforcing such a scope could stop a working pipeline. ours reports whether a host is such a name.
+func Warnings(d resource.Document, ours func(host string) bool) (all []string) {
+	if !isPolicy(d) {
+		return nil
+	}
+	data, _ := dataOf(d) // Check reports the errors
+	rules, _ := parse(data)
+	if rules == nil || !forPushes(data) {
+		return nil
+	}
+
+	scopes := rules.Scopes()
+	for _, scope := range scopes {
+		host, _, _ := strings.Cut(scope, "/")
+		local := localHost + strings.TrimPrefix(scope, host)
+		isOurs := strings.HasPrefix(host, localHost+":") || ours(host) // a container can have another port
+
+		// A file that machines use too has both scopes.
+		if host != "" && isOurs && !slices.Contains(scopes, local) {
+			all = append(all, fmt.Sprintf("the scope %.200s covers no push, because the policy knows this registry as %s; "+
+				"add the scope %.200s", scope, localHost, local))
+		}
+	}
+	return all
 }
 
 // forPushes reports whether the policy applies to pushes. A stored ConfigMap may have a mistake in the key or in its

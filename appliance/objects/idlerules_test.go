@@ -1,0 +1,123 @@
+package objects_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/objects"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+func (n *node) putTags(repo meta.RepoName, tags ...meta.Tag) {
+	n.t.Helper()
+	n.must(n.Meta.PutManifest(n.t.Context(), meta.PutManifest{
+		Repo: repo, Digest: digest.FromString("m"), MediaType: ocispec.MediaTypeImageManifest, Payload: []byte("m"),
+		Tags: tags,
+	}))
+}
+
+func (n *node) wantNote(kind, name, spec, want string) {
+	n.t.Helper()
+	got := n.apply(kind, name, spec).Warnings
+	if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
+		n.t.Errorf("%s has the notes %q, want %q", spec, got, want)
+	}
+}
+
+func TestAChangedRuleThatMatchesNothingGetsANote(t *testing.T) {
+	n := newNode(t)
+	n.wantNote(resource.RetentionKind, "p", `{"rules": [{"repositories": ["none/*"]}]}`, "")
+	n.putTags("team/app", "v1.0", "latest")
+
+	const noTag = "p, rule 1 matches no tag in team/* yet"
+	for rule, want := range map[string]string{
+		`"repositories": ["team/*"], "tags": ["v*"]`:                      "",
+		`"repositories": ["team/app"]`:                                    "",
+		`"repositories": ["team/*"], "tags": ["v.*"]`:                     noTag,
+		`"repositories": ["team/*"], "tagRegex": "v*"`:                    noTag,
+		`"repositories": ["team/*"], "tagRegex": "^v"`:                    noTag,
+		`"repositories": ["team/*"], "tags": ["latest"], "semver": ">=1"`: noTag,
+		`"repositories": ["team/*", "tema/*"]`:                            "no repository matches tema/* yet",
+		`"repositories": ["team/*"], "tags": ["[^v]*", "[^l]*"]`:          "selects tags that",
+		`"repositories": ["team"]`:                                        "name 'team/*'",
+	} {
+		n.wantNote(resource.RetentionKind, "p", `{"rules": [{`+rule+`}]}`, want)
+	}
+
+	const quota = `{"namespace": "%s", "hard": {"storage": "1Gi"}}`
+	n.wantNote(resource.QuotaKind, "q", fmt.Sprintf(quota, "team"), "")
+	n.wantNote(resource.QuotaKind, "q", fmt.Sprintf(quota, "tema"), "no repository matches tema/* yet")
+	n.wantNote(resource.QuotaKind, "q", fmt.Sprintf(quota, "tema"), "") // it is unchanged
+
+	const scanner = `{"database": "a/db:2", "gate": {"repositories": ["tema/*"], "failOn": "critical"}}`
+	if got := n.apply(resource.ScannerKind, "cluster", scanner).Warnings; !slices.Contains(got,
+		"spec.gate: no repository matches tema/* yet") {
+		t.Errorf("the gate has the notes %q", got)
+	}
+}
+
+func TestARuleThatNeverAppliesGetsANote(t *testing.T) {
+	const (
+		general = `{"repositories": ["team/*"], "keep": {"mostRecentlyPushedCount": 2}}`
+		special = `{"repositories": ["team/a*"], "tags": ["v[0-9]*"]}`
+	)
+	type policy struct{ name, rules string }
+	for _, c := range []struct {
+		first, second policy
+		want          string
+	}{
+		{policy{"a", general}, policy{"b", special}, "b, rule 1 never applies, because a, rule 1 comes first"},
+		{policy{"b", special}, policy{"a", general}, "b, rule 1 never applies, because a, rule 1 comes first"},
+		{policy{"a", general}, policy{"a", general + "," + special}, "a, rule 2 never applies, because a, rule 1"},
+		{policy{"a", special}, policy{"b", general}, ""},
+		{policy{"b", general}, policy{"a", special}, ""},
+		{policy{"a", general}, policy{"a", special + "," + general}, ""},
+	} {
+		n := newNode(t)
+		n.apply(resource.RetentionKind, c.first.name, `{"rules": [`+c.first.rules+`]}`)
+		n.wantNote(resource.RetentionKind, c.second.name, `{"rules": [`+c.second.rules+`]}`, c.want)
+	}
+}
+
+// The search reads pages below a prefix. The model compares the rule with every tag.
+func TestTheSearchForATagAgreesWithAModel(t *testing.T) {
+	random, n := rand.New(rand.NewPCG(1, 2)), newNode(t)
+	word := func(letters string, length int) string {
+		b := make([]byte, 1+random.IntN(length))
+		for i := range b {
+			b[i] = letters[random.IntN(len(letters))]
+		}
+		return string(b)
+	}
+
+	all := map[meta.RepoName][]meta.Tag{}
+	for range 400 {
+		repo, tag := meta.RepoName(word("ab", 2)+"/"+word("abc", 5)), meta.Tag(word("vw", 3))
+		n.putTags(repo, tag)
+		all[repo] = append(all[repo], tag)
+	}
+
+	outcomes := map[bool]int{}
+	for range 2000 {
+		rule := meta.TagRule{Repositories: word("ab*", 2) + "/" + word("abc*?", 5), Tags: word("vw*", 3)}
+		protects := false
+		for repo, tags := range all {
+			protects = protects || slices.ContainsFunc(tags, func(t meta.Tag) bool { return rule.Protects(repo, t) })
+		}
+
+		outcomes[protects]++
+		if notes := objects.UnmatchedTagRule(n.Meta.DB, rule); (notes == nil) != protects {
+			t.Fatalf("%+v protects a tag: %t, but has the notes %q", rule, protects, notes)
+		}
+	}
+	if min(outcomes[true], outcomes[false]) < 100 {
+		t.Errorf("the outcomes are %v", outcomes)
+	}
+}
