@@ -63,9 +63,7 @@ func enablePruner(previewed string) func(context.Context, *api.Client, func(jobR
 			return out, err
 		}
 		out.Text = "The pruner is on. The Disk page shows its next run."
-		for _, warning := range applied.Warnings {
-			out.Facts = append(out.Facts, statistic{Name: "Note", Text: warning})
-		}
+		out.Warnings = applied.Warnings
 		return out, nil
 	}
 }

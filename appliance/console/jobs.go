@@ -182,6 +182,8 @@ type jobReport struct {
 	Rows    []reportRow // at most rowsShown
 	More    int         // the number of rows that are not shown
 	Next    *formButton // the button for the next step, or nil
+
+	Warnings []string
 }
 
 // rowsShown limits the rows of a report.

@@ -274,5 +274,5 @@ func (pr *pageRequest) addMirror(p newRepositoryPage) error {
 		return err
 	}
 	title := p.Source + " is now mirrored. Its images are imported within a few minutes."
-	return pr.redirectWithResult(upstreamsRoot, formResult{Sign: "ok", Title: title, Lines: a.Warnings})
+	return pr.redirectWithResult(upstreamsRoot, appliedResult(title, a))
 }

@@ -263,9 +263,7 @@ func (pr *pageRequest) applyObject(k objectKind) error {
 		return err
 	}
 	if !q.DryRun {
-		return pr.redirectWithResult(k.list(), formResult{
-			Sign: "ok", Title: a.Object + " is " + a.Result + ".", Lines: a.Warnings,
-		})
+		return pr.redirectWithResult(k.list(), appliedResult(a.Object+" is "+a.Result+".", a))
 	}
 	if merged, err := k.formOf(doc); err == nil {
 		form = merged

@@ -128,6 +128,27 @@ func TestFormsCreateAndDeleteObjects(t *testing.T) {
 	}
 }
 
+func TestFormsShowTheWarningsOfApplyAsWarnings(t *testing.T) {
+	const list, warning = "/console/retention/", "releases, rule 1 matches no tag in web/* yet"
+	r := startRegistry(t)
+	r.push("web/app", "v1", "one")
+	root := r.visitor(r.admin.User, r.admin.Password)
+	inWarningBox := regexp.MustCompile(`(?s)pf-v6-c-alert [^"]*pf-m-warning.{1,900}` + regexp.QuoteMeta(warning))
+
+	form := root.form(list+"change", "object", "releases", "repositories", "web/*", "tags", "v.*")
+	form.Set("do", "check")
+	_, preview, _ := root.post(list+"change", form)
+	form.Set("do", "apply")
+	for _, page := range []string{preview, root.leads(list+"change", form, list)} {
+		if !inWarningBox.MatchString(page) || strings.Contains(page, "pf-m-success") {
+			t.Errorf("the page lacks a warning, or reports a success:\n%s", content(page))
+		}
+	}
+
+	change := list + "change?name=releases"
+	wantText(t, root.leads(change, root.form(change, "tags", "v*"), list), "pf-m-success")
+}
+
 func TestFormsKeepWhatTheyDoNotShow(t *testing.T) {
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)

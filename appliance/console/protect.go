@@ -67,9 +67,12 @@ func (pr *pageRequest) protect(owner, repositories string) error {
 			Sign: "warn", Title: "Nothing was protected.", Lines: []string{m.Error},
 		})
 	}
-	return pr.redirectWithResult(pr.returnURL(), formResult{
-		Sign: "ok", Title: "Nobody can change or delete " + listing(tags) + " now.",
-	})
+
+	title := "Nobody can change or delete " + listing(tags) + " now."
+	if pr.warnings() != nil { // the rule may match no tag
+		title = "The rule for " + listing(tags) + " was added."
+	}
+	return pr.redirectWithResult(pr.returnURL(), formResult{Sign: "ok", Title: title})
 }
 
 // unprotect removes a rule, which may apply to other repositories, too.

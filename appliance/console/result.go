@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 )
 
@@ -24,6 +25,14 @@ type formResult struct {
 	Title string    `json:"title"`
 	Lines []string  `json:"lines,omitempty"`
 	Undo  *undoForm `json:"undo,omitempty"`
+}
+
+// appliedResult returns the result for an applied object. Its warnings keep the words of skerry apply.
+func appliedResult(title string, a api.Applied) formResult {
+	if len(a.Warnings) > 0 {
+		return formResult{Sign: "warn", Title: title, Lines: a.Warnings}
+	}
+	return formResult{Sign: "ok", Title: title}
 }
 
 // An undoForm is a form that restores the images that a user has deleted from a repository between From and Until. Both
