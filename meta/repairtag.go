@@ -1,6 +1,9 @@
 package meta
 
-import "bytes"
+import (
+	"bytes"
+	"strings"
+)
 
 // The steps of the recordRepairer for tags. A tag is in t, in tm and in its history. It stays if an intact bucket has
 // it, or if two of them agree.
@@ -85,6 +88,7 @@ func (rr *recordRepairer) histories() {
 		rec, _ = unpackTag(v) // tags has checked it
 		rr.dropHistory(r, Tag(name))
 		rec.generation = max(rec.generation, 1)
+		rec.actor = strings.ToValidUTF8(rec.actor, "?") // otherwise the event could not be decoded
 		event := eventRecord{Change: changePush, Digest: rr.digests[rec.id], Time: rec.time, Actor: rec.actor}
 		rr.put(bucketHistory, keyEvent(r, Tag(name), rec.generation), encode(event))
 		return rec.pack()
