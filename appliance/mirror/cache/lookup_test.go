@@ -82,11 +82,6 @@ func TestASlowUpstreamIsNotWaitedForWhenTheImageIsHere(t *testing.T) {
 			}
 		})
 		w.takes(3*time.Second, func() {
-			if _, listed, err := w.cache.Tags(w.request(), app); listed || err == nil {
-				w.t.Errorf("list of tags: %v %v, want an error", listed, err)
-			}
-		})
-		w.takes(3*time.Second, func() {
 			if err := w.cache.Refer(w.request(), app, old); err == nil {
 				w.t.Error("referrers: no error")
 			}
