@@ -32,6 +32,8 @@ type Comparison struct {
 	Dropped []Dropped `json:"dropped,omitempty"`
 	// Unknown lists the names that a registry of another vendor does not show. A load would push them.
 	Unknown []Refusal `json:"unknown,omitempty"`
+	// Warnings name the tags that would lose a platform.
+	Warnings []string `json:"warnings,omitempty"`
 	// Notes has the assumptions of the comparison.
 	Notes []string `json:"notes,omitempty"`
 }
@@ -63,6 +65,7 @@ func (l Loader) diff(ctx context.Context, from Source) (c Comparison, err error)
 	}
 	dropped, notes := o.compareCatalogs(ctx, withMovedTags(changes, c.Names))
 	c.Dropped = dropped
+	c.Warnings = o.platformWarnings(ctx, o.plannedMoves(c.Names))
 	c.Notes = append(c.Notes, notes...)
 	for _, b := range from.Blobs() {
 		there := o.wanted[b.Digest] == nil

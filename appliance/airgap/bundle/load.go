@@ -62,6 +62,8 @@ type LoadReport struct {
 	Lacking []string `json:"lacking,omitempty"`
 	// Dropped lists the operator catalogs that have lost packages or updates. They do not make a load incomplete.
 	Dropped []Dropped `json:"dropped,omitempty"`
+	// Warnings name the tags that have lost a platform. They do not make a load incomplete.
+	Warnings []string `json:"warnings,omitempty"`
 	// Notes has the checks that the registry did not allow, and advice. They do not make a load incomplete.
 	Notes []string `json:"notes,omitempty"`
 }
@@ -113,6 +115,9 @@ func (l Loader) load(ctx context.Context, from Source) (LoadReport, error) {
 	if err == nil {
 		o.reportCatalogs(ctx, changes)
 	}
+	if ctx.Err() == nil { // also after an error, because the next load finds these tags unchanged
+		o.report.Warnings = o.platformWarnings(ctx, o.moves)
+	}
 	o.report.Partial = o.partialIndexes()
 	return o.report, registryFull(err, o.total.Load()-o.done.Load())
 }
@@ -135,6 +140,8 @@ type loadJob struct {
 	mu     wait.Mutex  // steps never take it
 	steps  []*loadStep // in the order of their starts; guarded by mu
 	report LoadReport  // guarded by mu
+
+	moves []tagMove // of the finished steps; see addResult
 }
 
 func newLoadJob(l Loader, from Source) *loadJob {

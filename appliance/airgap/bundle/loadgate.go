@@ -45,6 +45,7 @@ func (p *loadStep) setGatedTags(ctx context.Context) error {
 			case err == nil:
 				p.result.Tags++
 				p.notePinnedMoves(t.repository, t.manifest, t.update)
+				p.recordMoves(t.repository, t.manifest, t.update)
 			case is && (p.To.forbidsTag(refused) || TagChanged(err)):
 				name := t.repository + ":" + t.update.tags[0]
 				p.result.Untagged = append(p.result.Untagged, Refusal{Name: name, Why: refused.Words})

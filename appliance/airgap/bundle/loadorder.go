@@ -54,6 +54,8 @@ type loadStep struct {
 	damage   string              // why the image is damaged or incomplete, or ""
 	quiet    bool                // the manifest is attached to a damaged image, and only that image is reported
 	referrer *ocispec.Descriptor // see [loadStep.noteReferrer]
+
+	ownMoves []tagMove
 }
 
 // pushReadyManifests records that a repository has the blob d, which may be "". Then it starts the pushes of the
@@ -161,6 +163,7 @@ func (j *loadJob) addResult(p *loadStep) {
 	r.Untagged = append(r.Untagged, p.result.Untagged...)
 	r.Rejected = append(r.Rejected, p.result.Rejected...)
 	r.Lacking = append(r.Lacking, p.result.Lacking...)
+	j.moves = append(j.moves, p.ownMoves...)
 	if p.manifest.why != "" {
 		p.repo.bad[p.manifest.Digest] = p.manifest.why
 	}

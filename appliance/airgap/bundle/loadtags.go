@@ -158,6 +158,7 @@ func (p *loadStep) pushWithTags(ctx context.Context, repository string, m Manife
 	case err == nil:
 		p.result.Tags += len(tags)
 		p.notePinnedMoves(repository, m, t)
+		p.recordMoves(repository, m, t)
 		return nil
 	case len(tags) == 0 || !errors.As(err, &refused) || !p.To.forbidsTag(refused):
 		return err

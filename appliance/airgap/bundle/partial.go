@@ -25,13 +25,15 @@ type Partial struct {
 
 // String describes the platforms for people.
 func (p Partial) String() string {
-	some := func(all []string) string {
-		if len(all) > partsNamed {
-			all = append(slices.Clip(all[:partsNamed]), "and more")
-		}
-		return strings.Join(all, ", ")
+	return fmt.Sprintf("the source has only %s, not %s", firstNames(p.Has), firstNames(p.Without))
+}
+
+// firstNames lists at most partsNamed names.
+func firstNames(all []string) string {
+	if len(all) > partsNamed {
+		all = append(slices.Clip(all[:partsNamed]), "and more")
 	}
-	return fmt.Sprintf("the source has only %s, not %s", some(p.Has), some(p.Without))
+	return strings.Join(all, ", ")
 }
 
 // findPartial reports the indexes of a [Sparse] source that lack platforms. missing has the blobs that neither the
