@@ -98,6 +98,10 @@ const (
 // UncheckedNote begins a note about a check that could not run, and that does not change [Readiness.Ready].
 const UncheckedNote = "not checked: "
 
+// WarningNote begins a note about something that may fail although the images are here. It does not change
+// [Readiness.Ready].
+const WarningNote = "warning: "
+
 // ReasonAbsent is the reason for an item of which nothing is here.
 const ReasonAbsent = "it is not here"
 

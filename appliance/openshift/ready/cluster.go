@@ -197,6 +197,10 @@ func (k *readinessCheck) record(u usage.Use, p pullResult) {
 		return
 	}
 	k.recordRoute(p.image, p.host, p.lookupResult)
+	if k.cluster.Version == nil { // OpenShift has CRI-O
+		k.recordShortName(p.image, p.lookupResult)
+	}
+
 	m := api.Missing{Name: u.Image, NeededBy: u.By, Image: k.source(p.image, nil)}
 	k.answer.Count(partCluster, p.why == "")
 	if p.why != "" {

@@ -224,6 +224,7 @@ func (k *readinessCheck) checkList(ctx context.Context, list []api.NeededImage) 
 		k.answer.Count(partImages, f.why == "")
 		if f.why == "" {
 			k.locate(needed.Name, f.repo, f.digest)
+			k.recordShortName(images[n], f)
 			k.noteUnusualPort(images[n].host, f.repo)
 			k.answer.AddCharts(needed.Name, f.charts)
 			continue

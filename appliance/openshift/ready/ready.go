@@ -55,6 +55,8 @@ type readinessCheck struct {
 	listed map[[2]string]int // the index in answer.Missing, by kind and name
 	tags   atomic.Int64      // that were compared with patterns
 
+	shortNames map[string]string // the full names of the repositories that containerd cannot pull by their short names
+
 	cluster *cluster        // nil unless the cluster is checked
 	view    *updates.View   // nil unless releases are checked
 	checked map[string]bool // the releases that are counted, and the paths that were searched in vain
@@ -72,7 +74,7 @@ func (c *Checker) Ready(ctx context.Context, v api.Viewer, q api.ReadyRequest) (
 			"a list of images with --file", api.ErrInvalid)
 	}
 	k := &readinessCheck{
-		Checker: c, viewer: v, listed: map[[2]string]int{}, checked: map[string]bool{},
+		Checker: c, viewer: v, listed: map[[2]string]int{}, checked: map[string]bool{}, shortNames: map[string]string{},
 		answer: api.Readiness{
 			Paths: [][]string{}, Parts: []api.ReadyPart{}, Missing: []api.Missing{}, Problems: []string{}, Notes: []string{},
 		},
@@ -129,7 +131,9 @@ func (k *readinessCheck) run(ctx context.Context, q api.ReadyRequest, cluster, r
 		k.checkSubscriptions(ctx, q.Versions)
 	}
 	k.signaturesLast()
-	return k.checkList(ctx, q.Images)
+	err = k.checkList(ctx, q.Images)
+	k.warnOfShortNames()
+	return err
 }
 
 // signaturesLast moves the count of signatures behind the counts of their images.

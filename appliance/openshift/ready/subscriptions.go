@@ -30,9 +30,8 @@ func (k *readinessCheck) checkSubscriptions(ctx context.Context, versions []stri
 	}
 
 	for _, s := range k.cluster.Subscriptions {
-		if strings.HasPrefix(s.AbsentSource, "skerry-") {
-			k.addProblem("%s has no CatalogSource %s: correct spec.source and spec.sourceNamespace, or %s",
-				s.Name, s.AbsentSource, applyNodeConfig)
+		if len(s.Catalogs) == 0 {
+			k.reportAbsentCatalog(s)
 		}
 		if !k.checkSubscription(ctx, s, s.Catalogs) {
 			continue
@@ -48,6 +47,23 @@ func (k *readinessCheck) checkSubscriptions(ctx context.Context, versions []stri
 					api.UncheckedNote, strings.Join(next, ", ")))
 			}
 		}
+	}
+}
+
+// reportAbsentCatalog reports an operator that gets no updates. That is a problem only for a catalog of this registry,
+// because an administrator may turn others off on purpose.
+func (k *readinessCheck) reportAbsentCatalog(s usage.Subscription) {
+	const catalogs = "skerry node-config openshift prints the catalogs of this registry"
+	switch {
+	case strings.HasPrefix(s.AbsentSource, "skerry-"):
+		k.addProblem("%s has no CatalogSource %s: correct spec.source and spec.sourceNamespace, or %s",
+			s.Name, s.AbsentSource, applyNodeConfig)
+	case s.AbsentSource != "":
+		k.addNote(fmt.Sprintf("%s%s gets no updates, because there is no CatalogSource %s in its sourceNamespace: "+
+			"correct spec.source and spec.sourceNamespace; %s", api.WarningNote, s.Name, s.AbsentSource, catalogs))
+	default:
+		k.addNote(fmt.Sprintf("%s%s gets no updates, because it selects no available catalog: correct its spec.source; %s",
+			api.WarningNote, s.Name, catalogs))
 	}
 }
 
