@@ -93,6 +93,7 @@ func TestTheManualsExampleWithFlux(t *testing.T) {
 	s.ready(true, []string{s.farFiles()}, "everything is here")
 	s.ready(true, []string{original}, "set the version to v1.16.0")
 	s.ready(false, []string{s.farFiles("v1.16.0", "1.x")}, "set the version to v1.16.0")
+	s.ready(true, []string{s.farFiles("type: oci", "")}, "add type: oci", "read the warnings")
 
 	create, _, _ := strings.Cut(s.fluxBlock("token create"), ">")
 	token := strings.TrimSpace(s.run(strings.Fields(create)[1:]...))
@@ -122,6 +123,7 @@ func TestReadyResolvesVersionsAsFluxDoes(t *testing.T) {
 		{"1.16.0", false, "set the version to v1.16.0"},
 		{"v1.16.x", false, "set the version to v1.16.0"},
 		{"105.0.0", false, "set the version to 105.0.0+up1.2.3"},
+		{"105.0.0_up1.2.3", false, "set the version to 105.0.0+up1.2.3"},
 		{"1.x", true, "Flux takes the chart shop:1.15.0"},
 		{"", true, "overlooks v106.0.0"},
 		{"2.x", true, "0\nReady"},

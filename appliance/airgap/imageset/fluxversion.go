@@ -52,7 +52,7 @@ func (c chartSpec) visibleToFlux(tags []string) []string {
 		if isFullVersion(strings.TrimPrefix(c.Version, "v")) {
 			return tag != chartTag(c.Version)
 		}
-		return !isFullVersion(versionOf(tag))
+		return !isFullVersion(versionOf(tag)) || strings.Contains(c.Version, "_") // only a tag has _ for +
 	})
 }
 
