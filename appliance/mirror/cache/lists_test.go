@@ -86,6 +86,28 @@ func TestAPollerSeesANewVersionBehindASlowList(t *testing.T) {
 	}
 }
 
+// A registry's mirror can list the tags while the registry itself fails.
+func TestASlowListThatArrivesInAnOutageServesTheNextPoll(t *testing.T) {
+	withCachedTag(t, func(f *factory, list *pagedList) {
+		list.pages.Store(2)
+		f.fail(func(r *http.Request, up http.RoundTripper) (*http.Response, error) {
+			if r.URL.Host == "mirror.test" {
+				return list.serve(r, up)
+			}
+			return responds(http.StatusServiceUnavailable, anyRequest)(r, up)
+		})
+		f.kube.mirrorSet.Store(new(`{"kind": "ImageTagMirrorSet",
+			"spec": {"imageTagMirrors": [{"source": "up.test", "mirrors": ["mirror.test"]}]}}`))
+		f.pass(time.Hour)
+		f.send(http.MethodGet, "manifests/absent") // the mirror lacks it, so the registry's outage begins
+
+		f.poll()
+		if tags := f.poll(); !slices.Contains(tags, list.newest()) {
+			t.Errorf("the second poll gets %v", tags)
+		}
+	})
+}
+
 func TestEachOutageGivesTheCachedTagsInTime(t *testing.T) {
 	isList := gets("/tags/list")
 	for name, outage := range map[string]fault{

@@ -495,6 +495,8 @@ type kubernetes struct {
 	sourced     atomic.Bool  // the streams name the upstream for their blobs
 	failing     atomic.Bool  // reads of sources and pull secrets fail
 	delay       atomic.Int64 // of these reads
+
+	mirrorSet atomic.Pointer[string]
 }
 
 func (k *kubernetes) Unavailable() bool { return k.unavailable.Load() }
@@ -549,4 +551,9 @@ func (k *kubernetes) Secrets(
 	return []map[string][]byte{{".dockercfg": []byte(`{"up.test": {"username": "ann", "password": "right"}}`)}}, nil
 }
 
-func (*kubernetes) MirrorSets(context.Context, time.Duration) ([][]byte, error) { return nil, nil }
+func (k *kubernetes) MirrorSets(context.Context, time.Duration) (docs [][]byte, _ error) {
+	if doc := k.mirrorSet.Load(); doc != nil {
+		docs = append(docs, []byte(*doc))
+	}
+	return docs, nil
+}
