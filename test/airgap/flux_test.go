@@ -132,6 +132,15 @@ func TestReadyResolvesVersionsAsFluxDoes(t *testing.T) {
 	} {
 		s.ready(c.ready, []string{s.farFiles("v1.16.0", c.version)}, c.says)
 	}
+
+	address := "oci://" + s.Addr + "/charts/shop"
+	for ref, ready := range map[string]bool{"tag: 1.16.0": false, "tag: v1.16.0": true, "semver: 1.16.0": true} {
+		s.ready(ready, []string{s.file("apiVersion: source.toolkit.fluxcd.io/v1\nkind: OCIRepository\n" +
+			"metadata: {name: shop}\nspec: {url: '" + address + "', ref: {" + ref + "}}\n---\n" +
+			"apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: shop}\n" +
+			"spec: {chartRef: {kind: OCIRepository, name: shop}}\n")})
+	}
+	s.ready(false, []string{s.file(address + ":1.16.0")}, "set the version to v1.16.0")
 }
 
 func TestTheFileOfMissingChartsNamesNoFarRegistry(t *testing.T) {

@@ -136,7 +136,10 @@ func (r platformReader) loss(ctx context.Context, moves []tagMove) (platformLoss
 	var before []ocispec.Descriptor
 	for _, m := range moves {
 		images, err := r.images(ctx, m.was)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // no machine can pull an incomplete image
+		if errors.Is(err, fs.ErrNotExist) || isDenial(err) { // no machine can pull an incomplete or blocked image
+			continue
+		}
+		if err != nil {
 			return platformLoss{}, err
 		}
 		before = append(before, images...)

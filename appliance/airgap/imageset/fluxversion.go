@@ -15,18 +15,20 @@ import (
 // A tagChoice is the tag that a client takes from a chart's repository in a registry.
 type tagChoice struct {
 	tag     string
-	advice  string // not empty if Flux overlooks the tag that an index.yaml would give
-	unfound bool   // Flux then finds no tag at all; tag is the overlooked one
+	advice  string // not empty if the client overlooks the tag that an index.yaml would give
+	unfound bool   // it then finds no tag at all; tag is the overlooked one
 }
 
-// chooseTag returns the tag for the wanted version. The errors are those of [chartSpec.choose].
-func (c chartSpec) chooseTag(tags []string) (tagChoice, error) {
+// chooseTag returns the tag for the wanted version. isOCI means that the file names a registry. The errors are those of
+// [chartSpec.choose].
+func (c chartSpec) chooseTag(tags []string, isOCI bool) (tagChoice, error) {
 	best, err := c.choose(tags)
-	if err != nil || !c.byFlux {
+	namesTag := isOCI && !c.bySemver && isFullVersion(strings.TrimPrefix(c.Version, "v"))
+	if err != nil || !c.byFlux && !namesTag {
 		return tagChoice{tag: best}, err
 	}
 
-	taken, err := c.choose(c.visibleToFlux(tags))
+	taken, err := c.choose(c.visibleTags(tags))
 	if taken == best || taken == strings.TrimPrefix(best, "v") {
 		return tagChoice{tag: taken}, nil
 	}
@@ -36,8 +38,8 @@ func (c chartSpec) chooseTag(tags []string) (tagChoice, error) {
 		remedy = "use an OCIRepository with that tag"
 	}
 	if err != nil {
-		advice := fmt.Sprintf("in a registry, Flux does not find the chart %s:%s by the version %q: %s",
-			c.Name, best, cmp.Or(c.Version, "*"), remedy)
+		advice := fmt.Sprintf("in a registry, %s does not find the chart %s:%s by the version %q: %s",
+			c.client(), c.Name, best, cmp.Or(c.Version, "*"), remedy)
 		return tagChoice{tag: best, advice: advice, unfound: true}, nil
 	}
 
@@ -46,8 +48,15 @@ func (c chartSpec) chooseTag(tags []string) (tagChoice, error) {
 	return tagChoice{tag: taken, advice: advice}, nil
 }
 
-// visibleToFlux returns the tags among which Flux looks for the wanted version.
-func (c chartSpec) visibleToFlux(tags []string) []string {
+func (c chartSpec) client() string {
+	if c.byFlux {
+		return "Flux"
+	}
+	return "a client"
+}
+
+// visibleTags returns the tags among which Helm's library looks for the wanted version.
+func (c chartSpec) visibleTags(tags []string) []string {
 	return slices.DeleteFunc(slices.Clone(tags), func(tag string) bool {
 		if isFullVersion(strings.TrimPrefix(c.Version, "v")) {
 			return tag != chartTag(c.Version)

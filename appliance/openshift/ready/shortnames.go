@@ -24,7 +24,7 @@ func (k *readinessCheck) warnOfShortNames() {
 	if len(names) == 0 {
 		return
 	}
-	k.addNote(fmt.Sprintf("%scontainerd, and docker with the containerd image store, cannot pull %s: write the full "+
-		"name, such as %s, or keep the original names and run skerry node-config",
+	k.addNote(fmt.Sprintf("%scontainerd and some other clients cannot pull %s: write the full name, such as %s; "+
+		"for images, you can also keep the original names, and run skerry node-config",
 		api.WarningNote, listFirstNames(names), k.shortNames[names[0]]))
 }
