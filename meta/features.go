@@ -105,7 +105,13 @@ func (s *Store) Require(ctx context.Context, f Feature) error {
 	}
 	now := s.stamp("")
 	for _, empty := range []commandBody{
-		moveTags{stamp: now}, fleets{now}, level14{now}, level15{now}, level16{now}, level17{now}, level18{now},
+		moveTags{stamp: now},
+		fleets{now},
+		level14{now},
+		level15{now},
+		level16{now},
+		level17{now},
+		level18{now},
 		level19{now},
 	} {
 		if t := typeOf(empty); t.level == about.Level {

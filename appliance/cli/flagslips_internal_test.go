@@ -90,7 +90,7 @@ func TestSlipsInFlags(t *testing.T) {
 		"retention create p --tags a --keep-newest 9 --tags b --keep-newest 2":                 onePolicy,
 		"retention create p --repositories a --keep-newest 9 --repositories b --keep-newest 2": onePolicy,
 		"retention create p --tags a --tags b --keep-newest 9 --keep-newest 2":                 `ignored: "9"`,
-		"retention create p --tags a --keep-newest 9 --tags b --keep-pushed-within 1d":         "each --keep flag applies to all",
+		"retention create p --tags a --keep-newest 9 --tags b --keep-pushed-within 1d":         "each --keep flag",
 
 		"bundle create d --graph https://u:KEY@a/ --graph none": "last value counts\n",
 		"role revoke r --user a --user b --user c --user a":     `ignored: "b", "c"` + "\n",

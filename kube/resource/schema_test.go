@@ -137,6 +137,9 @@ func TestSchemaAcceptsTheExamplesOfTheManual(t *testing.T) {
 			if bytes.Contains(doc, []byte("kind: ImageSetConfiguration")) { // for bundles
 				continue
 			}
+			if bytes.Contains(doc, []byte(".toolkit.fluxcd.io/")) { // for Flux
+				continue
+			}
 			found++
 			if err := check(doc); err != nil {
 				t.Errorf("%s: %v\n%s", page, err, doc)

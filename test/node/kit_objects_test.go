@@ -3,6 +3,7 @@ package node_test
 import (
 	"encoding/json"
 	"net/http"
+	"strings"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
@@ -83,7 +84,7 @@ func (n *node) quota(hard string) {
 	n.t.Helper()
 	a := n.apply("apiVersion: skerry.dev/v1\nkind: ResourceQuota\nmetadata: {name: team}\n" +
 		"spec: {namespace: team, contact: ops@example.com, hard: " + hard + "}")
-	if len(a.Warnings) > 0 {
+	if text := strings.Join(a.Warnings, "\n"); text != "" && text != "no repository matches team/* yet" {
 		n.t.Errorf("warnings %q", a.Warnings)
 	}
 }

@@ -19,9 +19,9 @@ import (
 	"skerry.dev/skerry/appliance/oci/manifest"
 )
 
-// Vendors such as K3s ship one archive for each architecture, with the same tags. The second archive moves each tag, and
-// containerd then pulls an image that its machine cannot run. A load only warns, because a merged index would have a
-// digest that no vendor has signed.
+// Vendors such as K3s ship one archive for each architecture, with the same tags. The second archive moves each tag,
+// and containerd then pulls an image that its machine cannot run. A load only warns, because a merged index would have
+// a digest that no vendor has signed.
 
 // A tagMove is a change of an existing tag.
 type tagMove struct {
@@ -45,7 +45,8 @@ func (p *loadStep) recordMoves(repository string, m Manifest, t tagUpdate) {
 func (j *loadJob) plannedMoves(differences []Difference) (moves []tagMove) {
 	last := map[tagName]digest.Digest{}
 	for _, d := range differences {
-		if repository, tag, _ := strings.Cut(d.Name, ":"); d.Was != "" {
+		if d.Was != "" {
+			repository, tag, _ := strings.Cut(d.Name, ":")
 			last[tagName{repository, tag}] = d.Was
 		}
 	}
@@ -73,7 +74,8 @@ func (j *loadJob) plannedMoves(differences []Difference) (moves []tagMove) {
 func (j *loadJob) platformWarnings(ctx context.Context, moves []tagMove) (warnings []string) {
 	byTag := map[string][]tagMove{}
 	for _, m := range moves {
-		if name := m.repository + ":" + m.tag; !isAttached(m.tag) {
+		if !isAttached(m.tag) {
+			name := m.repository + ":" + m.tag
 			byTag[name] = append(byTag[name], m)
 		}
 	}

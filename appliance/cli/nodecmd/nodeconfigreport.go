@@ -42,8 +42,8 @@ func reportInstall(c *cli.Context, machine nodeconfig.Machine, site nodeconfig.S
 	return nil
 }
 
-// hiddenFromUsers returns a warning if the clients of other users cannot read the files of a plan, or "". Only root reads
-// the files of the other runtimes.
+// hiddenFromUsers returns a warning if the clients of other users cannot read the files of a plan, or "". Only root
+// reads the files of the other runtimes.
 func hiddenFromUsers(machine nodeconfig.Machine, p nodeconfig.Plan) string {
 	if p.Runtime != nodeconfig.Podman && p.Runtime != nodeconfig.Docker {
 		return ""

@@ -68,7 +68,7 @@ func TestSubscriptionsMustBeAbleToContinue(t *testing.T) {
 		{func(s *subscription) { s.Range = "1.5.x" }, false, "no version 1.5.x"},
 		{func(s *subscription) { s.Installed, s.Start = "", "a.v1.0.0" }, false, "no version a.v1.0.0"},
 		{func(s *subscription) { s.Catalogs, s.AbsentSource = nil, "skerry-x" }, false, "no CatalogSource"},
-		{func(s *subscription) { s.Catalogs, s.AbsentSource = nil, "cs-x" }, true, "warning:  gets no updates, because there"},
+		{func(s *subscription) { s.Catalogs, s.AbsentSource = nil, "x" }, true, "warning:  gets no updates, because there"},
 		{func(s *subscription) { s.Catalogs = nil }, true, "warning:  gets no updates, because it selects no"},
 		{func(*subscription) { w.setup.SubscriptionsUnread = errors.New("forbidden") }, true, "not checked"},
 	} {
