@@ -332,7 +332,7 @@ func TestDialEndsWithItsContextBeforeTheGreeting(t *testing.T) {
 	}
 }
 
-// If Close waited for the connection, the reason of the refusal would be that nobody serves its protocol.
+// A Close that waits would let the connection be refused for another reason: its protocol has no server.
 func TestCloseDoesNotWaitForAnUnservedConnection(t *testing.T) {
 	a := founder(t, "a.disk1")
 	busy, dialed := dialUnserved(t.Context(), t, a)

@@ -84,9 +84,7 @@ func tellWithdrawal(c *cli.Context, revoked, warnings []string) {
 	for _, sentence := range revoked {
 		_, _ = fmt.Fprintln(c.App.ErrWriter, plain.Line(sentence))
 	}
-	for _, warning := range warnings {
-		_, _ = fmt.Fprintln(c.App.ErrWriter, "Warning:", plain.Line(warning))
-	}
+	cmdutil.PrintWarnings(c, warnings)
 }
 
 // warnOfPassword prints a warning if a new password is very short.

@@ -100,7 +100,7 @@ func bundleLoad(c *cli.Context) error {
 	r, err := l.Load(c.Context, from)
 	if err != nil {
 		printDamaged(c, r.Damaged)
-		defer printWarnings(c, r.Warnings) // below the progress
+		defer cmdutil.PrintWarnings(c, r.Warnings) // below the progress
 		return m.Fail(err)
 	}
 	m.End()
@@ -120,7 +120,7 @@ func bundleLoad(c *cli.Context) error {
 		_, err = fmt.Fprint(c.App.Writer, "---\n", result.MirrorSets)
 	}
 	cmdutil.PrintNotes(c, append(archiveNotes(from), r.Notes...))
-	printWarnings(c, r.Warnings)
+	cmdutil.PrintWarnings(c, r.Warnings)
 	printDamaged(c, r.Damaged)
 	for _, one := range r.Rejected {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Rejected: %s: %s\n", one.Name, plain.Line(one.Why))
@@ -163,12 +163,6 @@ func (r loadResult) printNextSteps(c *cli.Context, w io.Writer, from bundle.Sour
 	}
 	if step := updateGraphStep(c, from, r.LoadReport); step != "" {
 		cmdutil.Row(w, "Next", step)
-	}
-}
-
-func printWarnings(c *cli.Context, all []string) {
-	for _, text := range all {
-		_, _ = fmt.Fprintln(c.App.ErrWriter, "Warning:", plain.Line(text))
 	}
 }
 
@@ -299,7 +293,7 @@ func bundleDiff(c *cli.Context) error {
 		printAssignedNames(w, from, l)
 	})
 	cmdutil.PrintNotes(c, append(archiveNotes(from), d.Notes...))
-	printWarnings(c, d.Warnings)
+	cmdutil.PrintWarnings(c, d.Warnings)
 	for _, one := range d.Unknown {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Not compared: %s: %s\n", one.Name, plain.Line(one.Why))
 	}

@@ -141,3 +141,10 @@ func PrintNotes(c *cli.Context, notes []string) {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "Note: %s\n", note)
 	}
 }
+
+// PrintWarnings prints each warning as one line on standard error.
+func PrintWarnings(c *cli.Context, warnings []string) {
+	for _, warning := range warnings {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "Warning:", plain.Line(warning))
+	}
+}
