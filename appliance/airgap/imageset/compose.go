@@ -23,7 +23,7 @@ import (
 
 var (
 	// composeWord matches a word that each Compose file has.
-	composeWord = lazy.Regexp(`(services|include)["']?\s*:`)
+	composeWord = lazy.Regexp(`(?m)(services|include|^volumes|^networks)["']?\s*:`)
 	// composeKey matches the top-level keys of the specification.
 	composeKey = lazy.Regexp(`^(version|name|include|services|networks|volumes|secrets|configs|models|x-.*)$`)
 )
@@ -35,13 +35,24 @@ func isCompose(name string, text []byte) bool {
 	if !composeWord().Match(text) || plain.CheckYAML(text) != nil || yamlv3.Unmarshal(text, &doc) != nil {
 		return false
 	}
+
+	hasOtherKeys := false
 	for key := range doc {
-		if !composeKey().MatchString(key) && !strings.Contains(filepath.Base(name), "compose") {
-			return false
-		}
+		hasOtherKeys = hasOtherKeys || !composeKey().MatchString(key)
 	}
+	if hasOtherKeys && !strings.Contains(filepath.Base(name), "compose") {
+		return false
+	}
+
 	services := doc["services"].Kind
-	return services == yamlv3.MappingNode || services == yamlv3.AliasNode || doc["include"].Kind == yamlv3.SequenceNode
+	if services == yamlv3.MappingNode || services == yamlv3.AliasNode || doc["include"].Kind == yamlv3.SequenceNode {
+		return true
+	}
+
+	// One of a project's files may have only what its services share.
+	_, hasServices := doc["services"]
+	hasShared := doc["volumes"].Kind == yamlv3.MappingNode || doc["networks"].Kind == yamlv3.MappingNode
+	return hasShared && !hasServices && !hasOtherKeys
 }
 
 // A composeService has the fields of a service by their names.

@@ -36,6 +36,7 @@ func TestJoinedFilesGiveAllTheirImages(t *testing.T) {
 		"web.container":         "[Container]\nImage=r.test/unit\n",
 		"shop.network":          "[Network]\n",
 		"compose.yaml":          base,
+		"shared.yaml":           "volumes: {db: {}}\nnetworks: {shop: {}}\n",
 		"compose.override.yaml": "services: {web: {image: r.test/web}, db: {ports: ['1:1']}}",
 	})
 	other := projectWith(t, map[string]string{
@@ -51,6 +52,7 @@ func TestJoinedFilesGiveAllTheirImages(t *testing.T) {
 	}{
 		{[]string{"list.txt", "web.container", "shop.network"}, "listed unit", 0, 0},
 		{[]string{"compose.yaml", "./compose.override.yaml"}, "db web", 0, 0},
+		{[]string{"shared.yaml", "compose.yaml", "compose.override.yaml"}, "db web", 0, 0},
 		{[]string{"compose.yaml", "list.txt"}, "db listed", 1, 1},
 		{[]string{"compose.yaml", filepath.Join(other, "compose.yaml")}, "db db2 other", 2, 0},
 		{[]string{other, "list.txt"}, "db2 listed other", 1, 0},
