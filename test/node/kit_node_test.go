@@ -59,6 +59,11 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == child.Command {
 		os.Exit(child.Work(os.Args[2:]))
 	}
+	// A node starts its workers from this program. Without the check, each scanner would run all tests again.
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
+		fmt.Fprintln(os.Stderr, "this test program has no worker for", os.Args[1])
+		os.Exit(1)
+	}
 	if err := flag.Set("test.parallel", atOnce); err != nil {
 		panic(err)
 	}
