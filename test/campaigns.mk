@@ -114,18 +114,25 @@ disks: build ## pushes, pulls and starts on slow disks, and upload rates beside 
 	$(TAGGED),disks -exec '$(if $(AS_ROOT),sudo -E) unshare --mount' -v -run '$(DISK)' -timeout 30m \
 	  ./test/disks -args -older $(CURDIR)/bin/upgrade/older
 
-# JOBS is a pattern for the names in test/bench/jobs.go, and MEMORY is in MiB. SKERRY names another program. The filled
-# registries stay in FILLED, outside the sources, because go and several tests walk those.
-SIZES  ?= 10000 100000
-JOBS   ?= .
-MEMORY ?= 128
-FILLED ?= $(HOME)/.cache/skerry-large
+# JOBS is a pattern for the names in test/bench/jobs.go and jobscluster.go. MEMORY is in MiB for each node. SKERRY names
+# another program. The filled registries stay in FILLED, outside the sources, because go and several tests walk those.
+# A job ends after JOB_LIMIT, and each size after LIMIT. 100,000 images need 6 GB of disk, and a million need 25 GB, or
+# 40 GB with their backup.
+SIZES     ?= 10000 100000
+JOBS      ?= .
+MEMORY    ?= 128
+NODES     ?= 1
+JOB_LIMIT ?= 30m
+LIMIT     ?= 2h
+FILLED    ?= $(HOME)/.cache/skerry-large
 
-large: $(if $(SKERRY),,build) ## each job of a large registry under a memory limit (SIZES, JOBS, MEMORY, SKERRY); needs root and 6 GB
+large: $(if $(SKERRY),,build) ## each job of a large registry under a memory limit (SIZES, NODES=3, JOBS, MEMORY); needs root
 	@$(BUILD) -o bin/bench ./test/bench
-	@for images in $(SIZES); do \
-	  bin/bench -jobs $$images -rows '$(value JOBS)' -memory $(MEMORY) -dir $(FILLED) \
-	    -skerry $(or $(SKERRY),bin/skerry) || exit; done
+	@[ $(NODES) = 1 ] || test/cluster/release older $$(cat test/cluster/upgraded-from) env $(BUILD)
+	@status=0; for images in $(SIZES); do \
+	  bin/bench -jobs $$images -rows '$(value JOBS)' -memory $(MEMORY) -dir $(FILLED) -skerry $(or $(SKERRY),bin/skerry) \
+	    -nodes $(NODES) $(if $(filter 3,$(NODES)),-before bin/upgrade/older) -job-timeout $(JOB_LIMIT) -timeout $(LIMIT) || \
+	    status=1; done; exit $$status
 
 # The faults for each kind of file, or for the database in make lost-state.
 FAULTS ?= 2000

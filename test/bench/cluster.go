@@ -58,8 +58,13 @@ func nodeKind(program string, number int, founder *Server) Kind {
 
 // command runs a command of the server's program as its machine's root.
 func (s *Server) command(args ...string) (string, error) {
+	return s.commandContext(context.Background(), args...)
+}
+
+// commandContext is command, and kills the command when ctx ends.
+func (s *Server) commandContext(ctx context.Context, args ...string) (string, error) {
 	args = append(args, "--data", filepath.Join(filepath.Dir(s.logPath), "data"))
-	out, err := exec.Command(s.kind.Program, args...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, s.kind.Program, args...).CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("skerry %s: %w: %s", strings.Join(args, " "), err, out)
 	}

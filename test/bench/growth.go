@@ -146,8 +146,8 @@ func (g growthBench) cold(ctx context.Context, w Work, prepare func(measure func
 
 // running returns the operation that runs a command. Its output must contain want.
 func running(want string, args ...string) Op {
-	return func(_ context.Context, s *Server, _ int) error {
-		out, err := s.command(args...)
+	return func(ctx context.Context, s *Server, _ int) error {
+		out, err := s.commandContext(ctx, args...)
 		if err == nil && !strings.Contains(out, want) {
 			err = fmt.Errorf("the output of %v lacks %q: %.300s", args, want, out)
 		}

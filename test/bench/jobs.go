@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,38 +24,91 @@ type job struct {
 	run   func(context.Context) error
 }
 
-// jobs returns the rows in the order in which they run. Those that delete come last.
-func (r *jobRig) jobs() []job {
-	command := func(want string, args ...string) func(context.Context) error {
-		return func(ctx context.Context) error { return running(want, args...)(ctx, r.first, 0) }
-	}
+// nodeJobs returns the rows for one node, in the order in which they run. Those that delete come last.
+func (r *jobRig) nodeJobs() []job {
 	return []job{
 		{"start", "", r.startFirst},
 		{"scans", "start", r.awaitSpare},
-		{"ls", "scans", command(grownRepo, "ls")},
-		{"ls-largest", "scans", command("linux/amd64", "ls", grownRepo)},
-		{"streams", "scans", r.listStreams},
-		{"disk", "scans", command("", "disk")},
-		{"scrub", "scans", command("", "scrub")},
+		{"restart", "scans", r.killAndStart},
+		{"status", "scans", r.status},
+		{"console", "scans", r.openConsole},
+		{"catalog", "scans", r.get("/v2/_catalog?n=1000")},
+		{"tags", "scans", r.get("/v2/" + grownRepo + "/tags/list")},
+		{"ls", "scans", r.command(grownRepo, "ls")},
+		{"ls-largest", "scans", r.command("linux/amd64", "ls", grownRepo)},
+		{"streams", "scans", r.get("/apis/image.openshift.io/v1/imagestreams")},
+		{"disk", "scans", r.command("", "disk")},
+		{"scrub", "scans", r.command("", "scrub")},
 		{"backup-first", "scans", r.firstBackup},
 		{"backup-second", "backup-first", r.secondBackup},
 		{"restore", "backup-first", r.restore},
 		{"join", "scans", r.join},
 		{"replicas", "join", r.awaitReplicas},
 		{"removal", "join", r.remove},
-		{"pruner", "scans", command(grownRepo, "prune", "--keep-tag-revisions", "1", "--keep-younger-than", "0s")},
+		{"pruner", "scans", r.command(grownRepo, "prune", "--keep-tag-revisions", "1", "--keep-younger-than", "0s")},
 		{"preview", "scans", r.previewRetention},
 		{"retention", "preview", r.retain},
-		{"gc", "retention", command("", "gc", "--now", "--yes")},
+		{"gc", "retention", r.command("", "gc", "--now", "--yes")},
 	}
 }
 
-func (r *jobRig) startFirst(ctx context.Context) (err error) {
-	if err := os.WriteFile(r.path("n1.yaml"), nil, 0o600); err != nil {
+// command returns a job that runs a command on the first node. Its output must contain want.
+func (r *jobRig) command(want string, args ...string) func(context.Context) error {
+	return func(ctx context.Context) error { return running(want, args...)(ctx, r.first(), 0) }
+}
+
+func (r *jobRig) get(path string) func(context.Context) error {
+	return func(ctx context.Context) error { return getting(path, "")(ctx, r.first(), 0) }
+}
+
+func (r *jobRig) startFirst(ctx context.Context) error { return r.startNode(ctx, 0) }
+
+func (r *jobRig) killAndStart(ctx context.Context) error {
+	r.withdraw(0).kill()
+	return r.startNode(ctx, 0)
+}
+
+// status accepts problems, because a node that was just killed or filled has some.
+func (r *jobRig) status(ctx context.Context) error {
+	_, err := r.first().commandContext(ctx, "status")
+	if err != nil && strings.Contains(err.Error(), "images can be pulled and pushed") {
+		return nil
+	}
+	return err
+}
+
+// openConsole signs in, and reads the first page. A page that has timed out is loaded again, as a reader would do.
+func (r *jobRig) openConsole(ctx context.Context) error {
+	return poll(ctx, func() (bool, error) {
+		err := r.readFirstPage(ctx)
+		if err != nil && strings.Contains(err.Error(), "status 503") {
+			return false, nil
+		}
+		return true, err
+	})
+}
+
+func (r *jobRig) readFirstPage(ctx context.Context) error {
+	client := *r.first().client
+	jar, err := cookiejar.New(nil)
+	if err != nil {
 		return err
 	}
-	r.first, err = r.startNode(ctx, 1, "--config", r.path("n1.yaml"))
-	return err
+	client.http = &http.Client{Transport: client.http.Transport, Jar: jar, Timeout: most}
+
+	form := url.Values{"name": {client.name}, "password": {client.password}}.Encode()
+	signIn := request{
+		method: http.MethodPost, path: "/console/signin", kind: "application/x-www-form-urlencoded",
+		body: strings.NewReader(form), length: int64(len(form)),
+	}
+	var page strings.Builder
+	if _, err := client.expect(ctx, signIn, http.StatusOK, &page); err != nil {
+		return err
+	}
+	if !strings.Contains(page.String(), "latest pushes") {
+		return fmt.Errorf("the first page lacks the latest pushes: %.2000s", page.String())
+	}
+	return nil
 }
 
 // spareCopies returns the finished spare copies of the first node.
@@ -63,10 +120,6 @@ func (r *jobRig) spareCopies() []string {
 // awaitSpare waits for a spare copy. After a start, that follows the first scan.
 func (r *jobRig) awaitSpare(ctx context.Context) error {
 	return poll(ctx, func() (bool, error) { return len(r.spareCopies()) > 0, nil })
-}
-
-func (r *jobRig) listStreams(ctx context.Context) error {
-	return getting("/apis/image.openshift.io/v1/imagestreams", "")(ctx, r.first, 0)
 }
 
 func (r *jobRig) firstBackup(ctx context.Context) error {
@@ -90,15 +143,15 @@ func (r *jobRig) backups() string { return r.path("backups") + "/" }
 // awaitBackup schedules a daily backup for the minute of at, and waits until the node has made n backups.
 func (r *jobRig) awaitBackup(ctx context.Context, n int, at time.Time) error {
 	settings := fmt.Appendf(nil, "backup-dir: %s\nbackup-schedule: %d %d * * *\n", r.backups(), at.Minute(), at.Hour())
-	if err := os.WriteFile(r.path("n1.yaml"), settings, 0o600); err != nil {
+	if err := os.WriteFile(r.path("n1/skerry.yaml"), settings, 0o600); err != nil {
 		return err
 	}
-	if _, err := r.first.command("reload"); err != nil {
+	if _, err := r.first().command("reload"); err != nil {
 		return err
 	}
 
 	return poll(ctx, func() (bool, error) {
-		log, err := os.ReadFile(r.first.logPath)
+		log, err := os.ReadFile(r.first().logPath)
 		if strings.Contains(string(log), "backup failed") {
 			return false, errors.New("the backup has failed")
 		}
@@ -114,52 +167,78 @@ func (r *jobRig) restore(ctx context.Context) error {
 	return nil
 }
 
-func (r *jobRig) join(ctx context.Context) (err error) {
-	r.second, err = r.startNode(ctx, 2)
-	return err
+func (r *jobRig) join(ctx context.Context) error { return r.startNode(ctx, 1) }
+
+// awaitReplicas waits until two running nodes have each blob of the filled registry on their disks.
+func (r *jobRig) awaitReplicas(ctx context.Context) error {
+	shards, err := filepath.Glob(filepath.Join(r.filled(), "data/storage/blobs/sha256/*"))
+	if err != nil || len(shards) == 0 {
+		return errors.Join(err, errors.New("the filled registry has no blobs"))
+	}
+	for _, shard := range shards {
+		if err := poll(ctx, func() (bool, error) { return r.replicated(shard) }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func (r *jobRig) awaitReplicas(ctx context.Context) error {
-	return poll(ctx, func() (bool, error) {
-		fetched, err := metricOf(ctx, r.second, "skerry_replicate_fetched_total")
-		return fetched >= float64(r.content.images*22/10), err // two blobs for each image and each signature
-	})
+// replicated reports whether two running nodes have each blob of a directory of the filled registry.
+func (r *jobRig) replicated(shard string) (bool, error) {
+	copies := map[string]int{}
+	for _, s := range r.living() {
+		dir := filepath.Join(filepath.Dir(s.logPath), strings.TrimPrefix(shard, r.filled()))
+		found, err := os.ReadDir(dir)
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return false, err
+		}
+		for _, file := range found {
+			copies[file.Name()]++
+		}
+	}
+
+	wanted, err := os.ReadDir(shard)
+	lacking := slices.ContainsFunc(wanted, func(file os.DirEntry) bool { return copies[file.Name()] < 2 })
+	return !lacking, err
 }
 
 // remove includes the spare copy, which the first node needs again.
 func (r *jobRig) remove(ctx context.Context) error {
-	if _, err := r.first.command("cluster", "remove", "n2"); err != nil {
+	second := r.withdraw(1)
+	defer second.kill()
+	if _, err := r.first().commandContext(ctx, "cluster", "remove", "n2"); err != nil {
 		return err
 	}
-	r.second.kill()
-	r.second = nil
 	return r.awaitSpare(ctx)
 }
 
 // previewRetention creates rules that match nearly all tags, and shows their decisions.
-func (r *jobRig) previewRetention(context.Context) error {
-	return r.first.commands(
+func (r *jobRig) previewRetention(ctx context.Context) error {
+	err := r.first().commands(
 		[]string{"retention", "create", "builds", "--repositories", "*/*", "--tags", "pr-*", "--keep-newest", "1"},
 		[]string{"retention", "create", "releases", "--repositories", "*/*", "--tags", "v*", "--keep-pushed-within", "999d"},
-		[]string{"prune", "--retention", "--dry-run"},
 	)
+	if err != nil {
+		return err
+	}
+	return r.command("pr-", "prune", "--retention", "--dry-run")(ctx)
 }
 
 // retain deletes half of the images. When the first tags are gone, it makes the node write a new spare copy.
 func (r *jobRig) retain(ctx context.Context) error {
-	if r.second != nil {
+	if len(r.living()) > 1 {
 		return errors.New("only a single node has a spare copy; select the job removal too")
 	}
-	before, err := metricOf(ctx, r.first, "skerry_meta_tags")
+	before, err := metricOf(ctx, r.first(), "skerry_meta_tags")
 	if err != nil {
 		return err
 	}
 
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return running("pr-", "prune", "--retention")(ctx, r.first, 0) })
+	group.Go(func() error { return r.command("pr-", "prune", "--retention")(ctx) })
 	group.Go(func() error {
 		err := poll(ctx, func() (bool, error) {
-			tags, err := metricOf(ctx, r.first, "skerry_meta_tags")
+			tags, err := metricOf(ctx, r.first(), "skerry_meta_tags")
 			return tags < before, err
 		})
 		for _, file := range r.spareCopies() {

@@ -85,15 +85,27 @@ func (g grownRegistry) fill(ctx context.Context, program, dir string) error {
 	return os.Rename(unfinished, dir)
 }
 
-// copyFilled copies the result of fill and the program to dir. Blobs become hard links. The other files leave the page
-// cache, because a cgroup does not count the pages that another one has read.
-func copyFilled(ctx context.Context, filled, program, dir string) error {
-	const script = `mkdir -p "$2" && cp "$1" "$2/skerry" &&
-		tar -C "$0" --exclude=data/storage/blobs -cS data | tar -C "$2" -x &&
-		find "$2" -type f -size +1M -exec dd of={} oflag=nocache conv=notrunc,fdatasync count=0 status=none ';' &&
-		cp -al "$0/data/storage/blobs" "$2/data/storage/"`
-	if out, err := exec.CommandContext(ctx, "sh", "-c", script, filled, program, dir).CombinedOutput(); err != nil {
-		return fmt.Errorf("copy %s: %w: %s", filepath.Base(filled), err, out)
+// copyFilled copies the result of fill to dir. Blobs become hard links.
+func copyFilled(ctx context.Context, filled, dir string) error {
+	const script = `mkdir -p "$1" && tar -C "$0" --exclude=data/storage/blobs -cS data | tar -C "$1" -x &&
+		find "$1" -type f -size +1M -exec dd of={} ` + uncached + ` ';' &&
+		cp -al "$0/data/storage/blobs" "$1/data/storage/"`
+	return copyWith(ctx, script, filled, dir)
+}
+
+// copyProgram gives a node its own file of the program, as dir/skerry.
+func copyProgram(ctx context.Context, program, dir string) error {
+	const script = `mkdir -p "$1" && cp --remove-destination "$0" "$1/skerry" && dd of="$1/skerry" ` + uncached
+	return copyWith(ctx, script, program, dir)
+}
+
+// uncached makes dd remove a file from the page cache, because a cgroup does not count the pages that another one has
+// read or written.
+const uncached = "oflag=nocache conv=notrunc,fdatasync count=0 status=none"
+
+func copyWith(ctx context.Context, script, from, to string) error {
+	if out, err := exec.CommandContext(ctx, "sh", "-c", script, from, to).CombinedOutput(); err != nil {
+		return fmt.Errorf("copy %s: %w: %s", filepath.Base(from), err, out)
 	}
 	return nil
 }

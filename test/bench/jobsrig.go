@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/errgroup"
 )
 
 // A jobRig runs the jobs of a large registry in memory cgroups, under pulls and pushes.
@@ -20,50 +20,86 @@ type jobRig struct {
 	opts    Options
 	content grownRegistry
 	dir     string
-	groups  [2]string // for the first node, and for the second node or a restore
+	groups  [3]string // one for each node; a restore uses the second
+	addrs   [3]string // of the nodes that have run
 
-	first, second *Server
-	pulls, pushes int
+	// serving guards nodes. A pull or a push holds it for reading, so that none meets a node that a job is stopping.
+	serving sync.RWMutex
+	nodes   [3]*Server // nil if the node does not run
+
+	traffic jobTraffic
 }
 
-// benchJobs is make large.
+// benchJobs is make large. After a job that fails or takes too long, it starts the nodes again and runs the next job.
+// It then keeps the data directories.
 func benchJobs(ctx context.Context, opts Options, stdout io.Writer) (err error) {
-	if opts.Skerry, err = filepath.Abs(opts.Skerry); err != nil {
-		return fmt.Errorf("find program: %w", err)
+	r, err := newJobRig(opts)
+	if err != nil {
+		return err
 	}
-	if opts.Jobs < 1000 || opts.Memory < 1 {
-		return errors.New("-jobs needs at least 1000 images, and a positive -memory")
-	}
-
-	r := &jobRig{opts: opts, content: grownRegistry{opts.Jobs}}
 	selected := r.selected()
 	if len(selected) == 0 {
-		return fmt.Errorf("no job matches %s; test/bench/jobs.go has the names", opts.Rows)
+		return fmt.Errorf("no job matches %s; jobs.go and jobscluster.go in test/bench have the names", opts.Rows)
 	}
-	defer func() { err = errors.Join(err, r.close()) }()
+	defer func() { err = errors.Join(err, r.close(err != nil)) }()
 	if err := r.prepare(ctx); err != nil {
 		return err
 	}
 
-	fmt.Fprintf(stdout, "%s images in %d MiB; times in seconds, sizes in MiB\n", count(opts.Jobs), opts.Memory)
-	fmt.Fprintln(stdout, "JOB              TIME     CPU  MEMORY    READ WRITTEN    FILE    PULL    PUSH")
+	fmt.Fprintf(stdout, "%s images, %d MiB for each node; times in seconds, sizes in MiB\n", count(opts.Jobs), opts.Memory)
+	fmt.Fprintln(stdout, "JOB              TIME     CPU  MEMORY    READ WRITTEN    FILE    PULL    PUSH     TAGS    BLOBS")
+	var failed []string
 	for _, j := range selected {
-		if err := r.measure(ctx, j, stdout); err != nil {
-			return fmt.Errorf("%s: %w; log: %s", j.name, err, tail(r.path("n1/log")))
+		err := r.measure(ctx, j, stdout)
+		if err == nil {
+			continue
 		}
+
+		failed = append(failed, j.name)
+		fmt.Fprintf(stdout, "%s has failed: %v\n", j.name, err)
+		if err := r.restartAll(ctx); err != nil {
+			return fmt.Errorf("start again after %s: %w", j.name, err)
+		}
+	}
+	if len(failed) > 0 {
+		return fmt.Errorf("these jobs have failed: %s", strings.Join(failed, ", "))
 	}
 	return nil
 }
 
+func newJobRig(opts Options) (_ *jobRig, err error) {
+	if opts.Jobs < 1000 || opts.Memory < 1 {
+		return nil, errors.New("-jobs needs at least 1000 images, and a positive -memory")
+	}
+	if opts.Nodes != 1 && opts.Nodes != 3 || (opts.Nodes == 3) != (opts.Before != "") {
+		return nil, errors.New("-jobs needs -nodes 1 without -before, or -nodes 3 with -before")
+	}
+	if opts.Nodes == 1 {
+		opts.Before = opts.Skerry
+	}
+
+	for _, program := range []*string{&opts.Skerry, &opts.Before} {
+		if *program, err = filepath.Abs(*program); err != nil {
+			return nil, fmt.Errorf("find program: %w", err)
+		}
+	}
+	return &jobRig{opts: opts, content: grownRegistry{opts.Jobs}}, nil
+}
+
 // selected returns the jobs that the options name, with those that they need.
 func (r *jobRig) selected() []job {
+	jobs := r.nodeJobs()
+	if r.opts.Nodes == 3 {
+		jobs = r.clusterJobs()
+	}
+
 	wanted := map[string]bool{}
-	for _, j := range slices.Backward(r.jobs()) {
+	for _, j := range slices.Backward(jobs) {
 		if wanted[j.name] || r.opts.Rows.MatchString(j.name) {
 			wanted[j.name], wanted[j.needs] = true, true
 		}
 	}
-	return slices.DeleteFunc(r.jobs(), func(j job) bool { return !wanted[j.name] })
+	return slices.DeleteFunc(jobs, func(j job) bool { return !wanted[j.name] })
 }
 
 func (r *jobRig) prepare(ctx context.Context) (err error) {
@@ -76,15 +112,34 @@ func (r *jobRig) prepare(ctx context.Context) (err error) {
 		return err
 	}
 
-	filled := r.path(fmt.Sprint("../large-", r.content.images))
-	if err := r.content.fill(ctx, r.opts.Skerry, filled); err != nil {
+	if err := r.content.fill(ctx, r.opts.Before, r.filled()); err != nil {
 		return fmt.Errorf("fill the registry: %w", err)
 	}
-	return copyFilled(ctx, filled, r.opts.Skerry, r.path("n1"))
+	if err := copyFilled(ctx, r.filled(), r.nodeDir(0)); err != nil {
+		return err
+	}
+
+	for i := range r.nodes {
+		if err := copyProgram(ctx, r.opts.Before, r.nodeDir(i)); err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(r.nodeDir(i), "skerry.yaml"), nil, 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func (r *jobRig) close() (err error) {
-	for _, s := range r.nodes() {
+// filled returns the directory that later runs reuse. Three nodes need their own, because an older program has made it.
+func (r *jobRig) filled() string {
+	if r.opts.Nodes == 3 {
+		return r.path(fmt.Sprint("../older-", r.content.images))
+	}
+	return r.path(fmt.Sprint("../large-", r.content.images))
+}
+
+func (r *jobRig) close(keepData bool) (err error) {
+	for _, s := range r.living() {
 		s.kill()
 	}
 	for _, group := range r.groups {
@@ -92,134 +147,136 @@ func (r *jobRig) close() (err error) {
 			err = errors.Join(err, os.Remove(group))
 		}
 	}
+
+	if keepData && r.dir != "" {
+		return errors.Join(err, fmt.Errorf("the data and the logs stay in %s; delete it afterwards", r.dir))
+	}
 	return errors.Join(err, os.RemoveAll(r.dir))
 }
 
 func (r *jobRig) path(name string) string { return filepath.Join(r.dir, name) }
 
-func (r *jobRig) nodes() []*Server {
-	return slices.DeleteFunc([]*Server{r.first, r.second}, func(s *Server) bool { return s == nil })
+func (r *jobRig) nodeDir(i int) string { return r.path(fmt.Sprint("n", i+1)) }
+
+// living returns the nodes that must serve.
+func (r *jobRig) living() []*Server {
+	r.serving.RLock()
+	defer r.serving.RUnlock()
+	return r.livingLocked()
 }
 
-// startNode starts node 1 or 2 in its cgroup.
-func (r *jobRig) startNode(ctx context.Context, number int, flags ...string) (*Server, error) {
-	kind := nodeKind("sh", number, r.first)
+func (r *jobRig) livingLocked() []*Server {
+	return slices.DeleteFunc(slices.Clone(r.nodes[:]), func(s *Server) bool { return s == nil })
+}
+
+// first returns the living node with the lowest number.
+func (r *jobRig) first() *Server { return r.living()[0] }
+
+// withdraw returns node i, which gets no more pulls and pushes. The caller must stop it.
+func (r *jobRig) withdraw(i int) *Server {
+	r.serving.Lock()
+	defer r.serving.Unlock()
+	s := r.nodes[i]
+	r.nodes[i] = nil
+	return s
+}
+
+// startNode starts node i in its cgroup, at its earlier address. A node without data joins the others.
+func (r *jobRig) startNode(ctx context.Context, i int) error {
+	var founder *Server
+	if _, err := os.Stat(filepath.Join(r.nodeDir(i), "data")); errors.Is(err, os.ErrNotExist) {
+		founder = r.first()
+	}
+
+	kind := nodeKind("sh", i+1, founder)
+	kind.addr = r.addrs[i]
+	kind.password = func(string) (string, error) { return skerryKind("").password(r.filled()) }
 	base := kind.arguments
 	kind.arguments = func(dir, addr string, tls bool) ([]string, error) {
+		r.addrs[i] = addr
 		args, err := base(dir, addr, tls)
-		args = slices.Concat(args, flags, []string{"--log-level", "info"})
-		return inGroup(r.groups[number-1], r.path("n1/skerry"), args...), err
+		args = append(args, "--config", filepath.Join(dir, "skerry.yaml"), "--log-level", "info")
+		return inGroup(r.groups[i], filepath.Join(dir, "skerry"), args...), err
 	}
 
-	s, err := start(ctx, kind, r.path(fmt.Sprint("n", number)), clientOptions{TLS: true})
+	s, err := start(ctx, kind, r.nodeDir(i), clientOptions{TLS: true})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	s.kind.Program = r.opts.Skerry // commands run outside the cgroup
-	return s, nil
-}
 
-// measure runs a job and prints its row. It fails if a pull or a push fails meanwhile.
-func (r *jobRig) measure(ctx context.Context, j job, out io.Writer) error {
-	before, err := jobCostSoFar(r.nodes())
-	if err != nil {
-		return err
-	}
-
-	begun := time.Now()
-	seen, err := r.watch(ctx, j)
-	if err != nil {
-		return fmt.Errorf("after %s, with %d MiB: %w", short(time.Since(begun)), seen.memory>>20, err)
-	}
-
-	after, err := jobCostSoFar(r.nodes())
-	if err != nil {
-		return err
-	}
-	file, err := metricOf(ctx, r.first, "skerry_meta_database_size_bytes")
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(out, "%-13s %7.1f %7.2f %7d %7d %7d %7d %7.2f %7.2f\n", j.name, time.Since(begun).Seconds(),
-		(after.cpu - before.cpu).Seconds(), seen.memory>>20, (after.read-before.read)>>20,
-		(after.written-before.written)>>20, int64(file)>>20, seen.pull.Seconds(), seen.push.Seconds())
-	return err
-}
-
-// jobPeaks has the highest values during a job.
-type jobPeaks struct {
-	memory     int64 // anonymous, in one cgroup
-	pull, push time.Duration
-}
-
-// watch runs a job beside five pulls and one push a second.
-func (r *jobRig) watch(ctx context.Context, j job) (seen jobPeaks, err error) {
-	running, end := context.WithCancel(ctx)
-	var watchers sync.WaitGroup
-	var failures [4]error
-	repeat := func(failure *error, pause time.Duration, do func(context.Context) error) (longest time.Duration) {
-		defer end()
-		for next := true; next; next = *failure == nil && rest(running, pause) == nil {
-			begun := time.Now()
-			*failure = do(ctx)
-			longest = max(longest, time.Since(begun))
-		}
-		return longest
-	}
-
-	watchers.Go(func() {
-		repeat(&failures[0], 20*time.Millisecond, func(context.Context) error { return seen.sample(r.groups[:]) })
-	})
-	if r.first != nil {
-		watchers.Go(func() { seen.pull = repeat(&failures[1], time.Second/5, r.pull) })
-		watchers.Go(func() { seen.push = repeat(&failures[2], time.Second, r.push) })
-	}
-	failures[3] = j.run(running)
-	end()
-	watchers.Wait()
-	return seen, errors.Join(failures[:]...)
-}
-
-func (p *jobPeaks) sample(groups []string) error {
-	for _, group := range groups {
-		stat, err := os.ReadFile(filepath.Join(group, "memory.stat"))
-		if err != nil {
-			return err
-		}
-		_, value, found := strings.Cut(string(stat), "\nrss ") // version 1
-		if !found {
-			value = strings.TrimPrefix(string(stat), "anon ")
-		}
-
-		var bytes int64
-		if _, err := fmt.Sscan(value, &bytes); err != nil {
-			return fmt.Errorf("read the memory of %s: %w", group, err)
-		}
-		p.memory = max(p.memory, bytes)
-	}
+	r.serving.Lock()
+	defer r.serving.Unlock()
+	r.nodes[i] = s
 	return nil
 }
 
-// pull reads the manifest and a layer of another image that no job deletes.
-func (r *jobRig) pull(ctx context.Context) error {
-	const stride = 7919 // a prime
-	for range r.content.images {
-		r.pulls++
-		i := r.pulls * stride % r.content.images
-		repo, tag, stays := r.content.name(i)
-		if !stays {
-			continue
-		}
-
-		if err := getting("/v2/"+repo+"/manifests/"+tag, acceptManifests)(ctx, r.first, 0); err != nil {
-			return err
-		}
-		return getting("/v2/"+repo+"/blobs/"+digest.FromBytes(ownLayer(i)).String(), "")(ctx, r.first, 0)
+// restartAll ends the work of a failed job. It starts the nodes at the same time, because each may wait for a quorum.
+func (r *jobRig) restartAll(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
 	}
-	return errors.New("found no image to pull")
+
+	var group errgroup.Group
+	for i := range r.nodes {
+		s := r.withdraw(i)
+		if s != nil {
+			s.kill()
+		}
+		if s != nil || i == 0 {
+			group.Go(func() error { return r.startNode(ctx, i) })
+		}
+	}
+	return group.Wait()
 }
 
-func (r *jobRig) push(ctx context.Context) error {
-	r.pushes++
-	return pushImage(ctx, r.first, "busy/app", fmt.Sprint("v", r.pushes), newImage(9, r.pushes))
+// measure runs a job and prints its row, also if the job fails.
+func (r *jobRig) measure(ctx context.Context, j job, out io.Writer) error {
+	before, err := jobCostSoFar(r.alive())
+	if err != nil {
+		return err
+	}
+
+	limited, cancel := context.WithTimeoutCause(ctx, r.opts.JobTimeout, errors.New("it has reached -job-timeout"))
+	defer cancel()
+	begun := time.Now()
+	seen, failure := r.watch(limited, j)
+	took := time.Since(begun)
+
+	after, err := jobCostSoFar(r.alive())
+	if err != nil {
+		return errors.Join(failure, err)
+	}
+	size, err := r.size(context.WithoutCancel(ctx)) // the last row shows how far the run has come
+	fmt.Fprintf(out, "%-13s %7.1f %7.2f %7d %7d %7d %7d %7.2f %7.2f %8.0f %8.0f\n", j.name, took.Seconds(),
+		(after.cpu - before.cpu).Seconds(), seen.memory>>20, (after.read-before.read)>>20,
+		(after.written-before.written)>>20, int64(size.file)>>20, seen.pulls.longest.Seconds(),
+		seen.pushes.longest.Seconds(), size.tags, size.blobs)
+	if seen.pushes.failed > 0 && failure == nil {
+		fmt.Fprintf(out, "  %v\n", seen.pushes.err("pushes"))
+	}
+
+	if err := errors.Join(failure, err); err != nil {
+		return err
+	}
+	return r.checkPushes(ctx)
+}
+
+// alive returns the living nodes whose processes still exist.
+func (r *jobRig) alive() []*Server { return slices.DeleteFunc(r.living(), (*Server).ended) }
+
+// A registrySize has the size of the metadata file in bytes, and the numbers of tags and blobs.
+type registrySize struct{ file, tags, blobs float64 }
+
+func (r *jobRig) size(ctx context.Context) (size registrySize, err error) {
+	nodes := r.alive()
+	if len(nodes) == 0 {
+		return size, errors.New("no node runs")
+	}
+
+	var errs [3]error
+	size.file, errs[0] = metricOf(ctx, nodes[0], "skerry_meta_database_size_bytes")
+	size.tags, errs[1] = metricOf(ctx, nodes[0], "skerry_meta_tags")
+	size.blobs, errs[2] = metricOf(ctx, nodes[0], "skerry_meta_blobs")
+	return size, errors.Join(errs[:]...)
 }

@@ -36,7 +36,9 @@ type Options struct {
 	Idle         bool  // servers without clients
 	Crowd        []int // numbers of machines that pull at once
 	Jobs         int   // images in the registry whose jobs are measured
-	Memory       int   // its limit in MiB
+	Nodes        int   // its nodes: 1 or 3
+	Memory       int   // the limit of each in MiB
+	JobTimeout   time.Duration
 	HTTP2        bool
 	Htpasswd     bool
 	Format       string // table, markdown, json
@@ -136,6 +138,8 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	f.DurationVar(&o.Span, "span", 12*time.Minute, "with -idle: how long to measure; Go collects garbage every 2m")
 	f.Func("crowd", "so many machines pull at once, from Skerry, nginx and distribution; `N`, repeatable", o.addCrowd)
 	f.IntVar(&o.Jobs, "jobs", 0, "the jobs of a registry with `N` images, which stays in -dir for later runs; needs root")
+	f.IntVar(&o.Nodes, "nodes", 1, "with -jobs: 1 node, or 3 that begin with the program of -before")
+	f.DurationVar(&o.JobTimeout, "job-timeout", 30*time.Minute, "with -jobs: stop a job after this, and run the next one")
 	f.IntVar(&o.Memory, "memory", 128, "with -jobs: the memory limit of each node in `MiB`")
 	f.BoolVar(&o.HTTP2, "http2", false, "let the TLS rows negotiate HTTP/2")
 	f.BoolVar(&o.Htpasswd, "htpasswd", false, "let distribution check passwords too (bcrypt, cost 5)")

@@ -125,10 +125,8 @@ func (s *Server) waitReady(ctx context.Context) error {
 	defer cancel()
 	for _, path := range s.kind.ready {
 		for !s.answers(ctx, path) {
-			select {
-			case <-s.exited:
+			if s.ended() {
 				return errors.New("it ended")
-			default:
 			}
 			if err := rest(ctx, 500*time.Microsecond); err != nil {
 				return fmt.Errorf("wait for %s: %w", path, err)
@@ -136,6 +134,16 @@ func (s *Server) waitReady(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// ended reports whether the process is gone.
+func (s *Server) ended() bool {
+	select {
+	case <-s.exited:
+		return true
+	default:
+		return false
+	}
 }
 
 func (s *Server) answers(ctx context.Context, path string) bool {
