@@ -32,8 +32,12 @@ func limitHeap(ctx context.Context, log *slog.Logger, cgroupLimit memlimit.Provi
 // registry: under load, the collector would run twenty times a second and take a fifth of the CPU. And it is too rare
 // for thousands of connections, whose memory would double. So the heap may grow by growthBytes less the
 // stacks, which are mostly those of connections, but at least by growthPercent.
+//
+// Under a small memory limit, garbage displaces the program's own pages from the page cache, and requests wait for the
+// disk. So Go's limit, divided by growthDivisor, replaces growthBytes if that is less.
 const (
 	growthBytes   = 24 << 20
+	growthDivisor = 10
 	growthPercent = 25
 	liveLeast     = 4 << 20 // Go takes a smaller heap for one of this size
 )
@@ -53,8 +57,14 @@ func paceHeap() {
 	metrics.Read(sizes)
 	size := func(i int) int { return int(sizes[i].Value.Uint64()) } //nolint:gosec // no memory is that large
 	live, stacks := size(0)+size(1)+size(2), size(3)
-	debug.SetGCPercent(max(growthPercent, 100*(growthBytes-stacks)/max(live, liveLeast)))
+	debug.SetGCPercent(heapGrowth(live, stacks, debug.SetMemoryLimit(-1)))
 	// The next collection finds this value unreachable. A smaller one could share its memory with a value that lives.
 	// A cleanup would run only when all garbage is swept, which under load is just before the collection after that.
 	runtime.SetFinalizer(new([32]byte), func(*[32]byte) { paceHeap() })
+}
+
+// heapGrowth returns by how many percent the live heap may grow. All arguments are bytes.
+func heapGrowth(live, stacks int, limit int64) int {
+	growth := int(min(growthBytes, limit/growthDivisor))
+	return max(growthPercent, 100*(growth-stacks)/max(live, liveLeast))
 }

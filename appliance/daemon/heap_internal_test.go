@@ -51,3 +51,21 @@ func TestALargeHeapDoesNotDouble(t *testing.T) {
 	}
 	runtime.KeepAlive(live)
 }
+
+func TestASmallLimitLeavesRoomForThePageCache(t *testing.T) {
+	const mib = 1 << 20
+	for _, c := range []struct {
+		live  int
+		limit int64
+		want  int
+	}{
+		{8 * mib, math.MaxInt64, 300},
+		{8 * mib, 400 * mib, 300},
+		{8 * mib, 80 * mib, 100},
+		{60 * mib, 80 * mib, growthPercent},
+	} {
+		if got := heapGrowth(c.live, 0, c.limit); got != c.want {
+			t.Errorf("%d MiB may grow by %d %% under a limit of %d MiB, want %d %%", c.live/mib, got, c.limit/mib, c.want)
+		}
+	}
+}

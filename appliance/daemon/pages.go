@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 
 	"golang.org/x/sys/unix"
 )
@@ -13,9 +14,23 @@ import (
 // returnProgramPages unmaps the pages of the executable that were read during the start. These are the init code of all
 // packages, and the pages that the kernel maps around each page fault. They are half of the resident memory of the
 // process, and most are not used again. If a page is used again, the kernel maps it again, usually from the page cache.
-//
-// This only saves memory, so returnProgramPages ignores all errors.
-func returnProgramPages() {
+func returnProgramPages() { adviseOnProgram(unix.MADV_DONTNEED) }
+
+// smallMemoryLimit is the highest limit of Go under which the program's file competes with the heap for memory.
+const smallMemoryLimit = 256 << 20
+
+// limitProgramReads turns off the read-ahead for the executable, if memory is small. There, a job that reads many files
+// pushes pages of the program out of the page cache. For each page that is used again, the kernel would also read up to
+// a hundred neighbours, which push out further pages in use. With enough memory, read-ahead saves the disk's seeks.
+func limitProgramReads() {
+	if debug.SetMemoryLimit(-1) <= smallMemoryLimit {
+		adviseOnProgram(unix.MADV_RANDOM)
+	}
+}
+
+// adviseOnProgram calls madvise for the read-only pages of the executable. It ignores all errors, because the program
+// also works without the advice.
+func adviseOnProgram(advice uintptr) {
 	program, err := os.Readlink("/proc/self/exe")
 	if err != nil {
 		return
@@ -26,7 +41,7 @@ func returnProgramPages() {
 	}
 	defer func() { _ = smaps.Close() }()
 	for _, m := range cleanMappings(smaps, program) {
-		_, _, _ = unix.Syscall(unix.SYS_MADVISE, m.start, m.end-m.start, unix.MADV_DONTNEED)
+		_, _, _ = unix.Syscall(unix.SYS_MADVISE, m.start, m.end-m.start, advice)
 	}
 }
 

@@ -4,9 +4,12 @@ import (
 	"bufio"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestOnlyWhatCanBeReadAgainIsUnmapped(t *testing.T) {
@@ -38,6 +41,25 @@ func TestProgramPagesAreReturned(t *testing.T) {
 	returnProgramPages()
 	if after := residentFile(t); after > before/2 {
 		t.Errorf("%d kB of files are resident, before it were %d", after, before)
+	}
+}
+
+func TestOnlyASmallMemoryLimitTurnsOffReadAhead(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	defer adviseOnProgram(unix.MADV_NORMAL)
+	for _, limit := range []int64{smallMemoryLimit + 1, smallMemoryLimit} {
+		debug.SetMemoryLimit(limit)
+		limitProgramReads()
+
+		smaps, err := os.ReadFile("/proc/self/smaps")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, flags, _ := strings.Cut(string(smaps), "VmFlags:") // the first mapping has the code
+		flags, _, _ = strings.Cut(flags, "\n")
+		if off := slices.Contains(strings.Fields(flags), "rr"); off != (limit == smallMemoryLimit) {
+			t.Errorf("with a limit of %d bytes, the program has the flags%s", limit, flags)
+		}
 	}
 }
 

@@ -111,6 +111,19 @@ func (l *blobList) all(yield func(digest.Digest, int64) bool) {
 	}
 }
 
+// drain is like all, but frees the memory of the yielded blobs. The caller must not use l afterwards.
+func (l *blobList) drain(yield func(digest.Digest, int64) bool) {
+	for i, shard := range &l.shards {
+		l.shards[i] = nil
+		for _, e := range shard {
+			if !yield(e.digest(), e.size) {
+				return
+			}
+		}
+	}
+	l.all(yield) // the other algorithms
+}
+
 // add adds the blobs of more.
 func (l *blobList) add(more *blobList) {
 	for d, size := range more.all {

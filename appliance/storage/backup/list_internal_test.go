@@ -71,3 +71,26 @@ func TestAListTakesLittleMemory(t *testing.T) {
 	}
 	runtime.KeepAlive(list)
 }
+
+func TestDrainYieldsEachBlobOnceAndFreesIt(t *testing.T) {
+	t.Parallel()
+	list, want := new(blobList), []digest.Digest{digest.SHA512.FromString("other")}
+	for i := range 10_000 {
+		want = append(want, digest.FromString(strconv.Itoa(i)))
+	}
+	for _, d := range want {
+		list.set(d, 1)
+	}
+	slices.Sort(want)
+
+	var got []digest.Digest
+	for d := range list.drain {
+		if d.Algorithm() == digest.SHA256 && list.has(d, 1) {
+			t.Fatalf("%s is still in the list", d)
+		}
+		got = append(got, d)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %d blobs, want %d in the order of their digests", len(got), len(want))
+	}
+}
