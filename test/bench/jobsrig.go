@@ -11,8 +11,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // A jobRig runs the jobs of a large registry in memory cgroups, under pulls and pushes.
@@ -30,8 +28,8 @@ type jobRig struct {
 	traffic jobTraffic
 }
 
-// benchJobs is make large. After a job that fails or takes too long, it starts the nodes again and runs the next job.
-// It then keeps the data directories.
+// benchJobs is make large. After a job that fails or takes too long, it keeps the data directories. A single node is
+// started again for the next job. Three nodes are not, because their jobs need a cluster that has all its replicas.
 func benchJobs(ctx context.Context, opts Options, stdout io.Writer) (err error) {
 	r, err := newJobRig(opts)
 	if err != nil {
@@ -54,10 +52,13 @@ func benchJobs(ctx context.Context, opts Options, stdout io.Writer) (err error) 
 		if err == nil {
 			continue
 		}
+		if opts.Nodes == 3 || ctx.Err() != nil {
+			return fmt.Errorf("%s: %w", j.name, err)
+		}
 
 		failed = append(failed, j.name)
 		fmt.Fprintf(stdout, "%s has failed: %v\n", j.name, err)
-		if err := r.restartAll(ctx); err != nil {
+		if err := r.restartAlone(ctx); err != nil {
 			return fmt.Errorf("start again after %s: %w", j.name, err)
 		}
 	}
@@ -211,23 +212,15 @@ func (r *jobRig) startNode(ctx context.Context, i int) error {
 	return nil
 }
 
-// restartAll ends the work of a failed job. It starts the nodes at the same time, because each may wait for a quorum.
-func (r *jobRig) restartAll(ctx context.Context) error {
-	if err := ctx.Err(); err != nil {
-		return err
+// restartAlone ends the work of a failed job, and starts the first node again. It cannot undo a join.
+func (r *jobRig) restartAlone(ctx context.Context) error {
+	if len(r.living()) > 1 {
+		return errors.New("a second node has joined")
 	}
-
-	var group errgroup.Group
-	for i := range r.nodes {
-		s := r.withdraw(i)
-		if s != nil {
-			s.kill()
-		}
-		if s != nil || i == 0 {
-			group.Go(func() error { return r.startNode(ctx, i) })
-		}
+	if s := r.withdraw(0); s != nil {
+		s.kill()
 	}
-	return group.Wait()
+	return r.startNode(ctx, 0)
 }
 
 // measure runs a job and prints its row, also if the job fails.
