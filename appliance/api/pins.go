@@ -65,6 +65,14 @@ type RolloutRevision struct {
 
 // Summary returns the change with the marks of the revision, for example "team/app +4.3.0 (pinned)".
 func (r RolloutRevision) Summary() string {
+	if r.Marks() == "" {
+		return r.Change
+	}
+	return r.Change + " (" + r.Marks() + ")"
+}
+
+// Marks returns the state of the revision, for example "pinned, not sent yet". Most revisions have none.
+func (r RolloutRevision) Marks() string {
 	var marks []string
 	switch {
 	case r.Pinned && r.Current:
@@ -79,10 +87,7 @@ func (r RolloutRevision) Summary() string {
 	if r.Withdrawn {
 		marks = append(marks, "has a withdrawn image")
 	}
-	if len(marks) == 0 {
-		return r.Change
-	}
-	return r.Change + " (" + strings.Join(marks, ", ") + ")"
+	return strings.Join(marks, ", ")
 }
 
 // PinRollout is [SitesOperator.PinRollout].

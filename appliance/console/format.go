@@ -19,6 +19,25 @@ func many[N int | int64](n N, one, more string) string {
 	return humanize.Comma(int64(n)) + " " + more
 }
 
+// The page never shortens the last tagTail characters of a tag that has more than tagWhole.
+const (
+	tagWhole = 20
+	tagTail  = 12
+)
+
+// A splitText has a head that the page may shorten, and a tail that stays.
+type splitText struct{ Head, Tail string }
+
+// splitTag keeps the end of a long tag visible, because tags such as COMMIT-amd64 and COMMIT-arm64 differ only there.
+func splitTag(tag string) splitText {
+	letters := []rune(tag)
+	if len(letters) <= tagWhole {
+		return splitText{Tail: tag}
+	}
+	cut := len(letters) - tagTail
+	return splitText{string(letters[:cut]), string(letters[cut:])}
+}
+
 // artifact is [api.ArtifactLabel] as the console spells it.
 func artifact(kind string, tag meta.Tag, artifactType string) string {
 	label := api.ArtifactLabel(kind, tag, artifactType)

@@ -106,8 +106,6 @@ func (pr *pageRequest) pinRollout(pin api.RolloutPin, button, title string) erro
 		q.Hidden = []hiddenField{{"revision", p.Revision.String()}}
 	}
 	q.Warning = strings.Join(pr.warnings(), " ")
-	if p.Change != "" {
-		q.Lines = append(q.Lines, "Change at its sites: "+p.Change)
-	}
+	q.Lines = append(q.Lines, changeList(p.Change)...)
 	return pr.confirm(sitesKey, q)
 }

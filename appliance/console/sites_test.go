@@ -83,7 +83,7 @@ func TestPagesOfACentre(t *testing.T) {
 	}
 	for path, wants := range map[string][]string{
 		"/console/sites/":        append([]string{`href="/console/rollouts/base"`, "247/250"}, table...),
-		"/console/rollouts/base": append([]string{"247 of 250 ready", "team/db:2@sha256:cd"}, table...),
+		"/console/rollouts/base": append([]string{"247 of 250 ready", ">team/db<", ">2<", `title="sha256:cd"`}, table...),
 		"/console/sites/ship-9":  {"3 of 4 ready, 310 MiB remaining", "kind=ship", "a pod uses team/db:1", "team/pay:4.2"},
 	} {
 		status, text, _ := as["admin"].get(path)

@@ -88,6 +88,8 @@ func templateFuncs() template.FuncMap {
 		"lines":   plain.Visible,
 		"short":   human.Digest,
 		"tag":     human.Tag[meta.Tag],
+		"halves":  splitTag,
+		"changes": changeList,
 		"role":    roleName,
 		"verdict": verdictLabel,
 		// siteLabel is the label for the state of a site or of a rollout.

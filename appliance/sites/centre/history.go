@@ -202,6 +202,7 @@ func (c *Centre) addEntries(h *rolloutHistory) error {
 const changesMax = 20
 
 // describeChange returns the difference between two revisions, for example "team/app +4.3.0 stable=9c1e07 -4.1.0".
+// The console turns this text into a list.
 func describeChange(before, after []sites.Image) string {
 	gone := make(map[sites.Name]digest.Digest, len(before))
 	for _, i := range before {
