@@ -53,7 +53,7 @@ func pageGroups() []pageGroup {
 		{"Control access", []string{"access", "oidc", "ldap", "keys", "security"}},
 		{"Manage content", []string{"images", "signatures", "scans", "gate", "webhooks", "files"}},
 		{"Operate", []string{"disk", "storage", "backup", "cluster", "monitoring"}},
-		{"Distribute images", []string{"caches", "machines", "sites", "rollouts"}},
+		{"Distribute images", []string{"caches", "bandwidth", "machines", "sites", "rollouts"}},
 		{"Cross an air gap", []string{"air-gaps", "air-gaps-charts", "air-gaps-openshift"}},
 		{"Work with Kubernetes", []string{
 			"kubernetes-install", "kubernetes-operate", "kubernetes", "openshift", "openshift-migration", "imagestreams",
