@@ -121,18 +121,21 @@ disks: build ## pushes, pulls and starts on slow disks, and upload rates beside 
 SIZES     ?= 10000 100000
 JOBS      ?= .
 MEMORY    ?= 128
-NODES     ?= 1
 JOB_LIMIT ?= 30m
 LIMIT     ?= 2h
 FILLED    ?= $(HOME)/.cache/skerry-large
 
-large: $(if $(SKERRY),,build) ## each job of a large registry under a memory limit (SIZES, NODES=3, JOBS, MEMORY); needs root
+LARGE = bin/bench -rows '$(value JOBS)' -memory $(MEMORY) -dir $(FILLED) -skerry $(or $(SKERRY),bin/skerry) \
+          -job-timeout $(JOB_LIMIT) -timeout $(LIMIT)
+
+large: $(if $(SKERRY),,build) ## each job of a large registry under a memory limit (SIZES, JOBS, MEMORY, SKERRY); needs root
 	@$(BUILD) -o bin/bench ./test/bench
-	@[ $(NODES) = 1 ] || test/cluster/release older $$(cat test/cluster/upgraded-from) env $(BUILD)
-	@status=0; for images in $(SIZES); do \
-	  bin/bench -jobs $$images -rows '$(value JOBS)' -memory $(MEMORY) -dir $(FILLED) -skerry $(or $(SKERRY),bin/skerry) \
-	    -nodes $(NODES) $(if $(filter 3,$(NODES)),-before bin/upgrade/older) -job-timeout $(JOB_LIMIT) -timeout $(LIMIT) || \
-	    status=1; done; exit $$status
+	@status=0; for images in $(SIZES); do $(LARGE) -jobs $$images || status=1; done; exit $$status
+
+large-cluster: $(if $(SKERRY),,build) ## three such nodes: an upgrade, the leader's death, a lost disk and a night's jobs
+	@$(BUILD) -o bin/bench ./test/bench
+	@test/cluster/release older $$(cat test/cluster/upgraded-from) env $(BUILD)
+	@for images in $(SIZES); do $(LARGE) -jobs $$images -nodes 3 -before bin/upgrade/older || exit; done
 
 # The faults for each kind of file, or for the database in make lost-state.
 FAULTS ?= 2000

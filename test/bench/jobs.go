@@ -30,13 +30,13 @@ func (r *jobRig) nodeJobs() []job {
 		{"start", "", r.startFirst},
 		{"scans", "start", r.awaitSpare},
 		{"restart", "scans", r.killAndStart},
-		{"status", "scans", r.status},
+		{"status", "scans", r.command("can be pulled and pushed", "status")},
 		{"console", "scans", r.openConsole},
-		{"catalog", "scans", r.get("/v2/_catalog?n=1000")},
-		{"tags", "scans", r.get("/v2/" + grownRepo + "/tags/list")},
+		{"catalog", "scans", r.get(grownRepo, "/v2/_catalog?n=1000")},
+		{"tags", "scans", r.get("nightly", "/v2/"+grownRepo+"/tags/list")},
 		{"ls", "scans", r.command(grownRepo, "ls")},
 		{"ls-largest", "scans", r.command("linux/amd64", "ls", grownRepo)},
-		{"streams", "scans", r.get("/apis/image.openshift.io/v1/imagestreams")},
+		{"streams", "scans", r.get("app0", "/apis/image.openshift.io/v1/imagestreams")},
 		{"disk", "scans", r.command("", "disk")},
 		{"scrub", "scans", r.command("", "scrub")},
 		{"backup-first", "scans", r.firstBackup},
@@ -48,7 +48,7 @@ func (r *jobRig) nodeJobs() []job {
 		{"pruner", "scans", r.command(grownRepo, "prune", "--keep-tag-revisions", "1", "--keep-younger-than", "0s")},
 		{"preview", "scans", r.previewRetention},
 		{"retention", "preview", r.retain},
-		{"gc", "retention", r.command("", "gc", "--now", "--yes")},
+		{"gc", "retention", r.collect},
 	}
 }
 
@@ -57,8 +57,16 @@ func (r *jobRig) command(want string, args ...string) func(context.Context) erro
 	return func(ctx context.Context) error { return running(want, args...)(ctx, r.first(), 0) }
 }
 
-func (r *jobRig) get(path string) func(context.Context) error {
-	return func(ctx context.Context) error { return getting(path, "")(ctx, r.first(), 0) }
+// get returns a job that reads a path at the first node. The response must contain want.
+func (r *jobRig) get(want, path string) func(context.Context) error {
+	return func(ctx context.Context) error {
+		var text strings.Builder
+		_, err := r.first().client.expect(ctx, request{method: http.MethodGet, path: path}, http.StatusOK, &text)
+		if err == nil && !strings.Contains(text.String(), want) {
+			return fmt.Errorf("%s lacks %q: %.300s", path, want, text.String())
+		}
+		return err
+	}
 }
 
 func (r *jobRig) startFirst(ctx context.Context) error { return r.startNode(ctx, 0) }
@@ -68,11 +76,19 @@ func (r *jobRig) killAndStart(ctx context.Context) error {
 	return r.startNode(ctx, 0)
 }
 
-// status accepts problems, because a node that was just killed or filled has some.
-func (r *jobRig) status(ctx context.Context) error {
-	_, err := r.first().commandContext(ctx, "status")
-	if err != nil && strings.Contains(err.Error(), "images can be pulled and pushed") {
-		return nil
+// collect fails if the collection frees no blob.
+func (r *jobRig) collect(ctx context.Context) error {
+	before, err := metricOf(ctx, r.first(), "skerry_meta_blobs")
+	if err != nil {
+		return err
+	}
+	if _, err := r.first().commandContext(ctx, "gc", "--now", "--yes"); err != nil {
+		return err
+	}
+
+	after, err := metricOf(ctx, r.first(), "skerry_meta_blobs")
+	if err == nil && after >= before {
+		return fmt.Errorf("the registry had %.0f blobs before the collection, and has %.0f", before, after)
 	}
 	return err
 }
@@ -155,7 +171,18 @@ func (r *jobRig) awaitBackup(ctx context.Context, n int, at time.Time) error {
 		if strings.Contains(string(log), "backup failed") {
 			return false, errors.New("the backup has failed")
 		}
-		return strings.Count(string(log), "scheduled backup made") >= n, err
+
+		made := 0
+		for line := range strings.Lines(string(log)) {
+			if !strings.Contains(line, "scheduled backup made") || !strings.HasSuffix(line, "\n") {
+				continue
+			}
+			if !strings.Contains(line, " damaged=0") {
+				return false, fmt.Errorf("the backup lacks blobs: %s", line)
+			}
+			made++
+		}
+		return made >= n, err
 	})
 }
 

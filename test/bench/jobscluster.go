@@ -119,7 +119,7 @@ func (r *jobRig) night(ctx context.Context) error {
 		if err := r.command("pr-", "prune", "--retention")(ctx); err != nil {
 			return err
 		}
-		return r.command("", "gc", "--now", "--yes")(ctx)
+		return r.collect(ctx)
 	})
 	return group.Wait()
 }

@@ -48,6 +48,12 @@ func benchJobs(ctx context.Context, opts Options, stdout io.Writer) (err error) 
 	fmt.Fprintln(stdout, "JOB              TIME     CPU  MEMORY    READ WRITTEN    FILE    PULL    PUSH     TAGS    BLOBS")
 	var failed []string
 	for _, j := range selected {
+		if slices.Contains(failed, j.needs) {
+			failed = append(failed, j.name)
+			fmt.Fprintf(stdout, "%s is left out, because it needs %s\n", j.name, j.needs)
+			continue
+		}
+
 		err := r.measure(ctx, j, stdout)
 		if err == nil {
 			continue
@@ -63,7 +69,7 @@ func benchJobs(ctx context.Context, opts Options, stdout io.Writer) (err error) 
 		}
 	}
 	if len(failed) > 0 {
-		return fmt.Errorf("these jobs have failed: %s", strings.Join(failed, ", "))
+		return fmt.Errorf("these jobs have failed or were left out: %s", strings.Join(failed, ", "))
 	}
 	return nil
 }
@@ -80,7 +86,10 @@ func newJobRig(opts Options) (_ *jobRig, err error) {
 	}
 
 	for _, program := range []*string{&opts.Skerry, &opts.Before} {
-		if *program, err = filepath.Abs(*program); err != nil {
+		if *program, err = filepath.Abs(*program); err == nil {
+			*program, err = filepath.EvalSymlinks(*program) // the file of an older program is named after its commit
+		}
+		if err != nil {
 			return nil, fmt.Errorf("find program: %w", err)
 		}
 	}
@@ -134,7 +143,7 @@ func (r *jobRig) prepare(ctx context.Context) (err error) {
 // filled returns the directory that later runs reuse. Three nodes need their own, because an older program has made it.
 func (r *jobRig) filled() string {
 	if r.opts.Nodes == 3 {
-		return r.path(fmt.Sprint("../older-", r.content.images))
+		return r.path(fmt.Sprint("../", filepath.Base(r.opts.Before), "-", r.content.images))
 	}
 	return r.path(fmt.Sprint("../large-", r.content.images))
 }

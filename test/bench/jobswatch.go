@@ -171,10 +171,16 @@ func (r *jobRig) push(ctx context.Context, s *Server) error {
 	return nil
 }
 
-// checkPushes pulls the acknowledged pushes of all jobs so far. It asks one node for each image, because a node keeps
-// the blobs that it passes on, and that would hide a later loss.
+// checkPushes pushes to each node, and pulls the acknowledged pushes of all jobs so far. It asks one node for each image,
+// because a node can keep the blobs that it passes on, and that would hide a later loss.
 func (r *jobRig) checkPushes(ctx context.Context) error {
 	nodes := r.living()
+	for _, s := range nodes {
+		if err := r.push(ctx, s); err != nil {
+			return fmt.Errorf("push after the job: %w", err)
+		}
+	}
+
 	for _, n := range r.traffic.acknowledged {
 		tag, image := busyImage(n)
 		parts := map[string][]byte{
