@@ -33,11 +33,10 @@ func limitHeap(ctx context.Context, log *slog.Logger, cgroupLimit memlimit.Provi
 // for thousands of connections, whose memory would double. So the heap may grow by growthBytes less the
 // stacks, which are mostly those of connections, but at least by growthPercent.
 //
-// Under a small memory limit, garbage displaces the program's own pages from the page cache, and requests wait for the
-// disk. So Go's limit, divided by growthDivisor, replaces growthBytes if that is less.
+// Near the memory limit, garbage displaces the program's own pages from the page cache, and requests wait for the disk.
+// So beyond half of Go's limit, the heap grows only by growthPercent.
 const (
 	growthBytes   = 24 << 20
-	growthDivisor = 10
 	growthPercent = 25
 	liveLeast     = 4 << 20 // Go takes a smaller heap for one of this size
 )
@@ -65,6 +64,6 @@ func paceHeap() {
 
 // heapGrowth returns by how many percent the live heap may grow. All arguments are bytes.
 func heapGrowth(live, stacks int, limit int64) int {
-	growth := int(min(growthBytes, limit/growthDivisor))
+	growth := int(min(growthBytes, limit/2-int64(live)))
 	return max(growthPercent, 100*(growth-stacks)/max(live, liveLeast))
 }

@@ -60,8 +60,10 @@ func TestASmallLimitLeavesRoomForThePageCache(t *testing.T) {
 		want  int
 	}{
 		{8 * mib, math.MaxInt64, 300},
-		{8 * mib, 400 * mib, 300},
-		{8 * mib, 80 * mib, 100},
+		{8 * mib, 80 * mib, 300},
+		{20 * mib, math.MaxInt64, 120},
+		{20 * mib, 80 * mib, 100},
+		{32 * mib, 80 * mib, growthPercent},
 		{60 * mib, 80 * mib, growthPercent},
 	} {
 		if got := heapGrowth(c.live, 0, c.limit); got != c.want {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"golang.org/x/sys/unix"
 )
 
@@ -16,14 +16,14 @@ import (
 // process, and most are not used again. If a page is used again, the kernel maps it again, usually from the page cache.
 func returnProgramPages() { adviseOnProgram(unix.MADV_DONTNEED) }
 
-// smallMemoryLimit is the highest limit of Go under which the program's file competes with the heap for memory.
-const smallMemoryLimit = 256 << 20
+// smallCgroup is the highest memory limit under which the program's file competes with the heap.
+const smallCgroup = 256 << 20
 
 // limitProgramReads turns off the read-ahead for the executable, if memory is small. There, a job that reads many files
 // pushes pages of the program out of the page cache. For each page that is used again, the kernel would also read up to
 // a hundred neighbours, which push out further pages in use. With enough memory, read-ahead saves the disk's seeks.
-func limitProgramReads() {
-	if debug.SetMemoryLimit(-1) <= smallMemoryLimit {
+func limitProgramReads(cgroupLimit memlimit.Provider) {
+	if limit, err := cgroupLimit(); err == nil && limit <= smallCgroup {
 		adviseOnProgram(unix.MADV_RANDOM)
 	}
 }

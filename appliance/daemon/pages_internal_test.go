@@ -4,11 +4,11 @@ import (
 	"bufio"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"golang.org/x/sys/unix"
 )
 
@@ -45,11 +45,10 @@ func TestProgramPagesAreReturned(t *testing.T) {
 }
 
 func TestOnlyASmallMemoryLimitTurnsOffReadAhead(t *testing.T) {
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
 	defer adviseOnProgram(unix.MADV_NORMAL)
-	for _, limit := range []int64{smallMemoryLimit + 1, smallMemoryLimit} {
-		debug.SetMemoryLimit(limit)
-		limitProgramReads()
+	limitProgramReads(func() (uint64, error) { return 0, memlimit.ErrNoLimit })
+	for _, limit := range []uint64{smallCgroup + 1, smallCgroup} {
+		limitProgramReads(memlimit.Limit(limit))
 
 		smaps, err := os.ReadFile("/proc/self/smaps")
 		if err != nil {
@@ -57,7 +56,7 @@ func TestOnlyASmallMemoryLimitTurnsOffReadAhead(t *testing.T) {
 		}
 		_, flags, _ := strings.Cut(string(smaps), "VmFlags:") // the first mapping has the code
 		flags, _, _ = strings.Cut(flags, "\n")
-		if off := slices.Contains(strings.Fields(flags), "rr"); off != (limit == smallMemoryLimit) {
+		if off := slices.Contains(strings.Fields(flags), "rr"); off != (limit == smallCgroup) {
 			t.Errorf("with a limit of %d bytes, the program has the flags%s", limit, flags)
 		}
 	}

@@ -97,7 +97,7 @@ func serveUnder(ctx context.Context, cfg Config, supervisor *supervisor) (err er
 	p.log.InfoContext(ctx, "serving", serving...)
 	defer time.AfterFunc(startRush, returnProgramPages).Stop()
 	defer time.AfterFunc(startTail, returnProgramPages).Stop()
-	defer time.AfterFunc(startTail, limitProgramReads).Stop()
+	defer time.AfterFunc(startTail, func() { limitProgramReads(memlimit.FromCgroup) }).Stop()
 	if err = p.runAppliance(ctx); err == nil {
 		p.log.InfoContext(ctx, "stopped") // after a crash, the log lacks this line
 	}
