@@ -106,6 +106,8 @@ func (pr *pageRequest) pinRollout(pin api.RolloutPin, button, title string) erro
 		q.Hidden = []hiddenField{{"revision", p.Revision.String()}}
 	}
 	q.Warning = strings.Join(pr.warnings(), " ")
-	q.Lines = append(q.Lines, changeList(p.Change)...)
+	for _, change := range changeList(p.Change) {
+		q.Lines = append(q.Lines, "At its sites: "+change)
+	}
 	return pr.confirm(sitesKey, q)
 }

@@ -36,10 +36,10 @@ func TestAFleetIsRunFromTheConsole(t *testing.T) {
 	const rest = "/console/rollouts/rest"
 	revision := regexp.MustCompile(`sha256:[0-9a-f]{64}`)
 	for _, step := range []struct{ path, asks, says string }{
-		{"/console/rollouts/try/-/promote?to=rest", "1.1 -1.0", "1.1 -1.0 (pinned)"},
+		{"/console/rollouts/try/-/promote?to=rest", "At its sites: Removes web/shop:1.0", "(pinned)"},
 		{rest + "/-/pause", "Pause the rollout rest?", rest + "/-/resume"},
-		{rest + "/-/undo", "1.0 -1.1", "until you resume it"},
-		{rest + "/-/resume", "Resume the rollout rest?", "1.0 (pinned)"},
+		{rest + "/-/undo", "At its sites: Adds web/shop:1.0", "until you resume it"},
+		{rest + "/-/resume", "Resume the rollout rest?", "Removes web/shop:1.0"},
 		{rest + "/-/unpin", "Unpin rest?", "follows pushes again"},
 	} {
 		_, text := admin.get(step.path)
