@@ -117,7 +117,7 @@ disks: build ## pushes, pulls and starts on slow disks, and upload rates beside 
 # JOBS is a pattern for the names in test/bench/jobs.go and jobscluster.go. MEMORY is in MiB for each node. SKERRY names
 # another program. The filled registries stay in FILLED, outside the sources, because go and several tests walk those.
 # A job ends after JOB_LIMIT, and each size after LIMIT. 100,000 images need 6 GB of disk, and a million need 25 GB, or
-# 40 GB with their backup.
+# 40 GB with their backup. After a failure, BENCH='-continue DIR' runs further jobs on the data that it has left.
 SIZES     ?= 10000 100000
 JOBS      ?= .
 MEMORY    ?= 128
@@ -126,7 +126,7 @@ LIMIT     ?= 2h
 FILLED    ?= $(HOME)/.cache/skerry-large
 
 LARGE = bin/bench -rows '$(value JOBS)' -memory $(MEMORY) -dir $(FILLED) -skerry $(or $(SKERRY),bin/skerry) \
-          -job-timeout $(JOB_LIMIT) -timeout $(LIMIT)
+          -job-timeout $(JOB_LIMIT) -timeout $(LIMIT) $(BENCH)
 
 large: $(if $(SKERRY),,build) ## each job of a large registry under a memory limit (SIZES, JOBS, MEMORY, SKERRY); needs root
 	@$(BUILD) -o bin/bench ./test/bench

@@ -241,12 +241,14 @@ func (r *jobRig) remove(ctx context.Context) error {
 
 // previewRetention creates rules that match nearly all tags, and shows their decisions.
 func (r *jobRig) previewRetention(ctx context.Context) error {
-	err := r.first().commands(
-		[]string{"retention", "create", "builds", "--repositories", "*/*", "--tags", "pr-*", "--keep-newest", "1"},
-		[]string{"retention", "create", "releases", "--repositories", "*/*", "--tags", "v*", "--keep-pushed-within", "999d"},
-	)
-	if err != nil {
-		return err
+	for _, policy := range [][]string{
+		{"builds", "--repositories", "*/*", "--tags", "pr-*", "--keep-newest", "1"},
+		{"releases", "--repositories", "*/*", "--tags", "v*", "--keep-pushed-within", "999d"},
+	} {
+		_, _ = r.first().command("retention", "delete", policy[0]) // only a continued run has the policy
+		if _, err := r.first().command(append([]string{"retention", "create"}, policy...)...); err != nil {
+			return err
+		}
 	}
 	return r.command("pr-", "prune", "--retention", "--dry-run")(ctx)
 }

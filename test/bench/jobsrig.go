@@ -118,14 +118,7 @@ func (r *jobRig) prepare(ctx context.Context) (err error) {
 			return fmt.Errorf("make a cgroup, which needs root: %w", err)
 		}
 	}
-	if r.dir, err = makeWorkspace(r.opts.Dir, "jobs-"); err != nil {
-		return err
-	}
-
-	if err := r.content.fill(ctx, r.opts.Before, r.filled()); err != nil {
-		return fmt.Errorf("fill the registry: %w", err)
-	}
-	if err := copyFilled(ctx, r.filled(), r.nodeDir(0)); err != nil {
+	if err := r.prepareData(ctx); err != nil {
 		return err
 	}
 
@@ -138,6 +131,25 @@ func (r *jobRig) prepare(ctx context.Context) (err error) {
 		}
 	}
 	return nil
+}
+
+// prepareData gives the first node a filled registry, unless it continues with that of an earlier run.
+func (r *jobRig) prepareData(ctx context.Context) (err error) {
+	if r.opts.Continue != "" {
+		if _, err := os.Stat(filepath.Join(r.opts.Continue, "n1/data")); err != nil {
+			return fmt.Errorf("-continue needs the directory of a failed run: %w", err)
+		}
+		r.dir, err = filepath.Abs(r.opts.Continue)
+		return err
+	}
+
+	if r.dir, err = makeWorkspace(r.opts.Dir, "jobs-"); err != nil {
+		return err
+	}
+	if err := r.content.fill(ctx, r.opts.Before, r.filled()); err != nil {
+		return fmt.Errorf("fill the registry: %w", err)
+	}
+	return copyFilled(ctx, r.filled(), r.nodeDir(0))
 }
 
 // filled returns the directory that later runs reuse. Three nodes need their own, because an older program has made it.

@@ -39,6 +39,7 @@ type Options struct {
 	Nodes        int   // its nodes: 1 or 3
 	Memory       int   // the limit of each in MiB
 	JobTimeout   time.Duration
+	Continue     string // the directory that a failed run of -jobs has left
 	HTTP2        bool
 	Htpasswd     bool
 	Format       string // table, markdown, json
@@ -140,6 +141,7 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	f.IntVar(&o.Jobs, "jobs", 0, "the jobs of a registry with `N` images, which stays in -dir for later runs; needs root")
 	f.IntVar(&o.Nodes, "nodes", 1, "with -jobs: 1 node, or 3 that begin with the program of -before")
 	f.DurationVar(&o.JobTimeout, "job-timeout", 30*time.Minute, "with -jobs: stop a job after this, and run the next one")
+	f.StringVar(&o.Continue, "continue", "", "with -jobs and one node: use the `directory` that a failed run has left")
 	f.IntVar(&o.Memory, "memory", 128, "with -jobs: the memory limit of each node in `MiB`")
 	f.BoolVar(&o.HTTP2, "http2", false, "let the TLS rows negotiate HTTP/2")
 	f.BoolVar(&o.Htpasswd, "htpasswd", false, "let distribution check passwords too (bcrypt, cost 5)")
