@@ -58,15 +58,20 @@ func nodeKind(program string, number int, founder *Server) Kind {
 
 // command runs a command of the server's program as its machine's root.
 func (s *Server) command(args ...string) (string, error) {
-	return s.commandContext(context.Background(), args...)
+	return s.outputOf(exec.Command(s.kind.Program, args...))
 }
 
 // commandContext is command, and kills the command when ctx ends.
 func (s *Server) commandContext(ctx context.Context, args ...string) (string, error) {
-	args = append(args, "--data", filepath.Join(filepath.Dir(s.logPath), "data"))
-	out, err := exec.CommandContext(ctx, s.kind.Program, args...).CombinedOutput()
+	return s.outputOf(exec.CommandContext(ctx, s.kind.Program, args...))
+}
+
+// outputOf runs a command on the server's data directory.
+func (s *Server) outputOf(cmd *exec.Cmd) (string, error) {
+	cmd.Args = append(cmd.Args, "--data", filepath.Join(filepath.Dir(s.logPath), "data"))
+	out, err := cmd.CombinedOutput()
 	if err != nil {
-		return "", fmt.Errorf("skerry %s: %w: %s", strings.Join(args, " "), err, out)
+		return "", fmt.Errorf("skerry %s: %w: %s", strings.Join(cmd.Args[1:], " "), err, out)
 	}
 	return strings.TrimSpace(string(out)), nil
 }

@@ -110,8 +110,8 @@ func (r *jobRig) replaceDisk(ctx context.Context) error {
 	return r.awaitReplicas(ctx)
 }
 
-// night makes the first backup, while retention deletes half of the images and their blobs are collected. The first node
-// does all of that.
+// night makes the first backup, while retention deletes half of the images and their blobs are collected. The first
+// node does all of that.
 func (r *jobRig) night(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return r.firstBackup(ctx) })

@@ -43,8 +43,8 @@ func (q requestResults) err(kind string) error {
 	return fmt.Errorf("%d of %d %s have failed, first: %w", q.failed, q.sent, kind, q.firstErr)
 }
 
-// watch runs a job beside five pulls and one push a second, which go to the living nodes in turn. It returns an error if
-// a node dies or a pull fails. A push may fail only while a cluster loses a node.
+// watch runs a job beside five pulls and one push a second, which go to the living nodes in turn. It returns an error
+// if a node dies or a pull fails. A push may fail only while a cluster loses a node.
 func (r *jobRig) watch(ctx context.Context, j job) (seen jobPeaks, err error) {
 	running, end := context.WithCancelCause(ctx)
 	var watchers sync.WaitGroup
@@ -171,8 +171,8 @@ func (r *jobRig) push(ctx context.Context, s *Server) error {
 	return nil
 }
 
-// checkPushes pushes to each node, and pulls the acknowledged pushes of all jobs so far. It asks one node for each image,
-// because a node can keep the blobs that it passes on, and that would hide a later loss.
+// checkPushes pushes to each node, and pulls the acknowledged pushes of all jobs so far. It asks one node for each
+// image, because a node can keep the blobs that it passes on, and that would hide a later loss.
 func (r *jobRig) checkPushes(ctx context.Context) error {
 	nodes := r.living()
 	for _, s := range nodes {
