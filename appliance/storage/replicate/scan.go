@@ -198,8 +198,33 @@ func (r *Replicator) scanLoop(ctx context.Context) {
 			retry = min(2*retry, r.cfg.Backstop)
 		}
 		worked := min(time.Since(begun), time.Duration(scanPage+report.Blobs)*scanBlobMax)
-		if !pause(ctx, scanShare*worked) || !r.waitForNextScan(ctx, nodes, changed, report, retry) {
+		if !r.pauseAfterScan(ctx, nodes, scanShare*worked) || !r.waitForNextScan(ctx, nodes, changed, report, retry) {
 			return
+		}
+	}
+}
+
+// pauseAfterScan waits for d. It returns false if ctx ends first. nodes are the nodes of the last scan.
+//
+// The pause ends early if a node joins, drains or leaves. The report then says nothing about the new cluster, and an
+// administrator waits for it before the next step.
+func (r *Replicator) pauseAfterScan(ctx context.Context, nodes []meta.Node, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	sameState := func(a, b meta.Node) bool { return a.ID == b.ID && a.State == b.State }
+
+	for {
+		changed := r.cfg.Meta.Changed()
+		if !slices.EqualFunc(nodes, r.cfg.Meta.Nodes(), sameState) {
+			return true
+		}
+
+		select {
+		case <-ctx.Done():
+			return false
+		case <-timer.C:
+			return true
+		case <-changed:
 		}
 	}
 }
