@@ -3,6 +3,8 @@ package meta
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/opencontainers/go-digest"
 )
@@ -74,10 +76,11 @@ func addSizes(tx *txn, r repoID, v []byte, blobs map[id]int64) error {
 	return err
 }
 
-// reposWith returns the repositories that may read one of the blobs.
+// reposWith returns the repositories that may read one of the blobs. It reads the links in the order of their keys, so
+// that a file larger than the page cache is read only once.
 func reposWith(tx *txn, blobs map[id]int64) (map[repoID]RepoName, error) {
 	repos := map[repoID]RepoName{}
-	for i := range blobs {
+	for _, i := range slices.Sorted(maps.Keys(blobs)) {
 		for rest := range under(bucket(tx, bucketLinks), keyID(i)) {
 			r, ok := parseRepo(rest)
 			if !ok || repos[r] != "" {
