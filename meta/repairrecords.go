@@ -29,6 +29,7 @@ type recordRepairer struct {
 	dropped  []string
 	err      error // of the first failed write
 
+	tagsBefore  int64 // how many tags the source had, or math.MaxInt64 if that is unknown
 	lostTagsMax int64 // see [Salvaged]
 }
 
@@ -44,8 +45,8 @@ func (rr *recordRepairer) run(ctx context.Context) error {
 		},
 	}
 	for _, step := range []func(){
-		rr.system, rr.nodes, rr.repositories, rr.payloads, rr.blobs, rr.manifests, rr.indexes, rr.tags, rr.histories,
-		rr.garbage, rr.catalog, rr.settings, rr.counts,
+		rr.system, rr.countTags, rr.nodes, rr.repositories, rr.payloads, rr.blobs, rr.manifests, rr.indexes, rr.tags,
+		rr.histories, rr.garbage, rr.catalog, rr.settings, rr.counts,
 	} {
 		step()
 		rr.fail(ctx.Err())
@@ -77,6 +78,20 @@ func (rr *recordRepairer) system() {
 	if slices.Contains(rr.suspect[:], true) { // a running collection must not continue
 		rr.state.Epoch, rr.state.Ceiling = 0, 0
 		rr.empty(bucketBarrier)
+	}
+}
+
+// countTags takes the number of tags from an intact bucket, before any tag is dropped.
+func (rr *recordRepairer) countTags() {
+	switch {
+	case !rr.suspect[bucketSystem]:
+		rr.tagsBefore = rr.state.Tags
+	case !rr.suspect[bucketTags]:
+		for range rr.all(bucketTags) {
+			rr.tagsBefore++
+		}
+	default:
+		rr.tagsBefore = math.MaxInt64
 	}
 }
 
@@ -172,9 +187,9 @@ func (rr *recordRepairer) counts() {
 	rr.fail(rr.check.run())
 	n := rr.check.counts
 
-	rr.lostTagsMax = rr.state.Tags - n.tags
-	if rr.suspect[bucketSystem] {
-		rr.lostTagsMax = math.MaxInt64
+	rr.lostTagsMax = math.MaxInt64
+	if rr.tagsBefore != math.MaxInt64 {
+		rr.lostTagsMax = rr.tagsBefore - n.tags
 	}
 
 	rr.state.Repositories, rr.state.Manifests, rr.state.Tags = n.repositories, n.manifests, n.tags

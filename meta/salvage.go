@@ -41,7 +41,7 @@ type Salvaged struct {
 	Damaged   []string  `json:"damaged"` // the kinds of records that failed their checksum; some may be wrong or missing
 	Dropped   []string  `json:"dropped"` // the images, tags and other records that are known to be lost
 
-	// LostTagsMax is how many tags the damage can have cost. It is exact if the source's own count is intact.
+	// LostTagsMax is how many tags the damage can have cost. It is exact if the tags or their count are intact.
 	LostTagsMax int64 `json:"-"`
 }
 

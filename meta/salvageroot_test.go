@@ -79,3 +79,28 @@ func TestSalvageKeepsAllTagsAfterEachFaultOfTheRoot(t *testing.T) {
 		}
 	}
 }
+
+// A lost write, or a copy of a running node's files, can leave CURRENT older than the database.
+func TestSalvageKeepsAnIntactStateAfterTheCheckpoint(t *testing.T) {
+	x := newWreck(t, 150)
+	checkpoint := read(t, filepath.Join(x.dir, "CURRENT"))
+
+	for i := range 6 {
+		w := fragile(t, x.dir, meta.Seam{})
+		w.push(realImage(1000 + i))
+		w.stop()
+		current, file := read(t, filepath.Join(x.dir, "CURRENT")), read(t, filepath.Join(x.dir, firstFile))
+
+		write(t, filepath.Join(x.dir, "CURRENT"), checkpoint)
+		salvaged, result, err := x.salvage(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want := int64(len(x.images) + i + 1); result.Tags != want || len(result.Damaged) > 0 {
+			t.Errorf("after %d later pushes: %d tags, want %d; damaged %v", i+1, result.Tags, want, result.Damaged)
+		}
+
+		salvaged.must(salvaged.Close())
+		write(t, filepath.Join(x.dir, "CURRENT"), current)
+	}
+}
