@@ -26,6 +26,9 @@ func (l *Links) Patience(host string, size int64) time.Duration { return l.patie
 // SavedOutages returns the number of outages in this node's record.
 func (c *Cache) SavedOutages() int { return len(c.savedOutages(c.Links.name())) }
 
+// SuspectUpstreams returns the names of the upstreams that a pull checks first.
+func (c *Cache) SuspectUpstreams() []string { return *c.suspectUpstreams.Load() }
+
 // SaveOutagesAs18 rewrites this node's record in the format of release 1.8.
 func (c *Cache) SaveOutagesAs18(ctx context.Context) error {
 	all := c.savedOutages(c.Links.name())

@@ -55,10 +55,8 @@ func (c *Cache) NoteDelivery(repo meta.RepoName, d digest.Digest, delivered bool
 
 // mayFail reports whether there is any sign that an upstream does not deliver. Each pull by tag calls it.
 func (c *Cache) mayFail(upstream resource.Upstream, repo meta.RepoName) bool {
-	if outages := c.clusterOutages.Load(); outages != nil {
-		if _, failing := (*outages)[upstream.Name]; failing {
-			return true
-		}
+	if names := c.suspectUpstreams.Load(); names != nil && slices.Contains(*names, upstream.Name) {
+		return true
 	}
 	if upstream.Offline || happenedWithin(c.misses, repo, missFor) {
 		return true
