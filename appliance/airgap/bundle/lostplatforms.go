@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -22,6 +24,12 @@ import (
 // Vendors such as K3s ship one archive for each architecture, with the same tags. The second archive moves each tag,
 // and containerd then pulls an image that its machine cannot run. A load only warns, because a merged index would have
 // a digest that no vendor has signed.
+
+// comparisonMax is how long the comparison of one tag may take. Then all comparisons end, because a warning must not
+// hold up a finished load.
+const comparisonMax = 15 * time.Second
+
+var errComparisonSlow = errors.New("the registry responds too slowly")
 
 // A tagMove is a change of an existing tag.
 type tagMove struct {
@@ -82,10 +90,14 @@ func (j *loadJob) platformWarnings(ctx context.Context, moves []tagMove) (warnin
 
 	tags := slices.Sorted(maps.Keys(byTag))
 	losses, failures := make([]platformLoss, len(tags)), make([]error, len(tags))
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+
 	var g errgroup.Group
 	g.SetLimit(LoadRequests)
 	for i, tag := range tags {
 		g.Go(func() error {
+			defer time.AfterFunc(comparisonMax, func() { giveUp(errComparisonSlow) }).Stop()
 			losses[i], failures[i] = j.platformReader(byTag[tag][0].repository).loss(ctx, byTag[tag])
 			return nil
 		})
@@ -109,7 +121,7 @@ func (j *loadJob) platformWarnings(ctx context.Context, moves []tagMove) (warnin
 	slices.Sort(warnings)
 	if at := slices.IndexFunc(failures, func(err error) bool { return err != nil }); at >= 0 {
 		warnings = append(warnings, fmt.Sprintf("cannot compare the platforms of %s with those of the previous images: %v",
-			firstNames(unchecked), failures[at]))
+			firstNames(unchecked), cmp.Or(context.Cause(ctx), failures[at])))
 	}
 	return warnings
 }
