@@ -52,7 +52,16 @@ func isCompose(name string, text []byte) bool {
 	// One of a project's files may have only what its services share.
 	_, hasServices := doc["services"]
 	hasShared := doc["volumes"].Kind == yamlv3.MappingNode || doc["networks"].Kind == yamlv3.MappingNode
-	return hasShared && !hasServices && !hasOtherKeys
+	return hasShared && !hasServices && !hasOtherKeys && hasOneDocument(text)
+}
+
+func hasOneDocument(text []byte) bool {
+	var doc yamlv3.Node
+	decoder := yamlv3.NewDecoder(bytes.NewReader(text))
+	if decoder.Decode(&doc) != nil {
+		return false
+	}
+	return errors.Is(decoder.Decode(&doc), io.EOF)
 }
 
 // A composeService has the fields of a service by their names.
@@ -119,6 +128,9 @@ func (ic *imageCollector) readCompose(path string, text []byte, env Env) error {
 	project, err := decodeCompose(text)
 	if err != nil {
 		return err
+	}
+	if len(project.Services) == 0 && len(project.Include) == 0 { // a mistake in .env cannot hide an image
+		return nil
 	}
 	if env, err = env.forProject(filepath.Dir(path), project.Name); err != nil {
 		return err

@@ -43,6 +43,11 @@ func TestJoinedFilesGiveAllTheirImages(t *testing.T) {
 		"compose.yaml":  "services: {web: {image: r.test/other}, db: {image: r.test/db2}}",
 		"job.container": "[Container]\nImage=r.test/job\n",
 	})
+	odd := projectWith(t, map[string]string{
+		".env":          "A='unclosed\n",
+		"networks.yaml": "networks: {shop: {}}\n",
+		"pod.yaml":      "volumes: {db: {}}\n---\napiVersion: v1\nkind: Pod\nspec: {containers: [{image: r.test/pod}]}\n",
+	})
 	t.Chdir(dir)
 
 	for _, c := range []struct {
@@ -55,6 +60,7 @@ func TestJoinedFilesGiveAllTheirImages(t *testing.T) {
 		{[]string{"shared.yaml", "compose.yaml", "compose.override.yaml"}, "db web", 0, 0},
 		{[]string{"compose.yaml", "list.txt"}, "db listed", 1, 1},
 		{[]string{"compose.yaml", filepath.Join(other, "compose.yaml")}, "db db2 other", 2, 0},
+		{[]string{odd, "list.txt"}, "listed pod", 0, 0},
 		{[]string{other, "list.txt"}, "db2 listed other", 1, 0},
 		{[]string{other, filepath.Join(other, "job.container")}, "db2 job other", 0, 0},
 	} {
