@@ -26,6 +26,14 @@ const selectedText = `(() => {
 	return text;
 })()`
 
+// miscopiedTags returns what a user would copy of each listed tag, if that is not the tag.
+const miscopiedTags = `[...document.querySelectorAll(".sk-tags th > a[title]")].flatMap(link => {
+	getSelection().selectAllChildren(link);
+	const text = getSelection().toString();
+	getSelection().empty();
+	return text === link.title ? [] : [text];
+})`
+
 // overflowingBoxes returns the texts of the headings and cards whose content is too wide.
 const overflowingBoxes = `[...document.querySelectorAll("main, main :is(h1, .pf-v6-c-card)")].filter(
 	e => e.scrollWidth > e.clientWidth + 1).map(e => e.innerText.slice(0, 60))`
@@ -109,5 +117,8 @@ func (b *tab) wantLongTagFits(name string, width int64) {
 	}
 	if text := get(b, "select", chromedp.Evaluate[string](selectedText)); !strings.Contains(text, longTag) {
 		b.t.Errorf("%s: the copied text lacks the tag: %.200q", name, text)
+	}
+	if texts := get(b, "select tags", chromedp.Evaluate[[]string](miscopiedTags)); len(texts) > 0 {
+		b.t.Errorf("%s: tags are copied as %q", name, texts)
 	}
 }
