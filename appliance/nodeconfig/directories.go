@@ -12,10 +12,10 @@ import (
 )
 
 // makeDirectory creates a directory that the runtimes of all users can read. The umask applies only to the records,
-// which can have copies of private files.
+// which can have copies of private files, and to K3s and RKE2, whose registries.yaml can get passwords.
 func makeDirectory(dir string) error {
 	public := dir
-	for _, private := range []string{records, daemonRecords} {
+	for _, private := range []string{records, daemonRecords, "/etc/rancher"} {
 		if root, _, isRecord := strings.Cut(dir, private+"/"); isRecord {
 			public = root + filepath.Dir(private)
 		}
@@ -47,6 +47,7 @@ func HiddenDirectories(root string, files ...string) string {
 	}
 
 	slices.Sort(hidden)
-	return fmt.Sprintf("other users cannot read %s, so their clients miss the files in it; to allow that, run\n  %s",
+	return fmt.Sprintf("other users cannot read %s, so their clients miss the files in it; "+
+		"to allow that, give any private key in it the mode 600, and run\n  %s",
 		hidden[0], plain.Command(append([]string{"chmod", "o+rx"}, slices.Compact(hidden)...)...))
 }

@@ -149,7 +149,13 @@ func MkdirPublic(path string) error {
 		if err := os.MkdirAll(dir, public); err != nil {
 			return err
 		}
-		if err := errors.Join(os.Chmod(dir, public), SyncName(dir)); err != nil {
+
+		info, err := os.Stat(dir)
+		if err != nil {
+			return err
+		}
+		inherited := info.Mode() & fs.ModeSetgid
+		if err := errors.Join(os.Chmod(dir, public|inherited), SyncName(dir)); err != nil {
 			return err
 		}
 	}
