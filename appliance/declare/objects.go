@@ -31,8 +31,12 @@ func (r *syncRun) planObject(ctx context.Context, s *planStep) (err error) {
 		return mistake("%s", objects.OnlyCentralRules(d.Namespace()))
 	}
 	unchanged, err := r.Objects.Unchanged(d)
-	if err != nil || unchanged && s.kind.Referable() { // a copy from the cluster always differs, by its mark
+	if err != nil {
 		return err
+	}
+	if unchanged && s.kind.Referable() { // a copy from the cluster always differs, by its mark
+		s.Warnings = r.Objects.FurtherWarnings(d)
+		return nil
 	}
 	if r.Set != "" { // otherwise the dry run refuses the object
 		if why, err := r.Objects.OwnedByCluster(ctx, s.kind, s.name, false); err != nil || why != "" {

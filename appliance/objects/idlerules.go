@@ -29,6 +29,7 @@ func (o *Objects) idleRules(r meta.Resource) (warnings []string) {
 	switch r.Kind {
 	case resource.RetentionKind:
 		rules, _ := resource.ReadRetention(r.Doc)
+		s.retired = r.Namespace == "" // as in [resource.RetentionRule.Repo]
 		for _, rule := range rules {
 			matches := func(_ meta.RepoName, t meta.Tag) bool { return rule.Tag(string(t)) }
 			warnings = append(warnings, s.unmatched(rule.Name, rule.Repos, matches)...)
@@ -45,7 +46,9 @@ func (o *Objects) idleRules(r meta.Resource) (warnings []string) {
 		if pattern == "" {
 			pattern = quota.Namespace + "/*"
 		}
-		if !s.findsRepository(pattern) && !s.isEmpty() {
+		// A repository without a slash is in the namespace of its own name.
+		found := s.findsRepository(pattern) || quota.Repository == "" && s.findsRepository(quota.Namespace)
+		if !found && !s.isEmpty() {
 			return []string{"no repository matches " + pattern + " yet"}
 		}
 	}

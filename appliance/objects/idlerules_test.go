@@ -35,11 +35,14 @@ func TestAChangedRuleThatMatchesNothingGetsANote(t *testing.T) {
 	n := newNode(t)
 	n.wantNote(resource.RetentionKind, "p", `{"rules": [{"repositories": ["none/*"]}]}`, "")
 	n.putTags("team/app", "v1.0", "latest")
+	n.putTags("nginx", "1")
+	n.putTags("retired_11111111-2222-3333-4444-555555555555/shop/app", "v1")
 
 	const noTag = "p, rule 1 matches no tag in team/* yet"
 	for rule, want := range map[string]string{
 		`"repositories": ["team/*"], "tags": ["v*"]`:                      "",
 		`"repositories": ["team/app"]`:                                    "",
+		`"repositories": ["shop/*"], "tags": ["v*"]`:                      "",
 		`"repositories": ["team/*"], "tags": ["v.*"]`:                     noTag,
 		`"repositories": ["team/*"], "tagRegex": "v*"`:                    noTag,
 		`"repositories": ["team/*"], "tagRegex": "^v"`:                    noTag,
@@ -53,6 +56,7 @@ func TestAChangedRuleThatMatchesNothingGetsANote(t *testing.T) {
 
 	const quota = `{"namespace": "%s", "hard": {"storage": "1Gi"}}`
 	n.wantNote(resource.QuotaKind, "q", fmt.Sprintf(quota, "team"), "")
+	n.wantNote(resource.QuotaKind, "q", fmt.Sprintf(quota, "nginx"), "")
 	n.wantNote(resource.QuotaKind, "q", fmt.Sprintf(quota, "tema"), "no repository matches tema/* yet")
 	n.wantNote(resource.QuotaKind, "q", fmt.Sprintf(quota, "tema"), "") // it is unchanged
 

@@ -88,8 +88,8 @@ func (o operator) apply(ctx context.Context, doc []byte, dryRun bool) (api.Appli
 
 	formerURL := o.objects.webhookURL(d)
 	applied, err := o.objects.Apply(ctx, doc, dryRun)
-	if err == nil && o.objects.Warn != nil {
-		applied.Warnings = append(applied.Warnings, o.objects.Warn(d)...)
+	if err == nil {
+		applied.Warnings = append(applied.Warnings, o.objects.FurtherWarnings(d)...)
 	}
 
 	switch {
@@ -158,4 +158,12 @@ func (o operator) DeleteObject(ctx context.Context, q api.ObjectName, actor stri
 		err = o.objects.Deleted(ctx, r.Kind, r.Name, actor)
 	}
 	return err
+}
+
+// FurtherWarnings returns the warnings of Config.Warn. They also apply to an unchanged object.
+func (o *Objects) FurtherWarnings(d resource.Document) []string {
+	if o.Warn == nil {
+		return nil
+	}
+	return o.Warn(d)
 }

@@ -20,8 +20,9 @@ const (
 // A ruleSearch compares the rules of one object with the registry's content. It only leads to warnings, so after an
 // error or searchMax names, each rule counts as matched.
 type ruleSearch struct {
-	db   *meta.DB
-	read int
+	db      *meta.DB
+	retired bool // whether retired repositories match by their former names
+	read    int
 }
 
 // A tagMatcher reports whether a rule applies to a tag.
@@ -63,8 +64,15 @@ func (s *ruleSearch) findsTag(pattern string, matches tagMatcher) bool {
 }
 
 // anyRepository reports whether a repository matches a pattern and fits. It reads only the names that begin with the
-// pattern's literal prefix.
+// pattern's literal prefix, and the retired ones.
 func (s *ruleSearch) anyRepository(pattern string, fits func(meta.RepoName) bool) bool {
+	matchedBefore := func(repo meta.RepoName) bool {
+		return meta.MatchGlob(pattern, string(repo.Original())) && fits(repo)
+	}
+	if s.retired && anyName(s, s.db.Repositories, meta.RetiredPrefix, matchedBefore) {
+		return true
+	}
+
 	matches := func(repo meta.RepoName) bool { return meta.MatchGlob(pattern, string(repo)) && fits(repo) }
 	prefix := pattern[:strings.IndexAny(pattern+"*", "*?")]
 

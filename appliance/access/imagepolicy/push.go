@@ -119,7 +119,7 @@ func Warnings(d resource.Document, ours func(host string) bool) (all []string) {
 		// A file that machines use too has both scopes.
 		if host != "" && isOurs && !slices.Contains(scopes, local) {
 			all = append(all, fmt.Sprintf("the scope %.200s covers no push, because the policy knows this registry as %s; "+
-				"add the scope %.200s", scope, localHost, local))
+				"if you mean this registry, add the scope %.200s", scope, localHost, local))
 		}
 	}
 	return all
