@@ -49,14 +49,10 @@ func reorder(app *cli.App, args []string) []string {
 			continue
 		}
 		moved = append(moved, decimal(flags, arg, arg))
-		if !takesValue(flags, arg) {
-			continue
+		if i+1 < len(args) && takesValue(flags, arg) {
+			i++
+			moved = append(moved, decimal(flags, arg, args[i]))
 		}
-
-		if i++; i == len(args) { // the parser must miss the value, and not take the first argument for it
-			return append(head, moved...)
-		}
-		moved = append(moved, decimal(flags, arg, args[i]))
 	}
 	return append(append(head, moved...), rest...)
 }

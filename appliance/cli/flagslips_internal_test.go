@@ -103,7 +103,9 @@ func TestSlipsInFlags(t *testing.T) {
 
 		"rm a/b --username --dry-run":  "error: --username needs a value, but --dry-run is a flag",
 		"rm a/b -u -o json":            "error: --username needs a value, but -o is a flag",
-		"rm a/b a/c --username":        "error: flag needs an argument: --username",
+		"rm a/b a/c --username":        "--username ends the line, so it takes the first argument",
+		"apply a.yaml -f":              "-f ends the line",
+		"rm a/b --username":            "--username ends the line",
 		"rm a/b --username=--dry-run":  "",
 		"block a/b:1 --reason --other": "",
 		"manual --search --search":     "",
