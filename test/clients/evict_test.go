@@ -143,6 +143,12 @@ func TestACacheOnASmallDiskEvicts(t *testing.T) {
 	s.push(s.near, "own/app", 0)
 	s.pull("far/team/app", 1)
 	s.later()
+	s.pull("far/team/app", 2)
+
+	// The node checks its prefetches after ten real seconds, and would fetch an evicted blob again. Only the test's jumps
+	// of the clock let an eviction come earlier. A restart ends the prefetches.
+	s.near.Stop()
+	s.near.Restart()
 
 	// Somebody pulls slowly, from before the eviction until after it.
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet,
@@ -162,7 +168,7 @@ func TestACacheOnASmallDiskEvicts(t *testing.T) {
 	}
 
 	const evicted = "skerry_cache_evicted_blobs_total"
-	last := 1
+	last := 2
 	for ; s.metric(evicted) == 0 && last+1 < siteImages; last++ {
 		s.later()
 		s.pull("far/team/app", last+1)
