@@ -23,6 +23,8 @@ type SalvageConfig struct {
 	From string // a database file or a snapshot, which may be corrupt; "" for an empty database
 	To   string // the new snapshot
 
+	// IgnoreCheckpoint selects the newest state in a database file, although it may never have been written whole.
+	IgnoreCheckpoint bool
 	// Log has the indexes and commands of the intact entries, perhaps with gaps. Other entries have a nil command.
 	Log iter.Seq2[uint64, []byte]
 	// Donors are database files in which a corrupt manifest may be intact. They need not exist.
@@ -43,6 +45,8 @@ type Salvaged struct {
 
 	// LostTagsMax is how many tags the damage can have cost. It is exact if the tags or their count are intact.
 	LostTagsMax int64 `json:"-"`
+	// MayBeOutdated is set if a salvage with [SalvageConfig.IgnoreCheckpoint] may keep more.
+	MayBeOutdated bool `json:"-"`
 }
 
 // ErrNothingLeft is returned by [Salvage] if its source is beyond repair.
@@ -99,7 +103,7 @@ func salvageRecords(ctx context.Context, cfg SalvageConfig, to string) (result S
 		return result, err
 	}
 	defer func() { _ = f.Close() }() // only read
-	source, err := readDamagedFile(f)
+	source, err := readDamagedFile(f, cfg.IgnoreCheckpoint)
 	if err != nil {
 		return result, err
 	}
@@ -127,6 +131,7 @@ func salvageRecords(ctx context.Context, cfg SalvageConfig, to string) (result S
 		}
 		return copier.seal.store(tx)
 	})
+	result.MayBeOutdated = err == nil && source.mayBeOutdated(f)
 	return result, err
 }
 

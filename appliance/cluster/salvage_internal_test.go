@@ -35,3 +35,15 @@ func TestASalvageTakesTheSourceThatLosesLess(t *testing.T) {
 		}
 	}
 }
+
+// The records on a lost page have no names, so the list of dropped records can be short after a large loss.
+func TestASalvageCountsTheTagsOfLostPagesIfSourcesAreEquallyNew(t *testing.T) {
+	lostPages := meta.Salvaged{Index: 1000, Tags: 20, Damaged: []string{"images"}, LostTagsMax: 180}
+	wrongBit := meta.Salvaged{
+		Index: 1000, Tags: 199, Damaged: []string{"images"}, Dropped: []string{"a:1"}, LostTagsMax: 1,
+	}
+
+	if !keepsMore(wrongBit, lostPages) || keepsMore(lostPages, wrongBit) {
+		t.Error("the source with 199 tags must win in both orders")
+	}
+}
