@@ -18,6 +18,7 @@ func makeDirectory(dir string) error {
 	for _, private := range []string{records, daemonRecords, "/etc/rancher"} {
 		if root, _, isRecord := strings.Cut(dir, private+"/"); isRecord {
 			public = root + filepath.Dir(private)
+			break // the path of a record can contain /etc/rancher
 		}
 	}
 
