@@ -24,6 +24,8 @@ import (
 var (
 	// composeWord matches a word that each Compose file has.
 	composeWord = lazy.Regexp(`(?m)(services|include|^volumes|^networks)["']?\s*:`)
+	// imageField matches the key image.
+	imageField = lazy.Regexp(`\bimage["']?\s*:`)
 	// composeKey matches the top-level keys of the specification.
 	composeKey = lazy.Regexp(`^(version|name|include|services|networks|volumes|secrets|configs|models|x-.*)$`)
 )
@@ -49,10 +51,10 @@ func isCompose(name string, text []byte) bool {
 		return true
 	}
 
-	// One of a project's files may have only what its services share.
+	// One of a project's files may have only what its services share. Helm values can name an image in a volume.
 	_, hasServices := doc["services"]
 	hasShared := doc["volumes"].Kind == yamlv3.MappingNode || doc["networks"].Kind == yamlv3.MappingNode
-	return hasShared && !hasServices && !hasOtherKeys && hasOneDocument(text)
+	return hasShared && !hasServices && !hasOtherKeys && hasOneDocument(text) && !imageField().Match(text)
 }
 
 func hasOneDocument(text []byte) bool {

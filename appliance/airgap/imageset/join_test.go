@@ -48,6 +48,10 @@ func TestJoinedFilesGiveAllTheirImages(t *testing.T) {
 		"networks.yaml": "networks: {shop: {}}\n",
 		"pod.yaml":      "volumes: {db: {}}\n---\napiVersion: v1\nkind: Pod\nspec: {containers: [{image: r.test/pod}]}\n",
 	})
+	values := projectWith(t, map[string]string{
+		"pod.yaml":    "apiVersion: v1\nkind: Pod\nspec: {containers: [{image: r.test/pod}]}\n",
+		"models.yaml": "volumes: {model: {image: r.test/model}}\n",
+	})
 	t.Chdir(dir)
 
 	for _, c := range []struct {
@@ -61,6 +65,7 @@ func TestJoinedFilesGiveAllTheirImages(t *testing.T) {
 		{[]string{"compose.yaml", "list.txt"}, "db listed", 1, 1},
 		{[]string{"compose.yaml", filepath.Join(other, "compose.yaml")}, "db db2 other", 2, 0},
 		{[]string{odd, "list.txt"}, "listed pod", 0, 0},
+		{[]string{values, "list.txt"}, "listed pod", 1, 0},
 		{[]string{other, "list.txt"}, "db2 listed other", 1, 0},
 		{[]string{other, filepath.Join(other, "job.container")}, "db2 job other", 0, 0},
 	} {
