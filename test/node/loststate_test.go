@@ -161,6 +161,45 @@ func TestASingleNodeWithLostStateIsRightOrHasAWayForward(t *testing.T) {
 	}
 }
 
+// The pages of an old checkpoint have been reused, and the latest state has a wrong bit. So neither state is intact.
+func TestASalvageKeepsTheTagsOfAStaleCheckpointDespiteMoreDamage(t *testing.T) {
+	t.Parallel()
+	f := startCorruptible(t, 1)[0]
+	f.stop()
+
+	type stop struct {
+		data string
+		tags int64
+	}
+	var stops []stop
+	tags := int64(1) // startCorruptible has pushed one
+	// Small changes reuse only some pages of a checkpoint, and can leave its checksums in the file.
+	for _, pushes := range []int{100, 1, 3, 1, 6, 1, 2, 1} {
+		f.start()
+		for range pushes {
+			tags++
+			f.push(fmt.Sprint("v", tags))
+		}
+		f.stop()
+		stops = append(stops, stop{f.copyOfData(), tags})
+	}
+
+	const stopsLater = 2
+	for i, stale := range stops[:len(stops)-stopsLater] {
+		f.copyTree(f.cfg.Data, stops[i+stopsLater].data)
+		f.copyTree(filepath.Join(f.cfg.Data, "meta/CURRENT"), filepath.Join(stale.data, "meta/CURRENT"))
+		f.remove("raft")
+		f.remove("spare")
+		f.flip("meta/*.db", "format") // the key of an internal record
+
+		report, err := cluster.Salvage(t.Context(), f.cfg.Data, discardLogger())
+		f.must(err)
+		if report.Tags < stale.tags {
+			t.Errorf("the checkpoint had %d tags, and the salvage keeps %d", stale.tags, report.Tags)
+		}
+	}
+}
+
 func (f *corruptibleNode) spareCopies() string {
 	files, _ := filepath.Glob(filepath.Join(f.cfg.Data, "spare", "*.db"))
 	return strings.Join(files, " ")
