@@ -31,6 +31,8 @@ type recordRepairer struct {
 
 	tagsBefore  int64 // how many tags the source had, or math.MaxInt64 if that is unknown
 	lostTagsMax int64 // see [Salvaged]
+
+	keptSettings map[string]int64 // see [Salvaged.Settings]
 }
 
 // idJumpMax is how far a counter in a suspect record may exceed the ids in use.
@@ -130,6 +132,7 @@ func (rr *recordRepairer) nodes() {
 
 // settings drops the invalid records that have no second copy.
 func (rr *recordRepairer) settings() {
+	rr.keptSettings = map[string]int64{}
 	for _, part := range rr.check.parts() {
 		kind := settingKind(part.bucket)
 		if kind == "" {
@@ -142,6 +145,9 @@ func (rr *recordRepairer) settings() {
 			}
 			return keep
 		})
+		for range rr.all(part.bucket) {
+			rr.keptSettings[kind+"s"]++
+		}
 	}
 	rr.dropInvalid(bucketPulls, rr.check.checkPulls)
 	rr.dropInvalid(bucketVerdicts, rr.check.checkVerdict)

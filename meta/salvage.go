@@ -45,6 +45,8 @@ type Salvaged struct {
 
 	// LostTagsMax is how many tags the damage can have cost. It is exact if the tags or their count are intact.
 	LostTagsMax int64 `json:"-"`
+	// Settings counts the users, tokens and other settings that the source has left. The keys are as in Damaged.
+	Settings map[string]int64 `json:"-"`
 	// MayBeOutdated is set if a salvage with [SalvageConfig.IgnoreCheckpoint] may keep more.
 	MayBeOutdated bool `json:"-"`
 }
@@ -122,7 +124,9 @@ func salvageRecords(ctx context.Context, cfg SalvageConfig, to string) (result S
 		if err := m.run(ctx); err != nil {
 			return err
 		}
-		result = Salvaged{Damaged: m.damagedKinds(), Dropped: m.dropped, LostTagsMax: m.lostTagsMax}
+		result = Salvaged{
+			Damaged: m.damagedKinds(), Dropped: m.dropped, LostTagsMax: m.lostTagsMax, Settings: m.keptSettings,
+		}
 		if _, err := tx.CreateBucket(engineBucket); err != nil {
 			return err
 		}

@@ -37,7 +37,7 @@ func TestASalvageTakesTheSourceThatLosesLess(t *testing.T) {
 }
 
 // The records on a lost page have no names, so the list of dropped records can be short after a large loss.
-func TestASalvageCountsTheTagsOfLostPagesIfSourcesAreEquallyNew(t *testing.T) {
+func TestASalvageCountsTheRecordsOfLostPagesIfSourcesAreEquallyNew(t *testing.T) {
 	lostPages := meta.Salvaged{Index: 1000, Tags: 20, Damaged: []string{"images"}, LostTagsMax: 180}
 	wrongBit := meta.Salvaged{
 		Index: 1000, Tags: 199, Damaged: []string{"images"}, Dropped: []string{"a:1"}, LostTagsMax: 1,
@@ -45,5 +45,37 @@ func TestASalvageCountsTheTagsOfLostPagesIfSourcesAreEquallyNew(t *testing.T) {
 
 	if !keepsMore(wrongBit, lostPages) || keepsMore(lostPages, wrongBit) {
 		t.Error("the source with 199 tags must win in both orders")
+	}
+
+	wrongBit.Settings = map[string]int64{"tokens": 20}
+	lostTokens := meta.Salvaged{Index: 1000, Tags: 200, Damaged: []string{"tokens"}}
+	if !keepsMore(wrongBit, lostTokens) || keepsMore(lostTokens, wrongBit) {
+		t.Error("the source with 20 tokens must win in both orders")
+	}
+}
+
+func TestALaterStateMustNotCostMoreSettingsThanItSaves(t *testing.T) {
+	state := func(tags, lostTags, tokens, users int64, damaged ...string) meta.Salvaged {
+		return meta.Salvaged{
+			Tags: tags, LostTagsMax: lostTags, Damaged: damaged,
+			Settings: map[string]int64{"tokens": tokens, "users": users},
+		}
+	}
+	intact, oneWrongToken := state(199, 0, 20, 13), state(201, 0, 19, 13, "tokens")
+
+	for name, c := range map[string]struct {
+		later, checkpoint meta.Salvaged
+		costs             bool
+	}{
+		"an unwritten page of tokens":         {state(201, 0, 0, 13, "tokens"), intact, true},
+		"later pushes do not pay for a token": {oneWrongToken, intact, true},
+		"tokens that were deleted on purpose": {state(201, 0, 0, 13, "images"), intact, false},
+		"later deletions of tags":             {state(9, 0, 20, 13, "images"), intact, false},
+		"a checkpoint without its tags":       {oneWrongToken, state(0, 199, 20, 13, "images"), false},
+		"a checkpoint without its users":      {oneWrongToken, state(199, 0, 20, 1, "users"), false},
+	} {
+		if costsSettings(c.later, c.checkpoint) != c.costs {
+			t.Errorf("%s: want %t", name, c.costs)
+		}
 	}
 }
