@@ -11,7 +11,7 @@ var (
 	UpstreamRefusesLogin = row("UpstreamRefusesLogin", Warning, Upstreams, ends(ByRequest, "UpstreamFails"),
 		"An upstream rejects the credentials.",
 		"Run `skerry upstream edit NAME --upstream-username USER`, or correct the reported Secret. Then pull an "+
-			"image of this upstream.")
+			"uncached image of this upstream.")
 	CredentialsShared = row("CredentialsShared", Warning, Upstreams, ends(ByRepair),
 		"Caches with different readers share a login.",
 		"Each cache of the host serves its private images. Grant the same roles on all of them, or delete one.")
