@@ -31,8 +31,6 @@ type recordRepairer struct {
 
 	tagsBefore  int64 // how many tags the source had, or math.MaxInt64 if that is unknown
 	lostTagsMax int64 // see [Salvaged]
-
-	keptSettings map[string]int64 // see [Salvaged.Settings]
 }
 
 // idJumpMax is how far a counter in a suspect record may exceed the ids in use.
@@ -83,7 +81,7 @@ func (rr *recordRepairer) system() {
 	}
 }
 
-// countTags takes the number of tags from an intact bucket, before any tag is dropped.
+// countTags takes the number of tags from an intact bucket if there is one, before any tag is dropped.
 func (rr *recordRepairer) countTags() {
 	switch {
 	case !rr.suspect[bucketSystem]:
@@ -92,6 +90,8 @@ func (rr *recordRepairer) countTags() {
 		for range rr.all(bucketTags) {
 			rr.tagsBefore++
 		}
+	case rr.state.Tags > 0: // the damage is probably in another record
+		rr.tagsBefore = rr.state.Tags
 	default:
 		rr.tagsBefore = math.MaxInt64
 	}
@@ -132,7 +132,6 @@ func (rr *recordRepairer) nodes() {
 
 // settings drops the invalid records that have no second copy.
 func (rr *recordRepairer) settings() {
-	rr.keptSettings = map[string]int64{}
 	for _, part := range rr.check.parts() {
 		kind := settingKind(part.bucket)
 		if kind == "" {
@@ -145,9 +144,6 @@ func (rr *recordRepairer) settings() {
 			}
 			return keep
 		})
-		for range rr.all(part.bucket) {
-			rr.keptSettings[kind+"s"]++
-		}
 	}
 	rr.dropInvalid(bucketPulls, rr.check.checkPulls)
 	rr.dropInvalid(bucketVerdicts, rr.check.checkVerdict)

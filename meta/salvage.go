@@ -45,7 +45,7 @@ type Salvaged struct {
 
 	// LostTagsMax is how many tags the damage can have cost. It is exact if the tags or their count are intact.
 	LostTagsMax int64 `json:"-"`
-	// Settings counts the users, tokens and other settings that the source has left. The keys are as in Damaged.
+	// Settings counts the users, tokens and other settings that are left. The keys are as in Damaged.
 	Settings map[string]int64 `json:"-"`
 	// MayBeOutdated is set if a salvage with [SalvageConfig.IgnoreCheckpoint] may keep more.
 	MayBeOutdated bool `json:"-"`
@@ -124,9 +124,7 @@ func salvageRecords(ctx context.Context, cfg SalvageConfig, to string) (result S
 		if err := m.run(ctx); err != nil {
 			return err
 		}
-		result = Salvaged{
-			Damaged: m.damagedKinds(), Dropped: m.dropped, LostTagsMax: m.lostTagsMax, Settings: m.keptSettings,
-		}
+		result = Salvaged{Damaged: m.damagedKinds(), Dropped: m.dropped, LostTagsMax: m.lostTagsMax}
 		if _, err := tx.CreateBucket(engineBucket); err != nil {
 			return err
 		}
@@ -225,6 +223,7 @@ func (db *DB) finishSalvage(ctx context.Context, result *Salvaged) error {
 		}
 		result.Time = time.UnixMilli(state.Clock)
 		result.Manifests, result.Tags = state.Manifests, state.Tags
+		result.Settings = countSettings(tx)
 		return bucket(tx, bucketSecrets).Put([]byte(salvagedSecret), []byte{1})
 	})
 	if err != nil {
@@ -238,6 +237,21 @@ func (db *DB) finishSalvage(ctx context.Context, result *Salvaged) error {
 		return true
 	})
 	return errors.Join(err, broken)
+}
+
+// countSettings returns [Salvaged.Settings]. It leaves out the secrets, whose bucket also has the many records of the
+// activity.
+func countSettings(tx *txn) map[string]int64 {
+	counts := map[string]int64{}
+	for name := range bucketCount {
+		if settingKind(name) == "" || name == bucketSecrets {
+			continue
+		}
+		for range under(bucket(tx, name), nil) {
+			counts[settingKind(name)+"s"]++
+		}
+	}
+	return counts
 }
 
 // writeSnapshot writes a verified snapshot durably.

@@ -104,3 +104,23 @@ func TestSalvageKeepsAnIntactStateAfterTheCheckpoint(t *testing.T) {
 		write(t, filepath.Join(x.dir, "CURRENT"), current)
 	}
 }
+
+// A checkpoint that has its root was synced as a whole. A later state can lack any page, also that of the secrets.
+func TestSalvageOffersNoLaterStateWithCorruptSettingsIfTheCheckpointHasItsRoot(t *testing.T) {
+	for corruptInBoth, isOffered := range map[string]bool{"format": true, "x$y": false} {
+		x := newWreck(t, 4) // so small that the root's pages have the tags
+		later := x.laterRootPages()
+
+		file := bytes.ReplaceAll(read(t, filepath.Join(x.dir, firstFile)), []byte("v3"), []byte("v\xe3"))
+		for i, p := range rootPages(file) {
+			copy(p, later[i])
+		}
+		file = bytes.ReplaceAll(file, []byte(corruptInBoth), bytes.ToUpper([]byte(corruptInBoth)))
+
+		w, result, err := x.salvage(file)
+		if err != nil || result.MayBeOutdated != isOffered {
+			t.Fatalf("%s is corrupt: result %+v, error %v", corruptInBoth, result, err)
+		}
+		w.must(w.Close())
+	}
+}

@@ -61,6 +61,10 @@ func TestALaterStateMustNotCostMoreSettingsThanItSaves(t *testing.T) {
 			Settings: map[string]int64{"tokens": tokens, "users": users},
 		}
 	}
+	after := func(entries uint64, s meta.Salvaged) meta.Salvaged {
+		s.Index += entries
+		return s
+	}
 	intact, oneWrongToken := state(199, 0, 20, 13), state(201, 0, 19, 13, "tokens")
 
 	for name, c := range map[string]struct {
@@ -68,7 +72,10 @@ func TestALaterStateMustNotCostMoreSettingsThanItSaves(t *testing.T) {
 		costs             bool
 	}{
 		"an unwritten page of tokens":         {state(201, 0, 0, 13, "tokens"), intact, true},
-		"later pushes do not pay for a token": {oneWrongToken, intact, true},
+		"that page, and many later entries":   {after(500, state(201, 0, 0, 13, "tokens")), intact, true},
+		"a token that no entry can delete":    {oneWrongToken, intact, true},
+		"tokens that entries can delete":      {after(3, state(201, 0, 17, 13, "tokens")), intact, false},
+		"more missing tokens than entries":    {after(3, state(201, 0, 16, 13, "tokens")), intact, true},
 		"tokens that were deleted on purpose": {state(201, 0, 0, 13, "images"), intact, false},
 		"later deletions of tags":             {state(9, 0, 20, 13, "images"), intact, false},
 		"a checkpoint without its tags":       {oneWrongToken, state(0, 199, 20, 13, "images"), false},
