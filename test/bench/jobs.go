@@ -38,10 +38,12 @@ func (r *jobRig) nodeJobs() []job {
 		{"ls-largest", "scans", r.command("linux/amd64", "ls", grownRepo)},
 		{"streams", "scans", r.get("app0", "/apis/image.openshift.io/v1/imagestreams")},
 		{"disk", "scans", r.command("", "disk")},
+		{"check", "scans", r.command("", "check")},
 		{"scrub", "scans", r.command("", "scrub")},
 		{"backup-first", "scans", r.firstBackup},
 		{"backup-second", "backup-first", r.secondBackup},
 		{"restore", "backup-first", r.restore},
+		{"copy", "backup-first", r.copyBackup},
 		{"join", "scans", r.join},
 		{"replicas", "join", r.awaitReplicas},
 		{"removal", "join", r.remove},
@@ -187,7 +189,18 @@ func (r *jobRig) awaitBackup(ctx context.Context, n int, at time.Time) error {
 }
 
 func (r *jobRig) restore(ctx context.Context) error {
-	args := inGroup(r.groups[1], r.opts.Skerry, "restore", "--data", r.path("restored"), r.backups())
+	return r.runLimited(ctx, r.opts.Skerry, "restore", "--data", r.path("restored"), r.backups())
+}
+
+// copyBackup is the yardstick for a first backup and a restore. It copies the first snapshot and the blobs.
+func (r *jobRig) copyBackup(ctx context.Context) error {
+	const script = `mkdir "$1" && cp -r "$0/points/000001" "$0/blobs" "$1" && sync --file-system "$1"`
+	return r.runLimited(ctx, "sh", "-c", script, r.backups(), r.path("copied"))
+}
+
+// runLimited runs a program in the cgroup of the second node.
+func (r *jobRig) runLimited(ctx context.Context, program string, args ...string) error {
+	args = inGroup(r.groups[1], program, args...)
 	if out, err := exec.CommandContext(ctx, "sh", args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}

@@ -15,20 +15,31 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A grownRegistry describes the content for make large. A fifth of the images are in grownRepo, and each other
-// repository has 40. An image has its own configuration and layer, and 7 to 11 shared layers. 5 % are in an index, and
-// 10 % are signed.
+// A grownRegistry describes the content for make large. A fifth of the images are in large repositories, of which
+// grownRepo is the first. Each other repository has 40. An image has its own configuration and layer, and 7 to 11
+// shared layers. 5 % are in an index, and 10 % are signed.
 type grownRegistry struct{ images int }
 
 const (
 	sharedLayers = 11
 	// grownRounds is how often the fill visits each small repository. So its records are scattered, as after years.
 	grownRounds = 50
+	// largeRepoMax is the highest number of images in a repository.
+	largeRepoMax = 50_000
 )
 
 func (g grownRegistry) smallRepos() int { return g.images / grownRounds }
 
 func smallRepo(n int) string { return fmt.Sprintf("team%d/app%d", n/20, n) }
+
+func (g grownRegistry) largeRepos() int { return (g.images/5 + largeRepoMax - 1) / largeRepoMax }
+
+func largeRepo(n int) string {
+	if n == 0 {
+		return grownRepo
+	}
+	return fmt.Sprint(grownRepo, n)
+}
 
 func sharedLayer(n int) []byte { return fmt.Append(nil, "shared layer ", n) }
 
@@ -40,7 +51,7 @@ func (g grownRegistry) name(i int) (repo, tag string, stays bool) {
 	round, n := i/g.smallRepos(), i%g.smallRepos()
 	repo = smallRepo(n)
 	if (round/10+n)%5 == 0 {
-		repo = grownRepo
+		repo = largeRepo(n / 5 % g.largeRepos())
 	}
 
 	switch {
@@ -74,7 +85,7 @@ func (g grownRegistry) fill(ctx context.Context, program, dir string) error {
 
 	err = s.plant(ctx, func(ctx context.Context, m *meta.Store) error {
 		p := grownPlanter{g, s, m}
-		if err := together(ctx, plantersMax, g.smallRepos()+1, p.plantShared); err != nil {
+		if err := together(ctx, plantersMax, g.smallRepos()+g.largeRepos(), p.plantShared); err != nil {
 			return err
 		}
 		return together(ctx, plantersMax, g.images, p.plantImage)
@@ -117,11 +128,11 @@ type grownPlanter struct {
 	store  *meta.Store
 }
 
-// plantShared links the shared layers to repository n. The last one is grownRepo.
+// plantShared links the shared layers to repository n. The large ones follow the small ones.
 func (p grownPlanter) plantShared(ctx context.Context, n int) (err error) {
 	for i := range sharedLayers {
-		if n == p.smallRepos() {
-			err = p.plantBlobs(ctx, grownRepo, sharedLayer(i))
+		if n >= p.smallRepos() {
+			err = p.plantBlobs(ctx, largeRepo(n-p.smallRepos()), sharedLayer(i))
 		} else {
 			err = plantBlob(ctx, p.store, smallRepo(n), sharedLayer(i))
 		}
