@@ -24,17 +24,17 @@ const (
 	sharedLayers = 11
 	// grownRounds is how often the fill visits each small repository. So its records are scattered, as after years.
 	grownRounds = 50
-	// largeRepoMax is the highest number of images in a repository.
-	largeRepoMax = 50_000
+	// grownRepoMax is the highest number of images in a repository.
+	grownRepoMax = 50_000
 )
 
 func (g grownRegistry) smallRepos() int { return g.images / grownRounds }
 
 func smallRepo(n int) string { return fmt.Sprintf("team%d/app%d", n/20, n) }
 
-func (g grownRegistry) largeRepos() int { return (g.images/5 + largeRepoMax - 1) / largeRepoMax }
+func (g grownRegistry) largeRepos() int { return (g.images/5 + grownRepoMax - 1) / grownRepoMax }
 
-func largeRepo(n int) string {
+func grownRepoName(n int) string {
 	if n == 0 {
 		return grownRepo
 	}
@@ -51,7 +51,7 @@ func (g grownRegistry) name(i int) (repo, tag string, stays bool) {
 	round, n := i/g.smallRepos(), i%g.smallRepos()
 	repo = smallRepo(n)
 	if (round/10+n)%5 == 0 {
-		repo = largeRepo(n / 5 % g.largeRepos())
+		repo = grownRepoName(n / 5 % g.largeRepos())
 	}
 
 	switch {
@@ -132,7 +132,7 @@ type grownPlanter struct {
 func (p grownPlanter) plantShared(ctx context.Context, n int) (err error) {
 	for i := range sharedLayers {
 		if n >= p.smallRepos() {
-			err = p.plantBlobs(ctx, largeRepo(n-p.smallRepos()), sharedLayer(i))
+			err = p.plantBlobs(ctx, grownRepoName(n-p.smallRepos()), sharedLayer(i))
 		} else {
 			err = plantBlob(ctx, p.store, smallRepo(n), sharedLayer(i))
 		}
