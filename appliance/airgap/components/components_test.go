@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -46,6 +48,42 @@ func TestAGuardSeesAReleaseArriveInASkippedRepository(t *testing.T) {
 			if _, err := guard(ctx); !errors.Is(err, api.ErrConflict) {
 				t.Errorf("error %v, want that the release cannot be read", err)
 			}
+		}
+	})
+}
+
+func TestASearchAfterAChangeReadsNoOtherName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const repositories, nameBytes = 500, 200
+		store, payload := metatest.Open(t), []byte(`{"schemaVersion":2}`)
+		push := func(n int) {
+			err := store.PutManifest(t.Context(), meta.PutManifest{
+				Repo:   meta.RepoName(fmt.Sprint(strings.Repeat("a", nameBytes), n)),
+				Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageManifest, Payload: payload,
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		guard := components.New(store.DB, nil).Guard(keep.Search{})
+		search := func() (allocated uint64) {
+			var before, after runtime.MemStats
+			synctest.Wait()
+			runtime.ReadMemStats(&before)
+			if _, err := guard(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			runtime.ReadMemStats(&after)
+			return after.TotalAlloc - before.TotalAlloc
+		}
+
+		for n := range repositories {
+			push(n)
+		}
+		search()
+		push(repositories)
+		if allocated := search(); allocated > repositories*nameBytes/2 {
+			t.Errorf("the search has allocated %d bytes, and all names have %d", allocated, repositories*nameBytes)
 		}
 	})
 }
