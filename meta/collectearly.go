@@ -83,6 +83,7 @@ func (gr *gcRun) chooseEarly(ctx context.Context) (keys [][]byte, err error) {
 		return nil, err
 	}
 	err = gr.store.view(func(tx *txn) error {
+		defer gr.store.long.begin()()
 		if err := gr.markNeeded(ctx, tx); err != nil {
 			return err
 		}
