@@ -42,7 +42,7 @@ func (s Site) catalogObjects() (objects []object, notes []string) {
 	for _, c := range catalogs {
 		if slices.Contains(s.ClusterCatalogs, c.image) && !oldCatalogTag().MatchString(c.image) {
 			clusterCatalogs = append(clusterCatalogs, clusterCatalog(c.name, host, c.image, firstPriority-len(ranking)))
-			ranking = append(ranking, c.name)
+			ranking = append(ranking, c.name+" ("+c.image+")")
 		}
 	}
 	slices.SortFunc(catalogs, func(a, b namedCatalog) int { return strings.Compare(a.image, b.image) })
@@ -60,8 +60,9 @@ func (s Site) catalogObjects() (objects []object, notes []string) {
 			"OpenShift before 4.18 has no kind ClusterCatalog: add --no-cluster-catalogs for it")
 	}
 	if len(ranking) > 1 {
-		notes = append(notes, "OLM v1 takes a package from the first of these catalogs that has it, so delete those that "+
-			"the cluster no longer needs: "+strings.Join(ranking, ", "))
+		notes = append(notes, "OLM v1 takes a package from the first of these catalogs that has it, even if a later one "+
+			"has an update. If no cluster needs a catalog any more, delete its objects, and then its image with skerry rm. "+
+			"Otherwise this command prints the objects again. The catalogs are: "+strings.Join(ranking, ", "))
 	}
 	return append(objects, clusterCatalogs...), notes
 }

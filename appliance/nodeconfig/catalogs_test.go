@@ -88,3 +88,13 @@ func TestNotesSayWhichDeletionChangesASource(t *testing.T) {
 		}
 	}
 }
+
+func TestTheNoteAboutPrioritiesSaysWhatToDelete(t *testing.T) {
+	site := threeNodes()
+	site.Catalogs = []string{"a/index:v4.19", "a/index:v4.20"}
+	site.ClusterCatalogs = site.Catalogs
+	notes := strings.Join(site.Plan(nodeconfig.OpenShift).Notes, "\n")
+	if !strings.Contains(notes, "skerry rm") || !strings.Contains(notes, "skerry-index-v4-19 (a/index:v4.19)") {
+		t.Errorf("the notes are:\n%s", notes)
+	}
+}

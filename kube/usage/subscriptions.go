@@ -15,15 +15,23 @@ import (
 
 // A Subscription is a Subscription of OLM v0, or a ClusterExtension of OLM v1.
 type Subscription struct {
-	Name         string   // with its kind
-	Catalogs     []string // the images of its sources; "" for a source without an image
-	AbsentSource string   // the name of its CatalogSource, if that does not exist
+	Name         string // with its kind
+	Extension    bool   // it is a ClusterExtension
+	Catalogs     []Catalog
+	AbsentSource string // the name of its CatalogSource, if that does not exist
 	Package      string
 	Channels     []string // empty means all
 	Installed    string   // the bundle from which an update must lead; may be ""
 	Version      string   // of Installed; only OLM v1 reports it
 	Start        string   // the bundle to install first, if none is installed
 	Range        string   // the allowed versions; "" means all
+}
+
+// A Catalog is a CatalogSource of OLM v0, or a ClusterCatalog of OLM v1.
+type Catalog struct {
+	Image      string // "" for a source without an image
+	Priority   int64  // of a ClusterCatalog
+	HasSecrets bool   // a CatalogSource names its own pull secrets
 }
 
 func olmV0(resource string) kube.Resource {
@@ -35,9 +43,11 @@ func olmV1(resource string) kube.Resource {
 }
 
 func (r setupReader) subscriptions(ctx context.Context) error {
-	images := map[[2]string]string{} // by namespace and name
+	sources := map[[2]string]Catalog{} // by namespace and name
 	err := each(ctx, r.cluster, olmV0("catalogsources"), "", "", func(o *unstructured.Unstructured) {
-		images[[2]string{o.GetNamespace(), o.GetName()}] = text(o.Object, "spec", "image")
+		secrets, _ := in(o.Object, "spec")["secrets"].([]any)
+		source := Catalog{Image: text(o.Object, "spec", "image"), HasSecrets: len(secrets) > 0}
+		sources[[2]string{o.GetNamespace(), o.GetName()}] = source
 	})
 	if err != nil {
 		return err
@@ -56,8 +66,8 @@ func (r setupReader) subscriptions(ctx context.Context) error {
 			s.Start = text(spec, "startingCSV")
 		}
 
-		if image, exists := images[[2]string{text(spec, "sourceNamespace"), text(spec, "source")}]; exists {
-			s.Catalogs = []string{image}
+		if source, exists := sources[[2]string{text(spec, "sourceNamespace"), text(spec, "source")}]; exists {
+			s.Catalogs = []Catalog{source}
 		} else {
 			s.AbsentSource = text(spec, "source")
 		}
@@ -81,6 +91,7 @@ func (r setupReader) extensions(ctx context.Context) error {
 		spec := in(o.Object, "spec", "source", "catalog")
 		s := Subscription{
 			Name: "clusterextension " + o.GetName(), Package: text(spec, "packageName"), Range: text(spec, "version"),
+			Extension: true,
 		}
 		s.Channels, _, _ = unstructured.NestedStringSlice(spec, "channels") // the CRD checks the type
 		if text(spec, "upgradeConstraintPolicy") != "SelfCertified" {
@@ -98,8 +109,8 @@ func (r setupReader) extensions(ctx context.Context) error {
 	return errors.Join(err, invalid)
 }
 
-// selectCatalogs returns the images of the ClusterCatalogs that match a label selector. A nil selector matches all.
-func selectCatalogs(fields object, catalogs []*unstructured.Unstructured) (images []string, err error) {
+// selectCatalogs returns the ClusterCatalogs that match a label selector. A nil selector matches all.
+func selectCatalogs(fields object, catalogs []*unstructured.Unstructured) (selected []Catalog, err error) {
 	var spec metav1.LabelSelector
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &spec); err != nil {
 		return nil, err
@@ -112,8 +123,9 @@ func selectCatalogs(fields object, catalogs []*unstructured.Unstructured) (image
 	for _, c := range catalogs {
 		name := labels.Set{"olm.operatorframework.io/metadata.name": c.GetName()} // OLM adds this label
 		if selector.Matches(labels.Merge(c.GetLabels(), name)) {
-			images = append(images, text(c.Object, "spec", "source", "image", "ref"))
+			priority, _ := in(c.Object, "spec")["priority"].(int64) // the default is 0
+			selected = append(selected, Catalog{Image: text(c.Object, "spec", "source", "image", "ref"), Priority: priority})
 		}
 	}
-	return images, nil
+	return selected, nil
 }

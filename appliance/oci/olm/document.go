@@ -25,6 +25,7 @@ const (
 	ProvidesAPI     = "olm.gvk"
 	RequiresPackage = "olm.package.required"
 	RequiresAPI     = "olm.gvk.required"
+	requiresOther   = "olm.constraint"
 )
 
 // A Document has the names in one object of a catalog.
@@ -36,6 +37,7 @@ type Document struct {
 	Entries        []Entry `json:"entries"        yaml:"entries"`
 	Image          string  `json:"image"          yaml:"image"`
 	RelatedImages  []struct {
+		Name  string `json:"name"  yaml:"name"`
 		Image string `json:"image" yaml:"image"`
 	} `json:"relatedImages" yaml:"relatedImages"`
 	Properties []Property `json:"properties" yaml:"properties"`
@@ -48,12 +50,18 @@ type Entry struct {
 	Skips    []string `json:"skips"    yaml:"skips"`
 	// SkipRange has further versions that can update to this one.
 	SkipRange string `json:"skipRange" yaml:"skipRange"`
+	// Reference is the only field of an entry of [SchemaDeprecations].
+	Reference *struct{ Schema, Name string } `json:"reference,omitempty" yaml:"reference,omitempty"`
 }
 
 // A Property is a fact about an operator bundle.
 type Property struct {
 	Type  string `json:"type"  yaml:"type"`
 	Value Value  `json:"value" yaml:"value"`
+}
+
+func (p Property) isDependency() bool {
+	return p.Type == RequiresPackage || p.Type == RequiresAPI || p.Type == requiresOther
 }
 
 // A Value names a package or an API. Other properties have values of any form, which are ignored.
@@ -104,7 +112,7 @@ func parse(text []byte, check func([]byte) error, decode func([]byte, any) error
 		err = nil // another schema may use the same field names for other things
 	}
 	d.Properties = slices.DeleteFunc(d.Properties, func(p Property) bool {
-		return !slices.Contains([]string{ProvidesPackage, ProvidesAPI, RequiresPackage, RequiresAPI}, p.Type)
+		return p.Type != ProvidesPackage && p.Type != ProvidesAPI && !p.isDependency()
 	})
 	return d, err
 }
@@ -160,12 +168,15 @@ func (d Document) size() int {
 	n := overhead + len(d.Schema) + len(d.Name) + len(d.Package) + len(d.DefaultChannel) + len(d.Image)
 	for _, e := range d.Entries {
 		n += overhead + len(e.Name) + len(e.Replaces) + len(e.SkipRange)
+		if e.Reference != nil {
+			n += len(e.Reference.Schema) + len(e.Reference.Name)
+		}
 		for _, skipped := range e.Skips {
 			n += overhead + len(skipped)
 		}
 	}
 	for _, i := range d.RelatedImages {
-		n += overhead + len(i.Image)
+		n += overhead + len(i.Name) + len(i.Image)
 	}
 	for _, p := range d.Properties {
 		v := p.Value

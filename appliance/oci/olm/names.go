@@ -49,6 +49,16 @@ func ForRelease(image, release string) string {
 	return fmt.Sprintf("%s%d.%d%s", before, next.Major(), next.Minor(), after)
 }
 
+// IsForLaterRelease reports whether the tag of a catalog names a later version of OpenShift than release.
+func IsForLaterRelease(image, release string) bool {
+	_, version, _ := cutVersion(image)
+	running, _ := semver.NewVersion(release)                                     // nil for an error
+	if version == nil || running == nil || version.Major() > running.Major()+1 { // such a tag may be a date
+		return false
+	}
+	return version.GreaterThan(semver.New(running.Major(), running.Minor(), 0, "", ""))
+}
+
 // cutVersion splits REPOSITORY:TAG around the MAJOR.MINOR in its tag. version is nil if the tag has none.
 func cutVersion(image string) (before string, version *semver.Version, after string) {
 	parts := versionedImage().FindStringSubmatch(image)

@@ -25,26 +25,58 @@ type Offer struct {
 type Package struct {
 	Channels map[string][]Entry
 	versions map[string]*semver.Version // by bundle; nil for an invalid version
-	images   map[string]string          // by bundle
+	bundles  map[string]Bundle
+}
+
+// A Bundle has the facts that decide whether a cluster can install an operator bundle.
+type Bundle struct {
+	Offer
+	Image      string   // "" if the catalog embeds the manifests
+	Related    []string // the other images
+	Deployed   []string // the related images that are known to run in the operator's own pods
+	Deprecated bool
+	dependent  bool // it requires another operator
+}
+
+func newBundle(d Document) Bundle {
+	b := Bundle{Image: d.Image, dependent: slices.ContainsFunc(d.Properties, Property.isDependency)}
+	for _, related := range d.RelatedImages {
+		if related.Image == d.Image || related.Image == "" {
+			continue
+		}
+		b.Related = append(b.Related, related.Image)
+		if related.Name == "" { // opm adds the images of the operator's deployments without a name
+			b.Deployed = append(b.Deployed, related.Image)
+		}
+	}
+
+	if len(b.Related) == 1 {
+		b.Deployed = b.Related
+	}
+	return b
 }
 
 // Packages reads the packages of a catalog, by name.
 func Packages(walk Walk) (Catalog, error) {
 	all := Catalog{}
+	var deprecations []Document
 	_, err := Read(walk, func(d Document) {
+		if d.Schema == SchemaDeprecations {
+			deprecations = append(deprecations, d)
+		}
 		if !d.Defines() {
 			return
 		}
 		p, known := all[d.Owner()]
 		if !known {
-			p = Package{Channels: map[string][]Entry{}, versions: map[string]*semver.Version{}, images: map[string]string{}}
+			p = Package{Channels: map[string][]Entry{}, versions: map[string]*semver.Version{}, bundles: map[string]Bundle{}}
 			all[d.Owner()] = p
 		}
 		if d.Schema == SchemaChannel {
 			p.Channels[d.Name] = append(p.Channels[d.Name], d.Entries...)
 		}
 		if d.Schema == SchemaBundle {
-			p.images[d.Name] = d.Image
+			p.bundles[d.Name] = newBundle(d)
 		}
 		for _, property := range d.Properties {
 			if d.Schema == SchemaBundle && property.Type == ProvidesPackage {
@@ -52,7 +84,30 @@ func Packages(walk Walk) (Catalog, error) {
 			}
 		}
 	})
+
+	for _, d := range deprecations {
+		all[d.Package].deprecate(d.Entries)
+	}
 	return all, err
+}
+
+// deprecate marks bundles. OLM ignores the deprecation of a channel or a package when it chooses a bundle.
+func (p Package) deprecate(entries []Entry) {
+	for _, e := range entries {
+		if e.Reference == nil || e.Reference.Schema != SchemaBundle {
+			continue
+		}
+		if b, known := p.bundles[e.Reference.Name]; known {
+			b.Deprecated = true
+			p.bundles[e.Reference.Name] = b
+		}
+	}
+}
+
+func (p Package) bundle(name string) Bundle {
+	b := p.bundles[name]
+	b.Offer = p.offer(name)
+	return b
 }
 
 // Version returns the version of a bundle, or its name if it has no valid version.

@@ -120,7 +120,7 @@ func (k *readinessCheck) checkInCluster(
 				Releases: w.fetch,
 			})
 		}
-		k.recordRoute(p.image, p.host, p.lookupResult)
+		k.recordRoute(k.cluster.certain, p)
 	}
 	return nil
 }

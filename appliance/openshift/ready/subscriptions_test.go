@@ -24,6 +24,14 @@ type blobReader struct{ *bytes.Reader }
 
 func (blobReader) Close() error { return nil }
 
+// ranked returns catalogs with falling priorities.
+func ranked(images ...string) (all []usage.Catalog) {
+	for n, image := range images {
+		all = append(all, usage.Catalog{Image: image, Priority: int64(-n)})
+	}
+	return all
+}
+
 // newOperatorWorld has a catalog whose channel stable updates a from 1.0.0. The image of channel fast is absent.
 func newOperatorWorld(t *testing.T) *world {
 	t.Helper()
@@ -51,15 +59,15 @@ func newOperatorWorld(t *testing.T) *world {
 func TestSubscriptionsMustBeAbleToContinue(t *testing.T) {
 	type subscription = usage.Subscription
 	w := newOperatorWorld(t)
-	good := subscription{Catalogs: []string{ourCatalog}, Package: "a", Channels: []string{"stable"}, Installed: "a.v1.0.0"}
+	good := subscription{Catalogs: ranked(ourCatalog), Package: "a", Channels: []string{"stable"}, Installed: "a.v1.0.0"}
 	for _, c := range []struct {
 		change func(*subscription)
 		ready  bool
 		says   string
 	}{
-		{func(*subscription) {}, true, "[] []"},
-		{func(s *subscription) { s.Catalogs, s.Package = []string{"q.io/other:1"}, "b" }, true, "[] []"},
-		{func(s *subscription) { s.Catalogs, s.Package = []string{ourCatalog, "q.io/o:1"}, "b" }, true, "not checked"},
+		{func(*subscription) {}, true, "[] [the mirrors of the machines are not checked"},
+		{func(s *subscription) { s.Catalogs, s.Package = ranked("q.io/other:1"), "b" }, true, "[] []"},
+		{func(s *subscription) { s.Catalogs, s.Package = ranked(ourCatalog, "q.io/o:1"), "b" }, true, "not checked"},
 		{func(s *subscription) { s.Installed = "unusual" }, true, "not checked"},
 		{func(s *subscription) { s.Package = "b" }, false, "no package b"},
 		{func(s *subscription) { s.Channels = []string{"old"} }, false, "channel to fast or stable"},
