@@ -41,8 +41,10 @@ func (db *DB) Check(ctx context.Context) iter.Seq2[Problem, error] {
 func (db *DB) checkRecords(ctx context.Context, yield func(Problem, error) bool) error {
 	defer db.long.begin()()
 	return db.view(func(tx *txn) error {
-		c := &checker{ctx: ctx, tx: tx, yield: yield, links: map[repoID]uint64{}, servers: map[string]NodeID{}}
-		return c.run()
+		if intact, err := intactByHashes(ctx, tx); intact || err != nil {
+			return err
+		}
+		return newChecker(ctx, tx, yield).run()
 	})
 }
 
@@ -64,6 +66,12 @@ type checker struct {
 	counts  recordCounts
 	links   map[repoID]uint64
 	held    bitmap // contents that a manifest, a deleted one, or the orphans account for
+
+	hashes *pairHashes // if not nil, they replace the lookups that jump through the file
+}
+
+func newChecker(ctx context.Context, tx *txn, yield func(Problem, error) bool) *checker {
+	return &checker{ctx: ctx, tx: tx, yield: yield, links: map[repoID]uint64{}, servers: map[string]NodeID{}}
 }
 
 // recordCounts are what a walk met.
@@ -293,18 +301,24 @@ func (c *checker) checkDigest(k, v []byte) {
 	}
 	switch k[0] {
 	case kindBlob:
+		c.counts.blobDigests++
+		if c.hashes.addDigest(k, i) {
+			return
+		}
 		rec, err := getBlob(c.tx, i)
 		if err != nil || !bytes.Equal(rec.packed, k[1:]) {
 			c.problem("digest", bucketDigests, k, "blob %d is %s (%v)", i, unpackDigest(rec.packed), err)
 		}
-		c.counts.blobDigests++
 	case kindManifest:
+		c.counts.contentDigests++
+		if c.hashes.addDigest(k, i) {
+			return
+		}
 		payload := c.get(bucketContents, keyID(i))
 		if payload == nil || !isDigestOf(k[1:], payload) {
 			c.problem("I6", bucketDigests, k, "content %d (%d bytes) is not what %s says",
 				i, len(payload), unpackDigest(k[1:]))
 		}
-		c.counts.contentDigests++
 	default:
 		c.problem("digest", bucketDigests, k, "unknown kind")
 	}
@@ -318,18 +332,22 @@ func (c *checker) checkBlob(k, v []byte) {
 	}
 	c.counts.blobs++
 	c.counts.blobBytes += rec.size
-	if !bytes.Equal(c.get(bucketDigests, keyDigest(kindBlob, rec.packed)), k) {
+	i, ok := parseID(k)
+	digestKey := keyDigest(kindBlob, rec.packed)
+	hashed := ok && c.hashes.addBlob(digestKey, i)
+	if !hashed && !bytes.Equal(c.get(bucketDigests, digestKey), k) {
 		c.problem("digest", bucketBlobs, k, "%s is not found by its digest", unpackDigest(rec.packed))
 	}
-	i, _ := parseID(k)
 	if c.checkHolders(bucketBlobs, k, rec.holders) == 0 && c.members.place == "" && !hasOrigin(c.tx, i) {
 		c.problem("I1", bucketBlobs, k, "%s is held by no node", unpackDigest(rec.packed))
 	}
 }
 
-func (c *checker) checkContent(k, _ []byte) {
+func (c *checker) checkContent(k, v []byte) {
 	c.counts.contents++
-	if i, ok := parseID(k); !ok || !c.held.has(i) {
+	i, ok := parseID(k)
+	c.hashes.addContent(i, v)
+	if !ok || !c.held.has(i) {
 		c.problem("digest", bucketContents, k, "belongs to no manifest and is not on its way out")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -151,6 +152,48 @@ func TestCheckNoticesStrayRecords(t *testing.T) {
 		}
 		w.must(w.db.Write(bucket, stray, nil))
 	}
+	w.check()
+}
+
+// The hashes must notice all that the lookups notice. They must also accept all else, or each check would be slow.
+func TestHashesAndLookupsAgreeOnEachChangedRecord(t *testing.T) {
+	w := fullWorld(t)
+	other := image("a", "another algorithm", nil, "config")
+	other.Digest = digest.SHA512.FromBytes(other.Payload)
+	w.push(other)
+	w.push(image("a", "in two repositories", nil, "config"))
+	w.push(image("c", "in two repositories", nil, "config"))
+	w.push(image("c", "has no tag", nil, "config"))
+
+	agree := func(what string) {
+		t.Helper()
+		byHashes, byLookups, err := w.db.IntactBothWays(t.Context())
+		w.must(err)
+		if byHashes != byLookups {
+			t.Errorf("%s: intact by hashes %t, by lookups %t", what, byHashes, byLookups)
+		}
+	}
+	agree("no change")
+
+	for _, bucket := range []string{"dg", "b", "l", "m", "mc"} {
+		keys, values, err := w.db.Records(bucket)
+		w.must(err)
+		for i, k := range keys {
+			changes := append([][]byte{nil}, values...)
+			for at := range values[i] {
+				flipped := bytes.Clone(values[i])
+				flipped[at] ^= 1
+				changes = append(changes, flipped)
+			}
+
+			for _, v := range changes {
+				w.must(w.db.Write(bucket, k, v))
+				agree(fmt.Sprintf("%s %x is %x", bucket, k, v))
+			}
+			w.must(w.db.Write(bucket, k, values[i]))
+		}
+	}
+	w.db.DropSums()
 	w.check()
 }
 

@@ -16,14 +16,12 @@ func (c *checker) checkManifest(k, v []byte) {
 	if c.get(bucketRepos, keyRepo(r)) == nil {
 		c.problem("repository", bucketManifests, k, "repository %d does not exist", r)
 	}
-	if !bytes.Equal(c.get(bucketDigests, keyDigest(kindManifest, rec.packed)), keyID(i)) {
-		c.problem("digest", bucketManifests, k, "%s is not found by its digest", unpackDigest(rec.packed))
-	}
-	if content := c.get(bucketContents, keyID(i)); int64(len(content)) != rec.size {
-		c.problem("I1", bucketManifests, k, "%s has %d bytes of %d", unpackDigest(rec.packed), len(content), rec.size)
+	if !c.hashes.addManifest(rec, i) {
+		c.checkContentOf(k, rec, i)
 	}
 	for _, ref := range rec.refs {
-		if c.get(bucketBlobs, keyID(ref)) == nil || !linked(c.tx, ref, r) {
+		exists := c.hashes != nil || c.get(bucketBlobs, keyID(ref)) != nil // checkLink finds a link without its blob
+		if !exists || !linked(c.tx, ref, r) {
 			c.problem("I2", bucketManifests, k, "%s refers to blob %d, which its repository does not have",
 				unpackDigest(rec.packed), ref)
 		}
@@ -38,6 +36,16 @@ func (c *checker) checkManifest(k, v []byte) {
 	}
 	if c.get(bucketGraves, k) != nil {
 		c.problem("deleted", bucketManifests, k, "exists and is also deleted")
+	}
+}
+
+// checkContentOf checks the digest and the size of the manifest with the key k.
+func (c *checker) checkContentOf(k []byte, rec manifestRecord, i id) {
+	if !bytes.Equal(c.get(bucketDigests, keyDigest(kindManifest, rec.packed)), keyID(i)) {
+		c.problem("digest", bucketManifests, k, "%s is not found by its digest", unpackDigest(rec.packed))
+	}
+	if content := c.get(bucketContents, keyID(i)); int64(len(content)) != rec.size {
+		c.problem("I1", bucketManifests, k, "%s has %d bytes of %d", unpackDigest(rec.packed), len(content), rec.size)
 	}
 }
 
