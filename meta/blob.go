@@ -11,6 +11,7 @@ import (
 
 // A Blob is a blob that a repository may read (I7).
 type Blob struct {
+	ID     uint64 // as in [BlobCopies]; only the lists of all blobs set it
 	Digest digest.Digest
 	Size   int64
 	Lease  time.Time // if unreferenced, the blob is kept at least until then

@@ -30,6 +30,9 @@ func (s *Store) All(ctx context.Context) iter.Seq2[blobstore.Info, error] {
 	}
 }
 
+// Unsorted is [Store.All], because a bucket has no better order.
+func (s *Store) Unsorted(ctx context.Context) iter.Seq2[blobstore.Info, error] { return s.All(ctx) }
+
 func blobInfo(o driver.FileInfo) (blobstore.Info, error) {
 	d, ok := parseBlobPath(o.Path())
 	if !ok {

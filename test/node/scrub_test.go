@@ -14,16 +14,23 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
 )
 
 // A check that runs beside a collection tells of no loss.
 func TestWhatIsCollectedDuringACheckIsNotMissed(t *testing.T) {
 	t.Parallel()
-	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data"), Grace: time.Millisecond})
+	data := filepath.Join(t.TempDir(), "data")
+	n := start(t, appliance.Config{Data: data, Grace: time.Millisecond})
 	for _, content := range []string{"one", "two", "three"} {
 		if status, answer := n.putBlob("a/b", []byte(content)); status != http.StatusCreated {
 			t.Fatalf("push: %d %s", status, answer)
+		}
+	}
+	for _, content := range []string{"two", "three"} { // as if the collection had been faster than the list of files
+		if err := os.Remove(blobFile(data, []byte(content))); err != nil {
+			t.Fatal(err)
 		}
 	}
 	looked := 0
@@ -42,6 +49,46 @@ func TestWhatIsCollectedDuringACheckIsNotMissed(t *testing.T) {
 	})
 	if err != nil || looked != 1 {
 		t.Errorf("looked at %d blobs, error %v", looked, err)
+	}
+}
+
+// The order in which the disk has the files does not show in the report.
+func TestAScrubListsMissingBlobsByAgeAndDamagedOnesByDigest(t *testing.T) {
+	t.Parallel()
+	data := filepath.Join(t.TempDir(), "data")
+	n := start(t, appliance.Config{Data: data})
+	var missing, damaged []digest.Digest
+	for i := range 24 {
+		content := fmt.Appendf(nil, "blob %02d", i)
+		if status, answer := n.putBlob("a/b", content); status != http.StatusCreated {
+			t.Fatalf("push: %d %s", status, answer)
+		}
+
+		var err error
+		file, d := blobFile(data, content), digest.FromBytes(content)
+		switch i % 4 {
+		case 0:
+			err = os.Remove(file)
+			missing = append(missing, d)
+		case 1:
+			err = os.Truncate(file, 1)
+			missing, damaged = append(missing, d), append(damaged, d)
+		case 2:
+			err = os.WriteFile(file, []byte("damaged"), 0o600)
+			damaged = append(damaged, d)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	slices.Sort(damaged)
+
+	report, err := n.a.Parts().GC.Scrub(t.Context(), api.ScrubRequest{}, func(api.ScrubReport) {})
+	if err != nil || !slices.Equal(report.Missing, missing) || !slices.Equal(report.Damaged, damaged) {
+		t.Errorf("missing %s, want %s; damaged %s, want %s; error %v", report.Missing, missing, report.Damaged, damaged, err)
+	}
+	if report.TotalBlobs != 24 || report.Blobs != 18 {
+		t.Errorf("read %d of %d blobs, want 18 of 24", report.Blobs, report.TotalBlobs)
 	}
 }
 

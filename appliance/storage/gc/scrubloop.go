@@ -101,7 +101,7 @@ func (g *Collector) scrubSlowly(asked context.Context, state *scrubState) error 
 	cfg := g.Live.Now()
 	rate := max(scrubRateMin, int64(float64(stats.BlobBytes)/(cfg.ScrubPeriod/2).Seconds()/cfg.Maintenance().Share()))
 	noted, checked := time.Now(), time.Now()
-	_, err = g.scrubAfter(ctx, state.After, api.ScrubRequest{BytesPerSecond: rate},
+	_, err = g.scrub(ctx, scrubPass{files: g.Storage.Blobs.All, after: state.After}, api.ScrubRequest{BytesPerSecond: rate},
 		func(_ api.ScrubReport, last digest.Digest) {
 			if time.Since(checked) > windowPoll {
 				checked = time.Now()

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"iter"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -361,6 +362,17 @@ type slowDisk struct{ replicate.Bytes }
 func (s slowDisk) Stat(ctx context.Context, d digest.Digest) (blobstore.Info, error) {
 	<-time.After(100 * time.Millisecond)
 	return s.Bytes.Stat(ctx, d)
+}
+
+func (s slowDisk) Unsorted(ctx context.Context) iter.Seq2[blobstore.Info, error] {
+	return func(yield func(blobstore.Info, error) bool) {
+		for info, err := range s.Bytes.Unsorted(ctx) {
+			<-time.After(100 * time.Millisecond)
+			if !yield(info, err) {
+				return
+			}
+		}
+	}
 }
 
 func (f *fleet) operatorAt(n *node) api.ClusterOperator {

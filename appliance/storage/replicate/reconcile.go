@@ -37,6 +37,8 @@ func (r *Replicator) reconcile(ctx context.Context, disk uint64) error {
 func (r *Replicator) findLost(ctx context.Context) (unread, err error) {
 	const few = 8
 	self := r.cfg.Self()
+	seen := TakeInventory(ctx, r.cfg.Meta, r.cfg.Bytes)
+
 	for after := uint64(0); ; {
 		page, err := r.cfg.Meta.CopiesAfter(after, scanPage)
 		if err != nil || len(page) == 0 {
@@ -50,6 +52,9 @@ func (r *Replicator) findLost(ctx context.Context) (unread, err error) {
 		for _, c := range page {
 			if err := ctx.Err(); err != nil {
 				return nil, err
+			}
+			if seen.Has(c.ID) {
+				continue
 			}
 			there, err := r.hasCompleteCopy(ctx, c)
 			if err != nil {
@@ -147,7 +152,7 @@ func (r *Replicator) adopt(ctx context.Context) error {
 		}
 		return err
 	}
-	for info, err := range r.cfg.Bytes.All(ctx) {
+	for info, err := range r.cfg.Bytes.Unsorted(ctx) {
 		if err == nil {
 			err = ctx.Err()
 		}
