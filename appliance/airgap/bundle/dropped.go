@@ -157,12 +157,28 @@ func (j *loadJob) openAnywhere(ctx context.Context, repository, kind string, d d
 			return j.from.Open(b)
 		}
 	}
-	if j.inventory != nil { // a comparison has found the blobs that a load would mount
-		if other := j.inventory.blobs[d]; other != "" && other != repository {
-			return j.openAnywhere(ctx, other, kind, d)
+	return j.openElsewhere(ctx, j.To, kind, d, err)
+}
+
+// openElsewhere reads a blob that a load would mount from another repository. It returns absence if it finds none.
+func (j *loadJob) openElsewhere(
+	ctx context.Context, to Target, kind string, d digest.Digest, absence error,
+) (io.ReadCloser, error) {
+	var holders []string
+	if j.inventory != nil && j.inventory.blobs[d] != "" { // a comparison has found the blob
+		holders = append(holders, j.inventory.blobs[d])
+	}
+	for _, s := range j.wanted[d] {
+		holders = append(holders, s.name)
+	}
+
+	for _, repository := range holders {
+		content, err := to.open(ctx, repository, kind, d)
+		if !errors.Is(err, fs.ErrNotExist) && !errors.As(err, new(*RefusedError)) {
+			return content, err
 		}
 	}
-	return nil, err
+	return nil, absence
 }
 
 // open is the [Opener] for a repository.
