@@ -13,7 +13,6 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
-	"skerry.dev/skerry/appliance/airgap/imageset"
 	"skerry.dev/skerry/appliance/airgap/imageset/chart"
 )
 
@@ -55,7 +54,7 @@ func TestTheImagesOfAChartAreThoseOfItsTemplates(t *testing.T) {
 			t.Errorf("%s: %+v, %v; want %s", entry, s, err, want)
 		}
 	}
-	f, err := imageset.Open("stack-1.0.0.tgz", os.LookupEnv)
+	f, err := newReader().Open("stack-1.0.0.tgz")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ func (ic *imageCollector) findCharts(o map[string]any) {
 		ic.otherCharts(dig(spec, "generators"), "a generator names it")
 		return
 	case group == "helm.cattle.io" && kind == "HelmChart":
-		ic.addChart(k3sChart(spec))
+		ic.addHelmChart(k3sChart(spec))
 	case group == "helm.cattle.io" && kind == "HelmChartConfig":
 		ic.note("images that only these values select; give the values to the chart in mirror.helm")
 		return
@@ -42,7 +42,7 @@ func (ic *imageCollector) findCharts(o map[string]any) {
 		c := chartAt(field(o, "repo"), field(o, "name"), o["version"])
 		c.addValues(o, "valuesInline")
 		c.addUnknown(o, inflationFields)
-		ic.addChart(c)
+		ic.addHelmChart(c)
 	case isZarf(o):
 		ic.zarfCharts(o)
 	case kind == "":
@@ -80,6 +80,12 @@ func (ic *imageCollector) addChart(c namedChart) {
 	ic.charts = append(ic.charts, c)
 }
 
+// addHelmChart adds the chart of a tool that leaves the download to Helm.
+func (ic *imageCollector) addHelmChart(c namedChart) {
+	c.client = byHelm
+	ic.addChart(c)
+}
+
 // noteGit records that the object deploys the content of a Git repository.
 func (ic *imageCollector) noteGit() {
 	ic.note("the images and charts in its Git repository, unless their files are given here")
@@ -89,7 +95,7 @@ func (ic *imageCollector) haulerCharts(spec any) {
 	for _, entry := range items(spec, "charts") {
 		c := chartAt(field(entry, "repoURL"), field(entry, "name"), dig(entry, "version"))
 		c.addUnknown(entry, haulerChartFields)
-		ic.addChart(c)
+		ic.addHelmChart(c)
 	}
 }
 
@@ -183,7 +189,11 @@ func (ic *imageCollector) fleetChart(spec any) {
 			c.addValues(from, "values")
 			c.addUnknown(from, fleetHelmFields)
 		}
-		ic.addChart(c)
+		if strings.HasPrefix(ic.object, "HelmOp") { // it resolves ranges itself
+			ic.addChart(c)
+		} else {
+			ic.addHelmChart(c)
+		}
 	}
 }
 
@@ -215,7 +225,7 @@ func (ic *imageCollector) helmfileCharts(o any) {
 		}
 		c.addSettings(release, "set")
 		c.addUnknown(release, helmfileReleaseFields)
-		ic.addChart(c)
+		ic.addHelmChart(c)
 	}
 }
 
@@ -235,7 +245,7 @@ func (ic *imageCollector) zarfCharts(o any) {
 			}
 			c := chartAt(url, name, dig(entry, "version"))
 			c.addUnknown(entry, zarfChartFields)
-			ic.addChart(c)
+			ic.addHelmChart(c)
 		}
 	}
 }

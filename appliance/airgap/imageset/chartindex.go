@@ -123,6 +123,8 @@ func (x *chartIndex) add(ctx context.Context, s *Set, c chartSpec) error {
 	return s.addChart(p, provenance)
 }
 
+var errNoChart = errors.New("not found")
+
 func (x *chartIndex) find(c chartSpec) (chartEntry, error) {
 	entries := map[string]chartEntry{}
 	for _, e := range slices.Backward(x.Entries[c.Name]) { // the first of two equal versions counts
@@ -131,8 +133,8 @@ func (x *chartIndex) find(c chartSpec) (chartEntry, error) {
 		}
 	}
 	if len(entries) == 0 {
-		return chartEntry{}, fmt.Errorf("not found in %s: set name to one of %.500s",
-			redactURL(x.at), strings.Join(slices.Sorted(maps.Keys(x.Entries)), ", "))
+		return chartEntry{}, fmt.Errorf("%w in %s: set name to one of %.500s",
+			errNoChart, redactURL(x.at), strings.Join(slices.Sorted(maps.Keys(x.Entries)), ", "))
 	}
 	version, err := c.choose(slices.Sorted(maps.Keys(entries)))
 	return entries[version], err

@@ -92,19 +92,39 @@ func (c chartSpec) inRegistry(at *url.URL) string {
 	return at.Host + strings.TrimSuffix(at.Path, "/") + "/" + c.Name
 }
 
-// fromRegistry adds a chart that is already an artifact. It keeps its name, its digest and its signatures.
+// fromRegistry adds a chart that is already an artifact. If the client would overlook the newest version in a range,
+// it also adds the version that the client takes.
 func (c chartSpec) fromRegistry(ctx context.Context, s *Set, u Updates, at *url.URL) error {
 	version, pin := c.pin()
-	tag := chartTag(version)
-	if _, err := semver.StrictNewVersion(strings.TrimPrefix(version, "v")); err != nil && pin == "" {
-		tags, err := u.From.Tags(ctx, c.inRegistry(at))
-		if err != nil {
-			return err
-		}
-		if tag, err = c.choose(tags); err != nil {
-			return err
-		}
+	if isFullVersion(strings.TrimPrefix(version, "v")) || pin != "" {
+		return c.addArtifact(ctx, s, u, at, chartTag(version))
 	}
+
+	tags, err := u.From.Tags(ctx, c.inRegistry(at))
+	if err != nil {
+		return err
+	}
+	newest, err := c.choose(tags)
+	if err != nil {
+		return err
+	}
+	if err := c.addArtifact(ctx, s, u, at, newest); err != nil {
+		return err
+	}
+
+	choice, err := c.chooseTag(tags, true)
+	if choice.advice != "" {
+		s.warn(choice.advice)
+	}
+	if err != nil || choice.tag == newest {
+		return err
+	}
+	return c.addArtifact(ctx, s, u, at, choice.tag)
+}
+
+// addArtifact adds one version of a chart in a registry. The chart keeps its name, its digest and its signatures.
+func (c chartSpec) addArtifact(ctx context.Context, s *Set, u Updates, at *url.URL, tag string) error {
+	_, pin := c.pin()
 	image := strings.TrimSuffix(c.inRegistry(at)+":"+tag, ":")
 	pulled, err := pullChart(ctx, u, strings.TrimSuffix(image+"@"+pin, "@"))
 	if err != nil {
@@ -115,7 +135,7 @@ func (c chartSpec) fromRegistry(ctx context.Context, s *Set, u Updates, at *url.
 	if _, err = c.addImages(ctx, s, chart.Request{Archive: pulled.archive}); err != nil {
 		return err
 	}
-	s.Remark(image, chartRemark(strings.ReplaceAll(tag, "_", "+")))
+	s.Remark(image, chartRemark(versionOf(tag)))
 	return nil
 }
 

@@ -2,7 +2,6 @@ package imageset_test
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -39,15 +38,18 @@ DERIVED="v${FROM_FILE}"
 COMPOSE_PROFILES=debug
 `
 
-func shell(name string) (string, bool) { return "r.test", name == "REGISTRY" }
+func shell(name string) (string, bool) {
+	value, set := map[string]string{"REGISTRY": "r.test"}[name]
+	return value, set
+}
+
+func newReader() *imageset.Reader { return &imageset.Reader{Env: shell} }
 
 func projectWith(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		write(t, filepath.Join(dir, name), text)
 	}
 	return dir
 }
@@ -57,14 +59,14 @@ func TestAComposeFileIsAListOfImages(t *testing.T) {
 	for _, save := range []func(string) string{strings.Clone, onWindows} {
 		text := save(composeFile)
 		dir := projectWith(t, map[string]string{".env": save(dotEnv), "a.yml": text, "a.override.yml": ""})
-		file, err := imageset.ParseFile(filepath.Join(dir, "a.yml"), []byte(text), shell)
+		file, err := newReader().ParseFile(filepath.Join(dir, "a.yml"), []byte(text))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if mark, _ := file.Mark([]byte(text)); strings.Contains(mark, "hunter2") {
 			t.Error("a password would be saved beside the bundle")
 		}
-		directory, err := imageset.Open(dir, shell)
+		directory, err := newReader().Open(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,7 +110,7 @@ func wantUnknown(t *testing.T, f *imageset.File, parts ...string) {
 
 func TestAnInvalidComposeFileMakesADirectoryIncomplete(t *testing.T) {
 	dir := projectWith(t, map[string]string{"a.yml": "services: {a: {image: a}}", "b.yml": "services: {b: {image: '${'}}"})
-	f, err := imageset.Open(dir, shell)
+	f, err := newReader().Open(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +131,7 @@ func TestMistakesInComposeFilesAndValues(t *testing.T) {
 		{"-", "app:\n  image:\n    # which\n    repository: b\n", "", "helm template"},
 	} {
 		dir := projectWith(t, map[string]string{".env": c.env})
-		_, err := imageset.ParseFile(filepath.Join(dir, c.name), []byte(c.text), shell)
+		_, err := newReader().ParseFile(filepath.Join(dir, c.name), []byte(c.text))
 		if got := fmt.Sprint(err); !strings.Contains(got, c.want) || strings.Contains(got, "hunter2") {
 			t.Errorf("%+v: %v", c, err)
 		}
@@ -143,7 +145,7 @@ func TestTheProfilesOfAMergedFileAreNotAppliedAgain(t *testing.T) {
 		name, text string
 		images     int
 	}{{"compose.yaml", written, 1}, {"-", written, 2}, {"saved.yaml", merged, 2}} {
-		f, err := imageset.ParseFile(c.name, []byte(c.text), shell)
+		f, err := newReader().ParseFile(c.name, []byte(c.text))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -121,7 +121,7 @@ func TestADirectoryOfManifestsIsAListOfImages(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dir := range []string{"site", ".link", "."} {
-		f, err := imageset.Open(dir, os.LookupEnv)
+		f, err := newReader().Open(dir)
 		if err != nil || !imageset.HasFiles(dir) {
 			t.Fatal(dir, err)
 		}
@@ -131,7 +131,7 @@ func TestADirectoryOfManifestsIsAListOfImages(t *testing.T) {
 		}
 	}
 	write(t, "site/kustomization.yaml", "images: [{name: r.test/a, newTag: '2'}]")
-	if _, err := imageset.Open("site", os.LookupEnv); err == nil ||
+	if _, err := newReader().Open("site"); err == nil ||
 		!strings.Contains(err.Error(), "kustomization.yaml: a kustomi") {
 		t.Errorf("with a kustomization: %v", err)
 	}

@@ -2,7 +2,6 @@ package imageset
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -27,6 +26,9 @@ type namedChart struct {
 	obstacle string   // why the chart cannot be taken
 	unread   []string // the fields with values that are not used for rendering
 	artifact bool     // it is an OCI artifact with unknown content, and Name is its repository
+
+	release int  // the charts of one Flux release in several sources share this number; 0 for other tools
+	spare   bool // the source is probably that of another cluster, so it need not have the chart
 }
 
 // Obstacles that several formats share.
@@ -131,30 +133,6 @@ func (c namedChart) String() string {
 // entry returns the chart as an entry of mirror.helm.repositories.
 func (c namedChart) entry() chartRepository {
 	return chartRepository{Name: c.Name, URL: c.url, Charts: []chartSpec{c.chartSpec}}
-}
-
-// takeCharts calls take for each chart without an obstacle, and returns a message for each failure.
-func (s *Set) takeCharts(ctx context.Context, all []namedChart, take func(chartRepository) error) (failed []string) {
-	for _, c := range all {
-		if c.obstacle != "" {
-			s.left = append(s.left, c)
-			continue
-		}
-		if ctx.Err() != nil {
-			break
-		}
-		switch err := take(c.entry()); {
-		case err != nil:
-			failed = append(failed, c.failure(err))
-		case len(c.unread) > 0:
-			s.note("%s: %s", c, unreadText(c.unread))
-		}
-	}
-	return failed
-}
-
-func (c namedChart) failure(err error) string {
-	return fmt.Sprintf("%s and its images: %s", c, strings.TrimPrefix(err.Error(), "chart "+c.Name+": "))
 }
 
 // leftCharts returns a message for each chart that was named, but has an obstacle.

@@ -2,7 +2,6 @@ package imageset_test
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -170,7 +169,7 @@ func TestChartsInADirectoryAreNotOverlooked(t *testing.T) {
 	for _, name := range []string{"d/Chart.yaml", "e.tgz", "helmfile.yaml.gotmpl", "helmfile.yaml"} {
 		write(t, name, "releases:\n{{ range .apps }}\n- chart: a/b\n")
 	}
-	f, err := imageset.Open(".", os.LookupEnv)
+	f, err := newReader().Open(".")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
-
-	"skerry.dev/skerry/appliance/airgap/imageset"
 )
 
 const containerImage = "[Container]\nImage="
@@ -41,7 +39,7 @@ func enterUnits(t *testing.T) {
 // describeUnit returns the images, problems, notes and mark of a file, or its error.
 func describeUnit(t *testing.T, name, text string) string {
 	t.Helper()
-	file, err := imageset.ParseFile(name, []byte(text), shell)
+	file, err := newReader().ParseFile(name, []byte(text))
 	if err != nil {
 		return "error: " + err.Error()
 	}

@@ -45,7 +45,7 @@ func (q Request) render(ctx context.Context) (Result, error) {
 			return Result{}, fmt.Errorf("its manifests are over the limit of %s", plain.Bytes(renderedBytesMax))
 		}
 	}
-	return Result{Package: p, Manifests: files, Annotations: c.Metadata.Annotations}, nil
+	return Result{Package: p, Assumptions: q.assumptions(c), Manifests: files, Annotations: c.Metadata.Annotations}, nil
 }
 
 // check returns an error if Helm would not install the chart.

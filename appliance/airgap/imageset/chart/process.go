@@ -38,6 +38,7 @@ type Request struct {
 // A Result is a rendered chart.
 type Result struct {
 	Package
+	Assumptions Assumptions
 	Manifests   map[string]string // by the path of the template, with hooks and tests
 	Annotations map[string]string // of Chart.yaml
 }
