@@ -39,6 +39,7 @@
 //	power_test.go    power cuts under load, during starts and after kills, in sequence
 //	lies_test.go     shows that they notice when a sync is left out
 //	written_test.go  what a command has reported as written survives a cut
+//	sweep_test.go    a cut during a batch of removals leaves no garbage for good
 //	quota_test.go    the registry under a disk quota; see [Disk.Limit]
 //
 // They need the build tag crash, bin/skerry, /dev/fuse, and root or fusermount:
