@@ -94,10 +94,10 @@ func (w *collidingWorld) backUp() (made bool) {
 	return err == nil
 }
 
-// corruptAndCheck marks a corrupt blob. A further check must not remove the mark.
+// corruptAndCheck marks a corrupt blob. A further check must report it, and keep the mark.
 func (w *collidingWorld) corruptAndCheck() {
 	blob := w.blob()
-	if !w.has(blob) {
+	if !w.has(blob) || len(w.lists) == 0 {
 		return
 	}
 	ok(w.t, os.WriteFile(w.file(blob), []byte(strings.ToUpper(blob)), 0o600))
@@ -106,7 +106,12 @@ func (w *collidingWorld) corruptAndCheck() {
 	ok(w.t, d.markDamaged(digest.FromString(blob)))
 
 	d.newSet = w.newSet
-	if _, err := d.Check(w.t.Context(), 0, quiet()); err == nil && w.has(blob) {
+	for _, v := range must(d.Check(w.t.Context(), 0, quiet())) {
+		if slices.Contains(w.lists[v.Point], blob) && !slices.Contains(v.Damaged, digest.FromString(blob)) {
+			w.t.Fatalf("the check of snapshot %d has passed over the marked blob %s", v.Point, blob)
+		}
+	}
+	if w.has(blob) {
 		w.t.Fatalf("the corrupt blob %s has lost its mark", blob)
 	}
 }
@@ -132,5 +137,42 @@ func TestCollisionsOfHashesLoseNoBlob(t *testing.T) {
 	}
 	if made < 50 {
 		t.Errorf("only %d backups have succeeded", made)
+	}
+}
+
+func TestACollisionDoesNotRemoveTheLastWholeSnapshot(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.add(3, "a")
+	s.add(3, "b")
+	ok(t, os.Remove(s.file("b")))
+
+	s.sets = func() *blobSet { // mistakes b for a
+		set := newBlobSet()
+		hash := set.hash
+		set.hash = func(d digest.Digest, size int64) uint64 {
+			if d == digest.FromString("b") {
+				d = digest.FromString("a")
+			}
+			return hash(d, size)
+		}
+		return set
+	}
+	s.bad = "c"
+	s.add(1, "c")
+	s.want("a", 1, 2, 3)
+}
+
+func TestACheckRemovesTheMarkOfAnIntactBlob(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.add(1, "a")
+	d := must(OpenDir(s.path))
+	defer d.Close()
+	ok(t, d.markDamaged(digest.FromString("a")))
+
+	must(d.Check(t.Context(), 0, quiet()))
+	if marked := must(d.marks()); len(marked) > 0 {
+		t.Errorf("still marked: %v", marked)
 	}
 }
