@@ -96,6 +96,12 @@ sites-older: build ## centres and sites of release 1.1.0 with this version, in b
 	@test/cluster/release 1.1.0 a6dced86727f74afd94b8ef5899d9453792e83a1 env $(BUILD)
 	$(TAGGED),sites,older -run Older -timeout 10m ./test/sites
 
+# OLDER names a ready program of the previous release, which is otherwise built.
+deletions: build ## this program and the previous release delete the same in 20 random registries (SEED, SEEDS, OLDER)
+	@$(if $(OLDER),,test/cluster/release older $$(cat test/cluster/upgraded-from) env $(BUILD))
+	$(TAGGED),older -v -timeout 0 ./test/deletions \
+	  -args -older $(abspath $(or $(OLDER),bin/upgrade/older)) -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20)
+
 drains: build ## drain, update and lose machines of a Kubernetes cluster under pulls and pushes; about 10 minutes
 	@$(APT) $(PODS)
 	$(call with,PLANE COREDNS) $(TAGGED),kubelet,drains $(AS_ROOT_WITH_PATH) -v -timeout 30m -run TestDrains ./test/kubelet

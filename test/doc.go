@@ -14,6 +14,7 @@
 //	console/      the web console in a real browser
 //	corruption/   flipped bits, lost blocks and read errors in each file of a data directory
 //	crash/        kills the process at the worst instants and reopens it
+//	deletions/    the same deletions with this program and the previous release, in random registries
 //	directories/  logins with OpenLDAP and Samba
 //	disks/        large pushes and cold starts on modelled SD cards, eMMC and spinning disks
 //	identities/   the manual's examples for OIDC

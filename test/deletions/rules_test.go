@@ -1,0 +1,55 @@
+//go:build older
+
+package deletions_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"skerry.dev/skerry/test/skerry"
+)
+
+// addRules protects some tags, blocks an image and creates retention policies.
+func addRules(t *testing.T, c *content, s *skerry.Server) {
+	t.Helper()
+	r, data := c.rand, "--data="+s.Options.Data
+	s.Must("tag", "protect", data, pick(r, "prod/*", "*"), "v*", "--except", "*-rc")
+	s.Must("tag", "protect", data, pick(r, repositories()...), pick(r, "build-*1", "pr-*7", "latest", "sha256-*"))
+	s.Must("block", data, "--yes", "--reason", "test", pick(r, c.images...).Digest.String())
+
+	// Policies apply in the order of their names, so no random rule can keep these builds.
+	policies := []string{policy("builds", false, fmt.Sprintf(
+		`{repositories: [%s], tags: ["pr-*"], keep: {mostRecentlyPushedCount: %d}}`, busyRepo, 1+r.IntN(10)))}
+	for i := range 2 + r.IntN(3) {
+		var rules []string
+		for range 1 + r.IntN(3) {
+			rules = append(rules, randomRule(r))
+		}
+		policies = append(policies, policy(fmt.Sprint("random-", i), r.IntN(5) == 0, rules...))
+	}
+
+	file := filepath.Join(t.TempDir(), "policies.yaml")
+	if err := os.WriteFile(file, []byte(strings.Join(policies, "---\n")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.Must("apply", data, "-f", file)
+}
+
+func policy(name string, suspended bool, rules ...string) string {
+	return fmt.Sprintf("apiVersion: skerry.dev/v1\nkind: RetentionPolicy\nmetadata: {name: %s}\n"+
+		"spec: {suspend: %t, rules: [%s]}\n", name, suspended, strings.Join(rules, ", "))
+}
+
+func randomRule(r *rand.Rand) string {
+	repos := pick(r, "*", "*", "team/*", "*/app", pick(r, repositories()...))
+	tags := pick(r, `tags: ["*"]`, `tags: ["build-*"]`, `tags: ["pr-*", "nightly"]`, `tags: ["v*"]`, `tags: ["[^v]*"]`,
+		`tagRegex: "build-[0-9]*[02468]"`, `semver: ">=1 <2"`)
+	newest := fmt.Sprint("mostRecentlyPushedCount: ", 1+r.IntN(4))
+	keep := pick(r, newest, newest, newest, newest+", pushedWithin: 1ms", "pushedWithin: 1ms", "pulledWithin: 1ms",
+		"pushedWithin: 30d", "")
+	return fmt.Sprintf("{repositories: [%q], %s, keep: {%s}}", repos, tags, keep)
+}

@@ -1,0 +1,81 @@
+//go:build older
+
+package deletions_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/test/skerry"
+)
+
+// A state is what a registry has. Each list is sorted.
+type state struct {
+	tags      []string // REPOSITORY:TAG DIGEST
+	manifests []string // REPOSITORY@DIGEST
+	files     []string // the names of the blob files
+}
+
+// readState asks for each manifest that was ever pushed. It asks for no blob, because that would renew its lease.
+func readState(t *testing.T, c *content, s *skerry.Server) (st state) {
+	t.Helper()
+	for _, repo := range repositories() {
+		for _, tag := range listTags(t, s, repo) {
+			st.tags = append(st.tags, repo+":"+tag+" "+resolve(t, s, repo, tag))
+		}
+	}
+	for _, m := range c.manifests {
+		if resolve(t, s, m.repo, m.Digest.String()) != "" {
+			st.manifests = append(st.manifests, m.name())
+		}
+	}
+
+	files, err := filepath.Glob(filepath.Join(s.Options.Data, "storage/blobs/*/*/*"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range files {
+		st.files = append(st.files, filepath.Base(file))
+	}
+
+	slices.Sort(st.tags)
+	slices.Sort(st.manifests)
+	st.manifests = slices.Compact(st.manifests)
+	return st
+}
+
+func listTags(t *testing.T, s *skerry.Server, repo string) []string {
+	t.Helper()
+	status, _, body := s.Do(http.MethodGet, "/v2/"+repo+"/tags/list", nil, nil)
+	if status == http.StatusNotFound {
+		return nil
+	}
+	var list struct{ Tags []string }
+	if err := json.Unmarshal(body, &list); err != nil || status != http.StatusOK {
+		t.Fatalf("list the tags of %s: %d %s", repo, status, body)
+	}
+	return list.Tags
+}
+
+// resolve returns the digest of a manifest, or "" if the repository does not have it.
+func resolve(t *testing.T, s *skerry.Server, repo, reference string) string {
+	t.Helper()
+	accept := http.Header{"Accept": {ocispec.MediaTypeImageManifest, ocispec.MediaTypeImageIndex}}
+	status, header, _ := s.Do(http.MethodHead, "/v2/"+repo+"/manifests/"+reference, accept, nil)
+	if status != http.StatusOK && status != http.StatusNotFound {
+		t.Fatalf("look for %s in %s: status %d", reference, repo, status)
+	}
+	return header.Get("Docker-Content-Digest")
+}
+
+func (s state) lines() []string { return slices.Concat(s.tags, s.manifests, s.files) }
+
+// without returns the lines of a that b lacks.
+func without(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(line string) bool { return slices.Contains(b, line) })
+}
