@@ -17,6 +17,7 @@ import (
 type Subscription struct {
 	Name         string // with its kind
 	Extension    bool   // it is a ClusterExtension
+	Manual       bool   // OLM v0 installs nothing until an administrator approves it
 	Catalogs     []Catalog
 	AbsentSource string // the name of its CatalogSource, if that does not exist
 	Package      string
@@ -57,7 +58,7 @@ func (r setupReader) subscriptions(ctx context.Context) error {
 		spec := in(o.Object, "spec")
 		s := Subscription{
 			Name: "subscription " + o.GetNamespace() + "/" + o.GetName(), Package: text(spec, "name"),
-			Installed: text(o.Object, "status", "installedCSV"),
+			Installed: text(o.Object, "status", "installedCSV"), Manual: text(spec, "installPlanApproval") == "Manual",
 		}
 		if channel := text(spec, "channel"); channel != "" {
 			s.Channels = []string{channel}

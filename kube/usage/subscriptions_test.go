@@ -23,7 +23,8 @@ func TestSubscriptionsAreReadWithTheirCatalogs(t *testing.T) {
 	add(v0+"catalogsources", "c", `"spec":{"image":"index:0","secrets":["s"]}`)
 	add(v0+"subscriptions", "a", `"spec":{"name":"a","channel":"s","source":"c","sourceNamespace":"n","startingCSV":"a.0"},
 		"status":{"installedCSV":"a.1"}`)
-	add(v0+"subscriptions", "b", `"spec":{"source":"c","sourceNamespace":"other","startingCSV":"b.0"}`)
+	add(v0+"subscriptions", "b", `"spec":{"source":"c","sourceNamespace":"other","startingCSV":"b.0",
+		"installPlanApproval":"Manual"}`)
 	add(v1+"clustercatalogs", "one", `"spec":{"source":{"image":{"ref":"index:1"}}}`)
 	add(v1+"clustercatalogs", "two", `"spec":{"priority":-5,"source":{"image":{"ref":"index:2"}}}`)
 	add(v1+"clusterextensions", "c", `"spec":{"source":{"catalog":{"packageName":"c","version":"1.x"}}}`)
@@ -36,7 +37,7 @@ func TestSubscriptionsAreReadWithTheirCatalogs(t *testing.T) {
 			Name: "subscription n/a", Catalogs: []usage.Catalog{{Image: "index:0", HasSecrets: true}}, Package: "a",
 			Channels: []string{"s"}, Installed: "a.1",
 		},
-		{Name: "subscription n/b", AbsentSource: "c", Start: "b.0"},
+		{Name: "subscription n/b", AbsentSource: "c", Start: "b.0", Manual: true},
 		{Name: "clusterextension c", Extension: true, Catalogs: []usage.Catalog{one, two}, Package: "c", Range: "1.x"},
 		{Name: "clusterextension d", Extension: true, Catalogs: []usage.Catalog{two}, Installed: "d.1", Version: "1.0.0"},
 	}

@@ -33,8 +33,8 @@ func (u operatorCheck) run(ctx context.Context, first olm.Source) {
 		r = olm.Resolve(u.wanted, sources)
 	}
 	for n, b := range r.Steps {
-		skipsPods := u.of.Extension && n < len(r.Steps)-1 // OLM v1 does not wait for the pods of a step
-		u.checkImages(ctx, to, b, skipsPods)
+		isPassed := u.of.Extension && n < len(r.Steps)-1 // OLM v1 does not wait for the pods of a step
+		u.checkImages(ctx, to, b, !isPassed && !u.of.Manual)
 		u.wanted.Installed = b.Offer
 	}
 
@@ -98,7 +98,8 @@ func (u operatorCheck) findBundle(ctx context.Context, to *routes, b olm.Bundle)
 }
 
 // checkImages records the routes of a step's images. It skips absent related images, because the file may block them.
-func (u operatorCheck) checkImages(ctx context.Context, to *routes, b olm.Bundle, skipsPods bool) {
+// needsPods means that the cluster certainly waits for the operator's pods.
+func (u operatorCheck) checkImages(ctx context.Context, to *routes, b olm.Bundle, needsPods bool) {
 	if p, here := u.findBundle(ctx, to, b); here {
 		p.byOLM = u.of.Extension
 		u.recordRoute(to, p)
@@ -115,7 +116,7 @@ func (u operatorCheck) checkImages(ctx context.Context, to *routes, b olm.Bundle
 	for n, p := range pulls {
 		switch {
 		case p.skipped != "" || p.why != "":
-		case slices.Contains(b.Deployed, b.Related[n]) && !skipsPods:
+		case slices.Contains(b.Deployed, b.Related[n]) && needsPods:
 			u.recordRoute(to, p)
 		default:
 			u.recordRoute(u.cluster.possible, p)

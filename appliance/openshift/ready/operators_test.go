@@ -165,6 +165,13 @@ func TestAnUpdateNeedsMirrors(t *testing.T) {
 			problem: none + "operator",
 		},
 		{
+			name: "manual approval", catalogs: current("1.0.0 1.1.0,operator=r.test"), warning: none + "operator",
+			change: func(s *usage.Subscription) {
+				asSubscription(s)
+				s.Manual = true
+			},
+		},
+		{
 			name: "beside an unknown catalog", catalogs: current("1.0.0 1.1.0,image=r.test"),
 			change: from("r.test/other:1", ourCatalog), warning: none + "image",
 		},
