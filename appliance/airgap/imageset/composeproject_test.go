@@ -41,6 +41,11 @@ func TestComposeFilesTakeTheSettingsOfTheirProject(t *testing.T) {
 			files: texts{".env": "V=2\nCOMPOSE_PATH_SEPARATOR=,\nCOMPOSE_FILE=addons/worker.yaml,compose.yaml"},
 			given: "addons", images: "worker:2", says: "compose.yaml, which COMPOSE_FILE",
 		},
+		"a listed file alone, with its own .env": {
+			files: texts{".env": listed, "addons/.env": "V=3"}, given: "addons/worker.yaml", images: "worker:3",
+		},
+		"its directory alone": {files: texts{".env": listed, "addons/.env": "V=3"}, given: "addons", images: "worker:3"},
+		"its whole project":   {files: texts{".env": listed, "addons/.env": "V=3"}, given: ".", images: "app:2 worker:2"},
 		"a list in the shell": {
 			shell: texts{"COMPOSE_FILE": "addons/worker.yaml"}, given: "addons/worker.yaml", images: "worker:2",
 		},
