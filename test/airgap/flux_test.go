@@ -91,7 +91,7 @@ func TestTheManualsExampleWithFlux(t *testing.T) {
 	s.wantText(output, "charts/shop:v1.16.0, a Helm chart; helm needs --version v1.16.0")
 
 	s.ready(true, []string{s.farFiles()}, "everything is here")
-	s.ready(true, []string{original}, "set the version to v1.16.0")
+	s.ready(true, []string{original}, "set the version to v1.16.0", "everything is here")
 	s.ready(false, []string{s.farFiles("v1.16.0", "1.x")}, "set the version to v1.16.0")
 	s.ready(true, []string{s.farFiles("type: oci", "")}, "add type: oci", "read the warnings")
 

@@ -104,22 +104,20 @@ func (c chartSpec) fromRegistry(ctx context.Context, s *Set, u Updates, at *url.
 	if err != nil {
 		return err
 	}
-	newest, err := c.choose(tags)
+	choice, err := c.chooseTag(tags, true)
 	if err != nil {
 		return err
 	}
-	if err := c.addArtifact(ctx, s, u, at, newest); err != nil {
-		return err
-	}
-
-	choice, err := c.chooseTag(tags, true)
 	if choice.advice != "" {
 		s.warn(choice.advice)
 	}
-	if err != nil || choice.tag == newest {
-		return err
+
+	for _, tag := range slices.Compact([]string{choice.newest, choice.tag}) {
+		if err := c.addArtifact(ctx, s, u, at, tag); err != nil {
+			return err
+		}
 	}
-	return c.addArtifact(ctx, s, u, at, choice.tag)
+	return nil
 }
 
 // addArtifact adds one version of a chart in a registry. The chart keeps its name, its digest and its signatures.

@@ -24,7 +24,8 @@ const (
 // A tagChoice is the tag that a client takes from a chart's repository in a registry.
 type tagChoice struct {
 	tag     string
-	advice  string // not empty if the client overlooks the tag that an index.yaml would give
+	newest  string // the tag that an index.yaml would give
+	advice  string // not empty if the client overlooks that version
 	unfound bool   // it then finds no tag at all; tag is the overlooked one
 }
 
@@ -34,12 +35,12 @@ func (c chartSpec) chooseTag(tags []string, isOCI bool) (tagChoice, error) {
 	best, err := c.choose(tags)
 	namesTag := isOCI && !c.bySemver && c.isExact()
 	if err != nil || c.client == "" && !namesTag {
-		return tagChoice{tag: best}, err
+		return tagChoice{tag: best, newest: best}, err
 	}
 
 	taken, err := c.choose(c.visibleTags(tags))
 	if taken == best || taken == strings.TrimPrefix(best, "v") {
-		return tagChoice{tag: taken}, nil
+		return tagChoice{tag: taken, newest: best}, nil
 	}
 
 	remedy := "set the version to " + versionOf(best)
@@ -49,12 +50,12 @@ func (c chartSpec) chooseTag(tags []string, isOCI bool) (tagChoice, error) {
 	if err != nil {
 		advice := fmt.Sprintf("in a registry, %s does not find the chart %s:%s by the version %q: %s",
 			cmp.Or(c.client, "a client"), c.Name, best, cmp.Or(c.Version, "*"), remedy)
-		return tagChoice{tag: best, advice: advice, unfound: true}, nil
+		return tagChoice{tag: best, newest: best, advice: advice, unfound: true}, nil
 	}
 
 	advice := fmt.Sprintf("in a registry, %s takes the chart %s:%s for the version %q, and overlooks %s: %s",
 		c.client, c.Name, taken, cmp.Or(c.Version, "*"), best, remedy)
-	return tagChoice{tag: taken, advice: advice}, nil
+	return tagChoice{tag: taken, newest: best, advice: advice}, nil
 }
 
 // isExact reports whether the client takes the wanted version for a tag. Helm also does so with 1.16.

@@ -28,7 +28,7 @@ type namedChart struct {
 	artifact bool     // it is an OCI artifact with unknown content, and Name is its repository
 
 	release int  // the charts of one Flux release in several sources share this number; 0 for other tools
-	spare   bool // the source is probably that of another cluster, so it need not have the chart
+	spare   bool // the source is probably that of another cluster, so its chart does not excuse other sources
 }
 
 // Obstacles that several formats share.
