@@ -19,13 +19,17 @@ const (
 // A scratchBytes holds a long list until it is read. It uses a file without a name. If the disk is nearly full or
 // fails, the rest stays in memory, because a backup matters most then. The caller must call close.
 type scratchBytes struct {
-	dir string
+	dir   string
+	flush writeback.FlushFunc // tests replace it
 
 	file   *os.File // nil until the first spill
-	out    *writeback.Writer
-	inFile int64  // the first bytes
-	rest   []byte // follow those in the file
+	inFile int64    // the first bytes
+	rest   []byte   // follow those in the file
 	noRoom bool
+}
+
+func newScratchBytes(dir string) *scratchBytes {
+	return &scratchBytes{dir: dir, flush: writeback.Flush}
 }
 
 // Write implements [io.Writer]. It never fails.
@@ -37,7 +41,7 @@ func (s *scratchBytes) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// spill moves the rest into the file.
+// spill moves the rest into the file. It waits for the disk, which may reject bytes that the page cache has accepted.
 func (s *scratchBytes) spill() (err error) {
 	var disk unix.Statfs_t
 	if err := unix.Statfs(s.dir, &disk); err != nil {
@@ -51,9 +55,12 @@ func (s *scratchBytes) spill() (err error) {
 		if s.file, err = unnamedFile(s.dir); err != nil {
 			return err
 		}
-		s.out = writeback.NewWriter(s.file)
 	}
-	if _, err := s.out.Write(s.rest); err != nil {
+
+	if _, err := s.file.Write(s.rest); err != nil {
+		return err
+	}
+	if err := s.flush(s.file, s.inFile, int64(len(s.rest))); err != nil {
 		return err
 	}
 	s.inFile, s.rest = s.size(), s.rest[:0]

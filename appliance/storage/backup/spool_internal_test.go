@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"io"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
+	"syscall"
 	"testing"
 	"testing/iotest"
 
@@ -19,7 +21,7 @@ func numbered(i int) digest.Digest { return digest.FromString(strconv.Itoa(i)) }
 func TestScratchBytesReturnWhatWasWrittenWhenTheDiskFails(t *testing.T) {
 	t.Parallel()
 	for _, failsAt := range []int{0, spillBytes * 3 / 2, 9 * spillBytes} {
-		s := &scratchBytes{dir: t.TempDir()}
+		s := newScratchBytes(t.TempDir())
 		defer s.close()
 		source := rand.NewChaCha8([32]byte{})
 		random := rand.New(source)
@@ -43,6 +45,29 @@ func TestScratchBytesReturnWhatWasWrittenWhenTheDiskFails(t *testing.T) {
 		}
 		border := max(s.inFile-50, 0)
 		ok(t, iotest.TestReader(io.NewSectionReader(s, border, 100), want[border:border+100]))
+	}
+}
+
+func TestScratchBytesKeepWhatTheDiskRejectsAfterTheWrite(t *testing.T) {
+	t.Parallel()
+	s := newScratchBytes(t.TempDir())
+	defer s.close()
+	s.flush = func(f *os.File, offset, length int64) error {
+		if offset == 0 {
+			return nil
+		}
+		must(f.WriteAt(make([]byte, length), offset)) // the pages are evicted, and the disk has never got them
+		return syscall.EIO
+	}
+
+	piece := bytes.Repeat([]byte("x"), spillBytes)
+	for range 3 {
+		must(s.Write(piece))
+	}
+
+	got := must(io.ReadAll(io.NewSectionReader(s, 0, s.size())))
+	if !bytes.Equal(got, bytes.Repeat(piece, 3)) || s.inFile != spillBytes {
+		t.Errorf("%d bytes are lost, and %d are in the file", bytes.Count(got, []byte{0}), s.inFile)
 	}
 }
 
