@@ -3,9 +3,12 @@
 package datadir_test
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,26 +51,35 @@ func TestFilesOfRootAreFound(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	bad := filepath.Join(dir, "bad")
-	for path, mode := range map[string]os.FileMode{bad: 0o600, filepath.Join(dir, "good"): 0o644} {
-		if err := os.WriteFile(path, nil, mode); err != nil {
-			t.Fatal(err)
-		}
+
+	// The inodes are in another order than the names, and the good files fill more than one batch.
+	bad := []string{dir + "/a", dir + "/b", dir + "/closed", dir + "/z"}
+	err := errors.Join(os.WriteFile(bad[3], nil, 0o600), os.Mkdir(bad[2], 0o700), os.WriteFile(bad[1], nil, 0o600),
+		os.WriteFile(bad[0], nil, 0o600), os.WriteFile(dir+"/good", nil, 0o644))
+	for i := range 33_000 {
+		err = errors.Join(err, os.Link(dir+"/good", fmt.Sprint(dir, "/good", i)))
 	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	runtime.LockOSThread() // never unlocked: the thread ends with the test's goroutine
 	// Not syscall.Setresuid, which changes all threads.
 	if _, _, err := unix.RawSyscall(unix.SYS_SETRESUID, ^uintptr(0), 65532, ^uintptr(0)); err != 0 {
 		t.Fatalf("this test needs to be root: %v", err)
 	}
-	var found []string
-	err := datadir.Unreadable(t.Context(), dir, func(path string) bool {
-		found = append(found, path)
-		return true
-	})
+	found := map[int][]string{} // by the number of paths that the caller wants
+	for _, most := range []int{1, 10} {
+		err = errors.Join(err, datadir.Unreadable(t.Context(), dir, func(path string) bool {
+			found[most] = append(found[most], path)
+			return len(found[most]) < most
+		}))
+	}
 	if _, _, back := unix.RawSyscall(unix.SYS_SETRESUID, ^uintptr(0), 0, ^uintptr(0)); back != 0 {
 		t.Fatal(back)
 	}
-	if err != nil || len(found) != 1 || found[0] != bad {
+
+	if err != nil || !slices.Equal(found[10], bad) || !slices.Equal(found[1], bad[:1]) {
 		t.Errorf("found %v, %v", found, err)
 	}
 }

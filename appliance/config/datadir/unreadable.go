@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,26 +49,35 @@ func (u *UnreadableFiles) Now() []string {
 // Unreadable calls found for each file and directory below data that this process cannot read. It stops when found
 // returns false. It leaves out lost+found, which belongs to root.
 func Unreadable(ctx context.Context, data string, found func(path string) bool) error {
-	more := true
+	batch := &accessBatch{found: found}
 	visit := func(path string, e fs.DirEntry, err error) error {
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case !more:
-			return fs.SkipAll
 		case err == nil && e.IsDir() && e.Name() == LostAndFound:
 			return fs.SkipDir
-		case errors.Is(err, fs.ErrNotExist), err == nil && !e.IsDir() && !e.Type().IsRegular():
-			return nil
-		case errors.Is(err, fs.ErrPermission), err == nil && !e.IsDir() && !readable(path):
-			more = found(path)
-			return nil
+		case errors.Is(err, fs.ErrPermission):
+			batch.denied = append(batch.denied, path)
+		case err != nil && !errors.Is(err, fs.ErrNotExist):
+			return err
+		case err == nil && e.Type().IsRegular():
+			batch.add(path)
 		}
-		return err
+
+		if len(batch.files) == accessBatchMax && !batch.check(ctx) {
+			return fs.SkipAll
+		}
+		return nil
 	}
+
 	for _, root := range trees(data) {
-		if err := filepath.WalkDir(root, visit); err != nil {
+		err := filepath.WalkDir(root, visit)
+		more := batch.check(ctx)
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return fmt.Errorf("look for files that cannot be read: %w", err)
+		}
+		if !more {
+			break
 		}
 	}
 	return nil
