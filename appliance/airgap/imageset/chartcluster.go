@@ -35,7 +35,7 @@ func (c chartSpec) render(ctx context.Context, q chart.Request) (*imageCollector
 func (c chartSpec) warnOfAssumptions(
 	ctx context.Context, s *Set, q chart.Request, a chart.Assumptions, shown []string,
 ) {
-	const remedy = "for the chart in mirror.helm of an ImageSetConfiguration"
+	const remedy = "name the chart only in mirror.helm of an ImageSetConfiguration, with your cluster's"
 	further := func(q chart.Request) (string, error) {
 		m, _, err := c.render(ctx, q)
 		if err != nil {
@@ -49,8 +49,8 @@ func (c chartSpec) warnOfAssumptions(
 		other.KubeVersion = version
 		image, err := further(other)
 		if image != "" {
-			s.warn(fmt.Sprintf("chart %s: its images are those for Kubernetes %s, but %s would need %s; set your "+
-				"cluster's kubeVersion %s", c.Name, a.KubeVersion, version, image, remedy))
+			s.warn(fmt.Sprintf("chart %s: its images depend on the version of Kubernetes; Skerry has assumed %s, but %s "+
+				"would need %s; %s kubeVersion", c.Name, a.KubeVersion, version, image, remedy))
 		}
 		if err == nil || errors.Is(err, plain.ErrLimit) {
 			break
@@ -60,7 +60,7 @@ func (c chartSpec) warnOfAssumptions(
 	if len(a.AbsentAPIs) > 0 {
 		q.APIVersions = a.AbsentAPIs
 		if image, _ := further(q); image != "" {
-			s.warn(fmt.Sprintf("chart %s: a cluster with the APIs %.300s would need %s; set your cluster's apiVersions %s",
+			s.warn(fmt.Sprintf("chart %s: a cluster with the APIs %.300s would need %s; %s apiVersions",
 				c.Name, a.AbsentAPIs, image, remedy))
 		}
 	}

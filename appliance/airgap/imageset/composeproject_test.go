@@ -27,7 +27,10 @@ func TestComposeFilesTakeTheSettingsOfTheirProject(t *testing.T) {
 		"a given override":     {given: both, images: "app:2 worker:2", says: "put an empty .env"},
 		"a directory":          {given: ".", images: "app:2 worker:latest", says: "if it is an override"},
 		"the reverse order":    {given: "addons/worker.yaml compose.yaml", images: "app:2 worker:latest"},
-		"a project of its own": {files: texts{"addons/.env": "V=3"}, given: both, images: "app:2 worker:3"},
+		"a project of its own": {files: texts{"addons/.env": "V=3"}, given: ".", images: "app:2 worker:3"},
+		"a given file with its own .env": {
+			files: texts{"addons/.env": "V=3"}, given: both, images: "app:2 worker:3", says: "r.test/worker:2, which",
+		},
 		"a default name": {
 			files: texts{"db/compose.yaml": service("db")}, given: "compose.yaml db/compose.yaml",
 			images: "app:2 db:latest", says: "if it is an override",

@@ -162,8 +162,9 @@ func (u operatorCheck) describeDelay(ctx context.Context, chosen, image string, 
 	case u.of.Extension && b.Deprecated:
 		return "OLM v1 avoids a deprecated version; to install it, set spec.source.catalog.version"
 	case image != chosen && (len(alone.Steps) > 0 || alone.Rejected != ""):
-		return fmt.Sprintf("OLM v1 prefers %s; select the other catalog in spec.source.catalog.selector. Or, if no "+
-			"cluster needs the preferred one, delete its objects, and run skerry rm %s", chosen, u.catalog(ctx, chosen).name())
+		return fmt.Sprintf("OLM v1 prefers %s; select the other catalog in spec.source.catalog.selector, by its "+
+			"label olm.operatorframework.io/metadata.name. Or, if no cluster needs the preferred one, delete its "+
+			"ClusterCatalog, and run skerry rm %s", chosen, u.catalog(ctx, chosen).name())
 	}
 	return fmt.Sprintf("no update path leads there; set minVersion: %s for that version's channel, and load a new "+
 		"bundle. If you do not want the update, name only your channel in the cluster", u.wanted.Installed.Version)

@@ -59,7 +59,7 @@ func (k *readinessCheck) checkRoutes(ctx context.Context, r *routes) {
 	c := k.cluster
 	if c.knowsMirrors() && len(r.unmirrored) > 0 {
 		r.report("no mirror of the cluster leads to this registry for %s: %s. If a mirror has another name of this "+
-			"registry, add that name to the setting names", listFirstNames(r.unmirrored), applyNodeConfig)
+			"registry, add that name to the setting name", listFirstNames(r.unmirrored), applyNodeConfig)
 	}
 	for _, set := range slices.Sorted(maps.Keys(r.hidden)) {
 		r.report("%s hides this registry for %s: machines use only the longest source, so load all missing "+
