@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
+	"skerry.dev/skerry/appliance/unix"
 	"skerry.dev/skerry/blobstore/dirent"
 )
 

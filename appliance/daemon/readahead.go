@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
-	"golang.org/x/sys/unix"
+
+	"skerry.dev/skerry/appliance/unix"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"os"
 
-	"golang.org/x/sys/unix"
+	"skerry.dev/skerry/appliance/unix"
 )
 
 // An Entry is a name in a directory.

@@ -7,7 +7,7 @@ import (
 	"path"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
+	"skerry.dev/skerry/appliance/unix"
 )
 
 // A folder works with the files of blobs, and keeps the directory of the last one open. For each call, [os.Root] opens

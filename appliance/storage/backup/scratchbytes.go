@@ -4,8 +4,7 @@ import (
 	"io"
 	"os"
 
-	"golang.org/x/sys/unix"
-
+	"skerry.dev/skerry/appliance/unix"
 	"skerry.dev/skerry/blobstore/writeback"
 )
 
