@@ -9,6 +9,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"skerry.dev/skerry/tls/certfile"
 )
 
 // ErrCertificate is returned by [Client.Handshake] if it refuses the certificate of a server.
@@ -55,7 +57,7 @@ func (c *Client) explain(err error, host string) error {
 	}
 	leaf := refused.UnverifiedCertificates[0]
 	switch invalid := new(x509.CertificateInvalidError); {
-	case errors.As(err, new(x509.UnknownAuthorityError)), errors.As(err, new(x509.SystemRootsError)):
+	case certfile.UnknownAuthority(err), errors.As(err, new(x509.SystemRootsError)):
 		return fmt.Errorf("%w of %s is signed by %s, which is not trusted; %s", ErrCertificate, host,
 			leaf.Issuer.CommonName, c.remedy)
 	case errors.As(err, new(x509.HostnameError)):

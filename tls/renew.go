@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
+
+	"skerry.dev/skerry/tls/certfile"
 )
 
 // Delays after a failed request to an ACME server. Each delay is three times as long as the one before. Let's Encrypt
@@ -175,7 +177,7 @@ func (a *acmeSource) obtain(ctx context.Context, g *acmeClient, n *acmeName) err
 // advise adds the setting that helps to a refusal of the ACME server.
 func advise(err error) error {
 	var refusal acme.Problem
-	if errors.As(err, new(x509.UnknownAuthorityError)) {
+	if certfile.UnknownAuthority(err) {
 		return fmt.Errorf("%w; set acme-ca to the CA of the ACME server", err)
 	}
 	if !errors.As(err, &refusal) {

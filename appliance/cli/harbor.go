@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/url"
@@ -12,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/harbor"
 	"skerry.dev/skerry/appliance/lazy"
+	"skerry.dev/skerry/tls/certfile"
 )
 
 var groupProviderName = lazy.Regexp(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$`)
@@ -59,7 +59,7 @@ func exportHarbor(c *cli.Context) error {
 		}
 	}
 	installation, err := client.Read(c.Context)
-	if errors.As(err, new(x509.UnknownAuthorityError)) { // the general hint is about the CA of a Skerry
+	if certfile.UnknownAuthority(err) { // the general hint is about the CA of a Skerry
 		return fmt.Errorf("the certificate of %s is not trusted; give Harbor's CA certificate with --ca FILE", client.Host)
 	}
 	if err != nil {

@@ -2,13 +2,13 @@ package remote
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 
 	"skerry.dev/skerry/appliance/outbound"
+	"skerry.dev/skerry/tls/certfile"
 )
 
 // These errors of [Client.Ping] have a remedy in the settings for the registry.
@@ -50,7 +50,7 @@ func (c *Client) Ping(ctx context.Context, r Repository) error {
 		return fmt.Errorf("%w: %w", ErrLogin, e)
 	case errors.As(e, new(*outbound.ProxyError)): // no setting for the registry helps
 		return e
-	case errors.As(e, new(x509.UnknownAuthorityError)):
+	case certfile.UnknownAuthority(e):
 		return fmt.Errorf("%s: %w", r.Name, ErrUnknownCA)
 	case strings.Contains(e.Error(), "does not look like a TLS handshake"):
 		return fmt.Errorf("%s: %w", r.Name, ErrNoTLS)

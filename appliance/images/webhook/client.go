@@ -3,7 +3,6 @@ package webhook
 import (
 	"bytes"
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/tls"
+	"skerry.dev/skerry/tls/certfile"
 )
 
 const (
@@ -175,7 +175,7 @@ func (c *client) post(r *http.Request, secrets []string) error {
 		return fmt.Errorf("%w; to allow it, set spec.addresses to Private", err)
 	case errors.Is(err, remote.ErrOwn):
 		return fmt.Errorf("%w; to allow it, set spec.addresses to Loopback", err)
-	case errors.As(err, new(x509.UnknownAuthorityError)):
+	case certfile.UnknownAuthority(err):
 		return errors.New(excerpt(err.Error(), secrets) + "; for a private CA, set spec.trustedCA")
 	case err != nil:
 		return errors.New(excerpt(err.Error(), secrets)) // it quotes an answer that is no HTTP
