@@ -34,10 +34,10 @@ func within(dir, name string) bool {
 	return fs.ValidPath(name) && (dir == "." || name == dir || strings.HasPrefix(name, dir+"/"))
 }
 
-// unpack writes the files of a packed directory that at selects into dir, and adds them to the report. New files get
-// the archive's permissions, but their owner can always read and write them. Symbolic links become copies, and empty
-// directories are left out.
-func (d Downloader) unpack(ctx context.Context, at fileset.Address, l ocispec.Descriptor, dir string, r *Report) error {
+// unpack writes the files of a packed directory that at selects into a target, and adds them to the report. New files
+// get the archive's permissions, but their owner can always read and write them. Symbolic links become copies, and
+// empty directories are left out.
+func (d Downloader) unpack(ctx context.Context, at fileset.Address, l ocispec.Descriptor, to target, r *Report) error {
 	packed := packedDirectory(l)
 	name, _ := fileset.Clean(packed) // "" for the top directory
 	if name != "" && at.Name != "" && !within(name, at.Name) && !within(at.Name, name) {
@@ -63,7 +63,7 @@ func (d Downloader) unpack(ctx context.Context, at fileset.Address, l ocispec.De
 		}
 	}
 	r.Notes = append(r.Notes, all.Notes...)
-	return chosen.save(ctx, dir, r)
+	return chosen.save(ctx, to, r)
 }
 
 // checkArchive compares the saved archive of a directory with the digest that its layer declares, if there is one.
