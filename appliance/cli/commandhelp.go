@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/unix"
 )
 
 // connectedHelp is the help of a command with connection flags, which alone have a category. Their names follow it.
@@ -30,7 +31,7 @@ CONNECTION (see skerry options):
 func shortenHelp(c *cli.Command) {
 	var names []string
 	for _, f := range c.Flags {
-		if text, ok := f.(*cli.StringFlag); ok && isConnection(text) {
+		if text, ok := f.(*cli.StringFlag); ok && isConnection(text) && !text.Hidden {
 			text.Category = "connection"
 			names = append(names, "--"+text.Name)
 		}
@@ -50,8 +51,13 @@ func optionsCommand() *cli.Command {
 		Name: "options", Usage: "describe the connection flags that most commands take", ArgsUsage: " ",
 		Action: func(c *cli.Context) error {
 			var b strings.Builder
-			b.WriteString("Commands use the registry of the current context, or else the one on this machine.\n\n")
-			for _, f := range cmdutil.ConnectFlags() {
+			b.WriteString("Commands use the registry of the current context")
+			if unix.IsLinux {
+				b.WriteString(", or else the one on this machine")
+			}
+			b.WriteString(".\n\n")
+
+			for _, f := range (&cli.Command{Flags: cmdutil.ConnectFlags()}).VisibleFlags() {
 				name, usage, _ := strings.Cut(f.String(), "\t")
 				fmt.Fprintf(&b, "   %s\n      %s\n", name, usage)
 			}

@@ -97,7 +97,7 @@ func completeFlags(group string, commands []*cli.Command) {
 			word, whole := os.LookupEnv(completionWord) // zsh does not set it for the beginning of a flag
 			switch {
 			case strings.HasPrefix(flag, "-") && (!whole || strings.HasPrefix(word, "-")):
-				cli.DefaultCompleteWithFlags(command)(c)
+				cli.DefaultCompleteWithFlags(withOfferedFlags(command))(c)
 			case strings.HasPrefix(flag, "-") && takesValue(command.Flags, flag):
 				flagValues(group, strings.TrimLeft(flag, "-"))(c)
 			case c.NArg() == 0 || !one:

@@ -138,7 +138,7 @@ func readReports(c *cli.Context, client *api.Client, d carrier.Disk) (all []api.
 
 func siteRead(c *cli.Context) error {
 	if file := c.String("report"); file != "" {
-		if info, err := os.Stat(file); err == nil && info.IsDir() || strings.HasSuffix(file, "/") {
+		if info, err := os.Stat(file); err == nil && info.IsDir() || strings.HasSuffix(filepath.ToSlash(file), "/") {
 			return cmdutil.Usagef("--report %q is a directory: expected a file, for example %s",
 				file, filepath.Join(file, "report.json"))
 		}

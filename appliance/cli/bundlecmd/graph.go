@@ -2,7 +2,6 @@ package bundlecmd
 
 import (
 	"cmp"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -29,6 +28,7 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/tls/certfile"
 )
 
 const (
@@ -113,9 +113,8 @@ func (g graphTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	t.DisableKeepAlives = true // the transport serves one request
 	answer, err := g.network.Over(t, by).RoundTrip(r)
-	if errors.As(err, new(x509.UnknownAuthorityError)) {
-		return nil, fmt.Errorf("%w; to trust its CA, save the certificate as ~/.config/containers/certs.d/%s/ca.crt",
-			err, host)
+	if certfile.UnknownAuthority(err) {
+		return nil, fmt.Errorf("%w; %s", err, cmdutil.SaveCAAdvice(host))
 	}
 	return answer, err
 }
