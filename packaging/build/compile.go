@@ -16,11 +16,11 @@ import (
 	"time"
 )
 
-// compile builds the binary for each architecture. It then runs the binary for this machine to generate the documents.
+// compile builds the binary for each platform. It then runs the binary for this machine to generate the documents.
 func (j buildJob) compile(ctx context.Context) error {
-	archs := slices.Clone(j.archs)
-	if !slices.Contains(archs, runtime.GOARCH) {
-		archs = append(archs, runtime.GOARCH)
+	platforms := j.platforms()
+	if !slices.Contains(j.archs, runtime.GOARCH) {
+		platforms = append(platforms, platform{"linux", runtime.GOARCH})
 	}
 	text, err := os.ReadFile(j.source("packaging/goflags"))
 	if err != nil {
@@ -36,18 +36,18 @@ func (j buildJob) compile(ctx context.Context) error {
 	if j.time.Before(time.Now()) { // with a future build date, the program would take a correct clock for a wrong one
 		ldflags += fmt.Sprint(linked, "committed=", j.time.Unix())
 	}
-	for _, arch := range archs {
-		out, err := filepath.Abs(j.stagePath("skerry-" + arch))
+	for _, p := range platforms {
+		out, err := filepath.Abs(j.stagePath("skerry-" + p.name()))
 		if err != nil {
 			return err
 		}
 		cmd := exec.CommandContext(ctx, "go", "build", ldflags, "-o", out, ".")
 		cmd.Dir = j.root
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch, "GOFLAGS="+flags, "GOAMD64=v1",
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.os, "GOARCH="+p.arch, "GOFLAGS="+flags, "GOAMD64=v1",
 			"GOFIPS140="+strings.TrimSpace(string(module)))
 		cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
 		if err := cmd.Run(); err != nil {
-			return fmt.Errorf("build for %s: %w", arch, err)
+			return fmt.Errorf("build for %s/%s: %w", p.os, p.arch, err)
 		}
 	}
 	return j.documents(ctx)

@@ -33,7 +33,8 @@ type buildJob struct {
 	stage   string // the directory for intermediate files
 	version string
 	key     string    // the file with the private key that signs a release; "" for none
-	archs   []string  // values of GOARCH
+	archs   []string  // values of GOARCH, for Linux
+	laptops bool      // whether a release also has the programs for Windows and macOS
 	time    time.Time // the timestamp of all files in the artifacts
 }
 
@@ -43,13 +44,14 @@ func run(ctx context.Context, args []string) (err error) {
 	out := flags.String("out", "dist", "`directory` for what is made")
 	version := flags.String("version", "", "`version`, as in 1.2.3 or 1.3.0~rc.1 (default: from git describe)")
 	archs := flags.String("arch", "amd64,arm64", "`architectures` to build for")
+	laptops := flags.Bool("laptops", false, "add the programs for Windows and macOS to a release")
 	key := flags.String("key", "", "`file` with the private key that signs a release")
 	homepage := flags.String("homepage", "", "`URL` that the packages and the image name as their home page")
 	maintainer := flags.String("maintainer", "", "`contact` for the packages and the image, as NAME <ADDRESS>")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	j := buildJob{root: *root, out: *out, key: *key, archs: strings.Split(*archs, ",")}
+	j := buildJob{root: *root, out: *out, key: *key, archs: strings.Split(*archs, ","), laptops: *laptops}
 	if j.publisher, err = newPublisher(*homepage, *maintainer); err != nil {
 		return err
 	}

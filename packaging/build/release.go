@@ -36,14 +36,14 @@ func (j buildJob) artifact(suffix string) string {
 	return filepath.Join(j.out, "skerry_"+j.version+"_"+suffix)
 }
 
-// programs writes the plain binary for each architecture.
+// programs writes the plain binary for each platform.
 func (j buildJob) programs() error {
-	for _, arch := range j.archs {
-		binary, err := os.ReadFile(j.stagePath("skerry-" + arch))
+	for _, p := range j.platforms() {
+		binary, err := os.ReadFile(j.stagePath("skerry-" + p.name()))
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(j.artifact("linux_"+arch), binary, 0o755); err != nil { //nolint:gosec // a program
+		if err := os.WriteFile(j.artifact(p.programSuffix()), binary, 0o755); err != nil { //nolint:gosec // a program
 			return err
 		}
 	}

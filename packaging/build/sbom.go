@@ -51,10 +51,10 @@ type dependency struct {
 	DependsOn []string `json:"dependsOn,omitempty"`
 }
 
-// boms writes a bill of materials for the program of each architecture.
+// boms writes a bill of materials for the program of each platform.
 func (j buildJob) boms() error {
-	for _, arch := range j.archs {
-		info, err := buildinfo.ReadFile(j.stagePath("skerry-" + arch))
+	for _, p := range j.platforms() {
+		info, err := buildinfo.ReadFile(j.stagePath("skerry-" + p.name()))
 		if err != nil {
 			return err
 		}
@@ -62,7 +62,7 @@ func (j buildJob) boms() error {
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(j.artifact(arch+".cdx.json"), append(b, '\n'), 0o644); err != nil {
+		if err := os.WriteFile(j.artifact(p.name()+".cdx.json"), append(b, '\n'), 0o644); err != nil {
 			return err
 		}
 	}
