@@ -31,7 +31,7 @@ DATA   ?= data
 LISTEN ?= localhost:5000
 PORT   ?= 5001
 
-run: build ## build, and serve https://localhost:5000 with its data under ./data (LISTEN, DATA)
+run: needs-linux build ## build, and serve https://localhost:5000 with its data under ./data (LISTEN, DATA)
 	bin/skerry serve --data $(DATA) --listen $(LISTEN)
 
 test: build tally ## unit tests, the real binary, conformance, crashes, sites and old data; ends with "N passed, N failed"
@@ -41,8 +41,13 @@ build: ## the static binary, bin/skerry, reproducible
 	@[ -e bin/skerry ] || echo "Building bin/skerry. The first build on a machine takes several minutes."
 	@$(GO_ENV) packaging/tools/progress $(GO) build -v $(THRIFTY) -ldflags="-s -w $(STAMPS)" -o bin/skerry .
 
-cluster-demo: build ## build, and serve one registry by three nodes on 127.0.0.1:5001 to 5003, with data under ./data/demo (PORT)
+cluster-demo: needs-linux build ## build, and serve one registry by three nodes on 127.0.0.1:5001 to 5003, with data under ./data/demo (PORT)
 	@packaging/demo/cluster bin/skerry $(DATA)/demo $(PORT)
+
+needs-linux:
+	@[ "$$(uname -s)" = Linux ] || { \
+	  echo "Skerry's server needs Linux. Here, make build writes bin/skerry, which manages a registry and creates bundles."; \
+	  exit 1; } >&2
 
 ##@ Develop
 
@@ -104,9 +109,9 @@ tally:
 # The publisher's home page (a URL) and contact (NAME <ADDRESS>) are optional.
 RELEASE = $(DIST) -out ../../dist -version '$(VERSION)' -homepage "$$HOMEPAGE" -maintainer "$$MAINTAINER"
 
-dist: ## all files of a release for amd64 and arm64, in dist/ (VERSION, HOMEPAGE, MAINTAINER, SIGNING_KEY)
+dist: ## all files of a release, with the programs for Windows and macOS, in dist/ (VERSION, HOMEPAGE, MAINTAINER, SIGNING_KEY)
 	@rm -f dist/skerry_* dist/SHA256SUMS*
-	$(RELEASE) -key '$(abspath $(SIGNING_KEY))' release
+	$(RELEASE) -laptops -key '$(abspath $(SIGNING_KEY))' release
 
 image: ## the image for both architectures as an OCI layout, dist/image (VERSION, HOMEPAGE, MAINTAINER)
 	$(RELEASE) image

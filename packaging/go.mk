@@ -1,10 +1,10 @@
-# How the Makefile calls the go command.
+# How the Makefile calls the go command. make build must also work on macOS, with BSD tools and GNU make 3.81.
 
 GO ?= go
 
 # The program, the tests, the go commands that tests run and lint all have the same flags, so each package is compiled
 # only once.
-GO_ENV   = CGO_ENABLED=0 GOFIPS140=$(file < packaging/gofips140) $(GO_FLAGS)
+GO_ENV   = CGO_ENABLED=0 GOFIPS140=$(shell cat packaging/gofips140) $(GO_FLAGS)
 GO_FLAGS = GOFLAGS="$$GOFLAGS $$(grep -v '^\#' $(CURDIR)/packaging/goflags)"
 # The tags of packaging/goflags, for commands that need further tags.
 GO_TAGS  = disable_grpc_modules,urfave_cli_no_docs

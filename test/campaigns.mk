@@ -109,6 +109,13 @@ drains: build ## drain, update and lose machines of a Kubernetes cluster under p
 bundles: build ## carry gigabytes over an air gap while everything is killed; wants 15 GB of disk
 	$(TAGGED),bundle -v -timeout 20m ./test/bundle
 
+# EXE names a ready program for Windows, which is otherwise built.
+laptop: build ## the program for Windows under wine: bundles, logins, bad paths, a full disk and Ctrl-C (EXE); needs amd64 and user namespaces
+	@$(APT) /usr/lib/wine/wine64=wine64 ip=iproute2 unshare=util-linux
+	$(if $(EXE),,GOOS=windows GOARCH=amd64 $(BUILD) -ldflags="-s -w $(STAMPS)" -o bin/skerry.exe .)
+	$(TAGGED),laptop -exec $(CURDIR)/test/years/isolate -v -timeout 20m ./test/laptop \
+	  -args -exe $(abspath $(or $(EXE),bin/skerry.exe))
+
 # LINE is a pattern such as 64k/import. The jobs mostly wait, so all run at once.
 lines: build ## each job over thin and dropping lines with real TCP, beside the previous release and skopeo (LINE); 15 minutes
 	@$(APT) ip=iproute2 unshare=util-linux skopeo=skopeo
@@ -175,7 +182,7 @@ years: ## eleven years without a visit, in simulated time (LIFE, YEARS); needs u
 	  -args -program $(CURDIR)/bin/skerry-years $(YEARS)
 
 # The release whose package is installed first.
-INSTALLED ?= $(file < test/cluster/upgraded-from)
+INSTALLED ?= $(shell cat test/cluster/upgraded-from)
 
 vm: build ## the package on a virtual machine: upgrade, late and full disks, power cuts; needs root on amd64
 	@$(APT) debootstrap=debootstrap qemu-system-x86_64=qemu-system-x86 ssh=openssh-client $(EXT4) $(TOUR)

@@ -20,6 +20,7 @@
 //	identities/   the manual's examples for OIDC
 //	kube/         a Kubernetes API server beside it, and OpenShift's API for images
 //	kubelet/      its StatefulSet under a real kubelet, installed by the manual
+//	laptop/       the program for Windows under wine, beside the program for Linux
 //	lines/        each job on each kind of bad line
 //	node/         whole nodes and clusters inside the test process
 //	packaging/    the packages and the image
