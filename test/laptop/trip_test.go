@@ -13,7 +13,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -50,6 +49,9 @@ func TestTheTrip(t *testing.T) {
 	tr.writeRequests(t, windows)
 
 	t.Run("NeedsLinux", func(t *testing.T) { needsLinux(t, windows) })
+	t.Run("AbsentDrive", func(t *testing.T) {
+		windows.start(t, tr.create(`Q:\images`, "images.txt")...).expect(t, 1, `Q:\`)
+	})
 	t.Run("SameBundles", func(t *testing.T) { tr.sameBundles(t, linux, windows) })
 	for _, step := range []struct {
 		name string
@@ -74,7 +76,7 @@ func (tr *trip) writeRequests(t *testing.T, c *computer) {
 	t.Helper()
 	team := tr.line.Addr + "/team"
 	c.write(t, "auth.json", tr.auth)
-	c.write(t, "images.txt", team+"/big:v1\r\n")
+	c.write(t, "images.txt", redirected(team+"/big:v1\n"))
 	c.write(t, "stack/compose.yaml", "services:\r\n  web: {image: '"+team+"/web:${TAG}'}\r\n")
 	c.write(t, "stack/.env", "TAG=v1\r\n")
 	c.write(t, "shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.2.3\n")
@@ -132,10 +134,10 @@ func (tr *trip) badPaths(t *testing.T, c *computer) {
 		{tr.create(c.onDisk("file"), "images.txt"), c.onDisk("file")},
 		{tr.create(c.onDisk("file", "below"), "images.txt"), c.onDisk("file")},
 		{tr.create(c.onDisk("bundle"), c.onDisk("absent.txt")), c.onDisk("absent.txt")},
-		{[]string{"bundle", "verify", c.onDisk("absent")}, c.onDisk("absent")},
-		{[]string{"bundle", "verify", c.onDisk()}, c.onDisk()},
+		{[]string{"bundle", "verify", c.onDisk("absent")}, "there is no bundle in " + c.onDisk("absent")},
+		{[]string{"bundle", "verify", c.onDisk()}, "there is no bundle in " + c.onDisk()},
 	} {
-		t.Log(c.start(t, bad.args...).expect(t, 1, bad.phrase))
+		c.start(t, bad.args...).expect(t, 1, bad.phrase)
 	}
 }
 
@@ -155,7 +157,7 @@ func (tr *trip) diskFillsUp(t *testing.T, c *computer) {
 	p, proceed := tr.startAndStall(t, c)
 	c.resize(t, "20m")
 	proceed()
-	t.Log(p.expect(t, 1, "make room for", "run the same command again"))
+	p.expect(t, 1, "make room for", "run the same command again")
 
 	c.resize(t, ample)
 	tr.resume(t, c)
@@ -167,10 +169,10 @@ func (tr *trip) ctrlC(t *testing.T, c *computer) {
 	c.start(t, tr.create(c.onDisk("bundle"), "images.txt")...).expect(t, 1, "another")
 
 	must(t, p.cmd.Process.Signal(os.Interrupt)) // wine turns it into the console's event for Ctrl-C
-	t.Log(p.expect(t, 1, "interrupted"))
+	p.expect(t, 1, "interrupted")
 	proceed()
 
-	t.Log(c.start(t, "bundle", "verify", c.onDisk("bundle")).expect(t, 1))
+	c.start(t, "bundle", "verify", c.onDisk("bundle")).expect(t, 1, "is not complete")
 	tr.resume(t, c)
 }
 
@@ -214,19 +216,21 @@ func (tr *trip) loginAndLoad(t *testing.T, c *computer) {
 	c.run(t, tr.create(c.onDisk(), "images.txt")...)
 
 	far := skerry.Start(t, skerry.Options{})
-	c.write(t, "password.txt", far.Password+"\r\n")
+	c.write(t, "password.txt", redirected(far.Password+"\n"))
 	login := []string{"login", far.Addr, "--username", far.User, "--password-file", "password.txt"}
-	t.Log(c.start(t, login...).expect(t, 1, "skerry trust"))
+	c.start(t, login...).expect(t, 1, "skerry trust")
 
 	keys := far.Must("key", "list", "--data", far.Options.Data)
 	fingerprint := regexp.MustCompile(`(?m)^ca .*(sha256:\w+)`).FindStringSubmatch(keys)
 	if fingerprint == nil {
 		t.Fatalf("no fingerprint of the CA in:\n%s", keys)
 	}
-	c.write(t, "ca.crt", c.run(t, "trust", "--server", far.URL, "--fingerprint", fingerprint[1], "--print"))
-	t.Log(c.run(t, append(login, "--ca", "ca.crt")...))
+	ca := c.run(t, "trust", "--server", far.Addr, "--fingerprint", fingerprint[1], "--print")
+	c.write(t, "ca.crt", redirected(ca))
+	c.run(t, append(login, "--ca", "ca.crt")...)
 
-	t.Log(c.run(t, "bundle", "load", c.onDisk()))
-	repository := strings.TrimSpace(regexp.MustCompile(`\S+/team/big`).FindString(c.run(t, "ls")))
+	c.run(t, "bundle", "load", c.onDisk())
+	c.run(t, "ready", "--file", "images.txt")
+	repository := regexp.MustCompile(`\S+/team/big`).FindString(c.run(t, "ls"))
 	must(t, far.Pull(repository, "v1", tr.layer))
 }

@@ -3,11 +3,13 @@
 package laptop
 
 import (
+	"encoding/binary"
 	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
 	"skerry.dev/skerry/test/skerry"
 )
@@ -16,9 +18,22 @@ import (
 func needsLinux(t *testing.T, windows *computer) {
 	t.Helper()
 	for _, command := range []string{"serve", "restore backup", "node-config", "ls --data data"} {
-		t.Log(windows.start(t, strings.Fields(command)...).expect(t, 1, "needs Linux"))
+		windows.start(t, strings.Fields(command)...).expect(t, 1, "needs Linux")
 	}
 	windows.start(t, "ls").expect(t, 1, "skerry login")
+
+	if help := windows.run(t, "--help"); strings.Contains(help, "node-config") || !strings.Contains(help, "bundle") {
+		t.Errorf("the help must offer only what works:\n%s", help)
+	}
+}
+
+// redirected returns what the operator > of Windows PowerShell writes for a text: UTF-16, with other line ends.
+func redirected(text string) string {
+	var file []byte
+	for _, unit := range utf16.Encode([]rune("\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"))) {
+		file = binary.LittleEndian.AppendUint16(file, unit)
+	}
+	return string(file)
 }
 
 // collidingNames downloads files that only Linux can keep apart.
@@ -44,7 +59,7 @@ func collidingNames(t *testing.T, linux, windows *computer) {
 		t.Errorf("Linux has downloaded %v, want %v", got, want)
 	}
 
-	t.Log(windows.start(t, "download", "team/files:1", windows.onDisk("files")).expect(t, 3, "readme", "what?"))
+	windows.start(t, "download", "team/files:1", windows.onDisk("files")).expect(t, 3, "readme", "what?")
 	delete(want, "readme")
 	delete(want, "what?")
 	if got := checksums(t, filepath.Join(windows.disk, "files")); !maps.Equal(got, want) {
