@@ -37,18 +37,19 @@ type module struct {
 	packages []string // the directories of the linked packages
 }
 
-// linkedModules returns the modules of both architectures, sorted by path. It lists them without build tags, as
+// linkedModules returns the modules of all released programs, sorted by path. It lists them without build tags, as
 // "go install" links them. The tags of packaging/goflags only remove packages.
 func linkedModules(t *testing.T) []*module {
 	t.Helper()
 	byPath := map[string]*module{}
-	for _, arch := range []string{"amd64", "arm64"} {
+	for _, platform := range []string{"linux/amd64", "linux/arm64", "windows/amd64", "darwin/arm64"} {
+		system, arch, _ := strings.Cut(platform, "/")
 		cmd := exec.CommandContext(t.Context(), "go", "list", "-C", root, "-deps", "-json=Dir,Module", ".")
-		cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false", "CGO_ENABLED=1", "GOOS=linux", "GOARCH="+arch)
+		cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false", "CGO_ENABLED=1", "GOOS="+system, "GOARCH="+arch)
 		cmd.Stderr = t.Output()
 		out, err := cmd.Output()
 		if err != nil {
-			t.Fatalf("list the packages for %s: %v", arch, err)
+			t.Fatalf("list the packages for %s: %v", platform, err)
 		}
 		for list := json.NewDecoder(bytes.NewReader(out)); list.More(); {
 			var p struct {
