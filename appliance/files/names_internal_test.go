@@ -1,6 +1,7 @@
 package files
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -37,7 +38,7 @@ func TestANameThatWouldReplaceAWrittenFileIsFound(t *testing.T) {
 	for first, second := range map[string]string{
 		"README": "readme", "Docs/a": "docs/a", "Docs/A": "docs/a", "caf\u00e9": "cafe\u0301", "notes": "notes.",
 	} {
-		written := writtenNames{}
+		written := newWrittenNames()
 		written.add(first)
 		files := fstest.MapFS{first: {}}
 
@@ -68,9 +69,60 @@ func TestHardLinksAreDifferentNames(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	written := writtenNames{}
+	written := newWrittenNames()
 	written.add("README")
 	if got := written.sameAs(os.DirFS(dir), "readme"); got != "" {
 		t.Errorf("readme is the same as %q", got)
+	}
+}
+
+// A countingDisk counts how often a directory is read.
+type countingDisk struct {
+	fstest.MapFS
+	reads int
+}
+
+func (d *countingDisk) ReadDir(name string) ([]fs.DirEntry, error) {
+	d.reads++
+	return d.MapFS.ReadDir(name)
+}
+
+func TestADirectoryWithManyPairsIsReadOnce(t *testing.T) {
+	for _, older := range [][]string{{"FILE", "file"}, {"file"}} {
+		disk := &countingDisk{MapFS: fstest.MapFS{}}
+		for i := range 50 {
+			for _, name := range older {
+				disk.MapFS[fmt.Sprint(name, i)] = &fstest.MapFile{}
+			}
+		}
+
+		written := newWrittenNames()
+		for i := range 50 {
+			for _, name := range []string{fmt.Sprint("FILE", i), fmt.Sprint("file", i)} {
+				if got := written.sameAs(disk, name); got != "" {
+					t.Errorf("with the older files %q, %s is the same as %s", older, name, got)
+				}
+				written.expect(disk, name)
+				disk.MapFS[name] = &fstest.MapFile{}
+				written.add(name)
+			}
+		}
+		if disk.reads != 1 {
+			t.Errorf("with the older files %q, the directory was read %d times, want once", older, disk.reads)
+		}
+	}
+}
+
+func TestANameFromAnotherProcessIsNotSkipped(t *testing.T) {
+	disk := fstest.MapFS{}
+	written := newWrittenNames()
+	for _, name := range []string{"a", "b"} {
+		disk[strings.ToUpper(name)] = &fstest.MapFile{}
+		written.add(strings.ToUpper(name))
+
+		disk[name] = &fstest.MapFile{}
+		if got := written.sameAs(disk, name); got != "" {
+			t.Errorf("%s is the same as %s", name, got)
+		}
 	}
 }
