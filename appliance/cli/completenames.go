@@ -87,6 +87,11 @@ func printWords(c *cli.Context, words []string) {
 func completeFlags(group string, commands []*cli.Command) {
 	for _, command := range commands {
 		completeFlags(command.Name, command.Subcommands)
+		if needsLinux(command) {
+			command.BashComplete = completeWords()
+			continue
+		}
+
 		arguments, one := command.BashComplete, onlyOne(command.ArgsUsage)
 		if arguments == nil {
 			arguments = cli.DefaultCompleteWithFlags(command)
@@ -97,7 +102,7 @@ func completeFlags(group string, commands []*cli.Command) {
 			word, whole := os.LookupEnv(completionWord) // zsh does not set it for the beginning of a flag
 			switch {
 			case strings.HasPrefix(flag, "-") && (!whole || strings.HasPrefix(word, "-")):
-				cli.DefaultCompleteWithFlags(withOfferedFlags(command))(c)
+				cli.DefaultCompleteWithFlags(&cli.Command{Flags: offeredFlags(command), Subcommands: command.Subcommands})(c)
 			case strings.HasPrefix(flag, "-") && takesValue(command.Flags, flag):
 				flagValues(group, strings.TrimLeft(flag, "-"))(c)
 			case c.NArg() == 0 || !one:
