@@ -101,7 +101,8 @@ func (g *Collector) scrubSlowly(asked context.Context, state *scrubState) error 
 	cfg := g.Live.Now()
 	rate := max(scrubRateMin, int64(float64(stats.BlobBytes)/(cfg.ScrubPeriod/2).Seconds()/cfg.Maintenance().Share()))
 	noted, checked := time.Now(), time.Now()
-	_, err = g.scrub(ctx, scrubPass{files: g.Storage.Blobs.All, after: state.After}, api.ScrubRequest{BytesPerSecond: rate},
+	pass := scrubPass{files: g.Storage.Blobs.All, after: state.After}
+	_, err = g.scrub(ctx, pass, api.ScrubRequest{BytesPerSecond: rate},
 		func(_ api.ScrubReport, last digest.Digest) {
 			if time.Since(checked) > windowPoll {
 				checked = time.Now()

@@ -46,15 +46,14 @@ func (r *Replicator) findLost(ctx context.Context) (unread, err error) {
 		}
 		after = page[len(page)-1].ID
 		page = slices.DeleteFunc(page, func(c meta.BlobCopies) bool { return !slices.Contains(c.Holders, self) })
+		failuresMax := max(few, len(page)/2)
+		page = slices.DeleteFunc(page, func(c meta.BlobCopies) bool { return seen.Has(c.ID) })
 
 		var lost []digest.Digest
 		failures := 0
 		for _, c := range page {
 			if err := ctx.Err(); err != nil {
 				return nil, err
-			}
-			if seen.Has(c.ID) {
-				continue
 			}
 			there, err := r.hasCompleteCopy(ctx, c)
 			if err != nil {
@@ -63,7 +62,7 @@ func (r *Replicator) findLost(ctx context.Context) (unread, err error) {
 			} else if !there {
 				lost = append(lost, c.Digest)
 			}
-			if failures > max(few, len(page)/2) {
+			if failures > failuresMax {
 				return nil, unread
 			}
 		}
