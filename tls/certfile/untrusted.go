@@ -7,7 +7,7 @@ import (
 	"runtime"
 )
 
-// UnknownAuthority reports whether a connection has failed because nobody trusts the CA of the server.
+// UnknownAuthority reports whether a connection has failed because the CA of the server is not trusted.
 func UnknownAuthority(err error) bool { return unknownAuthority(runtime.GOOS, err) }
 
 func unknownAuthority(system string, err error) bool {
