@@ -40,6 +40,9 @@ type Config struct {
 
 // Serve runs the registry until ctx ends, or the registry fails. It returns nil after a requested stop.
 func Serve(ctx context.Context, cfg Config) error {
+	if err := allowManyRanges(); err != nil {
+		return err
+	}
 	supervisor, err := newSupervisor()
 	if err != nil {
 		return err

@@ -3,7 +3,11 @@
 package conformance_test
 
 import (
+	"bytes"
 	"fmt"
+	"io"
+	"mime"
+	"mime/multipart"
 	"net/http"
 	"strings"
 	"testing"
@@ -20,6 +24,7 @@ func TestPullingBlobs(t *testing.T) {
 		sentence{"belongs to its repository", blobBelongsToRepository},
 		sentence{"bad digests", badBlobDigestsAreRefused},
 		sentence{"ranges", forAlgorithms(rangesAreServed)},
+		sentence{"many ranges", manyRangesAreServed},
 		sentence{"ranges that cannot be", rangesThatCannotBe},
 		sentence{"ranges that do not apply", rangesThatDoNotApply},
 	)
@@ -93,6 +98,36 @@ func rangesAreServed(r *repository, alg digest.Algorithm) {
 		got, of := p.header.Get("Content-Range"), fmt.Sprintf("bytes %d-%d/", c.from, c.to)
 		if got != of+"2048" && got != of+"*" {
 			p.fail("Content-Range is %q, want %q", got, of+"2048")
+		}
+	}
+}
+
+// The same sentence for the most ranges that a partial pull of zstd:chunked asks for at once.
+func manyRangesAreServed(r *repository) {
+	const count, distance, length = 1024, 256, 16
+	b := randomBlob(digest.SHA256, count*distance)
+	r.pushBlob(b)
+
+	var asked []string
+	for from := 0; from < len(b.bytes); from += distance {
+		asked = append(asked, fmt.Sprintf("%d-%d", from, from+length-1))
+	}
+	p := r.do(call{to: r.blobPath(b.digest), header: map[string]string{"Range": "bytes=" + strings.Join(asked, ",")}})
+	p.want(http.StatusPartialContent)
+
+	_, parameters, err := mime.ParseMediaType(p.header.Get("Content-Type"))
+	if err != nil {
+		p.fail("Content-Type: %v", err)
+	}
+	parts := multipart.NewReader(bytes.NewReader(p.body), parameters["boundary"])
+	for from := 0; from < len(b.bytes); from += distance {
+		part, err := parts.NextPart()
+		if err != nil {
+			p.fail("the part from byte %d: %v", from, err)
+			return
+		}
+		if got, err := io.ReadAll(part); err != nil || !bytes.Equal(got, b.bytes[from:from+length]) {
+			p.fail("the part from byte %d is %x, %v", from, got, err)
 		}
 	}
 }
