@@ -61,6 +61,9 @@ func run(ctx context.Context, args []string) (err error) {
 	if j.time, err = j.pickTime(ctx); err != nil {
 		return err
 	}
+	if err := j.warnOfOldGo(ctx, os.Stderr); err != nil {
+		return err
+	}
 	if j.stage, err = os.MkdirTemp("", "skerry-build-"); err != nil {
 		return err
 	}
