@@ -62,7 +62,7 @@ type Nodes interface {
 	Self() meta.NodeID
 	Others() []meta.Node
 	Poll(ctx context.Context, n meta.Node)
-	RefreshDisks(ctx context.Context)
+	RefreshDisks(ctx context.Context, retry bool)
 	Confirm(ctx context.Context) error
 	PollFailed(id meta.NodeID) bool
 	LastStatus(id meta.NodeID) (seen cluster.NodeStatus, known bool)

@@ -64,7 +64,7 @@ func (o operator) CheckMembers(ctx context.Context) ([]api.Member, error) {
 
 // CountBlobs implements [api.ClusterOperator].
 func (o operator) CountBlobs(ctx context.Context, members []api.Member) {
-	if slices.ContainsFunc(members, func(m api.Member) bool { return m.Here && m.NotReady() }) {
+	if slices.ContainsFunc(members, api.Member.NotReady) { // it may hang, and the caller has waited for it already
 		return
 	}
 	depends, err := o.recentDependence(ctx)
@@ -93,16 +93,16 @@ func (m *Manager) recentDependence(ctx context.Context) (map[meta.NodeID]Depende
 	ctx, cancel := context.WithTimeout(ctx, countMax)
 	defer cancel()
 
-	if err := m.refresh(ctx); err != nil {
+	if err := m.refresh(ctx, false); err != nil {
 		return nil, err
 	}
 	return m.Copies.RecentDependence(ctx)
 }
 
 // refresh polls the other nodes, and then catches up with the leader. In this order, the metadata has all losses of a
-// node that has reported its disk as compared.
-func (m *Manager) refresh(ctx context.Context) error {
-	m.Nodes.RefreshDisks(ctx)
+// node that has reported its disk as compared. If retry is set, it also polls the nodes that did not respond before.
+func (m *Manager) refresh(ctx context.Context, retry bool) error {
+	m.Nodes.RefreshDisks(ctx, retry)
 	return m.catchUp(ctx)
 }
 

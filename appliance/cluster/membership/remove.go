@@ -128,7 +128,7 @@ func (m *Manager) removeByForce(ctx context.Context, n meta.Node, actor string) 
 func (m *Manager) removeSafely(ctx context.Context, server, actor string) error {
 	turns := map[int]int{} // the next turn to claim, by the number of nodes that are gone
 	for {
-		if err := m.refresh(ctx); err != nil {
+		if err := m.refresh(ctx, true); err != nil {
 			return err
 		}
 		gone := m.goneNodes()

@@ -205,3 +205,22 @@ func TestAnUnknownCountIsOmitted(t *testing.T) {
 		}
 	})
 }
+
+func TestACountDoesNotWaitAgainForASilentNode(t *testing.T) {
+	inWorld(t, "ab", func(w *world) {
+		w.leader.othersSilent.Store(true)
+		begun := time.Now()
+
+		members := []api.Member{{ID: 1, Here: true, Ready: new(true)}, {ID: 2, Ready: new(false)}}
+		w.leader.Operator().CountBlobs(w.t.Context(), members)
+		if members[0].SoleBlobs == nil || time.Since(begun) > 0 {
+			w.t.Errorf("beside a node that is away: %+v after %v", members[0], time.Since(begun))
+		}
+
+		members[0].SoleBlobs, members[1].Reachable = nil, true
+		w.leader.Operator().CountBlobs(w.t.Context(), members)
+		if members[0].SoleBlobs != nil {
+			w.t.Error("the blobs were counted beside a node that may have just begun to hang")
+		}
+	})
+}

@@ -198,7 +198,12 @@ func (n *node) Keepers() (ids []meta.NodeID, onDisks bool) {
 	return ids, !n.bucket
 }
 
-func (*node) RefreshDisks(context.Context)               {}
+func (n *node) RefreshDisks(ctx context.Context, retry bool) {
+	if retry && n.othersSilent.Load() {
+		wait.For(ctx, time.Second/2)
+	}
+}
+
 func (*node) Confirm(context.Context) error              { return nil }
 func (*node) Poll(context.Context, meta.Node)            {}
 func (n *node) PollFailed(meta.NodeID) bool              { return n.othersSilent.Load() }

@@ -398,11 +398,11 @@ type machine struct {
 	counting time.Duration // between the count of a removal and its decision
 }
 
-func (m machine) RefreshDisks(context.Context)   { m.n.c.poll() }
-func (machine) Confirm(context.Context) error    { return nil }
-func (machine) AddStatus(*api.Member, meta.Node) {}
-func (m machine) PollFailed(id meta.NodeID) bool { return !m.n.c.nodes[id-1].runs() }
-func (m machine) Keepers() ([]meta.NodeID, bool) { return m.n.running().Keepers(), true }
+func (m machine) RefreshDisks(context.Context, bool) { m.n.c.poll() }
+func (machine) Confirm(context.Context) error        { return nil }
+func (machine) AddStatus(*api.Member, meta.Node)     {}
+func (m machine) PollFailed(id meta.NodeID) bool     { return !m.n.c.nodes[id-1].runs() }
+func (m machine) Keepers() ([]meta.NodeID, bool)     { return m.n.running().Keepers(), true }
 
 func (m machine) Others() []meta.Node {
 	return slices.DeleteFunc(m.n.db.Nodes(), func(other meta.Node) bool { return other.Gone() || other.ID == m.n.id })
