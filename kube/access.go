@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -113,7 +114,7 @@ func (c *Cluster) MayEverywhere(ctx context.Context, u User, act Act, repo strin
 // or "". If it has changed since a cached answer, the cluster is asked again.
 func (c *Cluster) Grant(ctx context.Context, u User, act Act, repo, owner string) (Grant, error) {
 	denied := ErrDenied
-	for _, r := range rights(act, repo) {
+	for _, r := range c.ordered(u, rights(act, repo)) {
 		g, err := c.has(ctx, u, r, owner)
 		if err == nil {
 			return g, nil
@@ -123,6 +124,22 @@ func (c *Cluster) Grant(ctx context.Context, u User, act Act, repo, owner string
 		}
 	}
 	return Grant{}, denied
+}
+
+// ordered returns the rights in the order in which to try them. While the cluster is slow, a user must not wait for the
+// review of one right if an earlier answer for another one counts.
+func (c *Cluster) ordered(u User, all []permission) []permission {
+	if len(all) < 2 || !c.Slow() {
+		return all
+	}
+	honored := slices.IndexFunc(all, func(r permission) bool {
+		last, _ := c.rights.lookup(u.key() + r.key())
+		return !c.needsReview(last)
+	})
+	if honored > 0 {
+		all[0], all[honored] = all[honored], all[0]
+	}
+	return all
 }
 
 // has returns no error if u has the right.

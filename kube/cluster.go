@@ -178,6 +178,15 @@ func (c *Cluster) stillHonoured(until time.Time) bool {
 // Unavailable reports whether the API server was unavailable at the last check. A slow one is available.
 func (c *Cluster) Unavailable() bool { return c.unavailable() != nil }
 
+// Slow reports whether the API server is available, but its checks take longer than usual.
+func (c *Cluster) Slow() bool { return c.troubled() && !c.Unavailable() }
+
+// TooSlow reports whether a single call took longer at the last check than any client waits.
+func (c *Cluster) TooSlow() bool {
+	now := c.lastCheck.Load()
+	return now.slow && now.latency > reviewMax
+}
+
 // Await returns when the API server is available, or when ctx ends.
 func (c *Cluster) Await(ctx context.Context) {
 	for now := c.lastCheck.Load(); now.err != nil && ctx.Err() == nil; now = c.lastCheck.Load() {

@@ -119,6 +119,36 @@ func TestAnOldPermissionOutlastsASlowOrHangingCluster(t *testing.T) {
 	}
 }
 
+func TestAnOldSecondRightSparesTheWaitForTheFirst(t *testing.T) {
+	inSlowWorld(t, false, func(t *testing.T, w *world) {
+		w.change(func() { w.may[builder().Name+" get registry.metrics.image.openshift.io /"] = true })
+		if err := w.May(t.Context(), builder(), kube.Scrape, ""); err != nil {
+			t.Fatal(err)
+		}
+		w.setLatency(2 * time.Second)
+		<-time.After(settleTime)
+
+		began := time.Now()
+		if err := w.May(t.Context(), builder(), kube.Scrape, ""); err != nil || time.Since(began) > 0 {
+			t.Errorf("%v after %v", err, time.Since(began))
+		}
+	})
+}
+
+func TestSlowAndTooSlowFollowTheLatency(t *testing.T) {
+	for latency, want := range map[time.Duration][2]bool{
+		0: {false, false}, longestOK: {true, false}, 4 * time.Second: {true, true}, hanging: {false, false},
+	} {
+		inSlowWorld(t, true, func(t *testing.T, w *world) {
+			w.setLatency(latency)
+			<-time.After(settleTime)
+			if got := [2]bool{w.Slow(), w.TooSlow()}; got != want {
+				t.Errorf("latency %v: slow and too slow are %v, want %v", latency, got, want)
+			}
+		})
+	}
+}
+
 func TestARevocationReachesASlowCluster(t *testing.T) {
 	inSlowWorld(t, true, func(t *testing.T, w *world) {
 		w.pulledAnHourAgo(builder())
