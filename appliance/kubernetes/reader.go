@@ -22,8 +22,11 @@ type Reader struct {
 // Reader returns the Reader for the cluster of this node.
 func (i *Integration) Reader() *Reader { return &Reader{i.kube, i.streams} }
 
-// Unavailable reports whether there is no cluster, or whether it was unavailable at the last check.
-func (r *Reader) Unavailable() bool { return r.kube == nil || r.kube.Unavailable() }
+// Unavailable reports whether there is no cluster, or whether it was unavailable or too slow at the last check.
+func (r *Reader) Unavailable() bool { return r.kube == nil || r.kube.Unavailable() || r.kube.TooSlow() }
+
+// Slow calls [kube.Cluster.Slow].
+func (r *Reader) Slow() bool { return r.kube.Slow() }
 
 // MayHaveStream returns false if it is known that repo cannot have an image stream in a cluster.
 func (r *Reader) MayHaveStream(repo meta.RepoName) bool {

@@ -139,8 +139,10 @@ type GC interface {
 // Kubernetes reads from the Kubernetes cluster. The methods that have a time limit are those of package
 // [imagestream] with the same names.
 type Kubernetes interface {
-	// Unavailable reports whether there is no cluster, or whether it did not answer the last check.
+	// Unavailable reports whether there is no cluster, or whether it did not answer the last check in time.
 	Unavailable() bool
+	// Slow reports whether an available cluster needs longer than usual for its checks.
+	Slow() bool
 	// MayHaveStream returns false if it is known that repo cannot have an image stream in a cluster.
 	MayHaveStream(repo meta.RepoName) bool
 	Find(

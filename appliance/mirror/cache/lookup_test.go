@@ -145,11 +145,11 @@ func TestASilentClusterHoldsUpOneClientInFiveSeconds(t *testing.T) {
 			}
 		}
 		w.kube.silent.Store(true)
-		w.takes(3*time.Second, func() { missing("1") })
+		w.takes(time.Second, func() { missing("1") })
 		w.pass(4 * time.Second)
 		w.takes(0, func() { missing("2") })
 		w.pass(time.Second)
-		w.takes(3*time.Second, func() { missing("3") })
+		w.takes(time.Second, func() { missing("3") })
 
 		// The follower of image streams must try again, so it must not take the silence for a missing tag.
 		w.takes(10*time.Second, func() {
@@ -163,6 +163,7 @@ func TestASilentClusterHoldsUpOneClientInFiveSeconds(t *testing.T) {
 func TestAFirstPullWaitsForASlowImageStream(t *testing.T) {
 	inWorld(t, resource.Upstream{}, func(w *world) {
 		defer w.pass(10 * time.Second) // the read of the pull secrets outlives the pull
+		w.kube.slow.Store(true)
 		w.kube.findDelay.Store(int64(2800 * time.Millisecond))
 		w.kube.delay.Store(int64(2800 * time.Millisecond))
 		w.kube.tags.Store("1", w.far.put("1", "a"))
@@ -190,6 +191,10 @@ func TestOnlyTheFirstMirrorSetsAreAwaitedLong(t *testing.T) {
 		}
 
 		w.kube.mirrorDelay.Store(int64(time.Hour))
+		w.takes(time.Second, func() { ask(w.t.Context(), "up.test/org/app") }) // the API server itself is quick
+		w.pass(time.Minute)
+
+		w.kube.slow.Store(true)
 		w.takes(3*time.Second, func() { ask(w.t.Context(), "up.test/org/app") })
 		w.pass(time.Minute)
 		hurried, cancel := context.WithTimeout(w.t.Context(), 3*time.Second)

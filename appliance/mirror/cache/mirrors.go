@@ -35,8 +35,8 @@ func (m *mirrorSets) all(ctx context.Context) resource.Mirrors {
 	return append(m.cfg.Objects.Effective().Mirrors(), m.ofCluster(ctx, false)...)
 }
 
-// needed is like all, for a client that has nothing to fall back on. It waits longer for the cluster's first answer,
-// because a mirror may be the only reachable source.
+// needed is like all, for a client that has nothing to fall back on. It waits longer for a slow cluster's first
+// answer, because a mirror may be the only reachable source.
 func (m *mirrorSets) needed(ctx context.Context) resource.Mirrors {
 	deadline, has := ctx.Deadline()
 	patient := !has || time.Until(deadline) > followMax // the registries need time, too
@@ -53,7 +53,7 @@ func (m *mirrorSets) ofCluster(ctx context.Context, patient bool) resource.Mirro
 	}
 
 	within := askStreamMax
-	if patient && !m.read {
+	if patient && !m.read && m.cfg.Kubernetes.Slow() {
 		within = findStreamMax
 	}
 	docs, err := m.cfg.Kubernetes.MirrorSets(ctx, within)

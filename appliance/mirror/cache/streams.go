@@ -16,7 +16,7 @@ import (
 // These are the timeouts for an answer of the Kubernetes cluster.
 const (
 	askStreamMax  = time.Second      // for a client that can do without the answer
-	findStreamMax = 3 * time.Second  // for a client whose image only the answer can name
+	findStreamMax = 3 * time.Second  // for a client whose image only the answer of a slow cluster can name
 	followMax     = 10 * time.Second // for the follower of image streams, and a client whom an upstream has rejected
 )
 
@@ -44,7 +44,12 @@ func (c *Cache) importFromStream(ctx context.Context, repo meta.RepoName, tag me
 			return meta.ErrNotFound
 		}
 	}
-	err := c.follow(ctx, findStreamMax, repo, tag, d)
+
+	within := askStreamMax // if the API server is quick, a longer silence means that the server for streams hangs
+	if c.Kubernetes.Slow() {
+		within = findStreamMax
+	}
+	err := c.follow(ctx, within, repo, tag, d)
 	if errors.Is(err, errStreamUnread) {
 		c.findFailed.Store(time.Now().UnixNano())
 		c.streamUnread(ctx, repo, err)

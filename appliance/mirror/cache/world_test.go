@@ -492,6 +492,7 @@ type kubernetes struct {
 	giver  meta.RepoName
 
 	unavailable atomic.Bool
+	slow        atomic.Bool
 	sourced     atomic.Bool  // the streams name the upstream for their blobs
 	failing     atomic.Bool  // reads of sources and pull secrets fail
 	delay       atomic.Int64 // of these reads
@@ -502,6 +503,8 @@ type kubernetes struct {
 }
 
 func (k *kubernetes) Unavailable() bool { return k.unavailable.Load() }
+
+func (k *kubernetes) Slow() bool { return k.slow.Load() }
 
 func (*kubernetes) MayHaveStream(repo meta.RepoName) bool { return imagestream.CanBe(repo) }
 
