@@ -19,6 +19,7 @@ type confirmationPage struct {
 	Lines   []string // the consequences of the change
 	Names   []string // the affected objects
 	State   string   // tells the affected object from a later version or a namesake; not shown
+	Lasting bool     // the answer also covers later changes, and Lines say so
 	Hidden  []hiddenField
 	Label   string // the label of the text field; "" means no text field
 	Hint    string
@@ -40,6 +41,9 @@ func (p confirmationPage) Field() *textField {
 
 // Mark identifies what the page asks about. The form sends it back for [pageRequest.outdated].
 func (p confirmationPage) Mark() string {
+	if p.Lasting {
+		return ""
+	}
 	return digest.FromString(fmt.Sprintf("%q", []any{p.Title, p.Warning, p.Lines, p.Names, p.State})).Encoded()[:16]
 }
 

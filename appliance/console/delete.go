@@ -212,6 +212,11 @@ func (pr *pageRequest) deleteRepository(repo meta.RepoName) error {
 		Label: "Type the name to confirm", Typed: typed, Button: "Delete repository", Danger: true,
 		Back: imagesRoot + string(repo), State: fmt.Sprint(own.Manifests, own.Bytes, exactTime(own.Pushed)),
 	}
+	if pr.outdated(q) { // ask only once more, because a busy repository changes after each question
+		q.Lines, q.Lasting = append(q.Lines, "Images that are pushed before you confirm are deleted, too."), true
+		return pr.confirmOutdated("images", q)
+	}
+
 	return pr.confirmThen("images", q, func() error {
 		if typed == string(repo) {
 			return pr.delete(repo, []string{string(repo)}, imagesRoot)

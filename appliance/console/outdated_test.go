@@ -127,6 +127,22 @@ func TestAnAnswerCoversOnlyWhatItsQuestionHasShown(t *testing.T) {
 	}
 }
 
+func TestABusyRepositoryIsDeletedAfterTheSecondQuestion(t *testing.T) {
+	const path = "/console/images/web/shop/-/delete-repository"
+	r := startRegistry(t)
+	r.push("web/shop", "1", "one")
+	root := r.visitor(r.admin.User, r.admin.Password)
+	first := root.ask(path, "typed", "web/shop")
+	r.push("web/shop", "2", "two")
+	_, text, _ := root.post(path, first)
+	wantText(t, text, "Images that are pushed before you confirm are deleted, too.")
+
+	r.push("web/shop", "3", "three")
+	if status, _, _ := root.post(path, answer(t, text, "typed", "web/shop")); status != http.StatusSeeOther {
+		t.Errorf("the second answer gets status %d", status)
+	}
+}
+
 func TestAConflictOfTwoTabsBeginsWithItsCause(t *testing.T) {
 	r := startRegistry(t)
 	r.apply("ResourceQuota", "{name: web}", "{namespace: web, hard: {storage: 1Gi}}")
