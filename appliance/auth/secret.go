@@ -93,6 +93,19 @@ func PasswordWarning(plain string) string {
 	return fmt.Sprintf("The password has fewer than %d characters, so it is easy to guess.", shortPassword)
 }
 
+// HasGenerated reports whether the account or the token with this name has a secret that the registry has generated.
+// This is no login, and has no limit, so the secret must not come from a client.
+func (a *Authority) HasGenerated(name, secret string) (bool, error) {
+	p, err := a.currentPolicy()
+	if err != nil {
+		return false, err
+	}
+	if account, is := p.accounts.get(name); is && matchesFast(account.Secret, secret) {
+		return true, nil
+	}
+	return matchesFast(p.tokens[name].Secret, secret), nil
+}
+
 // matchesFast reports whether hash is a SHA-256 hash of plain.
 func matchesFast(hash, plain string) bool {
 	rest, ok := strings.CutPrefix(hash, schemeSHA256+"$")

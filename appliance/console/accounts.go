@@ -152,7 +152,7 @@ func (pr *pageRequest) newAccount(name string) error {
 		}
 		return pr.accounts(form, nil)
 	}
-	return pr.accounts(accountForm{}, pr.secretView("The user "+name+" was created.", name, secret))
+	return pr.accounts(accountForm{}, pr.loginView("The user "+name+" was created.", name, secret))
 }
 
 // user returns the user with a name, or [meta.ErrNotFound].
@@ -190,7 +190,8 @@ func (pr *pageRequest) replacePassword(name string) error {
 		if err != nil {
 			return err
 		}
-		return pr.accounts(accountForm{}, pr.secretView("The user "+name+" has a new password.", name, secret))
+		pr.markReplaced()
+		return pr.accounts(accountForm{}, pr.loginView("The user "+name+" has a new password.", name, secret))
 	})
 }
 

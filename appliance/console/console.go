@@ -136,9 +136,9 @@ type pageRequest struct {
 	viewer api.Viewer
 	shown  *formResult // the result of this request's own form, if it is too long for a cookie or incomplete
 
-	calledAPI bool       // whether the request may have changed something
-	formErr   error      // why the form cannot be read
-	secret    secretKind // the new secret that the response shows
+	calledAPI bool         // whether the request may have changed something
+	formErr   error        // why the form cannot be read
+	secret    *shownSecret // the new secret in the response, or nil
 }
 
 // policy is the Content-Security-Policy. Pages may load only files of the console, and no site may frame them.
@@ -187,7 +187,7 @@ func (pr *pageRequest) serve() error {
 	switch pr.r.Method {
 	case http.MethodGet, http.MethodHead:
 		_, session := pr.session()
-		pr.sent.forgetRedirect(session)
+		pr.sent.forgetSeen(session)
 	case http.MethodPost:
 		return pr.post(path)
 	default:

@@ -20,27 +20,25 @@ import (
 //
 //  1. console.js holds back a form while another one is on its way.
 //  2. Each form has a random ID. A node keeps its response to the last form of a session, and sends it again if the
-//     same ID comes with the same input.
-//  3. A cookie lists the last forms that have created a secret. So every node rejects them, even after a restart.
+//     same ID comes with the same input. It does not show a secret again that was deleted or replaced.
+//  3. A cookie lists the last forms that have replaced a secret. So every node rejects them, even after a restart.
 const (
 	formIDField = "form-id"
 	cookieSent  = "skerry-sent"
 
-	redirectKept  = 10 * time.Second // how long a redirect is sent again, unless the browser opens a page first
-	secretKept    = 10 * time.Minute // how long a page with a secret is sent again
+	responseKept  = 10 * time.Second // how long a response is sent again, unless the browser opens a page first
+	secretKept    = 10 * time.Minute // the same for a page whose secret can be checked, even if the browser does
 	responsesMax  = 64               // how many responses a node keeps
 	responseMax   = 1 << 20          // the size of the largest one, in bytes
 	sentSecretMax = 10               // how many forms the cookie lists
 )
 
-// A secretKind says whose new secret a response shows.
-type secretKind int
-
-const (
-	noSecret    secretKind = iota
-	otherSecret            // not that of the reader
-	ownSecret              // that of the reader, so the form has ended the session
-)
+// A shownSecret describes the new secret in a response.
+type shownSecret struct {
+	own bool // it is the reader's password, so the form has ended the session
+	// stands reports whether the secret was neither deleted nor replaced. It is nil if that cannot be checked.
+	stands func(*pageRequest) (bool, error)
+}
 
 // formID returns the hidden field that identifies one copy of a form.
 func formID() template.HTML {
@@ -62,20 +60,7 @@ func (pr *pageRequest) postOnce(handle func() error) error {
 
 	form, repeated := pr.sent.begin(session, key, !pr.anonymous())
 	if repeated {
-		select {
-		case <-form.done:
-		case <-pr.r.Context().Done():
-			return pr.r.Context().Err()
-		}
-		switch {
-		case form.response.status == 0: // the first request has failed
-			return pr.postUnlessSent(key, handle)
-		case form.secret == otherSecret && pr.anonymous(): // the change was saved, but its secret needs a session
-			pr.redirect(signInPath + "?ended&" + url.Values{"to": {pr.currentURL()}}.Encode())
-		default:
-			form.response.writeTo(pr.w)
-		}
-		return nil
+		return pr.postAgain(session, form, handle)
 	}
 
 	// The browser cancels the first request of a double click, but the second one needs its result.
@@ -85,6 +70,35 @@ func (pr *pageRequest) postOnce(handle func() error) error {
 	pr.r, pr.w = pr.r.WithContext(ctx), recorder
 	defer func() { pr.sent.end(session, form, recorder.response, pr.secret) }()
 	return pr.postUnlessSent(key, handle)
+}
+
+// postAgain responds to a repeated form as to the first one, unless that response is outdated.
+func (pr *pageRequest) postAgain(session string, form *sentForm, handle func() error) error {
+	select {
+	case <-form.done:
+	case <-pr.r.Context().Done():
+		return pr.r.Context().Err()
+	}
+
+	switch secret := form.secret; {
+	case form.response.status == 0: // the first request has failed
+		return pr.postUnlessSent(form.key, handle)
+	case secret != nil && !secret.own && pr.anonymous(): // the change was saved, but its secret needs a session
+		pr.redirect(signInPath + "?ended&" + url.Values{"to": {pr.currentURL()}}.Encode())
+		return nil
+	case form.isCheckable():
+		stands, err := secret.stands(pr)
+		if err != nil {
+			return err
+		}
+		if !stands {
+			pr.sent.forgetIf(session, func(last *sentForm) bool { return last == form })
+			return pr.postOnce(handle)
+		}
+	}
+
+	form.response.writeTo(pr.w)
+	return nil
 }
 
 // postUnlessSent calls handle, unless the cookie lists the form with this key.
@@ -106,7 +120,7 @@ func (pr *pageRequest) formKey() string {
 	return digest.FromString(pr.r.URL.RequestURI() + " " + pr.r.PostForm.Encode()).Encoded()[:32]
 }
 
-// sentSecrets returns the keys of the forms that have created a secret in this browser, the newest first.
+// sentSecrets returns the keys of the forms that have replaced a secret in this browser, the newest first.
 func (pr *pageRequest) sentSecrets() []string {
 	c, err := pr.r.Cookie(cookieSent)
 	if err != nil {
@@ -115,12 +129,14 @@ func (pr *pageRequest) sentSecrets() []string {
 	return strings.Split(c.Value, ".")
 }
 
-// markSecret must be called before a response shows a new secret. It forbids caches to store the response, and keeps a
-// reload from creating another secret.
-func (pr *pageRequest) markSecret(kind secretKind) {
-	pr.secret = kind
+// markSecret must be called before a response shows a new secret. It forbids caches to store the response.
+func (pr *pageRequest) markSecret(secret shownSecret) {
+	pr.secret = &secret
 	pr.w.Header().Set("Cache-Control", "no-store")
+}
 
+// markReplaced must be called after a form has replaced a secret. It keeps a reload from doing that again.
+func (pr *pageRequest) markReplaced() {
 	key := pr.formKey()
 	if key == "" {
 		return
@@ -144,8 +160,10 @@ type sentForm struct {
 	done     chan struct{} // closed when response is final
 	response keptResponse  // zero if it must not be sent again
 	until    time.Time     // zero while the form is being handled
-	secret   secretKind
+	secret   *shownSecret  // nil if the response has none
 }
+
+func (f *sentForm) isCheckable() bool { return f.secret != nil && f.secret.stands != nil }
 
 // last returns the last form of a session, or nil.
 func (s *sentForms) last(session string) *sentForm {
@@ -176,37 +194,40 @@ func (s *sentForms) begin(session, key string, valid bool) (form *sentForm, repe
 }
 
 // end keeps the response to a form if it reports a change, which is a redirect or a page with a secret.
-func (s *sentForms) end(session string, form *sentForm, response keptResponse, secret secretKind) {
+func (s *sentForms) end(session string, form *sentForm, response keptResponse, secret *shownSecret) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer close(form.done)
 
+	form.secret = secret
+	hasSecret := secret != nil && response.status != 0 && len(response.body) <= responseMax
 	switch {
-	case secret != noSecret && response.status != 0 && len(response.body) <= responseMax:
-		form.response, form.until, form.secret = response, time.Now().Add(secretKept), secret
-	case response.status == http.StatusSeeOther:
-		form.response, form.until = response, time.Now().Add(redirectKept)
+	case hasSecret && form.isCheckable():
+		form.response, form.until = response, time.Now().Add(secretKept)
+	case hasSecret, response.status == http.StatusSeeOther:
+		form.response, form.until = response, time.Now().Add(responseKept)
 	case s.bySession[session] == form:
 		delete(s.bySession, session)
 	}
 }
 
-// forgetRedirect must be called when a session opens a page. The user has then seen the result of the last form, and
-// may send that form again on purpose.
-func (s *sentForms) forgetRedirect(session string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.expireLocked()
-	if last := s.bySession[session]; last != nil && !last.until.IsZero() && last.secret == noSecret {
-		delete(s.bySession, session)
-	}
+// forgetSeen must be called when a session opens a page. The user has then seen the result of the last form, and may
+// send that form again on purpose.
+func (s *sentForms) forgetSeen(session string) {
+	s.forgetIf(session, func(last *sentForm) bool { return !last.until.IsZero() && !last.isCheckable() })
 }
 
 // forget drops the last form of a session.
-func (s *sentForms) forget(session string) {
+func (s *sentForms) forget(session string) { s.forgetIf(session, func(*sentForm) bool { return true }) }
+
+// forgetIf drops the last form of a session if it matches. It holds the lock during the call of matches.
+func (s *sentForms) forgetIf(session string, matches func(*sentForm) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.bySession, session)
+	s.expireLocked()
+	if last := s.bySession[session]; last != nil && matches(last) {
+		delete(s.bySession, session)
+	}
 }
 
 func (s *sentForms) expireLocked() {

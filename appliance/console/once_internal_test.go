@@ -10,14 +10,20 @@ import (
 
 func TestResponsesAreKeptForALimitedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for status, kept := range map[int]time.Duration{http.StatusSeeOther: redirectKept, http.StatusOK: secretKept} {
+		stands := func(*pageRequest) (bool, error) { return true, nil }
+		for _, c := range []struct {
+			status int
+			secret *shownSecret
+			kept   time.Duration
+		}{
+			{http.StatusSeeOther, nil, responseKept},
+			{http.StatusOK, &shownSecret{}, responseKept},
+			{http.StatusOK, &shownSecret{stands: stands}, secretKept},
+		} {
+			status, kept := c.status, c.kept
 			var sent sentForms
 			form, _ := sent.begin("session", "key", true)
-			secret := noSecret
-			if status == http.StatusOK {
-				secret = otherSecret
-			}
-			sent.end("session", form, keptResponse{status: status}, secret)
+			sent.end("session", form, keptResponse{status: status}, c.secret)
 
 			<-time.After(kept)
 			if sent.last("session") == nil {

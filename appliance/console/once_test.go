@@ -69,16 +69,65 @@ func TestAFormThatIsSentTwiceShowsTheSameSecret(t *testing.T) {
 	r.visitor("admin", twice("/console/accounts/-/password", own))
 }
 
-func TestAReloadCreatesNoSecondSecretOnAnotherNode(t *testing.T) {
+func TestAFormCreatesAgainWhatWasDeleted(t *testing.T) {
+	r := startRegistry(t)
+	root := r.visitor(r.admin.User, r.admin.Password)
+	again := func(path string, form url.Values, remove func()) {
+		seen := map[string]bool{}
+		for range 3 {
+			_, text, head := root.post(path, form)
+			secret := secretOn(t, text, head)
+			if seen[secret] {
+				t.Errorf("%s shows a deleted secret", path)
+			}
+			seen[secret] = true
+			remove()
+		}
+	}
+
+	token := root.ask("/console/robots/", "name", "ci", "role", "registry-viewer", "on", "web", "days", "30")
+	again("/console/robots/-/new", token, func() { r.must(r.admin.DeleteToken(t.Context(), "ci")) })
+	again("/console/accounts/-/new", root.ask("/console/accounts/", "name", "joe"), func() {
+		_, err := r.admin.DeleteUser(t.Context(), "joe")
+		r.must(err)
+	})
+	again("/console/sites/-/new", root.ask("/console/sites/-/new", "name", "ship"), func() {
+		r.must(r.admin.DeleteObject(t.Context(), api.ObjectName{Kind: "Site", Name: "ship"}))
+	})
+}
+
+func TestAReloadNeitherShowsNorReplacesALaterSecret(t *testing.T) {
+	r := startRegistry(t)
+	r.token(r.admin, "ci")
+	root := r.visitor(r.admin.User, r.admin.Password)
+	renew := root.ask("/console/robots/-/secret?name=ci")
+	root.post("/console/robots/-/secret", renew)
+	later, err := r.admin.RenewToken(t.Context(), "ci")
+	r.must(err)
+
+	status, _, head := root.post("/console/robots/-/secret", renew)
+	if status != http.StatusSeeOther {
+		t.Fatalf("the reload gets status %d", status)
+	}
+	_, text := root.get(head.Get("Location"))
+	wantText(t, text, "This form was already sent")
+	r.visitor("ci", later)
+}
+
+func TestADoubleClickInvitesOneNodeAndBackInvitesAnother(t *testing.T) {
 	w, as := team(t)
 	w.members = cluster()
 	invite := url.Values{"do": {"invite"}, "form-id": {"1"}}
 	as["admin"].post("/console/nodes/", invite)
-
-	w.restart()
-	wantText(t, as["admin"].follow("/console/nodes/", invite), "This form was already sent")
+	as["admin"].post("/console/nodes/", invite)
 	if did := w.did.taken(); did != "invite" {
-		t.Errorf("the console did %q", did)
+		t.Errorf("a double click did %q", did)
+	}
+
+	as["admin"].get("/console/nodes/")
+	as["admin"].post("/console/nodes/", invite)
+	if did := w.did.taken(); did != "invite" {
+		t.Errorf("after Back, the form did %q", did)
 	}
 }
 

@@ -105,13 +105,15 @@ type newSecretView struct {
 	Commands []shellCommand
 }
 
+// loginView is [pageRequest.secretView] for the secret of a user or a token.
+func (pr *pageRequest) loginView(title, name, secret string) *newSecretView {
+	stands := func(later *pageRequest) (bool, error) { return later.Authority.HasGenerated(name, secret) }
+	return pr.secretView(title, name, secret, shownSecret{own: name == pr.who.Name, stands: stands})
+}
+
 // secretView returns the part of the page that shows a new secret. It also calls [pageRequest.markSecret].
-func (pr *pageRequest) secretView(title, name, secret string) *newSecretView {
-	kind := otherSecret
-	if name == pr.who.Name {
-		kind = ownSecret
-	}
-	pr.markSecret(kind)
+func (pr *pageRequest) secretView(title, name, secret string, shown shownSecret) *newSecretView {
+	pr.markSecret(shown)
 
 	// The leading space keeps the command out of the history of shells that are set up for this.
 	login := func(program ...string) string {
@@ -225,7 +227,7 @@ func (pr *pageRequest) newRobot() error {
 		return pr.robots(form, nil)
 	}
 	return pr.robots(robotForm{},
-		pr.secretView("The token "+form.Name+" was created.", form.Name, secret).forPods(pr.at.Host))
+		pr.loginView("The token "+form.Name+" was created.", form.Name, secret).forPods(pr.at.Host))
 }
 
 // deleteRobot asks whether to delete a robot, and deletes it.
@@ -298,7 +300,8 @@ func (pr *pageRequest) renewRobot(name string) error {
 		if err != nil {
 			return err
 		}
-		made := pr.secretView("The token "+name+" has a new secret.", name, secret)
+		pr.markReplaced()
+		made := pr.loginView("The token "+name+" has a new secret.", name, secret)
 		return pr.robots(robotForm{}, made.forPods(pr.at.Host))
 	})
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -101,10 +102,29 @@ func (pr *pageRequest) addSite(p *newSitePage) error {
 	if p.Disk {
 		valid, centre = "once", "--disk"
 	}
-	p.Made = pr.secretView("The site "+p.Name+" was created. Its join token works "+valid+".", p.Name, t.Token)
+	name := p.Name
+	stands := func(later *pageRequest) (bool, error) { return later.hasSite(name, applied.Document) }
+	p.Made = pr.secretView("The site "+name+" was created. Its join token works "+valid+".", name, t.Token,
+		shownSecret{stands: stands})
 	p.Made.Warnings = append(p.Made.Warnings, applied.Warnings...)
 	p.Made.Commands = []shellCommand{{"Run at the site", " " + plain.Command("skerry", "site", "join", centre, t.Token)}}
 	return nil
+}
+
+// hasSite reports whether the site with the document created still exists, and is no later one with its name.
+func (pr *pageRequest) hasSite(name string, created []byte) (bool, error) {
+	k, _ := resource.KindOf(resource.SiteKind)
+	stored, err := pr.apiClient().Object(pr.r.Context(), k, name)
+	if refused, is := refusal(err); is && refused.Code == http.StatusNotFound {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+
+	var was, now resource.SiteObject
+	err = errors.Join(json.Unmarshal(created, &was), json.Unmarshal(stored, &now))
+	return was.UID == now.UID, err
 }
 
 // withdraw asks for an image, and withdraws it.

@@ -95,7 +95,7 @@ func (pr *pageRequest) newToken() error {
 		}
 		return pr.tokens(form, nil)
 	}
-	return pr.tokens(robotForm{}, pr.secretView("The token "+name+" was created.", name, secret))
+	return pr.tokens(robotForm{}, pr.loginView("The token "+name+" was created.", name, secret))
 }
 
 // terminalToken creates a token for a user who has no password here.
@@ -104,7 +104,8 @@ func (pr *pageRequest) terminalToken() error {
 	if err != nil {
 		return err
 	}
-	return pr.tokens(robotForm{}, pr.secretView("This token is valid until "+clock(ends)+".", "token", secret))
+	made := pr.secretView("This token is valid until "+clock(ends)+".", "token", secret, shownSecret{})
+	return pr.tokens(robotForm{}, made)
 }
 
 // deleteToken asks whether to delete a token, and deletes it.
