@@ -2,13 +2,12 @@ package imageset
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"skerry.dev/skerry/appliance/airgap/imageset/chart"
-	"skerry.dev/skerry/appliance/plain"
 )
 
 // render renders the chart in q, and reads its manifests.
@@ -30,40 +29,33 @@ func (c chartSpec) render(ctx context.Context, q chart.Request) (*imageCollector
 	return m, r, nil
 }
 
-// warnOfAssumptions renders the chart for other clusters than the assumed one. It warns if they need images that are
-// not in shown. A chart may reject such a cluster, so errors are ignored.
+// warnOfAssumptions renders the chart once more, for a cluster that differs in all assumptions. It warns if that
+// cluster needs an image that is not in shown. A chart may reject such a cluster, so an error is ignored.
 func (c chartSpec) warnOfAssumptions(
 	ctx context.Context, s *Set, q chart.Request, a chart.Assumptions, shown []string,
 ) {
-	const remedy = "name the chart only in mirror.helm of an ImageSetConfiguration, with your cluster's"
-	further := func(q chart.Request) (string, error) {
-		m, _, err := c.render(ctx, q)
-		if err != nil {
-			return "", err
-		}
-		return firstAbsent(withGuesses(m.images, m.guesses), shown), nil
+	if a.OtherKubeVersion == "" {
+		return
 	}
 
-	for _, version := range a.OtherKubeVersions {
-		other := q
-		other.KubeVersion = version
-		image, err := further(other)
-		if image != "" {
-			s.warn(fmt.Sprintf("chart %s: its images depend on the version of Kubernetes; Skerry has assumed %s, but %s "+
-				"would need %s; %s kubeVersion", c.Name, a.KubeVersion, version, image, remedy))
-		}
-		if err == nil || errors.Is(err, plain.ErrLimit) {
-			break
-		}
+	q.KubeVersion, q.APIVersions = a.OtherKubeVersion, slices.Concat(q.APIVersions, a.AbsentAPIs)
+	m, _, err := c.render(ctx, q)
+	if err != nil {
+		return
+	}
+	image := firstAbsent(withGuesses(m.images, m.guesses), shown)
+	if image == "" {
+		return
 	}
 
+	other, fields := a.OtherKubeVersion, "kubeVersion"
 	if len(a.AbsentAPIs) > 0 {
-		q.APIVersions = a.AbsentAPIs
-		if image, _ := further(q); image != "" {
-			s.warn(fmt.Sprintf("chart %s: a cluster with the APIs %.300s would need %s; %s apiVersions",
-				c.Name, a.AbsentAPIs, image, remedy))
-		}
+		other += fmt.Sprintf(" with the APIs %.300s", strings.Join(a.AbsentAPIs, ", "))
+		fields += " and apiVersions"
 	}
+	s.warn(fmt.Sprintf("chart %s: its images depend on the cluster; Skerry has assumed Kubernetes %s, but %s would need "+
+		"%s; name the chart only in mirror.helm of an ImageSetConfiguration, with your cluster's %s",
+		c.Name, a.KubeVersion, other, image, fields))
 }
 
 // warn records a guess about the far side that selects images.

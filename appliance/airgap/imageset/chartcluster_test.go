@@ -20,9 +20,11 @@ func TestImagesThatDependOnTheClusterGetAWarning(t *testing.T) {
 		{tag: follows, options: "kubeVersion: 1.34.3"},
 		{tag: follows, metadata: "kubeVersion: '>=1.20.0'", want: "kubeVersion"},
 		{tag: "{{ if " + older + " }}0{{ end }}1", want: "would need r.test/app:01"},
-		{tag: "{{ if " + older + ` }}{{ fail "too old" }}{{ end }}` + follows, want: "kubeVersion"},
+		{tag: "{{ if " + older + ` }}{{ fail "too old" }}{{ end }}` + follows}, // there is no third rendering
 		{tag: `{{ if hasSuffix ".1" .Capabilities.KubeVersion.Version }}{{ fail "no" }}{{ end }}1`},
 		{tag: openShift, want: "apiVersions"},
+		{tag: openShift + follows, want: "kubeVersion and apiVersions"},
+		{tag: openShift, options: "kubeVersion: 1.34.3"},
 		{tag: openShift, options: "apiVersions: [a.test/v1]"},
 	} {
 		t.Chdir(t.TempDir())

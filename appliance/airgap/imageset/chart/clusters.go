@@ -12,11 +12,11 @@ import (
 	"skerry.dev/skerry/appliance/lazy"
 )
 
-// Assumptions are the properties of the cluster that a [Request] has left open.
+// Assumptions are the properties of the cluster that a [Request] has left open. They are zero if it names a version.
 type Assumptions struct {
-	KubeVersion       string   // that Helm has assumed
-	OtherKubeVersions []string // that the chart accepts, the oldest first
-	AbsentAPIs        []string // that the templates name, and that Helm has assumed to be absent
+	KubeVersion      string   // that Helm has assumed
+	OtherKubeVersion string   // the oldest that the chart accepts, or ""
+	AbsentAPIs       []string // that the templates name, and that Helm has assumed to be absent
 }
 
 // olderMinors is how far a cluster may be behind the version that Helm assumes.
@@ -26,11 +26,11 @@ const olderMinors = 10
 var quotedAPI = lazy.Regexp(`"([a-z0-9-]+(?:\.[a-z0-9-]+)+/v\d\w*(?:/[A-Z]\w*)?)"`)
 
 func (q Request) assumptions(c *helm.Chart) (a Assumptions) {
-	if len(q.APIVersions) == 0 {
-		a.AbsentAPIs = slices.DeleteFunc(namedAPIs(c), common.DefaultCapabilities.APIVersions.Has)
-	}
 	if q.KubeVersion != "" {
 		return a
+	}
+	if len(q.APIVersions) == 0 {
+		a.AbsentAPIs = slices.DeleteFunc(namedAPIs(c), common.DefaultCapabilities.APIVersions.Has)
 	}
 
 	assumed := common.DefaultCapabilities.KubeVersion
@@ -39,7 +39,8 @@ func (q Request) assumptions(c *helm.Chart) (a Assumptions) {
 	for other := minor - olderMinors; other <= minor+1; other++ {
 		version := fmt.Sprintf("v%s.%d.1", assumed.Major, other)
 		if c.Metadata.KubeVersion == "" || chartutil.IsCompatibleRange(c.Metadata.KubeVersion, version) {
-			a.OtherKubeVersions = append(a.OtherKubeVersions, version)
+			a.OtherKubeVersion = version
+			break
 		}
 	}
 	return a
