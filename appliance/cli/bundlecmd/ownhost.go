@@ -3,6 +3,8 @@ package bundlecmd
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -33,30 +35,46 @@ func findMissing(ctx context.Context, client *api.Client) imageset.FindMissing {
 // ownHosts finds the repositories that begin with a name of the registry.
 type ownHosts struct {
 	client *api.Client
-	known  map[string]bool // by host
+	hosts  []string
 }
 
-// split returns the host and the rest of such a repository. For other repositories, host is empty.
-func (o ownHosts) split(ctx context.Context, repository string) (host, path string) {
+// findOwnHosts sends at most one request for the hosts of all repositories.
+func findOwnHosts(ctx context.Context, client *api.Client, repositories []string) ownHosts {
+	own, asked := ownHosts{client: client}, map[string]bool{}
+	_, server, _ := strings.Cut(client.Base, "://")
+	for _, repository := range repositories {
+		switch host, _ := cutHost(repository); {
+		case host == "":
+		case !naming.SameHost(host, server):
+			asked[host] = true
+		case !slices.Contains(own.hosts, host): // it also counts for an account that may not ask
+			own.hosts = append(own.hosts, host)
+		}
+	}
+
+	own.hosts = append(own.hosts, findMissing(ctx, client).OwnHosts(slices.Sorted(maps.Keys(asked))...)...)
+	return own
+}
+
+// cutHost returns the host for which the first element of a repository stands, or "", and the rest.
+func cutHost(repository string) (host, path string) {
 	place, path, isNested := strings.Cut(repository, "/")
 	host = portInPlace().ReplaceAllString(place, ":$1")
 	if !isNested || !naming.IsHost(host) {
 		return "", ""
 	}
-
-	if _, isKnown := o.known[host]; !isKnown {
-		_, server, _ := strings.Cut(o.client.Base, "://") // it also counts for an account that may not ask
-		o.known[host] = naming.SameHost(host, server) || findMissing(ctx, o.client).IsOwnHost(host)
-	}
-	if !o.known[host] {
-		return "", ""
-	}
 	return host, path
+}
+
+// has reports whether a repository begins with a name of the registry.
+func (o ownHosts) has(repository string) bool {
+	host, _ := cutHost(repository)
+	return slices.Contains(o.hosts, host)
 }
 
 // advice returns the note about such a repository. skerry mv needs a free name.
 func (o ownHosts) advice(ctx context.Context, repository string) string {
-	host, path := o.split(ctx, repository)
+	host, path := cutHost(repository)
 	remedy := "an administrator can run: " + plain.Command("skerry", "mv", repository, path)
 	if tags, _ := cmdutil.BundleTarget(o.client).Tags(ctx, path); len(tags) > 0 { // otherwise mv reports the conflict
 		remedy = fmt.Sprintf("%s already exists, so run for each tag: skerry copy %s:TAG %[1]s", path, repository)
@@ -75,10 +93,15 @@ func misplacedNotes(c *cli.Context, from bundle.Source) map[string]string {
 		return nil
 	}
 
-	own, notes := ownHosts{client, map[string]bool{}}, map[string]string{}
+	var names []string
 	for _, r := range from.Repositories() {
-		if host, _ := own.split(c.Context, r.Name); host != "" {
-			notes[r.Name] = own.advice(c.Context, r.Name)
+		names = append(names, r.Name)
+	}
+
+	own, notes := findOwnHosts(c.Context, client, names), map[string]string{}
+	for _, name := range names {
+		if own.has(name) {
+			notes[name] = own.advice(c.Context, name)
 		}
 	}
 	return notes
@@ -86,17 +109,21 @@ func misplacedNotes(c *cli.Context, from bundle.Source) map[string]string {
 
 // explainMisplaced adds a note for each missing image that a load has put below this registry's host.
 func explainMisplaced(ctx context.Context, client *api.Client, r *api.Readiness) error {
-	own := ownHosts{client, map[string]bool{}}
-	q := api.ReadyRequest{Locate: true}
+	var repositories, references []string
 	for _, m := range r.Missing {
 		repository, err := bundle.RepositoryOf(m.Name)
 		hasSource := m.Image != nil && m.Image.Name == m.Name
 		if err != nil || m.Kind != api.MissingImage || hasSource || strings.HasPrefix(m.Name, "/") {
 			continue
 		}
-		if host, _ := own.split(ctx, repository); host != "" && len(q.Images) < api.ReadyImagesMax {
-			name, _, _, _ := remote.Cut(m.Name) // RepositoryOf has checked it
-			q.Images = append(q.Images, api.NeededImage{Name: "/" + repository + strings.TrimPrefix(m.Name, name)})
+		name, _, _, _ := remote.Cut(m.Name) // RepositoryOf has checked it
+		repositories, references = append(repositories, repository), append(references, strings.TrimPrefix(m.Name, name))
+	}
+
+	own, q := findOwnHosts(ctx, client, repositories), api.ReadyRequest{Locate: true}
+	for at, repository := range repositories {
+		if own.has(repository) && len(q.Images) < api.ReadyImagesMax {
+			q.Images = append(q.Images, api.NeededImage{Name: "/" + repository + references[at]})
 		}
 	}
 	if len(q.Images) == 0 {
@@ -110,7 +137,7 @@ func explainMisplaced(ctx context.Context, client *api.Client, r *api.Readiness)
 	explained := map[string]bool{}
 	for _, image := range q.Images {
 		repository, _, _ := strings.Cut(loaded.Places[image.Name], "@")
-		if host, _ := own.split(ctx, repository); host != "" && !explained[repository] {
+		if own.has(repository) && !explained[repository] {
 			r.Notes = append(r.Notes, own.advice(ctx, repository))
 			explained[repository] = true
 		}
