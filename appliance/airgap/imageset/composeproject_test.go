@@ -71,6 +71,13 @@ func TestComposeFilesTakeTheSettingsOfTheirProject(t *testing.T) {
 		"no file of variables": {
 			shell: texts{"COMPOSE_DISABLE_ENV_FILE": "1"}, given: both, images: "app:latest worker:latest",
 		},
+		"an absent file of variables": {
+			shell: texts{"COMPOSE_ENV_FILES": "a.env"}, given: "compose.yaml", images: "app:2", says: "a.env",
+		},
+		"an override that the list excludes": {
+			files: texts{".env": "V=2\nCOMPOSE_FILE=compose.yaml", "docker-compose.override.yml": service("o")},
+			given: "compose.yaml", images: "app:2",
+		},
 		"a default override": {
 			files: texts{"docker-compose.override.yml": service("o")}, given: "compose.yaml", images: "app:2",
 			says: "docker-compose.override.yml: it can change",
@@ -92,5 +99,23 @@ func TestComposeFilesTakeTheSettingsOfTheirProject(t *testing.T) {
 				t.Errorf("got %s and %q, want %s and %q", images, said, c.images, c.says)
 			}
 		})
+	}
+}
+
+func TestAnOverrideInADirectoryNeedsNoImage(t *testing.T) {
+	dir := projectWith(t, map[string]string{
+		".env":         "COMPOSE_FILE=compose.yaml:addons/p.yaml\nCOMPOSE_PROFILES=p",
+		"compose.yaml": service("app"), "addons/p.yaml": "services: {app: {profiles: [p]}}",
+		"other/compose.yaml": "services: {db: {restart: always}}",
+	})
+	reader := &imageset.Reader{Env: func(string) (string, bool) { return "", false }}
+	file, err := reader.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	set, err := file.Images(t.Context(), nil)
+	if err != nil || len(set.Notes) != 1 {
+		t.Errorf("got %q and %v, want only the note about the other project", set.Notes, err)
 	}
 }
