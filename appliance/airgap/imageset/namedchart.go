@@ -27,8 +27,9 @@ type namedChart struct {
 	unread   []string // the fields with values that are not used for rendering
 	artifact bool     // it is an OCI artifact with unknown content, and Name is its repository
 
-	release int  // the charts of one Flux release in several sources share this number; 0 for other tools
-	spare   bool // the source is probably that of another cluster, so its chart does not excuse other sources
+	source  string // KIND/NAME of its source in Flux; "" for other tools
+	release int    // the charts of one Flux release in several sources share this number; 0 for other tools
+	spare   bool   // the source is probably that of another cluster, so its chart does not excuse other sources
 }
 
 // Obstacles that several formats share.
