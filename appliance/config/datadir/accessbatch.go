@@ -14,9 +14,11 @@ import (
 const accessBatchMax = 1 << 15
 
 // An accessBatch collects files, and tests them in the order of their inodes, which the disk can follow (ADR 249).
+// That order costs a second listing of each directory, so it begins only with the first full batch.
 type accessBatch struct {
 	found   func(path string) bool
 	stopped bool // found has returned false
+	wasFull bool
 
 	files  []listedFile
 	denied []string // not given to found yet
@@ -30,12 +32,17 @@ type listedFile struct {
 	inode uint64
 }
 
-func (b *accessBatch) add(path string) {
-	dir, name := filepath.Split(path)
-	if dir != b.dir {
-		b.dir, b.inodes = dir, inodesIn(dir)
+func (b *accessBatch) add(path string) { b.files = append(b.files, listedFile{path: path}) }
+
+func (b *accessBatch) sortByInode() {
+	for at, f := range b.files {
+		dir, name := filepath.Split(f.path)
+		if dir != b.dir {
+			b.dir, b.inodes = dir, inodesIn(dir)
+		}
+		b.files[at].inode = b.inodes[name]
 	}
-	b.files = append(b.files, listedFile{path, b.inodes[name]})
+	slices.SortFunc(b.files, func(x, y listedFile) int { return cmp.Compare(x.inode, y.inode) })
 }
 
 // inodesIn ignores errors, because only the order depends on its result.
@@ -56,7 +63,11 @@ func inodesIn(dir string) map[string]uint64 {
 
 // check empties the batch, and gives the unreadable paths to found, sorted. It reports whether found wants more.
 func (b *accessBatch) check(ctx context.Context) bool {
-	slices.SortFunc(b.files, func(x, y listedFile) int { return cmp.Compare(x.inode, y.inode) })
+	b.wasFull = b.wasFull || len(b.files) == accessBatchMax
+	if b.wasFull {
+		b.sortByInode()
+	}
+
 	for _, f := range b.files {
 		if ctx.Err() == nil && !readable(f.path) {
 			b.denied = append(b.denied, f.path)
