@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
@@ -90,12 +91,29 @@ type stuck struct{ *meta.Store }
 
 func (stuck) PutSecret(context.Context, string, []byte) error { return meta.ErrUnavailable }
 
+// awaitCreation waits until the clock has reached the creation of each user and token. Each command advances the time
+// of the log by a millisecond, so on a fast disk that time can be ahead.
+func (r *registry) awaitCreation() {
+	users, err := r.admin.Users(r.Context())
+	r.must(err)
+	for _, u := range users {
+		<-time.After(time.Until(u.Created))
+	}
+
+	tokens, err := r.admin.Tokens(r.Context())
+	r.must(err)
+	for _, token := range tokens {
+		<-time.After(time.Until(token.Created))
+	}
+}
+
 func TestANewAccountSeesNothingOfADeletedOne(t *testing.T) {
 	r := startRegistry(t)
 	client := &api.Client{HTTP: http.DefaultClient, Base: r.url, User: "ann", Password: secret}
 	// use creates the account and a token, and returns the session with the activities that it sees.
 	use := func(token string) (*visitor, string) {
 		v := r.account("ann", "registry-viewer")
+		r.awaitCreation()
 		_, err := client.AddToken(t.Context(), token, api.TokenRequest{Role: "registry-viewer", On: []string{"web"}})
 		r.must(err)
 		_, activities := v.get("/console/activity/?format=json")
@@ -123,6 +141,7 @@ func TestANewRobotWasNotUsed(t *testing.T) {
 	for range 2 {
 		password, err := r.admin.AddToken(t.Context(), "ci", api.TokenRequest{})
 		r.must(err)
+		r.awaitCreation()
 		if used() {
 			t.Error("a new robot has been used")
 		}
