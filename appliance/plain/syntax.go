@@ -126,7 +126,11 @@ func UnmarshalJSON(text []byte, into any) error {
 	if !errors.As(err, &syntax) {
 		return err
 	}
-	at := max(int(syntax.Offset)-1, 0)
+
+	// The offset is after the first byte of the wrong character in Go 1.26, and after its last byte in Go 1.27.
+	_, size := utf8.DecodeLastRune(text[:syntax.Offset])
+	at := int(syntax.Offset) - size
+
 	cause := err.Error()
 	switch r, _ := utf8.DecodeRune(text[at:]); {
 	case strings.Contains(cause, "unexpected end"):
