@@ -17,41 +17,62 @@ import (
 	"skerry.dev/skerry/appliance/plain/screen"
 )
 
-// fittedRowsMax is the longest table that is fitted into a terminal. That takes some kilobytes for each row.
-const fittedRowsMax = 5000
-
-// ShowLongTable prints a table that may have a million rows. It reads the rows twice, and keeps only a short table in
-// memory. All rows must have the same number of cells.
+// ShowLongTable prints a table that may have a million rows. It reads the rows several times, and keeps none in memory.
+// All rows must have the same number of cells. The table looks as with [Show], but no column is hidden.
 func ShowLongTable(c *cli.Context, rows iter.Seq[[]string]) error {
-	length := 0
-	widths := map[int]int{} // 0 for the last column
-	for cells := range rows {
-		length++
-		for at, cell := range cells[:len(cells)-1] {
-			widths[at] = max(widths[at], utf8.RuneCountInString(plain.Line(cell))+gap)
-		}
+	return writeLongTable(screen.Raw(c.App.Writer), rows, tableWidth(c))
+}
+
+// writeLongTable fits a table into width columns as [tableRows.fit] does, unless width is 0.
+func writeLongTable(w io.Writer, rows iter.Seq[[]string], width int) error {
+	escape := plain.Line
+	widths := columnWidths(rows, escape)
+	isTooWide := func() bool { return width > 0 && lineWidth(widths, gap) > width }
+	if isTooWide() && len(widths) > 2 {
+		escape = func(cell string) string { return shortenDigests(plain.Line(cell)) }
+		widths = columnWidths(rows, escape)
 	}
 
-	if length <= fittedRowsMax {
-		return Show(c, nil, func(w io.Writer) {
-			for cells := range rows {
-				escaped := make([]string, len(cells))
-				for at, cell := range cells {
-					escaped[at] = plain.Line(cell)
-				}
-				_, _ = fmt.Fprintln(w, strings.Join(escaped, "\t"))
-			}
-		})
+	last := len(widths) - 1
+	space, room := gap, 0 // room is for the last column, if that is wrapped
+	if isTooWide() {
+		space = gapNarrow
+		room = width - (lineWidth(widths, space) - widths[last])
 	}
 
-	out := bufio.NewWriter(screen.Raw(c.App.Writer)) // Flush returns the errors of all writes
+	out := bufio.NewWriter(w) // Flush returns the errors of all writes
 	for cells := range rows {
-		for at, cell := range cells {
-			_, _ = fmt.Fprintf(out, "%-*s", widths[at], plain.Line(cell))
+		for at, cell := range cells[:last] {
+			_, _ = fmt.Fprintf(out, "%-*s", widths[at]+space, escape(cell))
 		}
-		_ = out.WriteByte('\n')
+
+		text := escape(cells[last])
+		if room >= textWidthMin {
+			text = strings.Join(plain.Wrap(text, room), "\n"+strings.Repeat(" ", width-room))
+		}
+		_, _ = fmt.Fprintln(out, text)
 	}
 	return out.Flush()
+}
+
+func columnWidths(rows iter.Seq[[]string], escape func(string) string) (widths []int) {
+	for cells := range rows {
+		if widths == nil {
+			widths = make([]int, len(cells))
+		}
+		for at, cell := range cells {
+			widths[at] = max(widths[at], utf8.RuneCountInString(escape(cell)))
+		}
+	}
+	return widths
+}
+
+// lineWidth returns the length of the longest line, with space between the columns.
+func lineWidth(widths []int, space int) (total int) {
+	for _, width := range widths {
+		total += width + space
+	}
+	return total - space
 }
 
 // ShowLongData prints v as JSON or YAML, with items as the value of one of its fields. The field must be empty, and has

@@ -65,12 +65,16 @@ func Show(c *cli.Context, v any, table func(w io.Writer)) error {
 	}
 	var cells strings.Builder
 	table(&cells)
-	width := TerminalWidth(out)
-	if Untruncated(c) {
-		width = 0
-	}
-	_, err := io.WriteString(out, LayOut(cells.String(), width))
+	_, err := io.WriteString(out, LayOut(cells.String(), tableWidth(c)))
 	return err
+}
+
+// tableWidth returns the number of columns into which tables are fitted, or 0 if nothing is shortened.
+func tableWidth(c *cli.Context) int {
+	if Untruncated(c) {
+		return 0
+	}
+	return TerminalWidth(c.App.Writer)
 }
 
 // ShowText prints v as JSON or YAML if --output asks for it. Otherwise it prints text, without the layout of a table.

@@ -2,7 +2,6 @@ package cmdutil
 
 import (
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -10,6 +9,7 @@ import (
 
 	"golang.org/x/term"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/screen"
 )
@@ -109,12 +109,20 @@ func (r tableRows) fit(width int) string {
 // shortenDigests leaves 12 characters of each digest, which commands accept. A row of only a label and a digest stays,
 // because the user has asked for that digest.
 func (r tableRows) shortenDigests() {
-	long := regexp.MustCompile(`\bsha256:([0-9a-f]{12})[0-9a-f]{52}\b`)
 	for _, cells := range r {
 		for i := 0; i < len(cells) && len(cells) > 2; i++ {
-			cells[i] = long.ReplaceAllString(cells[i], "$1")
+			cells[i] = shortenDigests(cells[i])
 		}
 	}
+}
+
+var longDigest = lazy.Regexp(`\bsha256:([0-9a-f]{12})[0-9a-f]{52}\b`)
+
+func shortenDigests(cell string) string {
+	if !strings.Contains(cell, "sha256:") { // much faster than the expression
+		return cell
+	}
+	return longDigest().ReplaceAllString(cell, "$1")
 }
 
 func (r tableRows) remove(column int) {
