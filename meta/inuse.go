@@ -21,8 +21,7 @@ type InUse interface {
 type droppedTag struct {
 	key    []byte // key in bucketDropped
 	tag    Tag
-	packed []byte         // manifest that it had
-	events []tagEventView // newest first
+	packed []byte // manifest that it had
 }
 
 // readDeleted copies what can be undeleted, because it may be in use.
@@ -46,10 +45,7 @@ func (sh *repoView) readDeleted(tx *txn, r repoID) {
 			sh.problem(fmt.Sprintf("deleted tag %s", k), err)
 			continue
 		}
-
-		// The earlier events keep no manifest, so their corruption must not stop an eviction or a collection.
-		events := readEvents(tx, r, Tag(k), func(string, error) {})
-		sh.dropped = append(sh.dropped, droppedTag{slices.Concat(keyRepo(r), k), Tag(k), last.Digest, events})
+		sh.dropped = append(sh.dropped, droppedTag{slices.Concat(keyRepo(r), k), Tag(k), last.Digest})
 	}
 }
 

@@ -210,7 +210,25 @@ func TestACorruptRevisionOfADeletedTagStopsNoCleanup(t *testing.T) {
 		t.Errorf("evictable: %v", got)
 	}
 	w.collectUsed(meta.Collect{InUse: used{}})
-	if got := w.pruneUsed(used{}); len(got) != 3 {
+	rules := meta.Prune{InUse: used{}.now, NeedsReplaced: func(meta.RepoName) bool { return true }}
+	if got := digests(w.prune(rules).Manifests); len(got) != 3 {
 		t.Errorf("pruned %v", got)
+	}
+}
+
+// After retention, a repository can have thousands of deleted tags. Only the pruner of a cache needs their histories.
+func TestCleanupReadsOnlyTheLastEventOfADeletedTag(t *testing.T) {
+	const events = 200
+	allocations := func(deletions int) float64 {
+		w := newWorld(t)
+		for range deletions {
+			w.push(manifest("a", "image", []meta.Tag{"v1"}))
+			w.must(w.DeleteTag(t.Context(), "a", "v1", "ann"))
+		}
+		return testing.AllocsPerRun(5, func() { w.prune(meta.Prune{InUse: used{}.now, DryRun: true}) })
+	}
+
+	if short, long := allocations(1), allocations(events/2); long > short+events/4 {
+		t.Errorf("%.0f allocations with %d events, and %.0f with two", long, events, short)
 	}
 }

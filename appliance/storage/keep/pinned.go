@@ -11,6 +11,13 @@ import (
 // pullLasts is how long after the move of a tag a pull by digest may still belong to a pull of that tag.
 const pullLasts = 10 * time.Minute
 
+// IsCache reports whether a repository belongs to an upstream. No other repository has pinned images.
+func (m Mirrors) IsCache(repo meta.RepoName) bool {
+	name, _, _ := strings.Cut(string(repo), "/")
+	_, cached := m.Effective().Upstreams.Get(name)
+	return cached
+}
+
 // Pinned reports whether a machine has pulled a cache's copy of an image by its digest after since (ADR 247). While the
 // upstream is offline, earlier pulls count too. containerd also pulls tags by digest, so a pull counts only after the
 // tags have left the image.
