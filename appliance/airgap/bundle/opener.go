@@ -36,13 +36,13 @@ func (open Opener) Catalog(image digest.Digest) (olm.Walk, error) {
 	}, nil
 }
 
-// Packages returns the packages of a catalog, or nil for another image.
-func (open Opener) Packages(image digest.Digest) (olm.Catalog, error) {
+// Packages returns the packages of a catalog, or nil for another image. withRelated is as for [olm.Packages].
+func (open Opener) Packages(image digest.Digest, withRelated ...string) (olm.Catalog, error) {
 	walk, err := open.Catalog(image)
 	if walk == nil {
 		return nil, err
 	}
-	return olm.Packages(walk)
+	return olm.Packages(walk, withRelated...)
 }
 
 // Image returns the manifest of an image. From an index, it takes the first platform that is present.

@@ -13,8 +13,11 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// Packages returns the packages of a file-based catalog, or nil for another image.
-func (f *Finder) Packages(ctx context.Context, repo meta.RepoName, image digest.Digest) (olm.Catalog, error) {
+// Packages returns the packages of a file-based catalog, or nil for another image. withRelated is as for
+// [olm.Packages].
+func (f *Finder) Packages(
+	ctx context.Context, repo meta.RepoName, image digest.Digest, withRelated ...string,
+) (olm.Catalog, error) {
 	open := bundle.Opener(func(kind string, d digest.Digest) (io.ReadCloser, error) {
 		if kind == "blobs" {
 			return f.open(ctx, d)
@@ -26,5 +29,5 @@ func (f *Finder) Packages(ctx context.Context, repo meta.RepoName, image digest.
 		}
 		return io.NopCloser(bytes.NewReader(m.Payload)), err
 	})
-	return open.Packages(image)
+	return open.Packages(image, withRelated...)
 }

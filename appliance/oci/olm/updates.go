@@ -56,8 +56,9 @@ func newBundle(d Document) Bundle {
 	return b
 }
 
-// Packages reads the packages of a catalog, by name.
-func Packages(walk Walk) (Catalog, error) {
+// Packages reads the packages of a catalog, by name. Only the packages in withRelated get [Bundle].Related and
+// [Bundle].Deployed, because the related images of an entire catalog take much memory.
+func Packages(walk Walk, withRelated ...string) (Catalog, error) {
 	all := Catalog{}
 	var deprecations []Document
 	_, err := Read(walk, func(d Document) {
@@ -74,6 +75,9 @@ func Packages(walk Walk) (Catalog, error) {
 		}
 		if d.Schema == SchemaChannel {
 			p.Channels[d.Name] = append(p.Channels[d.Name], d.Entries...)
+		}
+		if !slices.Contains(withRelated, d.Owner()) {
+			d.RelatedImages = nil
 		}
 		if d.Schema == SchemaBundle {
 			p.bundles[d.Name] = newBundle(d)

@@ -44,3 +44,25 @@ func TestVersionsWithoutAnUpdateAreStranded(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlySelectedPackagesKeepRelatedImages(t *testing.T) {
+	var text strings.Builder
+	for _, name := range []string{"selected", "other"} {
+		text.WriteString(`{"schema":"olm.channel","package":"` + name + `","name":"stable","entries":[{"name":"one"}]}` +
+			`{"schema":"olm.bundle","package":"` + name + `","name":"one","image":"bundle",` +
+			`"relatedImages":[{"image":"operator"}],"properties":[{"type":"olm.package","value":{"version":"1.0.0"}}]}`)
+	}
+	all, err := olm.Packages(func(each func(string, io.Reader) error) error {
+		return each("configs/a.json", strings.NewReader(text.String()))
+	}, "selected")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for name, want := range map[string]int{"selected": 1, "other": 0} {
+		b, _ := all.Newest(olm.Subscription{Package: name})
+		if b.Image != "bundle" || len(b.Related) != want || len(b.Deployed) != want {
+			t.Errorf("%s: got %+v, want %d related images", name, b, want)
+		}
+	}
+}
