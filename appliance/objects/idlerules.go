@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -76,45 +77,73 @@ func (o *Objects) coveredRules(policy meta.Resource, own []resource.RetentionRul
 	all := slices.Concat(earlier, own, later)
 	isOwn := func(at int) bool { return at >= len(earlier) && at < len(earlier)+len(own) }
 
+	// order returns the advice for two rules, or "" if neither is the policy's own.
+	order := func(first, second int) string {
+		switch {
+		case isOwn(first) && isOwn(second):
+			return "put the special rule first"
+		case isOwn(first) || isOwn(second):
+			return "policies apply in the order of their names"
+		}
+		return ""
+	}
+
 	var partly []string
 	for at := len(earlier); at < len(all); at++ {
-		rule := all[at]
+		rule := newLaterRule(all[at], all[:at])
 		for first, other := range all[:at] {
-			order := "policies apply in the order of their names"
-			if isOwn(first) && isOwn(at) {
-				order = "put the special rule first"
-			} else if !isOwn(first) && !isOwn(at) {
+			advice := order(first, at)
+			if advice == "" {
 				continue
 			}
 
 			if rule.CoveredBy(other) {
 				warnings = append(warnings, fmt.Sprintf("%s never applies, because %s comes first and matches all its tags; %s",
-					rule.Name, other.Name, order))
+					rule.Name, other.Name, advice))
 				break
 			}
 			if len(partly) == partlyHiddenMax {
 				continue
 			}
-			if lost := lostRepositories(rule, all[:at], first); len(lost) > 0 {
+			if lost := rule.lostRepositories(first); len(lost) > 0 {
 				partly = append(partly, fmt.Sprintf("%s does not apply in %.200s, because %s comes first and matches all "+
-					"its tags there; %s", rule.Name, strings.Join(lost, ", "), other.Name, order))
+					"its tags there; %s", rule.Name, strings.Join(lost, ", "), other.Name, advice))
 			}
 		}
 	}
 	return append(warnings, partly...)
 }
 
-// lostRepositories returns the patterns in which rule loses its tags to before[at]. It leaves out the patterns in which
+// A laterRule is a rule with the rules before it. It searches these only once for each question, because each pair of
+// rules would otherwise repeat the search.
+type laterRule struct {
+	resource.RetentionRule
+	before       []resource.RetentionRule
+	neverApplies func() bool
+	decidedBy    map[string]int // by pattern, the first rule that matches all its tags, or -1
+}
+
+func newLaterRule(rule resource.RetentionRule, before []resource.RetentionRule) laterRule {
+	neverApplies := sync.OnceValue(func() bool { return slices.ContainsFunc(before, rule.CoveredBy) })
+	return laterRule{rule, before, neverApplies, map[string]int{}}
+}
+
+// lostRepositories returns the patterns in which r loses its tags to r.before[at]. It leaves out the patterns in which
 // a still earlier rule decides about these tags. A rule that never applies has a warning of its own.
-func lostRepositories(rule resource.RetentionRule, before []resource.RetentionRule, at int) []string {
-	patterns := rule.HiddenIn(before[at])
-	if len(patterns) == 0 || slices.ContainsFunc(before, rule.CoveredBy) {
+func (r laterRule) lostRepositories(at int) []string {
+	patterns := r.HiddenIn(r.before[at])
+	if len(patterns) == 0 || r.neverApplies() {
 		return nil
 	}
 
 	return slices.DeleteFunc(patterns, func(pattern string) bool {
-		part := rule
-		part.Repos = []string{pattern}
-		return slices.ContainsFunc(before[:at], part.CoveredBy)
+		first, known := r.decidedBy[pattern]
+		if !known {
+			part := r.RetentionRule
+			part.Repos = []string{pattern}
+			first = slices.IndexFunc(r.before, part.CoveredBy)
+			r.decidedBy[pattern] = first
+		}
+		return first >= 0 && first < at
 	})
 }
