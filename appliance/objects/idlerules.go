@@ -77,22 +77,11 @@ func (o *Objects) coveredRules(policy meta.Resource, own []resource.RetentionRul
 	all := slices.Concat(earlier, own, later)
 	isOwn := func(at int) bool { return at >= len(earlier) && at < len(earlier)+len(own) }
 
-	// order returns the advice for two rules, or "" if neither is the policy's own.
-	order := func(first, second int) string {
-		switch {
-		case isOwn(first) && isOwn(second):
-			return "put the special rule first"
-		case isOwn(first) || isOwn(second):
-			return "policies apply in the order of their names"
-		}
-		return ""
-	}
-
 	var partly []string
 	for at := len(earlier); at < len(all); at++ {
 		rule := newLaterRule(all[at], all[:at])
 		for first, other := range all[:at] {
-			advice := order(first, at)
+			advice := orderAdvice(isOwn(first), isOwn(at))
 			if advice == "" {
 				continue
 			}
@@ -112,6 +101,17 @@ func (o *Objects) coveredRules(policy meta.Resource, own []resource.RetentionRul
 		}
 	}
 	return append(warnings, partly...)
+}
+
+// orderAdvice returns the advice for two rules, or "" if neither is the policy's own.
+func orderAdvice(firstIsOwn, secondIsOwn bool) string {
+	switch {
+	case firstIsOwn && secondIsOwn:
+		return "put the special rule first"
+	case firstIsOwn || secondIsOwn:
+		return "policies apply in the order of their names"
+	}
+	return ""
 }
 
 // A laterRule is a rule with the rules before it. It searches these only once for each question, because each pair of
