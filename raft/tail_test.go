@@ -46,6 +46,22 @@ func (s segment) write(tb testing.TB, at int, b []byte) {
 	}
 }
 
+// lastAppend returns the offset after the last commit but one. It follows the frames, because the time in an entry can
+// look like the head of a commit.
+func (s segment) lastAppend() (begins int) {
+	const segmentHeader, frameHead, commit = 32, 8, 3
+	for at := segmentHeader; at < s.end-frameHead; {
+		if s.b[at] == commit {
+			at += frameHead
+			begins = at
+			continue
+		}
+		length := int(binary.LittleEndian.Uint32(s.b[at+4:]))
+		at += frameHead + (length+7)&^7
+	}
+	return begins
+}
+
 // frame is one of the log's: entry 1, index 2, commit 3.
 func frame(kind byte, payload string) []byte {
 	b := binary.LittleEndian.AppendUint32([]byte{kind, 0, 0, 0}, uint32(len(payload)))
@@ -138,7 +154,7 @@ func TestFailedAppendIsCutOffBeforeTheNext(t *testing.T) {
 func TestDamagedLogIsRefused(t *testing.T) {
 	h, _ := written(t)
 	whole := lastSegment(t, h)
-	lastAppend := bytes.LastIndex(whole.b[:whole.end-8], []byte{3, 0, 0, 0}) + 8
+	lastAppend := whole.lastAppend()
 	if lastAppend < 900 || lastAppend > whole.end-16 {
 		t.Fatalf("last append at %d of %d", lastAppend, whole.end)
 	}

@@ -16,6 +16,7 @@ func TestAPushWithoutAnyRoleIsADeniedPush(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	secret := n.robot("ci")
+	n.awaitTokens()
 	client := &api.Client{HTTP: n.over, Base: n.url, Password: secret}
 	blob := "/blobs/" + digest.FromString("layer").String()
 	for _, c := range []struct{ repo, asked, method, path, want string }{

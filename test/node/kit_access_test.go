@@ -27,6 +27,19 @@ func (n *node) robot(name string, grants ...string) string {
 	return secret
 }
 
+// awaitTokens waits until the clock has reached the creation of each token. Each command advances the time of the log
+// by a millisecond, so on a fast disk that time can be ahead. A token does not see activities from before its creation.
+func (n *node) awaitTokens() {
+	n.t.Helper()
+	tokens, err := n.client().Tokens(n.t.Context())
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	for _, token := range tokens {
+		<-time.After(time.Until(token.Created))
+	}
+}
+
 func (n *node) grant(kind meta.SubjectKind, subject, grant string) {
 	n.t.Helper()
 	role, on, _ := strings.Cut(grant, " on ")
