@@ -17,18 +17,9 @@ const (
 	idleScopesMax = 20
 )
 
-// ObjectWarnings returns all warnings about an object that a user applies. ours is as for [Warnings].
-func (p *Policy) ObjectWarnings(d resource.Document, changed bool, ours func(host string) bool) []string {
-	warnings := Warnings(d, ours)
-	if changed {
-		warnings = append(warnings, p.idleWarnings(d)...)
-	}
-	return warnings
-}
-
-// idleWarnings returns warnings if a ConfigMap has a policy or a scope that enforces nothing (ADR 243). It reads the
+// Warnings returns warnings if a ConfigMap has a policy or a scope that enforces nothing (ADR 243). It reads the
 // names of the repositories, so only a new or changed object should get them.
-func (p *Policy) idleWarnings(d resource.Document) (warnings []string) {
+func (p *Policy) Warnings(d resource.Document) (warnings []string) {
 	if d.Kind.Name != resource.ConfigMapKind {
 		return nil
 	}

@@ -48,13 +48,17 @@ func (p *Policy) MayTagFrom(r *http.Request, from, repo meta.RepoName, tags []me
 	if err := p.Cluster.Confirm(ctx); err != nil { // the signature may have been pushed to another node
 		return err
 	}
+
 	image := p.localImage(repo, m.Digest)
+	rules, _ := parse(data) // Admit reports the error
+	stored := func() ([]trust.Signature, error) { return p.signatures(ctx, from, m.Digest) }
 	for _, tag := range tags {
 		if trust.Attached(string(tag), m.Payload) {
 			continue
 		}
+
 		image.Tag = string(tag)
-		_, err := p.Admit(image, func() ([]trust.Signature, error) { return p.signatures(ctx, from, m.Digest) })
+		err := p.admitAll(append(p.underOwnNames(rules, image), image), stored)
 		var no *trust.RefusedError
 		if errors.As(err, &no) && no.Unsigned {
 			no.Reason += "; push it by its digest, sign it there, and then give it the tag"
@@ -81,12 +85,24 @@ func (p *Policy) MayImport(
 	}
 	image := p.localImage(i.Repo, i.Digest)
 	image.Tag, image.Origin = string(i.Tag), cmp.Or(i.Origin.Name, image.Origin)
-	if rules, _ := parse(data); rules != nil && !rules.Names(image) { // Admit reports the error
-		return nil
+
+	rules, _ := parse(data) // Admit reports the error
+	names := p.underOwnNames(rules, image)
+	if rules == nil || rules.Names(image) {
+		names = append(names, image)
 	}
 	stored := func() ([]trust.Signature, error) { return p.signatures(ctx, from, i.Digest) }
-	_, err = p.Admit(image, slices.Insert(more, 0, stored)...)
-	return err
+	return p.admitAll(names, slices.Insert(more, 0, stored)...)
+}
+
+// admitAll is [Policy.Admit] for each name of an image.
+func (p *Policy) admitAll(names []trust.Image, find ...func() ([]trust.Signature, error)) error {
+	for _, image := range names {
+		if _, err := p.Admit(image, find...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // localImage returns the name by which the policy knows an image of this registry.
@@ -98,31 +114,35 @@ func (p *Policy) localImage(repo meta.RepoName, d digest.Digest) trust.Image {
 	return image
 }
 
-// Warnings returns a warning for each scope that seems to be meant for pushes, but has a name of this registry instead
-// of localhost. Enforcing such a scope could stop a working pipeline. ours reports whether a host is such a name.
-func Warnings(d resource.Document, ours func(host string) bool) (all []string) {
-	if !isPolicy(d) {
-		return nil
-	}
-	data, _ := dataOf(d) // Check reports the errors
-	rules, _ := parse(data)
-	if rules == nil || !forPushes(data) {
+// underOwnNames returns a local image under each host name of this registry for which a scope covers it. A file that
+// machines use too can have a scope twice. Then only the one for localhost counts. rules may be nil.
+func (p *Policy) underOwnNames(rules *trust.Policy, local trust.Image) (all []trust.Image) {
+	repo, isLocal := strings.CutPrefix(local.Repository, localHost+"/")
+	if rules == nil || !isLocal {
 		return nil
 	}
 
 	scopes := rules.Scopes()
 	for _, scope := range scopes {
 		host, _, _ := strings.Cut(scope, "/")
-		local := localHost + strings.TrimPrefix(scope, host)
-		isOurs := strings.HasPrefix(host, localHost+":") || ours(host) // a container can have another port
+		isOurs := strings.HasPrefix(host, localHost+":") || p.Objects.Ours(host) // a container can have another port
+		if host == "" || !isOurs || slices.Contains(scopes, localHost+strings.TrimPrefix(scope, host)) {
+			continue
+		}
 
-		// A file that machines use too has both scopes.
-		if host != "" && isOurs && !slices.Contains(scopes, local) {
-			all = append(all, fmt.Sprintf("the scope %.200s covers no push, because the policy knows this registry as %s; "+
-				"if you mean this registry, add the scope %.200s", scope, localHost, local))
+		named := local
+		named.Repository = host + "/" + repo
+		if isWithin(named.Repository, scope) && rules.Names(named) && !slices.Contains(all, named) {
+			all = append(all, named)
 		}
 	}
 	return all
+}
+
+// isWithin reports whether a scope is a repository, a namespace above it, or one of its images.
+func isWithin(repository, scope string) bool {
+	return strings.HasPrefix(repository+"/", scope+"/") ||
+		strings.HasPrefix(scope, repository+":") || strings.HasPrefix(scope, repository+"@")
 }
 
 // forPushes reports whether the policy applies to pushes. A stored ConfigMap may have a mistake in the key or in its
