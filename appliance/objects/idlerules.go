@@ -43,7 +43,7 @@ func (o *Objects) idleRules(r meta.Resource) (warnings []string) {
 			matches := func(_ meta.RepoName, t meta.Tag) bool { return rule.Tag(string(t)) }
 			warnings = append(warnings, s.unmatched(rule.Name, rule.Repos, matches)...)
 		}
-		return append(warnings, o.coveredRules(r, rules)...)
+		return append(warnings, o.coveredRules(r)...)
 
 	case resource.ScannerKind:
 		scanner, _ := resource.ReadScanner(r.Doc)
@@ -69,26 +69,20 @@ const partlyHiddenMax = 20
 
 // coveredRules returns a warning for each retention rule that never applies, or not in some of its repositories. That
 // rule or the rule that hides it must be among the policy's own.
-func (o *Objects) coveredRules(policy meta.Resource, own []resource.RetentionRule) (warnings []string) {
-	var earlier, later []resource.RetentionRule
-	if policy.Namespace == "" { // [HiddenRules] compares the policy of a team with other policies
-		earlier, later, _ = o.rulesAround("", policy.Doc)
-	}
-	all := slices.Concat(earlier, own, later)
-	isOwn := func(at int) bool { return at >= len(earlier) && at < len(earlier)+len(own) }
+func (o *Objects) coveredRules(policy meta.Resource) (warnings []string) {
+	order := o.orderOf(policy.Namespace, policy.Doc)
 
 	var partly []string
-	for at := len(earlier); at < len(all); at++ {
-		rule := newLaterRule(all[at], all[:at])
-		for first, other := range all[:at] {
-			advice := orderAdvice(isOwn(first), isOwn(at))
+	for at := order.start; at < len(order.all); at++ {
+		rule := newLaterRule(order.all[at], order.all[:at])
+		for first, other := range order.all[:at] {
+			advice := order.advice(first, at)
 			if advice == "" {
 				continue
 			}
 
 			if rule.CoveredBy(other) {
-				warnings = append(warnings, fmt.Sprintf("%s never applies, because %s comes first and matches all its tags; %s",
-					rule.Name, other.Name, advice))
+				warnings = append(warnings, order.neverApplies(first, at))
 				break
 			}
 			if len(partly) == partlyHiddenMax {
@@ -101,17 +95,6 @@ func (o *Objects) coveredRules(policy meta.Resource, own []resource.RetentionRul
 		}
 	}
 	return append(warnings, partly...)
-}
-
-// orderAdvice returns the advice for two rules, or "" if neither is the policy's own.
-func orderAdvice(firstIsOwn, secondIsOwn bool) string {
-	switch {
-	case firstIsOwn && secondIsOwn:
-		return "put the special rule first"
-	case firstIsOwn || secondIsOwn:
-		return "policies apply in the order of their names"
-	}
-	return ""
 }
 
 // A laterRule is a rule with the rules before it. It searches these only once for each question, because each pair of

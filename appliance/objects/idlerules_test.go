@@ -1,6 +1,7 @@
 package objects_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -67,26 +69,53 @@ func TestAChangedRuleThatMatchesNothingGetsANote(t *testing.T) {
 	}
 }
 
+const (
+	generalRule = `{"repositories": ["team/*"], "keep": {"mostRecentlyPushedCount": 2}}`
+	specialRule = `{"repositories": ["team/a*"], "tags": ["v[0-9]*"]}`
+)
+
 func TestARuleThatNeverAppliesGetsANote(t *testing.T) {
-	const (
-		general = `{"repositories": ["team/*"], "keep": {"mostRecentlyPushedCount": 2}}`
-		special = `{"repositories": ["team/a*"], "tags": ["v[0-9]*"]}`
-	)
+	const keepAll = `{"repositories": ["team/*"]}`
 	type policy struct{ name, rules string }
 	for _, c := range []struct {
 		first, second policy
 		want          string
 	}{
-		{policy{"a", general}, policy{"b", special}, "b, rule 1 never applies, because a, rule 1 comes first"},
-		{policy{"b", special}, policy{"a", general}, "b, rule 1 never applies, because a, rule 1 comes first"},
-		{policy{"a", general}, policy{"a", general + "," + special}, "a, rule 2 never applies, because a, rule 1"},
-		{policy{"a", special}, policy{"b", general}, ""},
-		{policy{"b", general}, policy{"a", special}, ""},
-		{policy{"a", general}, policy{"a", special + "," + general}, ""},
+		{policy{"a", keepAll}, policy{"b", specialRule}, "b, rule 1 never applies, because a, rule 1 comes first"},
+		{policy{"b", generalRule}, policy{"a", generalRule}, "b, rule 1 never applies, because a, rule 1 comes first"},
+		{policy{"a", keepAll}, policy{"a", keepAll + "," + specialRule}, "a, rule 2 never applies, because a, rule 1"},
+		{policy{"a", specialRule}, policy{"b", generalRule}, ""},
+		{policy{"b", generalRule}, policy{"a", specialRule}, ""},
+		{policy{"a", generalRule}, policy{"a", specialRule + "," + generalRule}, ""},
 	} {
 		n := newNode(t)
 		n.apply(resource.RetentionKind, c.first.name, `{"rules": [`+c.first.rules+`]}`)
 		n.wantNote(resource.RetentionKind, c.second.name, `{"rules": [`+c.second.rules+`]}`, c.want)
+	}
+}
+
+func TestARuleMustNotDeleteTheTagsOfALaterRule(t *testing.T) {
+	type policy struct{ name, rules string }
+	for _, c := range []struct {
+		first, second policy
+		want          string
+	}{
+		{policy{"a", generalRule}, policy{"b", specialRule}, "b, rule 1 never applies, because a, rule 1 comes first"},
+		{policy{"b", specialRule}, policy{"a", generalRule}, "b, rule 1 never applies, because a, rule 1 comes first"},
+		{policy{"a", generalRule}, policy{"a", generalRule + "," + specialRule}, "put the special rule first"},
+	} {
+		n := newNode(t)
+		n.apply(resource.RetentionKind, c.first.name, `{"rules": [`+c.first.rules+`]}`)
+
+		rules := `"rules": [` + c.second.rules + `]`
+		q := api.ApplyRequest{Document: object(resource.RetentionKind, c.second.name, "{"+rules+"}")}
+		_, err := n.Operator().ApplyObject(t.Context(), q, "")
+		if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s after %s: %v, want %q", c.second, c.first, err, c.want)
+		}
+
+		n.store(resource.RetentionKind, c.second.name, "{"+rules+"}")
+		n.wantNote(resource.RetentionKind, c.second.name, `{"suspend": true, `+rules+"}", c.want)
 	}
 }
 

@@ -17,46 +17,60 @@ const emptyNotesMax = 20
 
 // Empty returns a note for each limit that a document has written without a value. Such a field means the same as an
 // absent one, but is often left by a wrong indentation or by a variable that is not set. The document must be valid.
-func (l LimitEffects) Empty(doc []byte) []string {
-	var tree any
-	if len(l) == 0 || yaml.Unmarshal(doc, &tree) != nil {
-		return nil
+func (l LimitEffects) Empty(doc []byte) (notes []string) {
+	for _, limit := range l.emptyLimits(doc) {
+		notes = append(notes, limit.path+" is empty, so "+limit.effect)
 	}
-	notes := l.emptyIn(tree, "", "")
 	if more := len(notes) - emptyNotesMax; more > 0 {
 		notes = append(notes[:emptyNotesMax], fmt.Sprintf("%d more limits are empty", more))
 	}
 	return notes
 }
 
-// emptyIn returns the notes for the value at path. pattern is the path without its positions.
-func (l LimitEffects) emptyIn(value any, path, pattern string) (notes []string) {
+// An emptyLimit is a limit that a document has written without a value.
+type emptyLimit struct{ path, effect string }
+
+func (l LimitEffects) emptyLimits(doc []byte) []emptyLimit {
+	var tree any
+	if len(l) == 0 || yaml.Unmarshal(doc, &tree) != nil {
+		return nil
+	}
+	return l.emptyIn(tree, "", "")
+}
+
+// emptyIn returns the empty limits in the value at path. pattern is the path without its positions.
+func (l LimitEffects) emptyIn(value any, path, pattern string) (found []emptyLimit) {
 	if effect := l[strings.TrimPrefix(pattern, ".")]; effect != "" && isEmpty(value, pattern) {
-		return []string{path[1:] + " is empty, so " + effect}
+		return []emptyLimit{{path[1:], effect}}
 	}
 	switch v := value.(type) {
 	case map[string]any:
 		for _, key := range sortedKeys(v) {
-			notes = append(notes, l.emptyIn(v[key], path+"."+key, pattern+"."+key)...)
+			found = append(found, l.emptyIn(v[key], path+"."+key, pattern+"."+key)...)
 		}
 	case []any:
 		for i, item := range v {
-			notes = append(notes, l.emptyIn(item, path+"["+itoa(i)+"]", pattern+"[]")...)
+			found = append(found, l.emptyIn(item, path+"["+itoa(i)+"]", pattern+"[]")...)
 		}
 	}
-	return notes
+	return found
 }
 
 func isEmpty(value any, pattern string) bool {
 	switch v := value.(type) {
-	case map[string]any: // skerry get and oc print these sections of OpenShift as {} if they are not set
-		return len(v) == 0 && pattern != ".spec.registrySources" && !strings.HasPrefix(pattern, ".spec.requests")
+	case map[string]any:
+		return len(v) == 0 && !isPrintedEmpty(pattern)
 	case []any:
 		return len(v) == 0
 	case float64:
 		return v == 0 && strings.HasSuffix(pattern, ".newest")
 	}
 	return value == nil || value == ""
+}
+
+// isPrintedEmpty reports whether skerry get and oc can print a section as {}.
+func isPrintedEmpty(pattern string) bool {
+	return pattern == ".spec.sites" || pattern == ".spec.registrySources" || strings.HasPrefix(pattern, ".spec.requests")
 }
 
 // below returns the limits with a prefix before their paths.
@@ -86,12 +100,39 @@ const (
 	anyNumber   = "the number of tags is not limited"
 )
 
-// limitEffects returns the limits of a kind. [Document.RolloutWarnings] reports the selectors of a Rollout.
+func tagFilterLimits() LimitEffects {
+	return LimitEffects{"tags": anyTag, "tagRegex": anyTag, "semver": anyTag}
+}
+
+// guardEffects returns the limits of a kind without which the registry would delete, send or accept too much. An empty
+// one is a mistake (I21); see [Document.Mistakes].
+func guardEffects(kind string) LimitEffects {
+	switch kind {
+	case RolloutKind:
+		return tagFilterLimits().below("spec.images[].").with(LimitEffects{
+			"spec.sites": "the rollout selects all sites", "spec.sites.matchLabels": "it excludes no site",
+			"spec.sites.matchExpressions": "it excludes no site",
+		})
+	case RetentionKind:
+		const keeps = "this condition keeps no tag"
+		return tagFilterLimits().with(LimitEffects{
+			"keep.mostRecentlyPushedCount": keeps, "keep.pushedWithin": keeps, "keep.pulledWithin": keeps,
+		}).below("spec.rules[].")
+	case WebhookKind:
+		return LimitEffects{"spec.repositories": "the events of all repositories are sent"}
+	case ScannerKind:
+		return LimitEffects{"spec.ignore[].package": "the entry applies to all packages"}
+	case LDAPKind:
+		return LimitEffects{"spec.domains": "the directory also gets the passwords for other domains"}
+	}
+	return nil
+}
+
+// limitEffects returns the other limits of a kind.
 func limitEffects(kind string) LimitEffects {
-	filter := LimitEffects{"tags": anyTag, "tagRegex": anyTag, "semver": anyTag}
 	switch kind {
 	case UpstreamKind:
-		mirror := filter.with(LimitEffects{"newest": anyNumber, "platforms": anyPlatform})
+		mirror := tagFilterLimits().with(LimitEffects{"newest": anyNumber, "platforms": anyPlatform})
 		return linkLimits().with(mirror.below("spec.mirror[].")).with(LimitEffects{
 			"spec.link.whenSpent":      "downloads for clients continue after monthlyBytes",
 			"spec.link.outsideWindows": "downloads for clients also run outside the windows",
@@ -107,25 +148,13 @@ func limitEffects(kind string) LimitEffects {
 			"spec.maxConcurrency": itoa(rolloutConcurrency) + " sites fetch at the same time",
 		}
 	case RetentionKind:
-		const keeps = "this condition keeps no tag"
-		return filter.with(LimitEffects{
-			"keep":                         "the rule keeps all its tags",
-			"keep.mostRecentlyPushedCount": keeps, "keep.pushedWithin": keeps, "keep.pulledWithin": keeps,
-		}).below("spec.rules[].")
+		return LimitEffects{"spec.rules[].keep": "the rule keeps all its tags"}
 	case WebhookKind:
-		return LimitEffects{
-			"spec.events":       "all events except Pull and Problem are sent",
-			"spec.repositories": "the events of all repositories are sent",
-		}
+		return LimitEffects{"spec.events": "all events except Pull and Problem are sent"}
 	case ScannerKind:
-		return LimitEffects{
-			"spec.repositories":     "all repositories are scanned",
-			"spec.ignore[].package": "the entry applies to all packages",
-			"spec.ignore[].expires": "the entry never expires",
-		}
+		return LimitEffects{"spec.repositories": "all repositories are scanned"}
 	case LDAPKind:
 		return LimitEffects{
-			"spec.domains":            "the directory also gets the passwords for other domains",
 			"spec.groupsQuery":        "all groups count",
 			"spec.groupsQuery.baseDN": "it excludes no group", "spec.groupsQuery.filter": "it excludes no group",
 		}

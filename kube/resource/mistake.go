@@ -17,6 +17,9 @@ func (d Document) Mistakes() error {
 	if mistakes := d.Kind.funcs.mistakes; mistakes != nil {
 		mistakes(d.object, &p)
 	}
+	for _, guard := range guardEffects(d.Kind.Name).emptyLimits(d.text) {
+		p.add(guard.path, "it is empty, so %s; if you want that, remove the field", guard.effect)
+	}
 	return p.err()
 }
 

@@ -2,7 +2,6 @@ package cmdutil
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -70,14 +69,14 @@ func SizeFlag(c *cli.Context, name string) (int64, error) {
 	return n, nil
 }
 
-// AgeFlag reads the duration in a flag. It warns about minutes that may be meant as months.
+// AgeFlag reads the duration in a flag. It rejects minutes that may be meant as months, as objects do.
 func AgeFlag(c *cli.Context, name string) (time.Duration, error) {
 	d, err := plain.Duration(c.String(name))
+	if err == nil {
+		err = plain.CheckMonths(c.String(name))
+	}
 	if err != nil {
 		return 0, Usagef("--%s %w", name, err)
-	}
-	if doubt := plain.CheckMonths(c.String(name)); doubt != nil {
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: --%s %v\n", name, doubt)
 	}
 	return d, nil
 }

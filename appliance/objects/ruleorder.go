@@ -1,0 +1,74 @@
+package objects
+
+import (
+	"fmt"
+	"slices"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
+)
+
+// A ruleOrder has the retention rules of a policy among those of the other policies, in the order in which they apply.
+type ruleOrder struct {
+	all        []resource.RetentionRule
+	start, end int // of the policy's own rules
+}
+
+// orderOf returns the order for a policy. Errors leave rules out, because the status reports them. For the policy of a
+// team, it has no other policies, because [HiddenRules] compares those.
+func (o *Objects) orderOf(team string, policy []byte) ruleOrder {
+	own, _ := resource.ReadRetention(policy)
+	var earlier, later []resource.RetentionRule
+	if team == "" {
+		earlier, later, _ = o.rulesAround("", policy)
+	}
+	return ruleOrder{slices.Concat(earlier, own, later), len(earlier), len(earlier) + len(own)}
+}
+
+// advice returns how to swap two rules, or "" if neither is the policy's own.
+func (r ruleOrder) advice(first, second int) string {
+	firstIsOwn, secondIsOwn := r.isOwn(first), r.isOwn(second)
+	switch {
+	case firstIsOwn && secondIsOwn:
+		return "put the special rule first"
+	case firstIsOwn || secondIsOwn:
+		return "policies apply in the order of their names"
+	}
+	return ""
+}
+
+func (r ruleOrder) isOwn(at int) bool { return at >= r.start && at < r.end }
+
+// neverApplies describes a rule that an earlier one covers.
+func (r ruleOrder) neverApplies(first, second int) string {
+	return fmt.Sprintf("%s never applies, because %s comes first and matches all its tags; %s",
+		r.all[second].Name, r.all[first].Name, r.advice(first, second))
+}
+
+// overruled describes each rule for some tags that loses them all to an earlier rule that deletes more tags. One of the
+// two rules is the policy's own.
+func (r ruleOrder) overruled() (all []string) {
+	for at := r.start; at < len(r.all); at++ {
+		rule := r.all[at]
+		first := slices.IndexFunc(r.all[:at], rule.CoveredBy)
+		if first >= 0 && r.advice(first, at) != "" && len(rule.HiddenIn(r.all[first])) > 0 {
+			all = append(all, r.neverApplies(first, at))
+		}
+	}
+	return all
+}
+
+// checkRuleOrder returns an error if a change lets retention delete the tags that another rule should keep (I21). old is
+// the stored policy, or nil. Its faults do not count, so that a user can still suspend it.
+func (o *Objects) checkRuleOrder(next meta.Resource, old []byte) error {
+	if next.Kind != resource.RetentionKind {
+		return nil
+	}
+
+	overruled := o.orderOf(next.Namespace, next.Doc).overruled()
+	if len(overruled) == 0 || old != nil && len(overruled) <= len(o.orderOf(next.Namespace, old).overruled()) {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", api.ErrInvalid, overruled[0])
+}
