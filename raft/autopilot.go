@@ -6,6 +6,8 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"skerry.dev/skerry/appliance/times"
 )
 
 // handAgain is how long an unsuitable leader waits before it transfers leadership again. Without the delay, nodes that
@@ -89,7 +91,7 @@ func (n *Node) candidates(members []Member) []voterCandidate {
 			caughtUp := h.index+lagMax >= last && (m.Voter || time.Since(h.lag.reached) <= lagTimeMax)
 			c.stable = recent && caughtUp && time.Since(h.first) >= n.cfg.Voters.Stable
 			// While another node led, this node sent no heartbeats. So the time counts from the start of its leadership.
-			c.failed = time.Since(later(h.sent, now.Since)) > n.cfg.Voters.Failed
+			c.failed = time.Since(times.Later(h.sent, now.Since)) > n.cfg.Voters.Failed
 		}
 		all = append(all, c)
 	}
@@ -103,11 +105,4 @@ func (n *Node) serverInfo(id string) ServerInfo {
 	}
 	t, _ := n.cfg.Roster.ServerInfo(id)
 	return t
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

@@ -7,6 +7,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"skerry.dev/skerry/appliance/times"
 	"skerry.dev/skerry/blobstore/stall"
 )
 
@@ -85,7 +86,7 @@ func (n *Node) LiveLeader(after time.Time) string {
 	if c == nil {
 		return ""
 	}
-	after = later(after, time.Now().Add(-c.silence))
+	after = times.Later(after, time.Now().Add(-c.silence))
 	if heard := c.heard.Load(); heard != nil && heard.at.After(after) {
 		return heard.id
 	}

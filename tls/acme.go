@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/caddyserver/certmagic"
+
+	"skerry.dev/skerry/appliance/times"
 )
 
 // LetsEncrypt is the default of ACME.Directory.
@@ -91,7 +93,7 @@ type acmeCert struct {
 
 // found returns the certificate as one that was read at the time now.
 func found(c *chain, now time.Time) *acmeCert {
-	return &acmeCert{c, time.Now().Add(c.End().Sub(later(now, c.Begin())))}
+	return &acmeCert{c, time.Now().Add(c.End().Sub(times.Later(now, c.Begin())))}
 }
 
 // Check returns an error if the configuration cannot work, or if one of its files is unusable. It needs no Storage, and

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/build"
+	"skerry.dev/skerry/appliance/times"
 )
 
 // A clock is the time of this node, which may be wrong. Clients have their own clocks, so everything that this package
@@ -29,18 +30,4 @@ func (c clock) read() clockTime {
 }
 
 // plausible returns now, or the date of the build if that is later.
-func plausible(now time.Time) time.Time { return later(now, build.Date()) }
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
-}
+func plausible(now time.Time) time.Time { return times.Later(now, build.Date()) }

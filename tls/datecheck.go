@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"skerry.dev/skerry/appliance/times"
 )
 
 // A RegistryClock is the part of the registry's clock that a [DateCheck] needs.
@@ -52,7 +54,7 @@ func (d *DateCheck) Wrap(next Transport) Transport {
 
 func (d *DateCheck) now() time.Time {
 	if d.clock.Behind() {
-		return later(d.clock.Latest(), time.Unix(d.start.Load(), 0))
+		return times.Later(d.clock.Latest(), time.Unix(d.start.Load(), 0))
 	}
 	return d.clock.Latest()
 }
@@ -86,7 +88,7 @@ func (t dateTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 func chainStart(chain []*x509.Certificate) (start time.Time) {
 	for _, c := range chain {
 		if c.NotBefore.Before(chain[0].NotAfter) {
-			start = later(start, c.NotBefore)
+			start = times.Later(start, c.NotBefore)
 		}
 	}
 	return start

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/build"
+	"skerry.dev/skerry/appliance/times"
 )
 
 // The limits of Config.Validity. macOS accepts at most ValidityMax, even from private authorities.
@@ -49,23 +50,23 @@ type leafValidity struct {
 // lasts as long as ca.
 func leafTerm(r clockTime, span time.Duration, ca *authority, stored *cryptotls.Certificate) leafValidity {
 	epoch := time.Unix(0, 0) // some clients cannot read earlier dates
-	r.now = later(r.now, epoch)
-	earliest := later(earlier(r.now, build.Date()).Add(-backdate), epoch)
+	r.now = times.Later(r.now, epoch)
+	earliest := times.Later(times.Earlier(r.now, build.Date()).Add(-backdate), epoch)
 	ahead := min(leafAhead, span-backdate)
 	t := leafValidity{clockTime: r, span: span, begin: r.now.Add(ahead - span)}
 	if span == ValidityMax || !r.sure {
-		t.begin = earlier(t.begin, latestBegin(r.now, stored))
+		t.begin = times.Earlier(t.begin, latestBegin(r.now, stored))
 	}
-	t.begin = later(t.begin, earliest)
+	t.begin = times.Later(t.begin, earliest)
 	t.end = t.begin.Add(span)
 	if now := plausible(r.now); t.end.Sub(now) < min(ahead, leafAheadMin) {
 		t.begin, t.end = earliest, now.Add(ahead)
 	}
 	if r.behind {
-		t.begin, t.end = epoch, later(t.end, ca.cert.NotAfter)
+		t.begin, t.end = epoch, times.Later(t.end, ca.cert.NotAfter)
 	}
 	if !r.sure && stored != nil {
-		t.end = later(t.end, stored.Leaf.NotAfter)
+		t.end = times.Later(t.end, stored.Leaf.NotAfter)
 	}
 	return t
 }
@@ -81,7 +82,7 @@ func latestBegin(now time.Time, stored *cryptotls.Certificate) time.Time {
 	}
 	issued := issuedAt(stored.Leaf)
 	age := max(now.Sub(issued), 0) // a clock that was set back needs less backdating
-	return earlier(issued.Add(-backdate), stored.Leaf.NotBefore.Add(age))
+	return times.Earlier(issued.Add(-backdate), stored.Leaf.NotBefore.Add(age))
 }
 
 func spanOf(c *x509.Certificate) time.Duration { return c.NotAfter.Sub(c.NotBefore) }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"skerry.dev/skerry/appliance/times"
 )
 
 // A Status describes the certificates of a server.
@@ -70,11 +72,11 @@ func (p *Public) served(from string, c *chain, names []string, part string) Serv
 		NotAfter: c.End(), RenewBy: c.End(), Error: p.statusLog.of(part),
 	}
 	for _, needed := range c.Needed {
-		s.RenewBy = earlier(s.RenewBy, renewBy(needed, leafNotice))
+		s.RenewBy = times.Earlier(s.RenewBy, renewBy(needed, leafNotice))
 	}
 	if _, err := c.refusal(p.clock.now(), names); err != nil {
 		s.Error = cmp.Or(s.Error, err.Error())
-		s.RenewBy = earlier(s.RenewBy, p.clock.now().Add(-time.Since(p.opened)))
+		s.RenewBy = times.Earlier(s.RenewBy, p.clock.now().Add(-time.Since(p.opened)))
 	}
 	return s
 }

@@ -68,7 +68,10 @@ func configMapFields(c *cli.Context, _ string) (map[string]any, error) {
 	}
 	texts := map[string]string{}
 	for key, value := range content {
-		value = plain.Text(value)
+		value, err := plain.CheckedText(key, value)
+		if err != nil {
+			return nil, err
+		}
 		if !utf8.Valid(value) {
 			return nil, fmt.Errorf("%s is not a text file, and a ConfigMap can only hold text", key)
 		}
@@ -146,7 +149,10 @@ func fromPair(c *cli.Context) (map[string][]byte, error) {
 // readValue reads a text file whose content becomes a value in an object.
 func readValue(file string) ([]byte, error) {
 	b, err := plain.ReadBytes(file, objectBytesMax)
-	return plain.Text(b), err
+	if err != nil {
+		return nil, err
+	}
+	return plain.CheckedText(file, b)
 }
 
 // fromLogin reads one login from the flags, or several logins from an auth file of podman or docker.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -173,8 +172,5 @@ func showKeys(c *cli.Context, result any, all []api.Key, password string) error 
 // awaited returns the first names for a cell. A centre may wait for thousands of sites.
 func awaited(names []string) string {
 	const shown = 3
-	if len(names) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-	}
-	return cmp.Or(strings.Join(names, ", "), noValue)
+	return cmp.Or(human.List(names, shown), noValue)
 }

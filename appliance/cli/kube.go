@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"strings"
 
@@ -94,7 +93,7 @@ func unlistedRows(w io.Writer, t *api.StreamTags) {
 		cmdutil.Row(w, name)
 	}
 	if rest := t.UnlistedCount - len(t.Unlisted); rest > 0 {
-		cmdutil.Row(w, fmt.Sprintf("and %d more", rest))
+		cmdutil.Row(w, human.More(rest))
 	}
 	cmdutil.Row(w)
 	cmdutil.Row(w, "These tags can still be pulled. To delete one, run: skerry rm REPOSITORY:TAG")

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -59,8 +58,8 @@ func testedPassword(c *cli.Context, prompt string) (string, error) {
 	if in, is := c.App.Reader.(*os.File); is && cmdutil.IsTerminal(in) {
 		return askHidden(c, in, prompt)
 	}
-	line, err := bufio.NewReader(io.LimitReader(plain.Reader(c.App.Reader), secretMax)).ReadString('\n')
-	if err != nil && !errors.Is(err, io.EOF) {
+	line, err := plain.ReadLine(c.App.Reader, secretMax)
+	if err != nil {
 		return "", fmt.Errorf("read password: %w", err)
 	}
 	return strings.TrimRight(line, "\r\n"), nil

@@ -112,7 +112,7 @@ func ldapInputs(c *cli.Context) (q api.LDAPTest, err error) {
 		if err != nil {
 			return q, fmt.Errorf("read --bind-password-file: %w", err)
 		}
-		if typo := plain.CheckUTF8(plain.Text(text)); typo != nil { // the request would carry another character
+		if typo := plain.CheckUTF8(text); typo != nil { // the request would carry another character
 			return q, fmt.Errorf("read --bind-password-file: %w", typo)
 		}
 		if q.BindPassword = plain.Password(text); q.BindPassword == "" {

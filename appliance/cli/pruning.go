@@ -39,7 +39,7 @@ func pruningRows(w io.Writer, p api.PruningStatus, scans *api.ScansStatus) {
 			cmdutil.Row(w, "", name)
 		}
 		if more := p.Manifests - len(p.Images); more > 0 {
-			cmdutil.Row(w, "", fmt.Sprintf("and %d more: skerry prune --dry-run", more))
+			cmdutil.Row(w, "", human.More(more)+": skerry prune --dry-run")
 		}
 		if !p.Counted.IsZero() {
 			cmdutil.Row(w, "", "counted "+human.Time(p.Counted)+"; to count now: skerry prune --dry-run")

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"strings"
 	"time"
@@ -103,7 +102,7 @@ func scanTitleRows(w io.Writer, images []*api.ScannedImage, wide bool) {
 	all := api.Vulnerabilities(images)
 	for n, f := range all {
 		if n == api.TitlesShown && !wide {
-			cmdutil.Row(w, "Finding", fmt.Sprintf("and %d more; -o wide lists all", len(all)-n))
+			cmdutil.Row(w, "Finding", human.More(len(all)-n)+"; -o wide lists all")
 			break
 		}
 		cmdutil.Row(w, "Finding", strings.TrimSuffix(f.ID+": "+f.Title, ": "))
@@ -153,7 +152,7 @@ func unassessedRows(w io.Writer, all []api.ScanPackage, wide bool) {
 	cmdutil.Row(w, "NOT ASSESSED", "REASON")
 	for n, p := range all {
 		if n == unassessedShown && !wide {
-			cmdutil.Row(w, fmt.Sprintf("and %d more; -o wide lists all", len(all)-n))
+			cmdutil.Row(w, human.More(len(all)-n)+"; -o wide lists all")
 			break
 		}
 		cmdutil.Row(w, p.Label(), p.Unassessed)

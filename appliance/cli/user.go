@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -96,8 +95,8 @@ func newPassword(c *cli.Context) (string, error) {
 
 // readSecret reads a password or a token from the first line of from, without the spaces around it.
 func readSecret(from io.Reader) (string, error) {
-	line, err := bufio.NewReader(io.LimitReader(plain.Reader(from), secretMax+1)).ReadString('\n')
-	if err != nil && !errors.Is(err, io.EOF) {
+	line, err := plain.ReadLine(from, secretMax+1)
+	if err != nil {
 		return "", fmt.Errorf("read password: %w", err)
 	}
 	password := plain.Trim(line)

@@ -4,20 +4,10 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/dustin/go-humanize"
-
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 )
-
-// many formats a number with its noun: 1 tag, 1,284 repositories.
-func many[N int | int64](n N, one, more string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return humanize.Comma(int64(n)) + " " + more
-}
 
 // The page never shortens the last tagTail characters of a tag that has more than tagWhole.
 const (

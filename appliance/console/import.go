@@ -130,7 +130,7 @@ func planReport(p api.MirrorPlan) (out jobReport) {
 		return out
 	}
 	size := human.Size(p.Bytes)
-	out.Text = fmt.Sprintf("%s to download, of %s. Nothing was fetched.", size, many(p.Images, "image", "images"))
+	out.Text = fmt.Sprintf("%s to download, of %s. Nothing was fetched.", size, human.Count(p.Images, "image", "images"))
 	if total := p.Total(size); total != size {
 		out.Text = "The download size is " + total + ", because some images could not be read. Nothing was fetched."
 	}

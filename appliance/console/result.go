@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 const (
@@ -133,7 +134,7 @@ const namesMax = 5
 // listing joins the first namesMax names, and adds the number of the others.
 func listing(names []string) string {
 	if more := len(names) - namesMax; more > 0 {
-		names = append(names[:namesMax:namesMax], many(more, "other", "others"))
+		names = append(names[:namesMax:namesMax], human.Count(more, "other", "others"))
 	}
 	return strings.Join(names, ", ")
 }

@@ -60,7 +60,7 @@ func (r scannedRow) OtherTags() string {
 	case 2:
 		return "also " + human.Tag(r.Tags[1])
 	}
-	return "also " + human.Tag(r.Tags[1]) + " and " + many(len(r.Tags)-2, "more tag", "more tags")
+	return "also " + human.Tag(r.Tags[1]) + " and " + human.Count(len(r.Tags)-2, "more tag", "more tags")
 }
 
 // Link returns the address of the image's page.
@@ -120,7 +120,7 @@ func (m *scanMatches) Headline() string {
 	if m.ByID() {
 		what = m.Query
 	}
-	return fmt.Sprintf("%s %s; %d in use.", many(len(m.Items), "image has", "images have"), what, used)
+	return fmt.Sprintf("%s %s; %d in use.", human.Count(len(m.Items), "image has", "images have"), what, used)
 }
 
 // Titles describes the most severe vulnerabilities on the page that have a title.
@@ -132,7 +132,7 @@ func (m *scanMatches) Titles() (lines []string) {
 	all := api.Vulnerabilities(images)
 	for _, f := range all {
 		if len(lines) == api.TitlesShown {
-			return append(lines, "And "+many(len(all)-len(lines), "more vulnerability", "more vulnerabilities")+".")
+			return append(lines, "And "+human.Count(len(all)-len(lines), "more vulnerability", "more vulnerabilities")+".")
 		}
 		if f.Title != "" {
 			lines = append(lines, f.ID+": "+f.Title)

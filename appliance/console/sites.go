@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
@@ -202,10 +203,10 @@ func sitesByState(all []api.SiteStatus) string {
 	var parts []string
 	for _, state := range api.SiteStates() {
 		if n, text := counts[state], siteLabel(state).Text; n > 0 {
-			parts = append(parts, many(n, text, text))
+			parts = append(parts, human.Count(n, text, text))
 		}
 	}
-	return many(len(all), "site", "sites") + ": " + strings.Join(parts, ", ")
+	return human.Count(len(all), "site", "sites") + ": " + strings.Join(parts, ", ")
 }
 
 // siteLabel returns the label for the state of a site or of a rollout. An unknown state gets a warning.

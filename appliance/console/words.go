@@ -6,6 +6,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // formatDuration formats a duration in the largest unit that needs no fraction.
@@ -13,7 +15,7 @@ func formatDuration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
 	case d >= 2*day && d%day == 0:
-		return many(int(d/day), "day", "days")
+		return human.Count(int(d/day), "day", "days")
 	case d >= time.Hour && d%time.Hour == 0:
 		return fmt.Sprint(int(d/time.Hour)) + " h"
 	case d >= time.Minute && d%time.Minute == 0:

@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -64,9 +65,7 @@ func (r *syncRun) warnOfUnpruned(ctx context.Context) error {
 	}
 
 	slices.Sort(names)
-	if more := len(names) - unprunedMax; more > 0 {
-		names = append(names[:unprunedMax], fmt.Sprintf("and %d more", more))
-	}
+	names = human.First(names, unprunedMax)
 	outcome.Warn(ctx, "the set "+r.Set+" keeps objects that these files lack: "+strings.Join(names, ", ")+
 		"; to delete them, apply all files of the set with --prune")
 	return nil

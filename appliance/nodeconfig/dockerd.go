@@ -1,13 +1,15 @@
 package nodeconfig
 
 import (
-	"encoding/json"
+	"bytes"
 	"fmt"
 	"net/netip"
 	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // DockerFile is docker's configuration file.
@@ -38,8 +40,8 @@ func (m Machine) readDockerdSettings(s Site) (d dockerdSettings, err error) {
 		return d, err
 	}
 	var own daemonJSON
-	if text := strings.TrimSpace(strings.TrimPrefix(string(j.base), "\ufeff")); text != "" {
-		if err := json.Unmarshal([]byte(text), &own); err != nil {
+	if text := plain.Text(j.base); len(bytes.TrimSpace(text)) > 0 {
+		if err := plain.UnmarshalJSON(text, &own); err != nil {
 			return d, fmt.Errorf("%s: %w", file, err)
 		}
 	}

@@ -1,7 +1,6 @@
 package plain_test
 
 import (
-	"bufio"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -28,12 +27,10 @@ func wide(text string, low bool) string {
 func TestTextIsReadAsItWasWritten(t *testing.T) {
 	const text = "name: Zürich 🚢\r\n"
 	for how, written := range map[string]string{
-		"UTF-8":                       text,
-		"UTF-8 with a mark":           "\ufeff" + text,
-		"UTF-16, low byte first":      wide("\ufeff"+text, true),
-		"UTF-16, high byte first":     wide("\ufeff"+text, false),
-		"UTF-16 without a mark, low":  wide(text, true),
-		"UTF-16 without a mark, high": wide(text, false),
+		"UTF-8":                   text,
+		"UTF-8 with a mark":       "\ufeff" + text,
+		"UTF-16, low byte first":  wide("\ufeff"+text, true),
+		"UTF-16, high byte first": wide("\ufeff"+text, false),
 	} {
 		file := filepath.Join(t.TempDir(), "file")
 		if err := os.WriteFile(file, []byte(written), 0o600); err != nil {
@@ -42,7 +39,7 @@ func TestTextIsReadAsItWasWritten(t *testing.T) {
 		if got, err := plain.ReadFile(file); string(got) != text || err != nil {
 			t.Errorf("%s: %q, %v", how, got, err)
 		}
-		line, err := bufio.NewReader(plain.Reader(strings.NewReader(written))).ReadString('\n')
+		line, err := plain.ReadLine(strings.NewReader(written), 100)
 		if line != text || err != nil {
 			t.Errorf("%s: first line %q, %v", how, line, err)
 		}
@@ -97,5 +94,42 @@ func TestTextThatIsShownCommandsNoTerminal(t *testing.T) {
 func TestACommandLineIsOneForTheShell(t *testing.T) {
 	if got, want := plain.Command("a", "b c", "it's", "x\x1b'\"\n"), `a 'b c' 'it'\''s' $'x\x1b\'"\n'`; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestMarksAfterCatAreRemoved(t *testing.T) {
+	const joined = "\ufeffa\r\n\ufeffb\r\n"
+	for _, written := range []string{joined, wide(joined, true), wide(joined, false), joined[len("\ufeff"):]} {
+		if got := plain.Text([]byte(written)); string(got) != "a\r\nb\r\n" {
+			t.Errorf("%q became %q", written, got)
+		}
+	}
+}
+
+func TestUTF16WithoutAMarkIsRefused(t *testing.T) {
+	for _, low := range []bool{true, false} {
+		written := []byte(wide(`{"name": "a"}`+"\r\n", low))
+		file := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(file, written, 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		_, ofFile := plain.ReadFile(file)
+		_, ofLine := plain.ReadLine(strings.NewReader(string(written)), 100)
+		for reader, err := range map[string]error{
+			"file": ofFile,
+			"line": ofLine,
+			"JSON": plain.UnmarshalJSON(written, new(any)),
+			"YAML": new(plain.Tally).Explained(written),
+		} {
+			if err == nil || !strings.Contains(err.Error(), "UTF-16 without a byte order mark; save it as UTF-8") {
+				t.Errorf("%s, low byte first %t: %v", reader, low, err)
+			}
+		}
+	}
+
+	const binaryKey = "\x00\x9f\x12\x34\x00"
+	if got, err := plain.CheckedText("key", []byte(binaryKey)); string(got) != binaryKey || err != nil {
+		t.Errorf("a binary key became %q, %v", got, err)
 	}
 }

@@ -17,11 +17,14 @@ import (
 // FileBytesMax is the size of the largest file that people write.
 const FileBytesMax = 16 << 20
 
-// ReadFile reads a file that people write, and returns its text as [Text] does. It returns [ErrLimit] if the file is
-// over [FileBytesMax].
+// ReadFile reads a file that people write, and returns its text as [CheckedText] does. It returns [ErrLimit] if the
+// file is over [FileBytesMax].
 func ReadFile(name string) ([]byte, error) {
 	b, err := ReadBytes(name, FileBytesMax)
-	return Text(b), err
+	if err != nil {
+		return nil, err
+	}
+	return CheckedText(name, b)
 }
 
 // ReadBytes returns the content of a file unchanged. It returns [ErrLimit] if the file is over bytesMax, also if it is
@@ -62,18 +65,11 @@ func tooLarge(name string, bytesMax int) error {
 	return Limitf("%s is over the limit of %s", name, Bytes(bytesMax))
 }
 
-// Text returns b as UTF-8 without a byte order mark. Editors and shells on Windows write such marks, and
-// UTF-16. Text without a mark is UTF-16 if one of its first two bytes is zero, as YAML 1.2 has it in section
-// 5.2. If carriage returns alone end its lines, Text replaces them. It also removes marks at the beginning of a line,
-// where cat leaves them. Everything else stays as it is. The result may share its memory with b.
+// Text returns b as UTF-8 without a byte order mark. Editors and shells on Windows write such marks, and UTF-16 after
+// them. If carriage returns alone end the lines, Text replaces them. It also removes marks at the beginning of a line,
+// where cat leaves them. Everything else stays as it is.
 func Text(b []byte) []byte {
-	text := b
-	if len(b) >= 2 && (b[0] == 0 || b[1] == 0 || b[0] >= 0xef) { // other text needs no copy
-		var err error
-		if text, err = io.ReadAll(Reader(bytes.NewReader(b))); err != nil {
-			return b // a decoder puts U+FFFD in the place of what it cannot read
-		}
-	}
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), b) // invalid UTF-16 becomes U+FFFD, not an error
 	if bytes.IndexByte(text, '\n') < 0 && bytes.IndexByte(text, '\r') >= 0 {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
@@ -82,6 +78,20 @@ func Text(b []byte) []byte {
 	}
 	return text
 }
+
+// CheckedText returns the result of [Text], and an error that begins with name if b is UTF-16 without a mark.
+func CheckedText(name string, b []byte) ([]byte, error) {
+	text := Text(b)
+	if lacksMark(text) {
+		return text, fmt.Errorf("%s: %s", name, noMark)
+	}
+	return text, nil
+}
+
+const noMark = "the text has zero bytes, like UTF-16 without a byte order mark; save it as UTF-8"
+
+// lacksMark reports whether text begins like UTF-16. A single zero does not count, because keys can be binary.
+func lacksMark(text []byte) bool { return bytes.Count(text[:min(len(text), 4)], []byte{0}) >= 2 }
 
 // Secret returns the token or key that a file has as its only content. It removes the spaces and invisible characters
 // around the secret.
@@ -93,19 +103,18 @@ func Password(file []byte) string {
 	return Trim(line)
 }
 
-// Reader is [Text] for a stream. It waits for the first two bytes.
-func Reader(r io.Reader) io.Reader {
-	in := bufio.NewReader(r)
-	var unmarked transform.Transformer = transform.Nop
-	if head, err := in.Peek(2); err == nil && head[0] != head[1] {
-		switch {
-		case head[1] == 0:
-			unmarked = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder()
-		case head[0] == 0:
-			unmarked = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder()
-		}
+// ReadLine returns the first line of r with its line end, but at most bytesMax bytes. It reads the encodings of
+// [CheckedText], and does not wait for the end of r.
+func ReadLine(r io.Reader, bytesMax int64) (string, error) {
+	text := transform.NewReader(r, unicode.BOMOverride(transform.Nop))
+	line, err := bufio.NewReader(io.LimitReader(text, bytesMax)).ReadString('\n')
+	if err != nil && !errors.Is(err, io.EOF) {
+		return "", err
 	}
-	return transform.NewReader(in, unicode.BOMOverride(unmarked))
+	if lacksMark([]byte(line)) {
+		return "", errors.New(noMark)
+	}
+	return line, nil
 }
 
 // PEM returns the text of a file without the spaces and invisible characters around each line. Package pem does not

@@ -105,8 +105,11 @@ func firstRetyped(line []byte) (int, rune) {
 	return -1, 0
 }
 
-// CheckUTF8 returns the first byte of text that is not UTF-8, or nil.
+// CheckUTF8 returns the first byte of text that is not UTF-8, or nil. It also reports UTF-16 without a mark.
 func CheckUTF8(text []byte) *Typo {
+	if lacksMark(text) {
+		return typoAt(text, 0, noMark)
+	}
 	for i := 0; i < len(text); {
 		r, size := utf8.DecodeRune(text[i:])
 		if r == utf8.RuneError && size == 1 {
@@ -133,6 +136,8 @@ func UnmarshalJSON(text []byte, into any) error {
 
 	cause := err.Error()
 	switch r, _ := utf8.DecodeRune(text[at:]); {
+	case lacksMark(text):
+		cause = noMark
 	case strings.Contains(cause, "unexpected end"):
 		cause = "the text ends too early; copy all of it"
 	case retyped(r) != r:

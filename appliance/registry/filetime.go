@@ -7,6 +7,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/appliance/times"
 	"skerry.dev/skerry/meta"
 )
 
@@ -35,7 +36,7 @@ func (s fileSearch) lastModified(q *fileRequest, f fileset.File) (time.Time, err
 	for _, e := range slices.Backward(events[served:]) {
 		files, err := s.searchManifest(e.Digest)
 		if err != nil { // the revision is gone, and may have had other bytes with the same time
-			last = fileset.File{Created: latest(last.Created, f.Created)}
+			last = fileset.File{Created: times.Later(last.Created, f.Created)}
 		} else if len(files) > 0 {
 			last = succeed(last, files[0], e.Time)
 		}
@@ -50,9 +51,7 @@ func succeed(last, next fileset.File, moved time.Time) fileset.File {
 	case next.Digest == last.Digest:
 		next.Created = last.Created
 	default:
-		next.Created = latest(moved, last.Created.Add(time.Second))
+		next.Created = times.Later(moved, last.Created.Add(time.Second))
 	}
 	return next
 }
-
-func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"time"
+
+	"skerry.dev/skerry/appliance/times"
 )
 
 // This file decides how long anybody waits for another registry (I19, ADR 201). Other files only record and obey.
@@ -256,7 +258,7 @@ func (f failure) isOver(patience, pause time.Duration) bool {
 		return true
 	}
 	// The job has waited in vain for another object, and has moved on. What it gains there must not renew this wait.
-	failingSince := latest(f.ofObject[f.Status].first, f.excused)
+	failingSince := times.Later(f.ofObject[f.Status].first, f.excused)
 	if f.seemsBad() && !f.Demanded && f.ledger.movedOn.since(failingSince.Add(awayMax)) {
 		return true
 	}
@@ -276,26 +278,26 @@ func (f failure) lastGain() time.Time {
 // idleSince returns the time from which the patience counts.
 func (f failure) idleSince() time.Time {
 	gained := f.lastGain()
-	since := latest(gained, f.excused)
+	since := times.Later(gained, f.excused)
 	if !f.Demanded {
-		since = latest(since, f.obeyedUntil)
+		since = times.Later(since, f.obeyedUntil)
 	}
 	if OfOneObject(f.Error) { // before, the request may only have met a limit
-		since = latest(since, f.ofObject[f.Status].first)
+		since = times.Later(since, f.ofObject[f.Status].first)
 	} else { // this failure would end the job, so the time of bad objects does not count
-		since = latest(since, f.ledger.lastReached(f.From))
+		since = times.Later(since, f.ledger.lastReached(f.From))
 	}
 
 	// Short outages do not add up if the host has responded between them, even if only with a redirect or a 429.
 	if notConnected(f.Err) && time.Since(gained) < busyMax {
 		host, _ := f.ledger.stateOf(f.subject)
-		since = latest(since, host.served)
+		since = times.Later(since, host.served)
 	}
 
 	// A 429 blames no object, so other clients may have used up the rate.
 	if Throttled(f.Error) && !f.dispensable && time.Since(gained) < busyMax {
 		ofAll, _ := f.traffic.ledger.stateOf(f.subject)
-		since = f.traffic.transferred.orLater(latest(since, ofAll.served))
+		since = f.traffic.transferred.orLater(times.Later(since, ofAll.served))
 	}
 	return since
 }

@@ -33,10 +33,3 @@ func (m *moment) orLater(t time.Time) time.Time {
 	}
 	return t
 }
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}

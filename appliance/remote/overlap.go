@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"skerry.dev/skerry/appliance/times"
 	"skerry.dev/skerry/appliance/wait"
 )
 
@@ -33,7 +34,7 @@ func Overlap[T, R any](ctx context.Context, width int, items []T, work func(cont
 		close(lastStep)
 		var began time.Time
 		begin := func(item T) task {
-			began = latest(time.Now(), began.Add(1)) // a coarse clock must not give two items one rank
+			began = times.Later(time.Now(), began.Add(1)) // a coarse clock must not give two items one rank
 			t := task{newTurn(ctx, began, lastStep), make(chan R, 1)}
 			lastStep = t.turn.stepped
 			running.Go(func() {

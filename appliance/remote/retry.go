@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"skerry.dev/skerry/appliance/times"
 	"skerry.dev/skerry/appliance/wait"
 )
 
@@ -181,7 +182,7 @@ func (r *Retry) record(e *Error) *series {
 
 	s := r.bySource[e.From]
 	if s == nil {
-		s = &series{began: latest(r.began, e.sent), failed: time.Now(), ofObject: map[int]symptom{}}
+		s = &series{began: times.Later(r.began, e.sent), failed: time.Now(), ofObject: map[int]symptom{}}
 		r.bySource[e.From] = s
 	}
 	s.add(e, r.woke)

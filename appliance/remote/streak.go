@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"skerry.dev/skerry/appliance/times"
 )
 
 // A streak has the images of a job that have failed in a row, while their storage seems dead.
@@ -42,7 +44,7 @@ func RecordImage(ctx context.Context, result error) error {
 // add returns the result of [RecordImage] for a failure whose kind is failing since a time.
 func (s *streak) add(e *Error, since time.Time) error {
 	if s.objects == nil || s.began.Before(since) {
-		s.objects, s.began = map[string]bool{}, latest(since, s.ended)
+		s.objects, s.began = map[string]bool{}, times.Later(since, s.ended)
 	}
 	s.objects[e.subject.object] = true
 

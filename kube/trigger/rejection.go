@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube"
 )
 
@@ -68,7 +69,7 @@ func (r *rejections) err() error {
 		return nil
 	}
 	if len(r.all) > 1 {
-		first += fmt.Sprintf(" (and %d more)", len(r.all)-1)
+		first += " (" + human.More(len(r.all)-1) + ")"
 	}
 	return fmt.Errorf("%s: %.1000s", first, text) // an admission webhook can send any text
 }

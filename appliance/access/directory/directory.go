@@ -184,6 +184,9 @@ func (d *Directories) clientConfig(spec resource.LDAP, password string, ca []byt
 		if err != nil {
 			return c, fmt.Errorf("spec.bindPassword: %w", err)
 		}
+		if stored, err = plain.CheckedText("spec.bindPassword", stored); err != nil {
+			return c, err
+		}
 		c.BindPassword = plain.Password(stored)
 	}
 	if len(ca) == 0 && spec.CAName != "" {

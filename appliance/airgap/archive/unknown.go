@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"skerry.dev/skerry/appliance/oci/layer"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // An unknownError describes a file that is not an archive of images, and gives the remedy.
@@ -88,7 +89,7 @@ func readable(head []byte) error {
 // identify recognizes the format of a file by its first bytes.
 func identify(head []byte) unknownError {
 	const again = "copy or download it again"
-	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\ufeff")))
+	text := bytes.TrimSpace(plain.Text(head))
 	for _, k := range []struct{ magic, what, help string }{
 		{"pk\x03\x04", "a zip archive", "unpack it with unzip, and load the directory"},
 		{"pk\x05\x06", "an empty zip archive", again},

@@ -6,12 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize"
-
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -53,7 +52,7 @@ func data(s api.Status) (all []problem.Problem) {
 	}
 	if n := len(s.Quarantined); n > 0 {
 		all = append(all, problem.BlobsDamaged.New(remedy).Affecting(layerNames(s.Quarantined)...).
-			Titled(many(n, "layer is", "layers are")+" corrupt."))
+			Titled(human.Count(n, "layer is", "layers are")+" corrupt."))
 	}
 	if len(s.Missing) > 0 {
 		all = append(all, problem.BlobFilesMissing.New(remedy).Affecting(layerNames(s.Missing)...))
@@ -81,7 +80,7 @@ func imagesIn(all []api.Lack) string {
 		names = append(names, l.Image)
 	}
 	if more := len(all) - shown; more > 0 {
-		names = append(names, many(more, "other", "others"))
+		names = append(names, human.Count(more, "other", "others"))
 	}
 	return strings.Join(names, ", ")
 }
@@ -89,7 +88,7 @@ func imagesIn(all []api.Lack) string {
 func disk(d api.DiskStatus) (all []problem.Problem) {
 	if n := len(d.Unreadable); n > 0 {
 		all = append(all, problem.FilesUnreadable.New("To correct this, "+d.Remedy).
-			Titled(many(n, "file", "files")+" cannot be read, for example "+d.Unreadable[0]+"."))
+			Titled(human.Count(n, "file", "files")+" cannot be read, for example "+d.Unreadable[0]+"."))
 	}
 	if d.Ephemeral != "" {
 		all = append(all, problem.DataEphemeral.New("The data directory is on "+d.Ephemeral+". Put it on a disk."))
@@ -133,12 +132,4 @@ func policy(p *api.ImagePolicyStatus) (all []problem.Problem) {
 			Titled("A certificate of the image policy expires on "+c.NotAfter.Format(time.DateOnly)+": "+c.Subject+"."))
 	}
 	return all
-}
-
-// many formats a number with its noun: 1 layer is, 1,284 layers are.
-func many(n int, one, more string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return humanize.Comma(int64(n)) + " " + more
 }

@@ -41,7 +41,7 @@ func upstreams(upstreams []api.UpstreamStatus) (all []problem.Problem) {
 		if n := len(u.Failing); n > 0 {
 			all = append(all, problem.MirrorsBehind.New(u.Failing[0]+" (see skerry mirror status)").
 				About("upstream/"+u.Name).Affecting(problem.NamesBefore(": ", u.Failing)...).
-				Titled(u.Registry+": "+many(n, "mirror is", "mirrors are")+" not up to date."))
+				Titled(u.Registry+": "+human.Count(n, "mirror is", "mirrors are")+" not up to date."))
 		}
 	}
 	return all
@@ -63,14 +63,14 @@ func webhooks(hooks []api.WebhookStatus) (all []problem.Problem) {
 		if hook.Problem != "" {
 			title := "The webhook " + hook.Name + " cannot get events."
 			if hook.Waiting > 0 {
-				title = "The webhook " + hook.Name + " does not accept events: " + many(hook.Waiting, "waits", "wait") + "."
+				title = "The webhook " + hook.Name + " does not accept events: " + human.Count(hook.Waiting, "waits", "wait") + "."
 			}
 			all = append(all, problem.WebhookFails.New(hook.Problem).About("webhook/"+hook.Name).Titled(title))
 		}
 		if hook.DeadLetters > 0 {
 			remedy := "Run: " + plain.Command("skerry", "get", "webhook", hook.Name, "-o", "yaml")
 			all = append(all, problem.EventsGivenUp.New(remedy).About("webhook/"+hook.Name).
-				Titled(many(hook.DeadLetters, "event was", "events were")+" given up for the webhook "+hook.Name+"."))
+				Titled(human.Count(hook.DeadLetters, "event was", "events were")+" given up for the webhook "+hook.Name+"."))
 		}
 	}
 	return all

@@ -8,6 +8,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
 
@@ -38,7 +39,7 @@ func scans(s *api.ScansStatus, now time.Time) (all []problem.Problem) {
 	}
 	if n := s.CriticalInUse; n > 0 { // not about the scanner, which works
 		all = append(all, problem.CriticalImagesInUse.New("Run: skerry scan").Affecting(s.CriticalRepositories...).
-			Titled(many(n, "image in use has", "images in use have")+" a critical vulnerability that has a fix."))
+			Titled(human.Count(n, "image in use has", "images in use have")+" a critical vulnerability that has a fix."))
 	}
 	if s.Database != nil && s.Database.Stale {
 		all = append(all, problem.ScanDatabaseStale.New(s.Age(now)+"; import a new database, and check the clock").
@@ -56,7 +57,7 @@ func gate(s *api.GateStatus, now time.Time) (all []problem.Problem) {
 	}
 	if s.Waiting > 0 && now.Sub(s.WaitingSince).Abs() > gateWaitMax {
 		all = append(all, problem.GateImagesWait.New("Run: skerry scan "+s.WaitingLongest).About(scanner).
-			Titled(many(s.Waiting, "image waits", "images wait")+" for a scan, and cannot be pulled."))
+			Titled(human.Count(s.Waiting, "image waits", "images wait")+" for a scan, and cannot be pulled."))
 	}
 	if s.DeniedTags > 0 {
 		names := strings.Join(s.DeniedTagNames, ", ")
@@ -66,7 +67,7 @@ func gate(s *api.GateStatus, now time.Time) (all []problem.Problem) {
 		all = append(all, problem.GateTagsDenied.
 			New("The gate denies "+names+". Push a fixed image, or run: skerry tag revert "+cmp.Or(s.DeniedTagNames...)).
 			Affecting(s.AllDeniedTags...).
-			Titled(many(s.DeniedTags, "tag that machines could pull has", "tags that machines could pull have")+
+			Titled(human.Count(s.DeniedTags, "tag that machines could pull has", "tags that machines could pull have")+
 				" moved to a failed image."))
 	}
 	return all

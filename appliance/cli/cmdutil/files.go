@@ -16,7 +16,10 @@ import (
 func ReadFile(c *cli.Context, name string) ([]byte, error) {
 	if name == "-" {
 		text, err := plain.ReadAll(c.App.Reader, "standard input", plain.FileBytesMax)
-		return plain.Text(text), err
+		if err != nil {
+			return nil, err
+		}
+		return plain.CheckedText("standard input", text)
 	}
 	return plain.ReadFile(name)
 }

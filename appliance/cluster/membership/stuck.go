@@ -153,7 +153,7 @@ func (r remainingBlobs) String() string {
 	text := fmt.Sprintf(". Blobs that need a copy on another node: %d (%s): %s",
 		r.blobs, human.Size(r.bytes), strings.Join(r.first, ", "))
 	if r.blobs > len(r.first) {
-		text += fmt.Sprintf(" and %d more", r.blobs-len(r.first))
+		text += " " + human.More(r.blobs-len(r.first))
 	}
 	return text
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // A Shape is the form of a value in a file and on the command line.
@@ -202,14 +203,7 @@ func formatPeriod(d time.Duration) string {
 	case d >= 2*day && d%day == 0:
 		return strconv.FormatInt(int64(d/day), 10) + "d"
 	}
-	s := d.String()
-	if strings.HasSuffix(s, "m0s") {
-		s = strings.TrimSuffix(s, "0s")
-	}
-	if strings.HasSuffix(s, "h0m") {
-		s = strings.TrimSuffix(s, "0m")
-	}
-	return s
+	return human.Duration(d)
 }
 
 type listValue struct{ at *[]string }

@@ -1,11 +1,11 @@
 package webhook
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 const (
@@ -68,7 +68,7 @@ func (s nameSet) String() string {
 	shown := s.first(namesShown)
 	text := strings.Join(shown, ", ")
 	if more := len(s) - len(shown); more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
+		text += " " + human.More(more)
 	}
 	return text
 }

@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/kube/apiserver"
@@ -61,7 +62,7 @@ func (i imageEditor) Delete(ctx context.Context, name string) error {
 	var reasons []string
 	for n, r := range report.Refused {
 		if n == reasonsMax {
-			reasons = append(reasons, fmt.Sprintf("and %d more", len(report.Refused)-n))
+			reasons = append(reasons, human.More(len(report.Refused)-n))
 			break
 		}
 		reasons = append(reasons, r.Image+": "+r.Reason)

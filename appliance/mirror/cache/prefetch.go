@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/times"
 	"skerry.dev/skerry/meta"
 )
 
@@ -94,7 +94,7 @@ func (c *Cache) restOfLatestImage(read readBlob) ([]digest.Digest, error) {
 
 	pulls := &c.Evictor.pulls
 	latest := slices.MaxFunc(images, func(a, b meta.Manifest) int {
-		requestedA, requestedB := later(a.Pushed, pulls.last(a.Digest)), later(b.Pushed, pulls.last(b.Digest))
+		requestedA, requestedB := times.Later(a.Pushed, pulls.last(a.Digest)), times.Later(b.Pushed, pulls.last(b.Digest))
 		return cmp.Or(requestedA.Compare(requestedB), a.Pushed.Compare(b.Pushed))
 	})
 	return c.absentLayers(read.repo, latest.Digest), nil
@@ -118,11 +118,4 @@ func (c *Cache) imagesWithLayer(repo meta.RepoName, layer digest.Digest) (images
 		}
 	}
 	return images, nil
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

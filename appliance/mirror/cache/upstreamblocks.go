@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/meta"
@@ -151,8 +152,5 @@ func (c *Cache) heldTagProblems() []problem.Problem {
 
 func firstFew(items []string) string {
 	const shownMax = 5
-	if len(items) <= shownMax {
-		return strings.Join(items, "; ")
-	}
-	return fmt.Sprintf("%s; and %d more", strings.Join(items[:shownMax], "; "), len(items)-shownMax)
+	return strings.Join(human.First(items, shownMax), "; ")
 }

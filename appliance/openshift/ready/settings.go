@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/pem"
-	"fmt"
 	"maps"
 	"net/url"
 	"slices"
-	"strings"
 
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/usage"
 )
 
@@ -37,14 +36,7 @@ func (k *readinessCheck) checkSettings(ctx context.Context) {
 // listFirstNames lists the first names.
 func listFirstNames[S ~string](names []S) string {
 	const most = 5
-	var shown []string
-	for _, name := range slices.Sorted(slices.Values(names))[:min(len(names), most)] {
-		shown = append(shown, string(name))
-	}
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(shown, ", "), len(names)-most)
-	}
-	return strings.Join(shown, ", ")
+	return human.List(slices.Sorted(slices.Values(names)), most)
 }
 
 // checkUpstream checks that the cluster asks this registry for updates, and that it gets an answer.

@@ -1,8 +1,9 @@
-// Package human formats sizes, times and digests for people, so that commands, the console and messages agree.
+// Package human formats sizes, times, digests and lists for people, so that commands, the console and messages agree.
 package human
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -10,7 +11,10 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-const day = 24 * time.Hour
+const (
+	day  = 24 * time.Hour
+	year = 365 * day
+)
 
 // hashShown is how many characters of a hash are shown.
 const hashShown = 12
@@ -36,40 +40,33 @@ func Tag[T ~string](t T) string {
 	return strings.TrimSuffix(hash[:len("sha256-")+hashShown]+"…."+suffix, ".")
 }
 
+// inUnit formats d with the first unit whose D is greater, or else with the last unit. A negative d counts as 0.
+func inUnit(d time.Duration, units []humanize.RelTimeMagnitude) string {
+	var start time.Time
+	return humanize.CustomRelTime(start, start.Add(max(0, d)), "", "", units)
+}
+
 // Ago formats an age, in one unit.
 func Ago(d time.Duration) string {
-	for _, unit := range []struct {
-		until, length time.Duration
-		name          string
-	}{
-		{time.Hour, time.Minute, " min ago"},
-		{day, time.Hour, " h ago"},
-		{14 * day, day, " days ago"},
-		{60 * day, 7 * day, " weeks ago"},
-		{2 * 365 * day, 30 * day, " months ago"},
-		{1 << 62, 365 * day, " years ago"},
-	} {
-		switch {
-		case d < time.Minute:
-			return "just now"
-		case d >= day && d < 2*day:
-			return "yesterday"
-		case d < unit.until:
-			return fmt.Sprint(int(d/unit.length)) + unit.name
-		}
-	}
-	return ""
+	return inUnit(d, []humanize.RelTimeMagnitude{
+		{D: time.Minute, Format: "just now"},
+		{D: time.Hour, Format: "%d min ago", DivBy: time.Minute},
+		{D: day, Format: "%d h ago", DivBy: time.Hour},
+		{D: 2 * day, Format: "yesterday"},
+		{D: 14 * day, Format: "%d days ago", DivBy: day},
+		{D: 60 * day, Format: "%d weeks ago", DivBy: 7 * day},
+		{D: 2 * year, Format: "%d months ago", DivBy: 30 * day},
+		{D: math.MaxInt64, Format: "%d years ago", DivBy: year},
+	})
 }
 
 // Remaining formats a remaining time, in one unit.
 func Remaining(d time.Duration) string {
-	switch {
-	case d >= 2*day:
-		return fmt.Sprint(int(d/day)) + " days"
-	case d >= time.Hour:
-		return fmt.Sprint(int(d/time.Hour)) + " h"
-	}
-	return fmt.Sprint(max(0, int(d/time.Minute))) + " min"
+	return inUnit(d, []humanize.RelTimeMagnitude{
+		{D: time.Hour, Format: "%d min", DivBy: time.Minute},
+		{D: 2 * day, Format: "%d h", DivBy: time.Hour},
+		{D: math.MaxInt64, Format: "%d days", DivBy: day},
+	})
 }
 
 // Time formats t relative to now, for example "3 hours ago" or "90 days from now".
@@ -87,7 +84,7 @@ func Time(t time.Time) string {
 		return fmt.Sprintf("%d minutes from now", left/time.Minute)
 	case left < 2*day:
 		return fmt.Sprintf("%d hours from now", left/time.Hour)
-	case left < 365*day:
+	case left < year:
 		return fmt.Sprintf("%d days from now", left/day)
 	}
 	return "on " + t.Local().Format(time.DateOnly)
@@ -98,18 +95,13 @@ func ShortAge(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}
-	switch d := max(0, time.Since(t)); {
-	case d < time.Minute:
-		return fmt.Sprintf("%ds ago", d/time.Second)
-	case d < time.Hour:
-		return fmt.Sprintf("%dm ago", d/time.Minute)
-	case d < 2*day:
-		return fmt.Sprintf("%dh ago", d/time.Hour)
-	case d < 2*365*day:
-		return fmt.Sprintf("%dd ago", d/day)
-	default:
-		return fmt.Sprintf("%dy ago", d/(365*day))
-	}
+	return inUnit(time.Since(t), []humanize.RelTimeMagnitude{
+		{D: time.Minute, Format: "%ds ago", DivBy: time.Second},
+		{D: time.Hour, Format: "%dm ago", DivBy: time.Minute},
+		{D: 2 * day, Format: "%dh ago", DivBy: time.Hour},
+		{D: 2 * year, Format: "%dd ago", DivBy: day},
+		{D: math.MaxInt64, Format: "%dy ago", DivBy: year},
+	})
 }
 
 // TrimDuration leaves out the zeros at the end of a duration such as 1h0m0s.

@@ -26,14 +26,14 @@ func (read fileParser) file(name string, content *io.SectionReader) (*File, erro
 	return f, nil
 }
 
-// ofText returns a reader for a file of text. It drops a byte order mark.
+// ofText returns a reader for a file of text, in the encodings of [plain.Text].
 func ofText(read func(name, text string) (*File, error)) fileParser {
 	return func(name string, content *io.SectionReader) (*File, error) {
 		text, err := plain.ReadAll(content, "the file", textMax)
 		if err != nil {
 			return nil, err
 		}
-		return read(name, strings.TrimPrefix(string(text), "\ufeff"))
+		return read(name, string(plain.Text(text)))
 	}
 }
 

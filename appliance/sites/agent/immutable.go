@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/meta"
 )
@@ -41,7 +42,7 @@ func (p *reconcilePass) immutableNotes() []string {
 	first := p.immutable[0]
 	note := fmt.Sprintf("%s stays: %v", first, p.protection(first.Repository, first.Tag))
 	if more := len(p.immutable) - 1; more > 0 {
-		note += fmt.Sprintf(" (and %d more)", more)
+		note += " (" + human.More(more) + ")"
 	}
 	return []string{note}
 }

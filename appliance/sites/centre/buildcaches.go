@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/images/newest"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -140,9 +141,7 @@ func (s selectedImages) describeCaches(rollout string) string {
 		return ""
 	}
 
-	if more := len(names) - namesMax; more > 0 {
-		names = append(names[:namesMax], fmt.Sprintf("and %d more", more))
-	}
+	names = human.First(names, namesMax)
 	return fmt.Sprintf("the rollout %s sends build caches, which can contain source code: %s; to leave them out, "+
 		"run skerry rollout edit %[1]s, and select the images with tags or newest", rollout, strings.Join(names, ", "))
 }

@@ -9,6 +9,7 @@ import (
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/meta"
 )
@@ -129,10 +130,7 @@ func (h *rolloutHistory) noteLeftOut(s selectedImages) {
 	}
 	slices.Sort(waiting)
 	slices.Sort(others)
-	h.LeftOut = slices.Compact(append(waiting, others...))
-	if more := len(h.LeftOut) - leftOutMax; more > 0 {
-		h.LeftOut = append(h.LeftOut[:leftOutMax], fmt.Sprintf("and %d more", more))
-	}
+	h.LeftOut = human.First(slices.Compact(append(waiting, others...)), leftOutMax)
 	h.AwaitsPass = len(waiting) > 0 || s.bare
 }
 

@@ -234,7 +234,7 @@ func describeChange(before, after []sites.Image) string {
 		parts = append(parts, string(repo)+" "+strings.Join(changes[repo], " "))
 	}
 	if count > changesMax {
-		parts = append(parts, fmt.Sprintf("and %d more", count-changesMax))
+		parts = append(parts, human.More(count-changesMax))
 	}
 	return strings.Join(parts, ", ")
 }

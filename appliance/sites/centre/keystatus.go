@@ -2,13 +2,13 @@ package centre
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/sites"
 )
 
@@ -66,7 +66,7 @@ func (s KeyStatus) Remains() (all []string) {
 func someOf(names []string) string {
 	const shown = 20
 	if len(names) > shown {
-		return fmt.Sprintf("%s and %d more (see skerry site list)", strings.Join(names[:shown], ", "), len(names)-shown)
+		return human.List(names, shown) + " (see skerry site list)"
 	}
 	return strings.Join(names, ", ")
 }
