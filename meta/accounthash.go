@@ -13,8 +13,7 @@ type replaceHash struct {
 	Was    string `cbor:"6,keyasint"`
 }
 
-// ReplaceHash is [Store.SetPassword] for an account whose secret is still was. Otherwise it returns [ErrConflict]. It
-// returns [ErrLevel] if a node is too old for hashes of PBKDF2.
+// ReplaceHash is [Store.SetPassword] for an account whose secret is still was. Otherwise it returns [ErrConflict].
 func (s *Store) ReplaceHash(ctx context.Context, name, secret, was string) error {
 	if err := s.propose(ctx, replaceHash{s.stamp(name), name, secret, was}, nil); err != nil {
 		return fmt.Errorf("replace the password hash of %.255q: %w", name, err)

@@ -12,13 +12,12 @@ import (
 // depends on another registry.
 
 // evictLevel is the level that introduced evictions. It also introduced rules for other commands that distinguish
-// pushed content from fetched content. These rules apply only after the first eviction, because until then an older
-// node may apply the same commands.
+// pushed content from fetched content. These rules apply only after the first eviction, because an old log must give
+// the same state.
 const evictLevel = 5
 
 // BeginEvictions makes later pushes distinguish pushed content from fetched content, so that pushed content is never
-// evicted. If this is so already, it does nothing. It returns [ErrLevel] if the cluster has a node with an older
-// version.
+// evicted. If this is so already, it does nothing.
 func (s *Store) BeginEvictions(ctx context.Context) error {
 	var r clusterRecord
 	err := s.view(func(tx *txn) (err error) {

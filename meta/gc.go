@@ -245,7 +245,7 @@ func (c *commandTx) expireTombstone(key []byte) (bool, error) {
 	if err := c.protect(i); err != nil { // against the collection of another node
 		return false, err
 	}
-	if err := bucket(c.tx, bucketVerdicts).Delete(key); err != nil { // below level 15, the bucket is empty
+	if err := bucket(c.tx, bucketVerdicts).Delete(key); err != nil {
 		return false, err
 	}
 	if err := bucket(c.tx, bucketGraves).Delete(key); err != nil {

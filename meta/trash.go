@@ -69,7 +69,7 @@ func (db *DB) Trash(n NodeID, after uint64, limit int) (items []TrashItem, err e
 }
 
 // discard adds a blob to the trash of its holders. Only this committed entry allows a node to delete the bytes;
-// without it they stay (I3). If the first node is the only holder, the entry has no holders, as in older versions.
+// without it they stay (I3). If the first node is the only holder, the entry has no holders.
 func (c *commandTx) discard(i id, packed []byte, size int64, holders []NodeID) error {
 	switch {
 	case c.members.place != "": // any node may delete it
@@ -82,7 +82,7 @@ func (c *commandTx) discard(i id, packed []byte, size int64, holders []NodeID) e
 	return bucket(c.tx, bucketTrash).Put(keyID(i), encode(trashRecord{packed, size, holders}))
 }
 
-// swept is the command of the first node behind [Store.Swept]. Older versions have only this one.
+// swept is the command of the first node behind [Store.Swept].
 type swept struct {
 	stamp
 	IDs []uint64 `cbor:"4,keyasint"`

@@ -49,7 +49,7 @@ func (n *Node) admit(rpc hraft.RPC) error {
 	return nil
 }
 
-// checkEntries rejects entries with a wrong checksum. A leader before 1.2.0 does not verify what it reads.
+// checkEntries rejects entries with a wrong checksum.
 func (n *Node) checkEntries(req *hraft.AppendEntriesRequest) error {
 	for _, e := range req.Entries {
 		if e != nil && checkSum(e) != nil {

@@ -73,7 +73,7 @@ func (t termsTransport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAd
 	return t.heartbeatTransport.InstallSnapshot(id, target, req, resp, data)
 }
 
-// sentTermStarts returns the termStarts of the sender. Versions before 1.2.0 send none.
+// sentTermStarts returns the termStarts of the sender, or nil if the request has none.
 func sentTermStarts(req *hraft.InstallSnapshotRequest) []entryID {
 	if b, ok := bytes.CutPrefix(req.Peers, []byte(termsMagic)); ok {
 		return decodeIDs(b)

@@ -26,8 +26,8 @@ const (
 	dedupJoined = 16<<10 - dedupHeader
 )
 
-// featureDedup is an organizational unit in the certificates of nodes that use the frames. Older versions ignore it.
-// They would reject a handshake that offers a second protocol.
+// featureDedup is an organizational unit in the certificates of nodes that use the frames. Release 1.10.0 uses the
+// frames only if it finds this unit.
 const featureDedup = "raft-dedup"
 
 // withDedup returns c with frames if the protocol and the node with the given chain use them.

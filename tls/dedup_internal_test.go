@@ -86,7 +86,7 @@ func TestInvalidFrameIsAnError(t *testing.T) {
 	}
 }
 
-func TestOlderNodeGetsNoFrames(t *testing.T) {
+func TestANodeWithoutTheFeatureGetsNoFrames(t *testing.T) {
 	raw, _ := newChoppy()
 	if withDedup(raw, ProtocolRaft, []*x509.Certificate{{}}) != net.Conn(raw) {
 		t.Error("frames for a certificate without the feature")

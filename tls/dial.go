@@ -37,9 +37,6 @@ var (
 	// ErrNoCluster is returned with ErrRefused if the other node has no cluster yet.
 	ErrNoCluster = errors.New("it is not in a cluster yet")
 
-	// ErrClock is returned with ErrRefused if a node of an older version refused a certificate because of its dates.
-	ErrClock = errors.New("the certificate is not valid at this time; check the clocks of both nodes")
-
 	// ErrProtocol is returned if the other side does not support the protocol.
 	ErrProtocol = errors.New("check that it is a Skerry node of a current version")
 )
@@ -201,9 +198,6 @@ func explainRefusal(err error, protocol string) error {
 		return fmt.Errorf("the server does not support %s; %w: %w", protocol, ErrProtocol, err)
 	case strings.Contains(words, "internal error"): // the alert for errNoCluster
 		return fmt.Errorf("%w: %w: %w", ErrRefused, ErrNoCluster, err)
-	case strings.Contains(words, "expired certificate"), strings.Contains(words, "unknown certificate authority"):
-		// This side has verified already that both have one authority. So the other side objects to its dates.
-		return fmt.Errorf("%w: %w: %w", ErrRefused, ErrClock, err)
 	}
 	return fmt.Errorf("%w: %w", ErrRefused, err)
 }

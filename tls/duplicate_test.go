@@ -212,7 +212,7 @@ func TestAProcessStaysItselfAsTimePasses(t *testing.T) {
 	}
 }
 
-func TestNodesOfOlderVersionsHaveNoTwins(t *testing.T) {
+func TestACertificateWithoutAProcessHasNoTwin(t *testing.T) {
 	a, b, _ := twins(t)
 	old := a.authority(t).papers("b.disk2", func(*x509.Certificate) {})
 	fine(t, b, a)

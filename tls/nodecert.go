@@ -80,8 +80,8 @@ func (p *Peers) renewed() *nodeCert {
 	return &nodeCert{ca, own.leaf, own.nodeKey}
 }
 
-// issueNodeCert signs a certificate that names the server and its process. It is valid at any time, because older
-// versions compare the dates with their clocks.
+// issueNodeCert signs a certificate that names the server and its process. It is valid at any time, because a wrong
+// clock must not separate the nodes.
 func issueNodeCert(ca *authority, who nodeIdentity, features []string) (*cryptotls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

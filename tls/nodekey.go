@@ -18,13 +18,13 @@ import (
 
 // Each node has a key of its own, which is in no backup and on no other disk. The node shows that it has the key with
 // a voucher: a certificate for the key of its TLS certificate, signed with the node key. Vouchers follow the TLS
-// certificate in the chain, where older versions ignore them.
+// certificate in the chain.
 //
 // A node that replaces its key still shows vouchers of its former keys. So members that were down recognize it, and
 // no two nodes have to change at the same moment (ADR 148).
 
 // nodeKeysMax is the number of keys that a node keeps, including the former ones. A member that misses as many
-// rotations after a compromise must join again. Version 1.3 reads only the first four vouchers.
+// rotations after a compromise must join again.
 const nodeKeysMax = 16
 
 // labelHeader is the PEM header with the label of a node key.

@@ -3,7 +3,6 @@ package tls_test
 import (
 	cryptotls "crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -45,8 +44,7 @@ func TestNoClockSeparatesMembers(t *testing.T) {
 	}
 }
 
-// Older versions issue certificates for a week, by their own clock.
-func TestTheDatesOfAnOlderNodeAreIgnored(t *testing.T) {
+func TestTheDatesOfANodeCertificateAreIgnored(t *testing.T) {
 	a := founder(t, "a.disk1")
 	for _, year := range wrongYears {
 		cert := a.authority(t).papers("b.disk2", func(c *x509.Certificate) {
@@ -56,7 +54,7 @@ func TestTheDatesOfAnOlderNodeAreIgnored(t *testing.T) {
 		if got, err := offer(t.Context(), a.address, &cert, tls.ProtocolPeer); err != nil || got != "\x00" {
 			t.Errorf("%d, accepting: %q, %v", year, got, err)
 		}
-		c, err := a.Dial(t.Context(), tls.ProtocolPeer, olderNode(t, a, cert, time.Now), "b.disk2")
+		c, err := a.Dial(t.Context(), tls.ProtocolPeer, strictNode(t, a, cert), "b.disk2")
 		if err != nil {
 			t.Fatalf("%d, dialing: %v", year, err)
 		}
@@ -64,11 +62,11 @@ func TestTheDatesOfAnOlderNodeAreIgnored(t *testing.T) {
 	}
 }
 
-func TestAnOlderNodeAcceptsANodeWithAWrongClock(t *testing.T) {
+func TestANodeWithAWrongClockHasAValidCertificate(t *testing.T) {
 	a := founder(t, "a.disk1")
 	cert := a.authority(t).papers("old.disk3", func(*x509.Certificate) {})
 	for _, year := range wrongYears {
-		c, err := a.bootedIn(t, year).Dial(t.Context(), tls.ProtocolPeer, olderNode(t, a, cert, time.Now), "")
+		c, err := a.bootedIn(t, year).Dial(t.Context(), tls.ProtocolPeer, strictNode(t, a, cert), "")
 		if err != nil {
 			t.Fatalf("%d: %v", year, err)
 		}
@@ -76,24 +74,14 @@ func TestAnOlderNodeAcceptsANodeWithAWrongClock(t *testing.T) {
 	}
 }
 
-func TestTheClockOfAnOlderNodeIsNamedWhenItRefuses(t *testing.T) {
-	a := founder(t, "a.disk1")
-	cert := a.authority(t).papers("old.disk3", func(*x509.Certificate) {})
-	clock := &skewed{by: untilYear(2106)}
-	_, err := a.Dial(t.Context(), tls.ProtocolPeer, olderNode(t, a, cert, clock.now), "")
-	if !errors.Is(err, tls.ErrClock) || !errors.Is(err, tls.ErrRefused) || errors.Is(err, tls.ErrOtherCluster) {
-		t.Errorf("%v, want ErrClock", err)
-	}
-}
-
-// olderNode accepts one connection as older versions do: crypto/tls checks the chain, with its dates.
-func olderNode(t *testing.T, of *node, cert cryptotls.Certificate, now func() time.Time) (address string) {
+// strictNode accepts one connection, and lets crypto/tls check the chain with its dates.
+func strictNode(t *testing.T, of *node, cert cryptotls.Certificate) (address string) {
 	t.Helper()
 	roots := x509.NewCertPool()
 	roots.AddCert(of.authority(t).cert)
 	l, err := cryptotls.Listen("tcp", "127.0.0.1:0", &cryptotls.Config{
 		Certificates: []cryptotls.Certificate{cert}, NextProtos: []string{tls.ProtocolPeer},
-		ClientAuth: cryptotls.RequireAndVerifyClientCert, ClientCAs: roots, Time: now,
+		ClientAuth: cryptotls.RequireAndVerifyClientCert, ClientCAs: roots,
 	})
 	if err != nil {
 		t.Fatal(err)

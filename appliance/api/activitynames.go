@@ -32,7 +32,7 @@ func (a NamedActivity) ShortTarget() string {
 	return string(a.Repository) + ":" + human.Tag(meta.Tag(a.Reference))
 }
 
-// An ActivityNamer finds the words for activities. They are not stored, so the records of older nodes get them, too.
+// An ActivityNamer finds the words for activities. They are not stored, so old records get them, too.
 type ActivityNamer struct {
 	routes  *http.ServeMux
 	actions map[string]string // by the pattern of the route

@@ -49,8 +49,7 @@ func ArtifactKind(tag meta.Tag, artifactType string, annotations map[string]stri
 	return ""
 }
 
-// ArtifactLabel returns what a list shows for an artifact: its kind, or else its shortened type. kind is empty in
-// responses of older registries.
+// ArtifactLabel returns what a list shows for an artifact: its kind, or else its shortened type.
 func ArtifactLabel(kind string, tag meta.Tag, artifactType string) string {
 	short := strings.TrimPrefix(strings.TrimPrefix(artifactType, "application/"), "vnd.")
 	return cmp.Or(kind, ArtifactKind(tag, artifactType, nil), short)

@@ -8,8 +8,7 @@ import (
 )
 
 // schemeOwned is the prefix of the stored hash of a token that belongs to an account. The name of the account and the
-// hash of the secret follow. Older versions of Skerry refuse such a token, because they cannot limit it to the
-// permissions of its owner.
+// hash of the secret follow.
 const schemeOwned = "owned"
 
 // Owned returns the hash to store for a token that belongs to the account owner. At each use, the token has at most the
@@ -36,7 +35,7 @@ func cutOwner(hash string) (owner, secret string) {
 }
 
 // boundTo returns the text whose fingerprint binds the tokens of /token to t. For a token of an account, the text
-// differs from the stored hash, so that older versions refuse these derived tokens, too.
+// differs from the stored hash. It must not change, because issued tokens have its fingerprint.
 func boundTo(t meta.Token) string {
 	if OwnerOf(t) == "" {
 		return t.Secret

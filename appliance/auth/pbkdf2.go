@@ -25,7 +25,7 @@ type derivedKey struct {
 	inherited string
 }
 
-// HashPasswordFIPS is [HashPassword] with PBKDF2. Nodes below level 12 cannot read the result.
+// HashPasswordFIPS is [HashPassword] with PBKDF2.
 func HashPasswordFIPS(plain string) (string, error) {
 	if err := checkPassword(plain); err != nil {
 		return "", err

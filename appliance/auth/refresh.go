@@ -10,8 +10,8 @@ import (
 )
 
 // Docker stores a refresh token instead of the password, and never replaces it. So the refresh token of a login with a
-// token carries that token's secret, and only the secret counts. It is signed nevertheless, because version 1.3 then
-// accepts it for refreshLife (ADR 152).
+// token carries that token's secret, and only the secret counts. It is signed nevertheless, so that all refresh tokens
+// have one format (ADR 152).
 
 // issueRefresh returns the refresh token for a request.
 func (a *Authority) issueRefresh(q tokenRequest, audience string) (string, error) {

@@ -107,7 +107,7 @@ func printStreamCheck(w io.Writer, sum api.StreamCheck) {
 		cmdutil.Count(sum.Streams, "image stream")+": "+result)
 }
 
-// quickCheck is [api.Client.QuickCheck]. If that fails, as it does before 1.6.0, all streams are undecided.
+// quickCheck is [api.Client.QuickCheck]. If that fails, all streams are undecided.
 func quickCheck(ctx context.Context, client *api.Client, namespace string) (api.QuickCheck, error) {
 	quick, err := client.QuickCheck(ctx, namespace)
 	if err == nil {

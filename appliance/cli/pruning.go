@@ -47,7 +47,7 @@ func pruningRows(w io.Writer, p api.PruningStatus, scans *api.ScansStatus) {
 	case p.Unset:
 		cmdutil.Row(w, "Pruning", "off: "+nothing)
 		cmdutil.Row(w, "", "to delete old untagged images, run: skerry prune --enable")
-	case p.KeepYoungerThan != "": // an older registry does not report pruning
+	case p.KeepYoungerThan != "": // empty if the status has no pruning
 		cmdutil.Row(w, "Pruning", "suspended by the ImagePruner: "+nothing)
 	}
 }

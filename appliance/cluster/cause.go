@@ -107,9 +107,6 @@ func refusalOf(err error) (c unreachableCause, ok bool) {
 	case errors.Is(err, tls.ErrOtherCluster):
 		c.text = "a server of another cluster responds there, or a proxy that terminates TLS"
 		c.remedy = "Check the data directory of NODE. " + moved + ". If its disk is lost, " + remove
-	case errors.Is(err, tls.ErrClock):
-		c.text = "the node has an older version, and rejects certificates because of a clock"
-		c.remedy = "Set the clock of NODE, or upgrade it"
 	case errors.Is(err, tls.ErrProtocol), errors.Is(err, peer.ErrUnknownCall), errors.Is(err, peer.ErrAnswer):
 		c.text = "another program responds there, or a version of Skerry that does not work with this one"
 		c.remedy = "Run the same version on all nodes. If NODE is behind a proxy, set peer-listen and advertise on it"

@@ -42,7 +42,6 @@ func TestEachCauseHasItsRemedy(t *testing.T) {
 		{refused(tls.ErrBusy), "starting", "log of n2", false},
 		{errors.Join(tls.ErrOtherAuthority, tls.ErrOtherCluster), "another CA", "ca.key", true},
 		{tls.ErrOtherCluster, "another cluster", "data directory", true},
-		{refused(tls.ErrClock), "clock", "Set the clock of n2", true},
 		{tls.ErrProtocol, "version", "same version", true},
 		{peer.ErrUnknownCall, "version", "same version", true},
 		{refused(ErrNotMember), "removed", "join again", true},

@@ -30,7 +30,7 @@ type Section struct {
 	blocks []ast.Node
 }
 
-// Open parses a page, or returns [ErrNotFound]. The name may end with .md, as in the messages of older versions.
+// Open parses a page, or returns [ErrNotFound]. The name may end with .md, as in a link.
 func Open(name string) (*Page, error) {
 	name = strings.TrimSuffix(name, ".md")
 	source, err := read(name)

@@ -7,7 +7,7 @@ import (
 )
 
 // HeaderCondition is in the response to a change of a tag if the registry has checked the condition of the request.
-// Most registries ignore conditions, and so does Skerry before 1.2.0.
+// Most registries ignore conditions.
 const HeaderCondition = "Skerry-Condition"
 
 // SetCondition lets a request change a tag only if the tag has the manifest was. If was is empty, the tag must not

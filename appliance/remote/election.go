@@ -17,7 +17,6 @@ const electionMax = 30 * time.Second
 var errElection = errors.New("the cluster is changing its leader, or the node is behind")
 
 // OfElection reports whether a Skerry has rejected a request only for a moment, as during an election (ADR 233).
-// Nodes before 1.7.0 do not say whether they have a quorum, so their rejections do not count.
 func OfElection(status int, head http.Header) bool {
 	return status == http.StatusServiceUnavailable && head.Get(HeaderRetry) == "true"
 }

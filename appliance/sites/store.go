@@ -60,8 +60,7 @@ type Revisions struct {
 	listed lru.Cache[[2]digest.Digest, []Image] // by revision and list
 }
 
-// NewRevisions returns the revisions that are records of one kind. Their lists have another kind, because a leader of
-// release 1.1.0 would delete them as unused revisions.
+// NewRevisions returns the revisions that are records of one kind. Their lists have another kind.
 func NewRevisions(store *meta.Store, kind record.Kind[record.Text]) *Revisions {
 	const parsedMax, listedMax = 64, 16
 	return &Revisions{

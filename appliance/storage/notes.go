@@ -126,7 +126,7 @@ func (s *Store) writeNote(ctx context.Context) error {
 	return noteKind.Put(ctx, s.Meta, "", strconv.Itoa(int(self)), want)
 }
 
-// readNote returns the note of a node, or [meta.ErrNotFound]. Earlier versions write none.
+// readNote returns the note of a node, or [meta.ErrNotFound].
 func (s *Store) readNote(id meta.NodeID) (placementNote, error) {
 	return noteKind.Get(s.Meta.DB, "", strconv.Itoa(int(id)))
 }

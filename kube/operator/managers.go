@@ -71,8 +71,7 @@ func (f fieldManager) isHelmController() bool { return f.Manager == "helm-contro
 // agreedNote is an annotation of the StatefulSet. It has the number of replicas that the operator last set or accepted.
 const agreedNote = "skerry.dev/agreed-replicas"
 
-// ignoredMark adds an ignored number of the Config to agreedNote, as in "3, not 1". Versions before 1.7 then see no
-// agreement, so they also keep the number of the StatefulSet.
+// ignoredMark adds an ignored number of the Config to agreedNote, as in "3, not 1".
 const ignoredMark = ", not "
 
 // agreement returns the numbers in agreedNote. Each may be empty.

@@ -12,7 +12,7 @@ import (
 )
 
 // NodeProblems returns the problems that do not depend on the Config, in the order of the condition Degraded. It uses
-// only Problems, Causes, Cluster and Writes. Older commands recognize the lines by their words, so these must stay.
+// only Problems, Causes, Cluster and Writes. Scripts may match the words of the lines, so these must stay.
 func (f ConfigFacts) NodeProblems() []problem.Problem {
 	return slices.Concat(f.Problems, f.leaderProblems(), problem.WritesRefused.If(f.Writes), f.Cluster.nodeProblems(),
 		f.Cluster.blobProblems(), f.Causes)

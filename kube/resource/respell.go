@@ -15,8 +15,8 @@ var (
 		`^(amd64|x86_64|i?386|arm|arm64|aarch64|armhf|armel|armv[678]l?|ppc64(le|el)?|s390x|riscv64|loong64|mips64le)$`)
 )
 
-// respell returns times, days and platforms in the spelling that is stored, which older nodes and sites read, too. It
-// returns all other values unchanged, including invalid ones.
+// respell returns times, days and platforms in the spelling that is stored, which old sites read, too. It returns all
+// other values unchanged, including invalid ones.
 func respell(value any, path string) any {
 	window := strings.HasPrefix(path, "spec.link.windows[")
 	text, _ := value.(string)

@@ -132,9 +132,9 @@ func (j *loadJob) holdPins(ctx context.Context) error {
 		case err == nil:
 		case !errors.Is(err, errors.ErrUnsupported):
 			return fmt.Errorf("keep the pinned images of %s from the pruner: %w", j.Into(r.Name), err)
-		case tagged: // each release keeps the images that never had a tag
+		case tagged: // the pruner keeps the images that never had a tag
 			j.report.Notes = append(j.report.Notes, "the registry's pruner can delete a pinned image after its tag has "+
-				"moved; to prevent that, load the bundle again when all nodes have version 1.5.0")
+				"moved; to prevent that, load the bundle again as a user who may push")
 			return nil
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // KeepLocalNames sets the source of each missing image that the file lists without a host. A bundle looks for such an
 // image in the near side's registry. The far side's registry does not know the file, and proposes another source.
 //
-// A name such as nginx keeps that source. Strangers cannot publish it on Docker Hub, and older versions read the file.
+// A name such as nginx keeps that source. Strangers cannot publish it on Docker Hub.
 func (f *File) KeepLocalNames(n Needs, missing []api.Missing) {
 	local := map[string]bool{}
 	for _, image := range f.listedImages() {

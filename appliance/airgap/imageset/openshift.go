@@ -36,7 +36,7 @@ type image struct {
 	TargetTag  string         `json:"targetTag"`
 	Platforms  []platformSpec `json:"platforms"`
 	// LocalFirst gives a name without a host the meaning that it has in a text file: this registry, then Docker Hub.
-	// The field is Skerry's own. Versions before 1.4.0 reject it, so they cannot take a stranger's image instead.
+	// The field is Skerry's own.
 	LocalFirst bool `json:"localFirst"`
 }
 

@@ -33,7 +33,7 @@ func (r *Run) UnmarshalText(text []byte) error {
 // runsMax is how many runs a history keeps.
 const runsMax = 1000
 
-// A History is the past of a node at one moment. Without runs it is unknown, as with release 1.4.0. It is immutable.
+// A History is the past of a node at one moment. Without runs it is unknown. It is immutable.
 type History struct {
 	Runs  []Run  `json:"runs"`  // the oldest first
 	Index uint64 `json:"index"` // of the last applied entry

@@ -17,7 +17,7 @@ const RestoreSkip = 1 << 40
 // leader could overwrite the run of its successor.
 const runPrefix = "history/run/"
 
-// A Store is the part of the metadata that this package needs. Release 1.4.0 applies all its commands.
+// A Store is the part of the metadata that this package needs.
 type Store interface {
 	Position() (index uint64, _ []byte)
 	LastID() (uint64, error)

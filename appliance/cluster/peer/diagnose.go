@@ -9,8 +9,7 @@ import (
 // diagnosisMax is the largest answer, in bytes.
 const diagnosisMax = 64 << 20
 
-// Diagnose asks a node for an archive about its state, in the format of Config.Diagnose. If the version of that node is
-// too old, Diagnose returns [ErrUnknownCall].
+// Diagnose asks a node for an archive about its state, in the format of Config.Diagnose.
 func (c *Client) Diagnose(ctx context.Context, to Node) ([]byte, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()

@@ -27,8 +27,7 @@ type InUseStatus struct {
 type InUseQuestion struct {
 	// Young is the age until which a finished pod counts. It is sent in nanoseconds.
 	Young time.Duration `json:"young"`
-	// Needed leaves out the tags of image streams that only repeat the tags of the registry. A leader of an older
-	// version ignores it, so more images stay.
+	// Needed leaves out the tags of image streams that only repeat the tags of the registry.
 	Needed bool `json:"needed,omitempty"`
 }
 

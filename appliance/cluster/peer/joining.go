@@ -112,7 +112,7 @@ func (s Secret) addProof(conn net.Conn, req *http.Request) (trusted func(*http.R
 	if err != nil {
 		return nil, err
 	}
-	for _, form := range s.forms() { // an older node reads only the first proof
+	for _, form := range s.forms() {
 		req.Header.Add(headerProof, form.proof(proofAsks, binding))
 	}
 	return func(resp *http.Response) bool { return s.proven(proofAnswers, binding, resp.Header) != "" }, nil

@@ -22,7 +22,6 @@ type Trial struct {
 }
 
 // TryMe asks a node to connect to this one. The node tries the addresses, and then the host that the request came from.
-// Older versions answer with [ErrUnknownCall].
 func (c *Client) TryMe(ctx context.Context, to Node, addresses []string) (t Trial, err error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
@@ -60,7 +59,7 @@ func (h *handler) dialBack(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, h.cfg.TryMember(r.Context(), identityOf(r).server, addresses, hostOf(r.RemoteAddr)))
 }
 
-// joinOrigin returns the host of a node that wants to join. It returns "" if an older version forwarded the request.
+// joinOrigin returns the host of a node that wants to join. It returns "" if the host is unknown.
 func joinOrigin(r *http.Request) string {
 	if identityOf(r).server != "" {
 		return hostOf(r.Header.Get(headerRemote))

@@ -31,7 +31,7 @@ type relayedUpload struct {
 	Digest    digest.Digest    `json:"digest,omitempty"`
 }
 
-// OpenRelay calls [Relays.OpenRelay] at a node. Versions before 1.5.0 return [ErrUnknownCall].
+// OpenRelay calls [Relays.OpenRelay] at a node.
 func (c *Client) OpenRelay(
 	ctx context.Context, to Node, id string, alg digest.Algorithm,
 ) (_ string, size int64, err error) {

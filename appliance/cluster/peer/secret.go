@@ -33,8 +33,8 @@ var (
 // connections with different bindings, so a proof for one is useless for the other. The attacker can only try secrets
 // offline against a proof. Therefore package config refuses weak secrets.
 //
-// A Secret may have the marks of the editor that saved it, such as a byte order mark or UTF-16. Older versions count
-// these marks as a part of the secret. So a node proves and accepts the secret both with and without them.
+// A Secret may have the marks of the editor that saved it, such as a byte order mark or UTF-16. A node proves and
+// accepts the secret both with and without these marks, as release 1.10.0 does.
 type Secret string
 
 // These texts distinguish the two proofs, so that one cannot be used as the other.
@@ -49,7 +49,7 @@ const proofSeen = "seen"
 // bareMin is the least length of a secret without its marks. A shorter rest could be guessed.
 const bareMin = 32
 
-// forms returns the secret as older versions read it, and then without the marks of an editor if it has any.
+// forms returns the secret as it was saved, and then without the marks of an editor if it has any.
 func (s Secret) forms() []Secret {
 	marked := strings.TrimSpace(string(s))
 	bare := plain.Secret([]byte(s))

@@ -84,8 +84,7 @@ func TestTheMarksOfAnEditorAreNoPartOfTheSecret(t *testing.T) {
 	}
 }
 
-// An older node counts the marks, and reads one proof.
-func TestAnOlderNodeGetsTheProofWithTheMarks(t *testing.T) {
+func TestTheFirstProofIncludesTheMarks(t *testing.T) {
 	const marked = "\ufeff0123456789abcdefghijklmnopqrstuv"
 	proof := func(says string) string {
 		mac := hmac.New(sha256.New, []byte(marked))

@@ -29,7 +29,7 @@ type SnapshotInfo struct {
 type SnapshotFunc func(ctx context.Context, from string, barrier bool, send func(SnapshotInfo, io.WriterTo)) error
 
 // Snapshot opens a copy of the metadata of a node. The caller must verify and close it. Only the leader can send a copy
-// with a barrier. If the version of the node is too old, Snapshot returns [ErrUnknownCall].
+// with a barrier.
 func (c *Client) Snapshot(ctx context.Context, to Node, barrier bool) (info SnapshotInfo, _ io.ReadCloser, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer func() {

@@ -27,7 +27,7 @@ const (
 type linkRecord struct {
 	Month remote.Month     `json:"month"`
 	Bytes map[string]int64 `json:"bytes"`
-	// Earlier has the months before Month. Older versions read and write only Month and Bytes.
+	// Earlier has the months before Month. Old records have only Month and Bytes.
 	Earlier usageByLink `json:"earlier,omitempty"`
 }
 

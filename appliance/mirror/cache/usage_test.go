@@ -99,7 +99,7 @@ func TestBudgetsApplyWithoutAQuorum(t *testing.T) {
 	})
 }
 
-func TestUsageIsSharedWithOlderVersions(t *testing.T) {
+func TestUsageIsReadFromOldRecords(t *testing.T) {
 	inWorld(t, metered, func(w *world) {
 		w.stop()
 		for i, month := range []string{"2000-01", "2000-01", "1999-12", "2036-01"} {

@@ -39,7 +39,7 @@ import (
 type rolloutHistory struct {
 	UID string `json:"uid"` // of the object; the record of an earlier object does not count
 	// Revisions were sent to sites, the present one first. A revision stays in the list while an entry names it, because
-	// a leader of an earlier release deletes all unlisted revisions.
+	// the leader deletes unlisted revisions.
 	Revisions []digest.Digest `json:"revisions,omitempty"`
 	Lists     []digest.Digest `json:"lists,omitempty"`   // of attachments; the present one first
 	Entries   []entry         `json:"entries,omitempty"` // the newest first; a pin never reorders them
@@ -58,10 +58,8 @@ type rolloutHistory struct {
 	LeftOut []string `json:"leftOut,omitempty"`
 	// AwaitsPass is set if one of them waits for its scan, or if all selected images of a repository are left out.
 	AwaitsPass bool `json:"awaitsPass,omitempty"`
-	// ByBuildDate is set once the rollout uses the order of ADR 162. A leader of an earlier release drops the field.
+	// ByBuildDate is set once the rollout uses the order of ADR 162.
 	ByBuildDate bool `json:"byBuildDate,omitempty"`
-	// ByAge is the corresponding field of release 1.3.0, which reads it after a rollback.
-	ByAge bool `json:"byAge,omitempty"`
 }
 
 // An entry stands for all revisions that differ only in their attachments. Users see it as one revision.

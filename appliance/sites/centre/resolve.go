@@ -188,7 +188,7 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 	h.Warning = s.warning
 	h.Note = s.describeCaches(r.Name)
 	if !r.pinned() || h.present() == "" {
-		h.ByAge, h.ByBuildDate = true, true
+		h.ByBuildDate = true
 	}
 	h.setPresent(d, content, r.content)
 	h.Unreplaced = nil

@@ -119,7 +119,7 @@ func encryptedArchive(t *testing.T, archive []byte, to encryption.Recipients) ([
 	return out.Bytes(), err
 }
 
-func TestAnArchiveOfAnOlderNodeIsEncryptedOnce(t *testing.T) {
+func TestAClearArchiveIsEncryptedOnce(t *testing.T) {
 	t.Parallel()
 	to, identity := newKey()
 	other, _ := newKey()

@@ -17,8 +17,7 @@ import (
 // A clone has the settings of its original, so both write into one directory. Neither is rejected, because the clone
 // may come first. Each keeps the snapshots of the other, and a restore does not guess (I18, ADR 186).
 
-// forkPrefix begins the warning about such a directory, and must not change. A note has no field for it, because
-// release 1.4.0 rejects unknown fields.
+// forkPrefix begins the warning about such a directory, and must not change. Stored notes have no field for it.
 const forkPrefix = "A copy of this registry has used "
 
 func forkWarning(dir string) string {

@@ -81,7 +81,7 @@ func newFleet(t *testing.T, seed uint64) *fleet {
 	c.young.Store(true)
 	for i := range 8 {
 		n := c.add(fmt.Sprint("n", i+1), replicate.Config{})
-		n.old = true // so each copy is fetched, which takes a while
+		n.onlyFetches = true // so each copy is fetched, which takes a while
 		n.serve = func(ctx context.Context, _ digest.Digest, r io.ReadSeekCloser, size int64) (io.ReadCloser, int64, error) {
 			select {
 			case <-time.After(300 * time.Millisecond):

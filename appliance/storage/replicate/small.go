@@ -41,7 +41,7 @@ func (r *Replicator) sendSmall(ctx context.Context, n meta.Node, all hints) (res
 		return rest
 	}
 	stored, err := r.cfg.Peers.SendBlobs(ctx, n, small)
-	if err != nil { // for example because the node has an older version, which only fetches
+	if err != nil { // the node then fetches the blobs
 		r.log.DebugContext(ctx, "blobs not sent", "node", n.Name, "blobs", len(small), "err", err)
 	}
 	for _, d := range stored {

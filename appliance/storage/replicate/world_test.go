@@ -53,16 +53,16 @@ type node struct {
 	dir   string
 	stop  func()
 
-	mu      sync.Mutex
-	cond    replicate.Condition // as others see it
-	policy  replicate.Policy
-	serve   func(ctx context.Context, d digest.Digest, f io.ReadSeekCloser, size int64) (io.ReadCloser, int64, error)
-	down    bool
-	old     bool // it has a version that only fetches
-	modest  bool // it takes itself for one whose copies do not count
-	lag     [][]byte
-	lagged  bool
-	relayed func(ctx context.Context, body io.Reader) io.Reader // the link over which it receives uploads; may be nil
+	mu          sync.Mutex
+	cond        replicate.Condition // as others see it
+	policy      replicate.Policy
+	serve       func(ctx context.Context, d digest.Digest, f io.ReadSeekCloser, size int64) (io.ReadCloser, int64, error)
+	down        bool
+	onlyFetches bool // it rejects blobs that are sent, so it must fetch them
+	modest      bool // it takes itself for one whose copies do not count
+	lag         [][]byte
+	lagged      bool
+	relayed     func(ctx context.Context, body io.Reader) io.Reader // the link over which it receives uploads; may be nil
 }
 
 // timing has the default timeouts, but retries sooner than eventually gives up.
@@ -363,7 +363,7 @@ func (n *node) SendBlobs(
 ) ([]digest.Digest, error) {
 	other := n.c.nodes[at.ID-1]
 	other.mu.Lock()
-	down, old := other.down, other.old
+	down, onlyFetches := other.down, other.onlyFetches
 	other.mu.Unlock()
 	if down || old {
 		return nil, errDown
@@ -382,7 +382,7 @@ func (n *node) reach(at meta.Node) (*node, error) {
 	switch {
 	case other.down:
 		return nil, errDown
-	case other.old:
+	case other.onlyFetches:
 		return nil, errors.ErrUnsupported
 	}
 	return other, nil
