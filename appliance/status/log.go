@@ -18,7 +18,7 @@ func (p *Parts) logProblems(add func(reason problem.Reason, message string)) {
 	if damage == nil {
 		return
 	}
-	remedy := "It gets a snapshot from the leader when the other nodes have a quorum and run 1.2.0 or later"
+	remedy := "It gets a snapshot from the leader when the other nodes have a quorum"
 	switch {
 	case len(p.Cluster.Others()) == 0:
 		remedy = "The latest changes may be lost. Stop the registry, and run skerry check --repair --salvage"

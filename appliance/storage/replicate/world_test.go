@@ -365,7 +365,7 @@ func (n *node) SendBlobs(
 	other.mu.Lock()
 	down, onlyFetches := other.down, other.onlyFetches
 	other.mu.Unlock()
-	if down || old {
+	if down || onlyFetches {
 		return nil, errDown
 	}
 	for d := range blobs {
