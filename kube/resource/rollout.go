@@ -102,8 +102,10 @@ func (RolloutSpec) SwaggerDoc() map[string]string {
 		"images":         "the repositories and their tags; at most 5000 images together",
 		"maxConcurrency": "how many sites fetch at the same time; 100 without it",
 		"windows":        "when tags that a site has already may move or go; without any, always. New tags do not wait.",
-		"paused":         "true: the rollout takes no new images, and sites fetch and move nothing for it",
-		"revision":       "pins the rollout to the revision with this digest; without it, the rollout follows pushes",
+		"paused": "true: the rollout takes no new images, and sites fetch and move nothing for it. " +
+			"A file without this field keeps a pause; false ends it.",
+		"revision": "pins the rollout to the revision with this digest. A file without this field keeps a pin; " +
+			`with "", the rollout follows pushes.`,
 	}
 }
 
