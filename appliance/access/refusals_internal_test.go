@@ -37,3 +37,16 @@ func TestARefusalHidesTokensAndKeepsOtherNames(t *testing.T) {
 		}
 	}
 }
+
+func TestARecordHidesThePasswordOfAnAddress(t *testing.T) {
+	for text, want := range map[string]string{
+		`"https://bob:p@ss/1@r.test:1": invalid`: `"https://bob:…@r.test:1": invalid`,
+		"image bob:secret@r.test/a:1@sha256:12":  "image bob:…@r.test/a:1@sha256:12",
+		"r.test:5000/a:1@sha256:12 not found":    "r.test:5000/a:1@sha256:12 not found",
+		"user: ann@example.test":                 "user: ann@example.test",
+	} {
+		if got := withoutPasswords(text); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -41,3 +41,19 @@ func TestARejectedRegistryTokenIsReportedWithItsKindAndReason(t *testing.T) {
 	w.out(w.bearer("eyJhIjoxfQ.e30.AAAA"))
 	want("oidc", "no OIDC issuer")
 }
+
+func TestAFailedLoginReportsNoGeneratedPassword(t *testing.T) {
+	const known, hidden = "maximilianefeatherstonehaugh", "(a generated password)"
+	w := newWorld(t)
+	password := w.made(known)
+
+	for name, want := range map[string]string{
+		password: hidden, "admin" + password: hidden, password + " ": hidden, known: known, "amdin": "amdin",
+	} {
+		w.out(w.login(name, "wrong"))
+		all := w.failures()
+		if got := all[len(all)-1].Name; got != want {
+			t.Errorf("the login of %s is reported as that of %s, want %s", name, got, want)
+		}
+	}
+}

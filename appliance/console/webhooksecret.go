@@ -47,9 +47,6 @@ func (pr *pageRequest) applyWebhook(q api.ApplyRequest, create bool) (api.Applie
 	if err != nil {
 		return api.Applied{}, err
 	}
-	if q.Document, err = pr.restoreChatURL(q.Document); err != nil {
-		return api.Applied{}, err
-	}
 	if secret == "" {
 		return pr.applyOrCreate(q, create)
 	}

@@ -10,7 +10,7 @@ import (
 // can be the password.
 func checkProxies(o *registryv1.Config, p *problems, valid func(url string) bool) {
 	check := func(path, url string) {
-		if url != "" && !valid(url) {
+		if url != "" && !hasHiddenPassword(url) && !valid(url) {
 			p.add(path, "not a valid URL: %s", outbound.ProxyAdvice)
 		}
 	}

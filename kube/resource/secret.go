@@ -21,7 +21,7 @@ func secretKind() Kind {
 		Name: SecretKind, Version: "v1", Plural: "secrets", Short: "secret", Namespace: SecretNamespace,
 		funcs: kindFuncsOf(kindFuncs[*corev1.Secret]{
 			validate: validateSecret, mistakes: secretMistakes,
-			secretPath: "data.", hide: hideSecret, unhide: unhideSecret,
+			hide: hideSecret, unhide: unhideSecret, hideChange: hideBelow("data."),
 		}),
 	}
 }

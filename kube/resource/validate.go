@@ -41,8 +41,8 @@ func matches(p *problems, path, v, pattern, want string) {
 
 // webAddress reports a value that is set and is not an HTTP or HTTPS URL with a host.
 func webAddress(p *problems, path, v string) {
-	if v != "" && !isWebAddress(v) {
-		p.add(path, "%q: expected a URL with scheme, such as https://host", v)
+	if v != "" && !hasHiddenPassword(v) && !isWebAddress(v) {
+		p.add(path, "%q: expected a URL with scheme, such as https://host", hidePassword(v))
 	}
 }
 

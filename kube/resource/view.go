@@ -45,7 +45,9 @@ func (k Kind) IsView() bool { return k.Group == viewGroup }
 
 func viewKind[S any](name, short, secretPath string, validate func(S, *problems)) Kind {
 	f := kindFuncsOf(kindFuncs[*view[S]]{validate: func(o *view[S], p *problems) { validate(o.Spec, p) }})
-	f.secretPath = secretPath
+	if secretPath != "" {
+		f.hideChange = hideBelow(secretPath)
+	}
 	return Kind{Name: name, Group: viewGroup, Version: "v1", Plural: short + "s", Short: short, Many: true, funcs: f}
 }
 
@@ -109,7 +111,7 @@ func (k Kind) ViewChanges(old, next any) ([]Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	changes, _, err := compare(before, after, k.funcs.secretPath)
+	changes, _, err := k.compare(before, after)
 	return changes, err
 }
 
