@@ -46,7 +46,7 @@ func checkRegistryFlags(c *cli.Context) error {
 		return nil
 	}
 	for _, name := range []string{"server", "context", "ca", "username", "password-file"} {
-		variable := cmdutil.EnvVars(strings.ToUpper(strings.ReplaceAll(name, "-", "_")))[0]
+		variable := "SKERRY_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 		if c.IsSet(name) && os.Getenv(variable) != c.String(name) {
 			return cmdutil.Usagef("--%s does not apply to --registry, which uses the credentials and CA certificates of podman "+
 				"and docker: run podman login, or use --authfile", name)
