@@ -95,7 +95,7 @@ func effectOfEmpty(flag string) string {
 		return "the events would not be signed"
 	case "semver", "tag-regex", "tags":
 		return "it would exclude no tag"
-	case "repositories", "events", "platform", "selector", "state", "kind", "search", "upstream", "groups-base-dn",
+	case "repositories", "events", "platform", "selector", "state", "kind", "upstream", "groups-base-dn",
 		"groups-filter", "older-than", "not-pulled", "larger-than":
 		return "the command might select too much"
 	case "expires", "for", "rate", "keep-pushed-within", "keep-pulled-within", "keep-younger-than":

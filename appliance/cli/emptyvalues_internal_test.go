@@ -17,7 +17,7 @@ const harmlessIfEmpty = `add-group addresses allow authfile base bind-dn bind-pa
 	certificate database date docker-password docker-server docker-username domain every except filename format
 	from-file from-literal group group-provider hard id identity import-mode insecure keep listen login-password-file
 	machine mirror mirror-sets missing node on order output package password-file patch patch-file prune-kind reason
-	remove remove-group role runtime server-ca set sites sort split stale-after team-rules test timeout token type
+	remove remove-group role runtime search server-ca set sites sort split stale-after team-rules test timeout token type
 	upstream-ca upstream-password-file upstream-username url user username zone`
 
 func TestEachFlagHasADecisionAboutEmptyValues(t *testing.T) {
