@@ -40,7 +40,7 @@ func isOfOneNode(reason problem.Reason) bool {
 		problem.DiskMissing, problem.DiskFailed, problem.DiskStalled, problem.DiskPressure, problem.DiskQuotaUsedUp,
 		problem.NoInodes, problem.FilesUnreadable, problem.DataEphemeral, problem.DataOnFileShare,
 		problem.CheckpointsFail, problem.MetadataStalled, problem.ScrubFails, problem.ScrubOverdue,
-		problem.BlobsDamaged, problem.BlobFilesMissing, problem.BlobsMissing,
+		problem.BlobsDamaged, problem.BlobFilesMissing, problem.BlobsMissing, problem.BlobsLinked,
 		problem.BackupFailed, problem.BackupOverdue, problem.BackupNotFreed, problem.BackupDiskHeld,
 		problem.NodeBehind, problem.NodeRefusesWrites, problem.LeaderUnreachable, problem.ZoneUnknown,
 		problem.LogOutputBlocked, problem.AuditLogFailing, problem.NoFileDescriptors, problem.ProxyInvalid,

@@ -1,32 +1,16 @@
 package node_test
 
 import (
+	"bytes"
 	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/airgap/bundle"
+	"skerry.dev/skerry/appliance/api"
 )
-
-// clones says whether the file system has files that share their blocks.
-func clones(t *testing.T, file string) bool {
-	t.Helper()
-	from, err := os.Open(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer from.Close()
-	to, err := os.Create(file + ".clone")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer to.Close()
-	return unix.IoctlFileClone(int(to.Fd()), int(from.Fd())) == nil
-}
 
 // Whoever owns the data may have the registry take a file of this machine, and nobody else: they could read any.
 func TestOnlyTheOwnerNamesFiles(t *testing.T) {
@@ -77,12 +61,27 @@ func TestOnlyTheOwnerNamesFiles(t *testing.T) {
 			t.Errorf("the blob is %q, want %q", got, text)
 		}
 	}
-	blob, err := os.Stat(blobFile(n.data, []byte("secret")))
-	if err != nil {
-		t.Fatal(err)
+
+	n.noError(os.WriteFile(file, []byte("wiped!"), 0o600))
+	if stored, err := os.ReadFile(blobFile(n.data, []byte("secret"))); err != nil || string(stored) != "secret" {
+		t.Errorf("after a write to its source, the blob is %q: %v", stored, err)
 	}
-	if source, err := os.Stat(file); err != nil || !os.SameFile(source, blob) && !clones(t, file) {
-		t.Errorf("the file was copied: %v", err)
+}
+
+// The scrub repairs what the loads of earlier releases have left.
+func TestTheScrubCopiesAHardLinkedBlob(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir(), DiskLow: 99, DiskSoft: 99, DiskHigh: 99, DiskCritical: 99})
+	content, link := layer(1, 1000), filepath.Join(t.TempDir(), "link")
+	n.push("team/app", "1", content)
+	n.noError(os.Link(blobFile(n.data, content), link))
+
+	_, err := n.client().Scrub(t.Context(), api.ScrubRequest{}, func(api.ScrubReport) {})
+	n.noError(err)
+
+	n.noError(os.WriteFile(link, []byte("wiped"), 0o600))
+	if stored, err := os.ReadFile(blobFile(n.data, content)); err != nil || !bytes.Equal(stored, content) {
+		t.Errorf("the blob has %d bytes: %v", len(stored), err)
 	}
 }
 
