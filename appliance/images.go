@@ -20,6 +20,7 @@ func (a *Appliance) newCatalog() *catalog.Catalog {
 		Log: a.log, Meta: a.meta, Blob: a.storage.ReadBlob, InUse: a.keep.FromDeletion,
 		Shared: func() bool { return a.storage.Bucket != nil }, FewCopies: a.storage.FewCopies,
 		FromCentre: a.sites.FetchedBytes, Disk: func() (catalog.Disk, error) { return a.Parts().DiskUse() },
+		LocalTag: func(repo meta.RepoName, tag meta.Tag) (string, error) { return a.cache.DescribeLocalTag(repo, tag) },
 	})
 }
 

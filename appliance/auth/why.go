@@ -65,6 +65,11 @@ func FromRolloutDisk(actor string) bool { return strings.HasSuffix(actor, ": "+W
 // ActorRollout is the actor of the changes that a site makes for its centre.
 const ActorRollout = "system:rollout"
 
+// Imported reports whether a recorded actor is a cache, a mirror or an import.
+func Imported(actor string) bool {
+	return actor == ActorImport || strings.HasSuffix(actor, ": "+ActorImport)
+}
+
 // Arrived reports whether a recorded actor has copied a tag from elsewhere: an import, a mirror, a cache, a load, a
 // rollout or an image stream. The time of such a change says nothing about the age of the image.
 func Arrived(actor string) bool {

@@ -5,39 +5,49 @@ import (
 	"strings"
 	"testing"
 
+	"skerry.dev/skerry/appliance/admission"
+	"skerry.dev/skerry/appliance/airgap/archive"
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/registry"
 )
 
-func TestATagThatACommandSetsToAnEmptyIndexGetsANote(t *testing.T) {
+func TestNoWayGivesAWorkingTagToAnEmptyIndex(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	empty := ocitest.NewIndex("empty")
-	n.want(http.StatusCreated, http.MethodPut, "/v2/team/app/manifests/latest", empty.MediaType, empty.Payload)
-	n.pushImage("team/app", "latest", ocitest.NewImage("app"))
+	n, origin := newNode(t), new(ocitest.Origin)
+	ctx, client := t.Context(), n.client()
+	host := n.cacheOfOrigin(origin, "")
 
-	for _, c := range []struct {
-		what string
-		set  func() (api.CopiedImage, error)
-		note bool
-	}{
-		{"a new tag of the image", func() (api.CopiedImage, error) {
-			return n.client().CopyImage(t.Context(), api.CopyRequest{Source: "team/app:latest", Target: "team/app:stable"})
-		}, false},
-		{"a revert", func() (api.CopiedImage, error) {
-			return n.client().RevertTag(t.Context(), api.RevertRequest{Image: "team/app:latest"})
-		}, true},
-		{"a new tag of the index", func() (api.CopiedImage, error) {
-			return n.client().CopyImage(t.Context(), api.CopyRequest{Source: "team/app:latest", Target: "team/app:stable"})
-		}, true},
+	empty, bare := ocitest.NewIndex("empty"), ocitest.Index()
+	for _, name := range []string{"team/app/manifests/latest", "team/app/manifests/empty", "lab/app/manifests/empty"} {
+		n.want(http.StatusCreated, http.MethodPut, "/v2/"+name, empty.MediaType, empty.Payload)
+	}
+	works := n.pushImage("team/app", "latest", ocitest.NewImage("app"))
+
+	origin.Add("app", "bare", bare)
+	layout, err := archive.OpenAs("team/app", bare.WriteLayout(t, t.TempDir(), "latest"))
+	n.noError(err)
+	defer layout.Close()
+
+	importAs := func(source string) any {
+		q := api.ImportRequest{Source: source, Repository: "team/app", Tag: "latest"}
+		return both(client.Import(ctx, q, func(api.ImportReport) {}))
+	}
+	for way, told := range map[string]any{
+		"tag":    both(client.CopyImage(ctx, api.CopyRequest{Source: "team/app:empty", Target: "team/app:latest"})),
+		"copy":   both(client.CopyImage(ctx, api.CopyRequest{Source: "lab/app:empty", Target: "team/app:latest"})),
+		"revert": both(client.RevertTag(ctx, api.RevertRequest{Image: "team/app:latest"})),
+		"import": importAs(host + "/app:bare"),
+		"load":   both(bundle.Loader{To: n.socketTarget()}.Load(ctx, layout)),
 	} {
-		i, err := c.set()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if strings.Contains(strings.Join(i.Notes, " "), registry.EmptyIndexWarning) != c.note {
-			t.Errorf("%s has the notes %q", c.what, i.Notes)
+		if !strings.Contains(told.(string), admission.ErrEmptyIndex.Error()) {
+			t.Errorf("%s: %s", way, told)
 		}
 	}
+	n.wantTag("team/app:latest", works)
+
+	i, err := client.CopyImage(ctx, api.CopyRequest{Source: "team/app:empty", Target: "team/app:new"})
+	n.noError(err)
+	wantText(t, strings.Join(i.Notes, " "), registry.EmptyIndexWarning)
 }

@@ -61,33 +61,35 @@ func TestAChangeThatACacheWillUndoGetsAWarning(t *testing.T) {
 
 	source, culprit := "far/app@"+good.Digest.String(), "far/app@"+broken.Digest.String()
 	pin := api.CopyRequest{Source: source, Target: "far/app:stable"}
-	for _, q := range []any{
+	deletion := api.ImagesRequest{Images: []string{pin.Target}}
+	for _, q := range []any{ // all these are reverts, which last
 		api.RevertRequest{Image: pin.Target},
 		pin,
 		api.ImportRequest{Source: host + "/app@" + good.Digest.String(), Tag: "stable"},
 	} {
-		wantText(t, n.warningsOf(q), "skerry block "+culprit)
+		n.wantNoWarning(q)
+		n.wantTag(pin.Target, good)
+		n.wantNoWarning(api.CopyRequest{Source: culprit, Target: pin.Target})
 	}
 
-	deletion := api.ImagesRequest{Images: []string{pin.Target}}
+	n.wantNoWarning(pin)
 	wantText(t, n.warningsOf(deletion), "skerry block")
-	wantText(t, n.warningsOf(undeletion(deletion)), "skerry block "+culprit)
+	n.wantNoWarning(undeletion(deletion))
+	n.wantTag(pin.Target, good)
 
 	n.wantNoWarning(api.CopyRequest{Source: source, Target: "far/app:own"})
 	n.wantNoWarning(api.CopyRequest{Source: source, Target: "team/app:stable"})
-	n.wantNoWarning(api.CopyRequest{Source: culprit, Target: pin.Target})
+	n.wantNoWarning(api.ImagesRequest{Images: []string{"team/app:stable"}})
+
+	origin.Add("app", "latest", broken)
+	copied := api.CopyRequest{Source: source, Target: "far/app:latest"}
+	wantText(t, n.warningsOf(copied), "skerry block "+culprit)
 
 	n.block(culprit)
-	n.wantNoWarning(pin)
-	if _, got, _ := n.head("/v2/far/app/manifests/stable"); got != good.Digest {
-		t.Errorf("despite the block, the tag has %s", got)
-	}
+	n.wantNoWarning(copied)
+	n.wantTag(copied.Target, good)
 
-	n.wantNoWarning(api.ImagesRequest{Images: []string{"team/app:stable"}})
-	wantText(t, n.warningsOf(api.ImagesRequest{Images: []string{pin.Target}}), "skerry block")
-
-	n.cacheOfOrigin(origin, "offline: true")
-	wantText(t, n.warningsOf(pin), "may overwrite it later")
+	n.wantTag(pin.Target, origin.Add("app", "stable", ocitest.NewImage("fixed")))
 }
 
 func TestAChangeThatAScheduledImportWillUndoGetsAWarning(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/meta"
 )
 
 func TestALoadKeepsATagThatANewerBundleSetsMeanwhile(t *testing.T) {
@@ -19,13 +20,13 @@ func TestALoadKeepsATagThatANewerBundleSetsMeanwhile(t *testing.T) {
 	n.putImage("org/app", "1", []byte("{}"), layer(2, 10))
 	overtaken := false
 	to := bundle.Target{HTTP: &http.Client{Transport: networkTransport{n}}, Base: n.url}
-	to.Changer = func(context.Context, string, string) (string, error) {
+	to.History = func(context.Context, string, string) ([]meta.TagEvent, error) {
 		if overtaken {
-			return "admin: " + auth.WhyBundle(time.Now().Add(time.Hour)), nil
+			return []meta.TagEvent{{Actor: "admin: " + auth.WhyBundle(time.Now().Add(time.Hour))}}, nil
 		}
 		overtaken = true
 		n.putImage("org/app", "1", []byte("{}"), layer(3, 10)) //nolint:contextcheck // it uses the test's
-		return "admin", nil
+		return []meta.TagEvent{{Actor: "admin"}}, nil
 	}
 	r, err := bundle.Loader{To: to}.Load(t.Context(), b)
 	if err != nil || r.Tags != 0 || len(r.Kept) != 1 {

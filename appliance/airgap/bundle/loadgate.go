@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/admission"
@@ -32,7 +33,9 @@ func (e *RefusedError) byGate() bool {
 
 // forbidsTag reports whether a registry may accept a rejected manifest without its tags.
 func (t Target) forbidsTag(e *RefusedError) bool {
-	return e.Status == http.StatusForbidden || e.byGate() || e.Words == admission.ErrOvertaken.Error() || t.rejects(e)
+	overtaken := e.Words == admission.ErrOvertaken.Error()
+	emptyIndex := strings.Contains(e.Words, admission.ErrEmptyIndex.Error())
+	return e.Status == http.StatusForbidden || e.byGate() || overtaken || emptyIndex || t.rejects(e)
 }
 
 // setGatedTags sets the gated tags of all steps, or reports them as untagged. No other step may run.

@@ -32,6 +32,8 @@ type Config struct {
 	FewCopies func() []digest.Digest
 	// Shared reports whether all nodes keep their blobs in one place.
 	Shared func() bool
+	// LocalTag returns why a tag of a cache does not follow its upstream, or "". It may be nil.
+	LocalTag func(meta.RepoName, meta.Tag) (string, error)
 }
 
 // A Catalog implements [api.ImagesOperator]. It is safe for concurrent use.

@@ -133,8 +133,8 @@ func (c *Catalog) configure(
 	}
 }
 
-// addTagged adds what is known of the tag: its history, when and by whom it was pushed, and whether its
-// image stream refuses it.
+// addTagged adds what is known of the tag: its history, when and by whom it was pushed, whether it is a local tag
+// of a cache, and whether its image stream refuses it.
 func (c *Catalog) addTagged(v api.Viewer, i *api.Image) error {
 	i.History = []api.TagChange{}
 	if i.Tag == "" {
@@ -146,6 +146,11 @@ func (c *Catalog) addTagged(v api.Viewer, i *api.Image) error {
 	}
 	if i.StreamError, err = c.Meta.Refused(i.Repository, i.Tag); err != nil {
 		return err
+	}
+	if c.LocalTag != nil {
+		if i.LocalTag, err = c.LocalTag(i.Repository, i.Tag); err != nil {
+			return err
+		}
 	}
 	for _, e := range events {
 		i.History = append(i.History,

@@ -47,6 +47,7 @@ func (c *Cache) NoteTag(ctx context.Context, at meta.Origin, tag meta.Tag, next 
 	}
 	if next.Digest == now.Digest && c.Leadership.HasLeader() {
 		_ = keep.EndHold(ctx, c.Meta, repo, tag) // the next lookup tries again
+		c.adoptCopy(ctx, repo, tag, now.Digest)
 	}
 	if blocked || next.MayDeny && next.Digest != now.Digest {
 		c.suspects.add(repoManifest{repo, now.Digest})

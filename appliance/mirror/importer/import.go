@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/kube/resource"
@@ -39,6 +40,8 @@ type transfer struct {
 	legacy    bool
 	limited   bool // the quotas apply, as to a push
 	follows   bool // see [cache.Wanted]
+	ofList    bool // the tags come from a list, so local tags stay; see [cache.Cache.KeepsTag]
+	setsLocal bool // see [transfer.overridesUpstream]
 	pinned    bool // the user has named the digest
 	use       remote.Priority
 	actor     string            // who asked for the import; empty for mirrors and plans
@@ -138,13 +141,29 @@ func (im *Importer) run(ctx context.Context, q api.ImportRequest, prepare func(*
 	}
 	prepare(i)
 	i.pinned = from.digest != "" && !i.limited // the revisions of an image stream are pruned as in OpenShift
+	i.setsLocal = i.overridesUpstream(from, q.Tag)
 	i.report.Also = also
 	err = i.importAll(ctx, from, q.Tag)
 	if admission.Denied(err) && !i.limited { // an image stream shows the error itself
 		i.report.Lacking, err = append(i.report.Lacking, describeDenial(name, err)), nil
 	}
+	if errors.Is(err, admission.ErrEmptyIndex) {
+		err = fmt.Errorf("%w: %w", api.ErrInvalid, err)
+	}
 	i.logGaps(ctx)
 	return i.report, err
+}
+
+// overridesUpstream reports whether a user gives one tag of a cache an image from another repository or another tag.
+// That is a local tag, as after a push.
+func (i *transfer) overridesUpstream(from imageSelector, as meta.Tag) bool {
+	upstream, cached := i.Cache.UpstreamOf(i.repo)
+	if !cached || from.tags != nil || i.limited {
+		return false
+	}
+
+	renamed := as != "" && string(as) != from.tag
+	return renamed || naming.Name(upstream) != naming.Name(i.at.Name)
 }
 
 // logGaps logs that an import has ended without some images or parts.

@@ -71,6 +71,9 @@ func (i *imageTransfer) tagParts(ctx context.Context) error {
 	if err := i.restore(ctx, i.as, i.arrived); err != nil {
 		return err
 	}
+	if err := i.admission.CheckEmptyIndex(i.repo, i.repo, i.arrived[0].Payload, i.as); err != nil {
+		return err
+	}
 	if err := i.tagAttachments(ctx, &i.graph); err != nil {
 		return err
 	}
@@ -189,6 +192,7 @@ func (i *imageTransfer) store(ctx context.Context, n graph.Node, w cache.Wanted)
 	w.Repo, w.Digest = i.repo, n.Digest
 	w.Actor, w.Limited = i.actor, i.limited
 	w.Named, w.Again = w.Tag, true
+	w.SparesLocal = i.ofList
 	w.Read = meta.Manifest{Digest: n.Digest, MediaType: n.MediaType, Payload: n.Payload}
 	return i.Cache.ImportWanted(ctx, w, i.at)
 }
@@ -201,9 +205,12 @@ func (i *imageTransfer) tagAttachments(ctx context.Context, g *graph.Graph) erro
 			if err == nil {
 				err = i.hold(ctx, meta.Tag(name), n.Digest)
 			}
-			if rejected(err) {
+			switch {
+			case errors.Is(err, cache.ErrLocalTag):
+				i.reportLocalTag(meta.Tag(name))
+			case rejected(err):
 				g.Gaps = append(g.Gaps, n.Gap(err))
-			} else if err != nil {
+			case err != nil:
 				return err
 			}
 		}
@@ -216,7 +223,8 @@ func (i *imageTransfer) setTag(ctx context.Context, tag meta.Tag, n graph.Node) 
 	if tag == "" || i.tagPointsTo(tag, n.Digest) {
 		return nil
 	}
-	return i.store(ctx, n, cache.Wanted{Tag: tag, Follows: i.follows && tag == i.as})
+	isRoot := tag == i.as
+	return i.store(ctx, n, cache.Wanted{Tag: tag, Follows: i.follows && isRoot, Local: i.setsLocal && isRoot})
 }
 
 // tagPointsTo reports whether a tag points to d here.
@@ -233,7 +241,7 @@ func (i *imageTransfer) hasTag(tag meta.Tag) bool {
 // rejected reports whether this registry does not accept a manifest or its tag.
 func rejected(err error) bool {
 	return errors.Is(err, manifest.ErrInvalid) || trust.Refused(err) || errors.As(err, new(*meta.ImmutableError)) ||
-		admission.Denied(err)
+		admission.Denied(err) || errors.Is(err, admission.ErrEmptyIndex)
 }
 
 // gapIfRejected turns the rejection of an attachment into a gap, because the image is of use without it.

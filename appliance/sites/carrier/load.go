@@ -183,12 +183,12 @@ func (s *siteBundle) add(ctx context.Context, to bundle.Target, r bundle.Reposit
 		if err != nil {
 			return true
 		}
-		var actor string
-		actor, err = to.Changer(ctx, r.Name, tag)
+		var history []meta.TagEvent
+		history, err = to.History(ctx, r.Name, tag)
 		if f, is := errors.AsType[*api.Failure](err); is && f.Code == http.StatusNotFound {
 			err = nil
 		}
-		return actor != "" && !sites.ByRollout(actor)
+		return len(history) > 0 && !sites.ByRollout(history[0].Actor)
 	}
 	kept := bundle.Repository{Name: r.Name}
 	for _, m := range r.Manifests {

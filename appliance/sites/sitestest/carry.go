@@ -64,15 +64,12 @@ func (s *Site) Read(d carrier.Disk) (api.CentreDisk, error) {
 func (s *Site) load(ctx context.Context, d carrier.Disk, missing []api.DiskImage) error {
 	to := bundle.Target{
 		HTTP: &http.Client{Transport: v2Handler{s.Registry}}, Base: "http://site.test",
-		Changer: func(_ context.Context, repo, tag string) (string, error) {
+		History: func(_ context.Context, repo, tag string) ([]meta.TagEvent, error) {
 			history, err := s.Meta.History(meta.RepoName(repo), meta.Tag(tag))
-			if len(history) > 0 {
-				return history[0].Actor, nil
-			}
 			if meta.Absent(err) {
-				return "", &api.Failure{Code: http.StatusNotFound}
+				return nil, &api.Failure{Code: http.StatusNotFound}
 			}
-			return "", err
+			return history, err
 		},
 	}
 	room := func(ctx context.Context, sizes map[digest.Digest]int64) (string, error) {
