@@ -73,7 +73,7 @@ func TestAFailedCheckOfALocalTagIsReported(t *testing.T) {
 		next := w.far.put("1", "b")
 		copied := w.pushAs("ann", "1", "a")
 
-		w.far.answer(0, append([]int{0}, slices.Repeat([]int{http.StatusInternalServerError}, 100)...)...)
+		w.far.answer(0, append([]int{0}, slices.Repeat([]int{http.StatusUnauthorized}, 100)...)...)
 		if got, err := w.refresh("1"); got != copied || err == nil {
 			t.Errorf("without a response, the tag has %s: %v", got, err)
 		}
