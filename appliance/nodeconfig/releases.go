@@ -66,8 +66,8 @@ func (s Site) below(source string) (repositories []string) {
 	return slices.Compact(slices.Sorted(slices.Values(repositories)))
 }
 
-// elsewhere returns the places of a source that the rules for whole registries do not reach. These rules also reach
-// the name without the host (ADR 46).
+// elsewhere returns the places of a source that the rules for whole registries do not reach. By digest, these rules
+// also reach the name without the host (ADR 46).
 func (s Site) elsewhere(source string, places []string) []string {
 	below := s.below(source)
 	_, plainName, _ := strings.Cut(source, "/")
