@@ -65,6 +65,8 @@ func newWorld(t *testing.T) *world {
 		}
 		return []meta.RepoName{meta.RepoName(host) + "/" + repo, repo}
 	}
+	w.TagPlaces = func(host string, repo meta.RepoName) []meta.RepoName { return w.Places(host, repo) }
+	w.PlainNameAdvice = func(string, meta.RepoName) (meta.RepoName, string) { return "", "" }
 	w.CA = func(string) []byte { return nil }
 	w.Confirm = func(context.Context) error { return nil }
 	return w
