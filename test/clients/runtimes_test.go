@@ -27,6 +27,7 @@ func TestNodesFindImagesOfDockerHub(t *testing.T) {
 	b.skerry("bundle", "load", b.path("disk"))
 	b.skopeoLogin()
 	b.copyIn(img, "rancher/plain:1")
+	b.skerry("upstream", "create", "docker.io", "--offline", "--plain-names")
 
 	nodeConfig := b.nodeConfig(offlineUpstream)
 	nodeConfig("--install", "podman", "containerd", "k3s", "docker")

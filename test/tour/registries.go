@@ -25,6 +25,15 @@ func upstream(w *tour) {
 	w.await(pull(w.admin, w.cache+"/base/os:cached"))
 }
 
+// plainNames lets a pushed image stand for that of a registry behind an air gap.
+func plainNames(w *tour) {
+	w.await(push(w.admin, "rancher/pause:3"))
+	w.awaitRejection(http.StatusNotFound, "", pull(w.admin, "vendor.example/rancher/pause:3"))
+	w.runManual("skerry upstream create docker.io", "docker.io", "vendor.example")
+	w.await(pull(w.admin, "vendor.example/rancher/pause:3"))
+	w.run("skerry delete upstream vendor.example")
+}
+
 func imagePolicy(w *tour) {
 	signer := releasetest.NewSigner(w.t)
 	image := releasetest.NewImage(w.t, "amd64", nil, map[string]string{"app": "signed"})

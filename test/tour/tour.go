@@ -20,6 +20,7 @@ func steps() []step {
 		{"LDAP", "ldap.md", ldap, nil},
 		{"OIDC", "oidc.md", oidc, prepareOIDC},
 		{"upstream", "caches.md", upstream, nil},
+		{"plain names", "machines.md", plainNames, nil},
 		{"signed webhook", "webhooks.md", webhook, nil},
 		{"image policy", "signatures.md", imagePolicy, nil},
 		{"quota", "disk.md", quota, nil},

@@ -38,7 +38,9 @@ func (s Setup) edits(q api.UpstreamSetup, t Target) (all []edit, err error) {
 		all = append(all, setLogin(t.host(), q.Username, q.Password))
 	}
 	if q.Create {
-		all = append(all, create(t, q.Replace))
+		all = append(all, create(t, q))
+	} else if q.Offline != nil || q.PlainNames != nil {
+		all = append(all, editSwitches(t, q))
 	}
 	return all, nil
 }
@@ -98,14 +100,34 @@ func setLogin(host, user, password string) edit {
 	}}
 }
 
-func create(t Target, replace bool) edit {
+func create(t Target, q api.UpstreamSetup) edit {
 	return edit{resource.UpstreamKind, t.Name, func(o object) error {
-		if len(o) > 0 && !replace {
+		if len(o) > 0 && !q.Replace {
 			return fmt.Errorf("%w: upstream/%s already exists; change it with skerry upstream edit, or add --replace",
 				api.ErrConflict, t.Name)
 		}
 		clear(o)
 		o.part("spec")["registry"] = t.Registry
+		setSwitches(o.part("spec"), q)
 		return nil
 	}}
+}
+
+func editSwitches(t Target, q api.UpstreamSetup) edit {
+	return edit{resource.UpstreamKind, t.Name, func(o object) error {
+		if len(o) == 0 {
+			return fmt.Errorf("%w: upstream/%s has just been deleted", api.ErrConflict, t.Name)
+		}
+		setSwitches(o.part("spec"), q)
+		return nil
+	}}
+}
+
+func setSwitches(spec object, q api.UpstreamSetup) {
+	if q.Offline != nil {
+		spec["offline"] = *q.Offline
+	}
+	if q.PlainNames != nil {
+		spec["plainNames"] = *q.PlainNames
+	}
 }
