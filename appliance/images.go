@@ -47,7 +47,7 @@ func (a *Appliance) editor() *edit.Editor {
 		Rules:    a.objects.RetentionRules, Stream: a.kubernetes.CreateStream, Cache: a.cache, Imports: a.gc,
 		Overwriters: &edit.Overwriters{Cache: a.cache, Streams: a.kubernetes, Site: a.sites.AsSite},
 		Move: edit.MoveConfig{
-			UpstreamOf: a.cache.UpstreamOf, InProject: a.kubernetes.InProject, MayTag: a.policy.MayTagFrom,
+			UpstreamOf: a.cache.CacheOf, InProject: a.kubernetes.InProject, MayTag: a.policy.MayTagFrom,
 			Moved: a.webhooks.Moved,
 		},
 	})

@@ -98,7 +98,7 @@ func (a *Authority) withCurrentRoles(r *http.Request, read func() (tokenRequest,
 		return q, err
 	}
 	if !slices.ContainsFunc(parseScopes(q.scopes), func(s Scope) bool {
-		return s.Type == typeRepository && parseActions(s.Actions)&^q.who.granted(s.Name, false) != 0
+		return s.Type == typeRepository && parseActions(s.Actions)&^q.who.grantedIfPublic(s.Name, false) != 0
 	}) {
 		return q, nil
 	}

@@ -85,10 +85,11 @@ func scopesString(scopes []Scope) string {
 	return strings.Join(all, " ")
 }
 
-// among returns the subset of actions that p may perform on repo.
+// among returns the subset of actions that p may perform on repo if it is public. So a token does not show which
+// repositories are withheld. Each request checks that.
 func (p *Principal) among(ctx context.Context, actions Action, repo string) Action {
 	for _, a := range []Action{Pull, Push, Delete} {
-		if actions&a != 0 && p.Allow(ctx, a, repo) != nil {
+		if actions&a != 0 && p.AllowIfPublic(ctx, a, repo) != nil {
 			actions &^= a
 		}
 	}

@@ -32,11 +32,26 @@ func (pr *pageRequest) allowed(actions auth.Action, repo meta.RepoName) (bool, e
 	return err == nil, pr.r.Context().Err()
 }
 
+// checkVisible returns [meta.ErrNotFound] unless the reader may pull from a repository. For a reader with only the
+// roles of everybody, the repository must also exist, because a withheld one must look like a missing one.
+func (pr *pageRequest) checkVisible(repo meta.RepoName) error {
+	ctx := pr.r.Context()
+	if sees, err := pr.viewer.MayPull(ctx, repo); err != nil || !sees {
+		return errors.Join(err, meta.ErrNotFound)
+	}
+	if pr.who != nil && (pr.who.MayPullPrivate(ctx, string(repo)) || pr.who.Holds(ctx, auth.Push, string(repo))) {
+		return nil
+	}
+
+	_, err := pr.usage(repo)
+	return err
+}
+
 // checkAllowed returns an error unless the reader may perform the actions in a repository. If the reader may not even
 // pull from the repository, the error is [meta.ErrNotFound].
 func (pr *pageRequest) checkAllowed(actions auth.Action, repo meta.RepoName) error {
-	if sees, err := pr.viewer.MayPull(pr.r.Context(), repo); err != nil || !sees {
-		return errors.Join(err, meta.ErrNotFound)
+	if err := pr.checkVisible(repo); err != nil {
+		return err
 	}
 	may, err := pr.allowed(actions, repo)
 	switch {

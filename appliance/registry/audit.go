@@ -41,6 +41,8 @@ type RefusalError struct {
 	Caller Caller
 	Why    string
 	OfPush bool // whether the request is a step of a push, even if it only reads
+	// Withheld is true if the cause is a [*WithheldError].
+	Withheld bool
 }
 
 func (e *RefusalError) Error() string { return e.Err.Error() }

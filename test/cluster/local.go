@@ -23,13 +23,19 @@ type localCluster struct {
 // newLocalCluster starts nodes with additional flags, and waits until all vote.
 func newLocalCluster(t testing.TB, nodes int, args ...string) *localCluster {
 	t.Helper()
+	return newLocalClusterOf(t, "", nodes, args...)
+}
+
+// newLocalClusterOf is newLocalCluster with another program. "" means the present one.
+func newLocalClusterOf(t testing.TB, binary string, nodes int, args ...string) *localCluster {
+	t.Helper()
 	l := &localCluster{t: t}
 	for i := range nodes {
 		with := append([]string{"--node", fmt.Sprint("n", i+1), "--zone", fmt.Sprint("z", i+1)}, args...)
 		if i > 0 {
 			with = append(with, "--join", l.nodes[0].URL, "--token", command(t, l.nodes[0], "cluster", "token", "create", "-q"))
 		}
-		s := skerry.New(t, skerry.Options{Args: with, Env: []string{eager}})
+		s := skerry.New(t, skerry.Options{Binary: binary, Args: with, Env: []string{eager}})
 		if i > 0 {
 			s.Password = l.nodes[0].Password
 		}

@@ -47,6 +47,7 @@ func TestAFullDiskLosesTheLeastRecentlyPulledBlobs(t *testing.T) {
 		},
 		"on another node": func(w *world) {
 			other := &world{t: w.t, meta: w.meta, dir: newDir(w.t)}
+			other.nodes.meta = w.meta
 			other.objects.set(resource.Upstream{})
 			other.start()
 			other.cache.Pulled(app, digestOf("a"))

@@ -82,7 +82,8 @@ func (s Setup) compareReaders(host string, selected func(reader) bool) []string 
 	}
 	for i, cache := range caches { // if each cache has only readers of the next one, all have the same
 		next := caches[(i+1)%len(caches)]
-		if slices.ContainsFunc(otherReaders(bindings, cache, next), selected) {
+		getsPrivate := func(r reader) bool { return selected(r) && (!r.isEverybody() || s.sharesPrivate(cache)) }
+		if slices.ContainsFunc(otherReaders(bindings, cache, next), getsPrivate) {
 			return []string{fmt.Sprintf("upstream/%s and upstream/%s share the credentials of %s, but their readers differ, "+
 				"so both serve its private images; grant the same roles on both, or delete one", cache, next, host)}
 		}
@@ -90,10 +91,21 @@ func (s Setup) compareReaders(host string, selected func(reader) bool) []string 
 	return nil
 }
 
+func (s Setup) sharesPrivate(cache string) bool {
+	u, _ := s.Objects.Effective().Upstreams.Get(cache)
+	return u.SharePrivate != nil && *u.SharePrivate
+}
+
 // A reader is a subject that can pull the repositories of a cache that match path.
 type reader struct {
 	kind       meta.SubjectKind
 	name, path string
+}
+
+// isEverybody reports whether the reader is a built-in group on an entire cache, which gets only public images.
+func (r reader) isEverybody() bool {
+	builtIn := r.name == auth.GroupAuthenticated || r.name == auth.GroupUnauthenticated
+	return r.kind == meta.SubjectGroup && builtIn && r.path == "*"
 }
 
 func readersOf(bindings []meta.Binding, cache string) map[reader]bool {

@@ -67,15 +67,19 @@ type authorizer struct {
 	others registry.Authorizer
 }
 
+// FromSite reports whether the credentials of a request have the form of a site's. It does not verify them.
+func FromSite(r *http.Request) bool {
+	return strings.HasPrefix(r.Header.Get("Authorization"), "Bearer "+sites.SecretPrefix)
+}
+
 // Authorize implements [registry.Authorizer].
 func (a authorizer) Authorize(
 	w http.ResponseWriter, r *http.Request, access ...registry.Access,
 ) (registry.Caller, error) {
-	secret, is := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if !is || !strings.HasPrefix(secret, sites.SecretPrefix) {
+	if !FromSite(r) {
 		return a.others.Authorize(w, r, access...)
 	}
-	s, rollouts, err := a.centre.rightsOf(secret)
+	s, rollouts, err := a.centre.rightsOf(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
 	if errors.Is(err, api.ErrUnauthorized) {
 		challenge := &registry.ChallengeError{Challenge: `Basic realm="Skerry"`, Advice: err.Error()}
 		return registry.Caller{}, &registry.RefusalError{Err: challenge, Why: err.Error()}

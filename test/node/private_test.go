@@ -1,0 +1,162 @@
+package node_test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/meta"
+)
+
+const pullerOn = "system:image-puller on "
+
+// startOpenCache starts the cache plant, which has an account, and a role for everybody on a pattern. Its upstream has
+// the public image library/debian:1, and the private image secret/app:1.
+func startOpenCache(t *testing.T, pattern, spec string) (far, near *node, l *upstreamProxy) {
+	t.Helper()
+	far, near, l = startCache(t, spec)
+	far.push("library/debian", "1", []byte("public"))
+	far.push("secret/app", "1", []byte("private"))
+	far.grant(meta.SubjectGroup, auth.GroupUnauthenticated, pullerOn+"library")
+	near.grant(meta.SubjectGroup, auth.GroupUnauthenticated, pullerOn+pattern)
+	return far, near, l
+}
+
+// TestAPrivateImageIsLikeAMissingOne asks everything three times: while the upstream lacks a private repository, when
+// it has it, and when the cache has it, too.
+func TestAPrivateImageIsLikeAMissingOne(t *testing.T) {
+	t.Parallel()
+	far, near, l := startOpenCache(t, "vault", "")
+	near.apply("apiVersion: skerry.dev/v1\nkind: Upstream\nmetadata: {name: vault}\n" +
+		fmt.Sprintf("spec: {registry: '%s', shortNames: true, plainNames: true}\n", l.host))
+	near.noError(near.client().DeleteObject(t.Context(), api.ObjectName{Kind: "Upstream", Name: "plant"}))
+	near.want(http.StatusOK, http.MethodPost, api.Prefix+"/users/joe", "", []byte(`{"password":"password"}`))
+	near.grant(meta.SubjectUser, "joe", "registry-editor on own")
+
+	image, blob := digest.FromBytes(manifestOf([]byte(vaultContent))), digestOf([]byte(vaultContent))
+	all := slices.Concat(near.controlRequests(image), registryQuestions(image), consoleQuestions(image))
+	for _, path := range []string{"/manifests/1", "/manifests/" + image.String(), "/blobs/" + blob, "/tags/list"} {
+		for _, method := range []string{http.MethodGet, http.MethodHead} {
+			all = append(all, apiRequest{method, "/v2/app" + path + "?ns=" + l.host, ""},
+				apiRequest{method, "/v2/app" + path, ""})
+		}
+	}
+	all = append(all, apiRequest{http.MethodGet, "/files/vault/app:1/", ""})
+
+	near.answers("joe", all) // creates a token
+	missing := map[string]map[apiRequest]string{"": near.answers("", all), "joe": near.answers("joe", all)}
+	wantSame := func(state string) {
+		near.a.Parts().Cache.ObjectsChanged() // forgets the upstream's responses
+		for name, before := range missing {
+			for q, got := range near.answers(name, all) {
+				if was := before[q]; got != was {
+					same := 0
+					for same < min(len(got), len(was)) && got[same] == was[same] {
+						same++
+					}
+					same = max(0, same-60)
+					t.Errorf("%q asks %v\n%s: %.200q\nmissing: %.200q", name, q, state, got[same:], was[same:])
+				}
+			}
+		}
+	}
+
+	far.push("app", "1", []byte(vaultContent))
+	wantSame("private")
+	near.want(http.StatusOK, http.MethodGet, "/v2/vault/app/manifests/1", "", nil)
+	near.want(http.StatusOK, http.MethodGet, "/v2/vault/app/blobs/"+blob, "", nil)
+	wantSame("cached")
+}
+
+func TestAWithheldImageGetsAChallengeAndAnActivity(t *testing.T) {
+	t.Parallel()
+	_, near, l := startOpenCache(t, "*", "")
+	const cached, missing = "plant/secret/app", "plant/secret/none"
+	own, other := near.robot("own", pullerOn+"plant"), near.robot("other")
+	wantBoth := func(status int, login string) {
+		t.Helper()
+		for _, repo := range []string{cached, missing} {
+			near.wantAs(status, login, http.MethodGet, "/v2/"+repo+"/manifests/1", nil)
+			near.wantAs(status, near.token(login, "repository:"+repo+":pull"), http.MethodGet, "/v2/"+repo+"/tags/list", nil)
+		}
+	}
+
+	near.wantAs(http.StatusOK, "", http.MethodGet, "/v2/plant/library/debian/manifests/1", nil)
+	got := near.wantAs(http.StatusUnauthorized, "", http.MethodGet, "/v2/"+cached+"/manifests/1", nil)
+	if challenge := got.head.Get("WWW-Authenticate"); !strings.HasSuffix(challenge, cached+`:pull"`) {
+		t.Errorf("the challenge is %q", challenge)
+	}
+	page, err := near.client().Activities(t.Context(), api.ActivityQuery{Search: cached, Kind: "denied"})
+	if err != nil || len(page.Items) != 1 || !strings.Contains(page.Items[0].Why, "spec.sharePrivate") {
+		t.Errorf("the activities are %+v, %v", page, err)
+	}
+
+	near.wantAs(http.StatusOK, own, http.MethodGet, "/v2/"+cached+"/manifests/1", nil)
+	wantBoth(http.StatusUnauthorized, "")
+	wantBoth(http.StatusForbidden, other)
+
+	l.cut.Store(true)
+	near.a.Parts().Cache.ObjectsChanged() // forgets the upstream's responses
+	wantBoth(http.StatusServiceUnavailable, other)
+	near.wantAs(http.StatusUnauthorized, "", http.MethodGet, "/v2/"+cached+"/manifests/1", nil)
+	near.wantAs(http.StatusOK, own, http.MethodGet, "/v2/"+cached+"/manifests/1", nil)
+	near.wantAs(http.StatusOK, "", http.MethodGet, "/v2/plant/library/debian/manifests/1", nil)
+
+	near.noError(near.client().DeleteObject(t.Context(), api.ObjectName{Kind: "Upstream", Name: "plant"}))
+	wantBoth(http.StatusUnauthorized, "")
+	_, err = near.client().MoveRepository(t.Context(), api.MoveRequest{Source: cached, Target: "plant/secret/moved"})
+	wantStatus(t, http.StatusConflict, err)
+
+	near.grant(meta.SubjectGroup, auth.GroupUnauthenticated, pullerOn+"plant/secret/*")
+	near.wantAs(http.StatusOK, "", http.MethodGet, "/v2/"+cached+"/manifests/1", nil)
+}
+
+func TestTheFirstPrivateTagOfAPublicRepositoryIsWithheld(t *testing.T) {
+	t.Parallel()
+	far, near, _ := startOpenCache(t, "plant", "")
+	near.wantAs(http.StatusOK, "", http.MethodGet, "/v2/plant/library/debian/manifests/1", nil)
+
+	near.noError(far.client().Revoke(t.Context(), api.Grant{
+		Role: "system:image-puller", Kind: meta.SubjectGroup, Subject: auth.GroupUnauthenticated, On: "library",
+	}))
+	far.push("library/debian", "2", []byte("no longer public"))
+	near.a.Parts().Cache.ObjectsChanged() // forgets the upstream's responses
+	if got := near.doAs("", http.MethodGet, "/v2/plant/library/debian/tags/list", nil); strings.Contains(got.body, `"2"`) {
+		t.Errorf("the tags are %s", got.body)
+	}
+	near.wantAs(http.StatusUnauthorized, "", http.MethodGet, "/v2/plant/library/debian/manifests/2", nil)
+}
+
+// A plain name answers for a repository that the upstream lacks, but never for a private tag.
+func TestPlainNamesWorkBesideAnAccount(t *testing.T) {
+	t.Parallel()
+	_, near, l := startOpenCache(t, "*", "plainNames: true")
+	near.push("team/app", "1", []byte("pushed"))
+	near.push("secret/app", "1", []byte("another image"))
+
+	for _, path := range []string{"/v2/team/app/manifests/1", blobPath("team/app", []byte("pushed"))} {
+		near.wantAs(http.StatusOK, "", http.MethodGet, path+"?ns="+l.host, nil)
+	}
+	near.wantAs(http.StatusUnauthorized, "", http.MethodGet, "/v2/secret/app/manifests/1?ns="+l.host, nil)
+}
+
+func TestARoleForEverybodyMayPushIntoACache(t *testing.T) {
+	t.Parallel()
+	_, near, _ := startOpenCache(t, "plant", "")
+	near.grant(meta.SubjectGroup, auth.GroupAuthenticated, "registry-editor on plant")
+	user, content := near.robot("user"), []byte("tool")
+
+	near.wantAs(http.StatusNotFound, user, http.MethodHead, blobPath("plant/own/tool", content), nil)
+	near.wantAs(http.StatusCreated, user, http.MethodPost,
+		"/v2/plant/own/tool/blobs/uploads/?digest="+digestOf(content), content)
+	near.wantAs(http.StatusNotFound, user, http.MethodGet, "/v2/plant/secret/app/manifests/1", nil)
+
+	near.want(http.StatusOK, http.MethodGet, "/v2/plant/secret/app/manifests/1", "", nil)
+	near.wantAs(http.StatusForbidden, user, http.MethodDelete, "/v2/plant/secret/app/manifests/1", nil)
+}
