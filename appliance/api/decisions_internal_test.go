@@ -77,13 +77,14 @@ func TestDecisionsAndTheirCountAgreeWithASlice(t *testing.T) {
 
 func TestAPackedReportIsTheSameJSONAndIsReadOnlyIfItIsComplete(t *testing.T) {
 	all := randomDecisions(1, 3)
-	want := RetentionReport{DryRun: true, Images: all, Deleted: 2, Warning: `"images":[`}
+	want := RetentionReport{DryRun: true, Images: all, Untagged: all[:1], Deleted: 2, Warning: `"images":[`}
 	text, err := json.Marshal(want)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var sent bytes.Buffer
-	err = encodeResponse(&sent, RetentionReport{DryRun: true, packed: packAll(all), Deleted: 2, Warning: want.Warning})
+	packed := &DecisionLists{Tags: *packAll(all), Untagged: *packAll(all[:1])}
+	err = encodeResponse(&sent, RetentionReport{DryRun: true, packed: packed, Deleted: 2, Warning: want.Warning})
 	if err != nil || sent.String() != string(text)+"\n" {
 		t.Fatalf("the response is %s (%v), want %s", &sent, err, text)
 	}
@@ -91,7 +92,8 @@ func TestAPackedReportIsTheSameJSONAndIsReadOnlyIfItIsComplete(t *testing.T) {
 	for length := range len(text) + 1 {
 		var got RetentionReport
 		each := func(t RetainedTag) { got.Images = append(got.Images, t) }
-		err := decodeInParts(json.NewDecoder(bytes.NewReader(text[:length])), &got, "images", each)
+		lists := map[string]func(RetainedTag){"images": each}
+		err := decodeInParts(json.NewDecoder(bytes.NewReader(text[:length])), &got, lists)
 		if length < len(text) && err == nil {
 			t.Errorf("%s counts as complete", text[:length])
 		}

@@ -27,6 +27,7 @@ func TestLargeReportsAreTheSameJSONInSmallPieces(t *testing.T) {
 		RetentionReport{},
 		RetentionReport{Images: tags[:0]},
 		RetentionReport{Images: tags, Warning: `"images":[`},
+		RetentionReport{Images: tags[:1], Untagged: tags},
 		meta.PruneReport{Manifests: items},
 		meta.PruneReport{Revisions: items, Manifests: items[:1], FreedBytes: 1},
 	} {

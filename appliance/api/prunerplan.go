@@ -11,8 +11,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// UntaggedRisk is the warning that goes with each advice to prune.
-const UntaggedRisk = "Machines outside Kubernetes may run untagged images by digest. Tag such images before you prune."
+// PulledImagesStay goes with each advice to prune.
+const PulledImagesStay = "An image stays for 90 days after a pull by its digest. Tag images that are pulled less often."
 
 // PrunerRules are the settings of the ImagePruner.
 type PrunerRules struct {

@@ -37,6 +37,7 @@ func TestScripts(t *testing.T) {
 			"exits":     exits,
 			"serving":   serving,
 			"push":      push,
+			"pull":      pullManifest,
 			"json":      printsJSON,
 			"uncomment": uncomment,
 			"wide":      wide,

@@ -101,12 +101,13 @@ func diskImageRows(u api.DiskUsage) []diskRow {
 		{"Tagged images", c.Tagged, "skerry rm or a retention policy deletes them", true},
 		{"Added by digest", c.Held, "loaded or imported; skerry prune --held deletes them", false},
 		{"Cached images", c.Cached, cached, false},
+		{"Pulled by digest", c.Pulled, "untagged, but in use; skerry rm NAME@DIGEST deletes one", false},
 		{"Untagged images", c.Untagged, "skerry prune deletes old ones; the pruner is " + pruner, true},
 		{"Deleted images", c.Deleted, deleted, true},
 	}
 }
 
-// cleanupNotes prints the steps and the risk of pruning, if there are untagged images.
+// cleanupNotes prints the steps and the rules of pruning, if there are untagged images.
 func cleanupNotes(w io.Writer, u api.DiskUsage) {
 	if u.CleanupError != "" {
 		cmdutil.Row(w)
@@ -117,7 +118,7 @@ func cleanupNotes(w io.Writer, u api.DiskUsage) {
 		return
 	}
 	cmdutil.Row(w)
-	cmdutil.Row(w, api.UntaggedRisk)
+	cmdutil.Row(w, api.PulledImagesStay)
 	cmdutil.Row(w, c.Pruner.Keeps())
 	cmdutil.Row(w, "To see what it deletes now, run: skerry prune --dry-run")
 	cmdutil.Row(w, "To keep less, add --keep-tag-revisions and --keep-younger-than.")

@@ -12,6 +12,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"regexp"
@@ -143,6 +144,20 @@ func selfSigned(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(err)
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), certificate, 0o600))
 	ts.Check(os.WriteFile(ts.MkAbs(args[1]), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), 0o600))
+}
+
+// pullManifest gets a manifest as the administrator: pull DATA REPOSITORY REFERENCE.
+func pullManifest(ts *testscript.TestScript, _ bool, args []string) {
+	url := "http://" + ts.Getenv("ADDR") + "/v2/" + args[1] + "/manifests/" + args[2]
+	request, err := http.NewRequestWithContext(context.Background(), http.MethodGet, url, http.NoBody)
+	ts.Check(err)
+	request.SetBasicAuth("admin", strings.TrimSpace(ts.ReadFile(args[0]+"/admin-password")))
+	response, err := http.DefaultClient.Do(request)
+	ts.Check(err)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		ts.Fatalf("the pull has the status %s", response.Status)
+	}
 }
 
 // push pushes a small image whose only blob is CONTENT: push DATA REPOSITORY:TAG CONTENT. It sets $DIGEST to the digest

@@ -73,6 +73,17 @@ func (c *Cluster) RenewOthers(ctx context.Context) (silent []meta.Node) {
 	})
 }
 
+// GatherPulls returns when the metadata has the pulls that the reachable nodes have noted, or after a timeout.
+func (c *Cluster) GatherPulls(ctx context.Context) {
+	c.Broadcast(ctx, CallMax, func(ctx context.Context, n meta.Node) error {
+		if !c.Reachable(n.ID) {
+			return nil
+		}
+		return c.Client.Renew(ctx, PeerOf(n))
+	})
+	_ = c.Confirm(ctx) // without a quorum, nothing can be deleted either
+}
+
 // LastPulls asks the other nodes when their clients last pulled cached blobs. It calls each concurrently, with the
 // table of one node, or with nil if that node does not answer.
 func (c *Cluster) LastPulls(ctx context.Context, each func(table []byte)) {

@@ -157,6 +157,9 @@ func (c *Cluster) removeOtherNodes(ctx context.Context) (err error) {
 	if err := store.EndEpoch(ctx, c.standing.LastTime); err != nil { // sites may know of changes that are lost
 		return fmt.Errorf("end the epoch: %w", err)
 	}
+	if err := store.RestartPullCount(ctx); err != nil { // the lost changes may have pulls
+		return fmt.Errorf("restart the counting of pulls: %w", err)
+	}
 	if err := c.newRecorder(store).Claim(ctx, 0); err != nil { // the bucket and the backups may know of them too
 		return err
 	}

@@ -72,7 +72,7 @@ func TestThePrunerIsTurnedOnAfterItsPreview(t *testing.T) {
 	_, text, _ := admin.get("/console/disk/")
 	wantText(t, text, "Untagged images", "37 B", "The pruner is off.", `value="pruner"`)
 	text = admin.follow("/console/disk/", url.Values{"do": {"pruner"}})
-	wantText(t, text, "web/shop@sha256:1", "free 30 B", api.UntaggedRisk, action)
+	wantText(t, text, "web/shop@sha256:1", "free 30 B", api.PulledImagesStay, action)
 	if status, _, _ := admin.post("/console/disk/?rules=9-1h0m0s", on); status != http.StatusConflict {
 		t.Errorf("after a preview of other rules: status %d", status)
 	}

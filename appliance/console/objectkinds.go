@@ -125,7 +125,7 @@ func retentionKind() objectKind {
 				name: "pulled", label: "Keep if pulled within", path: "spec rules [0] keep pulledWithin",
 				hint: "For example 30d", column: true,
 			},
-			{name: "suspend", label: "Suspended: delete nothing on the schedule", path: "spec suspend", is: flagValue},
+			{name: "suspend", label: "Suspended: delete nothing", path: "spec suspend", is: flagValue},
 		},
 	}
 }

@@ -148,6 +148,10 @@ func (r *Reporter) status(ctx context.Context, complete func(*api.Status)) (api.
 		next.until = time.Now().Add(localAgain)
 	}
 	r.local.Store(next)
+
+	for i, found := range s.Problems {
+		s.Problems[i] = p.withRetired(found)
+	}
 	return s, nil
 }
 

@@ -19,14 +19,10 @@ var (
 		`("(?:markNanoseconds|freeBytes|freeInodes|otherBytes|metadataBytes|logBytes)":|problems found in) [\w.µ]+`)
 	// added matches the output that the previous release lacks. Empty it after each release.
 	added = regexp.MustCompile(strings.Join([]string{
-		`,\n *"deletedBy": "[^"]*"`,
-		`,\n *"warning": "` + suspendedWarning + `"`,
-		`Warning: ` + suspendedWarning + `\n`,
-		suspendedWarning + ` `, // before another warning
+		`\n *"untagged": \[\],`,
+		`\n *"pulledBytes": 0,`,
 	}, "|"))
 )
-
-const suspendedWarning = `A run by hand also applies central policies that are suspended\. [^.]*\.`
 
 // run returns the lines of a command's output, without what depends on the moment or on the machine.
 func run(s *skerry.Server, args []string) (lines []string, code int) {

@@ -22,14 +22,14 @@ func addRules(t *testing.T, c *content, s *skerry.Server) {
 	s.Must("block", data, "--yes", "--reason", "test", pick(r, c.images...).Digest.String())
 
 	// Policies apply in the order of their names, so no random rule can keep these builds.
-	policies := []string{policy("builds", false, fmt.Sprintf(
+	policies := []string{policy("builds", fmt.Sprintf(
 		`{repositories: [%s], tags: ["pr-*"], keep: {mostRecentlyPushedCount: %d}}`, busyRepo, 1+r.IntN(10)))}
 	for i := range 2 + r.IntN(3) {
 		var rules []string
 		for range 1 + r.IntN(3) {
 			rules = append(rules, randomRule(r))
 		}
-		policies = append(policies, policy(fmt.Sprint("random-", i), r.IntN(5) == 0, rules...))
+		policies = append(policies, policy(fmt.Sprint("random-", i), rules...))
 	}
 
 	file := filepath.Join(t.TempDir(), "policies.yaml")
@@ -39,9 +39,9 @@ func addRules(t *testing.T, c *content, s *skerry.Server) {
 	s.Must("apply", data, "-f", file)
 }
 
-func policy(name string, suspended bool, rules ...string) string {
+func policy(name string, rules ...string) string {
 	return fmt.Sprintf("apiVersion: skerry.dev/v1\nkind: RetentionPolicy\nmetadata: {name: %s}\n"+
-		"spec: {suspend: %t, rules: [%s]}\n", name, suspended, strings.Join(rules, ", "))
+		"spec: {rules: [%s]}\n", name, strings.Join(rules, ", "))
 }
 
 func randomRule(r *rand.Rand) string {

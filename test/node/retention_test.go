@@ -13,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/test/rounds"
 )
 
@@ -136,13 +137,19 @@ func TestRetentionKeepsWhatIsPulled(t *testing.T) {
 		n.stop() // writes the pulls
 		n = start(t, cfg)
 	}
+	runUntil := func(d time.Duration) { // without the record, the leap would count as time off
+		passed.Store(int64(d))
+		uptime := fmt.Appendf(nil, `{"creationTimestamp":%q}`, cfg.Clock().UTC().Format(time.RFC3339))
+		_, err := n.a.Parts().Meta.PutResource(t.Context(), meta.Resource{Kind: "Uptime", Name: "cluster", Doc: uptime})
+		n.noError(err)
+	}
 	pull()
-	passed.Store(int64(29 * day))
+	runUntil(29 * day)
 	if r := n.retain(true); r.Deleted != 0 || !strings.HasPrefix(r.Images[0].Reason, "pushed within") {
 		t.Errorf("%+v", r)
 	}
 	pull()
-	passed.Store(int64(31 * day))
+	runUntil(31 * day)
 	if r := n.retain(false); !slices.Equal(retentionTags(r, true), []string{"team/app:unused"}) || r.Deleted != 1 {
 		t.Errorf("%+v", r)
 	}

@@ -73,6 +73,7 @@ func waysIn() []way {
 		{name: "mv", prepare: inByMove, cells: restored},
 		{name: "undelete", prepare: inByUndelete, cells: restored.except(cells{
 			"signature": exempt("the image had this tag before"),
+			"read-only": exempt("the grace period goes on in that mode"),
 		})},
 		{name: "oc tag in OpenShift", cells: cells{
 			"immutable": followed, "signature": followed, "guarded tag": followed,

@@ -75,11 +75,20 @@ func lineWidth(widths []int, space int) (total int) {
 	return total - space
 }
 
-// ShowLongData prints v as JSON or YAML, with items as the value of one of its fields. The field must be empty, and has
-// the JSON key key. For JSON, ShowLongData keeps no item in memory.
-func ShowLongData[T any](c *cli.Context, v any, key string, field *[]T, items iter.Seq[T]) error {
+// A LongList has the items for a field of the argument of [ShowLongData].
+type LongList[T any] struct {
+	Key   string // of the field in JSON
+	Field *[]T   // must be empty
+	Items iter.Seq[T]
+}
+
+// ShowLongData prints v as JSON or YAML, with the items of lists, which must be in the order of their fields. For JSON,
+// ShowLongData keeps no item in memory.
+func ShowLongData[T any](c *cli.Context, v any, lists ...LongList[T]) error {
 	if c.String("output") != "json" {
-		*field = slices.Collect(items)
+		for _, list := range lists {
+			*list.Field = slices.Collect(list.Items)
+		}
 		return Show(c, v, nil)
 	}
 
@@ -87,14 +96,27 @@ func ShowLongData[T any](c *cli.Context, v any, key string, field *[]T, items it
 	if err != nil {
 		return err
 	}
-	opening := fmt.Appendf(nil, "\n  %q: [", key)
-	before, after, found := bytes.Cut(plain.JSON(text), opening)
-	if !found {
-		return fmt.Errorf("encode %T: it has no list %s", v, key)
-	}
+	rest := plain.JSON(text)
 
 	out := bufio.NewWriter(screen.Raw(c.App.Writer)) // Flush returns the errors of all writes
-	_, _ = fmt.Fprintf(out, "%s%s", before, opening)
+	for _, list := range lists {
+		opening := fmt.Appendf(nil, "\n  %q: [", list.Key)
+		before, after, found := bytes.Cut(rest, opening)
+		if !found {
+			return fmt.Errorf("encode %T: it has no list %s", v, list.Key)
+		}
+		_, _ = fmt.Fprintf(out, "%s%s", before, opening)
+		if err := writeItems(out, list.Items); err != nil {
+			return err
+		}
+		rest = after
+	}
+	_, _ = fmt.Fprintf(out, "%s\n", rest)
+	return out.Flush()
+}
+
+// writeItems writes what stands between the brackets of an indented list.
+func writeItems[T any](out *bufio.Writer, items iter.Seq[T]) error {
 	separator, closing := "", ""
 	for item := range items {
 		text, err := json.MarshalIndent(item, "    ", "  ")
@@ -104,6 +126,6 @@ func ShowLongData[T any](c *cli.Context, v any, key string, field *[]T, items it
 		_, _ = fmt.Fprintf(out, "%s\n    %s", separator, plain.JSON(text))
 		separator, closing = ",", "\n  "
 	}
-	_, _ = fmt.Fprintf(out, "%s%s\n", closing, after)
-	return out.Flush()
+	_, _ = out.WriteString(closing)
+	return nil
 }

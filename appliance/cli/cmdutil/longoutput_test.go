@@ -58,9 +58,12 @@ func TestLongDataLooksLikeAnyData(t *testing.T) {
 			report := api.RetentionReport{Deleted: 1, Warning: "\u202e\n  \"images\": ["}
 
 			got := printed(t, format, func(c *cli.Context) error {
-				return cmdutil.ShowLongData(c, &report, "images", &report.Images, slices.Values(tags))
+				type list = cmdutil.LongList[api.RetainedTag]
+				return cmdutil.ShowLongData(c, &report,
+					list{Key: "images", Field: &report.Images, Items: slices.Values(tags)},
+					list{Key: "untagged", Field: &report.Untagged, Items: slices.Values(tags[:length/2])})
 			})
-			report.Images = tags
+			report.Images, report.Untagged = tags, tags[:length/2]
 			if want := printed(t, format, func(c *cli.Context) error { return cmdutil.Show(c, report, nil) }); got != want {
 				t.Errorf("%d items look like\n%.500s\nwant\n%.500s", length, got, want)
 			}

@@ -11,7 +11,7 @@
 //	POST  /peer/v1/want             digests that the node should fetch now
 //	POST  /peer/v1/progress         how the copies of blobs advance
 //	POST  /peer/v1/relay            the next bytes of a large upload; also relay/open and relay/end
-//	POST  /peer/v1/renew            renew the leases of clients, because garbage is about to be collected
+//	POST  /peer/v1/renew            save the leases and pulls of clients, because a deletion is about to begin
 //	POST  /peer/v1/sweep            garbage was collected
 //	POST  /peer/v1/release          drop abandoned uploads; returns the repositories that clients push to
 //	POST  /peer/v1/in-use           images that a Kubernetes cluster runs

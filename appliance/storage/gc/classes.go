@@ -21,6 +21,9 @@ func (g *Collector) ClassifyBlobs(ctx context.Context, evicts func(meta.RepoName
 	if err != nil {
 		return meta.BlobClasses{}, err
 	}
-	c := meta.Classify{Needed: needed, Held: held.loose, Evicts: evicts, Unevictable: unevictable}
+	c := meta.Classify{
+		Needed: needed, Held: held.loose, Pulled: g.pullClock(meta.Prune{}).Pinned, Evicts: evicts,
+		Unevictable: unevictable,
+	}
 	return g.Meta.ClassifyBlobs(ctx, c)
 }

@@ -17,6 +17,11 @@ func (g *Collector) RunRetention(ctx context.Context, leading func() bool) error
 	return g.runOnSchedule(ctx, g.retentionJob(), leading)
 }
 
+// RunRecords records the uptime and the claims without a raft node.
+func (g *Collector) RunRecords(ctx context.Context, leading func() bool) error {
+	return g.recordLoop(ctx, leading)
+}
+
 // MissedRuns returns the leader's warnings about missed runs.
 func (g *Collector) MissedRuns() []problem.Problem { return g.missedRuns() }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
 )
@@ -29,6 +30,10 @@ var _ meta.InUse = Imported{}
 
 // KeepImported records that a user has imported an image. Then neither the pruner nor an eviction removes it.
 func (g *Collector) KeepImported(ctx context.Context, repo meta.RepoName, tag meta.Tag, d digest.Digest) error {
+	if err := keep.Unretire(ctx, g.Meta, repo, d); err != nil { // an import does not push an image that is here
+		return err
+	}
+
 	was, err := heldKind.Get(g.Meta.DB, string(repo), d.String())
 	if err == nil && (len(was) == 0 || string(was) == string(tag)) {
 		return nil

@@ -51,7 +51,7 @@ func (g *Collector) storeResult(r *taskResult, job objects.Job) {
 func (r *taskResult) record(dryRun bool, err *error) {
 	ignored := []error{
 		context.Canceled, api.ErrInvalid, usage.ErrUnknown, meta.ErrUnavailable, meta.ErrSuspended, errElsewhere,
-		history.ErrForked, errReadOnly,
+		history.ErrForked, errReadOnly, errSuspended,
 	}
 	if dryRun || slices.ContainsFunc(ignored, func(kind error) bool { return errors.Is(*err, kind) }) {
 		return

@@ -48,6 +48,7 @@ type node struct {
 	store    *meta.Store
 	untagged digest.Digest
 	gc       *gc.Collector
+	editor   *edit.Editor
 	stop     func()
 
 	follower    atomic.Bool
@@ -88,6 +89,7 @@ func (n *node) start() {
 	o := objects.New(objects.Config{Live: live, Meta: n.store, Kubernetes: anyCluster})
 	kept := &keep.List{Kubernetes: n, Rollouts: n, GraphData: o.GraphData, ScanDatabase: o.ScanDatabase}
 	kept.Mirrors = keep.Mirrors{Meta: n.store, Effective: o.Effective}
+	kept.Started = began
 	kept.Components = func(keep.Search) keep.Guard {
 		return func(context.Context) (meta.InUse, error) { return nil, nil }
 	}
@@ -100,6 +102,7 @@ func (n *node) start() {
 		Retained: func(ctx context.Context, err error) { n.gc.Retained(ctx, err) },
 		ReadOnly: o.ReadOnly,
 	})
+	n.editor = editor
 	nodes := new(cluster.Cluster)
 	nodes.Clock = &cluster.Clock{Clock: c}
 	n.gc = gc.New(gc.Config{
@@ -110,6 +113,7 @@ func (n *node) start() {
 	var loops errgroup.Group
 	loops.Go(func() error { return n.gc.RunPruning(ctx, leading) })
 	loops.Go(func() error { return n.gc.RunRetention(ctx, leading) })
+	loops.Go(func() error { return n.gc.RunRecords(ctx, leading) })
 	n.stop = func() {
 		cancel()
 		n.must(loops.Wait())

@@ -11,7 +11,7 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// CachedFor is how long the pruner keeps a passed or pinned image of a cache after its last use.
+// CachedFor is how long the pruner keeps a pinned image, or a passed image of a cache, after its last use.
 const CachedFor = 90 * 24 * time.Hour
 
 // WithPasses adds to a Guard the passed images of gated caches that were stored or pulled after since. A cache can
