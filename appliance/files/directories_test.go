@@ -6,7 +6,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -26,32 +25,6 @@ func TestAnUploadThatLosesARaceMergesAgain(t *testing.T) {
 		_, err = r.download(t, "", to)
 		must(t, err)
 		wantFiles(t, to, "other=other", "x=1")
-	}
-}
-
-func TestAnUploadToAnOlderNodeChecksItsFiles(t *testing.T) {
-	for _, overwrites := range []int{0, 2, 100} {
-		synctest.Test(t, func(t *testing.T) {
-			r, left := newRegistry(), overwrites
-			r.old = true
-			r.tagged = func() {
-				if left--; left >= 0 {
-					r.tag("other")
-				}
-			}
-			report, err := r.tag("other").upload(t, false, directory(t, "x=1"))
-			if left > 0 {
-				wantError(t, err, "were not added")
-				return
-			}
-			if err != nil || len(report.Notes) != 1 || report.Digest != digest.FromBytes(r.manifest) {
-				t.Fatalf("after %d overwrites: %+v, %v", overwrites, report, err)
-			}
-			to := t.TempDir()
-			_, err = r.download(t, "", to)
-			must(t, err)
-			wantFiles(t, to, "other=other", "x=1")
-		})
 	}
 }
 

@@ -46,8 +46,6 @@ type registry struct {
 	asked    []int64 // the offsets of Stream
 	pushing  func()  // called for each pushed blob
 	tagging  func()  // if not nil, called once before the tag is changed
-	tagged   func()  // if not nil, called after each change of the tag
-	old      bool    // it ignores conditions
 	written  int     // bytes of manifests
 }
 
@@ -109,18 +107,12 @@ func (r *registry) put(w http.ResponseWriter, req *http.Request, body []byte) {
 		r.tagging()
 		r.tagging = nil
 	}
-	if !r.old {
-		w.Header().Set(remote.HeaderCondition, "checked")
-		was := strings.Trim(req.Header.Get("If-Match")+req.Header.Get("If-None-Match"), `"`)
-		if was != "" && r.manifest != nil && was != digest.FromBytes(r.manifest).String() {
-			w.WriteHeader(http.StatusPreconditionFailed)
-			return
-		}
+	was := strings.Trim(req.Header.Get("If-Match")+req.Header.Get("If-None-Match"), `"`)
+	if was != "" && r.manifest != nil && was != digest.FromBytes(r.manifest).String() {
+		w.WriteHeader(http.StatusPreconditionFailed)
+		return
 	}
 	r.manifest = body
-	if r.tagged != nil {
-		r.tagged()
-	}
 	w.WriteHeader(http.StatusCreated)
 }
 

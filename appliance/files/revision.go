@@ -185,19 +185,19 @@ func distribute(parts []part, files fileset.Set) map[int]fileset.Set {
 	return concerned
 }
 
-// push stores a revision. checked is false if the registry cannot tell whether the tag has changed since the merge.
-func (m merger) push(ctx context.Context, r revision) (checked bool, err error) {
+// push stores a revision. It fails if the tag has changed since the merge.
+func (m merger) push(ctx context.Context, r revision) error {
 	for _, p := range r.parts {
 		if _, known := m.stored[p.Digest]; known || p.payload == nil {
 			continue
 		}
 		if err := m.To.PushManifest(ctx, m.Repository, "", p.payload); err != nil {
-			return false, err
+			return err
 		}
 		m.stored[p.Digest] = p.layers
 	}
 	if m.Tag == "" {
-		return true, m.To.PushManifest(ctx, m.Repository, "", r.top)
+		return m.To.PushManifest(ctx, m.Repository, "", r.top)
 	}
 	return m.To.ReplaceTag(ctx, m.Repository, m.Tag, r.was, r.top)
 }

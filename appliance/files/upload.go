@@ -72,7 +72,7 @@ func (u Uploader) Upload(ctx context.Context, s *Selection) (Report, error) {
 		return report, err
 	}
 	clear(m.stored) // sending can take days, in which these parts may have been deleted for good
-	err = m.commit(ctx, files, &report)
+	report.Digest, err = m.commit(ctx, files)
 	return report, err
 }
 

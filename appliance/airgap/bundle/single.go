@@ -94,8 +94,7 @@ func (t Target) PushBlob(
 
 // PushManifest pushes an OCI image manifest or index. If tag is empty, the manifest has only its digest.
 func (t Target) PushManifest(ctx context.Context, repository, tag string, payload []byte) error {
-	_, err := t.pushManifest(ctx, repository, cmp.Or(tag, digest.FromBytes(payload).String()), payload, http.Header{})
-	return err
+	return t.pushManifest(ctx, repository, cmp.Or(tag, digest.FromBytes(payload).String()), payload, http.Header{})
 }
 
 // Unblocked is [Target.Tagged] for a manifest whose content is published again. It returns [ErrBlocked] even to an
@@ -119,14 +118,11 @@ func (t Target) ReadTag(ctx context.Context, repository, tag string) (digest.Dig
 }
 
 // ReplaceTag pushes a manifest if the tag still has the manifest was, or if was is empty and the tag does not exist.
-// Otherwise [TagChanged] is true for the error. checked is false if the registry has ignored the condition.
-func (t Target) ReplaceTag(
-	ctx context.Context, repository, tag string, was digest.Digest, payload []byte,
-) (checked bool, err error) {
+// Otherwise [TagChanged] is true for the error.
+func (t Target) ReplaceTag(ctx context.Context, repository, tag string, was digest.Digest, payload []byte) error {
 	head := http.Header{}
 	remote.SetCondition(head, was)
-	got, err := t.pushManifest(ctx, repository, tag, payload, head)
-	return got.Get(remote.HeaderCondition) != "", err
+	return t.pushManifest(ctx, repository, tag, payload, head)
 }
 
 // TagChanged reports whether a push has failed because another client has changed the tag.
@@ -134,7 +130,7 @@ func TagChanged(err error) bool { return statusOf(err) == http.StatusPreconditio
 
 func (t Target) pushManifest(
 	ctx context.Context, repository, reference string, payload []byte, head http.Header,
-) (http.Header, error) {
+) error {
 	head.Set("Content-Type", ocispec.MediaTypeImageManifest)
 	if manifest.Skim(payload).IsIndex() {
 		head.Set("Content-Type", ocispec.MediaTypeImageIndex)
