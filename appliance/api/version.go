@@ -58,17 +58,22 @@ func (c *Client) UnsupportedError(ctx context.Context, feature string) error {
 }
 
 // serverRelease returns the release of the registry, or "". Only administrators can read the status, so it first tries
-// the version in the Kubernetes API.
+// [VersionPath].
 func (c *Client) serverRelease(ctx context.Context) string {
+	brief, cancel := context.WithTimeout(ctx, versionTimeout)
+	defer cancel()
+	if release, _ := ReleaseAt(brief, cmp.Or(c.HTTP.Transport, http.DefaultTransport), c.Base); release != "" {
+		return release
+	}
+	return c.releaseInStatus(brief)
+}
+
+// releaseInStatus returns the release in the status of the registry, or "".
+func (c *Client) releaseInStatus(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
 	defer cancel()
 	quiet := *c
-	quiet.Version = "" // its failures must not lead here again
-	info, _ := fetch[struct{ GitVersion string }](ctx, &quiet, http.MethodGet, "/version", nil)
-	_, version, found := strings.Cut(info.GitVersion, "+skerry-")
-	if !found {
-		status, _ := quiet.Status(ctx) // after an error, the version is empty
-		version = status.Version
-	}
-	return releaseNumber().FindString(version)
+	quiet.Version = ""             // its failures must not lead here again
+	status, _ := quiet.Status(ctx) // after an error, the version is empty
+	return releaseNumber().FindString(status.Version)
 }
