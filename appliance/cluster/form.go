@@ -47,6 +47,9 @@ func (c *Cluster) form(ctx context.Context) error {
 		if err == nil {
 			return c.saveMembership(ctx, admission)
 		}
+		if errors.Is(err, errOldPeer) {
+			return fmt.Errorf("join the cluster: %w", err)
+		}
 		if errors.Is(err, ErrNodeRemoved) {
 			return fmt.Errorf("join the cluster: %w; give this node a new data directory", err)
 		}
@@ -80,6 +83,9 @@ func (c *Cluster) joinAny(ctx context.Context, addresses []string) (peer.Admissi
 	}
 	var errs []error
 	for _, address := range addresses {
+		if err := c.checkReleaseAt(ctx, address); err != nil {
+			return peer.Admission{}, err
+		}
 		admission, err := peer.JoinKnowing(ctx, dialBound(address), c.Secret(), m, PeerErrors()...)
 		if err == nil {
 			return admission, nil

@@ -88,6 +88,9 @@ func (c *Cluster) join(ctx context.Context) error {
 // saveMembership stores the membership in the data directory. It writes the record last, so after a crash before that
 // the node joins again with the same server ID.
 func (c *Cluster) saveMembership(ctx context.Context, admission peer.Admission) error {
+	if err := c.checkAdmission(admission); err != nil {
+		return fmt.Errorf("join the cluster: %w", err)
+	}
 	dir, err := c.Dir.Sub(datadir.TLS)
 	if err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
@@ -145,6 +148,9 @@ func (c *Cluster) askWithToken(ctx context.Context, ask func(peer.Dial, peer.Tok
 	dial := func(ctx context.Context) (net.Conn, error) { return tls.DialJoin(ctx, address, token.CAHash) }
 	c.Waiting(ctx, "its peer "+address)
 	for {
+		if err := c.checkReleaseAt(ctx, address); err != nil {
+			return err
+		}
 		err := ask(dial, token)
 		if err == nil || !temporary(err) {
 			return err

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -113,7 +114,7 @@ func TestAChangedAddressIsTriedBeforeItIsRecorded(t *testing.T) {
 	s.recorded(at[:2])
 }
 
-// Older versions record a node without a trial, and do not listen while they join.
+// The node responds to the trial of its address, and fails right after its admission.
 func TestANodeThatNeverAnsweredDoesNotCount(t *testing.T) {
 	t.Parallel()
 	at := freeAddresses(t, 2)
@@ -124,7 +125,16 @@ func TestANodeThatNeverAnsweredDoesNotCount(t *testing.T) {
 	}
 	dial := func(ctx context.Context) (net.Conn, error) { return tls.DialJoin(ctx, at[0], token.CAHash) }
 	silent := peer.Member{Server: "n1.x", Name: "n1", Address: at[1], Role: "full", Version: "1", Level: meta.Level}
-	if _, err := peer.Join(t.Context(), dial, token, silent); err != nil {
+	applicant, err := tls.OpenPeers(tls.PeersConfig{
+		Dir: t.TempDir(), Bootstrap: true, Server: silent.Server, Log: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err = applicant.Listen("tcp", at[1]); err == nil {
+		_, err = peer.Join(t.Context(), dial, token, silent)
+	}
+	if err := errors.Join(err, applicant.Close()); err != nil {
 		t.Fatal(err)
 	}
 	s.takesPush(0, "first")

@@ -47,6 +47,9 @@ func (j joinHandler) Register(ctx context.Context, m peer.Member, by string) (ui
 		Server: m.Server, Name: m.Name, Zone: m.Zone, Address: m.Address, Role: meta.NodeRole(m.Role),
 		Version: m.Version, Level: m.Level, Capacity: m.Capacity,
 	}
+	if m.Level < meta.BaseLevel { // the cluster may not be raised to that level yet
+		return 0, tooOldError(m.Version)
+	}
 	have, err := j.Meta.Node(m.Server)
 	if err == nil && have.Gone() {
 		return 0, cluster.ErrNodeRemoved
@@ -61,10 +64,14 @@ func (j joinHandler) Register(ctx context.Context, m peer.Member, by string) (ui
 	}
 	id, err := j.Meta.PutNode(ctx, n, by)
 	if errors.Is(err, meta.ErrLevel) {
-		err = fmt.Errorf("%w: version %s is too old for this cluster; install the version of the other nodes",
-			err, n.Version)
+		err = tooOldError(m.Version)
 	}
 	return uint16(id), err
+}
+
+func tooOldError(version string) error {
+	return fmt.Errorf("%w: version %s is too old for this cluster; install the version of the other nodes",
+		meta.ErrLevel, version)
 }
 
 // conflictError returns the error for a node that wants to join with the name or the address of the member n. It

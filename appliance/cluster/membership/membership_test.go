@@ -93,6 +93,10 @@ func TestANodeThatDoesNotFitCannotJoin(t *testing.T) {
 				w.t.Errorf("%+v: %v, want %v", m, err, want)
 			}
 		}
+		old := peer.Member{Server: "f", Name: "f", Address: "f:5000", Level: meta.BaseLevel - 1}
+		if _, err := w.leader.Joins().Register(w.t.Context(), old, "ann"); !errors.Is(err, meta.ErrLevel) {
+			w.t.Errorf("a node below the base level: %v", err)
+		}
 		for _, silent := range []bool{false, true} { // only a node that does not answer may have lost its disk
 			w.leader.othersSilent.Store(silent)
 			err := join(peer.Member{Server: "d", Name: "b", Address: "b:5000"})
