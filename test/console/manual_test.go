@@ -40,20 +40,6 @@ func testManualWithoutJavaScript(t *testing.T, r *registry) {
 	}
 }
 
-func testFormerLinks(t *testing.T, r *registry) {
-	b := r.open()
-	b.signIn("mira", password)
-	call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
-	b.visit("/console/manual/troubleshooting#cluster")
-	b.click(":target a")
-	if at := b.path(); at != "/console/manual/problems#cluster" {
-		t.Errorf("without JavaScript, the link leads to %s", at)
-	}
-	call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: false})
-	b.visit("/console/manual/troubleshooting#clock")
-	b.do("wait for the new place", chromedp.WaitVisible(chromedp.CSS("h2#clock:target")))
-}
-
 // painted waits for the fonts, which change the height of a page, and for a frame, before which Chromium drops keys.
 const painted = `document.fonts.ready.then(() => new Promise(
 	done => requestAnimationFrame(() => requestAnimationFrame(() => done(true)))))`

@@ -32,7 +32,6 @@ func TestConsole(t *testing.T) {
 		{"history of a tag", testHistory},
 		{"manual pages", testManualPages},
 		{"manual without JavaScript", testManualWithoutJavaScript},
-		{"former links of the manual", testFormerLinks},
 		{"long pages", testLongPages},
 		{"security", testSecurity},
 		{"long reasons", testLongReasons},

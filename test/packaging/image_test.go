@@ -44,7 +44,7 @@ func TestTheImageServes(t *testing.T) {
 	if out := p.run("podman", "exec", "skerry", "/usr/bin/skerry", "status"); !strings.Contains(out, newVersion) {
 		t.Errorf("skerry status in the container says:\n%s", out)
 	}
-	page := p.run("podman", "exec", "skerry", "/usr/bin/skerry", "manual", "troubleshooting#cluster")
+	page := p.run("podman", "exec", "skerry", "/usr/bin/skerry", "manual", "problems#cluster")
 	if !strings.Contains(page, "NoQuorum") {
 		t.Errorf("skerry manual in the container says:\n%s", page)
 	}
