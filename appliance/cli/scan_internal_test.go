@@ -15,7 +15,9 @@ import (
 )
 
 func runScan(t *testing.T, args string, respond http.HandlerFunc) (output string, code int) {
-	server := httptest.NewServer(respond)
+	routes := http.NewServeMux()
+	routes.Handle(api.Prefix+"/", respond)
+	server := httptest.NewServer(routes)
 	defer server.Close()
 	var out strings.Builder
 	code = Run(t.Context(), strings.Fields("skerry scan --server "+server.URL+" "+args), &out, &out)

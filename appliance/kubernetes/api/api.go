@@ -133,6 +133,18 @@ func (a *API) Handler() http.Handler {
 	})
 }
 
+// WithVersion serves [api.VersionPath], and passes all other requests to next.
+func (a *API) WithVersion(next http.Handler) http.Handler {
+	version := a.handler(nil)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == api.VersionPath {
+			version.ServeHTTP(w, r)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 func (a *API) handler(resources []apiserver.Resource) http.Handler {
 	return apiserver.Handler(apiserver.Config{
 		Resources: resources, User: a.user, Changed: a.changed,
