@@ -48,6 +48,13 @@ func (o *Objects) Ours(host string) bool {
 	return false
 }
 
+// IsProxyOrRoute reports whether host, with or without a port, belongs to a proxy or a route of this registry.
+func (o *Objects) IsProxyOrRoute(host string) bool {
+	name, _ := naming.Split(host)
+	route := func(r resource.Route) bool { return naming.SameHost(r.Hostname, name) }
+	return o.Settings.Front().Has(naming.Host(host)) || slices.ContainsFunc(o.Effective().Routes, route)
+}
+
 // ImageHosts returns the names by which images of this registry may be called in a Kubernetes cluster, with a port if
 // needed. New images get the first one: the external hostname of image.config, which all nodes share, or else the name
 // of this node. If the registry is removed, there are none.

@@ -59,8 +59,8 @@ func (r ruleOrder) overruled() (all []string) {
 	return all
 }
 
-// checkRuleOrder returns an error if a change lets retention delete the tags that another rule should keep (I21). old is
-// the stored policy, or nil. Its faults do not count, so that a user can still suspend it.
+// checkRuleOrder returns an error if a change lets retention delete the tags that another rule should keep (I21). old
+// is the stored policy, or nil. Its faults do not count, so that a user can still suspend it.
 func (o *Objects) checkRuleOrder(next meta.Resource, old []byte) error {
 	if next.Kind != resource.RetentionKind {
 		return nil
