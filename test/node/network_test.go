@@ -131,6 +131,11 @@ func TestANodeThatNeverAnsweredDoesNotCount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	go func() { // ends with applicant
+		for conn, err := applicant.HTTP().Accept(); err == nil; conn, err = applicant.HTTP().Accept() {
+			_ = conn.Close()
+		}
+	}()
 	if _, err = applicant.Listen("tcp", at[1]); err == nil {
 		_, err = peer.Join(t.Context(), dial, token, silent)
 	}
