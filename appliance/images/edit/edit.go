@@ -48,7 +48,8 @@ type Config struct {
 	Rules func() ([]resource.RetentionRule, error)
 	// Upgrade, if not nil, has the deletions that wait for a confirmation.
 	Upgrade Upgrade
-	// Retained, if not nil, gets the result of each run that has rules and may change images.
+	// Retained, if not nil, gets the result of each run that has rules and may change images, unless read-only mode
+	// has stopped it.
 	Retained func(context.Context, error)
 	// LargeJobs, if not nil, is told of each run or preview of retention.
 	LargeJobs config.JobWatcher

@@ -83,18 +83,21 @@ func TestRetentionStopsIfItIsWithdrawnDuringAWait(t *testing.T) {
 			r.Rules = func() ([]resource.RetentionRule, error) { return rules, nil }
 		}
 	}
+	narrow := func(r *resource.RetentionRule) {
+		r.Filter.Tags, r.Tag = []string{"x"}, func(t string) bool { return t == "x" }
+	}
 	list := func(err error) func(*retained) {
 		return func(r *retained) { r.Rules = func() ([]resource.RetentionRule, error) { return nil, err } }
 	}
 
 	for name, c := range map[string]struct {
 		withdraw func(*retained)
-		want     string
+		want     string // in the error
 	}{
-		"deleted":    {list(nil), "policies have changed"},
+		"deleted":    {list(nil), ""},
 		"unreadable": {list(errors.New("bad page")), "bad page"},
-		"suspended":  {change(func(r *resource.RetentionRule) { r.Suspend = true }), "policies have changed"},
-		"narrowed":   {change(func(r *resource.RetentionRule) { r.Filter.Tags = []string{"x"} }), "policies have changed"},
+		"suspended":  {change(func(r *resource.RetentionRule) { r.Suspend = true }), ""},
+		"narrowed":   {change(narrow), ""},
 		"read-only":  {func(r *retained) { r.ReadOnly = func() bool { return true } }, "read-only"},
 	} {
 		// The first decision is before any deletion. After the second one, a tag goes before the wait.
@@ -111,7 +114,7 @@ func TestRetentionStopsIfItIsWithdrawnDuringAWait(t *testing.T) {
 
 				request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", http.NoBody)
 				report, err := r.Retain(request, api.RetentionRequest{}, "ann")
-				if err == nil || !strings.Contains(err.Error(), c.want) {
+				if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 					t.Errorf("%s: the error is %v, want %q", name, err, c.want)
 				}
 
@@ -123,4 +126,44 @@ func TestRetentionStopsIfItIsWithdrawnDuringAWait(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAChangeOfAnotherPolicyDoesNotStopRetention(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, decisions := withTenBuilds(t), 0
+		own, _ := r.Rules()
+		other := resource.RetentionRule{Repos: []string{"other/*"}}
+		r.Rules = func() ([]resource.RetentionRule, error) {
+			other.Newest++
+			return []resource.RetentionRule{other, own[0]}, nil
+		}
+		r.Keep.Kubernetes = changingCluster{guard: func(context.Context) (meta.InUse, error) {
+			decisions++
+			<-time.After(time.Second)
+			return nil, nil
+		}}
+
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", http.NoBody)
+		report, err := r.Retain(request, api.RetentionRequest{}, "ann")
+		if err != nil || report.Deleted != 9 || decisions != 2 {
+			t.Errorf("%d tags are deleted in %d decisions, error %v; want 9 in 2", report.Deleted, decisions, err)
+		}
+	})
+}
+
+func TestARuleThatIsWidenedDuringARunDeletesNoMore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, newest := withTenBuilds(t), 5
+		own, _ := r.Rules()
+		r.Rules = func() ([]resource.RetentionRule, error) {
+			rule := own[0]
+			rule.Newest, newest = newest, 1
+			return []resource.RetentionRule{rule}, nil
+		}
+
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", http.NoBody)
+		if report, err := r.Retain(request, api.RetentionRequest{}, "ann"); err != nil || report.Deleted != 5 {
+			t.Errorf("%d tags are deleted, error %v; want 5", report.Deleted, err)
+		}
+	})
 }
