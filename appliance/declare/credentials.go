@@ -27,7 +27,7 @@ func errHidden(field string) error {
 		field, resource.Hidden)
 }
 
-func (r *syncRun) planUser(ctx context.Context, s *planStep, spec resource.UserSpec) (err error) {
+func (r *syncRun) planUser(s *planStep, spec resource.UserSpec) (err error) {
 	was := r.state.accounts[s.name]
 	if directory := directoryOf(was); directory != "" {
 		return mistake("this account comes from the directory %s; remove the User, and keep its RoleBindings", directory)
@@ -61,7 +61,7 @@ func (r *syncRun) planUser(ctx context.Context, s *planStep, spec resource.UserS
 		s.Warnings = append(s.Warnings, notes...)
 		return err
 	}
-	return r.Access.Declared().CheckUser(ctx, was, next)
+	return r.Access.Declared().CheckUser(was, next)
 }
 
 // completeNewUser checks an account that does not exist yet. Without a hash, it gets an unknown password.
