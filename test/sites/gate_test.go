@@ -103,8 +103,8 @@ func TestGuardedTagsWaitForTheScanAndForADatabaseOnItsWay(t *testing.T) {
 	nodes := start(t, skerry.Options{OwnCPU: true}).grow("two", "three")
 	scanning, r, vendor := nodes[0], nodes[1], start(t, skerry.Options{Plain: true})
 	vendor.Must("role", "grant", "system:image-puller", "--group", "system:unauthenticated", "--on", "*")
-	database := func(to *registry, age time.Duration) {
-		to.PushTyped("trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
+	database := func(age time.Duration) {
+		vendor.PushTyped("trivy/db:2", ocispec.MediaTypeEmptyJSON, scan.DatabaseType,
 			scantest.Database(t, time.Now().Add(-age), scantest.Advisories()...))
 	}
 	must(t, errors.Join(r.pushApp("team/app:good"), r.pushApp("team/app:bad")))
@@ -112,7 +112,8 @@ func TestGuardedTagsWaitForTheScanAndForADatabaseOnItsWay(t *testing.T) {
 	r.Must("patch", "scanner", "cluster", "-p",
 		"spec: {gate: {repositories: [team/*], pushes: true, failOn: critical, allow: [EndOfLife]}}")
 	machine := r.pullToken("machine", "system:image-puller")
-	database(vendor, 0)
+	database(0)
+	must(t, vendor.pushApp("team/app:bad")) // an import replaces a pushed image only if the vendor has it too
 	must(t, vendor.pushApp("team/app:bad", scantest.Spring4Shell(t)))
 	movesOnlyGood := func(args ...string) {
 		t.Helper()
@@ -127,12 +128,14 @@ func TestGuardedTagsWaitForTheScanAndForADatabaseOnItsWay(t *testing.T) {
 	vendor.Must("bundle", "create", disk, "team/app:good", "team/app:bad", "trivy/db:2")
 	movesOnlyGood("bundle", "load", disk)
 
-	database(r, 30*24*time.Hour)
+	database(30 * 24 * time.Hour)
+	r.Must("upstream", "create", "vendor", "--registry", vendor.Addr, "--insecure")
+	r.Must("import", vendor.Addr+"/trivy/db:2", "trivy/db:2")
 	if err := r.pushApp("team/app:good", scantest.Node("pushed", "1.0.0")); !strings.Contains(fmt.Sprint(err), "stale") {
 		t.Errorf("got %v, want a rejection for the stale database", err)
 	}
 	must(t, vendor.pushApp("team/app:good", scantest.Node("imported", "1.0.0")))
-	r.Must("upstream", "create", "vendor", "--registry", vendor.Addr, "--insecure")
+	database(0)
 	movesOnlyGood("import", vendor.Addr+"/*", "*")
 	must(t, r.pushApp("team/app:good", scantest.Node("pushed", "1.0.0")))
 
