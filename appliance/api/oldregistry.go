@@ -3,11 +3,13 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"sync"
+	"syscall"
 )
 
 // OldestRelease is the oldest release that works with this program: as the registry of a command, or as another node.
@@ -101,7 +103,9 @@ func (t *versionTransport) check(ctx context.Context) (err error) {
 	defer t.mu.Unlock()
 	c := &t.unchecked
 	if !t.asked {
-		if t.release, err = ReleaseAt(ctx, c.HTTP.Transport, c.Base); err != nil {
+		t.release, err = ReleaseAt(ctx, c.HTTP.Transport, c.Base)
+		hungUp := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) // some proxies hide a path like this
+		if err != nil && !hungUp {
 			return err
 		}
 		if t.release == "" && c.Base == Socket {
