@@ -30,7 +30,7 @@ func checkEmptyValues(c *cli.Context, given givenFlags) error {
 	}
 
 	return cmp.Or(checkEmptyFlags(c, command, given), checkRegistryVariables(c, command, given),
-		checkKeyVariables(command, given))
+		checkKeyVariables(c, command, given))
 }
 
 // commandPath returns the name of the command without that of the program, such as "bundle load".
@@ -156,9 +156,10 @@ func checkRegistryVariables(c *cli.Context, command string, given givenFlags) er
 }
 
 // checkKeyVariables rejects an empty variable for a key, unless a flag gives the key.
-func checkKeyVariables(command string, given givenFlags) error {
+func checkKeyVariables(c *cli.Context, command string, given givenFlags) error {
 	verifiesBundle := slices.Contains([]string{"bundle load", "bundle diff", "bundle verify"}, command)
-	createsBackup := command == "backup create" || command == "backup"
+	createsBackup := command == "backup create" ||
+		command == "backup" && !slices.ContainsFunc([]string{"init", "list", "check"}, c.Bool)
 	switch {
 	case verifiesBundle && !given.has("key"):
 		return checkVariable("SKERRY_BUNDLE_KEY", withoutKey)

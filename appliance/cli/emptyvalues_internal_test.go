@@ -102,3 +102,15 @@ func TestEmptyValues(t *testing.T) {
 		})
 	}
 }
+
+func TestEmptyRecipientsStopOnlyANewBackup(t *testing.T) {
+	t.Setenv("SKERRY_BACKUP_RECIPIENTS", "")
+	for flag, want := range map[string]bool{"--keep=1": true, "--init": false, "--list": false, "--check": false} {
+		var stderr strings.Builder
+		args := []string{"skerry", "backup", flag, "--data", t.TempDir(), t.TempDir() + "/"}
+		Run(t.Context(), args, io.Discard, &stderr)
+		if rejected := strings.Contains(stderr.String(), "SKERRY_BACKUP_RECIPIENTS is empty"); rejected != want {
+			t.Errorf("backup %s prints %q", flag, stderr.String())
+		}
+	}
+}
