@@ -24,7 +24,7 @@ func kubeAdoptCommand() *cli.Command {
 			&cli.StringFlag{Name: "from", Usage: "choose the earlier project by its `UID`, if the name has had several"},
 			&cli.BoolFlag{
 				Name:  "empty",
-				Usage: "retire the locked repositories instead, so that the project starts empty; prevents a rollback to 1.2",
+				Usage: "retire the locked repositories instead, so that the project starts empty",
 			},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only list the projects"},
 			cmdutil.OutputFlag(),
