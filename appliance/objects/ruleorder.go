@@ -1,13 +1,42 @@
 package objects
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
+
+// PlannedPolicies has the central retention policies that one request changes, by their names. The documents are as
+// they would be stored, and nil for a policy that the request drops.
+type PlannedPolicies map[string][]byte
+
+type plannedKey struct{}
+
+// WithPlannedPolicies returns a context in which an apply checks the order of rules as it is after the entire request.
+func WithPlannedPolicies(ctx context.Context, planned PlannedPolicies) context.Context {
+	return context.WithValue(ctx, plannedKey{}, planned)
+}
+
+// applyTo returns the central policies after the request, in their order. It changes stored.
+func (p PlannedPolicies) applyTo(stored []meta.Resource) []meta.Resource {
+	all := slices.DeleteFunc(stored, func(r meta.Resource) bool {
+		_, planned := p[r.Name]
+		return planned
+	})
+	for name, doc := range p {
+		if doc != nil {
+			all = append(all, meta.Resource{Kind: resource.RetentionKind, Name: name, Doc: doc})
+		}
+	}
+
+	slices.SortFunc(all, func(a, b meta.Resource) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
 
 // A ruleOrder has the retention rules of a policy among those of the other policies, in the order in which they apply.
 type ruleOrder struct {
@@ -16,12 +45,13 @@ type ruleOrder struct {
 }
 
 // orderOf returns the order for a policy. Errors leave rules out, because the status reports them. For the policy of a
-// team, it has no other policies, because [HiddenRules] compares those.
-func (o *Objects) orderOf(team string, policy []byte) ruleOrder {
+// team, it has no other policies, because [HiddenRules] compares those. planned may be nil.
+func (o *Objects) orderOf(team string, policy []byte, planned PlannedPolicies) ruleOrder {
 	own, _ := resource.ReadRetention(policy)
 	var earlier, later []resource.RetentionRule
 	if team == "" {
-		earlier, later, _ = o.rulesAround("", policy)
+		stored, _ := o.PoliciesFor("")
+		earlier, later, _ = rulesAmong(planned.applyTo(stored), "", policy)
 	}
 	return ruleOrder{slices.Concat(earlier, own, later), len(earlier), len(earlier) + len(own)}
 }
@@ -61,13 +91,14 @@ func (r ruleOrder) overruled() (all []string) {
 
 // checkRuleOrder returns an error if a change lets retention delete the tags that another rule should keep (I21). old
 // is the stored policy, or nil. Its faults do not count, so that a user can still suspend it.
-func (o *Objects) checkRuleOrder(next meta.Resource, old []byte) error {
+func (o *Objects) checkRuleOrder(ctx context.Context, next meta.Resource, old []byte) error {
 	if next.Kind != resource.RetentionKind {
 		return nil
 	}
 
-	overruled := o.orderOf(next.Namespace, next.Doc).overruled()
-	if len(overruled) == 0 || old != nil && len(overruled) <= len(o.orderOf(next.Namespace, old).overruled()) {
+	planned, _ := ctx.Value(plannedKey{}).(PlannedPolicies)
+	overruled := o.orderOf(next.Namespace, next.Doc, planned).overruled()
+	if len(overruled) == 0 || old != nil && len(overruled) <= len(o.orderOf(next.Namespace, old, nil).overruled()) {
 		return nil
 	}
 	return fmt.Errorf("%w: %s", api.ErrInvalid, overruled[0])
