@@ -203,6 +203,7 @@ func (v *visit) cache() {
 	if cut := v.has(noEndOfTheList); bytes.Contains(tags, []byte("z1")) == cut || (head.Get("Warning") != "") != cut {
 		v.t.Errorf("the cache lists %s with the warning %q", tags, head.Get("Warning"))
 	}
+	v.Must("patch", "upstream", "up", "-p", "spec: {plainNames: true}")
 	v.PushTyped("local/app:1", artifactType, ocispec.MediaTypeImageLayer, []byte("ours"))
 	if v.has(noAbsence) {
 		v.wantGet("up/local/app/manifests/1", http.StatusForbidden, "permission")
