@@ -160,3 +160,29 @@ func TestLocalTagsFollowTheirModel(t *testing.T) {
 		})
 	}
 }
+
+func TestALoadedTagStaysIfTheUpstreamLacksItsImage(t *testing.T) {
+	for _, actor := range []string{"ann: load", "ann: bundle of 2000-01-01T00:00:00Z"} {
+		inWorld(t, resource.Upstream{}, func(w *world) {
+			w.wantServed(w.far.put("1", "a"))
+			current := w.far.put("1", "b")
+			w.wantServed(current)
+
+			w.pushAs(actor, "1", "a") // an old copy is no revert
+			w.wantServed(current)
+
+			patched := w.pushAs(actor, "1", "p")
+			w.wantServed(patched)
+			w.far.put("1", "c")
+			w.wantServed(patched)
+			if note, err := w.cache.DescribeLocalTag(app, "1"); !strings.Contains(note, "delete the tag") {
+				w.t.Errorf("the note is %q: %v", note, err)
+			}
+
+			w.objects.set(resource.Upstream{Offline: true})
+			if note, err := w.cache.DescribeLocalTag(app, "1"); note != "" || err != nil {
+				w.t.Errorf("behind an air gap, the note is %q: %v", note, err)
+			}
+		})
+	}
+}
