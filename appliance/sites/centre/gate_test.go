@@ -262,7 +262,7 @@ func TestAMirrorKeepsItsImageUntilThePass(t *testing.T) {
 		serves(old, "CVE-1")
 
 		w.Skip(2 * day)
-		_, err := p.GC.Prune(ctx, api.PruneRequest{KeepTagRevisions: new(0), KeepYoungerThan: new(time.Duration)}, "pruner")
+		_, err := p.GC.Prune(ctx, api.PruneRequest{KeepTagRevisions: new(0), KeepYoungerThan: new(time.Duration)}, "admin")
 		w.Must(err)
 		_ = up.Cache.Evictor.Free(ctx, sitestest.Plenty) // it cannot free that much
 		w.Must(p.Pull(cachedRepo, next.Digest))

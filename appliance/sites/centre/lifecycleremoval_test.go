@@ -176,10 +176,10 @@ func (l *lifecycle) prune(p *place) {
 	l.logf("%s: prune", p.name)
 	l.observe(p, byPruning, func() {
 		q := api.PruneRequest{KeepTagRevisions: new(0), KeepYoungerThan: new(time.Duration), DryRun: true}
-		preview, err := p.GC.Prune(l.T.Context(), q, "pruner")
+		preview, err := p.GC.Prune(l.T.Context(), q, "admin")
 		l.Must(err)
 		q.DryRun = false
-		run, err := p.GC.Prune(l.T.Context(), q, "pruner")
+		run, err := p.GC.Prune(l.T.Context(), q, "admin")
 		l.Must(err)
 		if !slices.Equal(preview.Manifests, run.Manifests) || !slices.Equal(preview.Revisions, run.Revisions) {
 			l.violate("property 9: the pruner has announced %v, but deleted %v", preview, run)
