@@ -83,7 +83,7 @@ func (l *lifecycle) pull(s step) {
 	f := pick(&s, facts...)
 	l.logf("centre: pull %s, and again two days later", f.name)
 	for _, pause := range []time.Duration{0, 2 * day} {
-		l.Skip(pause)
+		l.runFor(pause)
 		p.Meta.Pulled(f.name.Repository, f.name.Tag, f.Digest)
 		p.Meta.SavePulls(l.T.Context())
 	}

@@ -268,9 +268,27 @@ func (l *lifecycle) runRetention(s step) { l.retain(l.at(s)) }
 
 func (l *lifecycle) runOtherJob(s step) { pick(&s, l.prune, l.collect, l.evict)(l.at(s)) }
 
+// runFor skips some time, in which the registries are not off.
+func (l *lifecycle) runFor(d time.Duration) {
+	const beat = 12 * time.Hour
+	for ; d > 0; d -= beat {
+		l.recordUptime()
+		l.Skip(min(d, beat))
+	}
+	l.recordUptime()
+}
+
+func (l *lifecycle) recordUptime() {
+	for _, p := range []*place{l.centre, l.shop} {
+		if p != nil {
+			l.Must(p.Keep.RecordUptime(l.T.Context(), l.Now()))
+		}
+	}
+}
+
 func (l *lifecycle) collect(p *place) {
 	l.logf("%s: collect garbage two days later", p.name)
-	l.Skip(2 * day)
+	l.runFor(2 * day)
 	l.observe(p, byCollection, func() { l.Must(p.CollectGarbage(l.T.Context())) })
 	l.checkLinks(p)
 }
