@@ -140,7 +140,9 @@ func checkRegistryVariables(c *cli.Context, command string, given givenFlags) er
 	if usesContext {
 		variables = append(variables, "SKERRY_SERVER", "SKERRY_CONTEXT")
 	}
-	if cmdutil.FlagIn(c.Command.Flags, "--data") != nil {
+	// An empty SKERRY_DATA is the way to reach the current context of a named file from a shell that has set it.
+	namesContexts := usesContext && os.Getenv("SKERRY_CONTEXTS") != ""
+	if cmdutil.FlagIn(c.Command.Flags, "--data") != nil && !namesContexts {
 		variables = append(variables, "SKERRY_DATA", "SKERRY_CONFIG")
 	}
 

@@ -76,13 +76,17 @@ func TestEmptyValues(t *testing.T) {
 		"SKERRY_CONFIG= rm a/b":                  "SKERRY_CONFIG",
 		"SKERRY_USERNAME= SKERRY_CA= rm a/b":     "",
 
+		"SKERRY_CONTEXTS=f SKERRY_DATA= rm a/b":    "",
+		"SKERRY_CONTEXTS=f SKERRY_DATA= restore d": "SKERRY_DATA",
+
 		"SKERRY_SERVER= SKERRY_DATA= serve":           "",
 		"SKERRY_SERVER= SKERRY_DATA= reload":          "",
 		"SKERRY_SERVER= SKERRY_DATA= config validate": "",
 		"SKERRY_SERVER= SKERRY_DATA= version":         "",
 	} {
 		t.Run(line, func(t *testing.T) {
-			for _, name := range []string{"SKERRY_SERVER", "SKERRY_CONTEXT", "SKERRY_DATA"} {
+			checker := newSlipChecker(t)
+			for _, name := range []string{"SKERRY_SERVER", "SKERRY_CONTEXT", "SKERRY_CONTEXTS", "SKERRY_DATA"} {
 				t.Setenv(name, "") // restores the variable afterwards
 				_ = os.Unsetenv(name)
 			}
@@ -95,7 +99,7 @@ func TestEmptyValues(t *testing.T) {
 				}
 			}
 
-			_, failure, _ := strings.Cut(newSlipChecker(t).run(words...), "error: ")
+			_, failure, _ := strings.Cut(checker.run(words...), "error: ")
 			if got, _, _ := strings.Cut(failure, " is empty"); got != rejected {
 				t.Errorf("the error is %q, want one about %q", failure, rejected)
 			}

@@ -36,6 +36,8 @@ type modelImage struct {
 	retired  bool          // retention has deleted its last tag, and nobody has asked for it since
 	tagged   bool
 	existing bool
+
+	tags, formerTags []meta.Tag
 }
 
 // limit returns for how long the image must stay after its last pull.
@@ -197,7 +199,22 @@ func (m *retiredModel) observe(lost func(*modelImage)) {
 			*i = modelImage{name: i.name, digest: i.digest, pushed: i.pushed} // a deletion forgets the pulls
 		}
 		tags, _ := m.store.TagsOn(m.repo, i.digest)
-		i.tagged = len(tags) > 0
+		for _, tag := range tags {
+			if !slices.Contains(i.tags, tag) {
+				m.reuse(tag)
+				i.formerTags = append(i.formerTags, tag)
+			}
+		}
+		i.tags, i.tagged = tags, len(tags) > 0
+	}
+}
+
+// reuse notes that a tag is set. Its history may have lost the deletion, so its former images seem to be replaced now.
+func (m *retiredModel) reuse(tag meta.Tag) {
+	for _, i := range m.images {
+		if slices.Contains(i.formerTags, tag) {
+			i.pinned = false
+		}
 	}
 }
 
