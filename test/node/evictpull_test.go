@@ -14,7 +14,7 @@ import (
 // Whoever pulls gets all of a blob, and the right one, whatever happens to it meanwhile.
 func TestEvictionNeverBreaksAPull(t *testing.T) {
 	t.Parallel()
-	far, near, _ := startCache(t, "freshFor: 1h")
+	far, near, _ := startCache(t, "freshFor: 1h, sharePrivate: true")
 	large, small := layer(1, mib), layer(2, 10_000)
 	far.putImage("org/app", "1", small, large)
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/1", "", nil)

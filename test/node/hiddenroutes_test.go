@@ -228,6 +228,7 @@ func (n *node) answers(name string, all []apiRequest) map[apiRequest]string {
 func TestHiddenIsLikeAbsent(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir()})
+	n.a.Parts().Meta.SavePulls(t.Context()) // otherwise the first preview of retention would start the counting
 	control := func(method, path, body string) { n.want(http.StatusOK, method, api.Prefix+path, "", []byte(body)) }
 	n.push("open/app", "1", []byte("{}"))
 	control("POST", "/grants?role=registry-viewer&kind=Group&subject=system:unauthenticated&on=open", "")
