@@ -26,9 +26,9 @@ func (a *Authority) Audience(repo string) (Audience, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case p.anonymous.granted(repo, false)&Pull != 0:
+	case p.anonymous.granted(repo)&Pull != 0:
 		return AudienceAnonymous, nil
-	case p.userWithoutRoles().granted(repo, false)&Pull != 0:
+	case p.userWithoutRoles().granted(repo)&Pull != 0:
 		return AudienceShared, nil
 	case a.cfg.Kubernetes != nil:
 		return "", nil

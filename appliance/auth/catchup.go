@@ -69,7 +69,7 @@ func (a *Authority) confirmRoles(r *http.Request, who *Principal, generation uin
 func (a *Authority) AuthenticateCurrent(r *http.Request) (*Principal, error) {
 	generation := a.cfg.Source.AccessGeneration()
 	who, err := a.Authenticate(r)
-	if who == nil || who.granted("", false)&Administer != 0 {
+	if who == nil || who.granted("")&Administer != 0 {
 		return who, err
 	}
 	switch behind := a.confirmRoles(r, who, generation); {

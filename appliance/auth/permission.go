@@ -113,7 +113,7 @@ func (p *Principal) Throughout(pattern string) Action { return p.usable(p.over(p
 
 // usable returns actions without those that a role includes, but that have no effect for the principal on a pattern.
 func (p *Principal) usable(actions Action, on string) Action {
-	if p.granted("", false)&Administer != 0 {
+	if p.granted("")&Administer != 0 {
 		return actions
 	}
 	if on != "*" {

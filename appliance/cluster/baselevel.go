@@ -164,7 +164,7 @@ func (c *Cluster) RaiseLevel(ctx context.Context) error {
 			return err
 		}
 		if err == nil && c.Meta.RaiseToBaseLevel(ctx) == nil {
-			c.Log.InfoContext(ctx, "level raised; releases before "+api.OldestRelease+" can no longer open the data")
+			c.Log.InfoContext(ctx, "level raised, so older releases cannot open the data", "oldest", api.OldestRelease)
 			break
 		}
 	}

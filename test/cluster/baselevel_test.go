@@ -153,8 +153,8 @@ func TestANewNodeDoesNotJoinAnOldRegistry(t *testing.T) {
 	})
 }
 
-// A port that is only for nodes does not show the version. So the new node gets a record, but must get no vote, and must
-// not count for the copies of a push.
+// A port that is only for nodes does not show the version. So the new node gets a record, but must get no vote, and
+// must not count for the copies of a push.
 func TestANewNodeWaitsOutsideAnOldRegistryThatHasAdmittedIt(t *testing.T) {
 	forOldReleases(t, func(t *testing.T, old release) {
 		c := &cluster{t: t, net: newNetwork(t), bin: old.path, env: []string{eager}}
