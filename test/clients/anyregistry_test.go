@@ -85,7 +85,7 @@ mirror:
 	b.skerry("bundle", "load", "needed")
 	b.skerry("ready", "-f", "list.yaml")
 	for chart, want := range map[string]string{
-		"charts/local": "sub", "charts/classic": "classic", strings.Replace(b.ref("team/pushed"), ":", "-", 1): "pushed",
+		"charts/local": "sub", "charts/classic": "classic", "team/pushed": "pushed",
 	} {
 		shown := b.run("helm", "template", "oci://"+b.ref(chart), "--version", "1.2.3+edge")
 		if !strings.Contains(shown, "{name: "+want+"}") {
