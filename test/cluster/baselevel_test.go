@@ -239,7 +239,7 @@ func TestAnOldReleaseRefusesTheDataAfterAnUpgrade(t *testing.T) {
 }
 
 func (n *node) hasRaisedTheLevel() error {
-	if !strings.Contains(n.Log(), "releases before 1.10.0 can no longer open the data") {
+	if !strings.Contains(n.Log(), "level raised, so older releases cannot open the data") {
 		return fmt.Errorf("the log of %s lacks the entry", n.name)
 	}
 	return nil
