@@ -70,7 +70,7 @@ const partlyHiddenMax = 20
 // coveredRules returns a warning for each retention rule that never applies, or not in some of its repositories. That
 // rule or the rule that hides it must be among the policy's own.
 func (o *Objects) coveredRules(policy meta.Resource) (warnings []string) {
-	order := o.orderOf(policy.Namespace, policy.Doc, nil)
+	order, _ := o.orderOf(policy.Namespace, policy.Doc, nil) // the apply has just checked the order
 
 	var partly []string
 	for at := order.start; at < len(order.all); at++ {

@@ -44,16 +44,20 @@ type ruleOrder struct {
 	start, end int // of the policy's own rules
 }
 
-// orderOf returns the order for a policy. Errors leave rules out, because the status reports them. For the policy of a
-// team, it has no other policies, because [HiddenRules] compares those. planned may be nil.
-func (o *Objects) orderOf(team string, policy []byte, planned PlannedPolicies) ruleOrder {
+// orderOf returns the order for a policy. It leaves out invalid policies, because they stop all retention. For the
+// policy of a team, it has no other policies, because [HiddenRules] compares those. planned may be nil.
+func (o *Objects) orderOf(team string, policy []byte, planned PlannedPolicies) (ruleOrder, error) {
 	own, _ := resource.ReadRetention(policy)
-	var earlier, later []resource.RetentionRule
-	if team == "" {
-		stored, _ := o.PoliciesFor("")
-		earlier, later, _ = rulesAmong(planned.applyTo(stored), "", policy)
+	if team != "" {
+		return ruleOrder{own, 0, len(own)}, nil
 	}
-	return ruleOrder{slices.Concat(earlier, own, later), len(earlier), len(earlier) + len(own)}
+
+	stored, err := o.PoliciesFor("")
+	if err != nil {
+		return ruleOrder{}, err
+	}
+	earlier, later, err := rulesAmong(planned.applyTo(stored), "", policy)
+	return ruleOrder{slices.Concat(earlier, own, later), len(earlier), len(earlier) + len(own)}, err
 }
 
 // advice returns how to swap two rules, or "" if neither is the policy's own.
@@ -97,9 +101,17 @@ func (o *Objects) checkRuleOrder(ctx context.Context, next meta.Resource, old []
 	}
 
 	planned, _ := ctx.Value(plannedKey{}).(PlannedPolicies)
-	overruled := o.orderOf(next.Namespace, next.Doc, planned).overruled()
-	if len(overruled) == 0 || old != nil && len(overruled) <= len(o.orderOf(next.Namespace, old, nil).overruled()) {
-		return nil
+	order, err := o.orderOf(next.Namespace, next.Doc, planned)
+	overruled := order.overruled()
+	if err != nil || len(overruled) == 0 {
+		return err
+	}
+
+	if old != nil {
+		before, err := o.orderOf(next.Namespace, old, nil)
+		if err != nil || len(overruled) <= len(before.overruled()) {
+			return err
+		}
 	}
 	return fmt.Errorf("%w: %s", api.ErrInvalid, overruled[0])
 }
