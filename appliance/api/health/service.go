@@ -3,6 +3,7 @@ package health
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
@@ -97,4 +98,16 @@ func (s Service) Sentence() string {
 		return "Images cannot be pulled here."
 	}
 	return "It is unknown whether images can be pulled and pushed."
+}
+
+// NoPulls returns why no client can pull, or "".
+func NoPulls(s api.Status, now time.Time) string {
+	valid := func(c api.Certificate) bool { return c.NotAfter == nil || c.NotAfter.After(now) }
+	switch {
+	case !s.ReadReady:
+		return "no machine can pull, because the site rejects all requests"
+	case len(s.TLS.Certificates) > 0 && !slices.ContainsFunc(s.TLS.Certificates, valid):
+		return "no machine can pull, because the certificate of the site has expired"
+	}
+	return ""
 }
