@@ -61,7 +61,7 @@ func (a *Appliance) listenMetrics(ctx context.Context) (err error) {
 	if a.cfg.MetricsListen == "" {
 		return nil
 	}
-	if a.metricsListener, err = a.listenAs(ctx, metricsSocket, a.cfg.MetricsListen); err != nil {
+	if a.metricsListener, err = a.listeners.Listen(ctx, metricsSocket, a.cfg.MetricsListen); err != nil {
 		return fmt.Errorf("listen for scrapers: %w", err)
 	}
 	return nil

@@ -3,25 +3,18 @@ package appliance
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"net"
-	"os"
 	"time"
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/server"
 	"skerry.dev/skerry/appliance/storage"
-	"skerry.dev/skerry/appliance/wait"
 )
 
 // ErrReopen is the result of [Appliance.Run] if the blobs move to another storage, the metadata needs a repair, or
 // the node gives up an unused registry. The caller must then call [Appliance.Reopen].
 var ErrReopen = storage.ErrReopen
-
-// acceptGrace is the time that an accepted connection has to reach the HTTP server before the appliance reopens.
-const acceptGrace = 100 * time.Millisecond
 
 // Names of the listeners.
 const (
@@ -32,15 +25,11 @@ const (
 	controlSocket = "control"
 )
 
-// sockets are the listening sockets by name. An appliance passes them on to the next one, so that the addresses stay.
-// Clients that connect in between wait.
-type sockets map[string]*os.File
-
 // An inheritedState is what an appliance passes on to the next one in the same process. All methods accept nil, for the
 // first appliance.
 type inheritedState struct {
 	next    *storage.Location // of the blobs
-	sockets sockets
+	sockets server.Sockets
 	started time.Time
 	noRoom  error // of an attempt to open the data directory itself; nil if there was none
 	cause   error // why the metadata was closed, or does not open; may be nil
@@ -84,79 +73,16 @@ func (s *inheritedState) startTime() time.Time {
 	return s.started
 }
 
-// socket returns the open socket with this name, or nil.
-func (s *inheritedState) socket(name string) *os.File {
+// openSockets returns the sockets of the previous appliance, or nil.
+func (s *inheritedState) openSockets() server.Sockets {
 	if s == nil {
 		return nil
 	}
-	return s.sockets[name]
-}
-
-func (s sockets) close() error {
-	var errs []error
-	for _, f := range s {
-		errs = append(errs, f.Close())
-	}
-	return errors.Join(errs...)
-}
-
-// listenAs opens a listener, or takes over the socket of the previous appliance.
-func (a *Appliance) listenAs(ctx context.Context, name, addr string) (l net.Listener, err error) {
-	if f := a.from.socket(name); f != nil {
-		l, err = net.FileListener(f)
-	} else {
-		l, err = new(net.ListenConfig).Listen(ctx, "tcp", addr)
-	}
-	if err != nil {
-		return nil, server.ListenError(addr, err)
-	}
-	g := server.NewListener(l)
-	a.gates[name] = g
-	if name == publicSocket {
-		return server.BehindProxies(g, a.cfg.Front()), nil
-	}
-	return g, nil
-}
-
-// queue prepares the listeners for a reopening: new connections wait for the next appliance, and queue returns when the
-// accepted ones have been served. If the appliance does not reopen, queue does nothing.
-func (a *Appliance) queue(ctx context.Context) {
-	select {
-	case <-a.reopening:
-	default:
-		return
-	}
-	for _, g := range a.gates {
-		g.Stop()
-	}
-	wait.For(ctx, acceptGrace)
-	a.traffic.AwaitAccepted(ctx)
+	return s.sockets
 }
 
 // keepSockets keeps the sockets open for the next appliance. Further calls do nothing.
-func (a *Appliance) keepSockets() error {
-	a.keeping.Lock()
-	defer a.keeping.Unlock()
-	if a.kept != nil {
-		return nil
-	}
-	kept := sockets{}
-	for name, g := range a.gates {
-		s, ok := g.Listener.(interface{ File() (*os.File, error) })
-		if !ok {
-			return errors.Join(fmt.Errorf("keep the %s socket: it has no file descriptor", name), kept.close())
-		}
-		f, err := s.File()
-		if err != nil {
-			return errors.Join(fmt.Errorf("keep the %s socket: %w", name, err), kept.close())
-		}
-		kept[name] = f
-	}
-	a.dir.KeepSocket()
-	a.kept = kept
-	close(a.reopening)
-	return nil
-}
+func (a *Appliance) keepSockets() error { return a.listeners.Keep(a.dir.KeepSocket) }
 
 // prepareReopen starts the end of Run with [ErrReopen], for the storage.
 func (a *Appliance) prepareReopen(ctx context.Context, next storage.Location) error {
@@ -173,18 +99,17 @@ func (a *Appliance) prepareReopen(ctx context.Context, next storage.Location) er
 }
 
 // Reopening returns a channel that is closed when Run is about to return [ErrReopen].
-func (a *Appliance) Reopening() <-chan struct{} { return a.reopening }
+func (a *Appliance) Reopening() <-chan struct{} { return a.listeners.Reopening() }
 
 // Reopen closes the appliance after Run has returned [ErrReopen], and opens the next one. That one is the same node
 // with the settings of the last reload, the same addresses and the new storage. The caller must use only the returned
 // appliance.
 func (a *Appliance) Reopen(ctx context.Context) (*Appliance, error) {
-	cfg, kept := a.live.Now(), a.kept
-	a.kept = nil
+	cfg, kept := a.live.Now(), a.listeners.TakeKept()
 	a.objects.NoteTransitions(ctx)
 	mayFail := a.cause != nil && !errors.Is(a.cause, cluster.ErrGivenUp) // a corrupt database closes with an error
 	if err := a.Close(); err != nil && !mayFail {
-		return nil, errors.Join(err, kept.close())
+		return nil, errors.Join(err, kept.Close())
 	}
 	return openRepaired(ctx, cfg, inheritedState{next: a.next, sockets: kept, started: a.started, cause: a.cause}, a.log)
 }

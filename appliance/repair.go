@@ -16,7 +16,7 @@ import (
 
 // openRepaired is openOnAnyDisk, after a repair if the metadata is corrupt. It closes the sockets of from.
 func openRepaired(ctx context.Context, cfg Config, from inheritedState, log *slog.Logger) (*Appliance, error) {
-	defer func() { _ = from.sockets.close() }() // the listeners have their own descriptors
+	defer func() { _ = from.sockets.Close() }()
 	ctx = cluster.Automatic(ctx)
 	for pause := time.Duration(0); ; pause = time.Second {
 		if cluster.NeedsRepair(from.cause) {
@@ -66,8 +66,9 @@ func repair(ctx context.Context, cfg Config, from *inheritedState, log *slog.Log
 	if err := a.keepSockets(); err != nil {
 		return err
 	}
-	from.sockets, a.kept = a.kept, from.sockets // Close closes the earlier ones
-	return nil
+	earlier := from.sockets
+	from.sockets = a.listeners.TakeKept()
+	return earlier.Close()
 }
 
 // prepareRepair starts the end of Run with [ErrReopen] if the metadata or its log needs that.

@@ -14,18 +14,18 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 )
 
-// A PausableListener can stop accepting connections without closing its socket. New clients then wait in the queue of
+// A pausableListener can stop accepting connections without closing its socket. New clients then wait in the queue of
 // the socket until the next appliance takes it over. An ordinary shutdown would drop a request that the server has just
 // read.
-type PausableListener struct {
+type pausableListener struct {
 	net.Listener
-	shut, closed chan struct{} // closed by Stop and by Close
+	shut, closed chan struct{} // closed by stop and by Close
 	shutting     sync.Once
 	closing      sync.Once
 }
 
-// ListenError adds to the error of a listener what the user can do.
-func ListenError(addr string, err error) error {
+// listenError adds to the error of a listener what the user can do.
+func listenError(addr string, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("address %s is in use; stop the other program, or choose another address: %w", addr, err)
@@ -38,13 +38,13 @@ func ListenError(addr string, err error) error {
 	return err
 }
 
-// NewListener returns a PausableListener that accepts connections from l.
-func NewListener(l net.Listener) *PausableListener {
-	return &PausableListener{Listener: l, shut: make(chan struct{}), closed: make(chan struct{})}
+// newPausableListener returns a pausableListener that accepts connections from l.
+func newPausableListener(l net.Listener) *pausableListener {
+	return &pausableListener{Listener: l, shut: make(chan struct{}), closed: make(chan struct{})}
 }
 
 // Accept implements [net.Listener].
-func (g *PausableListener) Accept() (net.Conn, error) {
+func (g *pausableListener) Accept() (net.Conn, error) {
 	c, err := g.Listener.Accept()
 	select {
 	case <-g.shut:
@@ -57,8 +57,8 @@ func (g *PausableListener) Accept() (net.Conn, error) {
 	return c, err
 }
 
-// Stop ends accepting. Accept then blocks until Close. Accepted connections are not affected.
-func (g *PausableListener) Stop() {
+// stop ends accepting. Accept then blocks until Close. Accepted connections are not affected.
+func (g *pausableListener) stop() {
 	g.shutting.Do(func() {
 		close(g.shut)
 		if l, ok := g.Listener.(interface{ SetDeadline(time.Time) error }); ok {
@@ -68,7 +68,7 @@ func (g *PausableListener) Stop() {
 }
 
 // Close implements [net.Listener].
-func (g *PausableListener) Close() error {
+func (g *pausableListener) Close() error {
 	err := g.Listener.Close()
 	g.closing.Do(func() { close(g.closed) })
 	return err

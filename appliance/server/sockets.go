@@ -1,0 +1,123 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"skerry.dev/skerry/appliance/wait"
+)
+
+// acceptGrace is the time that an accepted connection has to reach the HTTP server before the node reopens.
+const acceptGrace = 100 * time.Millisecond
+
+// Sockets are listening sockets by name. An appliance passes them on to the next one in the same process, so that the
+// addresses stay. Clients that connect in between wait.
+type Sockets map[string]*os.File
+
+// Close closes the sockets. Listeners that were made from them have their own descriptors, and stay open.
+func (s Sockets) Close() error {
+	var errs []error
+	for _, f := range s {
+		errs = append(errs, f.Close())
+	}
+	return errors.Join(errs...)
+}
+
+// Listeners are the listeners of one appliance by name, below TLS. All must be added before the appliance runs.
+type Listeners struct {
+	inherited Sockets
+	traffic   *Traffic
+	all       map[string]*pausableListener
+
+	reopening chan struct{} // closed by Keep
+	mu        sync.Mutex    // guards kept
+	kept      Sockets
+}
+
+// NewListeners returns Listeners that use the inherited sockets, if there are any.
+func NewListeners(inherited Sockets, traffic *Traffic) *Listeners {
+	return &Listeners{
+		inherited: inherited, traffic: traffic, all: map[string]*pausableListener{}, reopening: make(chan struct{}),
+	}
+}
+
+// Listen opens a TCP listener, or takes over the inherited socket with that name. The caller must close it.
+func (ls *Listeners) Listen(ctx context.Context, name, addr string) (l net.Listener, err error) {
+	if f := ls.inherited[name]; f != nil {
+		l, err = net.FileListener(f)
+	} else {
+		l, err = new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	}
+	if err != nil {
+		return nil, listenError(addr, err)
+	}
+	return ls.Add(name, l), nil
+}
+
+// Add adds an open listener. The caller must use the result in its place.
+func (ls *Listeners) Add(name string, l net.Listener) net.Listener {
+	ls.all[name] = newPausableListener(l)
+	return ls.all[name]
+}
+
+// Keep keeps the sockets open for the next appliance. It calls first before it closes the channel of
+// [Listeners.Reopening]. Further calls do nothing.
+func (ls *Listeners) Keep(first func()) error {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if ls.kept != nil {
+		return nil
+	}
+
+	kept := Sockets{}
+	for name, l := range ls.all {
+		s, ok := l.Listener.(interface{ File() (*os.File, error) })
+		if !ok {
+			return errors.Join(fmt.Errorf("keep the %s socket: it has no file descriptor", name), kept.Close())
+		}
+		f, err := s.File()
+		if err != nil {
+			return errors.Join(fmt.Errorf("keep the %s socket: %w", name, err), kept.Close())
+		}
+		kept[name] = f
+	}
+
+	first()
+	ls.kept = kept
+	close(ls.reopening)
+	return nil
+}
+
+// Reopening returns a channel that is closed when the sockets are kept.
+func (ls *Listeners) Reopening() <-chan struct{} { return ls.reopening }
+
+// TakeKept returns the kept sockets once. The caller must close them.
+func (ls *Listeners) TakeKept() Sockets {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	kept := ls.kept
+	if kept != nil {
+		ls.kept = Sockets{}
+	}
+	return kept
+}
+
+// Queue prepares the listeners for a reopening: new connections wait for the next appliance, and Queue returns when the
+// accepted ones have been served. If the sockets are not kept, it does nothing.
+func (ls *Listeners) Queue(ctx context.Context) {
+	select {
+	case <-ls.reopening:
+	default:
+		return
+	}
+	for _, l := range ls.all {
+		l.stop()
+	}
+	wait.For(ctx, acceptGrace)
+	ls.traffic.AwaitAccepted(ctx)
+}
