@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -61,7 +62,7 @@ func (o accountOperator) withdraw(ctx context.Context, d departedUser, actor str
 	}
 	if err != nil {
 		return w, fmt.Errorf("the change of %s was made, but credentials of this user may remain; "+
-			"to revoke or list them, run skerry user edit %[1]s --disable: %w", d.name, err)
+			"to revoke or list them, run skerry user edit %s --disable: %w", d.name, plain.Command(d.name), err)
 	}
 	return w, nil
 }
@@ -76,7 +77,9 @@ func (o accountOperator) withdrawFrom(
 	}
 	var ending credentialList
 	if stays {
-		w.remaining = []string{d.name + " still administers the registry. To see why, run skerry user show " + d.name + "."}
+		w.remaining = []string{
+			d.name + " still administers the registry. To see why, run skerry user show " + plain.Command(d.name) + ".",
+		}
 	} else {
 		ending = all.filter(d.revokes)
 	}

@@ -203,3 +203,14 @@ func TestTheDeletionOfADirectoryRevokesOrNames(t *testing.T) {
 		t.Errorf("the join tokens are %v, want only k", joins)
 	}
 }
+
+func TestAdviceQuotesTheNameOfAUser(t *testing.T) {
+	o, _ := departureWorld(t)
+	o.access.SiteTokens = func() ([]api.UnusedSiteToken, error) { return nil, meta.ErrCorrupt }
+	for name, want := range map[string]string{"o'brien": `'o'\''brien'`, "a;b": `'a;b'`} {
+		_, err := o.withdraw(t.Context(), departedUser{name: name}, "admin")
+		if !strings.Contains(fmt.Sprint(err), "user edit "+want+" --disable") {
+			t.Errorf("the departure of %s says: %v", name, err)
+		}
+	}
+}

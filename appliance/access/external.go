@@ -8,6 +8,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -103,5 +104,5 @@ func (o accountOperator) otherLogins(name string) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("A client certificate or an OIDC token with the name %s can still log in. "+
-		"To reject it, run skerry user edit %[1]s --disable --external.", name)}
+		"To reject it, run skerry user edit %s --disable --external.", name, plain.Command(name))}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/opencontainers/go-digest"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
@@ -43,6 +44,23 @@ func TestAChartIsShownAsText(t *testing.T) {
 	wantText(t, page, "&lt;b&gt;A shop", "2.14", "&lt;script&gt;alert(1)", "replicas: 3", "values.yaml (truncated)")
 	_, page, _ = b.get("/console/images/charts/shop:2.0.0")
 	wantText(t, page, "A shop", "A part of the chart is unavailable")
+}
+
+func TestAnArtifactsPageHasNoControlCharacters(t *testing.T) {
+	const hidden = "\u202e\u009b\x7f"
+	w := newWorld(t)
+	layer := ocitest.NewBlob("application/x-"+hidden, "content")
+	layer.Annotations = map[string]string{ocispec.AnnotationTitle: "file" + hidden}
+	manifest := ocispec.Manifest{ArtifactType: "application/y-" + hidden, Annotations: map[string]string{"a": hidden}}
+	w.putImage("web/model", "1", ocitest.NewFrom(manifest, ocitest.NewBlob("application/json", `"`+hidden+`"`), layer))
+
+	b := w.browser().signIn("root", w.account("root", true))
+	for _, path := range []string{"/console/images/web/model:1", "/console/images/web/model", "/console/images/"} {
+		_, page, _ := b.get(path)
+		if i := strings.IndexAny(page, hidden); i >= 0 || !strings.Contains(page, "web/model") {
+			t.Errorf("%s has %q", path, page[max(0, i-200):i+1])
+		}
+	}
 }
 
 func TestListsShowTypesAndFoldSignatures(t *testing.T) {

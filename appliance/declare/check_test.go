@@ -43,3 +43,19 @@ func TestADirectoryIsCheckedWithoutARegistry(t *testing.T) {
 		}
 	}
 }
+
+func TestTheAttributeFilesOfMacOSAreSkipped(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"a.yaml":   "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n",
+		".b.yaml":  "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: b}\n",
+		"._a.yaml": "\x00\x05\x16\x07\x00\x02\x00\x00Mac OS X",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if objects, err := new(declare.Reader).Read(dir); err != nil || len(objects) != 2 {
+		t.Errorf("got %d objects and %v, want a and b", len(objects), err)
+	}
+}

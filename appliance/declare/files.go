@@ -112,7 +112,8 @@ func (r *reading) directory(dir location, above []fs.FileInfo) error {
 
 func (r *reading) entry(at location, above []fs.FileInfo) error {
 	hidden := strings.HasPrefix(filepath.Base(at.name), ".")
-	if hidden && r.Recursive {
+	fromMacOS := strings.HasPrefix(filepath.Base(at.name), "._") // the attributes of another file
+	if hidden && r.Recursive || fromMacOS {
 		return nil
 	}
 	switch info, err := os.Stat(at.path); {

@@ -41,12 +41,13 @@ func YAML(doc []byte) ([]byte, error) {
 	return []byte(plain.Visible(b.String())), out.Close()
 }
 
-// restyle removes the JSON style from all nodes, except the double quotes of scalars that need escape sequences, or
-// would be taken for a typo or a boolean.
+// restyle removes the JSON style from all nodes, except the double quotes of scalars that need escape sequences, start
+// with white space, or would be taken for a typo or a boolean.
 func restyle(n *yamlv3.Node) {
 	n.Style = 0
 	stray := plain.Stray(n.Value) != nil && !strings.Contains(n.Value, "\n") || oldBool().MatchString(n.Value)
-	if n.Kind == yamlv3.ScalarNode && (plain.Visible(n.Value) != n.Value || stray) {
+	startsBlank := strings.TrimLeft(n.Value, " \t\n") != n.Value
+	if n.Kind == yamlv3.ScalarNode && (plain.Visible(n.Value) != n.Value || stray || startsBlank) {
 		n.Style = yamlv3.DoubleQuotedStyle
 	}
 	for _, inner := range n.Content {

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/auth/ldap"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -146,8 +147,8 @@ func (t *directoryTest) run(ctx context.Context) error {
 			return err
 		}
 		if auth.Disabled(account) || slices.ContainsFunc(stored.Bindings, meta.Binding.Disables) {
-			return fmt.Errorf("%s is disabled in this registry; to undo that, run skerry user edit %[1]s --enable",
-				account.Name)
+			return fmt.Errorf("%s is disabled in this registry; to undo that, run skerry user edit %s --enable",
+				account.Name, plain.Command(account.Name))
 		}
 		t.step = "groups"
 		return t.groups(s, e, account)
@@ -194,7 +195,7 @@ func (t *directoryTest) groups(s *ldap.Session, e ldap.Entry, account meta.Accou
 			t.report.Roles = append(t.report.Roles, api.Grant(b))
 		} else if b.Kind == meta.SubjectUser && strings.EqualFold(b.Subject, account.Name) {
 			t.report.Warnings = append(t.report.Warnings, fmt.Sprintf("the role %s on %s is for %s, but the account is "+
-				"called %s; grant it with --user %[4]s", b.Role, b.On, b.Subject, account.Name))
+				"called %s; grant it with --user %s", b.Role, b.On, b.Subject, account.Name, plain.Command(account.Name)))
 		}
 	}
 	t.report.Account = account.Name
