@@ -3,14 +3,16 @@ package api
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/meta"
 )
 
-// A BlocksOperator turns the names of images into changes of Block objects.
+// A BlocksOperator finds an image in all repositories, and turns its name into changes of Block objects.
 type BlocksOperator interface {
 	// Block denies an image and its platforms in all repositories, and reports who uses them. It succeeds even if the use
 	// is unknown.
@@ -18,6 +20,27 @@ type BlocksOperator interface {
 	// Unblock deletes the block of an image. For a platform without a block of its own, it removes the platform from all
 	// blocks. It returns [meta.ErrNotFound] if no block has the image.
 	Unblock(ctx context.Context, q UnblockRequest, actor string) (Unblocked, error)
+	// Locate returns the images that have a digest, its beginning, or an image ID, in the repositories that the viewer
+	// may pull from. It returns [meta.ErrNotFound] if there are none.
+	Locate(ctx context.Context, v Viewer, digest string) (Located, error)
+}
+
+// digestForm matches a digest or its beginning. Lists show digests without the algorithm.
+var digestForm = lazy.Regexp(`^(sha(256|384|512):)?[0-9a-f]{6,128}$`)
+
+// IsDigest reports whether text is a digest or its beginning, with or without the algorithm.
+func IsDigest(text string) bool { return digestForm().MatchString(text) }
+
+// Located says where an image is.
+type Located struct {
+	Digest digest.Digest `json:"digest"`
+	// Images lists the images that have this digest, a platform or a layer with it, or this image ID. Only
+	// administrators get the deleted ones.
+	Images []AffectedImage `json:"images,omitempty"`
+	// Sites is as in [Blocked]. Only administrators get it.
+	Sites      []SiteCopy `json:"sites,omitempty"`
+	SitesError string     `json:"sitesError,omitempty"`
+	Warnings   []string   `json:"warnings,omitempty"`
 }
 
 // A BlockRequest asks to block an image.
@@ -101,6 +124,7 @@ type StillBlocked struct {
 const (
 	blockPath   = Prefix + "/images/block"
 	unblockPath = Prefix + "/images/unblock"
+	locatePath  = Prefix + "/images/locate"
 )
 
 func (h *handler) blockRoutes() []route {
@@ -113,6 +137,10 @@ func (h *handler) blockRoutes() []route {
 			answer(func(r *http.Request, actor string, q UnblockRequest) (Unblocked, error) {
 				return h.Operator.Unblock(r.Context(), q, actor)
 			})),
+		forViewers(h, "GET "+locatePath, "Find a digest in all repositories",
+			func(r *http.Request, v Viewer) (Located, error) {
+				return h.Operator.Locate(r.Context(), v, r.URL.Query().Get("digest"))
+			}, parameter{"digest", "a digest or its prefix, or an image ID"}),
 	}
 }
 
@@ -124,4 +152,9 @@ func (c *Client) Block(ctx context.Context, q BlockRequest) (Blocked, error) {
 // Unblock is [BlocksOperator.Unblock].
 func (c *Client) Unblock(ctx context.Context, q UnblockRequest) (Unblocked, error) {
 	return fetch[Unblocked](ctx, c, http.MethodPost, unblockPath, q)
+}
+
+// Locate is [BlocksOperator.Locate].
+func (c *Client) Locate(ctx context.Context, digest string) (Located, error) {
+	return fetch[Located](ctx, c, http.MethodGet, locatePath+"?digest="+url.QueryEscape(digest), nil)
 }

@@ -9,6 +9,7 @@ func requiredInput(pattern string) []string {
 		"DELETE /grants":                {"role", "kind", "subject", "on"},
 		"GET /history":                  {"repository", "tag"},
 		"GET /image":                    {"repository", "reference"},
+		"GET /images/locate":            {"digest"},
 		"GET /kubernetes/streams/check": {"repository"},
 		"GET /reports/revisions":        {"rollout"},
 		"GET /tags":                     {"repository"},

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/opencontainers/go-digest"
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
@@ -16,6 +17,8 @@ import (
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
+
+const sitesUnknown = "the sites that have the image are unknown: "
 
 // blockEffectRows shows what a block denies, and who uses it.
 func blockEffectRows(c *cli.Context, w io.Writer, b api.Blocked) {
@@ -35,7 +38,8 @@ func blockEffectRows(c *cli.Context, w io.Writer, b api.Blocked) {
 		cmdutil.Row(w, "AFFECTED IMAGE", "DIGEST", "USE")
 	}
 	for _, i := range b.Affected {
-		cmdutil.Row(w, affectedName(c, i, b), shortDigest(c, i.Digest), cmp.Or(i.Use.Text(time.Now()), "not known"))
+		name := affectedName(c, i, b.Digest, "shares a platform")
+		cmdutil.Row(w, name, shortDigest(c, i.Digest), cmp.Or(i.Use.Text(time.Now()), "not known"))
 	}
 	siteCopyRows(c, w, b.Sites)
 	cmdutil.Row(w)
@@ -43,12 +47,13 @@ func blockEffectRows(c *cli.Context, w io.Writer, b api.Blocked) {
 		cmdutil.Row(w, "warning: "+warning)
 	}
 	if b.SitesError != "" {
-		cmdutil.Row(w, "warning: the sites that have the image are unknown: "+b.SitesError)
+		cmdutil.Row(w, "warning: "+sitesUnknown+b.SitesError)
 	}
 }
 
-// affectedName returns a text such as "prod/app:4.2,stable (shares a platform)".
-func affectedName(c *cli.Context, i api.AffectedImage, b api.Blocked) string {
+// affectedName returns a text such as "prod/app:4.2,stable (deleted)". ifOther is the remark for an image with
+// another digest than the sought one.
+func affectedName(c *cli.Context, i api.AffectedImage, sought digest.Digest, ifOther string) string {
 	const tagsMax = 3
 	var tags []string
 	for _, tag := range i.Tags {
@@ -63,8 +68,8 @@ func affectedName(c *cli.Context, i api.AffectedImage, b api.Blocked) string {
 		return name + " (deleted)"
 	case i.Copy:
 		return name + " (same image ID)"
-	case i.Digest != b.Digest:
-		return name + " (shares a platform)"
+	case i.Digest != sought:
+		return name + " (" + ifOther + ")"
 	}
 	return name
 }

@@ -69,7 +69,8 @@ func (n *node) controlRequests(image digest.Digest) (all []apiRequest) {
 	const about = "repository=vault/app&reference=1&tag=1&expires=never&role=registry-viewer&kind=Token&subject=vault/ci"
 	queries := []string{
 		"", about + "&on=vault&namespace=vault", about + "&on=own&within=vault&untagged=true",
-		"match=v*", "limit=1", "limit=1&sort=size",
+		"match=v*", "limit=1", "limit=1&sort=size", "on=vault", "on=vault/app",
+		"digest=" + image.String(), "digest=" + image.Encoded()[:8], "digest=" + digest.FromString(vaultContent).String(),
 	}
 	for path, methods := range described.Paths {
 		if path == api.Prefix+"/activities" { // lists these very requests, so the test checks it separately

@@ -9,13 +9,9 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
 )
-
-// digestForm matches a digest or its beginning. Lists show digests without the algorithm.
-var digestForm = lazy.Regexp(`^(sha(256|384|512):)?[0-9a-f]{6,128}$`)
 
 // An imageName is an image as a user names it. It has a tag, a digest or both. With both, the digest decides.
 type imageName struct {
@@ -27,12 +23,12 @@ type imageName struct {
 func parseName(text string) (name imageName, err error) {
 	invalid := fmt.Errorf("%w: image %.300q: expected REPOSITORY:TAG, REPOSITORY@DIGEST or DIGEST; "+
 		"skerry get blocks lists the blocked images", api.ErrInvalid, text)
-	if digestForm().MatchString(text) {
+	if api.IsDigest(text) {
 		return imageName{digest: withAlgorithm(text)}, nil
 	}
 	tagged, hash, hasDigest := strings.Cut(text, "@")
 	if hasDigest {
-		if !digestForm().MatchString(hash) {
+		if !api.IsDigest(hash) {
 			return name, invalid
 		}
 		name.digest = withAlgorithm(hash)
@@ -122,19 +118,30 @@ func (o Operator) resolveTag(name imageName) (digest.Digest, error) {
 
 func (o Operator) resolveShortDigest(name imageName) (digest.Digest, error) {
 	const withDeleted = true
-	held, err := o.Meta.HeldManifests(name.repo, withDeleted)
-	if err != nil && !meta.Absent(err) {
+	matches, err := o.digestsLike(name, []meta.RepoName{name.repo}, withDeleted)
+	if err != nil {
 		return "", err
-	}
-	var matches []digest.Digest
-	for _, m := range held {
-		if name.begins(m.Digest) {
-			matches = append(matches, m.Digest)
-		}
 	}
 	if len(matches) == 0 {
 		return "", fmt.Errorf("%w: no digest in %s starts with %s; give the full digest",
 			meta.ErrNotFound, name.repo, name.digest)
 	}
 	return name.only(matches)
+}
+
+// digestsLike returns the digests in some repositories that begin with the digest in a name.
+func (o Operator) digestsLike(name imageName, repos []meta.RepoName, withDeleted bool) ([]digest.Digest, error) {
+	var matches []digest.Digest
+	for _, repo := range repos {
+		held, err := o.Meta.HeldManifests(repo, withDeleted)
+		if err != nil && !meta.Absent(err) {
+			return nil, err
+		}
+		for _, m := range held {
+			if name.begins(m.Digest) {
+				matches = append(matches, m.Digest)
+			}
+		}
+	}
+	return matches, nil
 }

@@ -24,7 +24,7 @@ const useTimeout = 20 * time.Second
 func (o Operator) addUse(ctx context.Context, result *api.Blocked, repos []meta.RepoName, spec resource.BlockSpec) {
 	ctx, cancel := context.WithTimeout(ctx, useTimeout)
 	defer cancel()
-	users, unknown := o.readUsers(ctx)
+	users, unknown := o.readUsers(ctx, api.Viewer{Admin: true})
 	result.Warnings = append(result.Warnings, unknown...)
 	denied, copies := o.addImageIDs(result, spec)
 	for _, repo := range repos {
@@ -34,14 +34,22 @@ func (o Operator) addUse(ctx context.Context, result *api.Blocked, repos []meta.
 		}
 		result.Affected = append(result.Affected, images...)
 	}
-	sought := slices.Clone(result.Affected)
-	for _, d := range slices.Concat(denied, copies) { // sites may have an image that is no longer here
+	result.Sites, result.SitesError = o.siteCopies(ctx, result.Affected, slices.Concat(denied, copies))
+}
+
+// siteCopies returns the copies of images and manifests at the sites, or why they are unknown.
+func (o Operator) siteCopies(
+	ctx context.Context, images []api.AffectedImage, manifests []digest.Digest,
+) (_ []api.SiteCopy, unknown string) {
+	sought := slices.Clone(images)
+	for _, d := range manifests { // sites may have an image that is no longer here
 		sought = append(sought, api.AffectedImage{Digest: d})
 	}
-	var err error
-	if result.Sites, err = o.AtSites(ctx, sought); err != nil {
-		result.SitesError = err.Error()
+	all, err := o.AtSites(ctx, sought)
+	if err != nil {
+		return all, err.Error()
 	}
+	return all, ""
 }
 
 // addImageIDs adds the IDs to the result. It returns the manifests that a block names, and the others with these IDs.
@@ -69,13 +77,18 @@ type imageUsers struct {
 	db *meta.DB
 }
 
-// readUsers also returns a warning for each source that it cannot read.
-func (o Operator) readUsers(ctx context.Context) (u imageUsers, unknown []string) {
+// readUsers also returns a warning for each source that it cannot read. Only administrators learn of rollouts, and make
+// this node save its count of pulls.
+func (o Operator) readUsers(ctx context.Context, v api.Viewer) (u imageUsers, unknown []string) {
 	cluster, stale, err := o.InCluster(ctx)
 	u = imageUsers{db: o.Meta.DB, ImageUsers: api.ImageUsers{Cluster: cluster, Unsure: stale != nil || err != nil}}
 	if u.Unsure {
 		unknown = append(unknown, "the use in the Kubernetes cluster is unknown; run skerry status")
 	}
+	if !v.Admin {
+		return u, nil
+	}
+
 	if u.Rollouts, err = o.InRollouts(); err != nil {
 		unknown = append(unknown, "the use by rollouts is unknown: "+err.Error())
 	}
