@@ -44,6 +44,9 @@ func Covers(outer, inner string) bool {
 	return g.onPattern(inner) != 0
 }
 
+// MayOverlap reports whether two patterns may match the same repository. It can be wrong only if both have wildcards.
+func MayOverlap(a, b string) bool { return !excludes(a, b) && !excludes(b, a) }
+
 // excludes reports whether the pattern a is known to match no repository that b matches.
 func excludes(a, b string) bool {
 	namespace, _, whole := strings.Cut(a, "/")
@@ -135,7 +138,7 @@ func (p *Principal) limit(ofToken []Permission) (all []Permission) {
 		}
 		for _, o := range owned {
 			switch both := t.Actions & o.Actions; {
-			case both&^throughout == 0, excludes(t.On, o.On), excludes(o.On, t.On):
+			case both&^throughout == 0, !MayOverlap(t.On, o.On):
 			case Covers(t.On, o.On):
 				all = append(all, Permission{Actions: both, On: o.On, Group: t.Group})
 			default:

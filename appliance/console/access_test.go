@@ -69,6 +69,22 @@ func TestTeamIsManagedByItsAdministrators(t *testing.T) {
 	wantText(t, text, `value="web/none"`, "The token web/none does not exist")
 }
 
+func TestMembersSayWhichWiderRolesApply(t *testing.T) {
+	r := startRegistry(t)
+	mira := r.account("mira", "registry-admin")
+	for _, g := range []api.Grant{
+		{Role: "registry-viewer", Kind: "Group", Subject: "system:unauthenticated", On: "w*"},
+		{Role: "registry-editor", Kind: "User", Subject: "stranger", On: "*"},
+	} {
+		r.must(r.admin.Grant(r.Context(), g))
+	}
+	_, text := mira.get("/console/teams/web")
+	wantText(t, text, "system:unauthenticated", "on w*", "1 more role gives access to web")
+	if strings.Contains(text, "stranger") {
+		t.Error("the page names a user of another team")
+	}
+}
+
 func TestTeamHasATitleAndADescription(t *testing.T) {
 	t.Parallel()
 	r := startRegistry(t)
