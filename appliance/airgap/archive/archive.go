@@ -76,12 +76,15 @@ func (c *contents) addNote(format string, args ...any) {
 // caller must close the Archive.
 func Open(paths ...string) (*Archive, error) { return OpenAs("", paths...) }
 
-// OpenAs is like [Open], with a repository for images that have no name. If it is empty, they are named after their
-// files.
-func OpenAs(repository string, paths ...string) (*Archive, error) {
+// OpenAs is like [Open], with a REPOSITORY[:TAG] for images that have no name, or only a tag. If it is empty, they are
+// named after their files. With a tag, there must be at most one such image.
+func OpenAs(as string, paths ...string) (*Archive, error) {
 	c := collector{
-		repository: repository, all: newContents(), slots: &streamSlots{}, seen: map[string]bool{},
-		tags: map[bundle.Named]digest.Digest{},
+		all: newContents(), slots: &streamSlots{}, seen: map[string]bool{},
+		tags: map[bundle.Named]digest.Digest{}, retagged: map[digest.Digest]bool{},
+	}
+	if err := c.setName(as); err != nil {
+		return nil, err
 	}
 	for _, name := range paths {
 		if err := c.addPath(name); err != nil {
@@ -91,8 +94,12 @@ func OpenAs(repository string, paths ...string) (*Archive, error) {
 			c.all.recordUnloadable(name, err)
 		}
 	}
+	if err := c.checkTag(); err != nil {
+		return nil, errors.Join(err, c.slots.Close())
+	}
+
 	a := &Archive{
-		Named: c.given, files: c.all.files, made: c.all.made, recalled: c.all.recalled, when: c.all.when,
+		Named: slices.Compact(c.given), files: c.all.files, made: c.all.made, recalled: c.all.recalled, when: c.all.when,
 		had: c.all.had, turns: c.slots, streams: 4, Notes: c.all.notes,
 	}
 	var left []bundle.Refusal

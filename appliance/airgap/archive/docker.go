@@ -69,7 +69,8 @@ func (t *tree) addDockerImages(c *contents) error {
 			c.addNamed(name, bundle.Named{Digest: d, MediaType: m.MediaType})
 		}
 		if len(names) == 0 {
-			c.unnamed = append(c.unnamed, unnamedImage{bundle.Named{Digest: d, MediaType: m.MediaType}, m.Config.Digest})
+			n := bundle.Named{Digest: d, MediaType: m.MediaType}
+			c.unnamed = append(c.unnamed, unnamedImage{Named: n, id: m.Config.Digest})
 		}
 	}
 	return nil

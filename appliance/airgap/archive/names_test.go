@@ -12,6 +12,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/airgap/archive"
+	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
 // An image gets the same name, whichever program has saved it.
@@ -79,5 +82,63 @@ func TestImagesWithoutNames(t *testing.T) {
 	}
 	if id := digest.FromString(`{"author":"a","rootfs":{"diff_ids":[]}}`).Encoded()[:12]; seen["all:"+id] == "" {
 		t.Errorf("no name has the ID %s that docker images shows: %v", id, seen)
+	}
+}
+
+// layoutOf writes a layout that lists the entries in index.json. A tag may be "".
+func layoutOf(t *testing.T, entries []ocitest.Image, tags ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	entries = slices.Clone(entries)
+	for at, i := range entries {
+		i.WriteLayout(t, dir, "")
+		entries[at].Annotations = map[string]string{ocispec.AnnotationRefName: tags[at]}
+	}
+	write(t, dir, "index.json", string(ocitest.Index(entries...).Payload))
+	return dir
+}
+
+func TestALayoutGetsTheNameThatTheUserHasChosen(t *testing.T) {
+	a, b := ocitest.NewImage("a", []byte("a")).On("amd64"), ocitest.NewImage("b", []byte("b")).On("arm64")
+	index := ocitest.Index(a, b)
+	type images = []ocitest.Image
+	ofORAS := images{index, a, b}
+
+	for name, c := range map[string]struct{ dir, as, want string }{
+		"its own tag":            {layoutOf(t, images{a}, "latest"), "app", "app:latest"},
+		"another tag":            {layoutOf(t, images{a}, "latest"), "app:2.0", "app:2.0"},
+		"two tags":               {layoutOf(t, images{a, a}, "latest", "1"), "app:2.0", "app:2.0"},
+		"no tag":                 {layoutOf(t, images{index}, ""), "app", "app:latest"},
+		"a full name":            {layoutOf(t, images{a, b}, "r.test/a:1", "1"), "app:2.0", "app:2.0 r.test/a:1"},
+		"ORAS, by tag":           {layoutOf(t, ofORAS, "1", "", ""), "app", "app:1"},
+		"ORAS, by digest":        {layoutOf(t, ofORAS, "", "", ""), "app", "app:" + index.Digest.Encoded()[:12]},
+		"ORAS, with another tag": {layoutOf(t, ofORAS, "", "", ""), "app:2.0", "app:2.0"},
+
+		"only full names":     {layoutOf(t, images{a}, "r.test/a:1"), "app:2.0", "r.test/a:1 no image gets the tag 2.0"},
+		"several tags":        {layoutOf(t, images{a, b}, "1", "2"), "app:2.0", "--name has one tag for 2 images"},
+		"several without one": {layoutOf(t, images{a, b}, "", ""), "app:2.0", "--name has one tag for 2 images"},
+		"an empty tag":        {layoutOf(t, images{a}, "latest"), "app:", "--name app:"},
+	} {
+		from, err := archive.OpenAs(c.as, c.dir)
+		if err != nil {
+			if !strings.HasPrefix(err.Error(), c.want) {
+				t.Errorf("%s: %v, want %s", name, err, c.want)
+			}
+			continue
+		}
+
+		var got []string
+		for _, r := range from.Repositories() {
+			for _, m := range r.Manifests {
+				for _, tag := range m.Tags {
+					got = append(got, r.Name+":"+tag)
+				}
+			}
+		}
+		slices.Sort(got)
+		text, _, _ := strings.Cut(strings.Join(append(got, from.Notes...), " "), ",")
+		if err := from.Close(); text != c.want || err != nil {
+			t.Errorf("%s: got %s and %v, want %s", name, text, err, c.want)
+		}
 	}
 }

@@ -46,7 +46,7 @@ func (t *tree) readSyncDirs() (*contents, error) {
 		}
 		c.files[n.Digest] = list
 		if dir == "" {
-			c.unnamed = append(c.unnamed, unnamedImage{n, n.Digest})
+			c.unnamed = append(c.unnamed, unnamedImage{Named: n, id: n.Digest})
 		} else {
 			c.named = append(c.named, n)
 		}
