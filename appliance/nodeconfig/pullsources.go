@@ -67,7 +67,7 @@ func (s PullSources) Of(repository, reference string) (all []PullSource) {
 	case table.Blocked && len(table.Mirrors) > 0:
 		return all
 	case table.Location == "" || table.Location == table.Prefix:
-		return append(all, PullSource{Name: repository})
+		return append(all, PullSource{repository, table.Insecure})
 	}
 	return append(all, PullSource{strings.TrimRight(table.Location, "/") + rest, table.Insecure})
 }

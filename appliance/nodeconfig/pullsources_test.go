@@ -26,6 +26,7 @@ func TestMirrorsOfPodman(t *testing.T) {
 		{location = "a.test/team", mirror = [{location = "m.test/t/", insecure = true}]},
 		{location = "a.test", mirror = [{location = "replaced.test"}]},
 		{location = "b.test", blocked = true, mirror-by-digest-only = true, mirror = [{location = "m.test"}]},
+		{location = "e.test", insecure = true, mirror = [{location = "m.test/e"}]},
 		{prefix = "c.test", location = "m.test/c"},
 		{prefix = "*.d.test", mirror = [{location = "m.test/d"}]}]`)
 	const own = "/home/ann/.config/containers/registries.conf.d/a.conf"
@@ -41,6 +42,7 @@ func TestMirrorsOfPodman(t *testing.T) {
 		"b.test/x 1":        "",
 		"c.test/x":          "m.test/c/x",
 		"r.d.test/x 1":      "m.test/d/x r.d.test/x",
+		"e.test/x 1":        "m.test/e/x e.test/x!",
 		"d.test/x 1":        "d.test/x",
 	} {
 		repository, reference, _ := strings.Cut(image, " ")
