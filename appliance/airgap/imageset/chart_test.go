@@ -92,6 +92,24 @@ func TestAChartSaysWhatItLeavesOpen(t *testing.T) {
 	}
 }
 
+func TestAVariableInAChartCostsOnlyItsImage(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeApp(t, "1.0.0")
+	write(t, "app/templates/b.yaml", pod("{containers: [{image: 'r.test/b:${TAG}'}]}"))
+	const file = kind + "  helm: {local: [{name: app, path: app}]}"
+	want := []string{
+		`chart app: Pod web: "r.test/b:${TAG}" has a variable; replace it in the chart's values, or in app/templates/b.yaml`,
+	}
+
+	s, err := imagesOf(t, file, nil)
+	if err != nil || len(s.Images) != 1 || len(s.Made) != 1 || !slices.Equal(s.Lacking, want) {
+		t.Errorf("%+v, %v", s, err)
+	}
+	if _, n := needsOf(t, file); len(n.Images) != 2 || !slices.Equal(n.Problems, want) {
+		t.Errorf("the far side needs %+v", n)
+	}
+}
+
 // pack returns the archive of the chart in a directory.
 func pack(t *testing.T, dir string) string {
 	t.Helper()

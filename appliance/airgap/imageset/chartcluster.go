@@ -22,6 +22,7 @@ func (c chartSpec) render(ctx context.Context, q chart.Request) (*imageCollector
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(r.Manifests)) {
+		m.template = name
 		if err := m.read([]byte(r.Manifests[name])); err != nil {
 			return nil, r, fmt.Errorf("output of %s: %w", name, err)
 		}

@@ -90,7 +90,7 @@ func (x *chartIndex) resolve(link *url.URL) *url.URL {
 func (x *chartIndex) addAll(ctx context.Context, s *Set) error {
 	s.note("older versions of the charts in %s; to get them, list them under charts", redactURL(x.at))
 	for _, name := range slices.Sorted(maps.Keys(x.Entries)) {
-		if err := x.add(ctx, s, chartSpec{Name: name}); err != nil {
+		if err := x.add(ctx, s, chartSpec{Name: name, unlisted: true}); err != nil {
 			s.Lacking = append(s.Lacking, fmt.Sprintf("chart %.300s: %v", name, err))
 		}
 	}
@@ -120,7 +120,8 @@ func (x *chartIndex) add(ctx context.Context, s *Set, c chartSpec) error {
 		return fmt.Errorf("%s has %.100s %.100s instead: ask the owner to correct the repository's index",
 			redactURL(at), p.Name, p.Version)
 	}
-	return s.addChart(p, provenance)
+	from := namedChart{chartSpec: c, url: x.at.String(), by: "repository " + redactURL(x.at).String()}
+	return s.addChart(from, p, provenance)
 }
 
 var errNoChart = errors.New("not found")

@@ -190,3 +190,42 @@ func TestALocalChartTravels(t *testing.T) {
 		t.Errorf("a chart with credentials: %+v, %v", s, err)
 	}
 }
+
+func TestARangeMustNotSelectTheChartOfAnotherSource(t *testing.T) {
+	t.Chdir(t.TempDir())
+	servers := chartServers{}
+	for host, version := range map[string]string{"stable.test": "1.4.0", "preview.test": "1.9.0"} {
+		writeApp(t, version)
+		servers[host+"/app.tgz"] = pack(t, "app")
+		servers[host+"/index.yaml"] = "entries: {app: [{version: " + version + ", urls: [app.tgz]}]}"
+	}
+	write(t, "preview.tgz", servers["preview.test/app.tgz"])
+
+	const preview = "{name: p, url: 'https://preview.test', charts: [{name: app}]}"
+	stable := func(charts string) string {
+		return kind + "  helm:\n    repositories:\n    - {name: s, url: 'https://stable.test', charts: [" + charts + "]}\n"
+	}
+	application := func(host, version string) string {
+		return argo("{source: {repoURL: 'https://"+host+"', chart: app, targetRevision: '"+version+"'}}") + "\n---\n"
+	}
+
+	for file, isLacking := range map[string]bool{
+		application("stable.test", "1.x") + application("preview.test", "1.x"):  true,
+		application("stable.test", "~1.4") + application("preview.test", "1.x"): false,
+
+		stable("{name: app, version: 1.x}") + "    - " + preview:                          true,
+		stable("{name: app}") + "    - " + preview:                                        true,
+		stable("{name: app, version: 1.x}") + "    local: [{name: p, path: preview.tgz}]": true,
+		stable("{name: app, version: 1.4.0}") + "    - " + preview:                        false,
+		stable("") + "    - " + preview:                                                   false,
+	} {
+		s, err := servers.resolve(t, []byte(file))
+		if err != nil || len(s.Made) != 2 {
+			t.Fatalf("%s\n%+v, %v", file, s, err)
+		}
+		const want = "selects 1.9.0 of another source; set its version to 1.4.0"
+		if isLacking && !strings.Contains(fmt.Sprint(s.Lacking), want) || !isLacking && len(s.Lacking) > 0 {
+			t.Errorf("%s\nlacks %q", file, s.Lacking)
+		}
+	}
+}

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
+	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
@@ -83,6 +85,31 @@ func (f *File) addName(name string) error {
 	}
 	if f.images = append(f.images, image); len(f.images) > ImagesMax {
 		return errTooMany
+	}
+	return nil
+}
+
+// checkNames returns an error for the first invalid name in a list, with its line in text.
+func (f *File) checkNames(text []byte) error {
+	for _, image := range f.images {
+		_, err := bundle.ParseName(image)
+		if err == nil && f.hub && isShortName(image) {
+			_, err = bundle.ParseName(qualifiedName(image))
+		}
+		if err == nil || bundle.IsRepositoryPattern(image) || f.blocked.covers(image) {
+			continue
+		}
+
+		isName := func(word string) bool {
+			return word == image || word == "docker://"+image || word+":*" == image // see addName
+		}
+		for at, line := range strings.Split(string(text), "\n") {
+			line, _, _ = strings.Cut(line, "#")
+			if slices.ContainsFunc(slices.Concat(strings.Fields(line), listWord().FindAllString(line, -1)), isName) {
+				return fmt.Errorf("line %d: %w", at+1, err)
+			}
+		}
+		return err
 	}
 	return nil
 }

@@ -59,6 +59,11 @@ func TestManifestsAreAListOfImages(t *testing.T) {
 				`data: {a.yaml: "image: r.test/a:1\n# image: r.test/b:1\ninitImage: busybox:1"}`,
 			want: "r.test/a:1", note: "busybox:1 has no registry",
 		},
+		"the output of a build": {
+			file: object("build.openshift.io/v1", "BuildConfig", "{output: {to: {kind: DockerImage, name: 'r.test/out:1'}}, "+
+				"strategy: {dockerStrategy: {from: {kind: DockerImage, name: 'r.test/base:1'}}}}"),
+			want: "r.test/base:1",
+		},
 		"a list":          {file: `{"apiVersion": "v1", "kind": "List", "items": [` + asJSON + "]}", want: "r.test/a"},
 		"values of JSON":  {file: asJSON + "\n" + strings.Replace(asJSON, "/a", "/b", 1), want: "r.test/a r.test/b"},
 		"large documents": {file: schema + schema + pod("{containers: [{image: r.test/a}]}"), want: "r.test/a"},
@@ -134,5 +139,61 @@ func TestADirectoryOfManifestsIsAListOfImages(t *testing.T) {
 	if _, err := newReader().Open("site"); err == nil ||
 		!strings.Contains(err.Error(), "kustomization.yaml: a kustomi") {
 		t.Errorf("with a kustomization: %v", err)
+	}
+}
+
+func TestAnOCIAddressIsAnImageUnlessItIsASourceOfCharts(t *testing.T) {
+	const argoAPI, tagged, bare = "argoproj.io/v1alpha1", "'oci://g.test/a:1'", "'oci://g.test/a'"
+	for file, want := range map[string]string{
+		object("serving.kserve.io/v1", "InferenceService", "{storageUri: "+tagged+"}"): "g.test/a:1",
+		object("extensions.istio.io/v1", "WasmPlugin", "{url: "+tagged+"}"):            "g.test/a:1",
+		object("extensions.istio.io/v1", "WasmPlugin", "{url: "+bare+"}"):              "g.test/a has no tag",
+		object("a.test/v1", "Model", "{image: "+tagged+"}"):                            "g.test/a:1",
+		object("a.test/v1", "Model", "{uri: 'oci://g.test/a:${TAG}'}"):                 "has a variable",
+		object(argoAPI, "Workflow", "{args: ["+tagged+"]}"):                            "g.test/a:1",
+
+		object(argoAPI, "AppProject", "{sourceRepos: ["+bare+", "+tagged+"]}"):                       "",
+		object(argoAPI, "ApplicationSet", "{generators: [{list: {elements: [{url: "+bare+"}]}}]}"):   "",
+		fluxSource("HelmRepository", "{type: oci, url: "+bare+"}"):                                   "",
+		object("catalog.cattle.io/v1", "ClusterRepo", "{url: "+bare+"}"):                             "",
+		object("helm.openshift.io/v1", "HelmChartRepository", "{connectionConfig: {url: "+bare+"}}"): "",
+		pod("{args: [install, " + bare + "], env: [{name: CHARTS, value: " + bare + "}]}"):           "",
+	} {
+		s, err := imagesOf(t, file+"\n---\n"+pod("{containers: [{image: 'r.test/a:1'}]}"), nil)
+		if err != nil {
+			t.Fatal(file, err)
+		}
+
+		got := slices.Concat(s.Images[:len(s.Images)-1], s.Notes)
+		for _, g := range s.Guesses {
+			got = append(got, g.Image)
+		}
+		if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
+			t.Errorf("%s\ngot %q, want %q", file, got, want)
+		}
+	}
+}
+
+func TestAnImageWithAVariableIsLacking(t *testing.T) {
+	other := "\n---\n" + pod("{containers: [{image: 'r.test/web:1'}]}")
+	for _, image := range []string{
+		"r.test/a:${TAG}", "r.test/a:$TAG", "r.test/a:${TAG:=4}", "r.test/a:${TAG:?unset}", "r.test/a:${{TAG}}",
+		"${REGISTRY}/a:1", "$IMAGE", "r.test/a@${DIGEST}",
+	} {
+		for _, spec := range []string{"{containers: [{image: '" + image + "'}]}", "{image: '" + image + "'}"} {
+			s, err := imagesOf(t, pod(spec)+other, nil)
+			if err != nil || len(s.Images) != 1 || len(s.Lacking) != 1 || !strings.Contains(s.Lacking[0], image) {
+				t.Errorf("%s: %+v, %v", spec, s, err)
+				continue
+			}
+			if _, n := needsOf(t, pod(spec)+other); !slices.Equal(n.Problems, s.Lacking) {
+				t.Errorf("%s: the far side needs %+v", spec, n)
+			}
+		}
+	}
+
+	s, err := imagesOf(t, pod("{env: [{name: RELATED_IMAGE_A, value: '${REGISTRY}/a:1'}]}")+other, nil)
+	if err != nil || len(s.Lacking) > 0 || len(s.Notes) != 1 {
+		t.Errorf("in the environment of a container: %+v, %v", s, err)
 	}
 }
