@@ -115,3 +115,6 @@ roles: true
 # true gives it in all namespaces, and false in none. A list, such as [team, shop], gives it in these existing ones.
 triggers: true
 # OpenShift has its own roles and triggers, so it gets neither. MicroShift gets both.
+# On both, the cluster chooses the user of the pods. auto recognizes them by their APIs.
+# true renders for OpenShift, and false for plain Kubernetes. Keep auto on MicroShift.
+openshift: auto

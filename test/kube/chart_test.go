@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/test/kube/plane"
+	"skerry.dev/skerry/test/skerry"
 )
 
 // charts renders the chart as people might want it.
@@ -109,6 +110,40 @@ func argoOnOpenShift(t *testing.T, packaging string) {
 	for _, name := range append(strings.Fields(roles), "images:triggers") {
 		if strings.Contains(documents, "name: "+name) {
 			t.Errorf("with roles=false, the chart has %s", name)
+		}
+	}
+}
+
+func TestTheChartRecognizesOpenShiftOrIsTold(t *testing.T) {
+	const down = "config.openshift.io/v1,config.openshift.io/v1/ClusterVersion" // without openshift-apiserver
+	const up = down + ",security.openshift.io/v1,image.openshift.io/v1,image.openshift.io/v1/ImageStream"
+	chart := filepath.Join(skerry.ModuleRoot(t), "packaging", "helm")
+	args := func(apis, values string) []string {
+		return []string{"template", "any", chart, "--kube-version", "1.34", "--api-versions", apis, "--set", values}
+	}
+
+	openShift, plain := rendered(t, args(up, "roles=false")...), rendered(t, args("v1", "roles=true")...)
+	if strings.Contains(openShift, "runAsUser") || !strings.Contains(plain, "runAsUser") {
+		t.Error("only plain Kubernetes must get runAsUser")
+	}
+	for _, c := range []struct{ apis, values, want string }{
+		{down, "roles=false", openShift},
+		{down, "roles=false,openshift=null", openShift}, // the values of an earlier chart
+		{"v1", "openshift=true", openShift},
+		{down, "openshift=false", plain},
+		{up, "openshift=false", plain},
+	} {
+		if rendered(t, args(c.apis, c.values)...) != c.want {
+			t.Errorf("with %s and %s, the chart is for another cluster", c.apis, c.values)
+		}
+	}
+
+	for values, want := range map[string]string{
+		"roles=true": "Prune=false", "openshift=true": "Prune=false", "roles=false,openshift=yes": "schema",
+	} {
+		out, err := exec.CommandContext(t.Context(), "helm", args(down, values)...).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("with %s: %v: %.500s", values, err, out)
 		}
 	}
 }
