@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain"
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
 )
@@ -42,10 +43,17 @@ func (o accountOperator) SetTeam(ctx context.Context, t api.Team, _ string) erro
 	if err != nil {
 		return err
 	}
+	old, _ := teamKind.Get(o.access.Meta.DB, "", t.Name) // an absent text is empty
+	old.Name = t.Name
 	if t.Title == "" && t.Description == "" {
-		return teamKind.Delete(ctx, o.access.Meta, "", t.Name)
+		err = teamKind.Delete(ctx, o.access.Meta, "", t.Name)
+	} else {
+		err = teamKind.Put(ctx, o.access.Meta, "", t.Name, t)
 	}
-	return teamKind.Put(ctx, o.access.Meta, "", t.Name, t)
+	if err == nil {
+		api.RecordView(ctx, resource.NamespaceKind, "namespace/"+t.Name, old, t)
+	}
+	return err
 }
 
 // checkTeam returns the text of a team as it is stored.

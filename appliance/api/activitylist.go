@@ -72,6 +72,9 @@ func (q ActivityQuery) Covers(t time.Time) bool {
 // Matches reports whether the query selects an activity.
 func (q ActivityQuery) Matches(a NamedActivity) bool {
 	names := strings.ToLower(a.Who + " " + a.Target + " " + a.ShortTarget())
+	if a.Edit != nil {
+		names += " " + strings.ToLower(a.Edit.Object)
+	}
 	return q.Covers(a.Time) && a.isOfKind(q.Kind) && strings.Contains(names, strings.ToLower(q.Search))
 }
 

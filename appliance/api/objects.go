@@ -9,6 +9,8 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
+const revealPath = Prefix + "/objects/reveal"
+
 // objectRoutes returns the routes for configuration objects. Clients read objects at the same paths as in Kubernetes.
 // All other operations are below [Prefix].
 func (h *handler) objectRoutes() []route {
@@ -22,7 +24,7 @@ func (h *handler) objectRoutes() []route {
 				outcome.Of(r.Context()).Change = "deleted"
 				return noBody{}, o.DeleteObject(r.Context(), q, actor)
 			})),
-		h.forAdmins("POST "+Prefix+"/objects/reveal", "Show an object with its secret values",
+		h.forAdmins("POST "+revealPath, "Show an object with its secret values",
 			document(reflect.TypeFor[ObjectName](), func(r *http.Request, actor string) ([]byte, error) {
 				var q ObjectName
 				if err := readJSON(r, &q); err != nil {

@@ -16,6 +16,8 @@ type activityPage struct {
 	Admin       bool
 	First, Next string
 	CSV, JSON   string // the URLs from which the list can be downloaded
+
+	Earlier func(api.NamedActivity) string // is [pageRequest.earlierForm]
 }
 
 // activitySection lists the successful and the refused actions that the reader may see.
@@ -30,7 +32,7 @@ func (pr *pageRequest) activitySection(rest string) error {
 	if format := form.Get("format"); format != "" {
 		return pr.downloadActivities(q, format)
 	}
-	p := activityPage{Query: q, Filtered: q != api.ActivityQuery{}, Admin: pr.viewer.Admin}
+	p := activityPage{Query: q, Filtered: q != api.ActivityQuery{}, Admin: pr.viewer.Admin, Earlier: pr.earlierForm}
 	q.Limit, q.Continue = rowsMax, form.Get("after")
 	var err error
 	if p.ActivityPage, err = pr.Activities(pr.r, q); err != nil {

@@ -35,6 +35,8 @@ type objectPage struct {
 	Checked     bool   // a dry run has filled Changes
 	Changes     []resource.Change
 	Warnings    []string
+	Earlier     string         // if the form has an earlier document, the change that has replaced it
+	History     *objectHistory // nil for a new object
 }
 
 // Errors returns the lines of the error.
@@ -169,7 +171,15 @@ func (k objectKind) addFieldLabels(message string, form url.Values) string {
 // objectForm shows the form for the object in the query, or for a new object.
 func (pr *pageRequest) objectForm(k objectKind) error {
 	name := pr.r.URL.Query().Get("name")
-	doc, err := pr.editable(k, name)
+	var earlier []byte
+	var change string
+	var err error
+	if before := pr.r.URL.Query().Get("before"); before != "" {
+		if earlier, change, err = pr.earlierDocument(k.resource(), name, before); err != nil {
+			return err
+		}
+	}
+	doc, err := pr.editable(k, name, earlier)
 	if err != nil {
 		return err
 	}
@@ -184,19 +194,25 @@ func (pr *pageRequest) objectForm(k objectKind) error {
 	if name == "" && k.team != "" {
 		form.Set("repositories", k.team+"/*")
 	}
-	return pr.showObject(k, k.page(name, form))
+	p := k.page(name, form)
+	p.Earlier = change
+	return pr.showObject(k, p)
 }
 
 func (pr *pageRequest) showObject(k objectKind, p objectPage) error {
 	if k.kind == resource.WebhookKind {
 		p.Signing = pr.signingInput()
 	}
+	if name := pr.r.URL.Query().Get("name"); name != "" {
+		p.History = pr.historyOf(k.resource().Short + "/" + name)
+	}
 	return pr.show(p.status(), "object.html", p.Title, k.key, p)
 }
 
 // editable returns the YAML of an object without the values that the registry computes. The YAML keeps the
 // resourceVersion, so that the form cannot undo the change of another user. If name is "", the object is new.
-func (pr *pageRequest) editable(k objectKind, name string) (string, error) {
+// If earlier is not nil, it replaces the stored document, and the object may be absent.
+func (pr *pageRequest) editable(k objectKind, name string, earlier []byte) (string, error) {
 	var o struct {
 		APIVersion string `json:"apiVersion"`
 		Kind       string `json:"kind"`
@@ -213,15 +229,23 @@ func (pr *pageRequest) editable(k objectKind, name string) (string, error) {
 	if name != "" {
 		stored, err := pr.apiClient().Object(pr.r.Context(), k.resource(), name)
 		if refused, is := refusal(err); is && refused.Code == http.StatusNotFound {
-			return "", meta.ErrNotFound
+			if earlier == nil {
+				return "", meta.ErrNotFound
+			}
+			stored, err = []byte(`{"metadata": {"resourceVersion": "0"}}`), nil // only an absent object has this version
+		} else if err == nil {
+			stored, err = hideChatURL(k, stored)
 		}
 		if err != nil {
 			return "", err
 		}
-		if stored, err = hideChatURL(k, stored); err != nil {
-			return "", err
-		}
 		if err := json.Unmarshal(stored, &o); err != nil {
+			return "", fmt.Errorf("read %s: %w", name, err)
+		}
+	}
+	if earlier != nil { // it has no resourceVersion, so the present one stays
+		o.Metadata.Labels, o.Metadata.Annotations, o.Spec = nil, nil, nil
+		if err := json.Unmarshal(earlier, &o); err != nil {
 			return "", fmt.Errorf("read %s: %w", name, err)
 		}
 	}

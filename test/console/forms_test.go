@@ -3,6 +3,7 @@
 package console
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -25,6 +26,16 @@ func testForms(t *testing.T, r *registry) {
 	admin.says("Suspended")
 	admin.inspect(t, axe, "webhooks", "/console/webhooks/", false)
 	admin.inspect(t, axe, "webhook", "/console/webhooks/change?name=ci", false)
+	admin.visit("/console/webhooks/change?name=ci")
+	admin.fill("repositories", strings.Repeat("checkout", 12)+"/*")
+	admin.click(`button[value="apply"]`)
+	admin.visit("/console/webhooks/change?name=ci")
+	admin.says("spec.repositories: - →")
+	admin.inspect(t, axe, "history", "/console/webhooks/change?name=ci", false)
+	const link = `document.querySelector('a[href*="before="]').getAttribute("href")`
+	earlier := get(admin, "link", chromedp.Evaluate[string](link))
+	admin.inspect(t, axe, "earlier", earlier, false)
+	admin.says("Nothing changes until you apply them.")
 
 	admin.visit("/console/teams/web")
 	admin.click(`main a[href^="/console/quotas/change"]`)

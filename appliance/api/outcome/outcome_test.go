@@ -3,6 +3,7 @@ package outcome_test
 import (
 	"context"
 	"io"
+	"reflect"
 	"testing"
 
 	"skerry.dev/skerry/appliance/api/outcome"
@@ -14,10 +15,10 @@ func TestTheAuditLogSeesWhatAHandlerSets(t *testing.T) {
 	defer cancel()
 	want := outcome.Outcome{DryRun: true, Err: io.ErrUnexpectedEOF}
 	*outcome.Of(handler) = want
-	if got := *outcome.Of(request); got != want {
+	if got := *outcome.Of(request); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if got := *outcome.Of(outcome.Track(request)); got != (outcome.Outcome{}) {
+	if got := *outcome.Of(outcome.Track(request)); !reflect.DeepEqual(got, outcome.Outcome{}) {
 		t.Errorf("a request within the request begins with %+v", got)
 	}
 }
