@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -21,6 +22,7 @@ func historyRows(t *testing.T) map[string]historyRow {
 	t.Helper()
 	hex := strings.Repeat("a", 64)
 	mirrors := "[{source: a.example/b, mirrors: [%s]}]}"
+	_, tokenHash := auth.NewToken()
 	graph := fmt.Sprintf("spec: {repositories: [%%s], keys: [%q], graphData: 'a/b@sha256:%s'}",
 		releasetest.NewKey(t).Public, hex)
 	return map[string]historyRow{
@@ -48,7 +50,7 @@ func historyRows(t *testing.T) map[string]historyRow {
 		"UpdateGraph":          {"cluster", graph, "a/first", "a/second"},
 
 		"User":      {"ann", "spec: {passwordHash: '$2a$10$" + hex[:53] + "', groups: [%s]}", "first", "second"},
-		"Token":     {"ci", "spec: {secretHash: 'sha256:" + hex + "', expires: '%s'}", "2090-01-01", "2091-01-01"},
+		"Token":     {"ci", "spec: {secretHash: '" + tokenHash + "', expires: '%s'}", "2090-01-01", "2091-01-01"},
 		"Namespace": {"team", "spec: {title: %s}", "first", "second"},
 		"TagRule":   {"", "spec: {repositories: team/app, tags: v*, except: %s}", "v1", "v2"},
 		"RoleBinding": { // each value is another object
@@ -135,7 +137,7 @@ func TestEachKindHasAHistory(t *testing.T) {
 			t.Errorf("the history has %s", secret)
 		}
 	}
-	if _, from, _ := n.lastEdit("token/ci"); strings.Contains(from, "aaaa") {
+	if _, from, _ := n.lastEdit("token/ci"); from != `"2091-01-01"`+resource.Hidden {
 		t.Errorf("the history has the hash of a token: %s", from)
 	}
 }
