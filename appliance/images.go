@@ -21,6 +21,9 @@ func (a *Appliance) newCatalog() *catalog.Catalog {
 		Shared: func() bool { return a.storage.Bucket != nil }, FewCopies: a.storage.FewCopies,
 		FromCentre: a.sites.FetchedBytes, Disk: func() (catalog.Disk, error) { return a.Parts().DiskUse() },
 		LocalTag: func(repo meta.RepoName, tag meta.Tag) (string, error) { return a.cache.DescribeLocalTag(repo, tag) },
+		PolicyVerdict: func(ctx context.Context, repo meta.RepoName, tag meta.Tag, m meta.Manifest) api.PolicyVerdict {
+			return a.policy.Verdict(ctx, repo, tag, m)
+		},
 	})
 }
 

@@ -69,7 +69,7 @@ func (a *Appliance) startJobs(ctx, serving context.Context, g *errgroup.Group) {
 	g.Go(func() error { return a.members.LeadLoop(ctx) })
 	g.Go(func() error { return a.gc.Run(ctx) })
 	g.Go(func() error { return a.backups.Run(ctx) })
-	g.Go(func() error { return a.cluster.WhileLeading(ctx, a.keys.Lead) })
+	g.Go(func() error { return a.cluster.WhileLeading(ctx, a.keys.Lead, a.policy.Lead) })
 	if !a.cfg.Isolated {
 		g.Go(func() error { return a.joinFile.Run(cluster.Requested(ctx)) })
 		g.Go(func() error { return a.importer.Run(ctx) })

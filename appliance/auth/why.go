@@ -56,6 +56,12 @@ func Loaded(why string) bool {
 // [WhyRollout] also lets a centre move the tag and remove the image.
 func Privileged(why string) bool { return why == WhyRollout || why == WhyStreams }
 
+// FromLoad reports whether a recorded actor has loaded a bundle or an archive, and not the disk of a rollout.
+func FromLoad(actor string) bool {
+	_, isBundle := BundleOf(actor)
+	return isBundle || strings.HasSuffix(actor, ": "+WhyLoad)
+}
+
 // FromStreamsLoad reports whether a recorded actor has the reason [WhyStreams], which only administrators can give.
 func FromStreamsLoad(actor string) bool { return strings.HasSuffix(actor, ": "+WhyStreams) }
 

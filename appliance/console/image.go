@@ -226,9 +226,17 @@ func documents(detail catalog.Detail) (all []imageDocument) {
 	return all
 }
 
-// Signed reports whether the image has a signature. The console does not verify the signature.
-func (p imagePage) Signed() bool {
-	return slices.ContainsFunc(p.About(), func(a referrerRow) bool { return a.Kind == "Signature" })
+// Signature returns the label for the verdict of the image policy, or nil.
+func (p imagePage) Signature() *label {
+	switch {
+	case p.Policy.State == api.PolicyVerified:
+		return &label{"pf-m-green", "shield", "Signature verified"}
+	case p.Policy.State == api.PolicyRejected:
+		return &label{"pf-m-orange", "warning", "Fails the image policy"}
+	case p.HasSignature():
+		return &label{"", "shield", "Signature not verified"}
+	}
+	return nil
 }
 
 // About returns the referrers of the image, with the common names of their types.

@@ -52,6 +52,7 @@ func imagePolicy(w *tour) {
 		w.must(push(u, unsigned)())
 		return pull(w.admin, w.cache+"/"+unsigned)()
 	})
+	w.awaitOutput("signed by key", "skerry show "+w.cache+"/team/app:signed")
 }
 
 // site makes the registry the centre of a ship, and a site of the upstream.

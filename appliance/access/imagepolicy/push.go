@@ -45,7 +45,7 @@ func (p *Policy) MayTagFrom(r *http.Request, from, repo meta.RepoName, tags []me
 		return err
 	}
 	ctx := r.Context()
-	if err := p.Cluster.Confirm(ctx); err != nil { // the signature may have been pushed to another node
+	if err := p.Confirm(ctx); err != nil { // the signature may have been pushed to another node
 		return err
 	}
 
@@ -87,12 +87,17 @@ func (p *Policy) MayImport(
 	image.Tag, image.Origin = string(i.Tag), cmp.Or(i.Origin.Name, image.Origin)
 
 	rules, _ := parse(data) // Admit reports the error
-	names := p.underOwnNames(rules, image)
-	if rules == nil || rules.Names(image) {
-		names = append(names, image)
-	}
 	stored := func() ([]trust.Signature, error) { return p.signatures(ctx, from, i.Digest) }
-	return p.admitAll(names, slices.Insert(more, 0, stored)...)
+	return p.admitAll(p.asTarget(rules, image), slices.Insert(more, 0, stored)...)
+}
+
+// asTarget returns the names of a local image that a scope covers. The default does not count. rules may be nil.
+func (p *Policy) asTarget(rules *trust.Policy, local trust.Image) []trust.Image {
+	names := p.underOwnNames(rules, local)
+	if rules == nil || rules.Names(local) {
+		names = append(names, local)
+	}
+	return names
 }
 
 // admitAll is [Policy.Admit] for each name of an image.

@@ -131,5 +131,22 @@ func policy(p *api.ImagePolicyStatus) (all []problem.Problem) {
 			"Then images with its signature are rejected by "+c.Scope+".").About(imagePolicy).Affecting(c.Subject).
 			Titled("A certificate of the image policy expires on "+c.NotAfter.Format(time.DateOnly)+": "+c.Subject+"."))
 	}
-	return all
+	return append(all, storedImages(p.Review)...)
+}
+
+// storedImages returns only notes, because a policy does not demand the removal of earlier images (ADR 277).
+func storedImages(r *api.PolicyReview) []problem.Problem {
+	if r == nil {
+		return problem.StoredImagesUnchecked.If("The leader has not checked them yet.")
+	}
+	list := func(tags api.PolicyTags) string {
+		const namesMax = 10
+		if tags.Count <= namesMax {
+			return strings.Join(tags.Names, ", ")
+		}
+		return strings.Join(tags.Names[:min(len(tags.Names), namesMax)], ", ") + " " + human.More(tags.Count-namesMax) +
+			"; skerry status -o json lists up to 100"
+	}
+	failed := problem.StoredImagesFailPolicy.If(list(r.Rejected))
+	return append(failed, problem.StoredImagesUnchecked.If(list(r.Unknown))...)
 }

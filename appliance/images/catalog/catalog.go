@@ -34,6 +34,8 @@ type Config struct {
 	Shared func() bool
 	// LocalTag returns why a tag of a cache does not follow its upstream, or "". It may be nil.
 	LocalTag func(meta.RepoName, meta.Tag) (string, error)
+	// PolicyVerdict returns the verdict of the image policy on a stored image. It may be nil.
+	PolicyVerdict func(context.Context, meta.RepoName, meta.Tag, meta.Manifest) api.PolicyVerdict
 }
 
 // A Catalog implements [api.ImagesOperator]. It is safe for concurrent use.

@@ -83,7 +83,7 @@ func (c *Catalog) contentOf(repo meta.RepoName, tag meta.Tag) (string, error) {
 	return cmp.Or(api.ArtifactKind("", artifactType, in.Annotations), other), nil
 }
 
-// Signed says for each image whether it has a signature: "yes", "no" or "unknown". It verifies no signature.
+// Signed returns for each image whether a signature is "present", "none" or "unknown". It verifies no signature.
 func (c *Catalog) Signed(ctx context.Context, v api.Viewer, all []api.TaggedImage) (map[digest.Digest]string, error) {
 	brief, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -104,11 +104,11 @@ func (c *Catalog) Signed(ctx context.Context, v api.Viewer, all []api.TaggedImag
 		}
 		switch {
 		case has(api.KindSignature):
-			signed[i.Digest] = "yes"
+			signed[i.Digest] = "present"
 		case has(api.KindBundle), len(referrers) >= graph.ManifestsMax:
 			signed[i.Digest] = unsure
 		default:
-			signed[i.Digest] = "no"
+			signed[i.Digest] = "none"
 		}
 	}
 	return signed, nil

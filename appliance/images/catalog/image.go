@@ -69,6 +69,12 @@ func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, r
 			return i, err
 		}
 	}
+	if c.PolicyVerdict != nil {
+		i.Policy = c.PolicyVerdict(ctx, repo, i.Tag, m)
+	}
+	if i.Policy.State == api.PolicyUnknown && !v.Admin {
+		i.Policy.Reason = "its signatures cannot be read here" // the error may name files and nodes
+	}
 	i.InUse = c.inUse(ctx, i, o)
 	err = c.addVerdicts(&i)
 	return i, err

@@ -1,0 +1,9 @@
+package imagepolicy
+
+import (
+	"testing"
+
+	"skerry.dev/skerry/meta/record/recordtest"
+)
+
+func TestRecordsAreFrozen(t *testing.T) { recordtest.Frozen(t, reviewKind) }
