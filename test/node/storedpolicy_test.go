@@ -28,7 +28,8 @@ func awaitRejected(t *testing.T, c *api.Client, tags ...string) {
 		return slices.Equal(s.Policy.Review.Rejected.Names, tags) && s.Policy.Review.Unknown.Count == 0
 	})
 	named := slices.ContainsFunc(s.Problems, func(p problem.Problem) bool {
-		return p.Reason == problem.StoredImagesFailPolicy && p.Level == problem.Note && p.Text == strings.Join(tags, ", ")
+		return p.Reason == problem.StoredImagesFailPolicy && p.Level == problem.Note &&
+			strings.HasPrefix(p.Text, strings.Join(tags, ", "))
 	})
 	if named != (len(tags) > 0) {
 		t.Errorf("the problems are %+v, want a note only for %q", s.Problems, tags)

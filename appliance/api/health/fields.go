@@ -139,14 +139,18 @@ func storedImages(r *api.PolicyReview) []problem.Problem {
 	if r == nil {
 		return problem.StoredImagesUnchecked.If("The leader has not checked them yet.")
 	}
-	list := func(tags api.PolicyTags) string {
-		const namesMax = 10
-		if tags.Count <= namesMax {
-			return strings.Join(tags.Names, ", ")
-		}
-		return strings.Join(tags.Names[:min(len(tags.Names), namesMax)], ", ") + " " + human.More(tags.Count-namesMax) +
-			"; skerry status -o json lists up to 100"
+	return append(tagsProblem(problem.StoredImagesFailPolicy, r.Rejected),
+		tagsProblem(problem.StoredImagesUnchecked, r.Unknown)...)
+}
+
+func tagsProblem(reason problem.Reason, tags api.PolicyTags) []problem.Problem {
+	if len(tags.Names) == 0 {
+		return nil
 	}
-	failed := problem.StoredImagesFailPolicy.If(list(r.Rejected))
-	return append(failed, problem.StoredImagesUnchecked.If(list(r.Unknown))...)
+	named := tags.Names[:min(len(tags.Names), 10)]
+	text := strings.Join(named, ", ")
+	if more := tags.Count - len(named); more > 0 {
+		text += " " + human.More(more) + "; skerry status -o json lists up to 100"
+	}
+	return reason.If(text + ". For the reason, run: skerry show IMAGE")
 }
