@@ -75,7 +75,8 @@ func TestListsShowTypesAndFoldSignatures(t *testing.T) {
 		t.Errorf("the types are %q and %q", chart, image)
 	}
 	_, page, _ = b.get("/console/images/charts/shop")
-	wantText(t, page, "helm pull oci://registry.test/charts/shop --version 1.0.0", ">present<", ">none<", `href="?q=sha256-"`)
+	wantText(t, page, "helm pull oci://registry.test/charts/shop --version 1.0.0",
+		">present<", ">none<", `href="?q=sha256-"`)
 	if strings.Contains(page, signature) {
 		t.Error("the list has the tag of a signature")
 	}
