@@ -38,7 +38,7 @@ var lifetimes = []lifetime{
 	},
 	{
 		"certificate of tls-cert or of a route", "an operator",
-		"CertificateEnds", "tls TestNewFilesAreShownWithoutARestart",
+		"CertificateEnds CertificateExpired", "tls TestNewFilesAreShownWithoutARestart",
 	},
 	{"CA in client-ca", "an operator", "CertificateEnds", "tls TestAClientCAThatEndsIsNamedUntilItIsReplaced"},
 	{"certificate of the image policy", "an operator", "PolicyCertificateEnds", ""},

@@ -54,6 +54,10 @@ func (w *world) centre() *fleet {
 			Name: "ship-9", State: api.StateFailed, Ready: 3, Images: 4, ToComeBytes: 310 << 20, DiskPercent: 97,
 			Seen: time.Date(2026, 12, 4, 8, 0, 0, 0, time.UTC), Problem: "disk full: " + hostile, Version: hostile,
 			Labels: map[string]string{"kind": "ship"}, Notes: []string{"a pod uses team/db:1"},
+			Health: &api.SiteHealth{
+				Problems: []api.SiteProblem{{Level: "critical", Reason: "DiskFailed", Title: hostile}},
+				Requests: api.Requests{Images: []api.RequestedImage{{Name: "vendor.example/tool:v1", By: hostile}}},
+			},
 			Rollouts: []api.SiteRollout{
 				{Name: "base", State: api.StateFailed, Problems: []string{hostile}, Missing: []string{"team/pay:4.2"}},
 			},
@@ -79,12 +83,15 @@ func TestPagesOfACentre(t *testing.T) {
 	table := []string{
 		`href="/console/sites/ship-9"`, "3/4", "310 MiB", "97 %", "2026-12-04T08:00:00Z", "disk full: ", "By disk",
 		"next disk", "never", "2200-01-02 03:04 UTC", "250 sites: 1 Failed, 1 Loading, 1 By disk, 247 Ready",
-		"Degraded", "no tag matches", "team/pay:4.1@sha256:ab",
+		"Degraded", "no tag matches", "team/pay:4.1@sha256:ab", `"Health">critical<`, `"Health">unknown<`,
 	}
 	for path, wants := range map[string][]string{
 		"/console/sites/":        append([]string{`href="/console/rollouts/base"`, "247/250"}, table...),
 		"/console/rollouts/base": append([]string{"247 of 250 ready", ">team/db<", ">2<", `title="sha256:cd"`}, table...),
-		"/console/sites/ship-9":  {"3 of 4 ready, 310 MiB remaining", "kind=ship", "a pod uses team/db:1", "team/pay:4.2"},
+		"/console/sites/ship-9": {
+			"3 of 4 ready, 310 MiB remaining", "kind=ship", "a pod uses team/db:1", "team/pay:4.2", "(DiskFailed)",
+			"vendor.example/tool:v1",
+		},
 	} {
 		status, text, _ := as["admin"].get(path)
 		for _, want := range append(wants, `href="/console/sites/" aria-current="page"`) {

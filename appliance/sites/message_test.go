@@ -1,16 +1,20 @@
 package sites_test
 
 import (
+	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/meta"
 )
 
 func TestOnlyANewerMessageCounts(t *testing.T) {
@@ -63,5 +67,36 @@ func TestAReportIsTrimmed(t *testing.T) {
 	}
 	if !slices.Equal(r.Withdrawals, slices.Repeat([]api.Withdrawal{valid}, 100)) {
 		t.Errorf("%d withdrawals, and the first is %.80v", len(r.Withdrawals), r.Withdrawals[0])
+	}
+}
+
+func TestTheHealthInAReportIsTrimmed(t *testing.T) {
+	hostile := "a\nevil.example/x:1\x1b[2J" + strings.Repeat("é", 1000)
+	valid := api.RequestedImage{
+		Name: "vendor.example/tool:v1", By: hostile, From: "10.0.0.7", PartOf: meta.Tag(hostile),
+		Time: time.Date(2027, 1, 1, 0, 0, 0, 0, time.FixedZone("", 24*3600)),
+	}
+	told := api.SiteProblem{Level: problem.Level(hostile), Reason: problem.Reason(hostile), Title: hostile}
+	r := sites.Report{Health: &api.SiteHealth{
+		Problems: slices.Repeat([]api.SiteProblem{told}, 7), MoreProblems: -9,
+		Requests: api.Requests{Recent: -1, Incomplete: hostile, Images: slices.Concat(
+			[]api.RequestedImage{{Name: "a:1\nevil.example/x:1"}, {Name: "team/*:1"}},
+			slices.Repeat([]api.RequestedImage{valid}, 101))},
+	}}
+	r.Trim()
+
+	h := r.Health
+	if len(h.Problems) != 5 || h.MoreProblems != 2 || len(h.Requests.Images) != 100 || h.MoreRequests != 3 ||
+		h.Requested() != 0 || h.Level() != problem.Warning {
+		t.Errorf("%d and %d problems, %d and %d requests, %d recent, level %.20q", len(h.Problems), h.MoreProblems,
+			len(h.Requests.Images), h.MoreRequests, h.Requested(), h.Level())
+	}
+	for _, line := range slices.Concat(h.Lines(), h.RequestLines()) {
+		if len(line) > 800 || strings.ContainsAny(line, "\n\x1b") || strings.Contains(line, "10.0.0.7") {
+			t.Fatalf("a line of %d bytes: %q", len(line), line)
+		}
+	}
+	if _, err := json.Marshal(r); err != nil {
+		t.Errorf("the centre cannot save the report: %v", err)
 	}
 }

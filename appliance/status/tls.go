@@ -57,10 +57,13 @@ func (p *Parts) tlsStatus() api.TLSStatus {
 	}
 	now := p.TLS.Status()
 	s.Error = cmp.Or(datadir.Named(now.Error), s.Error)
+	proxied := len(p.Settings.PublicURLs)+len(p.Settings.TrustedProxies) > 0 || p.Access.Authority.Guesses()
+	s.MayPass = proxied || p.Cluster.Clock.Doubt() != nil
 	for _, c := range now.Certificates {
 		shown := api.Certificate{From: c.From, Names: c.Names, Issuer: c.Issuer, Error: datadir.Named(c.Error)}
 		if !c.NotAfter.IsZero() {
 			shown.NotAfter = &c.NotAfter
+			shown.Expired = c.From != tls.FromOwnCA && p.Cluster.Clock.Now().After(c.NotAfter) // the own CA follows the clock
 		}
 		s.Certificates = append(s.Certificates, shown)
 	}

@@ -43,7 +43,7 @@ groups:
               reason!~"RequestsRefused|WritesRefused|NoQuorum|NodesAway|CopiesMissing|MetadataCorrupt|LogCorrupt",
               reason!~"AuditLogFailing|BackupFailed|BackupOverdue|LDAPRefused|PolicyInvalid|PolicyCertificateEnds",
               reason!~"CollectionFails|PruningFails|ScrubOverdue|CheckpointsFail|QuotaHigh|QuotaUsedUp|ZoneBudgetLow",
-              reason!~"StreamChangesRejected|CriticalImagesInUse|SitesAway|SitesDuplicated|DiskSlow",
+              reason!~"StreamChangesRejected|CriticalImagesInUse|SitesAway|SitesDuplicated|SitesUnhealthy|DiskSlow",
               reason!~"UpstreamFails|MirrorsBehind|BudgetLow|ScanDatabaseStale|RolloutDegraded|SitesHeld|SitesFailed"
             } > 0
             or (skerry_health_findings{level="warning"} > 0 unless on (job, instance) skerry_health_problems))
@@ -613,7 +613,18 @@ groups:
           summary: "{{ $value }} sites have failed, or share credentials."
           runbook: >-
             Run skerry site list. The first rows have the causes, such as a full disk, a local tag or the image policy.
-            The sites serve the images that they have.
+            The sites serve the images that they have, unless a row says that no machine can pull.
+
+      - alert: SkerrySitesUnhealthy
+        expr: sum by (job) (max by (job, level) (skerry_sites_by_health{level=~"critical|warning"})) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} sites report problems."
+          runbook: >-
+            Run skerry site list -o wide, and skerry site show NAME for the problems of a site. At the site,
+            skerry status has the remedies. A problem counts until a later report lacks it, so bring a new report
+            from an air-gapped site.
 
       - alert: SkerrySitesAway
         expr: >-

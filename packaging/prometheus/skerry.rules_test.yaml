@@ -699,6 +699,13 @@ tests:
       - {series: 'skerry_rollouts{job="restored", instance="a", state="Held"}', values: 1x90 0x30}
       - {series: 'skerry_sites{job="calm", instance="a", state="Away"}', values: 1x120}
       - {series: 'skerry_sites{job="calm", instance="a", state="Ready"}', values: 9x120}
+      - {series: 'skerry_sites_by_health{job="ill", instance="a", level="warning"}', values: 1x30 stale}
+      - {series: 'skerry_sites_by_health{job="ill", instance="b", level="critical"}', values: _x30 1x60 0x30}
+      - {series: 'skerry_health_problems{job="ill", level="warning", reason="SitesUnhealthy"}', values: 1x90 stale}
+      - {series: 'skerry_sites_by_health{job="calm", instance="a", level="unknown"}', values: 1x120}
+      - {series: 'skerry_sites_by_health{job="calm", instance="a", level="ok"}', values: 9x120}
+      - {series: 'skerry_sites_requested_images{job="calm", instance="a"}', values: 40x120}
+      - {series: 'skerry_health_problems{job="calm", level="note", reason="SitesLackImages"}', values: 1x120}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: []}
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
@@ -713,6 +720,7 @@ tests:
           - {labels: '{alertname="SkerrySitesHeld", job="restored"}', value: 1}
           - {labels: '{alertname="SkerrySitesFailed", job="skerry"}', value: 1}
           - {labels: '{alertname="SkerrySitesFailed", job="cloned"}', value: 1}
+          - {labels: '{alertname="SkerrySitesUnhealthy", job="ill"}', value: 1}
           - {labels: '{alertname="SkerrySitesAway", job="skerry"}', value: 1}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 100m, exp_samples: []}
 

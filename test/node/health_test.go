@@ -5,9 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/tls/tlstest"
 )
 
 func TestALayerThatTheScrubMissesIsCritical(t *testing.T) {
@@ -30,4 +34,22 @@ func TestALayerThatTheScrubMissesIsCritical(t *testing.T) {
 	if got := n.metric(findings, "level", "critical"); got != before {
 		t.Errorf("%v critical findings after a new push, want %v", got, before)
 	}
+}
+
+func TestACertificateDoesNotExpireByADoubtfulClock(t *testing.T) {
+	t.Parallel()
+	var step atomic.Uint64
+	cert, key := tlstest.SelfSigned(t, tlstest.Template("site", "localhost", "127.0.0.1")).Write(t, t.TempDir(), "tls")
+	n := startWithMetrics(t, appliance.Config{
+		TLS: config.TLSFiles, TLSCert: cert, TLSKey: key,
+		Clock: func() time.Time { return steppedForward(time.Now(), step.Load()) },
+	})
+	n.reaches(1, "skerry_health_service", "of", "pulls", "answer", "yes")
+
+	step.Store(2 * 365 * 24 * 3600)
+	n.reaches(1, "skerry_health_service", "of", "pulls", "answer", "unknown")
+
+	succeeds(t, "the clock is accepted", func() error { return n.a.Parts().Cluster.AcceptClock(t.Context(), "admin") })
+	n.reaches(1, "skerry_health_service", "of", "pulls", "answer", "no")
+	n.reaches(1, "skerry_health_problems", "level", "critical", "reason", "CertificateExpired")
 }

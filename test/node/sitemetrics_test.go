@@ -72,6 +72,9 @@ func TestMetricsOfACentreAndItsSite(t *testing.T) {
 	site.reaches(0, "skerry_centre_remaining_bytes")
 	centre.reaches(1, "skerry_sites", "state", api.StateReady)
 	centre.reaches(1, "skerry_sites", "state", api.StateNeverSeen)
+	centre.reaches(1, "skerry_sites_by_health", "level", "unknown")
+	site.want(http.StatusNotFound, http.MethodGet, "/v2/team/absent/manifests/1", "", nil)
+	centre.reaches(1, "skerry_sites_requested_images")
 	centre.reaches(0, "skerry_rollouts", "state", api.StateDegraded)
 
 	centre.want(http.StatusUnauthorized, http.MethodPost, api.SitePath("ship", api.SiteSync), "application/json", nil)

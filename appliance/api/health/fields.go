@@ -21,7 +21,7 @@ const endsSoon = 14 * 24 * time.Hour
 // None of them degrades the registry.
 func OfFields(s api.Status, now time.Time) []problem.Problem {
 	return slices.Concat(
-		data(s), disk(s.Disk), certificates(s.TLS, now), upstreams(s.Upstreams), webhooks(s.Webhooks),
+		data(s), disk(s.Disk), certificates(s, now), upstreams(s.Upstreams), webhooks(s.Webhooks),
 		kubernetes(s.Kubernetes), references(s.Kubernetes, now), policy(s.Policy), updates(s.Updates),
 		directories(s.LDAP), issuers(s.OIDCErrors), sites(s.Sites), unknown(s.Unknown), repairs(s.Repair, now),
 		rates(s.RateWarnings), scans(s.Scans, now), zones(s.Zones), backupAge(s.Backup),
@@ -104,8 +104,11 @@ func disk(d api.DiskStatus) (all []problem.Problem) {
 	return all
 }
 
-func certificates(s api.TLSStatus, now time.Time) (all []problem.Problem) {
-	for _, c := range s.Certificates {
+func certificates(s api.Status, now time.Time) (all []problem.Problem) {
+	if handshakes(s.TLS) == No { // with an object, so that each such node is listed
+		all = append(all, problem.CertificateExpired.New("Clients cannot connect.").About("node/"+s.Node))
+	}
+	for _, c := range s.TLS.Certificates {
 		subject := "The certificate for " + strings.Join(c.Names, ", ")
 		switch {
 		case c.Error != "": // the part reports it

@@ -3,7 +3,6 @@ package health
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
@@ -30,12 +29,12 @@ type Service struct {
 func ServiceOf(s api.Status) Service { return Service{Pulls: pulls(s), Pushes: pushes(s)} }
 
 func pulls(s api.Status) Answer {
-	switch {
-	case !s.ReadReady:
+	switch connects := handshakes(s.TLS); {
+	case !s.ReadReady, connects == No:
 		return No
-	case requestsCanFail(s), lacksContent(s), s.Partial && !s.WriteReady:
+	case requestsCanFail(s), lacksContent(s), s.Partial && !s.WriteReady, connects == Some:
 		return Some
-	case s.Partial, len(s.Unknown) > 0, s.Cluster != nil && s.Cluster.PullsUnknown:
+	case s.Partial, len(s.Unknown) > 0, s.Cluster != nil && s.Cluster.PullsUnknown, connects == Unknown:
 		return Unknown
 	}
 	return Yes
@@ -43,19 +42,32 @@ func pulls(s api.Status) Answer {
 
 // pushes builds on WriteReady, which has the checks of /readyz/writes.
 func pushes(s api.Status) Answer {
-	switch {
-	case !s.ReadReady:
+	switch connects := handshakes(s.TLS); {
+	case !s.ReadReady, connects == No:
 		return No
 	case requestsCanFail(s):
 		return Some
 	case !s.WriteReady, hasProblem(s, problem.PushesPaused):
 		return No
-	case s.Storage.WriteError != "", s.Behind:
+	case s.Storage.WriteError != "", s.Behind, connects == Some:
 		return Some
-	case s.Partial:
+	case s.Partial, connects == Unknown:
 		return Unknown
 	}
 	return Yes
+}
+
+// handshakes answers whether clients get a certificate that has not expired.
+func handshakes(t api.TLSStatus) Answer {
+	switch {
+	case !slices.ContainsFunc(t.Certificates, func(c api.Certificate) bool { return c.Expired }):
+		return Yes
+	case t.MayPass:
+		return Unknown
+	case slices.ContainsFunc(t.Certificates, func(c api.Certificate) bool { return !c.Expired }):
+		return Some
+	}
+	return No
 }
 
 func requestsCanFail(s api.Status) bool {
@@ -98,16 +110,4 @@ func (s Service) Sentence() string {
 		return "Images cannot be pulled here."
 	}
 	return "It is unknown whether images can be pulled and pushed."
-}
-
-// NoPulls returns why no client can pull, or "".
-func NoPulls(s api.Status, now time.Time) string {
-	valid := func(c api.Certificate) bool { return c.NotAfter == nil || c.NotAfter.After(now) }
-	switch {
-	case !s.ReadReady:
-		return "no machine can pull, because the site rejects all requests"
-	case len(s.TLS.Certificates) > 0 && !slices.ContainsFunc(s.TLS.Certificates, valid):
-		return "no machine can pull, because the certificate of the site has expired"
-	}
-	return ""
 }

@@ -31,6 +31,16 @@ func serviceMetric(t *testing.T, s api.Status, failure error) string {
 	return answers["pulls"] + " " + answers["pushes"]
 }
 
+// certificates gives a status some certificates, each of which has expired or not.
+func certificates(mayPass bool, expired ...bool) func(*api.Status) {
+	return func(s *api.Status) {
+		s.TLS.MayPass = mayPass
+		for _, e := range expired {
+			s.TLS.Certificates = append(s.TLS.Certificates, api.Certificate{Expired: e})
+		}
+	}
+}
+
 func TestTheSummaryAndTheMetricGiveTheSameAnswers(t *testing.T) {
 	t.Parallel()
 	for i, tc := range []struct {
@@ -49,6 +59,11 @@ func TestTheSummaryAndTheMetricGiveTheSameAnswers(t *testing.T) {
 		{func(s *api.Status) { s.Unknown, s.WriteReady = []string{"x"}, false }, "unknown no", "It is unknown"},
 		{func(s *api.Status) { s.Partial = true }, "unknown unknown", "It is unknown"},
 		{func(s *api.Status) { s.ReadReady = false }, "no no", "Images cannot be pulled here."},
+		{certificates(false, false), "yes yes", "All is well"},
+		{certificates(true, false), "yes yes", "All is well"},
+		{certificates(false, true, true), "no no", "Images cannot be pulled here."},
+		{certificates(false, true, false), "some some", "Pulls and pushes can fail."},
+		{certificates(true, true), "unknown unknown", "It is unknown whether images can be pulled and pushed."},
 	} {
 		s := well()
 		tc.change(&s)

@@ -12,6 +12,10 @@ var (
 			"user. If an ACME server reports `externalAccountRequired`, set `acme-eab-id` and `acme-eab-key-file`. "+
 			"If a DNS update fails, set `acme-dns-server` to the zone's primary server. Allow the key of "+
 			"`acme-dns-key-file` to change TXT records there.", Degrades)
+	CertificateExpired = row("CertificateExpired", Critical, Certificates, ends(ByRepair, "CertificateDegraded"),
+		"The certificate has expired.",
+		"Replace the certificate, and run `skerry reload` on the reported node. If the certificate is still valid, "+
+			"[correct the clock](node-repair.md#the-clock-is-wrong).", Local)
 	CertificateEnds = row("CertificateEnds", Warning, Certificates, ends(ByRepair, "CertificateDegraded"),
 		"A certificate expires soon.",
 		"Replace the certificate, and run `skerry reload`.", Local)

@@ -19,6 +19,8 @@ const (
 	pages = 64
 	// seenEvery is how often the time of a contact is saved if its report stays the same.
 	seenEvery = time.Hour
+	// healthSaveEvery limits how often a change of health is saved for one site, because a problem can flap.
+	healthSaveEvery = 5 * time.Minute
 	// missedMax is after how many missed syncs a site is away. slack is for the jitter and for slow lines.
 	missedMax = 3
 	slack     = 2 * time.Second
@@ -47,6 +49,9 @@ type contact struct {
 	heard time.Time // when the report came
 	saved time.Time // when the page was last marked for saving
 	twice time.Time // when an earlier run came back
+
+	healthSaved   time.Time // when a change of health has last marked the page; not saved
+	healthUnsaved bool      // the health has changed since then
 
 	// These fields are not saved either. They reveal copies of a machine.
 	awaited []awaitedRun

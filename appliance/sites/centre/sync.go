@@ -118,7 +118,8 @@ func (l *leaderState) recordContact(s *site, next *contact) (urgent bool) {
 	next.heard = time.Now()
 	delete(l.refused, s.name)
 	if before != nil && before.Login == next.Login {
-		next.saved = before.saved
+		next.saved, next.healthSaved = before.saved, before.healthSaved
+		next.healthUnsaved = before.healthUnsaved || !reflect.DeepEqual(before.Report.Health, next.Report.Health)
 		next.followRuns(before, s.awayTimeout())
 	}
 	next.caSince = next.Seen
@@ -128,13 +129,18 @@ func (l *leaderState) recordContact(s *site, next *contact) (urgent bool) {
 	if before == nil || time.Since(next.saved) > seenEvery || !same(before.Report, next.Report) {
 		l.dirty[page], next.saved = true, next.heard
 	}
+	if next.healthUnsaved && time.Since(next.healthSaved) > healthSaveEvery {
+		l.dirty[page], next.healthSaved, next.healthUnsaved = true, next.heard, false
+	}
 	l.contacts[page][s.name] = next
 	return before != nil && before.Report.State == next.Report.State && reportsComplete(&before.Report) &&
 		!reportsComplete(&next.Report)
 }
 
-// same reports whether two reports differ only in numbers that change all the time.
+// same reports whether two reports differ only in their health, and in numbers that change all the time.
 func same(a, b sites.Report) bool {
+	a.Problem, b.Problem = a.ImageProblem(), b.ImageProblem()
+	a.Health, a.NoPulls = b.Health, b.NoPulls
 	a.Counter = b.Counter
 	a.DiskFree = b.DiskFree
 	a.Kept.ReclaimableBytes = b.Kept.ReclaimableBytes
@@ -142,9 +148,9 @@ func same(a, b sites.Report) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// reportsComplete reports whether a report names no missing image and no problem.
+// reportsComplete reports whether a report names no missing image, and no problem with images.
 func reportsComplete(r *sites.Report) bool {
-	return r.Problem == "" && !slices.ContainsFunc(r.Rollouts, func(o sites.RolloutReport) bool {
+	return r.ImageProblem() == "" && !slices.ContainsFunc(r.Rollouts, func(o sites.RolloutReport) bool {
 		return o.Missing.Any() || len(o.Problems) > 0
 	})
 }

@@ -88,7 +88,7 @@ func New(cfg Config) *Sites {
 			_, err := s.term(ctx)
 			return err
 		},
-		Writable: s.writable, Trusted: cfg.Objects.ForeignCA, Pinned: s.AsCentre.Pinned,
+		Writable: s.writable, Trusted: cfg.Objects.ForeignCA, Pinned: s.AsCentre.Pinned, Others: cfg.Cluster.Others,
 		InUse: func(ctx context.Context) (meta.InUse, error) {
 			used, stale, err := cfg.Kubernetes.Needed(ctx)
 			return used, errors.Join(err, stale)
