@@ -113,11 +113,12 @@ cluster: build ## several nodes in network namespaces: lose, cut, pause and repl
 
 UPGRADE_FILES = $(call files_with,'^//go:build cluster && upgrades')
 
-upgrades: build ## clusters with two versions; the older one is UPGRADE_FROM, or the commit in test/cluster/upgraded-from
+upgrades: build ## clusters and sites with two versions; the older one is UPGRADE_FROM, or the commit in test/cluster/upgraded-from
 	@$(APT) $(NETNS)
 	@test/cluster/programs env $(BUILD)
 	$(TAGGED),cluster,upgrades $(AS_ROOT_WITH_PATH) -timeout 30m -parallel 4 -run "$(call tests_in,$(UPGRADE_FILES))" \
 	  ./test/cluster
+	$(TAGGED),sites,upgrades -timeout 10m -run Variants ./test/sites
 
 kube: build ## users, roles and objects of a real Kubernetes API server, and what happens without it
 	@$(APT) $(CLIENTS) rsync=rsync aws=awscli

@@ -11,6 +11,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/graph"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -85,7 +86,7 @@ type MissingPlatformError struct {
 func (e *MissingPlatformError) Error() string {
 	text := fmt.Sprintf("the tag keeps its previous image, because the new index lists a platform that the tag serves, "+
 		"and that has not arrived (%.200s); add it with --platform, or in a push, send all platforms before the index",
-		strings.Join(e.platforms, ", "))
+		plain.Line(strings.Join(e.platforms, ", ")))
 	if e.remaining == "" {
 		return text
 	}

@@ -18,6 +18,18 @@ func (i Image) Walk(ctx context.Context, from graph.Source, platforms []string) 
 	return graph.Walk(ctx, i.Source(from), i.Digest, graph.Options{Platform: source.Platforms(platforms)})
 }
 
+// WalkNamed is like [Image.Walk], but omits the lower variants that only [remote.Platform.Takes] selects. The result is
+// what a centre of release 1.10.0 writes to a disk, and what a site of that release stores.
+func (i Image) WalkNamed(ctx context.Context, from graph.Source, platforms []string) (graph.Graph, error) {
+	return graph.Walk(ctx, i.Source(from), i.Digest, graph.Options{Platform: namedBy(platforms)})
+}
+
+// namedBy returns the filter for [remote.Platform.Names], or nil if there are no platforms.
+func namedBy(platforms []string) graph.Filter {
+	names := func(p remote.Platform, _ []ocispec.Descriptor) func(*ocispec.Platform) bool { return p.Names }
+	return source.FilterBy(names, source.ParsePlatforms(platforms))
+}
+
 // Source returns a source with the manifests of from, and with exactly the attachments that the centre has listed for
 // the image. Without a list, it has the attachments of from and the extras.
 func (i Image) Source(from graph.Source) graph.Source {

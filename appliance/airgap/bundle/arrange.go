@@ -9,6 +9,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // A Named is a manifest in a source, with the name under which it is to be loaded.
@@ -169,7 +171,7 @@ func part(d ocispec.Descriptor) string {
 	if d.Platform == nil || d.Platform.OS == "" || d.Platform.OS == "unknown" {
 		return d.Digest.String()
 	}
-	return strings.TrimSuffix(d.Platform.OS+"/"+d.Platform.Architecture+"/"+d.Platform.Variant, "/")
+	return plain.Line(strings.TrimSuffix(d.Platform.OS+"/"+d.Platform.Architecture+"/"+d.Platform.Variant, "/"))
 }
 
 // signedFirst sorts each manifest after its children and after the manifests that are attached to it, because a

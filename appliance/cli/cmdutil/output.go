@@ -131,7 +131,7 @@ func Measured(known bool, value any) string {
 // ReportLeftOut lists on standard error the requested images that were left out. It returns ErrFound if there are any.
 func ReportLeftOut(c *cli.Context, all []string) error {
 	for _, why := range all {
-		_, _ = fmt.Fprintf(c.App.ErrWriter, "Left out: %s\n", why)
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "Left out: %s\n", plain.Line(why))
 	}
 	if len(all) > 0 {
 		return ErrFound

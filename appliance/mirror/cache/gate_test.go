@@ -68,6 +68,21 @@ func TestATagWaitsOnlyForThePlatformsThatItServes(t *testing.T) {
 	})
 }
 
+func TestATagWaitsForTheVariantThatReplacesAServedOne(t *testing.T) {
+	inWorld(t, resource.Upstream{FreshFor: time.Minute}, func(w *world) {
+		old := w.publish(ocitest.New(ocitest.Config(`{"os":"linux","architecture":"arm","variant":"v7"}`)))
+		w.serves(old, "")
+		w.must(w.cache.Download(w.t.Context(), app, old.Blobs[0].Digest, remote.ForClient, io.Discard))
+		admissiontest.Gate(w.t, w.meta, "up/*")
+
+		next := w.publish(ocitest.NewIndexFor("next", "amd64 arm/v6"))
+		w.pass(time.Minute)
+		w.serves(old, "waits for its vulnerability scan")
+		admissiontest.Judge(w.t, w.meta, app, next.Entries[1].Digest, "")
+		w.serves(next, "")
+	})
+}
+
 func TestAHeldTagIsLoggedOnceForEachReason(t *testing.T) {
 	inWorld(t, resource.Upstream{}, func(w *world) {
 		var log strings.Builder

@@ -10,6 +10,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 // A Graph is an image with everything that belongs to it.
@@ -64,7 +65,7 @@ func (g Gap) Name() string {
 		return "attachments of " + g.Parent.String()
 	}
 	if !g.Attached && g.Platform != nil && g.Platform.OS != "" {
-		return platformName(g.Platform)
+		return plain.Line(platformName(g.Platform))
 	}
 	return cmp.Or(g.Tag, g.Digest.String())
 }

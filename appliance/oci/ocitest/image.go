@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -86,9 +87,10 @@ func encode(mediaType string, manifest any) Image {
 	return Image{Descriptor: NewBlob(mediaType, payload).Descriptor, Payload: payload}
 }
 
-// On returns the image as an entry of an index, for Linux on that architecture.
+// On returns the image as an entry of an index, for Linux on an architecture such as amd64 or arm/v7.
 func (i Image) On(arch string) Image {
-	i.Platform = &ocispec.Platform{OS: "linux", Architecture: arch}
+	arch, variant, _ := strings.Cut(arch, "/")
+	i.Platform = &ocispec.Platform{OS: "linux", Architecture: arch, Variant: variant}
 	return i
 }
 
@@ -106,6 +108,15 @@ func namedConfig(name string) Blob { return Config(fmt.Sprintf(`{"author":%q}`, 
 // NewIndex returns an index of two such images, for linux/amd64 and linux/arm64.
 func NewIndex(name string, layers ...[]byte) Image {
 	return Index(NewImage(name+" amd64", layers...).On("amd64"), NewImage(name+" arm64", layers...).On("arm64"))
+}
+
+// NewIndexFor returns an index with one image for each architecture. The argument is a list such as "amd64 arm/v7".
+func NewIndexFor(name, architectures string, layers ...[]byte) Image {
+	var entries []Image
+	for arch := range strings.FieldsSeq(architectures) {
+		entries = append(entries, NewImage(name+" "+arch, layers...).On(arch))
+	}
+	return Index(entries...)
 }
 
 // NewBuild returns an image with a build date, or an index of two such images. All builds share one layer.

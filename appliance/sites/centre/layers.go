@@ -48,10 +48,11 @@ func (l omittableLayers) sorted() (all []digest.Digest) {
 }
 
 // largeLayers returns the large layers that a site has if it has the image. It returns none if the image cannot be
-// read, so a disk carries them. It skips foreign layers, because a load cannot tell that one was left out.
+// read, so a disk carries them. It skips foreign layers, because a load cannot tell that one was left out. It
+// also skips the variants that the platforms do not name, because a site is ready without them.
 func largeLayers(ctx context.Context, db *meta.DB, platforms []string, i sites.Image) (layers []digest.Digest) {
 	i.Attached = &api.Attachments{Manifests: i.Attachments()} // without a list, a site has checked only the extras
-	g, _ := i.Walk(ctx, graph.Stored{DB: db, Repo: i.Repository}, platforms)
+	g, _ := i.WalkNamed(ctx, graph.Stored{DB: db, Repo: i.Repository}, platforms)
 	for _, n := range g.Nodes {
 		for _, b := range n.Blobs {
 			if b.Size >= spareFrom && !slices.Contains(i.Without, n.Digest) {
