@@ -10,4 +10,5 @@ func TestRecordsAreFrozen(t *testing.T) {
 	recordtest.Frozen(t, teamKind)
 	recordtest.Frozen(t, authorKind)
 	recordtest.Frozen(t, promoterKind)
+	recordtest.Frozen(t, endedKind)
 }

@@ -31,6 +31,7 @@ func requiredInput(pattern string) []string {
 		"POST /objects/delete":          {"kind", "name"},
 		"POST /objects/reveal":          {"kind", "name"},
 		"POST /objects/sync":            {"documents"},
+		"POST /ready/dismiss":           {"image"},
 		"POST /repositories/move":       {"source", "target"},
 		"POST /rolloutpins":             {"name", "action"},
 		"POST /sitereports":             {"text", "signature"},

@@ -63,6 +63,7 @@ func TestEachRoleSeesItsPages(t *testing.T) {
 		"/console/teams/none":                       {login, yes, no, no},
 		"/console/teams/-/new":                      {login, yes, forbidden, forbidden},
 		"/console/robots/":                          {login, yes, yes, yes},
+		"/console/requested/requested.txt/other":    {login, no, forbidden, forbidden},
 		"/console/accounts/":                        {login, yes, forbidden, forbidden},
 		"/console/accounts/-/delete?name=ann":       {login, yes, forbidden, forbidden},
 

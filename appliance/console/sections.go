@@ -51,6 +51,10 @@ func sections() []section {
 			"upstreams/", "upstreams", "Upstreams", "This registry", admins,
 			(*pageRequest).upstreamsSection, (*pageRequest).postUpstreams,
 		},
+		{
+			requestedKey + "/", "search", "Requested images", "This registry", admins,
+			(*pageRequest).requestedSection, (*pageRequest).dismissRequest,
+		},
 		{sitesKey + "/", "globe", "Sites", "This registry", admins, (*pageRequest).sitesSection, (*pageRequest).sitesForm},
 		{"rollouts/", "", "", "", admins, (*pageRequest).rolloutsSection, (*pageRequest).rolloutsForm},
 		quotaKind().section("layers"),

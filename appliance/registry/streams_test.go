@@ -64,7 +64,6 @@ func (*overtakenImports) Refresh(*http.Request, meta.RepoName, meta.Tag) (time.D
 
 func (*overtakenImports) InDoubt(*http.Request, meta.RepoName, meta.Tag, error) bool { return false }
 func (*overtakenImports) TagPlaces(string, meta.RepoName) []meta.RepoName            { return nil }
-func (*overtakenImports) TagDenied(string, meta.RepoName, meta.Tag)                  {}
 func (*overtakenImports) Places(string, meta.RepoName) []meta.RepoName               { return nil }
 func (*overtakenImports) NoteDelivery(meta.RepoName, digest.Digest, bool)            {}
 func (*overtakenImports) Pulled(meta.RepoName, digest.Digest)                        {}

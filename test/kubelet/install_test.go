@@ -42,6 +42,7 @@ func TestInstallByTheManual(t *testing.T) {
 	t.Run("pods cannot pull without credentials", i.anonymousPulls)
 	t.Run("service accounts push and pull by their roles", i.accountPulls)
 	t.Run("pods pull without secrets", i.providerPulls)
+	t.Run("the absent image of a pod is listed", i.absentImages)
 	t.Run("a Deployment follows a tag", i.triggers)
 	t.Run("clients come through Traefik", i.traefik)
 	t.Run("the pod is ready while it serves pulls", i.probes)

@@ -68,6 +68,23 @@ func (i installation) providerPulls(t *testing.T) {
 	i.refused(t, "others", "stranger", "403 Forbidden")
 }
 
+// absentImages needs the credential provider. The earlier pods and pushes must have left the list empty.
+func (i installation) absentImages(t *testing.T) {
+	list := i.registry.Exec(0, "ready --requested")
+	i.Run(t, list)
+
+	i.CreatePod(t, "team", "absent", i.registry.Host+"/team/sidecar:3")
+	listed := i.Await(t, list+" || true", "/team/sidecar:3")
+	if strings.Count(listed, "/team/") != 1 || !strings.Contains(listed, "system:serviceaccount:team:default") {
+		t.Errorf("the list is not one line with the pod's account:\n%s", listed)
+	}
+
+	i.registry.Push(t, "team/sidecar:3")
+	i.Run(t, list)
+	i.AwaitPod(t, "team", "absent")
+	i.Run(t, "kubectl delete --wait=false -n team pod/absent")
+}
+
 // triggers needs the credential provider.
 func (i installation) triggers(t *testing.T) {
 	i.registry.Push(t, "team/web:prod")

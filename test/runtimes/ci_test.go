@@ -57,6 +57,8 @@ func TestBuildInCI(t *testing.T) {
 	m.run("COMMIT=a1f ARCH=arm64;" + job)
 	m.run("COMMIT=a1f;" + m.ci("docker buildx imagetools"))
 
+	m.wantRequested() // although the first builds have found no cache
+
 	// An empty builder gets its base and its cache from Skerry. Without the cache, the file's time changes the layer.
 	const layersOf = skopeo + "--override-arch amd64 inspect -f '{{.Layers}}' docker://" + registry
 	hub.stop()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
@@ -185,36 +186,37 @@ func TestTheNoteNamesOnlyWhatClientsHaveGotByTheOldRule(t *testing.T) {
 	})
 }
 
-func TestADeniedTagGetsANoteOnlyWithoutAnOnlineUpstream(t *testing.T) {
+func TestADeniedTagGetsAdviceOnlyWithoutAnOnlineUpstream(t *testing.T) {
 	inWorld(t, resource.Upstream{}, func(w *world) {
-		w.addTag("rancher/pause", "both/app", "vendor.test/both/app")
-		w.cache.TagDenied("up.test", "rancher/pause", "a")
-		w.cache.TagDenied("vendor.test", "rancher/pause", "absent")
-		w.cache.TagDenied("vendor.test", "both/app", "a")
-		for _, host := range []string{"a.test; reboot", "-a.test", "a.test\n", "word", strings.Repeat("a", 300) + ".test"} {
-			w.cache.TagDenied(host, "rancher/pause", "a")
+		w.addTag("rancher/pause")
+		want := func(host string, repo meta.RepoName, tag meta.Tag, want string) {
+			t.Helper()
+			if got := w.cache.PlainTagAdvice(host, repo, tag); got != want {
+				t.Errorf("%q %s:%s: %q, want %q", host, repo, tag, got, want)
+			}
 		}
-		w.wantPlainNote("without a remedy")
+		want("up.test", "rancher/pause", "a", "")
+		want("vendor.test", "rancher/pause", "absent", "")
+		want("", "vendor.test/rancher/pause", "absent", "")
+		for _, host := range []string{"a.test; reboot", "-a.test", "a.test\n", "word", strings.Repeat("a", 300) + ".test"} {
+			want(host, "rancher/pause", "a", "")
+		}
 
-		w.cache.TagDenied("", "vendor.test/rancher/pause", "a")
-		w.wantPlainNote("without an upstream", "rancher/pause:a of vendor.test",
-			"If these machines cannot reach vendor.test, and these are its images, "+
-				"run skerry upstream create vendor.test --offline --plain-names")
-		w.pass(24 * time.Hour)
-		w.wantPlainNote("after a day")
-
+		want("", "vendor.test/rancher/pause", "a", "If these machines cannot reach vendor.test, and these are its images, "+
+			"run skerry upstream create vendor.test --offline --plain-names")
 		w.objects.set(resource.Upstream{Offline: true})
-		w.cache.TagDenied("up.test", "rancher/pause", "a")
-		w.wantPlainNote("with an offline upstream", "cannot reach up.test", "run skerry upstream edit up --plain-names")
+		want("up.test", "rancher/pause", "a",
+			"If these machines cannot reach up.test, and these are its images, run skerry upstream edit up --plain-names")
 		for _, decided := range []bool{true, false} {
 			w.objects.set(resource.Upstream{Offline: true, PlainNames: &decided})
-			w.wantPlainNote("with the setting")
+			want("up.test", "rancher/pause", "a", "")
 		}
 
+		var denied []api.RequestedImage
 		for n := range 1000 {
-			w.cache.TagDenied(fmt.Sprintf("host%d.test", n), "rancher/pause", "a")
+			denied = append(denied, api.RequestedImage{Name: fmt.Sprintf("host%d.test/rancher/pause:a", n), Advice: "run"})
 		}
-		if notes := w.cache.PlainNameProblems(); len(notes) != 5 {
+		if notes := w.cache.DeniedTagProblems(denied); len(notes) != 5 {
 			t.Errorf("many hosts cause %d notes", len(notes))
 		}
 	})

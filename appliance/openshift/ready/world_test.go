@@ -67,6 +67,7 @@ func newWorld(t *testing.T) *world {
 	}
 	w.TagPlaces = func(host string, repo meta.RepoName) []meta.RepoName { return w.Places(host, repo) }
 	w.PlainNameAdvice = func(string, meta.RepoName) (meta.RepoName, string) { return "", "" }
+	w.Others = func() []meta.Node { return nil }
 	w.CA = func(string) []byte { return nil }
 	w.Confirm = func(context.Context) error { return nil }
 	return w
