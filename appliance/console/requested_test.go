@@ -44,5 +44,5 @@ func TestAdministratorsSeeDownloadAndDismissRequests(t *testing.T) {
 	if _, text := admin.get(page); strings.Contains(text, "typo") {
 		t.Error("the dismissed image is still listed")
 	}
-	wantText(t, admin.leads(page, typo, page), "Nothing was dismissed", "no requested image matches")
+	wantText(t, admin.leads(page, typo, page), "Nothing was dismissed", "No requested image matches")
 }

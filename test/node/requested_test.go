@@ -66,14 +66,15 @@ func TestOnlyNeedsAreRequests(t *testing.T) {
 	n.wantAs(404, machine, "HEAD", "/v2/app/manifests/2?ns=quay.io", nil)
 	n.wantAs(404, machine, "GET", "/v2/quay.io/app/manifests/2", nil)
 	n.wantAs(404, machine, "GET", "/v2/app/manifests/"+left.Digest.String()+"?ns=quay.io", nil)
-	n.wantAs(404, machine, "HEAD", "/v2/tool/manifests/"+unknown+"?ns=vendor.test:8443", nil)
+	n.wantAs(404, machine, "HEAD", "/v2/acme/tool/manifests/"+unknown+"?ns=vendor.test:8443", nil)
+	n.wantAs(403, machine, "HEAD", "/v2/pause/manifests/"+unknown+"?ns=k8s.test", nil) // for its plain name
 	n.wantAs(404, pusher, "GET", "/v2/team/app/manifests/1", nil)
-	file := n.wantRequested("/team/app:1", "quay.io/app:2", "quay.io/app@"+left.Digest.String(),
-		"vendor.test:8443/tool@"+unknown)
+	file := n.wantRequested("/team/app:1", "k8s.test/pause@"+unknown, "quay.io/app:2",
+		"quay.io/app@"+left.Digest.String(), "vendor.test:8443/acme/tool@"+unknown)
 	if !strings.Contains(file, "a platform of the tag 1") || strings.Contains(file, "no login") {
 		t.Errorf("the file lacks the platform or an account:\n%s", file)
 	}
-	if note := n.noteOf(problem.ImagesRequested); !strings.Contains(note, ": 4.") || strings.Contains(note, "app") {
+	if note := n.noteOf(problem.ImagesRequested); !strings.Contains(note, ": 5.") || strings.Contains(note, "app") {
 		t.Errorf("the note is %q", note)
 	}
 }
@@ -89,11 +90,11 @@ func TestOnlyAdministratorsSeeRequests(t *testing.T) {
 	if list := n.want(200, "GET", activities, "", nil); !strings.Contains(list, "team/wanted") {
 		t.Errorf("the activities lack the pull: %s", list)
 	}
-	for _, token := range []string{machine, owner} {
+	for name, token := range map[string]string{"machine": machine, "owner": owner} {
 		if list := n.wantAs(200, token, "GET", activities, nil).body; strings.Contains(list, "wanted") {
 			t.Errorf("a token sees the pull: %s", list)
 		}
-		client := api.Client{HTTP: n.over, Base: n.url, User: "token", Password: token}
+		client := api.Client{HTTP: n.over, Base: n.url, User: name, Password: token}
 		_, err := client.Ready(t.Context(), api.ReadyRequest{Requested: true})
 		wantStatus(t, http.StatusForbidden, err)
 		_, err = client.DismissRequests(t.Context(), "*")
@@ -163,7 +164,7 @@ func TestTheListOfRequestsSaysWhatOtherNodesMayHave(t *testing.T) {
 		}
 		return string(r.RequestsFile())
 	}
-	s.public(2).wantAs(404, "", "HEAD", "/v2/tool/manifests/1?ns=vendor.test", nil)
+	s.public(2).want(404, "HEAD", "/v2/tool/manifests/1?ns=vendor.test", "", nil)
 	if text := file(); !strings.Contains(text, "not checked: the last minute at the other nodes") {
 		t.Errorf("the list seems complete:\n%s", text)
 	}
