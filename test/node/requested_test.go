@@ -52,7 +52,7 @@ func TestOnlyNeedsAreRequests(t *testing.T) {
 	n.push("docker.io/library/debian", "12", []byte("debian"))
 
 	n.wantAs(404, pusher, "HEAD", "/v2/team/app/manifests/1", nil)
-	n.wantAs(403, machine, "GET", "/v2/team/app/manifests/1", nil)
+	n.wantAs(403, machine, "GET", "/v2/other.test/app/manifests/1", nil)
 	n.wantAs(401, "", "HEAD", "/v2/app/manifests/2?ns=quay.io", nil)
 	n.wantAs(404, machine, "GET", "/v2/quay.io/app/manifests/sha256-"+left.Digest.Encoded()+".sig", nil)
 	n.wantAs(404, machine, "GET", "/v2/quay.io/app/manifests/sha256-"+left.Digest.Encoded(), nil)
@@ -69,12 +69,13 @@ func TestOnlyNeedsAreRequests(t *testing.T) {
 	n.wantAs(404, machine, "HEAD", "/v2/acme/tool/manifests/"+unknown+"?ns=vendor.test:8443", nil)
 	n.wantAs(403, machine, "HEAD", "/v2/pause/manifests/"+unknown+"?ns=k8s.test", nil) // for its plain name
 	n.wantAs(404, pusher, "GET", "/v2/team/app/manifests/1", nil)
-	file := n.wantRequested("/team/app:1", "k8s.test/pause@"+unknown, "quay.io/app:2",
+	n.wantAs(403, machine, "GET", "/v2/nginx/manifests/1", nil) // for the short name
+	file := n.wantRequested("/nginx:1", "/team/app:1", "k8s.test/pause@"+unknown, "quay.io/app:2",
 		"quay.io/app@"+left.Digest.String(), "vendor.test:8443/acme/tool@"+unknown)
 	if !strings.Contains(file, "a platform of the tag 1") || strings.Contains(file, "no login") {
 		t.Errorf("the file lacks the platform or an account:\n%s", file)
 	}
-	if note := n.noteOf(problem.ImagesRequested); !strings.Contains(note, ": 5.") || strings.Contains(note, "app") {
+	if note := n.noteOf(problem.ImagesRequested); !strings.Contains(note, ": 6.") || strings.Contains(note, "app") {
 		t.Errorf("the note is %q", note)
 	}
 }

@@ -73,9 +73,12 @@ func TestAPullThatAnotherPlaceServesIsNoRequest(t *testing.T) {
 
 func TestPushesSignaturesAndBuildCachesAreNoRequests(t *testing.T) {
 	forEach(t, func(m *machine, c client) {
+		quay := m.publicVendor("quay.io")
 		m.serve()
 		c.install(m)
-		m.configure()
+		if advice := m.trust("sudo skerry trust --server"); c.runtime == "docker" {
+			m.follow(advice)
+		}
 		token := m.run("skerry token create ci --role system:image-pusher --on team --expires 1d")
 		token = regexp.MustCompile(`skr_\w+`).FindString(token)
 		const image, cache = registry + "/team/app:1", registry + "/team/cache"
@@ -83,7 +86,6 @@ func TestPushesSignaturesAndBuildCachesAreNoRequests(t *testing.T) {
 
 		switch c.runtime {
 		case "containerd":
-			quay := m.publicVendor("quay.io")
 			name, _ := quay.release("team/app:1")
 			m.run("ctr content fetch " + name + "; ctr images push --hosts-dir /etc/containerd/certs.d -u ci:" + token +
 				" " + image + " " + name)
