@@ -87,8 +87,8 @@ func TestPushesSignaturesAndBuildCachesAreNoRequests(t *testing.T) {
 		switch c.runtime {
 		case "containerd":
 			name, _ := quay.release("team/app:1")
-			m.run("ctr content fetch " + name + "; ctr images push --hosts-dir /etc/containerd/certs.d -u ci:" + token +
-				" " + image + " " + name)
+			m.run("ctr content fetch --all-platforms " + name)
+			m.run("ctr images push --hosts-dir /etc/containerd/certs.d -u ci:" + token + " " + image + " " + name)
 		case "podman":
 			m.write("/etc/containers/registries.d/all.yaml", "default-docker: {use-sigstore-attachments: true}")
 			m.run("podman login -u ci -p " + token + " " + registry)
