@@ -161,7 +161,8 @@ func (a *Control) openRequests() (open []openRequest, incomplete string, err err
 // examine names the image of a request, and looks for it in all places in which its pull would.
 func (a *Control) examine(pull api.Activity) (openRequest, error) {
 	host, repo := pull.Object, pull.Repository
-	if _, path, _ := strings.Cut(string(repo), "/"); host != "" {
+	if host != "" {
+		_, path, _ := strings.Cut(string(repo), "/")
 		repo = meta.RepoName(path)
 	}
 	r := openRequest{id: requestID(pull)}
