@@ -58,15 +58,12 @@ func (a *Control) Requests() (api.Requests, error) {
 	if nodes := a.Cluster.Facts(); len(nodes.Away)+len(nodes.Silent) > 0 { // it may serve pulls, but cannot save them
 		all.Incomplete = joinReasons(all.Incomplete, "a node is unreachable")
 	}
-	if a.Meta.HasNodeOf110() {
-		all.Incomplete = joinReasons(all.Incomplete, "a node has release 1.10, which records no requests")
-	}
 	return all, err
 }
 
 func joinReasons(first, next string) string { return strings.TrimPrefix(first+"; "+next, "; ") }
 
-// recordedRequests is [Control.Requests] without the state of the other nodes.
+// recordedRequests is [Control.Requests] without the check for unreachable nodes.
 func (a *Control) recordedRequests() (api.Requests, error) {
 	now := a.Audit.requested.now()
 	list := a.cachedRequests.Load()
@@ -84,6 +81,9 @@ func (a *Control) recordedRequests() (api.Requests, error) {
 
 	all := list.Requests
 	all.Images = slices.Clone(all.Images)
+	if a.Meta.HasNodeOf110() {
+		all.Incomplete = joinReasons(all.Incomplete, "a node has release 1.10, which records no requests")
+	}
 	return all, nil
 }
 
