@@ -71,6 +71,12 @@ func FromRolloutDisk(actor string) bool { return strings.HasSuffix(actor, ": "+W
 // ActorRollout is the actor of the changes that a site makes for its centre.
 const ActorRollout = "system:rollout"
 
+// ByRollout reports whether a rollout is the actor of a change. A reason may follow the name of the actor. The
+// images of a disk have the name of the person who has read it, with a reason.
+func ByRollout(actor string) bool {
+	return actor == ActorRollout || strings.HasPrefix(actor, ActorRollout+": ") || FromRolloutDisk(actor)
+}
+
 // Imported reports whether a recorded actor is a cache, a mirror or an import.
 func Imported(actor string) bool {
 	return actor == ActorImport || strings.HasSuffix(actor, ": "+ActorImport)

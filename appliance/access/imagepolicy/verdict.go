@@ -18,7 +18,6 @@ import (
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
-	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -144,7 +143,7 @@ func (j judge) names(repo meta.RepoName, tag meta.Tag, m meta.Manifest) ([]trust
 	_, cached := j.Upstream(repo)
 
 	source := trust.Image{Digest: m.Digest}
-	switch byRollout := sites.ByRollout(m.Actor); {
+	switch byRollout := auth.ByRollout(m.Actor); {
 	case byRollout && j.CentreHost() != "":
 		source.Repository = j.CentreHost() + "/" + string(repo)
 		return []trust.Image{source}, nil

@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
@@ -332,7 +333,7 @@ func (p *reconcilePass) moveFor(
 		return nil, false
 	case now.Digest == i.Digest:
 		return nil, true
-	case !sites.ByRollout(now.Actor):
+	case !auth.ByRollout(now.Actor):
 		j.fail("%s", localTag(i, now.Actor))
 		return nil, true
 	}

@@ -188,7 +188,7 @@ func (s *siteBundle) add(ctx context.Context, to bundle.Target, r bundle.Reposit
 		if f, is := errors.AsType[*api.Failure](err); is && f.Code == http.StatusNotFound {
 			err = nil
 		}
-		return len(history) > 0 && !sites.ByRollout(history[0].Actor)
+		return len(history) > 0 && !auth.ByRollout(history[0].Actor)
 	}
 	kept := bundle.Repository{Name: r.Name}
 	for _, m := range r.Manifests {

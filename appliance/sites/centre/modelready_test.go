@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/sitestest"
@@ -232,7 +233,7 @@ func (m *model) healSite(s *modelSite) {
 	s.SetFree(sitestest.Plenty)
 	s.Pods.Store(nil)
 	for _, repo := range repositories { // only this tag can conflict with a rollout
-		if tag, err := s.Meta.ResolveTag(repo, "stable"); err == nil && !sites.ByRollout(tag.Actor) {
+		if tag, err := s.Meta.ResolveTag(repo, "stable"); err == nil && !auth.ByRollout(tag.Actor) {
 			m.deleteTag(s, sites.Name{Repository: repo, Tag: tag.Tag})
 		}
 	}
