@@ -140,7 +140,7 @@ func (m *requestModel) step() string {
 		return "restart"
 	case action == 8:
 		m.save()
-		m.endArrived(a)
+		a.EndArrivedRequests(m.Context())
 		time.Sleep(7 * 24 * time.Hour)
 		maps.DeleteFunc(m.asked, func(_ string, at time.Time) bool { return time.Since(at) > requestsKept })
 		return "a week"
@@ -154,15 +154,10 @@ func (m *requestModel) save() {
 	}
 }
 
-func (m *requestModel) endArrived(a *Control) {
-	_, err := a.endRequests(m.Context(), func(r openRequest) bool { return r.arrived })
-	m.must(err)
-}
-
 // remove deletes a tag, before or after a node has noticed its arrival.
 func (m *requestModel) remove(a *Control, tag string) {
 	if m.random.IntN(2) == 0 {
-		m.endArrived(a)
+		a.EndArrivedRequests(m.Context())
 	}
 	m.must(m.store.DeleteTag(m.Context(), "q.test/app", meta.Tag(tag), "ann"))
 	m.here[tag] = false

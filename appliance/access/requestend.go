@@ -95,14 +95,19 @@ func (a *Control) DismissRequests(ctx context.Context, pattern string) ([]string
 	return names, err
 }
 
-// arrivalsLoop ends the requests whose images are here, until ctx ends. Otherwise they would return when the images
-// are evicted, or deleted for good.
+// EndArrivedRequests ends the requests whose images are here, or can be restored. Otherwise they would return when the
+// images are evicted, or deleted for good.
+func (a *Control) EndArrivedRequests(ctx context.Context) {
+	if _, err := a.endRequests(ctx, func(r openRequest) bool { return r.arrived }); err != nil {
+		a.Log.DebugContext(ctx, "arrivals of requested images not saved yet", "err", err)
+	}
+}
+
+// arrivalsLoop calls [Control.EndArrivedRequests] after each change, until ctx ends.
 func (a *Control) arrivalsLoop(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed, began := a.Meta.Changed(), time.Now()
-		if _, err := a.endRequests(ctx, func(r openRequest) bool { return r.arrived }); err != nil {
-			a.Log.DebugContext(ctx, "arrivals of requested images not saved yet", "err", err)
-		}
+		a.EndArrivedRequests(ctx)
 		wait.For(ctx, min(max(arrivalsIdle*time.Since(began), arrivalsPauseMin), arrivalsPauseMax))
 		_ = wait.Closed(ctx, changed) // the loop checks ctx
 	}

@@ -80,6 +80,20 @@ func TestOnlyNeedsAreRequests(t *testing.T) {
 	}
 }
 
+func TestARequestDoesNotReturnWhenItsImageIsDeletedForGood(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	const path = "/v2/quay.io/app/manifests/"
+	n.want(404, "GET", path+"1", "", nil)
+	image := n.pushImage("quay.io/app", "1", imageOfBlob([]byte("app")))
+	n.want(202, "DELETE", path+image.Digest.String(), "", nil)
+	n.collectNow(false)
+	n.wantRequested()
+
+	n.want(404, "GET", path+"1", "", nil)
+	n.wantRequested("quay.io/app:1")
+}
+
 func TestOnlyAdministratorsSeeRequests(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
