@@ -179,6 +179,9 @@ func (a *Control) examine(pull api.Activity) (openRequest, error) {
 		r.Name, r.Advice = a.sourceOf(pull)+":"+pull.Reference, a.Names.PlainTagAdvice(host, repo, tag)
 	}
 
+	if !slices.Contains(places, pull.Repository) { // a pull skips a namespace that has only deleted images
+		places = append(places, pull.Repository)
+	}
 	for _, place := range places {
 		var err error
 		if r.arrived, err = a.hasHad(place, tag, d, pull.Time); r.arrived || err != nil {

@@ -83,14 +83,14 @@ func TestOnlyNeedsAreRequests(t *testing.T) {
 func TestARequestDoesNotReturnWhenItsImageIsDeletedForGood(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
-	const path = "/v2/quay.io/app/manifests/"
-	n.want(404, "GET", path+"1", "", nil)
+	const pull = "/v2/app/manifests/1?ns=quay.io"
+	n.want(404, "GET", pull, "", nil)
 	image := n.pushImage("quay.io/app", "1", imageOfBlob([]byte("app")))
-	n.want(202, "DELETE", path+image.Digest.String(), "", nil)
+	n.want(202, "DELETE", "/v2/quay.io/app/manifests/"+image.Digest.String(), "", nil)
 	n.collectNow(false)
 	n.wantRequested()
 
-	n.want(404, "GET", path+"1", "", nil)
+	n.want(404, "GET", pull, "", nil)
 	n.wantRequested("quay.io/app:1")
 }
 
