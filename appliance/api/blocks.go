@@ -137,7 +137,7 @@ func (h *handler) blockRoutes() []route {
 			answer(func(r *http.Request, actor string, q UnblockRequest) (Unblocked, error) {
 				return h.Operator.Unblock(r.Context(), q, actor)
 			})),
-		forViewers(h, "GET "+locatePath, "Find a digest in all repositories",
+		forViewers(h, "GET "+locatePath, "Find an image by its digest",
 			func(r *http.Request, v Viewer) (Located, error) {
 				return h.Operator.Locate(r.Context(), v, r.URL.Query().Get("digest"))
 			}, parameter{"digest", "a digest or its prefix, or an image ID"}),
