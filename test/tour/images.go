@@ -42,6 +42,14 @@ func retention(w *tour) {
 	w.await(pull(w.ann, "team/moved:build-10"))
 }
 
+// undo suspends the policy of the previous step, and takes that back.
+func undo(w *tour) {
+	before := w.run("sleep 1; date -u '+%F %T'") // the policy may have been created in this second
+	w.run("skerry patch retentionpolicy builds -p 'spec: {suspend: true}'")
+	w.awaitOutput("spec.suspend", w.manual("skerry activity retentionpolicy/builds"))
+	w.awaitOutput("configured", w.manual("skerry get retentionpolicy/builds --before", "2027-01-05 04:00:00", before))
+}
+
 // teamRules runs the commands as the administrator of a namespace, who has her own login.
 func teamRules(w *tour) {
 	owner := w.as("owner", w.run("skerry user create owner"))
@@ -58,6 +66,7 @@ func teamRules(w *tour) {
 		return owner.Push("garden/app", "v1", []byte("2"))
 	})
 	w.awaitOutput("namespace garden", w.manual("skerry tag rules")+login)
+	w.awaitOutput("owner", "skerry role list --on garden/app"+login)
 }
 
 func files(w *tour) {

@@ -25,6 +25,7 @@ func steps() []step {
 		{"image policy", "signatures.md", imagePolicy, nil},
 		{"quota", "disk.md", quota, nil},
 		{"retention", "disk.md", retention, nil},
+		{"undo", "configuration.md", undo, nil},
 		{"rules of a team", "access.md", teamRules, nil},
 		{"files", "files.md", files, nil},
 		{"scans", "scans.md", scans, nil},
