@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -164,6 +166,47 @@ func TestSecretsInUnexpectedFieldsStayOutOfTheHistory(t *testing.T) {
 		if last, _, _ := n.lastEdit("configmap/a"); strings.Contains(string(last.Edit.Before), resource.Hidden) {
 			t.Errorf("an apply would store a placeholder: %s", last.Edit.Before)
 		}
+	}
+}
+
+func TestTheAuditLogHasOnlyTheValuesOfASpec(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "audit.log")
+	n := start(t, appliance.Config{Data: t.TempDir(), AuditLog: file})
+	for _, value := range []string{"hunter1", "hunter2"} {
+		n.apply("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, annotations: {note: " + value + "}}\n" +
+			"data: {dsn: " + value + "}")
+	}
+	n.config("{managementState: Managed, replicas: 1, logLevel: Debug}")
+	if _, from, _ := n.lastEdit("configmap/a"); !strings.Contains(from, "hunter1") {
+		t.Errorf("the history lacks the old data: %s", from)
+	}
+
+	n.stop()
+	text, err := os.ReadFile(file)
+	n.noError(err)
+	if log := string(text); strings.Contains(log, "hunter") || !strings.Contains(log, "data.dsn") ||
+		!strings.Contains(log, "Debug") {
+		t.Errorf("the audit log is:\n%s", log)
+	}
+}
+
+func TestTheAnnotationsOfASecretStayOutOfTheHistory(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	n.apply("apiVersion: v1\nkind: Secret\nmetadata: {name: a, annotations: {openshift.io/token-secret.value: hunter}}")
+	if _, _, to := n.lastEdit("secret/a"); to != resource.Hidden {
+		t.Errorf("the history has %s", to)
+	}
+}
+
+func TestAGrantIsListedInOneLine(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	g := api.Grant{Role: "registry-viewer", Kind: "Group", Subject: "qa", On: "team"}
+	n.noError(n.client().Grant(t.Context(), g))
+	if granted, _, _ := n.lastEdit(g.Target()); granted.Details() != nil {
+		t.Errorf("%q repeats the object %s", granted.Details(), granted.Object)
 	}
 }
 
