@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
 )
@@ -34,5 +35,13 @@ func TestOnlyTheImagePolicyCallsASignatureVerified(t *testing.T) {
 		if strings.Contains(page, "/var/lib") {
 			t.Error("a user sees the text of an internal error")
 		}
+	}
+
+	w.grant("system:image-puller", meta.SubjectGroup, auth.GroupUnauthenticated, "team")
+	w.policyVerdict = api.PolicyVerdict{State: api.PolicyRejected, Reason: "Required email ann@example.com not found"}
+	_, page, _ := w.browser().get("/console/images/team/app:1")
+	wantText(t, page, "Fails the image policy")
+	if strings.Contains(page, "ann@example.com") {
+		t.Error("a visitor without a login sees a name from the policy")
 	}
 }

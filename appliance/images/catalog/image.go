@@ -75,6 +75,9 @@ func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, r
 	if i.Policy.State == api.PolicyUnknown && !v.Admin {
 		i.Policy.Reason = "its signatures cannot be read here" // the error may name files and nodes
 	}
+	if i.Policy.State == api.PolicyRejected && v.Anonymous {
+		i.Policy.Reason = "log in to see the reason" // it may name the signers that the policy requires
+	}
 	i.InUse = c.inUse(ctx, i, o)
 	err = c.addVerdicts(&i)
 	return i, err
