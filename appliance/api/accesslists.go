@@ -48,10 +48,12 @@ func (c *Client) Grants(ctx context.Context) ([]Grant, error) {
 }
 
 // GrantsOn returns the roles that apply to a repository or a namespace, or all roles for "". It warns of omitted ones.
+// It also filters the response, because release 1.10 ignores the parameter.
 func (c *Client) GrantsOn(ctx context.Context, on string) ([]Grant, error) {
 	path := grantsPath
 	if on != "" {
 		path += "?on=" + url.QueryEscape(on)
 	}
-	return fetch[[]Grant](ctx, c, http.MethodGet, path, nil)
+	grants, err := fetch[[]Grant](ctx, c, http.MethodGet, path, nil)
+	return slices.DeleteFunc(grants, func(g Grant) bool { return !g.AppliesTo(meta.RepoName(on)) }), err
 }
