@@ -77,7 +77,7 @@ func (c *contents) addNote(format string, args ...any) {
 func Open(paths ...string) (*Archive, error) { return OpenAs("", paths...) }
 
 // OpenAs is like [Open], with a REPOSITORY[:TAG] for images that have no name, or only a tag. If it is empty, they are
-// named after their files. With a tag, there must be at most one such image.
+// named after their files. With a tag, there must be at most one image that has only a tag.
 func OpenAs(as string, paths ...string) (*Archive, error) {
 	c := collector{
 		all: newContents(), slots: &streamSlots{}, seen: map[string]bool{},

@@ -14,6 +14,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/archive"
+	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 )
 
@@ -103,6 +104,8 @@ func TestALayoutGetsTheNameThatTheUserHasChosen(t *testing.T) {
 	index := ocitest.Index(a, b)
 	type images = []ocitest.Image
 	ofORAS := images{index, a, b}
+	id := func(i ocitest.Image) string { return "app:" + manifest.Stored(i.Payload).Config.Digest.Encoded()[:12] }
+	byID := min(id(a), id(b)) + " " + max(id(a), id(b))
 
 	for name, c := range map[string]struct{ dir, as, want string }{
 		"its own tag":            {layoutOf(t, images{a}, "latest"), "app", "app:latest"},
@@ -116,7 +119,7 @@ func TestALayoutGetsTheNameThatTheUserHasChosen(t *testing.T) {
 
 		"only full names":     {layoutOf(t, images{a}, "r.test/a:1"), "app:2.0", "r.test/a:1 no image gets the tag 2.0"},
 		"several tags":        {layoutOf(t, images{a, b}, "1", "2"), "app:2.0", "--name has one tag for 2 images"},
-		"several without one": {layoutOf(t, images{a, b}, "", ""), "app:2.0", "--name has one tag for 2 images"},
+		"several without one": {layoutOf(t, images{a, b}, "", ""), "app:2.0", byID + " no image gets the tag 2.0"},
 		"an empty tag":        {layoutOf(t, images{a}, "latest"), "app:", "--name app:"},
 	} {
 		from, err := archive.OpenAs(c.as, c.dir)
