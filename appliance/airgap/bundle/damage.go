@@ -260,6 +260,14 @@ func (j *loadJob) missingBlobs(
 		return nil, j.baseError(ctx, missing)
 	}
 	j.findPartial(missing)
+
+	for _, d := range missing { // before any tag moves, so that such images do not count as platforms of their index
+		for _, s := range j.wanted[d] {
+			for _, w := range s.waiting[d] {
+				s.bad[w.Digest] = cmp.Or(s.bad[w.Digest], j.whyMissing(d))
+			}
+		}
+	}
 	return missing, nil
 }
 

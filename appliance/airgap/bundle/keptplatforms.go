@@ -52,7 +52,7 @@ func (p *loadStep) keepsPlatforms(ctx context.Context, m tagMove, unread error) 
 func (r platformReader) keeps(ctx context.Context, m tagMove, unread error, report *LoadReport) bool {
 	limit := comparisonMax
 	if r.job.comparesSlowly.Load() {
-		limit = 0
+		limit /= 10 // the registry may recover, and the other tags must not stay because of one pause
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errComparisonSlow)
 	defer cancel()

@@ -3,6 +3,8 @@ package bundle_test
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // layouts returns a source with one layout for each image. All have the name app:1.
@@ -23,7 +26,11 @@ func layouts(t *testing.T, images ...ocitest.Image) bundle.Source {
 	for _, i := range images {
 		dirs = append(dirs, i.WriteLayout(t, t.TempDir(), "1"))
 	}
+	return openAsApp(t, dirs...)
+}
 
+func openAsApp(t *testing.T, dirs ...string) bundle.Source {
+	t.Helper()
 	from, err := archive.OpenAs("app", dirs...)
 	if err != nil {
 		t.Fatal(err)
@@ -65,6 +72,7 @@ func TestAnArchiveOfOnePlatformTakesNoOtherFromATag(t *testing.T) {
 		"two archives at once":     {nil, images{amd64, arm64}, amd64, 1},
 		"the same two again":       {images{amd64}, images{amd64, arm64}, amd64, 1},
 		"an update of both":        {images{amd64}, images{arm64, newer}, newer, 1},
+		"a higher level":           {images{amd64}, images{ocitest.Index(newer.On("amd64/v3"))}, amd64, 1},
 		"a newer build":            {images{amd64}, images{newer}, newer, 0},
 		"two platforms over one":   {images{amd64}, images{both}, both, 0},
 		"a dropped platform":       {images{three}, images{both}, both, 0},
@@ -81,6 +89,22 @@ func TestAnArchiveOfOnePlatformTakesNoOtherFromATag(t *testing.T) {
 			s.holds("app", "1", image{Descriptor: c.want.Descriptor})
 		})
 	}
+}
+
+// containerd exports the manifests of all platforms, but only the layers of its own.
+func TestAPlatformWithoutLayersDoesNotReplaceAnImage(t *testing.T) {
+	old, unfetched := buildFor("amd64", "1"), ocitest.NewImage("new", []byte("unfetched")).On("amd64")
+	dir := ocitest.Index(unfetched, buildFor("arm64", "2")).WriteLayout(t, t.TempDir(), "1")
+	layer := manifest.Stored(unfetched.Payload).Layers[0].Digest
+
+	s := newSite(t)
+	s.put("app", "1", old)
+	s.must(os.Remove(filepath.Join(dir, "blobs", "sha256", layer.Encoded())))
+
+	if r := s.loadKeeping(openAsApp(t, dir)); len(r.Untagged) != 1 {
+		t.Errorf("the report is %+v", r)
+	}
+	s.holds("app", "1", image{Descriptor: old.Descriptor})
 }
 
 func TestATagStaysIfItsPlatformsAreUnknown(t *testing.T) {
@@ -158,4 +182,40 @@ func TestAnotherRegistryKeepsATagThatItFailsToShow(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOneLateResponseDoesNotHoldBackTheOtherTags(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		versions := func(age string) (all []ocitest.Image) {
+			for n := range 3 * remote.ImagesMax { // more than a load works on at once
+				all = append(all, buildFor("amd64", fmt.Sprint(age, n)))
+			}
+			return all
+		}
+		open := func(images []ocitest.Image) bundle.Source {
+			var dirs []string
+			for n, i := range images {
+				dirs = append(dirs, i.WriteLayout(t, t.TempDir(), fmt.Sprint(n)))
+			}
+			return openAsApp(t, dirs...)
+		}
+
+		far, l, old := &minimal{}, bundle.Loader{KeepPlatforms: true}, versions("old")
+		if _, err := far.load(t, l, open(old)); err != nil {
+			t.Fatal(err)
+		}
+
+		far.before = func(r *http.Request) int {
+			if strings.HasSuffix(r.URL.Path, manifest.Stored(old[0].Payload).Config.Digest.String()) {
+				far.mu.Unlock() // the other requests go on
+				defer far.mu.Lock()
+				time.Sleep(time.Minute) // fake time
+				return http.StatusGatewayTimeout
+			}
+			return 0
+		}
+		if r, err := far.load(t, l, open(versions("new"))); err != nil || len(r.Untagged) != 1 {
+			t.Errorf("%v; %d tags stay", err, len(r.Untagged))
+		}
+	})
 }
