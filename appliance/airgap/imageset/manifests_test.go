@@ -178,7 +178,7 @@ func TestAnImageWithAVariableIsLacking(t *testing.T) {
 	other := "\n---\n" + pod("{containers: [{image: 'r.test/web:1'}]}")
 	for _, image := range []string{
 		"r.test/a:${TAG}", "r.test/a:$TAG", "r.test/a:${TAG:=4}", "r.test/a:${TAG:?unset}", "r.test/a:${{TAG}}",
-		"${REGISTRY}/a:1", "$IMAGE", "r.test/a@${DIGEST}",
+		"${REGISTRY}/a:1", "${IMAGE}:${TAG}", "r.test/a@${DIGEST}",
 	} {
 		for _, spec := range []string{"{containers: [{image: '" + image + "'}]}", "{image: '" + image + "'}"} {
 			s, err := imagesOf(t, pod(spec)+other, nil)
@@ -192,8 +192,14 @@ func TestAnImageWithAVariableIsLacking(t *testing.T) {
 		}
 	}
 
-	s, err := imagesOf(t, pod("{env: [{name: RELATED_IMAGE_A, value: '${REGISTRY}/a:1'}]}")+other, nil)
-	if err != nil || len(s.Lacking) > 0 || len(s.Notes) != 1 {
-		t.Errorf("in the environment of a container: %+v, %v", s, err)
+	for _, spec := range []string{
+		"{env: [{name: RELATED_IMAGE_A, value: '${REGISTRY}/a:1'}]}",
+		"{image: '${MACHINE_IMAGE}'}", // Cluster API names the disks of virtual machines so
+		"{image: 'projects/${PROJECT}/global/images/ubuntu'}",
+	} {
+		s, err := imagesOf(t, pod(spec)+other, nil)
+		if err != nil || len(s.Lacking) > 0 || len(s.Notes) != 1 {
+			t.Errorf("%s: %+v, %v", spec, s, err)
+		}
 	}
 }

@@ -83,6 +83,20 @@ func TestTheDefaultPlatformOfAProjectCountsToo(t *testing.T) {
 	}
 }
 
+func TestTheDefaultPlatformOfTheShellDoesNotCount(t *testing.T) {
+	t.Chdir(projectWith(t, map[string]string{"compose.yaml": webService}))
+	reader := newReader()
+	reader.Env = func(name string) (string, bool) {
+		value, set := map[string]string{"DOCKER_DEFAULT_PLATFORM": "linux/amd64"}[name]
+		return value, set
+	}
+	f := joinedBy(t, reader, "compose.yaml")
+	f.Platforms = []bundle.Platform{{OS: "linux", Architecture: "arm64"}}
+	if got := f.Needed("r.test/web", nil).Platforms; !slices.Equal(got, []string{"linux/arm64"}) {
+		t.Errorf("the image is needed for %q", got)
+	}
+}
+
 func TestAnUnknownPlatformMattersOnlyIfPlatformsAreSelected(t *testing.T) {
 	files := map[string]string{
 		"unset.yaml":     webService + "platform: ${UNSET}",
