@@ -111,7 +111,7 @@ func TestTheCentreShowsTheProblemsOfItsSites(t *testing.T) {
 	c.prints("All is well", "status")
 	ship.Kill()
 	c.await("ship", "Away", "")
-	c.prints("State .* The health of some sites is unknown", "status")
+	c.prints("All is well(?s:.*)SitesUnchecked", "status")
 	c.prints("Health: +unknown", "site", "show", "ship")
 	c.prints("site ship since its last report", "ready", "--requested")
 }

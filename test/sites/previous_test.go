@@ -21,11 +21,11 @@ func TestOlderSitesHaveAnUnknownHealth(t *testing.T) {
 	f := newReadyFleet(t, "", withoutHealth(t))
 	c := f.centre
 	c.prints("mine +Ready .* unknown .*\nship +Ready .* unknown ", "site", "list", "-o", "wide")
-	c.prints("State .* The health of some sites is unknown", "status")
+	c.prints("All is well(?s:.*)SitesUnchecked", "status")
 
 	upgrade(f.ship, f.mine)
 	f.delivers("")
-	c.prints("All is well", "status")
+	c.prints("mine +Ready .* ok .*\nship +Ready .* ok ", "site", "list", "-o", "wide")
 }
 
 func TestOlderCentreShowsASiteWithoutPullsAndLosesItsHealth(t *testing.T) {
