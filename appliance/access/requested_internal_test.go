@@ -260,6 +260,16 @@ func TestOnlyNamesOfImagesAreRecorded(t *testing.T) {
 	}
 }
 
+func TestAnInvalidRegistryCausesNoSearch(t *testing.T) {
+	w := &requestWorld{TB: t, store: metatest.Open(t)}
+	a := w.start("a")
+	a.Ours = func(host string) bool {
+		t.Errorf("the names of the registry were searched for %q", host)
+		return false
+	}
+	a.RecordAbsent(pullFrom(1), registry.Absence{Host: "word", Repo: "app", Reference: "1"})
+}
+
 func TestTheStatusCountsRequestsOnlyAfterAChange(t *testing.T) {
 	w := &requestWorld{TB: t, store: metatest.Open(t)}
 	a := w.start("a")

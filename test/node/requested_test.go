@@ -94,6 +94,19 @@ func TestARequestDoesNotReturnWhenItsImageIsDeletedForGood(t *testing.T) {
 	n.wantRequested("quay.io/app:1")
 }
 
+func TestADismissedRequestWithAWrongLoginReturns(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	for range 2 {
+		n.wantAs(404, "wrong", "HEAD", "/v2/app/manifests/1?ns=vendor.test", nil)
+		if file := n.wantRequested("vendor.test/app:1"); !strings.Contains(file, "no login") {
+			t.Errorf("a wrong login counts as an account:\n%s", file)
+		}
+		_, err := n.client().DismissRequests(t.Context(), "vendor.test/app:1")
+		n.noError(err)
+	}
+}
+
 func TestOnlyAdministratorsSeeRequests(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
