@@ -15,11 +15,17 @@ import (
 const onlyForAdmins = "; ask the registry's administrators for the names"
 
 // OmittedGrants implements api.DelegateOperator. Administrators get all roles.
-func (o accountOperator) OmittedGrants(_ context.Context, on meta.RepoName) ([]string, error) {
-	if o.access.Kubernetes == nil || on == "" {
+func (o accountOperator) OmittedGrants(_ context.Context, on meta.RepoName) (notes []string, _ error) {
+	if on == "" {
 		return nil, nil
 	}
-	return []string{"roles in the Kubernetes cluster can also give access to " + string(on)}, nil
+	if o.access.Kubernetes != nil {
+		notes = append(notes, "roles in the Kubernetes cluster can also give access to "+string(on))
+	}
+	if o.access.HasSites() {
+		notes = append(notes, "rollouts can also send the images of "+string(on)+" to sites, which have their own roles")
+	}
+	return notes, nil
 }
 
 // OmittedTokens implements api.DelegateOperator. Administrators get all tokens.

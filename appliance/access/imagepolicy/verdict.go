@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -176,6 +177,10 @@ func loadedFrom(repo meta.RepoName) string {
 	for rest := string(repo); rest != ""; _, rest, _ = strings.Cut(rest, "/") {
 		if origin := naming.Origin(rest); origin != "" {
 			return origin
+		}
+		place, path, _ := strings.Cut(rest, "/")
+		if host := remote.HostWithPort(place); host != "" && path != "" {
+			return host + "/" + path
 		}
 	}
 	return localHost + "/" + string(repo)

@@ -61,6 +61,7 @@ func TestAnImageIsJudgedByTheWayThatItCameIn(t *testing.T) {
 		{"import", "ann: " + auth.ActorImport, "team/app", "vendor.example/app"},
 		{"bundle", loader, "vendor.example/app", "vendor.example/app"},
 		{"bundle with a prefix", loader, "mirror/vendor.example/app", "vendor.example/app"},
+		{"bundle of a host without a dot", loader, "nexus-8082/app", "nexus:8082/app"},
 		{"bundle of own images", loader, "own/app", "localhost/own/app"},
 		{"rollout", auth.ActorRollout, "team/app", "centre.example/team/app"},
 	} {
