@@ -19,9 +19,10 @@ import (
 	"skerry.dev/skerry/meta/record"
 )
 
+const reviewKind record.Kind[reviewRecord] = "ImagePolicyReview"
+
 const (
-	reviewKind record.Kind[reviewRecord] = "ImagePolicyReview"
-	reviewName                           = "cluster"
+	reviewName = "cluster"
 
 	reviewEvery  = 24 * time.Hour   // for all tags, because certificates expire and upstreams change
 	reviewValid  = 2 * reviewEvery  // a leader of release 1.10 does not renew the record

@@ -94,7 +94,7 @@ func (w *world) ReadBlob(_ context.Context, _ meta.RepoName, d digest.Digest, _ 
 
 func (w *world) OpenStored(_ context.Context, d digest.Digest) (io.ReadSeekCloser, error) {
 	w.reads.Add(1)
-	time.Sleep(time.Duration(w.readTime.Load()))
+	time.Sleep(time.Duration(w.readTime.Load())) //nolint:forbidigo // of a bubble
 	stored, _ := w.blobs.Load(d)
 	content, ok := stored.([]byte)
 	if !ok || w.diskFails.Load() {
@@ -124,7 +124,7 @@ func (w *world) lead() {
 }
 
 func (w *world) pass(d time.Duration) {
-	time.Sleep(d)
+	time.Sleep(d) //nolint:forbidigo // of a bubble
 	synctest.Wait()
 }
 
