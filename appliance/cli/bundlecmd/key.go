@@ -56,7 +56,6 @@ func bundleVerify(c *cli.Context) error {
 		if len(damaged) == 0 {
 			cmdutil.Row(w, "Good", cmdutil.Count(len(b.Index.Parts), "file"), human.Size(b.Index.Bytes()))
 		}
-		leftOut(w, b.Index.Lacking)
 		if c.String("key") == "" {
 			cmdutil.Row(w, "Signature", "not verified", "--key sets the trusted signers")
 		}
