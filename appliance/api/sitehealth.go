@@ -58,7 +58,7 @@ func (h *SiteHealth) Lines() (lines []string) {
 	case h.Stale:
 		lines = []string{"unknown since the last report"}
 	case len(h.Problems) == 0:
-		return []string{"no problems"}
+		return []string{"no problems in its own status"}
 	}
 	for _, p := range h.Problems {
 		lines = append(lines, fmt.Sprintf("%s: %s (%s)", p.Level, p.Title, p.Reason))
