@@ -13,8 +13,9 @@ import (
 )
 
 // With an empty value, each of these flags has a harmless default, or its command reports an error.
-const harmlessIfEmpty = `add-group addresses allow authfile base bind-dn bind-password-file ca ca-config-map cert
-	certificate database date docker-password docker-server docker-username domain every except filename format
+const harmlessIfEmpty = `add-group addresses allow authfile base before bind-dn bind-password-file ca ca-config-map
+	cert certificate database date dismiss docker-password docker-server docker-username domain every except filename
+	format
 	from-file from-literal group group-provider hard id identity import-mode insecure keep listen login-password-file
 	machine mirror mirror-sets missing node on order output package password-file patch patch-file prune-kind reason
 	remove remove-group role runtime search server-ca set sites sort split stale-after team-rules test timeout token type

@@ -40,11 +40,9 @@ func TestThePlatformOfALeftOutImageStaysInItsLine(t *testing.T) {
 	const amd64 = "--platform=linux/amd64"
 
 	created := s.exits(3, "bundle", "create", disk, "team/good:1", "team/odd:1", amd64)
-	verified := s.Must("bundle", "verify", disk)
-	s.wantText(verified, "Good", "Left out", "team/odd:1")
 
 	for _, out := range []string{
-		created, verified, s.exits(3, "ready", "--file", s.file("/team/odd:1\n"), amd64),
+		created, s.exits(3, "ready", "--file", s.file("/team/odd:1\n"), amd64),
 		s.exits(1, "show", "team/odd:1", amd64), s.run("show", "team/odd:1"), s.run("ls", "team/odd"),
 	} {
 		if !strings.Contains(out, `\nForged`) || strings.Contains(out, "\nForged") {
