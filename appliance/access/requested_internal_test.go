@@ -141,7 +141,7 @@ func (m *requestModel) step() string {
 	case action == 8:
 		m.save()
 		a.EndArrivedRequests(m.Context())
-		time.Sleep(7 * 24 * time.Hour)
+		time.Sleep(7 * 24 * time.Hour) //nolint:forbidigo // of a bubble
 		maps.DeleteFunc(m.asked, func(_ string, at time.Time) bool { return time.Since(at) > requestsKept })
 		return "a week"
 	}
@@ -168,12 +168,14 @@ func TestRequestsFollowAModel(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := &requestWorld{TB: t, store: metatest.Open(t)}
 			m := requestModel{
-				w, rand.New(rand.NewPCG(seed, 0)), []*Control{w.start("a"), w.start("b")},
-				map[string]time.Time{}, map[string]bool{},
+				w, rand.New(rand.NewPCG(seed, 0)),
+				[]*Control{w.start("a"), w.start("b")},
+				map[string]time.Time{},
+				map[string]bool{},
 			}
 			var steps []string
 			for range 120 {
-				time.Sleep(time.Second)
+				time.Sleep(time.Second) //nolint:forbidigo // of a bubble
 				if steps = append(steps, m.step()); m.random.IntN(2) == 0 {
 					continue // so some steps meet unsaved requests
 				}
@@ -200,7 +202,7 @@ func TestAFloodOfRequestsIsBoundedAndReported(t *testing.T) {
 		a := w.start("a")
 		flood := func(clients int) {
 			for n := range 1000 {
-				time.Sleep(time.Millisecond)
+				time.Sleep(time.Millisecond) //nolint:forbidigo // of a bubble
 				a.RecordAbsent(pullFrom(n%clients), absence("", fmt.Sprint(time.Now().UnixMilli())))
 			}
 			a.saveActivities(t.Context())
@@ -216,14 +218,14 @@ func TestAFloodOfRequestsIsBoundedAndReported(t *testing.T) {
 		}
 
 		for range 3 {
-			time.Sleep(25 * time.Hour)
+			time.Sleep(25 * time.Hour) //nolint:forbidigo // of a bubble
 			flood(10)
 		}
 		names, incomplete := w.list(a)
 		if len(names) > 501 || names[0] != "q.test/app:needed" || !strings.Contains(incomplete, "have replaced") {
 			t.Errorf("%d names, beginning with %s: %q", len(names), names[0], incomplete)
 		}
-		time.Sleep(requestsKept + time.Hour)
+		time.Sleep(requestsKept + time.Hour) //nolint:forbidigo // of a bubble
 		if names, incomplete := w.list(a); names != nil || incomplete != "" {
 			t.Errorf("after a month: %v %q", names, incomplete)
 		}
@@ -295,9 +297,9 @@ func TestAnArrivalOutlastsTheImage(t *testing.T) {
 		go func() { _ = a.arrivalsLoop(t.Context()) }() // ends with the test
 		a.RecordAbsent(pullFrom(1), absence("", "1"))
 		w.push("1")
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) //nolint:forbidigo // of a bubble
 		w.must(w.store.DeleteTag(t.Context(), "q.test/app", "1", "ann"))
-		time.Sleep(20 * 24 * time.Hour) // longer than the grace period
+		time.Sleep(20 * 24 * time.Hour) //nolint:forbidigo // of a bubble; longer than the grace period
 		if names, _ := w.list(a); names != nil {
 			t.Errorf("listed: %v", names)
 		}

@@ -163,7 +163,7 @@ func TestAnotherRegistryKeepsATagThatItFailsToShow(t *testing.T) {
 		},
 		"the configuration is late": func(r *http.Request) int {
 			if strings.HasSuffix(r.URL.Path, config) {
-				time.Sleep(time.Minute) // fake time
+				time.Sleep(time.Minute) //nolint:forbidigo // of a bubble
 				return http.StatusGatewayTimeout
 			}
 			return 0
@@ -209,7 +209,7 @@ func TestOneLateResponseDoesNotHoldBackTheOtherTags(t *testing.T) {
 			if strings.HasSuffix(r.URL.Path, manifest.Stored(old[0].Payload).Config.Digest.String()) {
 				far.mu.Unlock() // the other requests go on
 				defer far.mu.Lock()
-				time.Sleep(time.Minute) // fake time
+				time.Sleep(time.Minute) //nolint:forbidigo // of a bubble
 				return http.StatusGatewayTimeout
 			}
 			return 0
