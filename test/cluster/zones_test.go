@@ -19,7 +19,9 @@ func TestMoreZonesLostThanCopies(t *testing.T) {
 	t.Parallel()
 	c := newClusterIn(t, []string{"a", "b", "c", "d", "e"}, "--repair-after", "12s")
 	a := someArtifact(12)
-	c.nodes[0].put(a)
+	for i, n := range c.nodes[:3] { // one node may send all its copies to the nearest other node
+		n.put(newArtifact(a.repo, a.blobs[4*i:4*i+4]))
+	}
 	c.settle(a)
 
 	// A blob has three copies if the node that received it is not one of its intended holders.
