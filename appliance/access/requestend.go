@@ -75,7 +75,10 @@ func (a *Control) endRequests(ctx context.Context, ends func(openRequest) bool) 
 	return slices.Compact(names), err
 }
 
+// addEnded adds requests to the record. The first write of a record has no version to compare, so it needs the lock.
 func (a *Control) addEnded(ctx context.Context, ids []string) error {
+	a.ending.Lock()
+	defer a.ending.Unlock()
 	ended, stored, err := a.endedRequests()
 	ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(ended, id) })
 	if err != nil || len(ids) == 0 {

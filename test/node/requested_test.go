@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
@@ -201,4 +202,24 @@ func TestTheListOfRequestsSaysWhatOtherNodesMayHave(t *testing.T) {
 	if text := file(); !strings.Contains(text, "may be incomplete: a node is unreachable") {
 		t.Errorf("the list seems complete:\n%s", text)
 	}
+}
+
+func TestConcurrentDismissalsAllLast(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	const requests = 8
+	for i := range requests {
+		n.wantAs(404, "", "HEAD", fmt.Sprintf("/v2/team/app/manifests/%d?ns=vendor.test", i), nil)
+	}
+
+	var running sync.WaitGroup
+	for i := range requests {
+		running.Go(func() {
+			if _, err := n.client().DismissRequests(t.Context(), fmt.Sprint("vendor.test/team/app:", i)); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	running.Wait()
+	n.wantRequested()
 }
