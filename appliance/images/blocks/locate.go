@@ -18,7 +18,8 @@ const staleNode = "this node may lack recent changes"
 // Locate implements [api.BlocksOperator], with the search of a block.
 func (o Operator) Locate(ctx context.Context, v api.Viewer, text string) (api.Located, error) {
 	if !api.IsDigest(text) {
-		return api.Located{}, fmt.Errorf("%w: %.300q is not a digest", api.ErrInvalid, text)
+		return api.Located{}, fmt.Errorf("%w: %.300q is not a digest: expected at least 6 of the characters 0-9 and a-f",
+			api.ErrInvalid, text)
 	}
 	stale, err := o.Confirm(ctx)
 	stale = stale || err != nil
