@@ -56,7 +56,7 @@ func (o *Objects) orderOf(team string, policy []byte, planned PlannedPolicies) (
 	if err != nil {
 		return ruleOrder{}, err
 	}
-	earlier, later, err := rulesAmong(planned.applyTo(stored), "", policy)
+	earlier, later, err := o.rulesAmong(planned.applyTo(stored), "", policy)
 	return ruleOrder{slices.Concat(earlier, own, later), len(earlier), len(earlier) + len(own)}, err
 }
 
