@@ -36,7 +36,7 @@ const (
 // A world is a Checker with real metadata, a real update service, and blobs in memory.
 type world struct {
 	ready.Checker
-	t     *testing.T
+	t     testing.TB
 	meta  *meta.Store
 	blobs map[digest.Digest][]byte
 	key   *releasetest.Key
@@ -44,7 +44,7 @@ type world struct {
 	setup usage.Setup
 }
 
-func newWorld(t *testing.T) *world {
+func newWorld(t testing.TB) *world {
 	t.Helper()
 	w := &world{t: t, meta: metatest.Open(t), blobs: map[digest.Digest][]byte{}, key: releasetest.NewKey(t)}
 	w.Whole = whole.Checker{
