@@ -14,11 +14,9 @@ import (
 
 // editExternal disables or enables a name without an account, such as a user of an OIDC issuer. The caller must hold
 // the lock of the accounts.
-func (o accountOperator) editExternal(ctx context.Context, name string, q api.UserEdit, actor string) (bool, error) {
-	marked, err := o.access.Authority.Marked(name)
-	if err != nil {
-		return false, err
-	}
+func (o accountOperator) editExternal(
+	ctx context.Context, name string, marked bool, q api.UserEdit, actor string,
+) (bool, error) {
 	if err := o.checkExternal(ctx, name, marked || q.External, q); err != nil {
 		return false, err
 	}

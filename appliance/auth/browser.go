@@ -142,14 +142,15 @@ func (a *Authority) signInIssued(r *http.Request, o *OIDC, token, nonce string) 
 	if err != nil {
 		return "", err
 	}
-	return a.seal(session{Began: a.cfg.Now(), Bearer: bearer})
+	return a.begin(l.principal, session{Bearer: bearer})
 }
 
 // signInOpenShift returns a session with a token that the cluster has given to this registry itself.
 func (a *Authority) signInOpenShift(r *http.Request, token string) (string, error) {
 	in := resumed(r.Clone(r.Context()), session{Bearer: token, Given: true})
-	if _, err := a.Authenticate(in); err != nil {
+	who, err := a.Authenticate(in)
+	if err != nil {
 		return "", err
 	}
-	return a.seal(session{Began: a.cfg.Now(), Bearer: token, Given: true})
+	return a.begin(who, session{Bearer: token, Given: true})
 }

@@ -72,7 +72,7 @@ func (p *Principal) IsUser() bool { return p.Kind == meta.SubjectUser && p.scope
 func (p *Principal) HasAccount() bool { return p.IsUser() && p.Method == MethodPassword }
 
 // Has reports whether the principal has all permissions of a role on a pattern.
-func (p *Principal) Has(role, on string) bool { return roleActions(role)&^p.over(on) == 0 }
+func (p *Principal) Has(role, on string) bool { return RoleActions(role)&^p.over(on) == 0 }
 
 // Delegates reports whether the principal may grant roles for a pattern, and create robots for it. The caller must also
 // check with [Principal.Has] that the principal has each role that it grants.

@@ -26,7 +26,8 @@
 // [Directories] check the passwords of names that no local account has. The account of such a user has a [Member] in
 // place of a hash. Only its directory gives the groups that begin with the name of that directory (ADR 92).
 //
-// The session of a browser or of oc is a token, too. The only records that an Authority writes are sign-outs (ADR 53).
+// The session of a browser or of oc is a token, too. The only records that an Authority writes are those that end
+// sessions and codes (ADR 53, 98 and 116).
 //
 // The package handles HTTP credentials, accounts and roles. It does not know the contents of repositories, or the
 // errors of package registry.

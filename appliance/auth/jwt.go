@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -68,10 +69,20 @@ type claims struct {
 	GroupSums string `json:"sums,omitempty"`
 	// Sessions has the IDs of the sessions from which the token was derived. The token ends if any of them ends.
 	Sessions []string `json:"sessions,omitempty"`
+	// Epoch is the epoch of the user when the token was issued. An access token has none, as it has no Sessions.
+	Epoch int64 `json:"epoch,omitempty"`
 	// Credential is the secret of the token with which the client logged in. Only a refresh token has it.
 	Credential string `json:"credential,omitempty"`
 
 	key string // the ID of the key that has verified the token
+}
+
+// epoch returns the epoch of a token, or 0 for an access token.
+func (c claims) epoch() int64 {
+	if c.Use == useAccess {
+		return 0
+	}
+	return cmp.Or(c.Epoch, c.IssuedAt.Time().UnixMilli())
 }
 
 // issue signs a token for who. The token is valid for life, but does not outlive the credentials of who.
@@ -108,6 +119,12 @@ func (a *Authority) signClaims(who *Principal, c claims) (string, error) {
 	if who.key != nil && ring.find(*who.key) == nil { // a running request must not trade a dropped key for the new one
 		return "", errDroppedKey
 	}
+	if c.Use != useAccess {
+		if c.Epoch, err = a.epochOf(who.userNames()...); err != nil {
+			return "", err
+		}
+	}
+
 	raw, err := jwt.Signed(ring.keys[0].signer).Claims(c).Serialize()
 	if err != nil {
 		return "", fmt.Errorf("sign token: %w", err)
@@ -175,7 +192,7 @@ func (a *Authority) bearer(p *policy, c parsedCredentials) (*verifiedLogin, erro
 		if who != nil {
 			who.scope = narrow
 			who.until = token.Expiry.Time()
-			who.origin = originOf(token)
+			who.origin, who.epoch = originOf(token), token.epoch()
 		}
 		return who
 	})

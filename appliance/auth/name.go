@@ -120,7 +120,7 @@ func checkPrintable(name string) error {
 
 // CheckBinding returns [ErrName] if the role, the subject or the pattern of b is invalid.
 func CheckBinding(b meta.Binding) error {
-	if roleActions(b.Role) == 0 {
+	if RoleActions(b.Role) == 0 {
 		return nameError(fmt.Sprintf("there is no role %q; there are %s", b.Role, roleNames()))
 	}
 	if b.Role == MetricsRole && b.On != "*" {

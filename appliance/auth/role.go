@@ -48,8 +48,8 @@ func Roles() []Role {
 	}
 }
 
-// roleActions returns the actions of a role, or 0 for an unknown name.
-func roleActions(name string) Action {
+// RoleActions returns the actions of a role, or 0 for an unknown name.
+func RoleActions(name string) Action {
 	for _, r := range Roles() {
 		if r.Name == name {
 			return r.Actions
@@ -68,7 +68,7 @@ func roleNames() string {
 }
 
 // Administers reports whether a binding lets its subject administer the registry.
-func Administers(b meta.Binding) bool { return b.On == "*" && roleActions(b.Role)&Administer != 0 }
+func Administers(b meta.Binding) bool { return b.On == "*" && RoleActions(b.Role)&Administer != 0 }
 
 // CreatesTokens reports whether a role lets a user create tokens that are not personal.
-func CreatesTokens(role string) bool { return roleActions(role)&Delegate != 0 }
+func CreatesTokens(role string) bool { return RoleActions(role)&Delegate != 0 }

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
@@ -36,23 +37,41 @@ type session struct {
 	Bearer string `json:"bearer"`
 	// Given is set if the cluster has given the token to this registry, when the user signed in there. See [isGiven].
 	Given bool `json:"given,omitempty"`
+	// Epoch is the epoch of the user at the sign-in. It counts for a cluster's token, which cannot carry one.
+	Epoch int64 `json:"epoch,omitempty"`
 }
 
-// fromSessionKey marks the context of a request from a session. Its value is the field Given.
+// fromSessionKey marks the context of a request from a session. Its value is the session.
 type fromSessionKey struct{}
 
 // isGiven reports whether the token of a request is one that the cluster gave to this registry during a sign-in. The
 // scope of such a token allows only to ask for the permissions of its user. So the registry may act on the answer,
 // while a client that sends the same token may do nothing.
 func isGiven(ctx context.Context) bool {
-	given, _ := ctx.Value(fromSessionKey{}).(bool)
-	return given
+	s, _ := ctx.Value(fromSessionKey{}).(session)
+	return s.Given
+}
+
+// checkSession returns an error if the login of a request comes from a session that has ended.
+func (a *Authority) checkSession(ctx context.Context, who *Principal) error {
+	s, resumed := ctx.Value(fromSessionKey{}).(session)
+	// Resume has checked for a sign-out. So a job that a page has started continues after a sign-out.
+	if who.origin != nil && !resumed {
+		if err := a.checkOrigin(who.origin); err != nil {
+			return err
+		}
+	}
+
+	if epoch := cmp.Or(who.epoch, s.Epoch); epoch != 0 {
+		return a.checkEpoch(who, epoch)
+	}
+	return nil
 }
 
 // resumed returns r with the login of a session.
 func resumed(r *http.Request, s session) *http.Request {
 	r.Header.Set("Authorization", "Bearer "+s.Bearer)
-	return r.WithContext(context.WithValue(r.Context(), fromSessionKey{}, s.Given))
+	return r.WithContext(context.WithValue(r.Context(), fromSessionKey{}, s))
 }
 
 // newSealer returns the cipher for sessions. Its key is derived from the key that signs tokens.
@@ -73,31 +92,51 @@ func newSealer(key []byte) (cipher.AEAD, error) {
 // fit into a cookie.
 func (a *Authority) SignIn(r *http.Request, name, secret string) (sealed string, err error) {
 	r = r.WithContext(context.WithValue(r.Context(), fromSessionKey{}, nil)) // the browser may have another session
-	bearer, _, err := a.SessionToken(withBasic(r, url.Values{"username": {name}, "password": {secret}}))
+	r = withBasic(r, url.Values{"username": {name}, "password": {secret}})
+	who, err := a.Authenticate(r)
 	if errors.Is(err, ErrNoCredentials) {
 		err = ErrBadCredentials // the form was empty
 	}
 	if err != nil {
 		return "", err
 	}
-	return a.seal(session{Began: a.cfg.Now(), Bearer: bearer})
+
+	bearer, err := a.sessionToken(r, who)
+	if err != nil {
+		return "", err
+	}
+	return a.begin(who, session{Bearer: bearer})
 }
 
 // SessionToken returns a bearer token with all permissions of the user who sent r. The token is valid for life. It ends
-// earlier if the password changes, if the account is deleted, or after [Authority.EndToken]. SessionToken returns the
+// earlier if the password changes, or after [Authority.EndSessions] or [Authority.EndToken]. SessionToken returns the
 // errors of [Authority.Authenticate], and [ErrBadCredentials] if r has an access token.
 func (a *Authority) SessionToken(r *http.Request) (token string, life time.Duration, err error) {
 	who, err := a.Authenticate(r)
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", 0, err
-	case who.scope != nil: // the new token would allow more than this one
-		return "", 0, ErrBadCredentials
-	case who.Method == MethodKubernetes:
-		return a.presentedSecret(r), who.life(a.cfg.Now(), sessionLife), nil
 	}
-	token, err = a.issue(who, useSession, r.Host, sessionLife)
+	token, err = a.sessionToken(r, who)
 	return token, who.life(a.cfg.Now(), sessionLife), err
+}
+
+func (a *Authority) sessionToken(r *http.Request, who *Principal) (string, error) {
+	switch {
+	case who.scope != nil: // the new token would allow more than this one
+		return "", ErrBadCredentials
+	case who.Method == MethodKubernetes:
+		return a.presentedSecret(r), nil
+	}
+	return a.issue(who, useSession, r.Host, sessionLife)
+}
+
+// begin seals a new session of who.
+func (a *Authority) begin(who *Principal, s session) (sealed string, err error) {
+	s.Began = a.cfg.Now()
+	if s.Epoch, err = a.epochOf(who.userNames()...); err != nil {
+		return "", err
+	}
+	return a.seal(s)
 }
 
 func (a *Authority) seal(s session) (string, error) {
@@ -167,6 +206,7 @@ func (a *Authority) unsealSession(sealed string) (s session, ok bool) {
 	if err != nil || json.Unmarshal(plain, &s) != nil {
 		return s, false
 	}
+	s.Epoch = cmp.Or(s.Epoch, s.Began.UnixMilli())
 	age := a.cfg.Now().Sub(s.Began)
 	return s, age < sessionLife && age >= -clockSkew // a clock that was ahead must not give a session a longer life
 }

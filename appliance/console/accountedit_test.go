@@ -44,6 +44,12 @@ func TestADisabledUserLosesAllAccessUntilEnabled(t *testing.T) {
 	}
 	wantText(t, root.leads(edit, root.form(edit+"?name=ann", "disabled", "", "remove", "dev"), list), ">ops team<")
 	wantAccess(true)
+	if status, _ := session.get("/console/tokens/"); status == http.StatusOK {
+		t.Error("the old session works again")
+	}
+	if status, _ := r.visitor("ann", secret).get("/console/tokens/"); status != http.StatusOK {
+		t.Errorf("a new session gets the status %d", status)
+	}
 }
 
 func TestANewSecretWarnsOfWhatTheOldOneCreated(t *testing.T) {

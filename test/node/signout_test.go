@@ -5,11 +5,13 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"net/http"
+	"net/http/cookiejar"
 	"net/url"
 	"strings"
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/appliance/api"
 )
 
 // browse sends a request with a session, and with a form if there is one.
@@ -80,6 +82,43 @@ func TestSignOutAndOCLogoutLastOverARestart(t *testing.T) {
 		n.wantAs(http.StatusUnauthorized, token, http.MethodGet, "/apis/skerry.dev/v1/status", nil)
 		n.stop()
 		n = start(t, cfg)
+	}
+}
+
+func TestEnablingRevivesNoSessionOnAnyNode(t *testing.T) {
+	t.Parallel()
+	s, ctx := newAdminClients(t), t.Context()
+	ann := s.user(s.root, "ann", api.UserRequest{})
+	browser := func(node int) *http.Client {
+		jar, err := cookiejar.New(nil)
+		s.must(err)
+		b := &http.Client{Transport: s.over.Transport, Jar: jar}
+		resp, err := b.PostForm(s.urls[node]+"/console/signin", url.Values{"name": {"ann"}, "password": {ann.Password}})
+		s.must(err)
+		s.must(resp.Body.Close())
+		return b
+	}
+	signedIn := func(b *http.Client, node int) bool {
+		resp, err := b.Get(s.urls[node] + "/console/tokens/")
+		s.must(err)
+		s.must(resp.Body.Close())
+		return resp.StatusCode == http.StatusOK && resp.Request.URL.Path == "/console/tokens/"
+	}
+
+	session := browser(0)
+	for node := range s.urls {
+		next := (node + 1) % len(s.urls)
+		if !signedIn(session, next) {
+			t.Fatalf("a session from right after the enabling does not work on node %d", next)
+		}
+		_, err := s.client(node, s.root.User, s.root.Password).EditUser(ctx, "ann", api.UserEdit{Disabled: new(true)})
+		s.must(err)
+		_, err = s.client(next, s.root.User, s.root.Password).EditUser(ctx, "ann", api.UserEdit{Disabled: new(false)})
+		s.must(err)
+		if signedIn(session, next) {
+			t.Errorf("the old session works again on node %d", next)
+		}
+		session = browser(next)
 	}
 }
 

@@ -27,7 +27,7 @@ var (
 	harmless = regexp.MustCompile(`^(lock|skerry\.sock|node-id|members?|node-keys|addresses|position|conditions|` +
 		`storage|storage-disk|scrub|scans|pulls|missing|backups|` +
 		`cluster-id|storage-owner|epoch.*|upgraded.*|adoptable|nodekey/.*|activity/.*|last-backup|backup.*|` +
-		`history/.*|registry-http)$`) // the last one signs the state of an upload, which also needs a login
+		`sessionepoch/.*|history/.*|registry-http)$`) // the last one signs the state of an upload, which also needs a login
 )
 
 // stopped returns a registry for a data directory, and does not start it.
