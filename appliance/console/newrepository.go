@@ -156,7 +156,7 @@ func (pr *pageRequest) showNewRepository(p newRepositoryPage) error {
 // pushTeams returns the teams to which the reader may push. For a Kubernetes user it returns all of spaces, to avoid
 // one request to the Kubernetes cluster for each team.
 func (pr *pageRequest) pushTeams(spaces []catalog.Namespace) (names []string) {
-	for _, s := range spaces {
+	for _, s := range pr.withEmptyTeams(spaces) {
 		if !pr.anonymous() && (pr.who.Has("system:image-pusher", s.Name) || pr.who.Method == auth.MethodKubernetes) {
 			names = append(names, s.Name)
 		}

@@ -35,6 +35,7 @@ type repositoryPage struct {
 	MayDelete   bool
 	MayPush     bool
 	Manages     bool        // the reader manages the team
+	Make        string      // makePublic, makePrivate or ""
 	Deleted     deletedList // only for users who may restore images
 	Admin       bool
 	Rules       []meta.TagRule // the rules that protect tags, only for the locks beside them
@@ -93,6 +94,9 @@ func (pr *pageRequest) repository(repo meta.RepoName) (err error) {
 		return err
 	}
 	p.Label = audienceLabel(audience)
+	if p.Make, err = pr.audienceAction(repo, audience); err != nil {
+		return err
+	}
 	return pr.show(200, "repository.html", string(repo), "images", p)
 }
 
@@ -223,6 +227,8 @@ func (pr *pageRequest) imagesForm(rest string) error {
 		return pr.deleteRepository(p.repo)
 	case "protect", "unprotect":
 		return pr.changeProtection(p.repo, action)
+	case makePublic, makePrivate:
+		return pr.changeRepositoryAudience(p.repo, action)
 	case "undo":
 		return pr.undo(p.repo)
 	case "point":
@@ -248,6 +254,8 @@ func (pr *pageRequest) imagesConfirmation(name, action string) error {
 		return pr.confirmDeleteMatching(p.repo)
 	case action == "delete-repository":
 		return pr.deleteRepository(p.repo)
+	case action == makePublic, action == makePrivate:
+		return pr.changeRepositoryAudience(p.repo, action)
 	case action == "copy" && p.reference != "":
 		return pr.copyImage(p)
 	}

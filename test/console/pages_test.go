@@ -37,6 +37,7 @@ func TestConsole(t *testing.T) {
 		{"long reasons", testLongReasons},
 		{"pages for operators", testOperate},
 		{"rules of a team", testTeamRules},
+		{"access to a team", testTeamAccess},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.test(t, r.in(t)) })
 	}

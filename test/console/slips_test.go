@@ -67,6 +67,7 @@ func testAllForms(t *testing.T, r *registry) {
 	for _, page := range []string{
 		"images/-/new", "images/web/shop", "images/web/shop?view=protected", "images/web/shop:moved",
 		"images/web/shop:moved/-/copy", "images/web/shop/-/delete?q=pr-", "images/web/shop/-/delete-repository",
+		"images/web/shop/-/public", "images/web/shop/-/private",
 		"deleted/", "teams/web", "teams/-/new", "accounts/", "accounts/-/edit?name=mira", "accounts/-/delete?name=mira",
 		"robots/", "robots/-/secret?name=ci", "robots/-/delete?name=ci", "tokens/", "password/", "disk/", "nodes/",
 		"upstreams/connect", "upstreams/import", "quotas/change", "quotas/delete?name=web", "retention/change",

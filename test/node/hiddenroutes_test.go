@@ -161,7 +161,7 @@ func consoleQuestions(image digest.Digest) (all []apiRequest) {
 		"teams/own/-/retention/delete?name=vault")
 	pages = append(pages, "images/vault/app@"+image.String(), "images/?q="+image.Encoded()[:12])
 	for section, actions := range map[string]string{
-		"images/vault/app": "delete delete-repository protect unprotect undo point",
+		"images/vault/app": "delete delete-repository protect unprotect undo point public private",
 		"teams/vault":      "add members about access protect unprotect preview retention/change retention/delete",
 		"robots":           "new delete secret", "tokens": "new delete", "accounts": "new delete password",
 	} {
