@@ -15,5 +15,5 @@ func (a *Appliance) openSites() {
 		},
 		Later: func() node.Later { return node.Later{GC: a.gc, Policy: a.policy, Cache: a.cache, Importer: a.importer} },
 	})
-	a.objects.Brief = a.sites.Brief
+	a.objects.Brief, a.objects.Forecast = a.sites.Brief, a.sites.Forecast
 }

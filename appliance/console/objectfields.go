@@ -17,10 +17,12 @@ import (
 type valueType int
 
 const (
-	textValue   valueType = iota
-	listValue             // words with spaces or commas between them
-	numberValue           // a whole number
-	flagValue             // a checkbox
+	textValue     valueType = iota
+	listValue               // words with spaces or commas between them
+	numberValue             // a whole number
+	flagValue               // a checkbox
+	labelsValue             // words of the form KEY=VALUE
+	selectorValue           // a selector for labels, as kubectl takes it
 )
 
 // firstItem stands in a path for the first item of a list.
@@ -54,6 +56,8 @@ func (f objectField) text(object *yamlv3.Node) string {
 	switch {
 	case n == nil, n.Tag == "!!null", f.is == flagValue && n.Value == "false":
 		return ""
+	case f.is == labelsValue, f.is == selectorValue:
+		return labelsOrSelector(n, f.is)
 	case n.Kind == yamlv3.SequenceNode:
 		var all []string
 		for _, item := range n.Content {
@@ -66,16 +70,20 @@ func (f objectField) text(object *yamlv3.Node) string {
 
 // value returns the value for a text that is not empty. A text that is no number stays a text, so that the control API
 // refuses it with its usual message.
-func (f objectField) value(text string) any {
+func (f objectField) value(text string) (any, error) {
 	switch n, err := strconv.Atoi(text); {
+	case f.is == labelsValue:
+		return parseLabels(text)
+	case f.is == selectorValue:
+		return parseSelector(text)
 	case f.is == listValue:
-		return words(text)
+		return words(text), nil
 	case f.is == flagValue:
-		return true
+		return true, nil
 	case f.is == numberValue && err == nil:
-		return n
+		return n, nil
 	}
-	return text
+	return text, nil
 }
 
 // parseObject parses a document with one object. The result keeps comments, and values as they were written.
@@ -113,7 +121,11 @@ func overlay(doc string, fields []objectField, texts map[string]string) (string,
 			drop(object, path)
 			emptied = append(emptied, path)
 		default:
-			if err := put(object, path, f.value(text)); err != nil {
+			value, err := f.value(text)
+			if err == nil {
+				err = put(object, path, value)
+			}
+			if err != nil {
 				return "", fmt.Errorf("%s: %w", f.messagePath(), err)
 			}
 		}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -59,7 +60,7 @@ func (k objectKind) root() string {
 	if k.team != "" {
 		return k.list() + "/-/" + k.key + "/"
 	}
-	return k.list()
+	return cmp.Or(k.forms, k.list())
 }
 
 // list returns the path of the page that lists the objects.
@@ -275,16 +276,22 @@ func (pr *pageRequest) applyObject(k objectKind) error {
 		return again(formError{Error: inWords(err)})
 	}
 	q := api.ApplyRequest{Document: doc, DryRun: form.Get("do") != "apply"}
+	refused := func(err error) error {
+		if m, is := reasonOf(err); is {
+			return again(explainConflict(m))
+		}
+		return err
+	}
+	if q.Forecast = concernsSites(doc); q.Forecast && !q.DryRun {
+		return pr.applyForSites(doc, name == "", refused)
+	}
 	apply := pr.applyOrCreate
 	if k.kind == resource.WebhookKind {
 		apply = pr.applyWebhook
 	}
 	a, err := apply(q, name == "")
-	if m, is := reasonOf(err); is {
-		return again(explainConflict(m))
-	}
 	if err != nil {
-		return err
+		return refused(err)
 	}
 	if !q.DryRun {
 		return pr.redirectWithResult(k.list(), appliedResult(a.Object+" is "+a.Result+".", a))
@@ -298,7 +305,7 @@ func (pr *pageRequest) applyObject(k objectKind) error {
 		p.Deletes = pr.previewRetention(doc)
 	}
 	p.Changes = a.Changes
-	p.Warnings = append(pr.warnings(), a.Warnings...)
+	p.Warnings = slices.Concat(sentences(a.Forecast.Lines), pr.warnings(), a.Warnings)
 	p.Open = true
 	return pr.showObject(k, p)
 }
@@ -315,7 +322,9 @@ func explainConflict(m formError) formError {
 // applyOrCreate applies an object. If create is set, it refuses to replace an object with the same name.
 func (pr *pageRequest) applyOrCreate(q api.ApplyRequest, create bool) (api.Applied, error) {
 	if create {
-		a, err := pr.apiClient().ApplyObject(pr.r.Context(), api.ApplyRequest{Document: q.Document, DryRun: true})
+		plan := q
+		plan.DryRun = true
+		a, err := pr.apiClient().ApplyObject(pr.r.Context(), plan)
 		if err == nil && a.Result != "created" {
 			err = &api.Failure{
 				Code: http.StatusConflict, Message: "there is already " + a.Object + "; change it, or choose another name",

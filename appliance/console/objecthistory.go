@@ -42,7 +42,8 @@ func (pr *pageRequest) earlierForm(a api.NamedActivity) string {
 	}
 	short, name, _ := strings.Cut(a.Edit.Object, "/")
 	team, _ := retentionKind().resource().Place(name)
-	for _, k := range []objectKind{upstreamKind(), quotaKind(), webhookKind(), retentionKindOf(team)} {
+	kinds := []objectKind{upstreamKind(), quotaKind(), webhookKind(), retentionKindOf(team), siteKind(), rolloutKind()}
+	for _, k := range kinds {
 		if k.resource().Short == short && pr.manages(k.team) {
 			return k.root() + "change?" + url.Values{"name": {name}, "before": {a.Time.Format(time.RFC3339Nano)}}.Encode()
 		}

@@ -14,6 +14,7 @@ type objectKind struct {
 	gone   string // what follows if an object is deleted
 	item   string // the name of a list item, if the form has fields for all items
 	team   string // if set, the forms are for the objects of this namespace, and below its page
+	forms  string // if set, the path below which the forms are
 	fields []objectField
 	status []objectField // the values of the status that the list shows as problems
 }

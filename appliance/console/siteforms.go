@@ -1,10 +1,10 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
@@ -12,42 +12,38 @@ import (
 	"skerry.dev/skerry/kube/resource"
 )
 
-// A newSitePage has the form for a new site, or the join token of the site that the form has created.
+// A newSitePage has the form for a new site, or a new join token.
 type newSitePage struct {
 	formError
 
+	Title                   string
 	Name, Labels, Platforms string
 	Disk, Managed           bool
 	Made                    *newSecretView
 }
 
 // Crumbs returns the path to the page.
-func (newSitePage) Crumbs() []breadcrumb {
-	return []breadcrumb{{"Sites", sitesRoot}, {"New site", sitesRoot + "-/new"}}
+func (p newSitePage) Crumbs() []breadcrumb {
+	return []breadcrumb{{"Sites", sitesRoot}, {p.Title, sitesRoot + "-/new"}}
 }
 
 // Fields returns the text fields of the form.
 func (p newSitePage) Fields() []textField {
 	return []textField{
 		{"name", "Name", p.Name, "For example ship-7", true},
-		{"labels", "Labels", p.Labels, "Rollouts select sites by label, for example kind=ship, canary=true", false},
-		{"platforms", "Platforms", p.Platforms, "For example linux/arm64. Leave it empty for all platforms.", false},
+		{"labels", "Labels", p.Labels, labelsHint, false},
+		{"platforms", "Platforms", p.Platforms, platformsHint, false},
 	}
 }
 
 // document returns the Site that the form describes.
-func (p newSitePage) document() ([]byte, error) {
+func (p newSitePage) document() (doc []byte, err error) {
 	k, _ := resource.KindOf(resource.SiteKind)
 	o := resource.SiteObject{Spec: resource.SiteSpec{Platforms: words(p.Platforms), Managed: p.Managed}}
 	o.APIVersion, o.Kind = k.APIVersion(), k.Name
 	o.Name = p.Name
-	o.Labels = map[string]string{}
-	for _, text := range words(p.Labels) {
-		key, value, ok := strings.Cut(text, "=")
-		if !ok {
-			return nil, fmt.Errorf("label %q: expected KEY=VALUE, for example kind=ship", text)
-		}
-		o.Labels[key] = value
+	if o.Labels, err = parseLabels(p.Labels); err != nil {
+		return nil, err
 	}
 	return json.Marshal(o)
 }
@@ -59,6 +55,10 @@ func (pr *pageRequest) sitesForm(rest string) error {
 		return pr.newSite()
 	case "-/withdraw":
 		return pr.withdraw()
+	case "-/token":
+		return pr.renewSite(pr.r.URL.Query().Get("name"))
+	case "-/change", "-/delete":
+		return siteKind().serve(pr, strings.TrimPrefix(rest, "-/"))
 	}
 	return errMethod
 }
@@ -67,14 +67,14 @@ func (pr *pageRequest) newSite() error {
 	form := pr.r.PostForm
 	p := newSitePage{
 		Name: strings.TrimSpace(form.Get("name")), Labels: form.Get("labels"), Platforms: form.Get("platforms"),
-		Disk: form.Has("disk"), Managed: form.Has("managed"),
+		Title: "New site", Disk: form.Has("disk"), Managed: form.Has("managed"),
 	}
 	if pr.r.Method == http.MethodPost {
 		if err := pr.addSite(&p); err != nil {
 			return err
 		}
 	}
-	return pr.show(p.status(), "newsite.html", "New site", sitesKey, p)
+	return pr.show(p.status(), "newsite.html", p.Title, sitesKey, p)
 }
 
 // addSite creates the site of a form, and gives p its join token or a formError.
@@ -92,39 +92,78 @@ func (pr *pageRequest) addSite(p *newSitePage) error {
 	if err != nil {
 		return err
 	}
-	t, err := pr.apiClient().SiteToken(pr.r.Context(), api.SiteTokenRequest{Site: p.Name, Disk: p.Disk})
+	p.Made, err = pr.siteToken("The site "+p.Name+" was created.", api.SiteTokenRequest{Site: p.Name, Disk: p.Disk})
 	if err != nil {
-		p.Error = "The site was created, but has no join token. Run skerry site token " + p.Name + ". " + inWords(err)
+		p.Error = "The site was created, but has no join token. Choose New token on its page. " + inWords(err)
 		p.code = http.StatusServiceUnavailable
 		return nil
 	}
-	valid, centre := "once, within 7 days", pr.at.Scheme+"://"+pr.at.Host
-	if p.Disk {
-		valid, centre = "once", "--disk"
-	}
-	name := p.Name
-	stands := func(later *pageRequest) (bool, error) { return later.hasSite(name, applied.Document) }
-	p.Made = pr.secretView("The site "+name+" was created. Its join token works "+valid+".", name, t.Token,
-		shownSecret{stands: stands})
 	p.Made.Warnings = append(p.Made.Warnings, applied.Warnings...)
-	p.Made.Commands = []shellCommand{{"Run at the site", " " + plain.Command("skerry", "site", "join", centre, t.Token)}}
 	return nil
 }
 
-// hasSite reports whether the site with the document created still exists, and is no later one with its name.
-func (pr *pageRequest) hasSite(name string, created []byte) (bool, error) {
-	k, _ := resource.KindOf(resource.SiteKind)
-	stored, err := pr.apiClient().Object(pr.r.Context(), k, name)
-	if refused, is := refusal(err); is && refused.Code == http.StatusNotFound {
-		return false, nil
-	}
+// siteToken creates a join token, and returns the part of the page that shows it once.
+func (pr *pageRequest) siteToken(title string, q api.SiteTokenRequest) (*newSecretView, error) {
+	t, err := pr.apiClient().SiteToken(pr.r.Context(), q)
 	if err != nil {
-		return false, err
+		return nil, err
+	}
+	stands := func(later *pageRequest) (bool, error) {
+		s, err := later.apiClient().Site(later.r.Context(), q.Site)
+		if refused, is := refusal(err); is && refused.Code == http.StatusNotFound {
+			return false, nil
+		}
+		return s.Login == nil || s.Login.TokenID == t.ID, err
 	}
 
-	var was, now resource.SiteObject
-	err = errors.Join(json.Unmarshal(created, &was), json.Unmarshal(stored, &now))
-	return was.UID == now.UID, err
+	valid, centre := "once, within 7 days", pr.at.Scheme+"://"+pr.at.Host
+	if q.Disk {
+		valid, centre = "once", "--disk"
+	}
+	made := pr.secretView(title+" Its join token works "+valid+".", q.Site, t.Token, shownSecret{stands: stands})
+	made.Commands = []shellCommand{{"Run at the site", " " + plain.Command("skerry", "site", "join", centre, t.Token)}}
+	return made, nil
+}
+
+// renewSite asks whether to give a site a new join token, and shows the token.
+func (pr *pageRequest) renewSite(name string) error {
+	q := confirmationPage{
+		Crumbs: []breadcrumb{{"Sites", sitesRoot}, {"New token", pr.r.URL.RequestURI()}},
+		Title:  "Give " + name + " a new join token?", Button: "Create token", Back: sitesRoot + url.PathEscape(name),
+		Lines: []string{"An earlier token stops working. The site keeps its images, and must join with the new token."},
+	}
+	login, err := pr.addCutOff(&q, name)
+	if err != nil {
+		return err
+	}
+	request := api.SiteTokenRequest{Site: name, Replace: login.Joined, Disk: login.Disk || pr.r.URL.Query().Has("disk")}
+	if request.Disk {
+		q.Lines = append(q.Lines, "The token is for an air-gapped site, and does not expire.")
+	}
+
+	return pr.confirmThen(sitesKey, q, func() (err error) {
+		p := newSitePage{Title: "New token"}
+		if p.Made, err = pr.siteToken("The site "+name+" must join now.", request); err != nil {
+			return pr.confirmAgain(sitesKey, q, err)
+		}
+		return pr.show(http.StatusOK, "newsite.html", p.Title, sitesKey, p)
+	})
+}
+
+// addCutOff makes q warn if the site loses its credentials. The answer then covers only the present login.
+func (pr *pageRequest) addCutOff(q *confirmationPage, name string) (api.SiteLogin, error) {
+	s, err := pr.apiClient().Site(pr.r.Context(), name)
+	login := cmp.Or(s.Login, &api.SiteLogin{Joined: true})
+	const effect = "cuts it off, so it gets no more images or withdrawals until it joins again."
+	switch {
+	case s.Login == nil, login.Disk && !login.Joined:
+		q.Warning = "It is unknown whether " + name + " has joined. If so, this " + effect
+	case login.Joined:
+		q.Warning = "The site " + name + " has joined. This " + effect
+	}
+	q.Danger = q.Danger || q.Warning != ""
+	q.State += login.TokenID
+	return *login, err
 }
 
 // withdraw asks for an image, and withdraws it.

@@ -3,10 +3,8 @@ package console
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -64,13 +62,7 @@ func (s siteRow) Estimate() string {
 }
 
 // LabelText returns the labels in the form of a selector.
-func (s siteRow) LabelText() string {
-	var all []string
-	for _, key := range slices.Sorted(maps.Keys(s.Labels)) {
-		all = append(all, key+"="+s.Labels[key])
-	}
-	return strings.Join(all, ", ")
-}
+func (s siteRow) LabelText() string { return labelText(s.Labels) }
 
 // A sitePage shows one site.
 type sitePage struct {
@@ -96,9 +88,6 @@ type rolloutPage struct {
 func (pr *pageRequest) sitesSection(rest string) error {
 	if strings.HasPrefix(rest, "-/") {
 		return pr.sitesForm(rest)
-	}
-	if !pr.HasSites() {
-		return meta.ErrNotFound
 	}
 	if rest == "" {
 		return pr.sites()
@@ -131,14 +120,11 @@ func (pr *pageRequest) sites() (err error) {
 
 // rolloutsSection shows the rollout called rest. The list of rollouts is on the page of the sites.
 func (pr *pageRequest) rolloutsSection(rest string) error {
-	if !pr.HasSites() {
-		return meta.ErrNotFound
-	}
 	if rest == "" {
 		pr.redirect(sitesRoot)
 		return nil
 	}
-	if strings.Contains(rest, "/-/") {
+	if strings.Contains("/"+rest, "/-/") {
 		return pr.rolloutsForm(rest)
 	}
 	all, err := pr.apiClient().Rollouts(pr.r.Context(), rest)

@@ -149,8 +149,21 @@ func TestARegistryWithoutSitesDoesNotMentionThem(t *testing.T) {
 	if _, text, _ := as["admin"].get("/console/"); strings.Contains(strings.ToLower(text), "sites") {
 		t.Error("the first page mentions sites")
 	}
-	for _, path := range []string{"/console/sites/", "/console/sites/a", "/console/rollouts/", "/console/rollouts/a"} {
-		if status, _, _ := as["admin"].get(path); status != http.StatusNotFound {
+}
+
+func TestTheFirstSiteIsReachedFromThePageOfNodes(t *testing.T) {
+	r := startRegistry(t)
+	root := r.visitor(r.admin.User, r.admin.Password)
+	for path, want := range map[string]string{
+		"nodes/": `href="/console/sites/-/new"`, "sites/": "There is no site yet.", "rollouts/-/change": "Add a rollout",
+	} {
+		_, page := root.get("/console/" + path)
+		wantText(t, page, want)
+	}
+	for _, path := range []string{
+		"sites/a", "sites/-/token?name=a", "sites/-/change?name=a", "sites/-/delete?name=a", "rollouts/a",
+	} {
+		if status, _ := root.get("/console/" + path); status != http.StatusNotFound {
 			t.Errorf("%s has the status %d, want 404", path, status)
 		}
 	}

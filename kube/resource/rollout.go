@@ -198,6 +198,13 @@ func ParseSelector(text string) (*metav1.LabelSelector, func(map[string]string) 
 	return s, func(of map[string]string) bool { return selector.Matches(labels.Set(of)) }, nil
 }
 
+// SelectorText returns the JSON of spec.sites as a text for [ParseSelector]. It is "" if the value selects all sites.
+func SelectorText(doc []byte) string {
+	var s metav1.LabelSelector
+	_ = json.Unmarshal(doc, &s) // the validation of the object reports the error
+	return strings.TrimSuffix(metav1.FormatLabelSelector(&s), "<none>")
+}
+
 func rolloutFields() []Field {
 	return slices.Concat(
 		fields(Honoured, "", "spec.", `sites.matchLabels sites.matchExpressions[].key sites.matchExpressions[].operator

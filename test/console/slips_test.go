@@ -72,6 +72,7 @@ func testAllForms(t *testing.T, r *registry) {
 		"robots/", "robots/-/secret?name=ci", "robots/-/delete?name=ci", "tokens/", "password/", "disk/", "nodes/",
 		"upstreams/connect", "upstreams/import", "quotas/change", "quotas/delete?name=web", "retention/change",
 		"webhooks/change", "sites/-/new", "sites/-/withdraw", "rollouts/base/-/pause", "accounts/-/password?name=mira",
+		"rollouts/-/change", "rollouts/-/delete?name=base",
 	} {
 		b.signIn(r.User, r.Password)
 		b.visit("/console/" + page)

@@ -16,6 +16,9 @@ type choiceCache struct {
 	repos map[meta.RepoName]map[choiceKey]cachedChoice
 }
 
+// unstored is the version of a Rollout in a forecast. Its choices are not cached.
+const unstored = 0
+
 type choiceKey struct {
 	rollout string
 	entry   int // of spec.images
@@ -67,7 +70,7 @@ func (c *Centre) choose(ctx context.Context, r *rollout, repo meta.RepoName, n i
 	if err != nil {
 		return s, err
 	}
-	if withdrawn || !stable {
+	if withdrawn || !stable || r.version == unstored {
 		return s, nil
 	}
 	if c.choices.repos[repo] == nil {

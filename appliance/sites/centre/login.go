@@ -99,8 +99,11 @@ func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteT
 	if err := loginKind.PutCompressed(ctx, c.Meta, "", s.name, l); err != nil {
 		return t, err
 	}
-	return api.SiteToken{Site: s.name, Token: token.Text(), Expires: l.Expires}, nil
+	return api.SiteToken{Site: s.name, Token: token.Text(), ID: l.tokenID(), Expires: l.Expires}, nil
 }
+
+// tokenID returns the beginning of the token's public key, or "" if there is no token.
+func (l login) tokenID() string { return fmt.Sprintf("%.8x", []byte(l.Once)) }
 
 // unused reports whether the token is neither used nor expired.
 func (l login) unused(epoch string, now time.Time) bool {
