@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -20,5 +21,6 @@ func (c *Cache) Ping(ctx context.Context, r remote.Repository, ca []byte) error 
 		return err
 	}
 	c.Client.Resume(r)
+	c.pinged.Store(naming.Host(r.Name), true)
 	return nil
 }

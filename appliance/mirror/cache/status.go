@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -59,6 +60,8 @@ func (c *Cache) UpstreamStatus() (all []api.UpstreamStatus) {
 			}
 			s.Reason = "since " + since.Format("2006-01-02 15:04 MST") + ": " + o.Error
 		}
+		_, pinged := c.pinged.Load(naming.Host(one.Registry))
+		s.Untested = s.State == api.LineOpen && s.Used == 0 && !pinged && !c.Client.Answered(one.Registry)
 		all = append(all, s)
 	}
 	if centre := c.credentials.centre.Load(); centre != nil {

@@ -66,13 +66,16 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	}
 	err = cmp.Or(err, i.unfinished)
 	im.Cache.NoteMirror(ctx, repo, cmp.Or(err, i.behind(), i.incomplete(), i.unsure))
+	if err != nil || i.unsure != nil {
+		run.Retry = min(m.Every, mirrorAgain)
+	}
 	if err := mirrors.RecordRun(ctx, repo, m, run); err != nil {
 		im.Log.WarnContext(ctx, "result of a mirror update not saved", "repo", repo, "err", err)
 	}
 	if err != nil {
 		im.failures.Inc()
 		im.Log.WarnContext(ctx, "mirror not updated", "repo", repo, "err", err)
-		return mirrorResult{pause: min(m.Every, mirrorAgain), failed: err, denials: i.denials}
+		return mirrorResult{pause: run.Retry, failed: err, denials: i.denials}
 	}
 	if left := i.report.Lacking; len(left) > 0 {
 		im.Log.WarnContext(ctx, "images left out of mirror", "repo", repo, "count", len(left), "first", left[0])
@@ -80,7 +83,7 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(i.report.Images), "bytes", i.report.Bytes)
 	if i.unsure != nil {
 		im.Log.WarnContext(ctx, "attachments may be missing", "repo", repo, "err", i.unsure)
-		return mirrorResult{pause: min(m.Every, mirrorAgain), denials: i.denials, unsure: i.unsure}
+		return mirrorResult{pause: run.Retry, denials: i.denials, unsure: i.unsure}
 	}
 	return mirrorResult{pause: m.Every, denials: i.denials}
 }

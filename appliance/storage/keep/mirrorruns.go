@@ -22,6 +22,8 @@ type MirrorRun struct {
 	Ended     time.Time `json:"creationTimestamp"`   // a step of the clock moves it (I13)
 	Tags      *int      `json:"tags,omitempty"`      // nil if the upstream has not listed all its tags
 	Unmatched []string  `json:"unmatched,omitempty"` // the patterns that match no tag
+	// Retry is the longest pause between the attempts while the mirror fails. It is 0 after a success.
+	Retry time.Duration `json:"retryNanoseconds,omitempty"`
 }
 
 // LastRun returns the last run of a mirror with its present settings, or [meta.ErrNotFound].
@@ -29,12 +31,16 @@ func (m Mirrors) LastRun(repo meta.RepoName, mirror resource.Mirror) (MirrorRun,
 	return runKind.Get(m.Meta.DB, string(repo), recordName(mirror))
 }
 
-// RecordRun stores a run that has just ended. A run that could not list the tags replaces no earlier one, because the
-// operator needs that result in an outage.
+// RecordRun stores a run that has just ended. A run that could not list the tags changes only Retry of an earlier one,
+// because the operator needs that result in an outage.
 func (m Mirrors) RecordRun(ctx context.Context, repo meta.RepoName, mirror resource.Mirror, run MirrorRun) error {
 	last, _ := m.LastRun(repo, mirror) // an unreadable record is replaced
 	if run.Tags == nil && last.Tags != nil {
-		return nil
+		if last.Retry == run.Retry {
+			return nil
+		}
+		last.Retry = run.Retry
+		return runKind.Put(ctx, m.Meta, string(repo), recordName(mirror), last)
 	}
 
 	now := m.Meta.Now().UTC().Truncate(time.Second)
