@@ -186,7 +186,11 @@ func isDryRun(v any) bool {
 }
 
 func readBody(r *http.Request) ([]byte, error) {
-	body, err := plain.ReadAll(r.Body, "the body", bodyMax)
+	limit := bodyMax
+	if r.URL.Path == importPath { // it may list all images of a dry run
+		limit = largeBodyMax
+	}
+	body, err := plain.ReadAll(r.Body, "the body", limit)
 	if err == nil {
 		err = plain.CheckJSON(body)
 	}

@@ -38,12 +38,18 @@ type ImportRequest struct {
 	Mode string `json:"mode,omitempty"`
 	// With DryRun, nothing is stored. The report has the images, and in TotalBytes the size of the download.
 	DryRun bool `json:"dryRun,omitempty"`
+	// Only, if not empty, limits the import to these images of an earlier report. If the source now has another image
+	// for one of their tags, that tag is left out.
+	Only []ImportedImage `json:"only,omitempty"`
+	// With KeepTags, a tag that has another image stays as it is, unless Only names that image in Was.
+	KeepTags bool `json:"keepTags,omitempty"`
 }
 
 // IsPattern reports whether q selects several repositories.
 func (q ImportRequest) IsPattern() bool { return strings.Contains(q.Source, "*") }
 
-// ImportReport is the progress or the result of an import.
+// ImportReport is the progress or the result of an import. A progress report has only the latest 20 Images, the
+// figures, NewLacking and Waiting. An import that fails also has a result, unless it has done nothing.
 type ImportReport struct {
 	Images     []ImportedImage `json:"images"`
 	Bytes      int64           `json:"bytes"`      // the size of the blobs that were downloaded
@@ -57,8 +63,13 @@ type ImportReport struct {
 	Notes []string `json:"notes,omitempty"`
 	// Also lists other images that Source may mean. It is set only if Source names no registry.
 	Also []string `json:"also,omitempty"`
-	// Waiting is why the import pauses. Only a progress report has it.
-	Waiting string `json:"waiting,omitempty"`
+	// Kept lists the images that were not imported because of [ImportRequest.KeepTags].
+	Kept []ImportedImage `json:"kept,omitempty"`
+
+	// Only a progress report has the following fields.
+	Done       int      `json:"done,omitempty"`       // the number of finished images
+	NewLacking []string `json:"newLacking,omitempty"` // lines of Lacking that no earlier report has had
+	Waiting    string   `json:"waiting,omitempty"`    // why the import pauses
 }
 
 // An ImportedImage is an image that was imported completely.
@@ -66,6 +77,7 @@ type ImportedImage struct {
 	Repository meta.RepoName `json:"repository"`
 	Tag        meta.Tag      `json:"tag,omitempty"`
 	Digest     digest.Digest `json:"digest"`
+	Was        digest.Digest `json:"was,omitempty"` // the other image that the tag had before, if any
 }
 
 const importPath = Prefix + "/import"
@@ -78,19 +90,29 @@ func (h *handler) importRoute() route {
 				if n := len(report.Lacking); n > 0 {
 					outcome.Of(r.Context()).Err = fmt.Errorf("%d of the images were not imported, first %s", n, report.Lacking[0])
 				}
+				if err != nil && (report.Bytes > 0 || len(report.Images)+len(report.Lacking)+len(report.Kept) > 0) {
+					progress(report)
+				}
 				return report, err
 			}))
 }
 
-// Import is [ImportOperator.Import].
+// Import is [ImportOperator.Import]. Each report has all lines of Lacking so far, even after an error.
 func (c *Client) Import(
 	ctx context.Context, q ImportRequest, progress func(ImportReport),
 ) (last ImportReport, err error) {
+	var lacking []string
 	err = c.stream(ctx, importPath, q, func(e event) {
-		if e.Import != nil {
-			last = *e.Import
-			progress(last)
+		if e.Import == nil {
+			return
 		}
+
+		last = *e.Import
+		lacking = append(lacking, last.NewLacking...)
+		if len(last.Lacking) == 0 {
+			last.Lacking = lacking
+		}
+		progress(last)
 	})
 	return last, err
 }

@@ -75,7 +75,9 @@ func importImages(c *cli.Context) error {
 		}
 	})
 	if err != nil {
-		return m.Fail(err)
+		err = m.Fail(err)
+		_ = cmdutil.ReportLeftOut(c, r.Lacking) // err decides the exit code
+		return err
 	}
 	m.End()
 	if len(r.Also) > 0 {

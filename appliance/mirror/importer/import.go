@@ -51,6 +51,7 @@ type transfer struct {
 	ofPattern bool              // it is one of several repositories, so the filter need not match
 	everyTag  bool              // attachment tags are also copied if their images are not
 	sample    map[meta.Tag]bool // see [transfer.doubtSample]
+	limits    requestLimits
 	// narrow, if not nil, wraps the source of each walk.
 	narrow func(graph.Source) graph.Source
 	// selected, if not nil, gets the tags that newest selects, or else all, before they are imported.
@@ -84,26 +85,30 @@ type imageSelector struct {
 // Import implements [api.ImportOperator].
 func (im *Importer) Import(
 	ctx context.Context, q api.ImportRequest, actor string, progress func(api.ImportReport),
-) (api.ImportReport, error) {
+) (report api.ImportReport, err error) {
 	var counted *planState
 	if q.DryRun {
 		counted = &planState{seen: map[string]struct{}{}}
 	}
+	feed, limits := new(progressFeed), limitsOf(q)
 	prepare := func(i *transfer) {
-		i.actor = actor
-		i.plan = counted
+		i.actor, i.plan = actor, counted
+		i.feed, i.limits = feed, limits
 	}
-	feed := &progressFeed{send: progress, last: api.ImportReport{Images: []api.ImportedImage{}}}
-	ctx, progress = remote.Job{Waits: feed.waits}.Begin(ctx), feed.report
-	if q.IsPattern() {
-		return im.runPattern(ctx, q, prepare, progress)
-	}
+	ctx = remote.Job{Waits: feed.waits}.Begin(ctx)
+	stop := feed.start(ctx, progress)
+	defer stop()
 
-	report, err := im.run(ctx, q, func(i *transfer) {
-		prepare(i)
-		i.progress = progress
-	})
-	im.warnAboutChosenTag(ctx, q, report)
+	if q.IsPattern() {
+		report, err = im.runPattern(ctx, q, prepare)
+		report.Bytes, report.TotalBytes = feed.bytes()
+	} else {
+		report, err = im.run(ctx, q, prepare)
+		im.warnAboutChosenTag(ctx, q, report)
+	}
+	if err == nil {
+		report.Lacking = append(report.Lacking, limits.unseen(q.Only)...)
+	}
 	return report, err
 }
 

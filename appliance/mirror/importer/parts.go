@@ -129,6 +129,11 @@ func (i *imageTransfer) tagsFirst(as meta.Tag) bool {
 	if host, _, _ := strings.Cut(i.at.Name, "/"); i.byRollout == nil && i.Objects.Ours(host) {
 		return true
 	}
+	return i.isImmutable(as)
+}
+
+// isImmutable reports whether a tag exists and must not move.
+func (i *imageTransfer) isImmutable(as meta.Tag) bool {
 	rules, _ := i.Meta.TagRules() // the last step checks them again
 	return i.hasTag(as) && slices.ContainsFunc(rules, func(r meta.TagRule) bool { return r.Protects(i.repo, as) })
 }
@@ -224,7 +229,11 @@ func (i *imageTransfer) setTag(ctx context.Context, tag meta.Tag, n graph.Node) 
 		return nil
 	}
 	isRoot := tag == i.as
-	return i.store(ctx, n, cache.Wanted{Tag: tag, Follows: i.follows && isRoot, Local: i.setsLocal && isRoot})
+	w := cache.Wanted{Tag: tag, Follows: i.follows && isRoot, Local: i.setsLocal && isRoot}
+	if isRoot && i.limits.keepTags {
+		w.Was = &i.was
+	}
+	return i.store(ctx, n, w)
 }
 
 // tagPointsTo reports whether a tag points to d here.

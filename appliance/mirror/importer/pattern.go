@@ -74,7 +74,7 @@ func (p pattern) request(q api.ImportRequest, name string) api.ImportRequest {
 
 // runPattern is [Importer.run] for all repositories that match the source of q.
 func (im *Importer) runPattern(
-	ctx context.Context, q api.ImportRequest, prepare func(*transfer), progress func(api.ImportReport),
+	ctx context.Context, q api.ImportRequest, prepare func(*transfer),
 ) (api.ImportReport, error) {
 	sum := api.ImportReport{Images: []api.ImportedImage{}}
 	p, err := parsePattern(q)
@@ -98,12 +98,12 @@ func (im *Importer) runPattern(
 			others = append(others, one)
 		}
 	}
-	run := &runReport{report: sum, progress: progress}
+	run := &runReport{report: sum}
 	if err = im.importRepositories(ctx, database, prepare, run); err == nil {
 		err = im.importRepositories(ctx, others, prepare, run)
 	}
-	if err == nil && len(run.report.Lacking) == 0 {
-		run.report.Lacking = unmatchedTags(q, run.report.Images)
+	if err == nil && len(run.report.Lacking) == 0 && len(q.Only) == 0 {
+		run.report.Lacking = unmatchedTags(q, slices.Concat(run.report.Images, run.report.Kept))
 	}
 	return run.report, err
 }
@@ -120,7 +120,7 @@ func (im *Importer) importRepositories(
 	defer stop()
 	one := func(ctx context.Context, q api.ImportRequest) (r result) {
 		if r.err = ctx.Err(); r.err == nil {
-			r.found, r.err = im.importRepository(ctx, q, prepare, sum)
+			r.found, r.err = im.importRepository(ctx, q, prepare)
 		}
 		return r
 	}
@@ -201,31 +201,30 @@ func (im *Importer) matching(
 	return names, nil
 }
 
-// importRepository imports one repository of a pattern, and counts its bytes in sum. It returns an error only if the
-// other repositories would also fail.
+// importRepository imports one repository of a pattern. It returns an error only if the other repositories would also
+// fail.
 func (im *Importer) importRepository(
-	ctx context.Context, q api.ImportRequest, prepare func(*transfer), sum *runReport,
+	ctx context.Context, q api.ImportRequest, prepare func(*transfer),
 ) (findings, error) {
 	i, from, err := im.newTransfer(q)
 	if err != nil {
 		return findings{lacking: []string{fmt.Sprintf("%s: %v", q.Source, err)}}, nil
 	}
 	prepare(i)
-	i.sum = sum
 	i.ofPattern = true
 	i.everyTag = selectsAllTags(q.Filter) && len(q.Platforms) == 0 && !i.legacy
 	err = i.importAll(ctx, from, "")
 	i.logGaps(ctx)
-	found := findings{images: i.report.Images, lacking: i.report.Lacking, notes: i.report.Notes}
-	complete := err == nil && len(found.lacking) == 0
-	if complete && selectsAllTags(q.Filter) && !slices.ContainsFunc(found.images, isImage) {
-		found.lacking = append(found.lacking, q.Source+": no image has a tag, and untagged images cannot be listed; "+
-			"import them by digest, or use a bundle for releases and operators")
+
+	complete := err == nil && len(i.report.Lacking)+len(i.report.Kept)+len(q.Only) == 0
+	if complete && selectsAllTags(q.Filter) && !slices.ContainsFunc(i.report.Images, isImage) {
+		i.add(&findings{lacking: []string{q.Source + ": no image has a tag, and untagged images cannot be listed; " +
+			"import them by digest, or use a bundle for releases and operators"}})
 	}
 	ofRepository := ofOneImage(err) || remote.Rejected(err) || errors.Is(err, remote.ErrBlocked)
 	if ctx.Err() == nil && ofRepository {
-		found.lacking = append(found.lacking, err.Error())
-		return found, nil
+		i.add(&findings{lacking: []string{err.Error()}})
+		err = nil
 	}
-	return found, err
+	return findings{images: i.report.Images, kept: i.report.Kept, lacking: i.report.Lacking, notes: i.report.Notes}, err
 }

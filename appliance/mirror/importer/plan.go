@@ -157,7 +157,7 @@ func (im *Importer) PlanMirror(
 	zone := im.mirroring()
 	for _, u := range ups {
 		tell := func(r api.ImportReport) {
-			progress(api.MirrorPlan{Images: all.Images + len(r.Images), Bytes: all.Bytes + r.TotalBytes})
+			progress(api.MirrorPlan{Images: all.Images + r.Done, Bytes: all.Bytes + r.TotalBytes})
 		}
 		if err := u.countDownloads(ctx, p, tell); err != nil {
 			return all, err
@@ -184,9 +184,11 @@ func (im *Importer) PlanMirror(
 // ctx.
 func (u *plannedUpstream) countDownloads(ctx context.Context, p *planState, tell func(api.ImportReport)) error {
 	before := p.disk.Load()
-	sum := &runReport{progress: tell}
+	feed := new(progressFeed)
+	stop := feed.start(ctx, tell)
+	defer stop()
 	count := func(ctx context.Context, j planJob) error {
-		j.i.plan, j.i.sum = p, sum
+		j.i.plan, j.i.feed = p, feed
 		return j.i.importAll(ctx, j.from, "")
 	}
 	for j, err := range remote.Overlap(remote.Job{}.Begin(ctx), repositoriesMax, u.jobs, count) {
@@ -196,15 +198,14 @@ func (u *plannedUpstream) countDownloads(ctx context.Context, p *planState, tell
 		if err != nil {
 			u.Errors = append(u.Errors, err.Error())
 		}
-		sum.add(&findings{images: j.i.report.Images})
+		u.Images += len(j.i.report.Images)
 		if j.from.tags == nil || len(j.i.report.Images) == 0 {
 			u.Errors = append(u.Errors, j.i.report.Lacking...)
 		} else if j.i.cut != "" {
 			u.Errors = append(u.Errors, j.i.cut)
 		}
 	}
-	u.Images = len(sum.report.Images)
-	u.Bytes = sum.report.TotalBytes
+	_, u.Bytes = feed.bytes()
 	u.NewBytes = p.disk.Load() - before
 	return nil
 }
