@@ -2,7 +2,6 @@ package console
 
 import (
 	"errors"
-	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
@@ -61,12 +60,4 @@ func (pr *pageRequest) checkAllowed(actions auth.Action, repo meta.RepoName) err
 		return api.ErrUnauthorized
 	}
 	return api.ErrForbidden
-}
-
-// withoutCommand returns a message of the control API without its advice to run a skerry command.
-func withoutCommand(reason string) string {
-	if first, rest, _ := strings.Cut(reason, "; "); strings.Contains(rest, "skerry ") {
-		return first
-	}
-	return reason
 }

@@ -100,7 +100,7 @@ func (pr *pageRequest) problemOf(err error) (int, errorPage) {
 	case errors.Is(err, errJobs):
 		return http.StatusTooManyRequests, errorPage{Icon: "warning", Title: "Try again later", Text: inWords(err)}
 	case errors.As(err, &refused) && (refused.Code != http.StatusInternalServerError || pr.viewer.Admin):
-		return refused.Code, failed(inWords(refused))
+		return refused.Code, failed(inFormWords(refused))
 	case errors.As(err, &limit):
 		pr.w.Header().Set("Retry-After", strconv.Itoa(limit.RetryAfter))
 		return http.StatusTooManyRequests, failed(limitText(limit))
@@ -185,7 +185,7 @@ func reasonOf(err error) (m formError, ok bool) {
 	case errors.Is(err, errJobs):
 		return formError{inWords(err), http.StatusTooManyRequests}, true
 	case errors.As(err, &failed) && failed.Code != http.StatusUnauthorized:
-		return formError{inWords(failed), failed.Code}, true
+		return formError{inFormWords(failed), failed.Code}, true
 	}
 	return m, false
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -57,15 +56,9 @@ func (pr *pageRequest) importImages() error {
 	q.Tag = meta.Tag(tag)
 	at := breadcrumb{"Upstreams", upstreamsRoot}
 	var err error
-	q.DryRun = form.Get("do") == "plan"
-	switch {
-	case q.DryRun && (q.IsPattern() || len(q.Filter.Tags) > 0):
-		err = pr.startJob("What "+p.Source+" needs", at, importJob(q))
-	case q.DryRun:
-		err = pr.startJob("What "+p.Source+" needs", at, plan(api.MirrorPlanRequest{
-			Images: []string{p.Source}, Platforms: q.Platforms,
-		}))
-	default:
+	if form.Get("do") == "plan" {
+		err = pr.startJob("What "+p.Source+" needs", at, estimateJob(q))
+	} else {
 		err = pr.startJob("Import "+p.Source, at, importJob(q))
 	}
 	if m, is := reasonOf(err); is {
@@ -80,48 +73,20 @@ func words(text string) []string {
 	return strings.FieldsFunc(text, func(c rune) bool { return c == ',' || c == ' ' })
 }
 
-// importJob returns a job that imports images.
-func importJob(q api.ImportRequest) func(context.Context, *api.Client, func(jobReport)) (jobReport, error) {
-	return func(ctx context.Context, c *api.Client, tell func(jobReport)) (jobReport, error) {
-		r, err := c.Import(ctx, q, func(p api.ImportReport) { tell(importReport(p, q.DryRun)) })
-		return importReport(r, q.DryRun), err
-	}
-}
-
-func importReport(r api.ImportReport, dryRun bool) (out jobReport) {
-	out.Text = fmt.Sprintf("%s of %s imported.", human.Size(r.Bytes), human.Size(r.TotalBytes))
-	if dryRun {
-		out.Text = human.Size(r.TotalBytes) + " to download."
-	}
-	done := newBar("sk-thin", out.Text, r.TotalBytes, barValue{"sk-own", r.Bytes})
-	out.Bar = &done
-	out.Columns = []string{"Image", "Result"}
-	for _, i := range r.Images {
-		name := string(i.Repository) + ":" + string(i.Tag)
-		if i.Tag == "" {
-			name = string(i.Repository) + "@" + i.Digest.String()
-		}
-		if dryRun {
-			out.add(reportRow{Name: name, Cells: []string{"would be imported"}})
-		} else {
-			out.add(reportRow{imagesRoot + name, name, []string{"is here"}})
-		}
-	}
-	for _, why := range slices.Concat(r.Lacking, r.Notes) {
-		out.add(reportRow{Name: why, Cells: []string{"left out"}})
-	}
-	for _, name := range r.Also {
-		out.add(reportRow{Name: name, Cells: []string{"has the same name, and was not imported"}})
-	}
-	return out
-}
-
 // plan returns a job that estimates the downloads from upstreams.
 func plan(q api.MirrorPlanRequest) func(context.Context, *api.Client, func(jobReport)) (jobReport, error) {
 	return func(ctx context.Context, c *api.Client, tell func(jobReport)) (jobReport, error) {
-		p, err := c.PlanMirror(ctx, q, func(p api.MirrorPlan) { tell(planReport(p)) })
+		progress := func(p api.MirrorPlan) {
+			tell(jobReport{Text: estimateText(p.Images, p.Bytes), cancellable: true})
+		}
+		progress(api.MirrorPlan{})
+		p, err := c.PlanMirror(ctx, q, progress)
 		return planReport(p), err
 	}
+}
+
+func estimateText(images int, bytes int64) string {
+	return human.Size(bytes) + " to download, of " + human.Count(images, "image", "images") + ". Nothing was fetched."
 }
 
 func planReport(p api.MirrorPlan) (out jobReport) {
@@ -130,7 +95,8 @@ func planReport(p api.MirrorPlan) (out jobReport) {
 		return out
 	}
 	size := human.Size(p.Bytes)
-	out.Text = fmt.Sprintf("%s to download, of %s. Nothing was fetched.", size, human.Count(p.Images, "image", "images"))
+	out.Text = estimateText(p.Images, p.Bytes)
+	out.Shortfall = shortfall(p.Images, p.Total(size) != size)
 	if total := p.Total(size); total != size {
 		out.Text = "The download size is " + total + ", because some images could not be read. Nothing was fetched."
 	}

@@ -28,9 +28,10 @@ func objectName(hint string) objectField {
 
 func upstreamKind() objectKind {
 	return objectKind{
-		kind: resource.UpstreamKind, key: "upstreams", title: "Upstreams", one: "an upstream",
-		help: "This registry becomes a cache of another registry. Only the name is required.",
-		more: "more mirrors, platforms, and time windows",
+		kind: resource.UpstreamKind, key: "upstreams", title: "Upstreams", one: "an upstream", item: "Mirror",
+		help: "This registry becomes a cache of another registry. Only the name is required. " +
+			"To remove a mirror, empty its fields.",
+		more: "versions and platforms of mirrors, and time windows",
 		gone: "The registry stops fetching and mirroring images from this upstream.",
 		fields: []objectField{
 			objectName("The host of the other registry, for example quay.io. Its images are then quay.io/team/app here."),
@@ -45,6 +46,10 @@ func upstreamKind() objectKind {
 			{
 				name: "tags", label: "Tags to keep up to date", path: "spec mirror [0] tags", is: listValue,
 				hint: "Patterns, for example v1.* latest. If empty, all tags.",
+			},
+			{
+				name: "every", label: "Interval", path: "spec mirror [0] every",
+				hint: "How often to look for new tags, for example 6h or 30m. At least 15m. If empty, 1h.",
 			},
 			{
 				name: "monthly", label: "Monthly budget", path: "spec link monthlyBytes",

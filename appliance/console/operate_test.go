@@ -232,7 +232,8 @@ func TestOnlyAdministratorsOperate(t *testing.T) {
 		{"/console/quotas/", nil},
 		{"/console/retention/change", []string{"check", "apply"}},
 		{"/console/webhooks/delete?name=ci", []string{""}},
-		{"/console/jobs/1-X", nil},
+		{"/console/jobs/1-X/-/cancel", []string{""}},
+		{"/console/jobs/1-X/-/import", []string{""}},
 	} {
 		for who, want := range map[string]int{
 			"anonymous": http.StatusSeeOther, "pull": http.StatusForbidden, "push": http.StatusForbidden,

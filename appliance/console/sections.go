@@ -60,7 +60,7 @@ func sections() []section {
 		quotaKind().section("layers"),
 		retentionKind().section("clock"),
 		webhookKind().section("globe"),
-		{"jobs/", "", "", "", admins, (*pageRequest).job, nil},
+		{"jobs/", "", "", "", admins, (*pageRequest).job, (*pageRequest).postJob},
 	}
 }
 

@@ -1,0 +1,23 @@
+package console
+
+import (
+	"cmp"
+	"testing"
+)
+
+func TestAMessageForAFormNamesNoFlag(t *testing.T) {
+	for _, c := range [][2]string{
+		{"there is no Secret a.b; run skerry secret create generic a.b --from-file key=FILE", "there is no Secret a.b"},
+		{"the site has joined; add --replace to revoke its credentials", "the site has joined"},
+		{"it was disabled. Run skerry user edit --enable", "it was disabled"},
+		{"a: hidden; skerry get prints it\nb: is needed; enter it", "a: hidden\nb: is needed; enter it"},
+		{"it is full; run skerry disk to see why; try again later", "it is full; try again later"},
+		{"it is invalid; choose another name than team/a--b", ""},
+		{"it is absent; the repository skerry/app has no such tag", ""},
+	} {
+		message, want := c[0], cmp.Or(c[1], c[0])
+		if got := withoutCommand(message); got != want {
+			t.Errorf("%q becomes %q, want %q", message, got, want)
+		}
+	}
+}
