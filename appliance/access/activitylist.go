@@ -11,6 +11,9 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 )
 
+// activityTags is how many tags of one request a page lists, so that they do not hide the other activities.
+const activityTags = 20
+
 // An ActivityLister implements [api.ActivityOperator] for the control API and the console.
 type ActivityLister struct {
 	Authority   *auth.Authority
@@ -41,6 +44,9 @@ func (l ActivityLister) Activities(r *http.Request, q api.ActivityQuery) (page a
 		return page, err
 	}
 	page.Notes = history.omissions(q)
+	if q.Search != "" && history.lacksTags(r.Context(), reader, q) {
+		page.Notes = append(page.Notes, "A request had too many tags, so some of them are only in the audit log.")
+	}
 	if len(members) > 1 {
 		page.Notes = append(page.Notes, "Activities of other nodes can be up to a minute late.")
 	}
@@ -59,8 +65,8 @@ func selectActivities(
 	items = []api.NamedActivity{}
 	var last time.Time
 	for _, a := range all {
-		item := namer.Name(reader.redact(a)) // a search must not find the hidden parts
-		if !q.Matches(item) {
+		matching := matchingTags(namer, reader.redact(a), q) // a search must not find the hidden parts
+		if len(matching) == 0 {
 			continue
 		}
 		sees, err := reader.sees(ctx, a)
@@ -73,10 +79,39 @@ func selectActivities(
 		if full := q.Limit > 0 && len(items) >= q.Limit; full && a.Time.Before(last) {
 			return items, last.UTC().Format(time.RFC3339Nano), nil
 		}
-		item.Why = oneLine(item.Why)
-		items, last = append(items, item), a.Time
+		items, last = append(items, matching...), a.Time
 	}
 	return items, "", nil
+}
+
+// matchingTags returns a copy of a for each of its tags that q selects. The last copy counts the omitted tags.
+func matchingTags(namer api.ActivityNamer, a api.Activity, q api.ActivityQuery) (items []api.NamedActivity) {
+	references, omitted := append([]string{a.Reference}, strings.Fields(a.OtherTags)...), a.OmittedTags
+	a.OtherTags, a.OmittedTags, a.Why = "", 0, oneLine(a.Why)
+	for _, a.Reference = range references {
+		switch item := namer.Name(a); {
+		case !q.Matches(item):
+		case q.Limit > 0 && len(items) == activityTags:
+			omitted++
+		default:
+			items = append(items, item)
+		}
+	}
+	if len(items) > 0 {
+		items[len(items)-1].OmittedTags = omitted
+	}
+	return items
+}
+
+// lacksTags reports whether a request that the reader may see has more tags than its record.
+func (h History) lacksTags(ctx context.Context, reader activityReader, q api.ActivityQuery) bool {
+	return slices.ContainsFunc(h.Activities, func(a api.Activity) bool {
+		if a.OmittedTags == 0 || !q.Covers(a.Time) {
+			return false
+		}
+		sees, err := reader.sees(ctx, a)
+		return sees || err != nil
+	})
 }
 
 // oneLine joins the lines of an error, such as a heading and its list of mistakes.

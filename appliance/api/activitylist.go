@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -9,6 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/meta"
 )
 
 // An ActivityOperator lists activities.
@@ -19,7 +24,7 @@ type ActivityOperator interface {
 
 // An ActivityQuery selects activities. The zero value selects all.
 type ActivityQuery struct {
-	Search   string // a part of the actor's or the target's name, in any letter case
+	Search   string // a part of the actor's or the target's name, in any letter case, or an [ImageSearch]
 	Kind     string // push, delete, denied or admin
 	From, To string // the first and the last day in UTC, such as 2026-12-31
 	Limit    int    // the size of a page; 0 means no limit
@@ -75,7 +80,12 @@ func (q ActivityQuery) Matches(a NamedActivity) bool {
 	if a.Edit != nil {
 		names += " " + strings.ToLower(a.Edit.Object)
 	}
-	return q.Covers(a.Time) && a.isOfKind(q.Kind) && strings.Contains(names, strings.ToLower(q.Search))
+	found := strings.Contains(names, strings.ToLower(q.Search))
+	if !found && a.Repository != "" {
+		d := cmp.Or(a.Digest, digest.Digest(a.Reference))
+		found = ParseImageSearch(q.Search).Matches(a.Repository, d, meta.Tag(a.Reference))
+	}
+	return found && q.Covers(a.Time) && a.isOfKind(q.Kind)
 }
 
 const activitiesPath = Prefix + "/activities"
