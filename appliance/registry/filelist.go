@@ -90,6 +90,9 @@ func (h *frontHandler) sendList(w http.ResponseWriter, r *http.Request, q *fileR
 	head.Set("Content-Type", kind)
 	head.Set("Content-Security-Policy", policy)
 	head.Set("Cache-Control", "private, no-cache")
+	if !h.isPublic(q.repo) { // the history of a browser ignores no-cache, even after a sign-out
+		head.Set("Cache-Control", "no-store")
+	}
 	head.Set("Content-Length", strconv.Itoa(int(size)))
 	if r.Method != http.MethodHead {
 		out := bufio.NewWriterSize(w, 32<<10)

@@ -64,7 +64,7 @@ func (h *frontHandler) sendFile(w http.ResponseWriter, r *http.Request, q *fileR
 	defer func() { _ = body.Close() }() // nothing was written
 	h.countFile(r, q)
 	typeHeaders(w.Header(), r, f)
-	h.cacheHeaders(w.Header(), q, f)
+	h.cacheHeaders(w.Header(), r, q, f)
 	http.ServeContent(tls.BulkWriter(w, r), r, "", f.Created, repo.logReadErrors(ctx, b, body))
 	return nil
 }
@@ -193,17 +193,24 @@ func typeHeaders(head http.Header, r *http.Request, f fileset.File) {
 }
 
 // cacheHeaders sets the headers that tell caches how long they may keep a file.
-func (h *frontHandler) cacheHeaders(head http.Header, q *fileRequest, f fileset.File) {
+func (h *frontHandler) cacheHeaders(head http.Header, r *http.Request, q *fileRequest, f fileset.File) {
 	head.Set("Etag", `"`+f.Digest.String()+`"`)
 	keep := "no-cache"
 	if q.digest != "" {
 		keep = "max-age=31536000, immutable"
 	}
-	if h.public == nil || !h.public(q.repo) {
+	switch {
+	case h.isPublic(q.repo):
+	case r.Header["Cookie"] != nil: // the file must not outlast the session of a browser
+		keep = "no-store"
+	default:
 		keep = "private, " + keep
 	}
 	head.Set("Cache-Control", keep)
 }
+
+// isPublic reports whether everybody may read the files of a repository.
+func (h *frontHandler) isPublic(repo meta.RepoName) bool { return h.public != nil && h.public(repo) }
 
 // fileType returns the Content-Type of a file. The uploader cannot choose it, and a browser runs none of the results.
 func fileType(name string) string {

@@ -208,7 +208,7 @@ func TestFilesNeedTheRightToPull(t *testing.T) {
 	if next != at {
 		t.Errorf("the sign-in leads to %s", next)
 	}
-	n.askFile(200, at, "Sec-Fetch-Mode", "navigate", "Cookie", cookie).has(t, "secret")
+	n.askFile(200, at, "Sec-Fetch-Mode", "navigate", "Cookie", cookie).has(t, "secret", "Cache-Control", "no-store")
 	for _, to := range []string{"/files/../v2/a:1", "//other.example/files/a:1/x", "/files/a:1/%2e%2e/%2e%2e/v2/"} {
 		if _, next := n.signInFor(to); next != "/console/" {
 			t.Errorf("the sign-in for %s leads to %s", to, next)
