@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
 
 	"skerry.dev/skerry/appliance/api"
@@ -14,6 +15,7 @@ type activityPage struct {
 	Query       api.ActivityQuery
 	Filtered    bool
 	Admin       bool
+	Error       string // what is wrong with the filter
 	First, Next string
 	CSV, JSON   string // the URLs from which the list can be downloaded
 
@@ -34,8 +36,14 @@ func (pr *pageRequest) activitySection(rest string) error {
 	}
 	p := activityPage{Query: q, Filtered: q != api.ActivityQuery{}, Admin: pr.viewer.Admin, Earlier: pr.earlierForm}
 	q.Limit, q.Continue = rowsMax, form.Get("after")
+	if q.To != "" && q.From > q.To {
+		p.Error = "The date in “From” is after the date in “to”. Change one of them."
+		return pr.show(http.StatusOK, "activity.html", "Activity", "activity", p)
+	}
+
 	var err error
-	if p.ActivityPage, err = pr.Activities(pr.r, q); err != nil {
+	p.ActivityPage, err = pr.Activities(pr.r, q)
+	if err := cmp.Or(err, pr.checkPage(len(p.Items))); err != nil {
 		return err
 	}
 	p.First, p.Next = pages(pr.r.URL, p.Continue)
@@ -57,8 +65,5 @@ func (p activityPage) Search() searchField {
 
 // Says returns the number of listed activities, as text.
 func (p activityPage) Says() string {
-	if p.Incomplete != "" {
-		return p.Incomplete
-	}
-	return listed(len(p.Items), p.Next != "", "activity", "activities")
+	return cmp.Or(p.Error, p.Incomplete, listed(len(p.Items), p.Next != "", "activity", "activities"))
 }

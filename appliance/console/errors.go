@@ -20,6 +20,8 @@ var (
 	errForm   = errors.New("the form cannot be read")
 	errMethod = errors.New("method not allowed")
 
+	errEmptyPage = errors.New("the list ends before this page")
+
 	errLargeForm = fmt.Errorf("the form is over the limit of %d KiB, so nothing was changed; send less at a time",
 		formMax>>10)
 )
@@ -31,11 +33,17 @@ type errorPage struct {
 	SignIn            bool   // whether signing in as another user may help
 }
 
-// fail responds with an error page for err, or redirects to the sign-in page.
+// fail responds with an error page for err, or redirects to the sign-in page or to the first page of a list.
 func (pr *pageRequest) fail(err error) {
 	expired := errors.Is(err, auth.ErrExpired)
 	if expired || errors.Is(err, api.ErrUnauthorized) || isUnauthorized(err) {
 		pr.redirect(signInPath + "?" + pr.signInNotice(expired) + url.Values{"to": {pr.currentURL()}}.Encode())
+		return
+	}
+
+	if errors.Is(err, errEmptyPage) {
+		first, _ := pages(pr.r.URL, "")
+		pr.redirect(strings.TrimSuffix(pr.r.URL.Path+first, "?"))
 		return
 	}
 

@@ -36,7 +36,7 @@ func TestLinksPutOnlyValidNamesIntoCommands(t *testing.T) {
 		{"web", "x\nid", "TEAM/NAME"},
 	} {
 		_, page := root.get("/console/images/-/new?" + url.Values{"team": {c.team}, "name": {c.name}}.Encode())
-		want := "podman push IMAGE " + strings.TrimPrefix(r.url, "http://") + "/" + c.want + ":TAG"
+		want := "podman push IMAGE " + strings.TrimPrefix(r.url, "http://") + "/" + c.want + ":TAG --tls-verify=false"
 		if all := commands(page); len(all) == 0 || all[0] != want {
 			t.Errorf("%q and %q: %q", c.team, c.name, all)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -48,14 +49,15 @@ func (p newRepositoryPage) Repository() string {
 
 // Push returns the commands for the first push. It replaces an invalid name with placeholders, because a link can
 // prefill the form, and the user pastes the commands into a shell.
-func (p newRepositoryPage) Push(host string) []shellCommand {
+func (p newRepositoryPage) Push(at url.URL) []shellCommand {
 	if _, err := meta.ParseRepoName(cmp.Or(p.Team, "team") + "/" + cmp.Or(p.Name, "name")); err != nil {
 		p.Team, p.Name = "", ""
 	}
-	image := plain.Command(host + "/" + p.Repository() + ":TAG")
+	image := at.Host + "/" + p.Repository() + ":TAG"
+	docker := plain.Command("docker", "tag", "IMAGE", image) + " && " + plain.Command("docker", "push", image)
 	return []shellCommand{
-		{"Push with podman", "podman push IMAGE " + image},
-		{"Push with docker", "docker tag IMAGE " + image + " && docker push " + image},
+		{"Push with podman", clientCommand(at, "podman", "push", "IMAGE", image)},
+		{"Push with " + dockerName(at), docker},
 	}
 }
 

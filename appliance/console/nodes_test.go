@@ -88,6 +88,16 @@ func TestANodeIsRemovedByItsName(t *testing.T) {
 	}
 }
 
+func TestANodeReportsItsOwnRemovalWithoutARedirect(t *testing.T) {
+	w, as := team(t)
+	w.members = cluster()
+	w.members[0].Here, w.members[1].Here = false, true
+	const page = "/console/nodes/remove?node=b"
+	_, text, _ := as["admin"].post(page, url.Values{"node": {"b"}, "typed": {"b"}})
+	_, text, _ = as["admin"].post(page, answer(t, text, "typed", "b"))
+	wantText(t, text, "b is not a node of this registry", "Continue at another node: a.test:5000.")
+}
+
 func TestADrainThatHasNotEndedOffersNoForce(t *testing.T) {
 	w, as := team(t)
 	w.members = cluster()

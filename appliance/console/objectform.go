@@ -294,6 +294,7 @@ func (pr *pageRequest) applyObject(k objectKind) error {
 		return refused(err)
 	}
 	if !q.DryRun {
+		_, pr.row, _ = strings.Cut(a.Object, "/")
 		return pr.redirectWithResult(k.list(), appliedResult(a.Object+" is "+a.Result+".", a))
 	}
 	if merged, err := k.formOf(doc); err == nil {

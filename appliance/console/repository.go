@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -29,8 +30,9 @@ type repositoryPage struct {
 	View        string
 	Query, Sort string
 	Images      []api.TaggedImage
-	Matching    string // the label that selects all matching tags; "" if they fit on one page
-	First, Next string // as in [imagesPage]
+	Found       []api.TaggedImage // the images whose digest matches the search
+	Matching    string            // the label that selects all matching tags; "" if they fit on one page
+	First, Next string            // as in [imagesPage]
 	Anonymous   bool
 	MayDelete   bool
 	MayPush     bool
@@ -138,6 +140,9 @@ func (pr *pageRequest) listImages(p *repositoryPage) error {
 	}
 	filter := api.Filter{Sort: api.Order(p.Sort), Limit: rowsMax, Continue: pr.r.URL.Query().Get("after")}
 	if p.Query != "" && p.View == viewTags {
+		if err := pr.searchRepository(p); err != nil {
+			return err
+		}
 		filter.Match = catalog.Containing(p.Query)
 	}
 	q := api.TagsQuery{Filter: filter, Repository: p.Name, Untagged: p.View == viewUntagged}
@@ -147,7 +152,7 @@ func (pr *pageRequest) listImages(p *repositoryPage) error {
 		q.HideAttached = false
 		tags, err = pr.Catalog.Tags(pr.r.Context(), pr.viewer, q)
 	}
-	if err != nil {
+	if err := cmp.Or(err, pr.checkPage(len(tags.Items))); err != nil {
 		return err
 	}
 	p.Images, p.Folded = tags.Items, q.HideAttached && int64(len(tags.Items)) < p.Tags
@@ -166,6 +171,19 @@ func (pr *pageRequest) listImages(p *repositoryPage) error {
 	if more {
 		p.Matching = "The first " + strconv.Itoa(len(all)) + " that match"
 	}
+	return err
+}
+
+// searchRepository reduces a pasted name to its tag, and finds the images with its digest.
+func (pr *pageRequest) searchRepository(p *repositoryPage) (err error) {
+	search := api.ParseImageSearch(p.Query)
+	if !search.Covers(p.Name) {
+		return nil
+	}
+	if search.Hash != "" {
+		p.Found, _, err = pr.Catalog.Find(pr.r.Context(), pr.viewer, string(p.Name), "@"+search.Hash, foundMax)
+	}
+	p.Query = cmp.Or(search.Tag, p.Query)
 	return err
 }
 

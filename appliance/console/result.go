@@ -26,6 +26,7 @@ type formResult struct {
 	Title string    `json:"title"`
 	Lines []string  `json:"lines,omitempty"`
 	Undo  *undoForm `json:"undo,omitempty"`
+	Row   string    `json:"row,omitempty"` // as in [pageRequest]
 }
 
 // appliedResult returns the result for an applied object. Its warnings keep the words of skerry apply.
@@ -60,7 +61,7 @@ func (pr *pageRequest) redirectWithResult(to string, r formResult) error {
 	if warnings := pr.warnings(); warnings != nil {
 		r.Sign, r.Lines = "warn", append(warnings, r.Lines...)
 	}
-	r.Title = shorten(r.Title)
+	r.Title, r.Row = shorten(r.Title), shorten(pr.row)
 	if more := len(r.Lines) - linesMax; more > 0 {
 		r.Lines = append(r.Lines[:linesMax:linesMax], fmt.Sprintf("And %d more.", more))
 	}

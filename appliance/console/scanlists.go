@@ -2,7 +2,6 @@ package console
 
 import (
 	"fmt"
-	"strconv"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
@@ -14,24 +13,15 @@ const scanFoundMax = 10
 
 // scannedImages is a page of a list of images.
 type scannedImages struct {
-	Rows        []scannedRow
-	First, Next string // the URLs of other pages, or ""
+	paging
+
+	Rows []scannedRow
 }
 
-// pageOfImages returns the page that the request selects. A position after the end selects the first page.
-func (pr *pageRequest) pageOfImages(all []*api.ScannedImage) (p scannedImages) {
-	start, err := strconv.Atoi(pr.r.URL.Query().Get("after"))
-	if err != nil || start < 0 || start >= len(all) {
-		start = 0
-	}
-	end := min(start+rowsMax, len(all))
-	after := ""
-	if end < len(all) {
-		after = strconv.Itoa(end)
-	}
-	p.Rows = scannedRows(all[start:end])
-	p.First, p.Next = pages(pr.r.URL, after)
-	return p
+// pageOfImages returns the page that the request selects.
+func (pr *pageRequest) pageOfImages(all []*api.ScannedImage) scannedImages {
+	images, p := onePage(pr, all, nil)
+	return scannedImages{p, scannedRows(images)}
 }
 
 // A scannedRow is an image in a list of all repositories.

@@ -2,12 +2,11 @@ package console
 
 import (
 	"cmp"
-	"slices"
+	"net/url"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
-	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
 )
 
@@ -15,6 +14,8 @@ const tokensRoot = root + "tokens/"
 
 // A tokensPage lists the tokens that a user can give to command-line clients instead of a password.
 type tokensPage struct {
+	paging
+
 	Own      string     // the prefix of the user's tokens; "" if the user has no account here
 	Tokens   []robotRow // the user's own tokens
 	Form     robotForm
@@ -30,8 +31,8 @@ func (p tokensPage) NameField() textField {
 }
 
 // FromCluster returns the login command for users of a Kubernetes cluster.
-func (p tokensPage) FromCluster(host string) shellCommand {
-	login := plain.Command("podman", "login", "-u", "unused", "--password-stdin", host)
+func (p tokensPage) FromCluster(at url.URL) shellCommand {
+	login := clientCommand(at, "podman", "login", "-u", "unused", "--password-stdin", at.Host)
 	return shellCommand{"Log in with your OpenShift token", "oc whoami -t | " + login}
 }
 
@@ -54,11 +55,10 @@ func (pr *pageRequest) tokens(form robotForm, made *newSecretView) error {
 	}
 	if pr.who.HasAccount() {
 		p.Own = pr.who.Name + "/"
-		all, err := pr.ownRobots()
-		if err != nil {
+		var err error
+		if p.Tokens, p.paging, err = pr.pageOfTokens(p.Own); err != nil {
 			return err
 		}
-		p.Tokens = slices.DeleteFunc(all, func(r robotRow) bool { return !strings.HasPrefix(r.Name, p.Own) })
 		p.Form.Role = cmp.Or(p.Form.Role, rolePull)
 	}
 	return pr.show(form.status(), "tokens.html", "My tokens", "tokens", p)

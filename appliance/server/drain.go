@@ -104,6 +104,10 @@ func respondUnavailable(w http.ResponseWriter, r *http.Request, text string) {
 	head := w.Header()
 	head.Set("Retry-After", retryAfter)
 	head.Set("Connection", "close")
+	if strings.HasPrefix(r.URL.Path, "/console/") || r.URL.Path == "/" { // a person reads it
+		http.Error(w, text, http.StatusServiceUnavailable)
+		return
+	}
 	var body any = map[string]any{"errors": []map[string]string{{"code": "UNAVAILABLE", "message": text}}}
 	if strings.HasPrefix(r.URL.Path, "/api") {
 		body = &api.Failure{

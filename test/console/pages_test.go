@@ -38,6 +38,7 @@ func TestConsole(t *testing.T) {
 		{"pages for operators", testOperate},
 		{"rules of a team", testTeamRules},
 		{"access to a team", testTeamAccess},
+		{"long lists", testLongLists},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.test(t, r.in(t)) })
 	}
@@ -81,6 +82,7 @@ func testPages(t *testing.T, r *registry) {
 		{"search", "/console/images/?q=2.14", admin, false},
 		{"nothing", "/console/images/?q=shpo", admin, false},
 		{"repository", "/console/images/web/shop", admin, false},
+		{"swapped-dates", "/console/activity/?from=2027-02-01&to=2027-01-01", admin, false},
 		{"untagged", "/console/images/web/shop?view=untagged", admin, false},
 		{"repository-deleted", "/console/images/web/shop?view=deleted", admin, false},
 		{"repository-protected", "/console/images/web/shop?view=protected", admin, false},
