@@ -21,6 +21,7 @@ var (
 	added = regexp.MustCompile(strings.Join([]string{
 		`\n *"untagged": \[\],`,
 		`\n *"pulledBytes": 0,`,
+		`,\n *"[Ww]hy": "(?:delete|prune|retention)"`,
 	}, "|"))
 )
 

@@ -91,14 +91,13 @@ func Find(store *meta.Store, repo meta.RepoName, tag meta.Tag, d digest.Digest) 
 	if err != nil {
 		return Deletion{}, err
 	}
-	runs, err := runsOf(store.DB, deleted)
+	all, err := readRuns(store.DB)
 	if err != nil {
 		return Deletion{}, err
 	}
-	// The scheduled jobs have one actor, and run at the same time. But only retention deletes an image's own tags.
-	tags := slices.DeleteFunc(slices.Clone(deleted.Tags), func(t meta.Tag) bool { return t.About(deleted.Digest) != "" })
+	runs, tags := runsOf(all, deleted), ownTags(deleted)
 	for _, r := range runs {
-		if len(r.Rules) == 0 && len(tags) == 0 {
+		if r.ofPruner() && len(tags) == 0 {
 			return Deletion{deleted, "the pruner"}, nil
 		}
 		if at := slices.IndexFunc(r.Rules, func(one rule) bool { return one.matches(repo, tags) }); at >= 0 {
@@ -106,7 +105,7 @@ func Find(store *meta.Store, repo meta.RepoName, tag meta.Tag, d digest.Digest) 
 		}
 	}
 	switch {
-	case slices.ContainsFunc(runs, func(r Run) bool { return len(r.Rules) > 0 }): // such as a platform of an image
+	case slices.ContainsFunc(runs, Run.ofRetention): // such as a platform of an image
 		return Deletion{deleted, "a retention policy"}, nil
 	case deleted.Actor == auth.ActorPruner: // the run has not ended, or an older release has made it
 		return Deletion{deleted, "retention or the pruner"}, nil
@@ -114,20 +113,61 @@ func Find(store *meta.Store, repo meta.RepoName, tag meta.Tag, d digest.Digest) 
 	return Deletion{}, meta.ErrNotFound
 }
 
-// runsOf returns the runs that may have made a deletion.
-func runsOf(db *meta.DB, d meta.Deleted) (runs []Run, err error) {
+// Explain sets Why of each deletion. After an error, it has set none.
+func Explain(db *meta.DB, deleted []meta.Deleted) error {
+	all, err := readRuns(db)
+	if err != nil {
+		return err
+	}
+	for at, d := range deleted {
+		deleted[at].Why = causeOf(d, runsOf(all, d))
+	}
+	return nil
+}
+
+func causeOf(d meta.Deleted, runs []Run) string {
+	tagged, scheduled := len(ownTags(d)) > 0, d.Actor == auth.ActorPruner
+	switch {
+	case !tagged && slices.ContainsFunc(runs, Run.ofPruner):
+		return "prune"
+	case slices.ContainsFunc(runs, Run.ofRetention), scheduled && tagged:
+		return "retention"
+	case scheduled:
+		return "prune"
+	}
+	return "delete"
+}
+
+// ownTags returns the tags of a deletion, except those of signatures. The scheduled jobs have one actor, and run at the
+// same time. But only retention deletes an image's own tags.
+func ownTags(d meta.Deleted) []meta.Tag {
+	return slices.DeleteFunc(slices.Clone(d.Tags), func(t meta.Tag) bool { return t.About(d.Digest) != "" })
+}
+
+func readRuns(db *meta.DB) (all []Run, err error) {
 	stored, err := runKind.List(db)
 	for _, one := range stored {
 		r, err := runKind.Decode(one)
 		if err != nil {
 			return nil, err
 		}
+		all = append(all, r)
+	}
+	return all, err
+}
+
+// runsOf returns the runs that may have made a deletion.
+func runsOf(all []Run, d meta.Deleted) (runs []Run) {
+	for _, r := range all {
 		if since := d.Time.Sub(r.After); r.Actor == d.Actor && since > 0 && since <= r.Lasted {
 			runs = append(runs, r)
 		}
 	}
-	return runs, err
+	return runs
 }
+
+func (r Run) ofPruner() bool    { return len(r.Rules) == 0 }
+func (r Run) ofRetention() bool { return len(r.Rules) > 0 }
 
 func (r rule) matches(repo meta.RepoName, tags []meta.Tag) bool {
 	if !(resource.RetentionRule{Repos: r.Repositories}).Repo(repo) {
