@@ -35,6 +35,10 @@ var (
 	ErrManifest = manifest.ErrInvalid
 )
 
+// ImmutableText is the refusal to change an immutable tag.
+const ImmutableText = "the tag is immutable; push another tag, or ask the owner of the rule to change it: " +
+	"an administrator of the registry or of the namespace"
+
 // A DeniedError is [ErrDenied] with a reason for the client.
 type DeniedError struct{ Reason string }
 
@@ -202,9 +206,7 @@ func translate(t target, err error) *httpError {
 		}
 	case errors.As(err, &immutable):
 		return &httpError{
-			status: http.StatusForbidden, code: codeDenied,
-			message: "the tag is immutable; push another tag, or ask the owner of the rule to change it: " +
-				"an administrator of the registry or of the namespace",
+			status: http.StatusForbidden, code: codeDenied, message: ImmutableText,
 			detail: map[string]any{"tag": immutable.Tag, "rule": immutable.Rule},
 		}
 	case errors.As(err, &quota):

@@ -52,7 +52,10 @@ func withRemoteSBOM(t *testing.T) (*edit.Editor, digest.Digest) {
 			t.Fatal(err)
 		}
 	}
-	return edit.New(edit.Config{Meta: store, Registry: h, Log: slog.New(slog.DiscardHandler)}), sbom.Digest
+	return edit.New(edit.Config{
+		Meta: store, Registry: h, Log: slog.New(slog.DiscardHandler), Auth: permissive{},
+		Confirm: func(context.Context) error { return nil },
+	}), sbom.Digest
 }
 
 func TestACopyLeavesOutOnlyABlockedAttachment(t *testing.T) {

@@ -103,6 +103,26 @@ type inUse string
 func (u inUse) Manifest(_ meta.RepoName, d digest.Digest) bool { return d == of(string(u)) }
 func (u inUse) Tag(_ meta.RepoName, t meta.Tag) bool           { return string(t) == string(u) }
 
+func TestATagThatArrivesDuringTheDeletionKeepsItsImage(t *testing.T) {
+	w := newWorld(t)
+	run := w.run()
+	run.Via = func(ctx context.Context, _ meta.RepoName, reference string, _ *digest.Digest) error {
+		w.must(w.store.MoveTags(ctx, []meta.TagMove{{Repo: repo, Tag: "release", To: of("one")}}, "pipeline"))
+		return deletion.Manifest(ctx, w.store, repo, digest.Digest(reference), "ann")
+	}
+	run.Done = func(did deletion.Result) {
+		if did.Gone || did.Err != nil || !slices.Equal(did.Removed, []meta.Tag{"one"}) {
+			t.Errorf("the result is %+v, and gone is %t", did, did.Gone)
+		}
+	}
+	w.must(run.Do(t.Context(), w.plan(nil, "one")))
+
+	w.wantLeft(all)
+	if tags, err := w.store.TagsOn(repo, of("one")); err != nil || !slices.Equal(tags, []meta.Tag{"release"}) {
+		t.Errorf("the image has the tags %q: %v", tags, err)
+	}
+}
+
 func TestAnImageTakesAlongWhatNothingElseNeeds(t *testing.T) {
 	for name, c := range map[string]struct {
 		tags          []meta.Tag

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/meta"
 )
@@ -22,7 +23,7 @@ func Restore(
 // restore is [Restore] without the manifests that were deleted before since.
 func restore(
 	ctx context.Context, store *meta.Store, repo meta.RepoName, images []digest.Digest, since time.Time, actor string,
-) (restored []meta.HeldManifest, err error) {
+) ([]meta.HeldManifest, error) {
 	if len(images) == 0 {
 		return nil, nil
 	}
@@ -39,6 +40,7 @@ func restore(
 			about[t.About(m.Digest)] = append(about[t.About(m.Digest)], m.Digest)
 		}
 	}
+	var lost []meta.HeldManifest
 	done := map[digest.Digest]bool{}
 	for rest := slices.Clone(images); len(rest) > 0; rest = rest[1:] {
 		d := rest[0]
@@ -48,16 +50,42 @@ func restore(
 		done[d] = true
 		m := by[d]
 		rest = append(append(rest, m.Children...), about[d]...)
-		if !m.Deleted || m.DeletedAt.Before(since) {
-			continue
-		}
-		if _, err := store.UndeleteManifest(ctx, repo, d, actor); err == nil {
-			restored = append(restored, m)
-		} else if !errors.Is(err, meta.ErrNotFound) {
-			return restored, err
+		if m.Deleted && !m.DeletedAt.Before(since) {
+			lost = append(lost, m)
 		}
 	}
-	return restored, nil
+	return undeleteAll(ctx, store, repo, lost, actor)
+}
+
+// undeleteAll returns the manifests that it has restored, also after an error. It skips those that are gone or back.
+func undeleteAll(
+	ctx context.Context, store *meta.Store, repo meta.RepoName, lost []meta.HeldManifest, actor string,
+) (restored []meta.HeldManifest, err error) {
+	for some := range slices.Chunk(lost, AtOnce) {
+		var restoring errgroup.Group
+		back := make([]bool, len(some))
+		for n, m := range some {
+			restoring.Go(func() error {
+				_, err := store.UndeleteManifest(ctx, repo, m.Digest, actor)
+				back[n] = err == nil
+				if errors.Is(err, meta.ErrNotFound) {
+					return nil
+				}
+				return err
+			})
+		}
+		err = restoring.Wait()
+
+		for n, m := range some {
+			if back[n] {
+				restored = append(restored, m)
+			}
+		}
+		if err != nil {
+			break
+		}
+	}
+	return restored, err
 }
 
 // Recall restores those parts of a pushed index that were deleted because nothing needed them. A client does not push
