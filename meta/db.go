@@ -110,6 +110,7 @@ type DB struct {
 	content recentChanges
 
 	besidePruning atomic.Uint64 // see [DB.GenerationBesidePruning]
+	installs      atomic.Uint64 // see [DB.Installs]
 }
 
 // An engineHooks is what the engine calls of the state machine proper and of the system, and what its tests

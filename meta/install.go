@@ -101,6 +101,7 @@ func (db *DB) replace(h *dbHandle, c currentState, m logPosition, nodes []Node, 
 	db.loadSalvaged()
 	db.dropSums()
 	db.streams.reset(m.index)
+	db.installs.Add(1)
 	db.besidePruning.Add(1)
 	db.access.reset()
 	db.resources.reset()
@@ -110,6 +111,10 @@ func (db *DB) replace(h *dbHandle, c currentState, m logPosition, nodes []Node, 
 	db.changed()
 	return nil
 }
+
+// Installs counts the calls of [DB.Install] that have replaced the state. A log index from before such a call does not
+// identify the content, because a repair can install other content at the same index.
+func (db *DB) Installs() uint64 { return db.installs.Load() }
 
 // discard closes and removes the file of a handle that never became current.
 func (db *DB) discard(h *dbHandle) error {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -189,5 +190,30 @@ func TestALockedRepositoryHasOnlyCentralRules(t *testing.T) {
 		if got := r.preview().Deleted; got != row.deleted {
 			t.Errorf("%+v: %d tags are deleted", row, got)
 		}
+	}
+}
+
+// Decoding a rule takes several allocations, so their number shows whether the rules are decoded.
+func TestAPreviewDoesNotDecodeTheTagRulesForEachRepository(t *testing.T) {
+	const repositories, others = 20, 300
+	r, payload := newRetained(t, metatest.Open(t), 1), []byte(`{"schemaVersion":2}`)
+	for n := range repositories {
+		err := r.Meta.PutManifest(t.Context(), meta.PutManifest{
+			Repo: meta.RepoName(fmt.Sprint("app", n)), Digest: digest.FromBytes(payload), Payload: payload,
+			MediaType: ocispec.MediaTypeImageManifest, Tags: []meta.Tag{"v1"},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	work := func() float64 { return testing.AllocsPerRun(3, func() { r.preview() }) }
+
+	alone := work()
+	rules := slices.Repeat([]meta.TagRule{{Repositories: "other/*", Tags: "v*"}}, others)
+	if err := r.Meta.SetTagRules(t.Context(), rules, "ann"); err != nil {
+		t.Fatal(err)
+	}
+	if beside := work(); beside > alone+others {
+		t.Errorf("%.0f allocations beside %d tag rules, %.0f without", beside, others, alone)
 	}
 }
