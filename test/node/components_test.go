@@ -105,3 +105,20 @@ func TestAnUnreadableReleaseOrCatalogKeepsEverything(t *testing.T) {
 		t.Errorf("pruned %v, want %s", got, part)
 	}
 }
+
+func TestRetentionKeepsTheImagesOfACatalogThatArrivesBetweenTwoRuns(t *testing.T) {
+	t.Parallel()
+	n := start(t, appliance.Config{Data: t.TempDir()})
+	listed := n.pushPart("listed", "a")
+	n.pushPart("newest", "b")
+	n.pushMade("site/index", "v0", releasetest.NewImage(t, "amd64", nil, map[string]string{"a": "ordinary"}))
+	n.apply(retentionHead + `  - {repositories: [site/parts], tags: ["*"], keep: {mostRecentlyPushedCount: 1}}`)
+	if due := retentionTags(n.retain(true), true); len(due) != 1 {
+		t.Fatalf("retention would delete %v, want one tag", due)
+	}
+
+	n.pushMade("site/index", "v1", catalogWith(t, listed))
+	if gone := retentionTags(n.retain(false), true); len(gone) != 0 {
+		t.Errorf("retention has deleted %v", gone)
+	}
+}

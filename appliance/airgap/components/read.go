@@ -30,6 +30,15 @@ var (
 
 // List returns the components of a manifest. An ordinary image has none.
 func (f *Finder) List(ctx context.Context, repo meta.RepoName, d digest.Digest) ([]string, error) {
+	images, err := f.list(ctx, repo, d)
+	if errors.Is(err, errUpstream) {
+		return nil, nil
+	}
+	return images, err
+}
+
+// list is like [Finder.List], but returns errUpstream for an image that a cache has only in part.
+func (f *Finder) list(ctx context.Context, repo meta.RepoName, d digest.Digest) ([]string, error) {
 	if _, is := f.ordinary.Get(d); is {
 		return nil, nil
 	}
@@ -47,8 +56,6 @@ func (f *Finder) List(ctx context.Context, repo meta.RepoName, d digest.Digest) 
 		return f.open(ctx, blob.Digest)
 	})
 	switch {
-	case errors.Is(err, errUpstream):
-		return nil, nil
 	case err != nil:
 		return nil, err
 	case len(images) == 0:
