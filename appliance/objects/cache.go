@@ -14,8 +14,9 @@ type collection[T, C any] interface {
 
 // A cache has the objects of one kind in memory, as read returns them. It is not safe for concurrent use.
 type cache[T any, C collection[T, C]] struct {
-	kind string
-	read func(doc []byte) (T, error)
+	kind       string
+	read       func(doc []byte) (T, error)
+	readStored func(meta.Resource) T // if not nil, it replaces read, and all objects are valid
 
 	valid      C          // by keyOf
 	invalid    Set[error] // the errors of read, by keyOf
@@ -66,7 +67,7 @@ func (c *cache[T, C]) refresh(db *meta.DB) (changed bool, err error) {
 // readAll replaces all objects. After an error, the cache has the objects that could be read.
 func (c *cache[T, C]) readAll(db *meta.DB) error {
 	stored, err := db.Resources(c.kind)
-	*c = cache[T, C]{kind: c.kind, read: c.read, generation: c.generation, complete: err == nil, err: err}
+	c.valid, c.invalid, c.complete, c.err = *new(C), Set[error]{}, err == nil, err
 	for _, r := range stored {
 		_ = c.put(r) // problems has the error
 	}
@@ -76,6 +77,11 @@ func (c *cache[T, C]) readAll(db *meta.DB) error {
 // put adds or replaces one object. It returns the error of an invalid object.
 func (c *cache[T, C]) put(r meta.Resource) error {
 	key := keyOf(r.Namespace, r.Name)
+	if c.readStored != nil {
+		c.valid = c.valid.With(key, c.readStored(r))
+		return nil
+	}
+
 	value, err := c.read(r.Doc)
 	if err != nil {
 		c.valid, c.invalid = c.valid.Without(key), c.invalid.With(key, err)

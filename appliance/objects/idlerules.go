@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -74,13 +73,9 @@ func (o *Objects) coveredRules(policy meta.Resource) (warnings []string) {
 
 	var partly []string
 	for at := order.start; at < len(order.all); at++ {
-		rule := newLaterRule(order.all[at], order.all[:at])
-		for first, other := range order.all[:at] {
-			advice := order.advice(first, at)
-			if advice == "" {
-				continue
-			}
-
+		rule := laterRule{RetentionRule: order.all[at], before: order.all[:at]}
+		for first, end := order.rivals(at); first < end; first++ {
+			other := order.all[first]
 			if rule.CoveredBy(other) {
 				warnings = append(warnings, order.neverApplies(first, at))
 				break
@@ -90,7 +85,7 @@ func (o *Objects) coveredRules(policy meta.Resource) (warnings []string) {
 			}
 			if lost := rule.lostRepositories(first); len(lost) > 0 {
 				partly = append(partly, fmt.Sprintf("%s does not apply in %.200s, because %s comes first and matches all "+
-					"its tags there; %s", rule.Name, strings.Join(lost, ", "), other.Name, advice))
+					"its tags there; %s", rule.Name, strings.Join(lost, ", "), other.Name, order.advice(first, at)))
 			}
 		}
 	}
@@ -101,21 +96,19 @@ func (o *Objects) coveredRules(policy meta.Resource) (warnings []string) {
 // rules would otherwise repeat the search.
 type laterRule struct {
 	resource.RetentionRule
-	before       []resource.RetentionRule
-	neverApplies func() bool
-	decidedBy    map[string]int // by pattern, the first rule that matches all its tags, or -1
-}
-
-func newLaterRule(rule resource.RetentionRule, before []resource.RetentionRule) laterRule {
-	neverApplies := sync.OnceValue(func() bool { return slices.ContainsFunc(before, rule.CoveredBy) })
-	return laterRule{rule, before, neverApplies, map[string]int{}}
+	before    []resource.RetentionRule
+	covered   *bool          // whether the rule never applies; nil until that is needed
+	decidedBy map[string]int // by pattern, the first rule that matches all its tags, or -1
 }
 
 // lostRepositories returns the patterns in which r loses its tags to r.before[at]. It leaves out the patterns in which
 // a still earlier rule decides about these tags. A rule that never applies has a warning of its own.
-func (r laterRule) lostRepositories(at int) []string {
+func (r *laterRule) lostRepositories(at int) []string {
 	patterns := r.HiddenIn(r.before[at])
-	if len(patterns) == 0 || r.neverApplies() {
+	if len(patterns) > 0 && r.covered == nil {
+		r.covered, r.decidedBy = new(slices.ContainsFunc(r.before, r.CoveredBy)), map[string]int{}
+	}
+	if len(patterns) == 0 || *r.covered {
 		return nil
 	}
 

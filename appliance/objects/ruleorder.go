@@ -4,16 +4,24 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
-// PlannedPolicies has the central retention policies that one request changes, by their names. The documents are as
-// they would be stored, and nil for a policy that the request drops.
-type PlannedPolicies map[string][]byte
+// PlannedPolicies has the central retention policies that one request changes, in their order.
+type PlannedPolicies []*Policy
+
+// PlanPolicies decodes policies by their names. The documents are as they would be stored, and nil for a policy that
+// the request drops.
+func PlanPolicies(docs map[string][]byte) (planned PlannedPolicies) {
+	for name, doc := range docs {
+		planned = append(planned, readPolicy(meta.Resource{Name: name, Doc: doc}))
+	}
+	slices.SortFunc(planned, comparePolicies)
+	return planned
+}
 
 type plannedKey struct{}
 
@@ -22,20 +30,15 @@ func WithPlannedPolicies(ctx context.Context, planned PlannedPolicies) context.C
 	return context.WithValue(ctx, plannedKey{}, planned)
 }
 
-// applyTo returns the central policies after the request, in their order. It changes stored.
-func (p PlannedPolicies) applyTo(stored []meta.Resource) []meta.Resource {
-	all := slices.DeleteFunc(stored, func(r meta.Resource) bool {
-		_, planned := p[r.Name]
-		return planned
-	})
-	for name, doc := range p {
-		if doc != nil {
-			all = append(all, meta.Resource{Kind: resource.RetentionKind, Name: name, Doc: doc})
-		}
+// applyTo returns the policies after the request, in their order. A dropped policy remains, without rules. Unless p is
+// empty, stored must have only central policies.
+func (p PlannedPolicies) applyTo(stored []*Policy) []*Policy {
+	if len(p) == 0 {
+		return stored
 	}
-
-	slices.SortFunc(all, func(a, b meta.Resource) int { return strings.Compare(a.Name, b.Name) })
-	return all
+	all := slices.Concat(p, stored)
+	slices.SortStableFunc(all, comparePolicies)
+	return slices.CompactFunc(all, func(a, b *Policy) bool { return a.Name == b.Name })
 }
 
 // A ruleOrder has the retention rules of a policy among those of the other policies, in the order in which they apply.
@@ -52,12 +55,22 @@ func (o *Objects) orderOf(team string, policy []byte, planned PlannedPolicies) (
 		return ruleOrder{own, 0, len(own)}, nil
 	}
 
-	stored, err := o.PoliciesFor("")
-	if err != nil {
-		return ruleOrder{}, err
+	earlier, later, err := o.policiesAround("", policy, planned)
+	all := readableRules(slices.Concat(earlier, []*Policy{{Rules: own}}, later))
+	start := 0
+	for _, p := range earlier {
+		start += len(p.Rules)
 	}
-	earlier, later, err := o.rulesAmong(planned.applyTo(stored), "", policy)
-	return ruleOrder{slices.Concat(earlier, own, later), len(earlier), len(earlier) + len(own)}, err
+	return ruleOrder{all, start, start + len(own)}, err
+}
+
+// rivals returns the range of the earlier rules that a rule must be compared with, so that one of the two rules is the
+// policy's own. Comparing all pairs would take time with the square of all rules.
+func (r ruleOrder) rivals(at int) (start, end int) {
+	if r.isOwn(at) {
+		return 0, at
+	}
+	return r.start, r.end
 }
 
 // advice returns how to swap two rules, or "" if neither is the policy's own.
@@ -85,6 +98,9 @@ func (r ruleOrder) neverApplies(first, second int) string {
 func (r ruleOrder) overruled() (all []string) {
 	for at := r.start; at < len(r.all); at++ {
 		rule := r.all[at]
+		if start, end := r.rivals(at); !slices.ContainsFunc(r.all[start:end], rule.CoveredBy) {
+			continue
+		}
 		first := slices.IndexFunc(r.all[:at], rule.CoveredBy)
 		if first >= 0 && r.advice(first, at) != "" && len(rule.HiddenIn(r.all[first])) > 0 {
 			all = append(all, r.neverApplies(first, at))

@@ -82,9 +82,16 @@ func (o *Objects) Active(job Job) bool {
 		p, err := o.Pruner()
 		return err != nil || !p.Suspend
 	}
-	rules, err := o.RetentionRules()
-	return err != nil || slices.ContainsFunc(rules, func(r resource.RetentionRule) bool {
-		return !r.Suspend && !r.KeepsAll()
+
+	deletes := func(r resource.RetentionRule) bool { return !r.Suspend && !r.KeepsAll() }
+	all, err := o.Policies()
+	return err != nil || slices.ContainsFunc(all, func(p *Policy) bool { // the first policy usually decides
+		if p.Mistake == nil && !slices.ContainsFunc(p.Rules, deletes) {
+			return false
+		}
+		ofOwner := slices.DeleteFunc(slices.Clone(all), func(other *Policy) bool { return other.Namespace != p.Namespace })
+		rules, err := o.rulesOf(ofOwner)
+		return err != nil || slices.ContainsFunc(rules, deletes)
 	})
 }
 

@@ -153,7 +153,8 @@ func (m member) policies() (visible []meta.Resource, err error) {
 		return nil, err
 	}
 	all, err := m.teams.policiesIn(v)
-	for _, r := range all {
+	for _, p := range all {
+		r := p.Resource
 		if r.Namespace != "" {
 			visible = append(visible, r)
 			continue

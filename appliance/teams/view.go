@@ -29,6 +29,11 @@ func (v view) reaches(pattern string) bool {
 		slices.ContainsFunc(v.namespaces, func(n string) bool { return resource.ReachesNamespace(pattern, n) })
 }
 
+// isReachedBy reports whether a rule applies in one of the view's namespaces. Only then can it hide a rule of the team.
+func (v view) isReachedBy(rule resource.RetentionRule) bool {
+	return slices.ContainsFunc(rule.Repos, view{namespaces: v.namespaces}.reaches)
+}
+
 // narrow returns a policy with only the rules and patterns that reach the view. It omits labels and annotations, which
 // may be about other namespaces.
 func (v view) narrow(r meta.Resource) (*resource.RetentionObject, error) {
@@ -66,9 +71,9 @@ func (t *Teams) rulesIn(v view) (api.Rules, error) {
 	return rules, nil
 }
 
-func (t *Teams) policiesIn(v view) ([]meta.Resource, error) {
+func (t *Teams) policiesIn(v view) ([]*objects.Policy, error) {
 	if v.everything {
-		return t.Meta.Resources(resource.RetentionKind)
+		return t.Objects.Policies()
 	}
 	return t.Objects.PoliciesFor(v.namespaces...)
 }
@@ -82,9 +87,13 @@ func (t *Teams) addPolicies(rules *api.Rules, v view) error {
 	read := map[string][]resource.RetentionRule{} // by owner; the central policies come first
 	stopped := map[string]bool{}                  // by owner
 	for _, r := range policies {
-		part, _ := v.narrow(r) // mistake has the error
+		own, mistake := r.Rules, r.Mistake
+		if r.Namespace == "" && mistake == nil && !v.everything && !slices.ContainsFunc(own, v.isReachedBy) {
+			continue // the policy is only about other teams
+		}
+
+		part, _ := v.narrow(r.Resource) // mistake has the error
 		summary := api.SummarizePolicy(part)
-		own, mistake := resource.ReadRetention(r.Doc)
 		if r.Namespace == "" {
 			summary.Stopped = mistake != nil
 		} else if err := t.addWarnings(&summary, slices.Concat(read[""], read[r.Namespace]), own, mistake); err != nil {
