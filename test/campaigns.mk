@@ -131,7 +131,7 @@ disks: build ## pushes, pulls and starts on slow disks, and upload rates beside 
 	$(TAGGED),disks -exec '$(if $(AS_ROOT),sudo -E) unshare --mount' -v -run '$(DISK)' -timeout 30m \
 	  ./test/disks -args -older $(CURDIR)/bin/upgrade/older
 
-# JOBS is a pattern for the names in test/bench/jobs.go and jobscluster.go. MEMORY is in MiB for each node. SKERRY names
+# JOBS is a pattern for the names in test/bench/jobs*.go. MEMORY is in MiB for each node. SKERRY names
 # another program. The filled registries stay in FILLED, outside the sources, because go and several tests walk those.
 # A job ends after JOB_LIMIT, and each size after LIMIT. 100,000 images need 6 GB of disk, and a million need 25 GB, or
 # 60 GB with their backup, its restore and its copy. After a failure, BENCH='-continue DIR' runs further jobs on the

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
@@ -26,7 +28,7 @@ type job struct {
 
 // nodeJobs returns the rows for one node, in the order in which they run. Those that delete come last.
 func (r *jobRig) nodeJobs() []job {
-	return []job{
+	keeping := []job{
 		{"start", "", r.startFirst},
 		{"scans", "start", r.awaitSpare},
 		{"restart", "scans", r.killAndStart},
@@ -38,6 +40,7 @@ func (r *jobRig) nodeJobs() []job {
 		{"ls-largest", "scans", r.command("linux/amd64", "ls", grownRepo)},
 		{"streams", "scans", r.get("app0", "/apis/image.openshift.io/v1/imagestreams")},
 		{"disk", "scans", r.command("", "disk")},
+		{"have", "scans", r.listBlobs},
 		{"check", "scans", r.command("", "check")},
 		{"scrub", "scans", r.command("", "scrub")},
 		{"backup-first", "scans", r.firstBackup},
@@ -47,11 +50,14 @@ func (r *jobRig) nodeJobs() []job {
 		{"join", "scans", r.join},
 		{"replicas", "join", r.awaitReplicas},
 		{"removal", "join", r.remove},
+	}
+	deleting := []job{
 		{"pruner", "scans", r.command(grownRepo, "prune", "--keep-tag-revisions", "1", "--keep-younger-than", "0s")},
 		{"preview", "scans", r.previewRetention},
 		{"retention", "preview", r.retain},
 		{"gc", "retention", r.collect},
 	}
+	return slices.Concat(keeping, r.manyJobs(), deleting)
 }
 
 // command returns a job that runs a command on the first node. Its output must contain want.
@@ -76,6 +82,19 @@ func (r *jobRig) startFirst(ctx context.Context) error { return r.startNode(ctx,
 func (r *jobRig) killAndStart(ctx context.Context) error {
 	r.withdraw(0).kill()
 	return r.startNode(ctx, 0)
+}
+
+// listBlobs fails if the list has fewer blobs than the registry has images.
+func (r *jobRig) listBlobs(ctx context.Context) error {
+	if _, err := r.first().commandContext(ctx, "bundle", "have", r.path("have.json")); err != nil {
+		return err
+	}
+
+	list, err := os.ReadFile(r.path("have.json"))
+	if blobs := bytes.Count(list, []byte("sha256:")); err == nil && blobs < r.content.images {
+		return fmt.Errorf("the list has %d blobs for %d images", blobs, r.content.images)
+	}
+	return err
 }
 
 // collect fails if the collection frees no blob.
@@ -107,10 +126,22 @@ func (r *jobRig) openConsole(ctx context.Context) error {
 }
 
 func (r *jobRig) readFirstPage(ctx context.Context) error {
+	var page strings.Builder
+	if _, err := r.signIn(ctx, &page); err != nil {
+		return err
+	}
+	if !strings.Contains(page.String(), "latest pushes") {
+		return fmt.Errorf("the first page lacks the latest pushes: %.2000s", page.String())
+	}
+	return nil
+}
+
+// signIn returns a client with a session of the console, and writes the first page.
+func (r *jobRig) signIn(ctx context.Context, page io.Writer) (*Client, error) {
 	client := *r.first().client
 	jar, err := cookiejar.New(nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	client.http = &http.Client{Transport: client.http.Transport, Jar: jar, Timeout: most}
 
@@ -119,14 +150,8 @@ func (r *jobRig) readFirstPage(ctx context.Context) error {
 		method: http.MethodPost, path: "/console/signin", kind: "application/x-www-form-urlencoded",
 		body: strings.NewReader(form), length: int64(len(form)),
 	}
-	var page strings.Builder
-	if _, err := client.expect(ctx, signIn, http.StatusOK, &page); err != nil {
-		return err
-	}
-	if !strings.Contains(page.String(), "latest pushes") {
-		return fmt.Errorf("the first page lacks the latest pushes: %.2000s", page.String())
-	}
-	return nil
+	_, err = client.expect(ctx, signIn, http.StatusOK, page)
+	return &client, err
 }
 
 // spareCopies returns the finished spare copies of the first node.

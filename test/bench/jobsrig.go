@@ -37,7 +37,7 @@ func benchJobs(ctx context.Context, opts Options, stdout io.Writer) (err error) 
 	}
 	selected := r.selected()
 	if len(selected) == 0 {
-		return fmt.Errorf("no job matches %s; jobs.go and jobscluster.go in test/bench have the names", opts.Rows)
+		return fmt.Errorf("no job matches %s; the files test/bench/jobs*.go have the names", opts.Rows)
 	}
 	defer func() { err = errors.Join(err, r.close(err != nil)) }()
 	if err := r.prepare(ctx); err != nil {
