@@ -50,6 +50,21 @@ func (db *DB) TagChanges(since time.Time, after uint64) (changes []TagChange, in
 	return changes, index, err
 }
 
+// LastChange returns the present log index, and a time that no change up to this index exceeds. A caller that wants
+// only later times can pass the index to [DB.TagChanges] as after.
+func (db *DB) LastChange() (index uint64, at time.Time, err error) {
+	err = db.view(func(tx *txn) error {
+		position, err := getLogPosition(tx.Tx)
+		if err != nil {
+			return err
+		}
+		state, err := getState(tx)
+		index, at = position.index, time.UnixMilli(state.Clock)
+		return err
+	})
+	return index, at, err
+}
+
 // changedHistories returns key prefixes that cover all events which were added between two log indexes.
 func (db *DB) changedHistories(after, upTo uint64) (prefixes [][]byte) {
 	keys, known := db.content.between(after, upTo)

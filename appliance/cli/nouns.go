@@ -126,7 +126,7 @@ func retentionCommand() *cli.Command {
 func webhookCommand() *cli.Command {
 	return &cli.Command{
 		Name: "webhook", Usage: "notify other systems of tag changes and problems",
-		Subcommands: kindCommand{"webhook", "a webhook", "webhooks"}.verbs(createWebhookCommand()),
+		Subcommands: kindCommand{"webhook", "a webhook", "webhooks"}.verbs(createWebhookCommand(), webhookTestCommand()),
 	}
 }
 

@@ -3,8 +3,10 @@ package cli
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -76,4 +78,38 @@ func hideChatURLs(v any, items []json.RawMessage, hooks []webhookSummary) (_ any
 		return hidden[0], nil
 	}
 	return objectList(hidden), nil
+}
+
+func webhookTestCommand() *cli.Command {
+	return &cli.Command{
+		Name: "test", Usage: "send a test event, and show the endpoint's status", ArgsUsage: "NAME",
+		Description: "The event has the type Test, and no image. It is not repeated, and does not change the webhook's\n" +
+			"status. The exit code is 0 only if the webhook's events would be delivered now.",
+		Flags: cmdutil.ConnectFlags(cmdutil.OutputFlag()), Action: webhookTest, BashComplete: completeKind("webhook", ""),
+	}
+}
+
+func webhookTest(c *cli.Context) error {
+	args, err := cmdutil.WantArgs(c, "NAME")
+	if err != nil {
+		return err
+	}
+	client, err := cmdutil.Connect(c)
+	if err != nil {
+		return err
+	}
+	test, err := client.TestWebhook(c.Context, strings.TrimPrefix(args[0], "webhook/"))
+	if err != nil {
+		return err
+	}
+
+	err = cmdutil.Show(c, test, func(w io.Writer) {
+		if test.Accepted {
+			cmdutil.Row(w, fmt.Sprintf("the endpoint accepted the test with status %d", test.Status))
+		}
+	})
+	if test.Problem != "" {
+		return fmt.Errorf("webhook/%s: %s", test.Name, test.Problem)
+	}
+	return err
 }

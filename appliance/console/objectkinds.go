@@ -145,6 +145,7 @@ func webhookKind() objectKind {
 		gone:  "The endpoint receives no more events, including queued events.",
 		status: []objectField{
 			{label: "Events cannot be delivered", path: "status problem"},
+			{label: "Waiting events", path: "status waiting"},
 			{label: "Undeliverable events", path: "status deadLetters"},
 		},
 		fields: []objectField{

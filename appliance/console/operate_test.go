@@ -232,6 +232,7 @@ func TestOnlyAdministratorsOperate(t *testing.T) {
 		{"/console/quotas/", nil},
 		{"/console/retention/change", []string{"check", "apply"}},
 		{"/console/webhooks/delete?name=ci", []string{""}},
+		{"/console/webhooks/test", []string{""}},
 		{"/console/jobs/1-X/-/cancel", []string{""}},
 		{"/console/jobs/1-X/-/import", []string{""}},
 	} {

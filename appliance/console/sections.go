@@ -59,7 +59,10 @@ func sections() []section {
 		{"rollouts/", "", "", "", admins, (*pageRequest).rolloutsSection, (*pageRequest).rolloutsForm},
 		quotaKind().section("layers"),
 		retentionKind().section("clock"),
-		webhookKind().section("globe"),
+		{
+			"webhooks/", "globe", "Webhooks", "This registry", admins,
+			(*pageRequest).webhooksSection, (*pageRequest).webhooksSection,
+		},
 		{"jobs/", "", "", "", admins, (*pageRequest).job, (*pageRequest).postJob},
 	}
 }

@@ -42,7 +42,9 @@ func (pr *pageRequest) signingSecret() (string, error) {
 
 // applyWebhook is like [pageRequest.applyOrCreate], but first stores the signing secret of the form if the webhook is
 // valid.
-func (pr *pageRequest) applyWebhook(q api.ApplyRequest, create bool) (api.Applied, error) {
+func (pr *pageRequest) applyWebhook(q api.ApplyRequest, create bool) (a api.Applied, err error) {
+	defer func() { a.Warnings = withWebhookFields(a.Warnings...) }()
+
 	secret, err := pr.signingSecret()
 	if err != nil {
 		return api.Applied{}, err
@@ -50,7 +52,7 @@ func (pr *pageRequest) applyWebhook(q api.ApplyRequest, create bool) (api.Applie
 	if secret == "" {
 		return pr.applyOrCreate(q, create)
 	}
-	a, err := pr.applyOrCreate(api.ApplyRequest{Document: q.Document, DryRun: true}, create)
+	a, err = pr.applyOrCreate(api.ApplyRequest{Document: q.Document, DryRun: true}, create)
 	if err != nil {
 		return a, err
 	}

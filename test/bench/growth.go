@@ -16,7 +16,7 @@ import (
 //
 //   - The pruner's forecast. It reads all tags. From 5,000 tags and manifests on, the status reuses it for up to an
 //     hour.
-//   - Webhooks. Each reads all tags when it is created, and on a new leader.
+//   - Webhooks. Each reads all tags on a new leader.
 //   - Scans. A push reads its entire repository, and all repositories with absent layers. The status checks the use of
 //     each image with a fixable critical vulnerability, and adds up cached totals of all repositories.
 //   - Rollouts. A push reads all tags of its repository if a rollout names it. Each change also reads a rollout's

@@ -28,6 +28,8 @@ func webhook(w *tour) {
 		"spec:", "spec:\n  secretName: ci-key\n  trustedCA: {name: ci-ca}\n  addresses: "+addresses))
 	w.await(push(w.dev1, "team/app:announced"))
 	w.awaitEvent("dev.skerry.push team/app:announced by dev1")
+	w.awaitOutput("accepted the test with status 200", w.manual("skerry webhook test ci"))
+	w.awaitEvent("dev.skerry.test")
 }
 
 // problems causes a problem, and ends it before its event is due.

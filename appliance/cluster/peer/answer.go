@@ -197,6 +197,19 @@ func (h *handler) sweep(w http.ResponseWriter, _ *http.Request) error {
 	return nil
 }
 
+// testWebhook answers with the result of the test of a webhook.
+func (h *handler) testWebhook(w http.ResponseWriter, r *http.Request) error {
+	name, err := readBody(w, r, smallMax)
+	if err != nil {
+		return err
+	}
+	answer, err := h.cfg.TestWebhook(r.Context(), string(name))
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, answer)
+}
+
 // public answers a client's request that another node has forwarded. The request looks as if the client had sent it
 // here: it has the original path, and no headers of the nodes.
 func (h *handler) public(w http.ResponseWriter, r *http.Request, id identity) error {

@@ -16,6 +16,7 @@
 //	POST  /peer/v1/release          drop abandoned uploads; returns the repositories that clients push to
 //	POST  /peer/v1/in-use           images that a Kubernetes cluster runs
 //	POST  /peer/v1/diagnose         an archive about the state of the node
+//	POST  /peer/v1/test-webhook     the leader sends a test event to a webhook
 //	ANY   /peer/v1/public/…         a client's request, for the node that it concerns
 //	POST  /peer/v1/join             become a member; over skerry-join/1, or forwarded to the leader
 //	POST  /peer/v1/token            check a join token without joining; over skerry-join/1

@@ -67,6 +67,8 @@ type client struct {
 	ca    string
 	reach string
 	form  int // of the key that the program has accepted last; see keyForms
+
+	accepted int // the status with which the program has last accepted an event
 }
 
 // send sends an event. It returns nil if the program accepts the event. If ctx ends, send still waits a moment for the
@@ -185,6 +187,7 @@ func (c *client) post(r *http.Request, secrets []string) error {
 	if answer.StatusCode < 200 || answer.StatusCode > 299 {
 		return &statusError{answer.StatusCode, excerpt(string(text), secrets), pauseOf(answer), proxyFailed(answer)}
 	}
+	c.accepted = answer.StatusCode
 	return nil
 }
 

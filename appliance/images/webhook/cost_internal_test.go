@@ -80,3 +80,50 @@ func TestDeadLettersAreStoredTogetherAndBeforeTheirPage(t *testing.T) {
 		}
 	})
 }
+
+func TestANewQueueReadsOnlyTheTagsAfterAMark(t *testing.T) {
+	now := time.Date(2030, time.March, 1, 0, 0, 0, 0, time.UTC)
+	store := metatest.OpenWith(t, metatest.Config{Now: func() time.Time { return now }})
+	const old = 300
+	queueWithChanges(t, store, old)
+	index, at, err := store.LastChange()
+	if err != nil {
+		t.Fatal(err)
+	}
+	now = at.Add(time.Second)
+	pushTag(t, store, "app", "new")
+
+	read := func(created time.Time) int {
+		q, err := loadQueue(store, "1234", created)
+		if err != nil {
+			t.Fatal(err)
+		}
+		q.skipTo(logMark{index, at})
+		mustRead(t, q)
+		return q.size
+	}
+	if got := read(now.Add(-time.Hour)); got != old+1 {
+		t.Errorf("a queue from before the mark has %d events, want %d", got, old+1)
+	}
+	if got := read(at); got < 2 {
+		t.Errorf("a queue from the time of the mark has %d events, and misses those of that time", got)
+	}
+	if got := read(now); got != 1 {
+		t.Errorf("a queue from after the mark has %d events, want 1", got)
+	}
+	if n := testing.AllocsPerRun(3, func() { read(now) }); n > old/2 {
+		t.Errorf("a new queue takes %.0f allocations beside %d tags", n, old)
+	}
+}
+
+func pushTag(t *testing.T, store *meta.Store, repo meta.RepoName, tag meta.Tag) {
+	t.Helper()
+	payload := []byte(`{"schemaVersion":2}`)
+	err := store.PutManifest(t.Context(), meta.PutManifest{
+		Repo: repo, Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageManifest, Payload: payload,
+		Tags: []meta.Tag{tag},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -12,5 +12,6 @@
 // user has them sent again. A program can ask for a pause, or say that it is gone. That is stored, too, so it binds the
 // next leader.
 //
-// After each change of a webhook, the leader checks that it can connect to the endpoint (ADR 238).
+// After each change of a webhook, the leader checks that it can connect to the endpoint (ADR 238). On request, it
+// also sends a test event, which bypasses the queue.
 package webhook

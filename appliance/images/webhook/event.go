@@ -33,7 +33,8 @@ type event struct {
 	Request   *requestInfo   `json:"request,omitempty"` // only of [resource.PullEvent]
 	Change    *problemChange `json:"change,omitempty"`  // only of [resource.ProblemEvent]
 
-	Notice string `json:"-"` // the text of a chat message that is about the webhook itself, and is never queued
+	Notice  string `json:"-"` // the text of a chat message that is about the webhook itself, and is never queued
+	Webhook string `json:"-"` // the name of the webhook; only of [testEvent]
 }
 
 // A requestInfo is the pull of a client, as the Distribution registry describes it.
@@ -85,7 +86,7 @@ func (e event) existsIn(format string) bool {
 
 // image returns the name of the image in this registry, or "" if the event has none.
 func (e event) image() string {
-	if e.Health != nil {
+	if e.Health != nil || e.Kind == testEvent {
 		return ""
 	}
 	if e.Tag == "" {
@@ -103,7 +104,7 @@ type cloudEvent struct {
 	Subject         string    `json:"subject,omitempty"`
 	Time            time.Time `json:"time"`
 	DataContentType string    `json:"datacontenttype"`
-	Data            any       `json:"data"` // eventData, health or a problem
+	Data            any       `json:"data"` // eventData, health, a problem or a test
 }
 
 type eventData struct {
@@ -130,7 +131,7 @@ func (e event) name() string {
 	return map[string]string{
 		resource.PushEvent: "push", resource.TagMovedEvent: "tag.moved", resource.DeleteEvent: "delete",
 		resource.ImportEvent: "import", resource.DegradedEvent: "degraded", resource.PullEvent: "pull",
-		resource.ProblemEvent: "problem",
+		resource.ProblemEvent: "problem", testEvent: "test",
 	}[e.Kind]
 }
 
@@ -144,8 +145,11 @@ func (e event) header(format string) http.Header {
 		h.Set("Content-Type", "application/json")
 	case resource.GitHub: // receivers refuse other media types, and select events by the header
 		name := e.name()
-		if e.Kind == resource.TagMovedEvent || e.Kind == resource.ImportEvent {
+		switch e.Kind {
+		case resource.TagMovedEvent, resource.ImportEvent:
 			name = "push"
+		case testEvent:
+			name = "ping" // GitHub's own test
 		}
 		h.Set("Content-Type", "application/json")
 		h.Set("X-Github-Event", name)
@@ -165,13 +169,16 @@ func (e event) encode(format, scheme, host string) ([]byte, error) {
 		return json.Marshal(e.slackMessage(host))
 	}
 	prefix := "dev.skerry."
-	if format == resource.ArgoCD { // the updater refuses a type without the word image
+	if format == resource.ArgoCD && e.Kind != testEvent { // the updater refuses a type without the word image
 		prefix += "image."
 	}
 	var data any = e.Health
-	if e.Change != nil {
+	switch {
+	case e.Kind == testEvent:
+		data = map[string]string{"event": e.Kind, "webhook": e.Webhook}
+	case e.Change != nil:
 		data = e.Change.Problem
-	} else if e.Health == nil {
+	case e.Health == nil:
 		data = eventData{
 			Image: host + "/" + e.image(), Repository: e.Repo, Tag: e.Tag, Digest: e.Digest, PreviousDigest: e.Before,
 			MediaType: e.MediaType, Size: e.Size, Actor: e.Actor,
@@ -192,9 +199,12 @@ func (e event) notification(scheme, host string) notifications.Envelope {
 	n.Actor.Name = e.Actor
 	n.Request.Host = host
 	n.Source.Addr = host
-	if e.Kind == resource.DeleteEvent {
+	switch e.Kind {
+	case testEvent:
+		n.Action = e.name()
+	case resource.DeleteEvent:
 		n.Action = notifications.EventActionDelete
-	} else {
+	default:
 		n.Target.MediaType = e.MediaType
 		n.Target.Digest = e.Digest
 		n.Target.Size = e.Size

@@ -117,6 +117,19 @@ func (q *queue) position() position {
 	return position{q.time, seen[:min(len(seen), seenMax)], q.steps}
 }
 
+// A logMark says that no change up to a log index has a later time.
+type logMark struct {
+	index uint64
+	time  time.Time
+}
+
+// skipTo spares a loaded queue the histories of all tags, if its position is after a mark.
+func (q *queue) skipTo(mark logMark) {
+	if mark.time.UnixMilli() < q.time {
+		q.index = mark.index
+	}
+}
+
 // readChanges collects the changes from the position on. If a step has moved their times, it moves the position with
 // them. It reads nothing while the queue has no room for a page, because many changes may be waiting.
 func (q *queue) readChanges(hook resource.Webhook) error {

@@ -72,9 +72,13 @@ func (s *Sender) lead(ctx context.Context) error {
 	workers := map[string]*worker{} // by UID
 	health := healthWatcher{conditions: s.Objects.Conditions, settles: s.Settings.HealthTime}
 	problems := problemWatcher{list: s.Problems, settles: s.Settings.HealthTime}
+	var marks [3]logMark // of the last rounds; a new webhook is younger than the first one
 	pacer := wait.NewPacer(min(lookEvery, health.settles), s.Meta.Changed)
 	for first := true; first || pacer.Next(ctx, len(workers) == 0); first = false {
-		ended := s.follow(ctx, workers, &running) || first
+		if index, at, err := s.Meta.LastChange(); err == nil { // an old mark only costs time
+			marks = [3]logMark{marks[1], marks[2], {index, at}}
+		}
+		ended := s.follow(ctx, workers, marks[0], &running) || first
 		if len(workers) > 0 {
 			s.spreadHealth(ctx, &health, workers)
 			problems.notifyWorkers(ctx, workers)
@@ -100,7 +104,7 @@ func (s *Sender) spreadHealth(ctx context.Context, h *healthWatcher, workers map
 }
 
 // follow starts and ends workers as the objects say. It reports whether one has ended.
-func (s *Sender) follow(ctx context.Context, workers map[string]*worker, running *sync.WaitGroup) (ended bool) {
+func (s *Sender) follow(ctx context.Context, workers map[string]*worker, mark logMark, g *sync.WaitGroup) (ended bool) {
 	hooks := map[string]resource.Webhook{}
 	for _, hook := range s.Objects.Effective().Webhooks.All() {
 		hooks[hook.UID] = hook
@@ -121,7 +125,7 @@ func (s *Sender) follow(ctx context.Context, workers map[string]*worker, running
 		var own context.Context
 		own, w.end = context.WithCancel(ctx)
 		workers[uid] = w
-		running.Go(func() { w.run(own) }) // ends with ctx, or with the object
+		g.Go(func() { w.run(own, mark) }) // ends with ctx, or with the object
 	}
 	return ended
 }
@@ -187,7 +191,7 @@ func (w *worker) settings() resource.Webhook {
 }
 
 // run sends events until ctx ends.
-func (w *worker) run(ctx context.Context) {
+func (w *worker) run(ctx context.Context, mark logMark) {
 	defer w.client.close()
 	for first := true; w.queue == nil; first = false {
 		if !first && !wait.For(ctx, retryFirst) {
@@ -197,6 +201,8 @@ func (w *worker) run(ctx context.Context) {
 			w.Log.WarnContext(ctx, "cannot read the events of a webhook", "webhook", w.settings().Name, "err", err)
 		}
 	}
+	w.queue.skipTo(mark)
+
 	for ctx.Err() == nil {
 		changes := w.Meta.Changed()
 		pause, err := w.runOnce(ctx)

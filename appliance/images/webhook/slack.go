@@ -32,6 +32,8 @@ func (e event) slackMessage(host string) slackMessage {
 	switch {
 	case e.Notice != "":
 		heading, lines = "Notice", []string{e.Notice}
+	case e.Kind == testEvent:
+		heading, lines = "Test", []string{"The webhook " + literal(e.Webhook) + " sends its events here."}
 	case e.Change != nil:
 		heading, lines = e.Change.lines()
 	case e.Health != nil && e.Health.Reason == "":
