@@ -4,10 +4,19 @@ import (
 	"net/http"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
 )
 
 const requestedKey = "requested"
+
+// A requestedPage is one page of the requested images. A fleet can report thousands of them, with as many remarks.
+type requestedPage struct {
+	paging
+
+	Missing         []api.Missing
+	Problems, Notes []string
+}
 
 // requestedSection lists the absent images that clients have asked for, or sends that list as a file.
 func (pr *pageRequest) requestedSection(rest string) error {
@@ -20,13 +29,29 @@ func (pr *pageRequest) requestedSection(rest string) error {
 		return err
 	}
 	if rest == "" {
-		return pr.show(http.StatusOK, "requested.html", "Requested images", requestedKey, list)
+		return pr.showRequested(list)
 	}
 
 	pr.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	pr.w.Header().Set("Content-Disposition", `attachment; filename="`+file+`"`)
 	_, _ = pr.w.Write(list.RequestsFile()) // fails only if the browser has disconnected
 	return nil
+}
+
+func (pr *pageRequest) showRequested(list api.Readiness) error {
+	const remarksMax, clientsMax = 10, 5
+	p := requestedPage{Problems: human.First(list.Problems, remarksMax), Notes: human.First(list.Notes, remarksMax)}
+	if len(list.Problems) > remarksMax {
+		p.Problems[remarksMax] += ", which are in the downloaded list"
+	}
+
+	p.Missing, p.paging = onePage(pr, list.Missing, func(m api.Missing) []string {
+		return append([]string{m.Name}, m.NeededBy...)
+	})
+	for i := range p.Missing {
+		p.Missing[i].NeededBy = human.First(p.Missing[i].NeededBy, clientsMax)
+	}
+	return pr.show(http.StatusOK, "requested.html", "Requested images", requestedKey, p)
 }
 
 // dismissRequest takes an image off the list.

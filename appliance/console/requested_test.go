@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -45,4 +46,20 @@ func TestAdministratorsSeeDownloadAndDismissRequests(t *testing.T) {
 		t.Error("the dismissed image is still listed")
 	}
 	wantText(t, admin.leads(page, typo, page), "Nothing was dismissed", "No requested image matches")
+}
+
+func TestTheRequestsHavePagesAndASearch(t *testing.T) {
+	t.Parallel()
+	r := startRegistry(t)
+	admin := r.visitor(r.admin.User, r.admin.Password)
+	for i := range 60 {
+		admin.get(fmt.Sprintf("/v2/acme/tool%d/manifests/v7?ns=vendor.example", i))
+	}
+
+	for query, want := range map[string]int{"": 50, "?after=50": 10, "?q=tool42": 1, "?q=other": 0} {
+		_, text := admin.get("/console/requested/" + query)
+		if got := strings.Count(text, `name="image"`); got != want || strings.Contains(text, "No absent image") {
+			t.Errorf("%q has %d rows, want %d", query, got, want)
+		}
+	}
 }

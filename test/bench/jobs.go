@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -40,6 +42,7 @@ func (r *jobRig) nodeJobs() []job {
 		{"ls-largest", "scans", r.command("linux/amd64", "ls", grownRepo)},
 		{"streams", "scans", r.get("app0", "/apis/image.openshift.io/v1/imagestreams")},
 		{"disk", "scans", r.command("", "disk")},
+		{"locate", "scans", r.locate},
 		{"have", "scans", r.listBlobs},
 		{"check", "scans", r.command("", "check")},
 		{"scrub", "scans", r.command("", "scrub")},
@@ -82,6 +85,20 @@ func (r *jobRig) startFirst(ctx context.Context) error { return r.startNode(ctx,
 func (r *jobRig) killAndStart(ctx context.Context) error {
 	r.withdraw(0).kill()
 	return r.startNode(ctx, 0)
+}
+
+// locate searches all repositories for the beginning of a digest.
+func (r *jobRig) locate(ctx context.Context) error {
+	out, err := r.first().commandContext(ctx, "show", grownRepo+":nightly", "-o", "json")
+	if err != nil {
+		return err
+	}
+
+	var image struct{ Digest digest.Digest }
+	if err := json.Unmarshal([]byte(out), &image); err != nil {
+		return fmt.Errorf("read the image: %w", err)
+	}
+	return r.command(grownRepo, "show", image.Digest.Encoded()[:12])(ctx)
 }
 
 // listBlobs fails if the list has fewer blobs than the registry has images.

@@ -25,6 +25,8 @@ const (
 	manyMax = 1000
 	// repeats is how often a quick job is repeated, so that its cost stands out from the pulls and pushes.
 	repeats = 100
+
+	activitiesPath = "/apis/skerry.dev/v1/activities?kind=admin&limit=50"
 )
 
 // manyJobs returns the rows beside many settings: a retention policy, a tag rule and a quota for every 100 images. The
@@ -36,6 +38,7 @@ func (r *jobRig) manyJobs() []job {
 		{"many-quotas", "many-rules", r.applyMany("resourcequota", manyQuota)},
 		{"many-status", "many-quotas", repeated(r.get("{", statusPath))},
 		{"many-metrics", "many-quotas", repeated(r.get("skerry_meta_tags", "/metrics"))},
+		{"many-activity", "many-quotas", repeated(r.get("many", activitiesPath))},
 		{"many-forecast", "many-quotas", r.awaitForecast},
 		{"many-page", "many-forecast", r.openRepository},
 		{"many-preview", "many-quotas", r.command("pr-", "prune", "--retention", "--dry-run")},
