@@ -27,7 +27,7 @@ func TestAStepOfTheClockLosesAndRepeatsNoEvent(t *testing.T) {
 				Repo: "app", Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageManifest, Payload: payload,
 				Tags: []meta.Tag{tag},
 			})
-			err2 := q.readChanges(resource.Webhook{Events: []string{resource.PushEvent}})
+			err2 := q.readChanges(resource.Webhook{Events: []string{resource.PushEvent}}, new(changeList))
 			if err != nil || err2 != nil {
 				t.Fatal(err, err2)
 			}

@@ -36,7 +36,7 @@ func queueWithChanges(t *testing.T, store *meta.Store, n int) *queue {
 
 func mustRead(t *testing.T, q *queue) {
 	t.Helper()
-	if err := q.readChanges(resource.Webhook{}); err != nil {
+	if err := q.readChanges(resource.Webhook{}, new(changeList)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -45,9 +45,9 @@ type requestInfo struct {
 }
 
 // eventOf returns the event for a change of a tag.
-func eventOf(c meta.TagChange) event {
+func eventOf(c change) event {
 	e := event{
-		ID: idOf(c), Kind: resource.PushEvent, Repo: c.Repo, Tag: c.Tag, Digest: c.Digest, Before: c.Before,
+		ID: c.id, Kind: resource.PushEvent, Repo: c.Repo, Tag: c.Tag, Digest: c.Digest, Before: c.Before,
 		Time: c.Time.UTC(), Actor: c.Actor,
 	}
 	switch {

@@ -130,9 +130,43 @@ func (q *queue) skipTo(mark logMark) {
 	}
 }
 
+// A change is a change of a tag with the results of idOf and aliasOf.
+type change struct {
+	meta.TagChange
+	id, alias string
+}
+
+// A changeList is the result of one reading. Queues with the same position share it, but only within one round.
+type changeList struct {
+	query   changeQuery
+	changes []change
+	index   uint64 // 0 before the first reading
+}
+
+type changeQuery struct {
+	time         int64
+	index, steps uint64
+}
+
+// read fills the list, unless it has the result of this query.
+func (l *changeList) read(m *meta.Store, query changeQuery) error {
+	if l.index != 0 && l.query == query {
+		return nil
+	}
+	all, index, err := m.TagChanges(time.UnixMilli(query.time), query.index)
+	if err != nil {
+		return err
+	}
+	*l = changeList{query: query, index: index}
+	for _, c := range all {
+		l.changes = append(l.changes, change{c, idOf(c), aliasOf(m, c)})
+	}
+	return nil
+}
+
 // readChanges collects the changes from the position on. If a step has moved their times, it moves the position with
 // them. It reads nothing while the queue has no room for a page, because many changes may be waiting.
-func (q *queue) readChanges(hook resource.Webhook) error {
+func (q *queue) readChanges(hook resource.Webhook, last *changeList) error {
 	clock := q.meta.Clock()
 	if q.size > queueMax-pageMax && clock.Count == q.steps {
 		return nil
@@ -143,39 +177,37 @@ func (q *queue) readChanges(hook resource.Webhook) error {
 		from = clock.Convert(was, q.steps)
 		q.index = 0
 	}
-	all, index, err := q.meta.TagChanges(from, q.index)
+	err := last.read(q.meta, changeQuery{from.UnixMilli(), q.index, clock.Count})
 	if err != nil || q.meta.Clock().Count != clock.Count { // the step has woken the worker for another round
 		return err
 	}
-	for _, c := range all {
+	for _, c := range last.changes {
 		if from.Equal(was) || c.Time.After(from) {
 			break
 		}
-		id := idOf(c)
 		c.Time = was
-		q.seen[id] = q.seen[idOf(c)]
+		q.seen[c.id] = q.seen[idOf(c.TagChange)]
 	}
 	maps.DeleteFunc(q.seen, func(_ string, seen bool) bool { return !seen })
 	if !from.Equal(was) {
 		q.pages[len(q.pages)-1].dirty = true
 	}
 	q.time, q.steps = from.UnixMilli(), clock.Count
-	q.collect(hook, all)
+	q.collect(hook, last.changes)
 	if q.size < queueMax { // otherwise some changes may be left
-		q.index = index
+		q.index = last.index
 	}
 	return nil
 }
 
 // collect appends the events of changes that the webhook wants and that are not read yet. changes must be in order.
-func (q *queue) collect(hook resource.Webhook, changes []meta.TagChange) {
+func (q *queue) collect(hook resource.Webhook, changes []change) {
 	for _, c := range changes {
-		id, alias := idOf(c), q.aliasOf(c)
 		at := c.Time.UnixMilli()
 		if q.size >= queueMax {
 			return
 		}
-		seen := q.seen[id] || q.seen[alias]
+		seen := q.seen[c.id] || q.seen[c.alias]
 		if readAtPosition := at == q.time && seen; at < q.time || readAtPosition {
 			continue
 		}
@@ -186,14 +218,14 @@ func (q *queue) collect(hook resource.Webhook, changes []meta.TagChange) {
 			q.time = at
 			clear(q.seen)
 		}
-		q.seen[id], q.seen[alias] = true, true
+		q.seen[c.id], q.seen[c.alias] = true, true
 	}
 }
 
 // aliasOf returns an id of a change that outlasts a rename of its repository. Otherwise the change would be read again
 // under the new name. Aliases sort behind the ids, so that seenMax drops them first.
-func (q *queue) aliasOf(c meta.TagChange) string {
-	number, err := q.meta.RepositoryNumber(c.Repo)
+func aliasOf(m *meta.Store, c meta.TagChange) string {
+	number, err := m.RepositoryNumber(c.Repo)
 	if err != nil {
 		return idOf(c)
 	}

@@ -33,7 +33,7 @@ func TestEventsAreNamedAfterWhatHappened(t *testing.T) {
 		resource.DeleteEvent:   {TagEvent: meta.TagEvent{Change: meta.ChangeDelete, Actor: "import"}, Before: "sha256:1"},
 		resource.ImportEvent:   {TagEvent: meta.TagEvent{Change: meta.ChangePush, Actor: "alice: import"}},
 	} {
-		if got := eventOf(c).Kind; got != want {
+		if got := eventOf(change{TagChange: c}).Kind; got != want {
 			t.Errorf("%+v is %s, want %s", c, got, want)
 		}
 	}
@@ -177,11 +177,12 @@ func TestAQueueIsLoadedAsItWasSaved(t *testing.T) {
 	var faults logFaults
 	store := metatest.OpenWith(t, metatest.Config{Before: faults.before})
 	began := time.Now().Truncate(time.Millisecond)
-	var changes []meta.TagChange
+	var changes []change
 	for i := range 3*pageMax + 10 {
-		changes = append(changes, meta.TagChange{Repo: "app", Tag: meta.Tag(fmt.Sprintf("v%04d", i)), TagEvent: meta.TagEvent{
+		c := meta.TagChange{Repo: "app", Tag: meta.Tag(fmt.Sprintf("v%04d", i)), TagEvent: meta.TagEvent{
 			Generation: 1, Change: meta.ChangePush, Time: began.Add(time.Duration(i/100) * time.Millisecond), // 100 at a time
-		}})
+		}}
+		changes = append(changes, change{c, idOf(c), aliasOf(store, c)})
 	}
 	const sent = pageMax + 5
 	load := func() *queue {

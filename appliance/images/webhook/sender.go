@@ -48,13 +48,15 @@ type Sender struct {
 	metrics  *metrics
 	instance string // identifies this process
 	pulls    pullBuffer
+	idle     *idleWorkers
 
 	applyWaits waitBudget
 }
 
 // New returns a Sender. The caller must run it.
 func New(cfg Config) *Sender {
-	return &Sender{Config: cfg, network: remote.NewNetwork(), metrics: newMetrics(cfg), instance: rand.Text()}
+	idle := &idleWorkers{added: make(chan struct{}, 1), all: map[*worker]resource.Webhook{}}
+	return &Sender{Config: cfg, network: remote.NewNetwork(), metrics: newMetrics(cfg), instance: rand.Text(), idle: idle}
 }
 
 // Run stores the events for the pulls from this node, and sends all events while this node leads, until ctx ends.
@@ -72,6 +74,8 @@ func (s *Sender) lead(ctx context.Context) error {
 	workers := map[string]*worker{} // by UID
 	health := healthWatcher{conditions: s.Objects.Conditions, settles: s.Settings.HealthTime}
 	problems := problemWatcher{list: s.Problems, settles: s.Settings.HealthTime}
+	running.Go(func() { s.idle.run(ctx, s.Meta) }) // ends with ctx
+
 	var marks [3]logMark // of the last rounds; a new webhook is younger than the first one
 	pacer := wait.NewPacer(min(lookEvery, health.settles), s.Meta.Changed)
 	for first := true; first || pacer.Next(ctx, len(workers) == 0); first = false {
@@ -142,7 +146,7 @@ type worker struct {
 	problems  *observedProblems  // the same
 	stopCheck context.CancelFunc // nil before the first check
 
-	// Only run uses these fields.
+	// Only run uses these fields. It lends an empty queue to [idleWorkers].
 	queue    *queue
 	client   client
 	attempts int // failed ones for the first event
@@ -204,13 +208,13 @@ func (w *worker) run(ctx context.Context, mark logMark) {
 	w.queue.skipTo(mark)
 
 	for ctx.Err() == nil {
-		changes := w.Meta.Changed()
-		pause, err := w.runOnce(ctx)
+		changes, hook := w.Meta.Changed(), w.settings()
+		pause, err := w.runOnce(ctx, hook)
 		if err != nil && ctx.Err() == nil {
 			w.Log.WarnContext(ctx, "cannot save the events of a webhook", "webhook", w.settings().Name, "err", err)
 			pause = retryFirst
 		}
-		w.waitForChanges(ctx, changes, pause)
+		w.waitForChanges(ctx, hook, changes, pause)
 	}
 }
 
@@ -229,10 +233,18 @@ func (w *worker) load(ctx context.Context) (err error) {
 
 // waitForChanges waits for changes, at least for gatherFor. If pause is not 0, events wait. Then waitForChanges returns
 // after pause, or when the settings have changed.
-func (w *worker) waitForChanges(ctx context.Context, changes <-chan struct{}, pause time.Duration) {
+func (w *worker) waitForChanges(
+	ctx context.Context, hook resource.Webhook, changes <-chan struct{}, pause time.Duration,
+) {
 	if pause == 0 {
 		if !wait.For(ctx, gatherFor) {
 			return
+		}
+		checkWaits := w.queue.needsCheck(hook) && w.recheck.at.IsZero() // for a Secret, a CA or the end of a hold
+		if !checkWaits && w.queue.state.Problem == "" {
+			changes = nil
+			w.idle.add(w, hook)
+			defer w.idle.remove(w)
 		}
 		select {
 		case <-changes:
@@ -253,15 +265,14 @@ func (w *worker) waitForChanges(ctx context.Context, changes <-chan struct{}, pa
 }
 
 // runOnce reads new changes and sends all events. It returns the pause before the next attempt, or 0 if no event waits.
-func (w *worker) runOnce(ctx context.Context) (pause time.Duration, err error) {
-	hook := w.settings()
+func (w *worker) runOnce(ctx context.Context, hook resource.Webhook) (pause time.Duration, err error) {
 	w.queue.forgetOldCheck(hook)
 	if hook.SendAgain != w.queue.state.SendAgain {
 		if err := w.queue.requeueDeadLetters(ctx, hook.SendAgain); err != nil {
 			return 0, err
 		}
 	}
-	if err := w.readEvents(hook); err != nil {
+	if err := w.readEvents(hook, new(changeList)); err != nil {
 		return 0, err
 	}
 	if err := w.reportHealth(ctx, hook); err != nil {
@@ -338,8 +349,8 @@ func (w *worker) save(ctx context.Context, s deliveryState) error {
 }
 
 // readEvents adds all new events to the queue.
-func (w *worker) readEvents(hook resource.Webhook) error {
-	if err := w.queue.readChanges(hook); err != nil {
+func (w *worker) readEvents(hook resource.Webhook, last *changeList) error {
+	if err := w.queue.readChanges(hook, last); err != nil {
 		return err
 	}
 	return w.queue.addPulls()
