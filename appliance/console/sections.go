@@ -59,10 +59,7 @@ func sections() []section {
 		{"rollouts/", "", "", "", admins, (*pageRequest).rolloutsSection, (*pageRequest).rolloutsForm},
 		quotaKind().section("layers"),
 		retentionKind().section("clock"),
-		{
-			"webhooks/", "globe", "Webhooks", "This registry", admins,
-			(*pageRequest).webhooksSection, (*pageRequest).webhooksSection,
-		},
+		webhookKind().section("globe"),
 		{"jobs/", "", "", "", admins, (*pageRequest).job, (*pageRequest).postJob},
 	}
 }

@@ -2,41 +2,16 @@ package console
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 )
 
-// webhooksSection shows a page about webhooks, or handles its form.
-func (pr *pageRequest) webhooksSection(rest string) error {
-	switch posted := pr.r.Method == http.MethodPost; {
-	case rest == "test" && posted:
-		return pr.testWebhook()
-	case rest == "" && !posted:
-		return pr.webhooks()
+// webhookNotes returns the notes for the row of a webhook.
+func (pr *pageRequest) webhookNotes(ofObject []string) []string {
+	notes := withWebhookFields(ofObject...)
+	if pr.Live.Now().Isolated {
+		notes = append(notes, "Events cannot be delivered: the registry runs with the setting isolated")
 	}
-	return webhookKind().serve(pr, rest)
-}
-
-func (pr *pageRequest) webhooks() error {
-	k := webhookKind()
-	docs, err := pr.Operator.Objects(pr.r.Context(), k.kind)
-	if err != nil {
-		return err
-	}
-
-	p := objectsPage{About: k.about}
-	for _, doc := range docs {
-		row, err := k.row(doc)
-		if err != nil {
-			return err
-		}
-		row.Notes = withWebhookFields(row.Notes...)
-		if pr.Live.Now().Isolated {
-			row.Notes = append(row.Notes, "Events cannot be delivered: the registry runs with the setting isolated")
-		}
-		p.Rows = append(p.Rows, row)
-	}
-	return pr.show(http.StatusOK, "webhooks.html", k.title, k.key, p)
+	return notes
 }
 
 // testWebhook sends a test to the webhook of the form, and shows the result above the list.
@@ -45,6 +20,8 @@ func (pr *pageRequest) testWebhook() error {
 	if name == "" {
 		return errForm
 	}
+	pr.row = name
+
 	test, err := pr.apiClient().TestWebhook(pr.r.Context(), name)
 	if m, is := reasonOf(err); is {
 		test.Problem = m.Error
