@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -32,6 +33,20 @@ func (v *visitor) isAsked(path string, form url.Values, texts ...string) url.Val
 	}
 	wantText(v.T, page, texts...)
 	return answer(v.T, page)
+}
+
+func TestTheListOfNamespacesHasPages(t *testing.T) {
+	t.Parallel()
+	r := startRegistry(t)
+	for i := range 52 {
+		r.grant("registry-viewer", meta.SubjectUser, fmt.Sprint("user", i), fmt.Sprintf("n%02d", i))
+	}
+
+	root := r.visitor(r.admin.User, r.admin.Password)
+	const list = "/console/teams/"
+	root.lists(list, `href="`+list+`?after=50"`, "n50<")
+	root.lists(list+"?after=50", "n51<", "n49<")
+	root.lists(list+"?q=USER51", "n51<", "n50<")
 }
 
 func TestEachRoleForEverybodyNeedsAnAnswer(t *testing.T) {
