@@ -86,7 +86,8 @@ func (pr *pageRequest) openRepository(repo meta.RepoName, q confirmationPage) er
 	name := string(repo)
 	q.Lines = []string{
 		"Everybody who reaches " + pr.at.Host + " can then pull all images of this repository, without signing in.",
-		"This includes later images. Other repositories stay as they are.",
+		"This includes later images, even if you delete the repository and use its name again.",
+		"Other repositories stay as they are.",
 	}
 	if source, cached := pr.UpstreamOf(repo); cached {
 		q.Danger = true

@@ -19,6 +19,8 @@ func TestOneRepositoryIsMadePublicAndPrivate(t *testing.T) {
 	const shop = "/console/images/web/shop"
 	_, page := mira.get(shop)
 	wantText(t, page, `href="`+shop+`/-/public"`)
+	_, page = mira.get(shop + "/-/public")
+	wantText(t, page, "even if you delete the repository")
 
 	page = mira.leads(shop+"/-/public", mira.ask(shop+"/-/public"), shop)
 	wantText(t, page, "Everybody may pull from web/shop now.", `href="`+shop+`/-/private"`)
