@@ -44,21 +44,39 @@ type restoreStep struct {
 	err    error
 }
 
-// restoreAll restores what is selected, and then what belongs to it. Of two deletions of a tag, the newer one gets it.
+// restoreAll restores what is selected. The images that came back get their parts, even after an error.
 func (r *restorer) restoreAll(ctx context.Context, all []*imageSelector, deleted []meta.Deleted) error {
+	err := r.restoreSelected(ctx, all, deleted)
+	return cmp.Or(err, r.restoreParts(ctx))
+}
+
+// restoreSelected begins with the newest deletion. So of two deletions of a tag, the newer one gets it.
+func (r *restorer) restoreSelected(ctx context.Context, all []*imageSelector, deleted []meta.Deleted) error {
+	stepsMax, err := r.stepsAtOnce()
+	if err != nil {
+		return err
+	}
+
 	for _, d := range deleted {
 		waits := slices.ContainsFunc(d.Tags, func(t meta.Tag) bool { return r.busy[string(t)] })
-		if waits || r.busy[d.Digest.String()] || len(r.steps) >= progressEvery {
+		if waits || r.busy[d.Digest.String()] || len(r.steps) >= stepsMax {
 			if err := r.runSteps(ctx); err != nil {
 				return err
 			}
 		}
 		r.addSteps(all, d)
 	}
-	if err := r.runSteps(ctx); err != nil {
-		return err
+	return r.runSteps(ctx)
+}
+
+// stepsAtOnce returns how many steps may be collected. Under a quota, the order decides which images find room.
+func (r *restorer) stepsAtOnce() (int, error) {
+	quotas, err := r.Meta.Quotas()
+	applies := func(q meta.Quota) bool { return q.Repository == r.repo || q.Namespace == r.repo.Namespace() }
+	if slices.ContainsFunc(quotas, applies) {
+		return 1, err
 	}
-	return r.restoreParts(ctx)
+	return progressEvery, err
 }
 
 // addSteps adds the steps for what of d is selected. An older deletion of a tag that came back already is passed over.

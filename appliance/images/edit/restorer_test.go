@@ -2,6 +2,7 @@ package edit_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -28,6 +29,8 @@ type restoreWorld struct {
 	*testing.T
 	store  *meta.Store
 	before atomic.Pointer[func()] // runs once, before the next command
+
+	failures int // in the audit log
 }
 
 func newRestoreWorld(t *testing.T) *restoreWorld {
@@ -66,16 +69,26 @@ func (w *restoreWorld) pushAndDelete(name string, tags ...meta.Tag) digest.Diges
 
 func (w *restoreWorld) restore(expect api.Expected, images ...string) api.ImagesReport {
 	w.Helper()
+	report, err := w.tryRestore(expect, images...)
+	w.must(err)
+	return report
+}
+
+func (w *restoreWorld) audit(_ *http.Request, e registry.Event) {
+	if e.Status >= http.StatusBadRequest {
+		w.failures++
+	}
+}
+
+func (w *restoreWorld) tryRestore(expect api.Expected, images ...string) (api.ImagesReport, error) {
 	list := new(keep.List)
 	list.Mirrors.Meta = w.store
 	e := edit.New(edit.Config{
-		Meta: w.store, Auth: permissive{}, Keep: list, Audit: func(*http.Request, registry.Event) {},
+		Meta: w.store, Auth: permissive{}, Keep: list, Audit: w.audit,
 		Confirm: func(context.Context) error { return nil },
 	})
 	r := httptest.NewRequestWithContext(w.Context(), http.MethodPost, "/", http.NoBody)
-	report, err := e.UndeleteImages(r, api.ImagesRequest{Images: images, Expect: expect}, func(api.ImagesReport) {})
-	w.must(err)
-	return report
+	return e.UndeleteImages(r, api.ImagesRequest{Images: images, Expect: expect}, func(api.ImagesReport) {})
 }
 
 func (w *restoreWorld) imageOf(t meta.Tag) digest.Digest {
@@ -148,4 +161,36 @@ func TestEachTagComesBackWithItsLastImage(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAQuotaStopsARestoreAfterTheNewestWholeImages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const images, room = 40, 3
+		w := newRestoreWorld(t)
+		var parts []digest.Digest
+		for n := range images {
+			parts = append(parts, w.push(fmt.Sprint("part", n)))
+			payload := []byte(index(fmt.Sprint(n)))
+			whole := meta.PutManifest{
+				Repo: "app", Digest: digest.FromBytes(payload), MediaType: ocispec.MediaTypeImageIndex, Payload: payload,
+				Tags: []meta.Tag{meta.Tag(fmt.Sprint(n))}, Manifests: parts[n:],
+			}
+			w.must(w.store.PutManifest(t.Context(), whole))
+			w.must(w.store.DeleteManifest(t.Context(), "app", whole.Digest, "ann"))
+			w.must(w.store.DeleteManifest(t.Context(), "app", parts[n], "ann"))
+		}
+		w.must(w.store.SetQuotas(t.Context(), []meta.Quota{{Name: "few", Repository: "app", Tags: room}}, "ann"))
+
+		_, err := w.tryRestore(nil, "app:*")
+		if _, is := errors.AsType[*meta.QuotaError](err); !is || w.failures != 1 {
+			t.Errorf("the audit log has %d failures after %v", w.failures, err)
+		}
+		for n, part := range parts {
+			_, _, err := w.store.StatManifest("app", part)
+			hasTag, hasPart := w.imageOf(meta.Tag(fmt.Sprint(n))) != "", err == nil
+			if want := n >= images-room; hasTag != want || hasPart != want {
+				t.Errorf("image %d has its tag: %t, and its part: %t; want %t", n, hasTag, hasPart, want)
+			}
+		}
+	})
 }
