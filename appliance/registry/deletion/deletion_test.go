@@ -123,6 +123,21 @@ func TestATagThatArrivesDuringTheDeletionKeepsItsImage(t *testing.T) {
 	}
 }
 
+func TestADryRunRestoresNothing(t *testing.T) {
+	w := newWorld(t)
+	held, err := w.store.HeldManifests(repo, false)
+	w.must(err)
+	p := deletion.NewPlan(repo, held, nil, nil)
+	p.Decide(deletion.Choice{Manifest: func(d digest.Digest) (bool, bool) { return d == of("sbom"), d == of("sbom") }})
+	w.must(w.store.MoveTags(t.Context(), []meta.TagMove{{Repo: repo, Tag: "late", To: of("sbom")}}, "bob"))
+	w.must(w.store.DeleteManifest(t.Context(), repo, of("sbom"), "bob"))
+
+	run := w.run()
+	run.DryRun = true
+	w.must(run.Do(t.Context(), p))
+	w.wantLeft("arm one shared sig two")
+}
+
 func TestAnImageTakesAlongWhatNothingElseNeeds(t *testing.T) {
 	for name, c := range map[string]struct {
 		tags          []meta.Tag
