@@ -105,7 +105,7 @@ func Find(store *meta.Store, repo meta.RepoName, tag meta.Tag, d digest.Digest) 
 		}
 	}
 	switch {
-	case slices.ContainsFunc(runs, Run.ofRetention): // such as a platform of an image
+	case slices.ContainsFunc(runs, func(r Run) bool { return r.retainsIn(repo) }): // such as a platform of an image
 		return Deletion{deleted, "a retention policy"}, nil
 	case deleted.Actor == auth.ActorPruner: // the run has not ended, or an older release has made it
 		return Deletion{deleted, "retention or the pruner"}, nil
@@ -127,10 +127,11 @@ func Explain(db *meta.DB, deleted []meta.Deleted) error {
 
 func causeOf(d meta.Deleted, runs []Run) string {
 	tagged, scheduled := len(ownTags(d)) > 0, d.Actor == auth.ActorPruner
+	retains := func(r Run) bool { return r.retainsIn(d.Repo) }
 	switch {
 	case !tagged && slices.ContainsFunc(runs, Run.ofPruner):
 		return "prune"
-	case slices.ContainsFunc(runs, Run.ofRetention), scheduled && tagged:
+	case slices.ContainsFunc(runs, retains), scheduled && tagged:
 		return "retention"
 	case scheduled:
 		return "prune"
@@ -166,11 +167,19 @@ func runsOf(all []Run, d meta.Deleted) (runs []Run) {
 	return runs
 }
 
-func (r Run) ofPruner() bool    { return len(r.Rules) == 0 }
-func (r Run) ofRetention() bool { return len(r.Rules) > 0 }
+func (r Run) ofPruner() bool { return len(r.Rules) == 0 }
+
+// retainsIn reports whether a retention rule of the run applies to a repository.
+func (r Run) retainsIn(repo meta.RepoName) bool {
+	return slices.ContainsFunc(r.Rules, func(one rule) bool { return one.appliesTo(repo) })
+}
+
+func (r rule) appliesTo(repo meta.RepoName) bool {
+	return resource.RetentionRule{Repos: r.Repositories}.Repo(repo)
+}
 
 func (r rule) matches(repo meta.RepoName, tags []meta.Tag) bool {
-	if !(resource.RetentionRule{Repos: r.Repositories}).Repo(repo) {
+	if !r.appliesTo(repo) {
 		return false
 	}
 	fits, err := r.Compile()
