@@ -28,8 +28,10 @@ func TestTagsPointWhereTheyAreTold(t *testing.T) {
 	if got := r.tags(); got != old+" stable="+strings.TrimPrefix(old, "1=") {
 		t.Errorf("after copying, the tags are %s", got)
 	}
+	r.push("web/other", "1", "other")
 	for typed, want := range map[string]int{
 		"not a tag": http.StatusBadRequest, "payments/ledger:1": http.StatusForbidden, "": http.StatusBadRequest,
+		"web/other:": http.StatusBadRequest,
 	} {
 		status, text, _ := mira.post(page+"/-/copy", url.Values{"typed": {typed}})
 		if status != want || !strings.Contains(text, `value="`+typed+`"`) || !strings.Contains(text, `role="alert"`) {
@@ -48,7 +50,7 @@ func (r *registry) protect(tag string) {
 
 func TestACopyReplacesOnlyTheImageOfItsQuestion(t *testing.T) {
 	const path = "/console/images/lab/shop:1/-/copy"
-	for _, typed := range []string{"web/shop:1", "web/shop"} {
+	for _, typed := range []string{"web/shop:1", "web/shop", "docker://web/shop:1", "`web/shop:1`,"} {
 		r := startRegistry(t)
 		r.push("lab/shop", "1", "tested")
 		root := r.visitor(r.admin.User, r.admin.Password)
