@@ -24,9 +24,9 @@ const forecastMax = 20
 // A forecast applies the rules of the sites' agent to a change (ADR 282).
 type forecast struct {
 	*tableBuilder
-	all   siteCache
-	after *rolloutView
-	site  *site // the new settings of a site, or nil
+	all           siteCache
+	before, after *rolloutView // they have at least the rollouts that share a repository with the change
+	site          *site        // the new settings of a site, or nil
 
 	risks  []string
 	losses map[loss][]string // the sites of each loss
@@ -53,7 +53,7 @@ func (c *Centre) Forecast(ctx context.Context, object meta.Resource) (result api
 	if err != nil {
 		return result, err
 	}
-	f := &forecast{tableBuilder: t, after: t.rolloutView, losses: map[loss][]string{}}
+	f := &forecast{tableBuilder: t, before: t.rolloutView, after: t.rolloutView, losses: map[loss][]string{}}
 	if f.all, err = c.list(); err != nil || t.stalled != nil {
 		return result, cmp.Or(err, t.stalled)
 	}
@@ -99,7 +99,7 @@ func (f *forecast) changeSite(object meta.Resource) (err error) {
 	return nil
 }
 
-// changeRollout gives f.after the rollout with the images that it would select, even if it is paused.
+// changeRollout sets f.before and f.after for the change of a rollout.
 func (f *forecast) changeRollout(ctx context.Context, object meta.Resource) error {
 	changed, err := resource.ReadRollout(object.Doc)
 	if err != nil {
@@ -108,8 +108,29 @@ func (f *forecast) changeRollout(ctx context.Context, object meta.Resource) erro
 	before := cmp.Or(f.rollout(changed.Name), &rollout{banned: f.banned})
 	next := *before
 	next.Rollout, next.version = changed, unstored
-	others := slices.DeleteFunc(slices.Clone(f.rollouts), func(r *rollout) bool { return r == before })
-	f.after = &rolloutView{rollouts: append(others, &next)}
+	if err := f.selectImages(ctx, &next); err != nil {
+		return err
+	}
+
+	touched := map[meta.RepoName]bool{}
+	for _, i := range slices.Concat(before.images, next.images) {
+		touched[i.Repository] = true
+	}
+	f.before, f.after = &rolloutView{}, &rolloutView{rollouts: []*rollout{&next}}
+	for _, r := range f.rollouts {
+		if !slices.ContainsFunc(r.images, func(i sites.Image) bool { return touched[i.Repository] }) {
+			continue
+		}
+		f.before.rollouts = append(f.before.rollouts, r)
+		if r != before {
+			f.after.rollouts = append(f.after.rollouts, r)
+		}
+	}
+	return nil
+}
+
+// selectImages gives next the images that it would select, even if it is paused.
+func (f *forecast) selectImages(ctx context.Context, next *rollout) error {
 	selected := func(s versionedValue[*site]) bool { return next.Selects(s.value.labels) }
 	if !slices.ContainsFunc(slices.Collect(maps.Values(f.all.sites)), selected) {
 		return nil
@@ -117,13 +138,13 @@ func (f *forecast) changeRollout(ctx context.Context, object meta.Resource) erro
 
 	f.centre.changing.Lock()
 	defer f.centre.changing.Unlock()
-	s, err := f.centre.selection(ctx, &next)
+	s, err := f.centre.selection(ctx, next)
 	why, stalled := errors.AsType[stalledError](err)
 	if !stalled {
 		next.images = s.images
 		return err
 	}
-	if len(before.images) > 0 {
+	if len(next.images) > 0 {
 		reason, _, _ := strings.Cut(why.problem, "; ")
 		f.risks = append(f.risks, api.UnknownLosses+reason)
 	}
@@ -136,10 +157,14 @@ func (f *forecast) compareSites() {
 	for _, name := range slices.Sorted(maps.Keys(f.all.sites)) {
 		s := f.all.sites[name].value
 		next := s
-		if f.site != nil && f.site.name == name {
+		if f.site != nil {
 			next = f.site
 		}
-		before, after := f.of(s), f.after.of(next)
+		if next.name != name { // the change is about another site
+			continue
+		}
+
+		before, after := f.before.of(s), f.after.of(next)
 		key := fmt.Sprint(before, after, s.spec.Managed, next.spec.Managed) // the addresses of the rollouts
 		if _, is := known[key]; !is {
 			known[key] = compareRollouts(before, after, s.spec.Managed, next.spec.Managed)

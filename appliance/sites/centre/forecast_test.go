@@ -150,3 +150,45 @@ func TestTheLeftoversOfASiteAreUnknownUntilItReports(t *testing.T) {
 		}
 	})
 }
+
+func TestAForecastDoesNotCompareAllImagesForEachSite(t *testing.T) {
+	sitestest.Run(t, func(w *sitestest.World) {
+		const bits, images = 6, 200
+		f := newForecastFleet(w)
+		for n := range images {
+			w.Must(w.Centre.Push("large", ocitest.NewImage("one"), meta.Tag(fmt.Sprint("v", n))))
+		}
+		store := func(kind, name, labels, spec string) meta.Resource {
+			doc := fmt.Sprintf(`{"apiVersion":"skerry.dev/v1","kind":%q,"metadata":{"name":%q,"labels":{%s}},"spec":{%s}}`,
+				kind, name, labels, spec)
+			object := meta.Resource{Kind: kind, Name: name, Doc: []byte(doc)}
+			_, err := f.Centre.Meta.PutResource(w.T.Context(), object)
+			w.Must(err)
+			return object
+		}
+		base := store(resource.RolloutKind, "base", "", `"images":[{"repository":"large"}]`)
+		for bit := range bits {
+			store(resource.RolloutKind, fmt.Sprint("r", bit), "",
+				fmt.Sprintf(`"sites":{"matchLabels":{"b%d":"1"}},"images":[{"repository":"a"}]`, bit))
+		}
+
+		var site meta.Resource
+		for n := range 1 << bits { // no two sites have the same rollouts
+			var labels []string
+			for bit := range bits {
+				labels = append(labels, fmt.Sprintf(`"b%d":"%d"`, bit, n>>bit&1))
+			}
+			site = store(resource.SiteKind, fmt.Sprint("s", n), strings.Join(labels, ","), "")
+		}
+
+		for _, object := range []meta.Resource{base, site} {
+			allocations := testing.AllocsPerRun(1, func() {
+				_, err := f.Centre.Forecast(w.T.Context(), object)
+				w.Must(err)
+			})
+			if allocations > 3*images<<bits {
+				w.T.Errorf("the forecast for %s takes %.0f allocations", object.Name, allocations)
+			}
+		}
+	})
+}
