@@ -67,8 +67,12 @@ func mirrorStatus(c *cli.Context) error {
 	return cmdutil.Show(c, s.Upstreams, func(w io.Writer) {
 		cmdutil.Row(w, "NAME", "STATE", "RATE", "SPEED", "THIS MONTH", "SAVED", "FORECAST", "LIMIT", "NOTE")
 		for _, u := range s.Upstreams {
+			note := upstreamNote(u)
+			if u.Untested && note == "" {
+				note = "not tested; run skerry upstream test " + u.Name
+			}
 			cmdutil.Row(w, u.Name, u.State, rate(u.Rate), rate(u.Speed), human.Size(u.Used), human.Size(u.Saved),
-				human.Size(u.Forecast), sizeOrDash(u.Monthly), upstreamNote(u))
+				human.Size(u.Forecast), sizeOrDash(u.Monthly), note)
 			if u.DeltaNote != "" {
 				cmdutil.Row(w, "", "", "", "", "", "", "", "", u.DeltaNote)
 			}
