@@ -13,8 +13,12 @@ const clauseText = `(?:[^;.\n]|\.[^\s;])*`
 // commandClause matches a later clause of a message that names a skerry command or a flag.
 var commandClause = lazy.Regexp(`[;.] ` + clauseText + `(?:\bskerry [a-z]|\B--[a-z])` + clauseText)
 
+// commandWithPage matches a command whose work the console can do.
+var commandWithPage = lazy.Regexp(`\bskerry (?:copy|deleted|disk|gc|get|import|ls|prune|role|show|token|upstream|user|` +
+	`webhook|cluster members|rollout (?:history|list|show)|site list|tag history)\b`)
+
 // withoutCommand returns a message of the control API for the reader of a form. If the console can do what the message
-// advises, the result says how. Other advice about commands and flags is removed.
+// advises, the result says how, or omits the advice. Other commands stay, because they are the only remedy.
 func withoutCommand(message string) string {
 	message = strings.NewReplacer(
 		"an administrator can save the certificate as ca.crt and run: ",
@@ -29,8 +33,21 @@ func withoutCommand(message string) string {
 		"add it with --platform", "add it to Platforms",
 		"copy the image with skerry cp or oc tag", "use Copy on the page of the image",
 		", for example with skopeo copy --format oci", " to the OCI format",
+		"run skerry rollout edit ", "change the rollout ",
+		"run skerry rollout resume --restored", "run skerry rollout resume --restored", // no page does that
+		"run skerry rollout resume ", "resume the rollout ",
+		"run skerry rollout undo ", "choose Undo for the rollout ",
+		"run skerry rollout unpin ", "unpin the rollout ",
+		"or run skerry import", "or import it",
+		"--force gives up", "skerry cluster remove can give up",
 	).Replace(message)
-	return commandClause().ReplaceAllString(message, "")
+
+	return commandClause().ReplaceAllStringFunc(message, func(clause string) string {
+		if strings.Contains(clause, "skerry ") && !commandWithPage().MatchString(clause) {
+			return clause
+		}
+		return ""
+	})
 }
 
 // inFormWords is [inWords] with [withoutCommand].

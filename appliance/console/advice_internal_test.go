@@ -5,9 +5,13 @@ import (
 	"testing"
 )
 
-func TestAMessageForAFormNamesNoFlag(t *testing.T) {
+func TestAMessageForAFormNamesACommandOnlyIfNoPageHelps(t *testing.T) {
 	for _, c := range [][2]string{
-		{"there is no Secret a.b; run skerry secret create generic a.b --from-file key=FILE", "there is no Secret a.b"},
+		{"there is no Secret a.b; run skerry secret create generic a.b --from-file key=FILE", ""},
+		{"it is withdrawn; run skerry rollout withdraw --lift a@b", ""},
+		{"a:1 has moved; to move it back, run: skerry tag revert a:1", ""},
+		{"it matches no tag; push one, or run skerry rollout edit x", "it matches no tag; push one, or change the rollout x"},
+		{"if it is lost, --force gives up these blobs", "if it is lost, skerry cluster remove can give up these blobs"},
 		{"the site has joined; add --replace to revoke its credentials", "the site has joined"},
 		{"it was disabled. Run skerry user edit --enable", "it was disabled"},
 		{"a: hidden; skerry get prints it\nb: is needed; enter it", "a: hidden\nb: is needed; enter it"},
