@@ -57,7 +57,7 @@ func (*operations) Object(_ context.Context, kind, _ string) ([]byte, error) {
 
 func (o *operations) ApplyObject(_ context.Context, q api.ApplyRequest, _ string) (api.Applied, error) {
 	o.add(rehearsed("apply", q.DryRun))
-	return api.Applied{}, nil
+	return api.Applied{Result: "created"}, nil
 }
 
 func (o *operations) Prune(_ context.Context, q api.PruneRequest, _ string) (meta.PruneReport, error) {

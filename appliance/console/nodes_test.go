@@ -172,3 +172,12 @@ func TestATokenToJoinIsShownOnce(t *testing.T) {
 		t.Errorf("revoke did %q", did)
 	}
 }
+
+func TestAScrubThatFindsDamageIsNotDone(t *testing.T) {
+	w, as := team(t)
+	w.members = cluster()
+	for want, corrupt := range map[string][]string{">Done<": nil, ">Damage found<": {"team/app@sha256:ab"}} {
+		w.did.corrupt = corrupt
+		wantText(t, as["admin"].follow("/console/nodes/", url.Values{"do": {"scrub"}}), want)
+	}
+}

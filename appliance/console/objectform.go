@@ -29,7 +29,7 @@ type objectPage struct {
 	Items       []itemInputs
 	Signing     *signingInput // only for a webhook
 	Deletes     *jobReport    // what a retention policy would delete, after a dry run
-	Others      string        // a warning that the form shows only the first item of a list; may be empty
+	Others      string        // a warning that the form shows only the first items of a list; may be empty
 	Document    string
 	Hint        string // shown below the YAML
 	Open        bool   // whether the YAML is visible at first
@@ -107,8 +107,8 @@ func (k objectKind) page(name string, form url.Values) objectPage {
 		p.addInput(k, f, in)
 	}
 	if object, err := parseObject(p.Document); err == nil {
-		if list, n := k.longList(object); n > 1 && k.item == "" {
-			p.Others = fmt.Sprintf("%s has %d entries. The fields show the first entry, and the YAML has all.", list, n)
+		if list, n := k.longList(object); n > itemsMax {
+			p.Others = fmt.Sprintf("%s has %d entries. The fields show the first %d, and the YAML has all.", list, n, itemsMax)
 		}
 	}
 	return p

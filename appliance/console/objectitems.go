@@ -31,9 +31,6 @@ func (f objectField) ofItem(index int) objectField {
 
 // withItems returns the fields of a form with n items of the kind's list.
 func (k objectKind) withItems(n int) []objectField {
-	if k.item == "" {
-		return k.fields
-	}
 	all := slices.DeleteFunc(slices.Clone(k.fields), objectField.inList)
 	for index := range n {
 		for _, f := range k.fields {

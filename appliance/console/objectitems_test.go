@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"encoding/base64"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -88,4 +89,20 @@ func TestNoPageShowsTheURLOfAChatsWebhook(t *testing.T) {
 	wantText(t, r.stored("Webhook", "ops"), "/hunter2'", "Problem")
 	root.leads(path, root.form(path, "url", r.url+"/other"), list)
 	wantText(t, r.stored("Webhook", "ops"), "/other'")
+}
+
+func TestAFormSaysThatItOmitsTheEndOfALongList(t *testing.T) {
+	r := startRegistry(t)
+	root := r.visitor(r.admin.User, r.admin.Password)
+	for _, n := range []int{200, 201} {
+		var mirrors []string
+		for i := range n {
+			mirrors = append(mirrors, fmt.Sprintf("{repository: r%d}", i))
+		}
+		r.apply("Upstream", "{name: far.test}", "{offline: true, mirror: ["+strings.Join(mirrors, ", ")+"]}")
+		_, page := root.get("/console/upstreams/change?name=far.test")
+		if said := strings.Contains(page, "The fields show the first 200"); said != (n > 200) {
+			t.Errorf("with %d mirrors, the page has the warning: %t", n, said)
+		}
+	}
 }

@@ -29,6 +29,8 @@ type operations struct {
 
 	hold chan struct{} // if not nil, imports wait until it is closed
 	sole int           // how many blobs only the node b has
+
+	corrupt []string // the manifests that a scrub finds
 }
 
 func (o *operations) add(what string) {
@@ -116,7 +118,7 @@ func (o *operations) Scrub(
 ) (api.ScrubReport, error) {
 	o.add("scrub")
 	progress(api.ScrubReport{Blobs: 1, Bytes: 10, TotalBytes: 20})
-	return api.ScrubReport{Blobs: 2, Bytes: 20, TotalBytes: 20}, nil
+	return api.ScrubReport{Blobs: 2, Bytes: 20, TotalBytes: 20, CorruptManifests: o.corrupt}, nil
 }
 
 func (*operations) Objects(_ context.Context, kind string) ([][]byte, error) {

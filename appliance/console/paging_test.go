@@ -33,9 +33,10 @@ func TestLongListsHavePagesAndASearch(t *testing.T) {
 			`"kind": "Webhook", "metadata": {"name": "` + name + `"}, ` +
 			`"spec": {"url": "http://127.0.0.1:1/", "addresses": "Loopback", "suspend": true}}`})
 		r.must(err)
+		r.apply("Upstream", "{name: "+name+"}", "{registry: "+name+".test, offline: true}")
 	}
 	root := r.visitor(r.admin.User, r.admin.Password)
-	for _, list := range []string{"accounts", "robots", "tokens", "webhooks"} {
+	for _, list := range []string{"accounts", "robots", "tokens", "webhooks", "upstreams"} {
 		path := "/console/" + list + "/"
 		root.lists(path, `href="`+path+`?after=50"`, "n51<")
 		root.lists(path+"?after=50", "n51<", "n00<")

@@ -38,5 +38,8 @@ func scrubReport(r api.ScrubReport) (out jobReport) {
 	for _, name := range r.CorruptManifests {
 		out.add(reportRow{Name: name, Cells: []string{"corrupt manifest"}})
 	}
+	if len(out.Rows) > 0 {
+		out.Shortfall = "Damage found"
+	}
 	return out
 }

@@ -94,7 +94,8 @@ func (pr *pageRequest) addSite(p *newSitePage) error {
 	}
 	p.Made, err = pr.siteToken("The site "+p.Name+" was created.", api.SiteTokenRequest{Site: p.Name, Disk: p.Disk})
 	if err != nil {
-		p.Error = "The site was created, but has no join token. Choose New token on its page. " + inWords(err)
+		pr.noteSaved("The site " + p.Name + " was created.")
+		p.Error = "The site has no join token. Choose New token on its page. " + inFormWords(err)
 		p.code = http.StatusServiceUnavailable
 		return nil
 	}
@@ -189,6 +190,9 @@ func (pr *pageRequest) withdraw() error {
 		w.Warnings = append(w.Warnings, "the same image remains as "+listing(w.Elsewhere))
 	}
 	r := withWarnings("Withdrew "+q.Typed+".", w.Warnings...)
+	for _, one := range w.Withdrawals { // a tag may have moved since the user has seen it
+		r.Lines = append(r.Lines, "The withdrawn image is "+string(one.Repository)+"@"+one.Digest.String()+".")
+	}
 	r.Lines = append(r.Lines, w.Changes...)
 	return pr.redirectWithResult(sitesRoot, r)
 }

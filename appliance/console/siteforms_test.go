@@ -51,5 +51,6 @@ func TestAFleetIsRunFromTheConsole(t *testing.T) {
 	const withdraw = "/console/sites/-/withdraw"
 	_, text, _ = admin.post(withdraw, url.Values{"typed": {"web/shop"}})
 	wantText(t, text, "expected REPOSITORY:TAG")
-	wantText(t, admin.leads(withdraw, url.Values{"typed": {"web/shop:1.1"}}, "/console/sites/"), "1.0 -1.1")
+	wantText(t, admin.leads(withdraw, url.Values{"typed": {"web/shop:1.1"}}, "/console/sites/"),
+		"1.0 -1.1", "The withdrawn image is web/shop@sha256:")
 }

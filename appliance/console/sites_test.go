@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -166,5 +167,23 @@ func TestTheFirstSiteIsReachedFromThePageOfNodes(t *testing.T) {
 		if status, _ := root.get("/console/" + path); status != http.StatusNotFound {
 			t.Errorf("%s has the status %d, want 404", path, status)
 		}
+	}
+}
+
+// A tokenlessCentre creates sites, but no join tokens.
+type tokenlessCentre struct{ api.Operator }
+
+func (tokenlessCentre) SiteToken(context.Context, api.SiteTokenRequest) (api.SiteToken, error) {
+	return api.SiteToken{}, meta.ErrUnavailable
+}
+
+func TestAReloadDoesNotCreateASiteWithoutATokenAgain(t *testing.T) {
+	w, as := team(t)
+	w.did.Operator = tokenlessCentre{}
+	form := url.Values{"name": {"ship"}, "form-id": {"1"}}
+	_, page, head := as["admin"].post("/console/sites/-/new", form)
+	wantText(t, page, "The site ship was created.", "New token")
+	if !strings.Contains(head.Get("Set-Cookie"), "skerry-sent=") {
+		t.Error("the form is not marked as sent")
 	}
 }
