@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/opencontainers/go-digest"
 
@@ -27,6 +28,8 @@ type forecast struct {
 	all           siteCache
 	before, after *rolloutView // they have at least the rollouts that share a repository with the change
 	site          *site        // the new settings of a site, or nil
+
+	dropped func() (map[sites.Name]bool, error) // [forecast.droppedTags], called at most once
 
 	risks  []string
 	losses map[loss][]string // the sites of each loss
@@ -54,6 +57,7 @@ func (c *Centre) Forecast(ctx context.Context, object meta.Resource) (result api
 		return result, err
 	}
 	f := &forecast{tableBuilder: t, before: t.rolloutView, after: t.rolloutView, losses: map[loss][]string{}}
+	f.dropped = sync.OnceValues(f.droppedTags)
 	if f.all, err = c.list(); err != nil || t.stalled != nil {
 		return result, cmp.Or(err, t.stalled)
 	}
@@ -167,9 +171,10 @@ func (f *forecast) compareSites() {
 		before, after := f.before.of(s), f.after.of(next)
 		key := fmt.Sprint(before, after, s.spec.Managed, next.spec.Managed) // the addresses of the rollouts
 		if _, is := known[key]; !is {
-			known[key] = compareRollouts(before, after, s.spec.Managed, next.spec.Managed)
+			known[key] = f.compareRollouts(before, after, s.spec.Managed, next.spec.Managed)
 		}
-		for _, l := range []loss{known[key].deleted, known[key].released, f.leftovers(s, known[key].tidied)} {
+		all := known[key]
+		for _, l := range []loss{all.deleted, all.unsure, all.released, f.leftovers(s, all.tidied)} {
 			if l.text != "" {
 				f.losses[l] = append(f.losses[l], name)
 			}
@@ -179,11 +184,12 @@ func (f *forecast) compareSites() {
 
 // siteLosses has the images that no rollout of a site has any more.
 type siteLosses struct {
-	deleted, released loss
-	tidied            map[meta.RepoName]bool // the site begins to delete the images of former rollouts there
+	deleted, unsure, released loss
+
+	tidied map[meta.RepoName]bool // the site begins to delete the images of former rollouts there
 }
 
-func compareRollouts(before, after []*rollout, wasManaged, managed bool) siteLosses {
+func (f *forecast) compareRollouts(before, after []*rollout, wasManaged, managed bool) siteLosses {
 	seen, stays, tidied := map[string]bool{}, map[string]bool{}, map[meta.RepoName]bool{}
 	withDigest := func(i sites.Image) string { return i.String() + "@" + human.Digest(i.Digest) }
 	for _, r := range after {
@@ -193,7 +199,7 @@ func compareRollouts(before, after []*rollout, wasManaged, managed bool) siteLos
 		}
 	}
 
-	var deleted, released []string
+	var deleted, unsure, released []string
 	for _, r := range before {
 		for _, i := range r.banned.without(r.images) {
 			name := i.String()
@@ -204,6 +210,8 @@ func compareRollouts(before, after []*rollout, wasManaged, managed bool) siteLos
 			case seen[withDigest(i)]:
 			case stays[r.Name], tidied[i.Repository]:
 				deleted = append(deleted, name)
+			case f.mayBeDropped(i):
+				unsure = append(unsure, name)
 			default:
 				released = append(released, name)
 			}
@@ -215,9 +223,35 @@ func compareRollouts(before, after []*rollout, wasManaged, managed bool) siteLos
 		return !is || wasManaged && slices.ContainsFunc(before, func(r *rollout) bool { return r.repos[repo] })
 	})
 	return siteLosses{
-		lossOf("will delete %s", deleted),
+		lossOf("will delete %s", deleted), lossOf("may delete %s that another rollout has dropped", unsure),
 		lossOf("will no longer keep %s safe from retention and pruning", released), tidied,
 	}
+}
+
+// mayBeDropped reports whether another rollout may have dropped the tag of i. A site completes that deletion as soon as
+// no rollout has the tag.
+func (f *forecast) mayBeDropped(i sites.Image) bool {
+	dropped, err := f.dropped()
+	return err != nil || dropped[i.Name()]
+}
+
+// droppedTags returns the tags that a rollout had in a stored revision, and no longer has.
+func (f *forecast) droppedTags() (map[sites.Name]bool, error) {
+	dropped := map[sites.Name]bool{}
+	for _, r := range f.rollouts {
+		for _, d := range r.history.Revisions {
+			images, err := f.centre.revisions.Images(d, "")
+			if err != nil {
+				return nil, err
+			}
+			for _, i := range images {
+				if r.tags[i.Name()] == "" {
+					dropped[i.Name()] = true
+				}
+			}
+		}
+	}
+	return dropped, nil
 }
 
 // leftovers returns the images of former rollouts that a site has reported in these repositories.

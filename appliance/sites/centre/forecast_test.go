@@ -132,6 +132,29 @@ func TestASiteDeletesWhatTheForecastNames(t *testing.T) {
 	}
 }
 
+func TestASiteDeletesATagThatARolloutHasDroppedWhenTheLastOneGoes(t *testing.T) {
+	sitestest.Run(t, func(w *sitestest.World) {
+		f := newForecastFleet(w)
+		for _, q := range []objectChange{
+			siteChange("ship", false), rolloutChange("x", "ship", "a", "12"),
+			rolloutChange("y", "ship", "a", "1"), rolloutChange("y", "ship", "b", "1"),
+		} {
+			f.apply(q)
+			f.sync()
+		}
+
+		deletion := objectChange{Kind: resource.RolloutKind, Name: "x"}
+		got := f.forecast(deletion, "delete")
+		if got != "1 site (ship) may delete 1 image that another rollout has dropped: a:1" {
+			w.T.Errorf("the forecast is %q", got)
+		}
+		f.apply(deletion)
+		if images := f.sync(); !slices.Equal(images, []string{"a:2", "b:1"}) {
+			w.T.Errorf("the site has %v", images)
+		}
+	})
+}
+
 func TestTheLeftoversOfASiteAreUnknownUntilItReports(t *testing.T) {
 	sitestest.Run(t, func(w *sitestest.World) {
 		f := newForecastFleet(w)
