@@ -39,7 +39,7 @@ func newRestoreWorld(t *testing.T) *restoreWorld {
 		if f := w.before.Swap(nil); f != nil {
 			(*f)()
 		}
-		time.Sleep(time.Millisecond)
+		time.Sleep(time.Millisecond) //nolint:forbidigo // of a bubble
 		return nil
 	}})
 	return w

@@ -10,6 +10,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/appliance/wait"
@@ -77,15 +78,20 @@ func (im *Importer) mirror(asked context.Context, repo meta.RepoName, m resource
 		im.Log.WarnContext(ctx, "mirror not updated", "repo", repo, "err", err)
 		return mirrorResult{pause: run.Retry, failed: err, denials: i.denials}
 	}
-	if left := i.report.Lacking; len(left) > 0 {
-		im.Log.WarnContext(ctx, "images left out of mirror", "repo", repo, "count", len(left), "first", left[0])
-	}
-	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(i.report.Images), "bytes", i.report.Bytes)
+
+	im.logMirrored(ctx, repo, i.report)
 	if i.unsure != nil {
 		im.Log.WarnContext(ctx, "attachments may be missing", "repo", repo, "err", i.unsure)
 		return mirrorResult{pause: run.Retry, denials: i.denials, unsure: i.unsure}
 	}
 	return mirrorResult{pause: m.Every, denials: i.denials}
+}
+
+func (im *Importer) logMirrored(ctx context.Context, repo meta.RepoName, r api.ImportReport) {
+	if left := r.Lacking; len(left) > 0 {
+		im.Log.WarnContext(ctx, "images left out of mirror", "repo", repo, "count", len(left), "first", left[0])
+	}
+	im.Log.InfoContext(ctx, "mirror updated", "repo", repo, "images", len(r.Images), "bytes", r.Bytes)
 }
 
 // countSelection returns what a mirror selects among tags. Attachment tags only travel with their images.
