@@ -132,6 +132,24 @@ func TestAnAnswerDoesNotCoverALaterPush(t *testing.T) {
 	}
 }
 
+func TestAnImportOfSeveralTagsAsksAboutAPushedOne(t *testing.T) {
+	w := startImportWorld(t)
+	for _, tag := range []string{"1", "2"} {
+		w.far.push("web/shop", tag, "far "+tag)
+	}
+	estimate := w.start("plan", "*", labelled("Done"))
+	w.push("web/shop", "2", "pushed")
+	pushed := w.tags()
+
+	question := w.press(estimate, "Import", labelled("Needs an answer"))
+	if !strings.HasSuffix(w.tags(), pushed) || strings.Contains(question, "left out") {
+		t.Fatalf("the tags are %s, and the page says:\n%s", w.tags(), content(question))
+	}
+	if w.press(question, "Replace 1 tag", labelled("Done")); w.tags() != w.far.tags() {
+		t.Errorf("the tags are %s, want %s", w.tags(), w.far.tags())
+	}
+}
+
 func TestAnEstimateImportsWhatItHasShown(t *testing.T) {
 	w := startImportWorld(t)
 	w.far.push("web/shop", "1", "one")

@@ -313,7 +313,11 @@ func (pr *pageRequest) applyObject(k objectKind) error {
 
 // explainConflict puts the cause before the control API's error about an outdated resourceVersion.
 func explainConflict(m formError) formError {
-	if m.code == http.StatusConflict && strings.Contains(m.Error, "has resourceVersion") {
+	switch {
+	case m.code != http.StatusConflict:
+	case strings.Contains(m.Error, "has resourceVersion 0 now"):
+		m.Error = "The object was deleted since you opened this form, so your change was not saved."
+	case strings.Contains(m.Error, "has resourceVersion"):
 		m.Error = "The object has changed since you opened this form, so your change was not saved. " +
 			"Open the form again, and repeat your change.\n" + m.Error
 	}

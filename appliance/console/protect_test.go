@@ -19,7 +19,8 @@ func TestProtectedTagsStay(t *testing.T) {
 	admin, mira := r.visitor(r.admin.User, r.admin.Password), r.account("mira", "registry-admin")
 	const page = "/console/images/web/shop"
 	protect := url.Values{"tag": {"1"}, "to": {page}}
-	wantText(t, admin.leads(page+"/-/protect", protect, page), "Nobody can change or delete 1 now.", "protected")
+	result := admin.leads(page+"/-/protect", protect, page)
+	wantText(t, result, "Nobody can change or delete 1 in web/shop now.", "protected")
 	for path, button := range map[string]string{page: `aria-label="Select 1"`, page + ":1": "Delete tag"} {
 		if _, text := mira.get(path); strings.Contains(text, button) || !strings.Contains(text, "rotected</span>") {
 			t.Errorf("%s offers to delete a protected tag, or has no lock", path)

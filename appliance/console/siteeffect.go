@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
@@ -69,7 +70,12 @@ func (pr *pageRequest) applyForSites(doc string, create bool, again func(error) 
 		}
 	}
 	q.addForecast(plan.Forecast)
-	switch risky := len(q.Lines) > 0 && plan.Result != "unchanged"; {
+	risky := len(q.Lines) > 0 && plan.Result != "unchanged"
+	if strings.HasPrefix(plan.Object, "rollout/") {
+		q.Lines = append(q.Lines, "If the change removes most images, or a whole repository, the rollout first waits. "+
+			"Then press Resume on its page.")
+	}
+	switch {
 	case risky && !form.Has(answerField):
 		return pr.confirm(sitesKey, q)
 	case risky && pr.outdated(q):

@@ -62,7 +62,10 @@ func TestAChangeThatTakesImagesFromSitesAsksFirst(t *testing.T) {
 		wantText(t, content(page), "Nothing was changed yet", c.want)
 	}
 
-	_, page := root.pressApply(changeBase, "document", "{apiVersion: skerry.dev/v1, kind: Site, metadata: {name: ship}}")
+	_, page := root.pressApply(changeBase, "newest", "1")
+	wantText(t, page, "Then press Resume")
+
+	_, page = root.pressApply(changeBase, "document", "{apiVersion: skerry.dev/v1, kind: Site, metadata: {name: ship}}")
 	wantText(t, page, released)
 	if objects() != before {
 		t.Errorf("the objects have changed to %s", objects())

@@ -28,7 +28,7 @@ func testTeamRules(t *testing.T, r *registry) {
 	b.says("The next run will delete 1 tag")
 	b.fill("tags", "v*")
 	b.click(`form[action$="/-/protect"] button`)
-	b.says("Nobody can change or delete v* now.")
+	b.says("Nobody can change or delete v* in garden")
 	if err := r.Push("garden/app", "v1", []byte("other")); err == nil {
 		t.Error("the protected tag has moved")
 	}

@@ -197,7 +197,7 @@ func (i *imageTransfer) store(ctx context.Context, n graph.Node, w cache.Wanted)
 	w.Repo, w.Digest = i.repo, n.Digest
 	w.Actor, w.Limited = i.actor, i.limited
 	w.Named, w.Again = w.Tag, true
-	w.SparesLocal = i.ofList
+	w.SparesLocal = i.ofList && w.Was == nil
 	w.Read = meta.Manifest{Digest: n.Digest, MediaType: n.MediaType, Payload: n.Payload}
 	return i.Cache.ImportWanted(ctx, w, i.at)
 }
