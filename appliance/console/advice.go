@@ -14,8 +14,8 @@ const clauseText = `(?:[^;.\n]|\.[^\s;])*`
 var commandClause = lazy.Regexp(`[;.] ` + clauseText + `(?:\bskerry [a-z]|\B--[a-z])` + clauseText)
 
 // commandWithPage matches a command whose work the console can do.
-var commandWithPage = lazy.Regexp(`\bskerry (?:copy|deleted|disk|gc|get|import|ls|prune|role|show|token|upstream|user|` +
-	`webhook|cluster members|rollout (?:history|list|show)|site list|tag history)\b`)
+var commandWithPage = lazy.Regexp(`\bskerry (?:copy|deleted|disk|gc|get|import|ls|prune|role|show|token|upstream|` +
+	`user|webhook|cluster members|rollout (?:history|list|show)|site list|tag history)\b`)
 
 // withoutCommand returns a message of the control API for the reader of a form. If the console can do what the message
 // advises, the result says how, or omits the advice. Other commands stay, because they are the only remedy.
