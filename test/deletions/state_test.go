@@ -5,6 +5,7 @@ package deletions_test
 import (
 	"encoding/json"
 	"net/http"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -30,7 +31,7 @@ func readState(t *testing.T, c *content, s *skerry.Server) (st state) {
 		}
 	}
 	for _, m := range c.manifests {
-		if resolve(t, s, m.repo, m.Digest.String()) != "" {
+		if hasManifest(t, s, m.repo, m.Digest.String()) {
 			st.manifests = append(st.manifests, m.name())
 		}
 	}
@@ -71,6 +72,17 @@ func resolve(t *testing.T, s *skerry.Server, repo, reference string) string {
 		t.Fatalf("look for %s in %s: status %d", reference, repo, status)
 	}
 	return header.Get("Docker-Content-Digest")
+}
+
+// hasManifest asks the control API, because a request to the registry for a digest would keep its image.
+func hasManifest(t *testing.T, s *skerry.Server, repo, digest string) bool {
+	t.Helper()
+	query := url.Values{"repository": {repo}, "reference": {digest}}
+	status, _, body := s.Do(http.MethodGet, "/apis/skerry.dev/v1/image?"+query.Encode(), nil, nil)
+	if status != http.StatusOK && status != http.StatusNotFound {
+		t.Fatalf("look for %s in %s: %d %s", digest, repo, status, body)
+	}
+	return status == http.StatusOK
 }
 
 func (s state) lines() []string { return slices.Concat(s.tags, s.manifests, s.files) }
