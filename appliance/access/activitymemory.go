@@ -48,9 +48,9 @@ func (d *decodedSlots) decode(name string, text []byte) ([]api.Activity, error) 
 	return slot.activities, nil
 }
 
-// expire drops the slots that nobody has read for the time kept.
-func (d *decodedSlots) expire(kept time.Duration) {
+// expire drops each slot that was last read at least idle ago.
+func (d *decodedSlots) expire(idle time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	maps.DeleteFunc(d.byName, func(_ string, slot decodedSlot) bool { return time.Since(slot.used) >= kept })
+	maps.DeleteFunc(d.byName, func(_ string, slot decodedSlot) bool { return time.Since(slot.used) >= idle })
 }
