@@ -122,6 +122,6 @@ func TestSignedBundlesLoadWhereOnlySignedImagesHaveTags(t *testing.T) {
 	checkLayout(t, far.copyOut("signed/app:1"), img)
 
 	words := far.refuse(far.program(), append(load, "--to", "site")...)
-	says(t, words, "No tag", "site/unsigned/app:1", "no signature exists", "load this again")
+	says(t, words, "No tag", "site/unsigned/app:1", "no signature exists", "repeat the load")
 	far.run("crane", "manifest", far.ref("site/unsigned/app@"+other.manifest.String()))
 }
