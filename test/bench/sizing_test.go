@@ -155,13 +155,13 @@ func TestTheSizingPageQuotesThePublishedFigures(t *testing.T) {
 	want := "| What | Measured |\n|---|---|\n"
 	for _, f := range []struct{ what, pattern string }{
 		{"memory of an idle node", `\| peak memory` + nextCell},
-		{"CPU time of an idle node in a second, with readiness probes", `\| CPU a second` + nextCell},
+		{"CPU time of an idle node per second, with readiness probes", `\| CPU a second` + nextCell},
 		{"CPU time for a manifest request, without TLS", `a manifest by tag` + nextCell},
-		{"that request with Distribution", `a manifest by tag \| [^|]+` + nextCell},
+		{"CPU time for a manifest request to Distribution", `a manifest by tag \| [^|]+` + nextCell},
 		{"CPU time for a pull of 1 GiB over TLS", `the pull of 1 GiB over TLS` + nextCell},
 		{"memory while 1000 machines pull", `1000 \| Skerry \| [^|]+` + nextCell},
-		{"small pushes in a second, by eight clients to one node", `8 clients, a single node` + nextCell},
-		{"small pushes in a second, by eight clients to the leader of three", `8 clients, through the leader` + nextCell},
+		{"small pushes per second, from eight clients to one node", `8 clients, a single node` + nextCell},
+		{"small pushes per second, from eight clients to a cluster leader", `8 clients, through the leader` + nextCell},
 		{"failover: pushes resume after the leader dies", `failover: [^|]+` + nextCell},
 		{"metadata for an image with two blobs", `(\d+ B) of disk for each image`},
 		{"traffic between three idle nodes in a day", `idle nodes exchange (\d+ MB) a day`},
