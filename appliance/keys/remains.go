@@ -111,7 +111,7 @@ func (r *Rotator) storedRemains(ctx context.Context) (remains []string, err erro
 	acme, err := r.Node.Certificates("").List(ctx, "")
 	if len(acme) > 0 {
 		remains = append(remains, "the thief has the ACME account and the keys of its certificates; see "+
-			"skerry manual keys#what-remains")
+			"skerry manual keys#risks-that-remain-after-the-rotation")
 	}
 	if r.IsSite() {
 		remains = append(remains, "the thief has the credentials of this site; at the centre, run "+

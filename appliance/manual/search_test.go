@@ -40,7 +40,7 @@ func best(t *testing.T, query string, n int) (references []string) {
 }
 
 func TestSearchAnswersOperators(t *testing.T) {
-	const answeredMin = 34
+	const answeredMin = 39
 	queries, answered := paragraphs(t, "testdata/queries.txt"), 0
 	for _, paragraph := range queries {
 		lines := strings.Split(paragraph, "\n")
