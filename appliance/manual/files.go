@@ -20,8 +20,22 @@ const (
 	examplesDir = "packaging/"
 )
 
+// The changelog is a page of the manual, but its file is at the top of the source tree.
+const (
+	changelogPage = "changelog"
+	changelogFile = "CHANGELOG.md"
+)
+
+var changelog = "# Changelog\n" //nolint:gochecknoglobals // only package main can embed the text
+
+// SetChangelog sets the text of the page changelog. The program must call it before it uses the manual.
+func SetChangelog(text string) { changelog = text }
+
 // read returns the source of a page.
 func read(name string) ([]byte, error) {
+	if name == changelogPage {
+		return []byte(changelog), nil
+	}
 	files, file := doc.Files, name+".md"
 	if example, is := strings.CutPrefix(name, examplesDir); is {
 		files, file = packaging.Examples, example
@@ -61,7 +75,13 @@ func resolve(page, link string) linkTarget {
 	if file == "" {
 		return linkTarget{reference: join(page, anchor)}
 	}
-	file = path.Join(pagesDir, file)
+
+	if page != changelogPage {
+		file = path.Join(pagesDir, file)
+	}
+	if file == changelogFile {
+		return linkTarget{reference: join(changelogPage, anchor)}
+	}
 	name := strings.TrimSuffix(strings.TrimPrefix(file, pagesDir), ".md")
 	if _, err := read(name); err != nil {
 		return linkTarget{file: file}

@@ -56,6 +56,9 @@ func buildIndex() (*index, error) {
 		words: map[string]bool{}, subjects: map[string]bool{},
 	}
 	for _, name := range Names() {
+		if name == changelogPage { // it also describes what is no longer true
+			continue
+		}
 		p, err := Open(name)
 		if err != nil {
 			return nil, err

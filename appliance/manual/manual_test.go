@@ -2,13 +2,46 @@ package manual_test
 
 import (
 	"errors"
+	"log"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"skerry.dev/skerry/appliance/manual"
 )
+
+func TestMain(m *testing.M) {
+	changelog, err := os.ReadFile("../../CHANGELOG.md")
+	if err != nil {
+		log.Fatal(err)
+	}
+	manual.SetChangelog(string(changelog))
+	m.Run()
+}
+
+func TestTheChangelogAndTheGuidesLinkToEachOther(t *testing.T) {
+	for name, want := range map[string]string{
+		"changelog": "(skerry manual upgrade)", "upgrade": "(skerry manual changelog)",
+	} {
+		page, err := manual.Open(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if text := page.Text(80); !strings.Contains(text, want) {
+			t.Errorf("the page %s lacks %s:\n%.500s", name, want, text)
+		}
+	}
+}
+
+func TestSearchLeavesOutTheChangelog(t *testing.T) {
+	for _, hit := range search(t, "upgrade steps of the changelog") {
+		if strings.HasPrefix(hit.Reference, "changelog") {
+			t.Errorf("the search finds %s", hit.Reference)
+		}
+	}
+}
 
 func TestContentsListEachPageOnce(t *testing.T) {
 	files, err := filepath.Glob("../doc/*.md")
@@ -22,7 +55,9 @@ func TestContentsListEachPageOnce(t *testing.T) {
 	var listed []string
 	for _, topic := range topics {
 		for _, page := range topic.Pages {
-			listed = append(listed, "../doc/"+page.Name+".md")
+			if page.Name != "changelog" {
+				listed = append(listed, "../doc/"+page.Name+".md")
+			}
 		}
 	}
 	slices.Sort(listed)
