@@ -43,6 +43,9 @@ func Views() []Kind { return slices.Clone(views()) }
 // IsView reports whether the kind is one of [Views].
 func (k Kind) IsView() bool { return k.Group == viewGroup }
 
+// HasComputedName reports whether the registry computes the names of this kind, and ignores those in documents.
+func (k Kind) HasComputedName() bool { return k.Name == RoleBindingKind || k.Name == TagRuleKind }
+
 func viewKind[S any](name, short, secretPath string, validate func(S, *problems)) Kind {
 	f := kindFuncsOf(kindFuncs[*view[S]]{validate: func(o *view[S], p *problems) { validate(o.Spec, p) }})
 	if secretPath != "" {
@@ -79,7 +82,7 @@ func (d Document) Spec() any {
 
 // viewIdentity validates the metadata of a view. The registry checks names as it does for commands.
 func (d Document) viewIdentity(p *problems) {
-	if d.Name == "" && d.Kind.Name != RoleBindingKind && d.Kind.Name != TagRuleKind {
+	if d.Name == "" && !d.Kind.HasComputedName() {
 		p.add("metadata.name", "is required")
 	}
 	if len(d.object.GetLabels())+len(d.object.GetAnnotations()) > 0 {
