@@ -109,7 +109,6 @@ extraEnv: []
 
 # OpenShift's roles for registries (system:image-puller and the like). A cluster needs them once.
 # Helm leaves out those that exist already. With Argo CD, set false on OpenShift, and for a second registry.
-# If Argo CD has synced 1.9.0 on OpenShift, protect the roles first (see the steps for 1.10.0 in CHANGELOG.md).
 roles: true
 # The right to change workloads, so that they follow tags (annotation image.openshift.io/triggers).
 # true gives it in all namespaces, and false in none. A list, such as [team, shop], gives it in these existing ones.
