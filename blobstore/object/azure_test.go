@@ -36,9 +36,14 @@ type azure struct {
 	old    string                       // a blob that was appended to, which Copy Blob does not replace; guarded by mu
 
 	archived string // the last part of the name of a blob that can be neither read nor replaced; guarded by mu
+	refused  string // the last part of a name that cannot be written; guarded by mu
 }
 
 func (a *azure) put(w http.ResponseWriter, status int, name string, content []byte) {
+	if path.Base(name) == a.refused {
+		fail(w, http.StatusForbidden, "AuthorizationFailure")
+		return
+	}
 	if name == a.old {
 		fail(w, http.StatusConflict, "InvalidBlobType")
 		return
@@ -50,6 +55,13 @@ func (a *azure) put(w http.ResponseWriter, status int, name string, content []by
 	w.Header().Set("X-Ms-Copy-Status", "success")
 	w.Header().Set("X-Ms-Copy-Id", "1")
 	w.WriteHeader(status)
+}
+
+// content returns the bytes of a blob below the prefix, or nil.
+func (a *azure) content(name string) []byte {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.blobs["site/one/"+name]
 }
 
 func fail(w http.ResponseWriter, status int, code string) {

@@ -23,12 +23,17 @@ const (
 // Move implements [driver.StorageDriver]. Azure cannot rename, so Move copies the blob within the account.
 // Distribution's driver would give up after a fixed time, even if the copy advances.
 func (a azureContainer) Move(ctx context.Context, from, to string) error {
-	source, target := a.client.NewBlobClient(a.name(from)), a.client.NewBlobClient(a.name(to))
-	var started blob.StartCopyFromURLResponse
-	err := a.overwrite(ctx, to, func() (err error) {
-		started, err = target.StartCopyFromURL(ctx, source.URL(), nil)
+	if err := a.overwrite(ctx, to, func(to string) error { return a.copyBlob(ctx, from, to) }); err != nil {
 		return err
-	})
+	}
+	_, err := a.client.NewBlobClient(a.name(from)).Delete(ctx, nil)
+	return err
+}
+
+// copyBlob copies a blob, and waits until the copy is complete.
+func (a azureContainer) copyBlob(ctx context.Context, from, to string) error {
+	source, target := a.client.NewBlobClient(a.name(from)), a.client.NewBlobClient(a.name(to))
+	started, err := target.StartCopyFromURL(ctx, source.URL(), nil)
 	if err != nil {
 		if code, _ := status(err); code == http.StatusNotFound && !bloberror.HasCode(err, bloberror.ContainerNotFound) {
 			return driver.PathNotFoundError{Path: from}
@@ -44,8 +49,7 @@ func (a azureContainer) Move(ctx context.Context, from, to string) error {
 			return err
 		}
 	}
-	_, err = source.Delete(ctx, nil)
-	return err
+	return nil
 }
 
 // awaitCopy waits until the copy to target has ended, and reports its progress.
