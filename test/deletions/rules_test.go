@@ -21,6 +21,25 @@ func addRules(t *testing.T, c *content, s *skerry.Server) {
 	s.Must("tag", "protect", data, pick(r, repositories()...), pick(r, "build-*1", "pr-*7", "latest", "sha256-*"))
 	s.Must("block", data, "--yes", "--reason", "test", pick(r, c.images...).Digest.String())
 
+	// Since 1.11.0, apply rejects a rule whose tags an earlier rule deletes. The rules that 1.10.0 accepts stay.
+	const drawsMax = 100
+	file := filepath.Join(t.TempDir(), "policies.yaml")
+	for range drawsMax {
+		if err := os.WriteFile(file, []byte(randomPolicies(r)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out, code := s.Run("apply", data, "-f", file)
+		if code == 0 {
+			return
+		}
+		if !strings.Contains(out, "never applies") {
+			t.Fatalf("apply exits with %d:\n%s", code, out)
+		}
+	}
+	t.Fatalf("apply has rejected the order of the rules %d times", drawsMax)
+}
+
+func randomPolicies(r *rand.Rand) string {
 	// Policies apply in the order of their names, so no random rule can keep these builds.
 	policies := []string{policy("builds", fmt.Sprintf(
 		`{repositories: [%s], tags: ["pr-*"], keep: {mostRecentlyPushedCount: %d}}`, busyRepo, 1+r.IntN(10)))}
@@ -31,12 +50,7 @@ func addRules(t *testing.T, c *content, s *skerry.Server) {
 		}
 		policies = append(policies, policy(fmt.Sprint("random-", i), rules...))
 	}
-
-	file := filepath.Join(t.TempDir(), "policies.yaml")
-	if err := os.WriteFile(file, []byte(strings.Join(policies, "---\n")), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s.Must("apply", data, "-f", file)
+	return strings.Join(policies, "---\n")
 }
 
 func policy(name string, rules ...string) string {

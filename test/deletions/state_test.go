@@ -30,6 +30,8 @@ func readState(t *testing.T, c *content, s *skerry.Server) (st state) {
 			st.tags = append(st.tags, repo+":"+tag+" "+resolve(t, s, repo, tag))
 		}
 	}
+	savePulls(s)
+
 	for _, m := range c.manifests {
 		if hasManifest(t, s, m.repo, m.Digest.String()) {
 			st.manifests = append(st.manifests, m.name())
@@ -48,6 +50,12 @@ func readState(t *testing.T, c *content, s *skerry.Server) (st state) {
 	slices.Sort(st.manifests)
 	st.manifests = slices.Compact(st.manifests)
 	return st
+}
+
+// savePulls makes a registry store the checks of its tags, which count as pulls. The programs do that by themselves
+// before different jobs, so skerry disk would show different numbers.
+func savePulls(s *skerry.Server) {
+	s.Must("rm", busyRepo, "--not-pulled", "30d", "--dry-run", "--data", s.Options.Data)
 }
 
 func listTags(t *testing.T, s *skerry.Server, repo string) []string {
