@@ -14,4 +14,7 @@
 // pattern, a summary, the function and the parameters of the query. Its constructor decides which callers have access:
 // forAdmins, forUsers or forViewers. The OpenAPI document takes the schemas from the types of the function. If the
 // route has required input, add a row to requiredInput.
+//
+// The comments of these types and of their fields are the descriptions in that document, so write them for users of
+// the API. After a change, run: go test ./appliance/api -run TestDescriptions -update
 package api

@@ -82,6 +82,9 @@ func newOpenAPI(routes []route) ([]byte, error) {
 		return nil, err
 	}
 	describeObjectFields(all)
+	if err := addDescriptions(all); err != nil {
+		return nil, err
+	}
 	return json.Marshal(openAPI{
 		OpenAPI: "3.1.0",
 		Info: map[string]string{
