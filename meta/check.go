@@ -12,9 +12,9 @@ import (
 
 // A Problem is one broken invariant.
 type Problem struct {
-	Invariant string // what of the table in FORMAT.md is broken: "I2", "digest", "tag", …
-	Where     string // bucket and key, readable
-	What      string
+	Invariant string // the broken rule, as FORMAT.md names it: "I2", "digest", "tag", …
+	Where     string // the place, such as a record of the database, a blob or a file
+	What      string // what is wrong, for people
 }
 
 // Check runs [DB.Verify]. It then walks every invariant, at one instant, and yields what

@@ -12,11 +12,11 @@ const historyMax = 100
 
 // A TagEvent is one change of a tag. It corresponds to an item of status.tags[].items in an ImageStream.
 type TagEvent struct {
-	Generation int64
+	Generation int64         // the number of the change in the history of the tag, from 1
 	Digest     digest.Digest // manifest of the tag after the change; for a deletion, before it
-	Time       time.Time
-	Actor      string
-	Change     Change
+	Time       time.Time     // when the tag was changed
+	Actor      string        // who changed the tag
+	Change     Change        // push, delete or undelete
 	// Denied is Waiting, Failed or Blocked if pulls of the manifest are denied. Only the control API sets it.
 	Denied string `json:"denied,omitempty"`
 }

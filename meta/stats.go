@@ -3,12 +3,13 @@ package meta
 // Stats are counters of the database. Sizes are in bytes.
 type Stats struct {
 	Repositories int64 // repositories with a manifest
-	Manifests    int64 // a manifest in two repositories counts twice
-	Tags         int64
-	Blobs        int64
+	Manifests    int64 // the number of manifests; one in two repositories counts twice
+	Tags         int64 // tags in all repositories
+	Blobs        int64 // known blobs, each counted once
 	BlobBytes    int64 // sum of the sizes of known blobs, each counted once
 	DatabaseBytes,
-	FreeBytes int64 // size of the database file, and its free part
+	FreeBytes int64 // DatabaseBytes is the size of the database file, and FreeBytes is its free part
+	// AppliedIndex is the last log entry that was applied. DurableIndex is the last one that a checkpoint has saved.
 	AppliedIndex, DurableIndex uint64
 }
 

@@ -27,9 +27,9 @@ const (
 
 // A Verdict is the decision about a manifest.
 type Verdict struct {
-	State  State         `json:"state"`
-	Digest digest.Digest `json:"digest"`
-	Reason string        `json:"reason,omitempty"` // of a failure or a block
+	State  State         `json:"state"`            // Passed, Waiting (for a scan), Failed or Blocked
+	Digest digest.Digest `json:"digest"`           // the manifest to which State applies
+	Reason string        `json:"reason,omitempty"` // why the image has failed or is blocked
 }
 
 // Admitted reports whether all who may pull from the repository get the manifest.

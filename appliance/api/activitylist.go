@@ -33,8 +33,8 @@ type ActivityQuery struct {
 
 // An ActivityPage is a part of the list of activities, the newest first.
 type ActivityPage struct {
-	Items    []NamedActivity `json:"items"`
-	Continue string          `json:"continue,omitempty"` // set if more activities match
+	Items    []NamedActivity `json:"items"`              // the activities, the newest first
+	Continue string          `json:"continue,omitempty"` // selects the next page; absent on the last one
 	// Incomplete is a sentence about a failure that may keep recent activities out of the list.
 	Incomplete string `json:"incomplete,omitempty"`
 	// Notes are sentences about the activities that the list lacks even without a failure.

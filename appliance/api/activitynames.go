@@ -13,11 +13,12 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// A NamedActivity is an activity with words for people. Programs should read the fields of [Activity].
+// A NamedActivity is an action of a user, or an attempt that was refused or failed. Action and Target are words for
+// people; programs should read the other fields.
 type NamedActivity struct {
 	Activity
 
-	Action string `json:"action"`           // such as Pushed, or Create a token
+	Action string `json:"action"`           // such as "Pushed" or "Create a token"
 	Target string `json:"target,omitempty"` // the image or the object
 }
 

@@ -19,25 +19,25 @@ type AdmitOperator interface {
 type AdmitRequest struct {
 	// Repository is the name under which the image was signed, including the host.
 	Repository string        `json:"repository"`
-	Tag        meta.Tag      `json:"tag,omitempty"`
-	Digest     digest.Digest `json:"digest"`
+	Tag        meta.Tag      `json:"tag,omitempty"` // the tag of the image, if it has one
+	Digest     digest.Digest `json:"digest"`        // of the image's manifest or index
 	// Into is the repository to which the client wants to push the image.
 	Into       meta.RepoName `json:"into"`
-	Signatures []Signature   `json:"signatures,omitempty"`
+	Signatures []Signature   `json:"signatures,omitempty"` // the signatures to verify
 	// If DryRun is set, the decision is not recorded.
 	DryRun bool `json:"dryRun,omitempty"`
 }
 
 // A Signature is the manifest of a signature of an image, and the blobs that are needed to verify the signature.
 type Signature struct {
-	Manifest []byte                   `json:"manifest"`
-	Blobs    map[digest.Digest][]byte `json:"blobs"`
+	Manifest []byte                   `json:"manifest"` // the bytes of the manifest
+	Blobs    map[digest.Digest][]byte `json:"blobs"`    // the bytes of each blob, by digest
 }
 
 // An Admission is the decision of the image policy.
 type Admission struct {
-	Refused  string   `json:"refused,omitempty"` // the reason for a refusal; empty if the image is allowed
-	SignedBy []string `json:"signedBy,omitempty"`
+	Refused  string   `json:"refused,omitempty"`  // the reason for a refusal; empty if the image is allowed
+	SignedBy []string `json:"signedBy,omitempty"` // the signers, one for each required signature
 }
 
 const admitPath = Prefix + "/admit"

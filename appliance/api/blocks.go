@@ -31,35 +31,35 @@ var digestForm = lazy.Regexp(`^(sha(256|384|512):)?[0-9a-f]{6,128}$`)
 // IsDigest reports whether text is a digest or its beginning, with or without the algorithm.
 func IsDigest(text string) bool { return digestForm().MatchString(text) }
 
-// Located says where an image is.
+// Located lists the places of an image.
 type Located struct {
-	Digest digest.Digest `json:"digest"`
+	Digest digest.Digest `json:"digest"` // the full digest that was found
 	// Images lists the images that have this digest, a platform or a layer with it, or this image ID. Only
 	// administrators get the deleted ones.
 	Images []AffectedImage `json:"images,omitempty"`
-	// Sites is as in [Blocked]. Only administrators get it.
+	// Sites lists the sites that have one of the images, or may have one. Only administrators get it.
 	Sites      []SiteCopy `json:"sites,omitempty"`
-	SitesError string     `json:"sitesError,omitempty"`
-	Warnings   []string   `json:"warnings,omitempty"`
+	SitesError string     `json:"sitesError,omitempty"` // why Sites is unknown
+	Warnings   []string   `json:"warnings,omitempty"`   // why the result may be incomplete
 }
 
 // A BlockRequest asks to block an image.
 type BlockRequest struct {
 	Image string `json:"image"` // REPOSITORY:TAG, REPOSITORY@DIGEST or DIGEST
-	// Digest is the result of a dry run. If it is set, it is blocked, whatever Image means by now.
+	// Digest is the digest that a dry run has returned. If it is set, this digest is blocked, even if Image has moved.
 	Digest digest.Digest `json:"digest,omitempty"`
-	Reason string        `json:"reason,omitempty"` // "" keeps the reason of an existing block
-	DryRun bool          `json:"dryRun,omitempty"`
+	Reason string        `json:"reason,omitempty"` // free text; "" keeps the reason of an existing block
+	DryRun bool          `json:"dryRun,omitempty"` // report the effect, but block nothing
 }
 
 // Blocked is the result of a [BlockRequest].
 type Blocked struct {
-	Image     string            `json:"image"`
-	Digest    digest.Digest     `json:"digest"`
-	Platforms []BlockedPlatform `json:"platforms"` // empty unless the image is an index
-	Reason    string            `json:"reason,omitempty"`
-	Result    string            `json:"result"` // of the Block object, such as [ResultCreated]
-	DryRun    bool              `json:"dryRun,omitempty"`
+	Image     string            `json:"image"`            // the name from the request
+	Digest    digest.Digest     `json:"digest"`           // of the blocked manifest or index
+	Platforms []BlockedPlatform `json:"platforms"`        // the entries of the index; empty for other images
+	Reason    string            `json:"reason,omitempty"` // the reason that the block records
+	Result    string            `json:"result"`           // what happened to the Block object, such as [ResultCreated]
+	DryRun    bool              `json:"dryRun,omitempty"` // nothing was changed
 	// ImageIDs has the digests of the configurations. All images with one of them are denied.
 	ImageIDs []digest.Digest `json:"imageIDs,omitempty"`
 	// Unconfirmed lists the nodes that may still serve the image.
@@ -68,56 +68,56 @@ type Blocked struct {
 	Affected []AffectedImage `json:"affected"`
 	// Sites lists the sites that have an affected image, or may have one. It means nothing if SitesError is set.
 	Sites      []SiteCopy `json:"sites"`
-	SitesError string     `json:"sitesError,omitempty"`
-	Warnings   []string   `json:"warnings,omitempty"`
+	SitesError string     `json:"sitesError,omitempty"` // why Sites is unknown
+	Warnings   []string   `json:"warnings,omitempty"`   // such as a use that could not be checked
 }
 
 // A BlockedPlatform is an entry of a blocked index.
 type BlockedPlatform struct {
-	Platform string        `json:"platform,omitempty"` // absent if it is unknown
-	Digest   digest.Digest `json:"digest"`
+	Platform string        `json:"platform,omitempty"` // such as linux/arm64; absent if it is unknown
+	Digest   digest.Digest `json:"digest"`             // of the platform's manifest
 }
 
 // An AffectedImage is an image that a block denies, entirely or for some platforms.
 type AffectedImage struct {
-	Repository meta.RepoName `json:"repository"`
-	Digest     digest.Digest `json:"digest"`
-	Tags       []meta.Tag    `json:"tags"`
+	Repository meta.RepoName `json:"repository"`       // the repository of the image
+	Digest     digest.Digest `json:"digest"`           // of the image's manifest or index
+	Tags       []meta.Tag    `json:"tags"`             // the tags that point to the image
 	Absent     bool          `json:"absent,omitempty"` // it was deleted, or has never been stored
-	Copy       bool          `json:"copy,omitempty"`   // it is denied only for an image ID
-	Use        ScanUse       `json:"use"`
+	Copy       bool          `json:"copy,omitempty"`   // it is denied only because it has a blocked image ID
+	Use        ScanUse       `json:"use"`              // where the image is in use
 }
 
 // A SiteCopy is an image that a site has, or may have.
 type SiteCopy struct {
-	Site       string        `json:"site"`
-	State      string        `json:"state"`         // of the site
+	Site       string        `json:"site"`          // the name of the site
+	State      string        `json:"state"`         // the state of the site, as in [SiteStatus]
 	Seen       time.Time     `json:"seen,omitzero"` // when its last report came
-	Repository meta.RepoName `json:"repository"`
-	Digest     digest.Digest `json:"digest"`
-	Reported   bool          `json:"reported"`  // the last report lists the image; otherwise it does not rule it out
-	Withdrawn  bool          `json:"withdrawn"` // the site has not confirmed the removal
+	Repository meta.RepoName `json:"repository"`    // the repository of the image
+	Digest     digest.Digest `json:"digest"`        // of the image's manifest or index
+	Reported   bool          `json:"reported"`      // the site's last report lists the image; if false, it may have it
+	Withdrawn  bool          `json:"withdrawn"`     // the site has not confirmed the removal
 }
 
 // An UnblockRequest asks to unblock an image or a platform.
 type UnblockRequest struct {
-	Image string `json:"image"` // as in [BlockRequest]
+	Image string `json:"image"` // REPOSITORY:TAG, REPOSITORY@DIGEST or DIGEST
 }
 
 // Unblocked is the result of an [UnblockRequest].
 type Unblocked struct {
-	Digest       digest.Digest   `json:"digest"`
-	Unblocked    []digest.Digest `json:"unblocked"`    // of the image and its platforms
-	StillBlocked []StillBlocked  `json:"stillBlocked"` // the others
+	Digest       digest.Digest   `json:"digest"`       // the digest that the request has named
+	Unblocked    []digest.Digest `json:"unblocked"`    // the image and platforms that were unblocked
+	StillBlocked []StillBlocked  `json:"stillBlocked"` // those that another block still denies
 }
 
 // StillBlocked is a digest that another block denies.
 type StillBlocked struct {
-	Digest digest.Digest `json:"digest"`
-	// Block and Image are the digest and the name in the other block.
+	Digest digest.Digest `json:"digest"` // of the image or platform that stays blocked
+	// Block is the digest of the other block, and Image is the name of the image in that block.
 	Block digest.Digest `json:"block"`
 	Image string        `json:"image,omitempty"`
-	// Original is set if that block denies only the image ID. It is the digest to unblock.
+	// Original is the digest to unblock. It is set if the other block denies only the image ID.
 	Original digest.Digest `json:"original,omitempty"`
 }
 

@@ -8,6 +8,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -16,13 +17,14 @@ import (
 	"strings"
 	"testing"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 )
 
 var update = flag.Bool("update", false, "write descriptions.json again")
 
 var (
-	goName  = regexp.MustCompile(`\b[A-Z]\w*\b`)
+	goName  = regexp.MustCompile(`"[^"]*"|\b(\w+\.)?[A-Z]\w*\b`) // or a quotation, which stays as it is
 	docLink = regexp.MustCompile(`\[([A-Za-z][\w.]*)\]`)
 	adrNote = regexp.MustCompile(` \(ADRs? [^)]*\)`)
 )
@@ -74,8 +76,8 @@ func (s source) add(decl *ast.GenDecl) {
 	for _, spec := range decl.Specs {
 		switch spec := spec.(type) {
 		case *ast.TypeSpec:
+			s.comments[spec.Name.Name] = cmp.Or(spec.Doc, decl.Doc).Text()
 			if fields, isStruct := spec.Type.(*ast.StructType); isStruct {
-				s.comments[spec.Name.Name] = cmp.Or(spec.Doc, decl.Doc).Text()
 				s.addFields(spec.Name.Name, fields.Fields.List)
 			}
 		case *ast.ValueSpec:
@@ -102,23 +104,27 @@ func (s source) addFields(owner string, fields []*ast.Field) {
 	}
 }
 
-// text returns a comment as sentences, with the JSON names of fields and the values of constants.
+// text returns a comment with the JSON names of fields and the values of constants. It does not capitalize the first
+// word, because that may be a value.
 func (s source) text(key string, jsonNames map[string]string) string {
 	text := strings.Join(strings.Fields(s.comments[key]), " ")
-	if text == "" {
-		return ""
-	}
 	text = docLink.ReplaceAllString(adrNote.ReplaceAllString(text, ""), "$1")
-	text = goName.ReplaceAllStringFunc(text, func(name string) string {
+	first, _, _ := strings.Cut(text, " ")
+	return goName.ReplaceAllStringFunc(text, func(name string) string {
+		isOpening := name == first
+		first = ""
+		// These names of fields are also ordinary words, and a type can have a field of its own name.
+		if name == key || !isOpening && slices.Contains([]string{"Kubernetes", "FIPS", "APIs"}, name) {
+			return name
+		}
 		return cmp.Or(jsonNames[name], s.constants[name], name)
 	})
-	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
 }
 
 // describe returns the descriptions of a struct type and of its fields.
-func (all sources) describe(t *testing.T, of reflect.Type) map[string]string {
+func (all sources) describe(t *testing.T, of reflect.Type, qualified map[string]string) map[string]string {
 	t.Helper()
-	jsonNames := map[string]string{}
+	jsonNames := maps.Clone(qualified)
 	for name, field := range api.JSONFields(of) {
 		jsonNames[field.Name] = "`" + name + "`"
 	}
@@ -132,15 +138,30 @@ func (all sources) describe(t *testing.T, of reflect.Type) map[string]string {
 		if owner.Kind() == reflect.Pointer {
 			owner = owner.Elem()
 		}
+		if owner == reflect.TypeFor[api.Verdict]() { // defined by a struct of another package
+			owner = reflect.TypeFor[admission.Verdict]()
+		}
 		texts[name] = all.of(t, owner).text(owner.Name()+"."+field.Name, jsonNames)
 	}
 	return texts
 }
 
+// qualifiedNames returns the names that the document has for all fields, by Type.Field.
+func qualifiedNames() map[string]string {
+	names := map[string]string{}
+	for schema, of := range api.SchemaTypes() {
+		for name, field := range api.JSONFields(of) {
+			names[schema+"."+field.Name] = "`" + name + "` of " + schema
+		}
+	}
+	return names
+}
+
 func TestDescriptionsAreTheGoComments(t *testing.T) {
 	packages, all := sources{}, map[string]map[string]string{}
+	qualified := qualifiedNames()
 	for schema, of := range api.SchemaTypes() {
-		all[schema] = packages.describe(t, of)
+		all[schema] = packages.describe(t, of, qualified)
 	}
 	var want bytes.Buffer
 	encoder := json.NewEncoder(&want)

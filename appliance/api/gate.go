@@ -24,19 +24,20 @@ func (c ScanCounts) Count(selected func(severity string, hasFix bool) bool) (n i
 	return n
 }
 
-// GateStatus is the state of the gate. It counts each platform as an image.
+// GateStatus is the state of the gate, which denies pulls until an image passes its scan. Each platform counts as an
+// image.
 type GateStatus struct {
 	// Repositories has the patterns that are in effect.
 	Repositories []string `json:"repositories"`
-	// Changing is set while these differ from the patterns of the Scanner.
+	// Changing is set while Repositories differs from the patterns of the Scanner.
 	Changing bool `json:"changing,omitempty"`
 	// Error is why the state is unknown.
 	Error   string `json:"error,omitempty"`
-	Waiting int    `json:"waiting"`
+	Waiting int    `json:"waiting"` // the number of images that wait for their scan
 	// WaitingLongest is the waiting image that was pushed first, and WaitingSince is the time of that push.
 	WaitingLongest string    `json:"waitingLongest,omitempty"`
 	WaitingSince   time.Time `json:"waitingSince,omitzero"`
-	Failed         int       `json:"failed"`
+	Failed         int       `json:"failed"` // the number of images that have failed the gate
 	// DeniedTags counts the tags that had an admitted image, and now have a failed one. DeniedTagNames has the first few.
 	DeniedTags     int      `json:"deniedTags,omitempty"`
 	DeniedTagNames []string `json:"deniedTagNames,omitempty"`

@@ -25,14 +25,14 @@ type PolicyVerdict struct {
 type PolicyReview struct {
 	// Time is when the last check of all tags began. The result also includes later changes of tags and signatures.
 	Time     time.Time  `json:"time"`
-	Rejected PolicyTags `json:"rejected"`
-	Unknown  PolicyTags `json:"unknown"`
+	Rejected PolicyTags `json:"rejected"` // the tags whose images the policy would reject today
+	Unknown  PolicyTags `json:"unknown"`  // the tags whose images could not be checked
 }
 
 // PolicyTags counts the tags with one verdict.
 type PolicyTags struct {
-	Count int      `json:"count"`
-	Names []string `json:"names,omitempty"` // the first 100
+	Count int      `json:"count"`           // the number of tags, including those that Names omits
+	Names []string `json:"names,omitempty"` // the first 100 tags
 }
 
 // HasSignature reports whether a referrer of the image is a signature, valid or not.

@@ -24,7 +24,8 @@ type ImportOperator interface {
 type ImportRequest struct {
 	// Source is an image, such as quay.io/team/app:v1, or a repository. For a repository, Filter selects the tags.
 	// It can also be a pattern over the catalog, such as harbor.example/team/*. Then the default is all tags.
-	Source string             `json:"source"`
+	Source string `json:"source"`
+	// Filter selects the tags if Source is a repository or a pattern.
 	Filter resource.TagFilter `json:"filter,omitzero"`
 	// Repository is the target. If it is empty, the images go to the repository that a cache of the source would use.
 	// For a pattern, it is the prefix that replaces the fixed part of the pattern; * is the empty prefix.
@@ -36,12 +37,12 @@ type ImportRequest struct {
 	// Mode is PreserveOriginal or Legacy; "" means PreserveOriginal. With Legacy, the tag points at the image of one
 	// platform instead of the index.
 	Mode string `json:"mode,omitempty"`
-	// With DryRun, nothing is stored. The report has the images, and in TotalBytes the size of the download.
+	// With DryRun, nothing is stored. The report has the images, and the size of the download.
 	DryRun bool `json:"dryRun,omitempty"`
 	// Only, if not empty, limits the import to these images of an earlier report. If the source now has another image
 	// for one of their tags, that tag is left out.
 	Only []ImportedImage `json:"only,omitempty"`
-	// With KeepTags, a tag that has another image stays as it is, unless Only names that image in Was.
+	// With KeepTags, a tag that has another image stays as it is, unless an entry of Only names that image in "was".
 	KeepTags bool `json:"keepTags,omitempty"`
 }
 
@@ -51,7 +52,7 @@ func (q ImportRequest) IsPattern() bool { return strings.Contains(q.Source, "*")
 // ImportReport is the progress or the result of an import. A progress report has only the latest 20 Images, the
 // figures, NewLacking and Waiting. An import that fails also has a result, unless it has done nothing.
 type ImportReport struct {
-	Images     []ImportedImage `json:"images"`
+	Images     []ImportedImage `json:"images"`     // the images that were imported completely
 	Bytes      int64           `json:"bytes"`      // the size of the blobs that were downloaded
 	TotalBytes int64           `json:"totalBytes"` // the size of all blobs to download, as far as known
 	// Lacking lists the images that have none of the selected platforms, and the patterns that match no tag. If several
@@ -61,22 +62,22 @@ type ImportReport struct {
 	// Notes names the foreign layers that the source lacks. Clients download them from their URLs.
 	// It also says if a catalog was read without credentials, and warns about each pushed tag that the import moves.
 	Notes []string `json:"notes,omitempty"`
-	// Also lists other images that Source may mean. It is set only if Source names no registry.
+	// Also lists other images that the source may mean. It is set only if the source names no registry.
 	Also []string `json:"also,omitempty"`
 	// Kept lists the images that were not imported because of [ImportRequest.KeepTags].
 	Kept []ImportedImage `json:"kept,omitempty"`
 
-	// Only a progress report has the following fields.
-	Done       int      `json:"done,omitempty"`       // the number of finished images
+	// Done is the number of finished images. Only a progress report has it.
+	Done       int      `json:"done,omitempty"`
 	NewLacking []string `json:"newLacking,omitempty"` // lines of Lacking that no earlier report has had
 	Waiting    string   `json:"waiting,omitempty"`    // why the import pauses
 }
 
 // An ImportedImage is an image that was imported completely.
 type ImportedImage struct {
-	Repository meta.RepoName `json:"repository"`
-	Tag        meta.Tag      `json:"tag,omitempty"`
-	Digest     digest.Digest `json:"digest"`
+	Repository meta.RepoName `json:"repository"`    // the repository in this registry
+	Tag        meta.Tag      `json:"tag,omitempty"` // absent for an image without a tag
+	Digest     digest.Digest `json:"digest"`        // of the image's manifest or index
 	Was        digest.Digest `json:"was,omitempty"` // the other image that the tag had before, if any
 }
 

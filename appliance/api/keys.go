@@ -38,24 +38,27 @@ const (
 
 // A Key is the state of one key of the registry. It has no secret.
 type Key struct {
-	Name        string    `json:"name"`
-	Fingerprint string    `json:"fingerprint,omitempty"`
-	Rotated     time.Time `json:"rotated,omitzero"` // absent if the key was never replaced
-	Phase       string    `json:"phase"`
-	Awaited     []string  `json:"awaited,omitempty"` // the nodes or the sites for which the phase waits
-	Notes       []string  `json:"notes,omitempty"`
+	Name        string    `json:"name"`                  // token, ca, centre or node/NAME
+	Fingerprint string    `json:"fingerprint,omitempty"` // identifies the present key
+	Rotated     time.Time `json:"rotated,omitzero"`      // absent if the key was never replaced
+	// Phase is InUse if no rotation runs. Otherwise it is Published, Handover, Exposed, Switching or LockingOut. It is
+	// Missing if the key of a node is not recorded.
+	Phase   string   `json:"phase"`
+	Awaited []string `json:"awaited,omitempty"` // the nodes or the sites for which the phase waits
+	Notes   []string `json:"notes,omitempty"`   // sentences about the rotation and its next step
 }
 
 // A KeyRotation names the key to replace.
 type KeyRotation struct {
-	Key    string `json:"key,omitempty"`
-	Finish bool   `json:"finish,omitempty"` // for the CA: use the one that an earlier request has published
+	Key    string `json:"key,omitempty"`    // the name of the key, such as token, ca or centre
+	Finish bool   `json:"finish,omitempty"` // for the CA: switch to the CA that was published earlier
 
-	// Compromised replaces all keys at once, and ends all that the former ones have signed. Key must be empty.
+	// Compromised replaces all keys at once, and revokes all that the former keys have signed. Key must be empty.
 	Compromised bool `json:"compromised,omitempty"`
-	// Remove and Keep have names or server IDs. Each node that does not respond must be in one of them.
+	// Remove has the names or server IDs of the nodes to remove. Each node that does not respond must be in Remove or
+	// in Keep.
 	Remove []string `json:"remove,omitempty"`
-	Keep   []string `json:"keep,omitempty"`
+	Keep   []string `json:"keep,omitempty"` // the names or server IDs of unresponsive nodes that stay
 	// Members are the server IDs of the nodes that may get the new keys. They are required if several nodes stay.
 	Members []string `json:"members,omitempty"`
 }
@@ -86,8 +89,8 @@ func (q KeyRotation) object() string {
 
 // KeyRotated is the result of a [KeyRotation].
 type KeyRotated struct {
-	Keys []Key `json:"keys"`
-	// Remains says what the rotation has not done, with the remedies (I12).
+	Keys []Key `json:"keys"` // the state of the keys after the request
+	// Remains lists what the rotation has not done, with the remedies.
 	Remains []string `json:"remains,omitempty"`
 	// Notes says what to check after a compromise.
 	Notes []string `json:"notes,omitempty"`

@@ -11,17 +11,17 @@ const movePath = Prefix + "/repositories/move"
 
 // MoveRequest asks to rename a repository.
 type MoveRequest struct {
-	Source string `json:"source"`
-	Target string `json:"target"`
-	DryRun bool   `json:"dryRun,omitempty"`
+	Source string `json:"source"`           // the present name of the repository
+	Target string `json:"target"`           // the new name of the repository
+	DryRun bool   `json:"dryRun,omitempty"` // report the effect, but change nothing
 }
 
 // A MovedRepository is a repository that was renamed.
 type MovedRepository struct {
-	DryRun bool          `json:"dryRun,omitempty"`
-	Source meta.RepoName `json:"source"`
-	Target meta.RepoName `json:"target"`
-	Tags   int           `json:"tags"`
+	DryRun bool          `json:"dryRun,omitempty"` // nothing was changed
+	Source meta.RepoName `json:"source"`           // the old name of the repository
+	Target meta.RepoName `json:"target"`           // the new name of the repository
+	Tags   int           `json:"tags"`             // the number of tags in the repository
 	// OldName has the roles, rules and other objects that apply to Source, but not to Target. NewName has the opposite.
 	OldName []string `json:"oldName"`
 	NewName []string `json:"newName"`

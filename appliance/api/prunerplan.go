@@ -16,9 +16,9 @@ const PulledImagesStay = "An image stays for 90 days after a pull by its digest.
 
 // PrunerRules are the settings of the ImagePruner.
 type PrunerRules struct {
-	Active           bool   `json:"active"` // the pruner runs on its schedule
-	KeepTagRevisions int    `json:"keepTagRevisions"`
-	KeepYoungerThan  string `json:"keepYoungerThan"` // as in 1h0m0s
+	Active           bool   `json:"active"`           // the pruner runs on its schedule
+	KeepTagRevisions int    `json:"keepTagRevisions"` // how many revisions of each tag are kept
+	KeepYoungerThan  string `json:"keepYoungerThan"`  // younger images are kept; such as 1h0m0s
 }
 
 // RulesOf returns the settings of an ImagePruner.

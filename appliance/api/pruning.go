@@ -9,9 +9,9 @@ type PruningStatus struct {
 	Active bool `json:"active"`
 	// Unset is true if no ImagePruner was applied.
 	Unset            bool       `json:"unset"`
-	KeepTagRevisions int        `json:"keepTagRevisions"`
-	KeepYoungerThan  string     `json:"keepYoungerThan"` // as in 1h0m0s
-	Next             *time.Time `json:"next,omitempty"`  // the time of the next run; absent unless Active is set
+	KeepTagRevisions int        `json:"keepTagRevisions"` // how many revisions of each tag are kept
+	KeepYoungerThan  string     `json:"keepYoungerThan"`  // younger images are kept; such as 1h0m0s
+	Next             *time.Time `json:"next,omitempty"`   // the time of the next run; absent unless Active is set
 	// Revisions and Manifests count the tag revisions and manifests that the next run deletes, if nothing changes until
 	// then.
 	Revisions int `json:"revisions"`
@@ -29,7 +29,7 @@ type PruningStatus struct {
 
 // RetentionStatus is the schedule of the rules of the RetentionPolicy objects.
 type RetentionStatus struct {
-	Rules int       `json:"rules"` // the number of rules that may delete tags
-	Next  time.Time `json:"next,omitzero"`
+	Rules int       `json:"rules"`           // the number of rules that may delete tags
+	Next  time.Time `json:"next,omitzero"`   // the time of the next scheduled run
 	Error string    `json:"error,omitempty"` // the reason why no tag is deleted
 }

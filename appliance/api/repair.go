@@ -14,7 +14,7 @@ type RepairStatus struct {
 
 // A Repair is a completed repair of the metadata.
 type Repair struct {
-	Time   time.Time `json:"time"`
-	Cause  string    `json:"cause"`
+	Time   time.Time `json:"time"`   // when the repair was completed
+	Cause  string    `json:"cause"`  // the error that made the repair necessary
 	Source string    `json:"source"` // for example "the spare copy"
 }

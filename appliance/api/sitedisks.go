@@ -25,8 +25,8 @@ type SiteDisksOperator interface {
 
 // Signed is the content of a file, and that of its signature file.
 type Signed struct {
-	Text      []byte `json:"text"`
-	Signature []byte `json:"signature"`
+	Text      []byte `json:"text"`      // the bytes of the file
+	Signature []byte `json:"signature"` // the bytes of the signature file
 	// Latest is a second signature of a state, by the current key of the centre, if Signature is by an earlier key.
 	Latest []byte `json:"latest,omitempty"`
 	// Revisions accompany the report of a held site. They need no signature, because the report has their digests.
@@ -35,17 +35,17 @@ type Signed struct {
 
 // SiteDiskRequest names the sites to which a disk travels.
 type SiteDiskRequest struct {
-	Sites []string `json:"sites,omitempty"`
-	All   bool     `json:"all,omitempty"` // the disk must carry all images, whatever the sites have reported
+	Sites []string `json:"sites,omitempty"` // without sites, the result has only the centre's key
+	All   bool     `json:"all,omitempty"`   // the disk must carry all images, whatever the sites have reported
 }
 
 // A SiteDisk is what a centre writes on a disk.
 type SiteDisk struct {
-	CentreKey string                   `json:"centreKey,omitempty"` // in PEM; empty if the registry never had a site
-	States    map[string]Signed        `json:"states,omitempty"`    // by site
-	Revisions map[digest.Digest][]byte `json:"revisions,omitempty"`
-	Images    []DiskImage              `json:"images,omitempty"` // that a site lacks
-	Held      bool                     `json:"held,omitempty"`   // the centre was restored, and sends only withdrawals
+	CentreKey string                   `json:"centreKey,omitempty"` // in PEM; absent if the registry never had a site
+	States    map[string]Signed        `json:"states,omitempty"`    // the signed state for each site, by its name
+	Revisions map[digest.Digest][]byte `json:"revisions,omitempty"` // the bytes of each revision, by digest
+	Images    []DiskImage              `json:"images,omitempty"`    // the images that a site lacks
+	Held      bool                     `json:"held,omitempty"`      // the centre was restored, and sends only withdrawals
 	// CentreKeys has the SHA-256 of all present and earlier keys in hexadecimal. It is absent before the first rotation.
 	CentreKeys []string `json:"centreKeys,omitempty"`
 	// Without lists the layers of Images that the sites have already, in sorted order.
@@ -63,9 +63,9 @@ func (d SiteDisk) Owns(key string) bool {
 
 // A DiskImage is an image that must travel on a disk.
 type DiskImage struct {
-	Repository meta.RepoName `json:"repository"`
-	Tag        meta.Tag      `json:"tag"`
-	Digest     digest.Digest `json:"digest"`
+	Repository meta.RepoName `json:"repository"` // the repository of the image
+	Tag        meta.Tag      `json:"tag"`        // the tag of the image in the rollout
+	Digest     digest.Digest `json:"digest"`     // of the image's manifest or index
 	// Platforms selects entries of an index. No platforms mean all.
 	Platforms []string `json:"platforms,omitempty"`
 	// With lists further manifests that must travel, such as signatures.
@@ -78,7 +78,7 @@ type DiskImage struct {
 
 // Attachments are the parts of an image at the centre that its digest does not determine.
 type Attachments struct {
-	Manifests []Attachment `json:"manifests,omitempty"`
+	Manifests []Attachment `json:"manifests,omitempty"` // the signatures, attestations and SBOMs
 	// Optional lists the foreign layers, and the entries of unknown types, that the centre has.
 	Optional []digest.Digest `json:"optional,omitempty"`
 	// Absent lists manifests that belong to the image, but that the centre lacks.
@@ -94,9 +94,9 @@ func (a *Attachments) Empty() bool {
 
 // An Attachment is a signature, an attestation or an SBOM. It has an attachment tag, or it is a referrer of Subject.
 type Attachment struct {
-	Digest  digest.Digest `json:"digest"`
-	Tag     meta.Tag      `json:"tag,omitempty"`
-	Subject digest.Digest `json:"subject,omitempty"`
+	Digest  digest.Digest `json:"digest"`            // of the attachment's manifest
+	Tag     meta.Tag      `json:"tag,omitempty"`     // such as sha256-HEX.sig; absent for a referrer
+	Subject digest.Digest `json:"subject,omitempty"` // the manifest that a referrer refers to
 }
 
 // SiteReported is the result of a report that has come on a disk.
@@ -107,21 +107,21 @@ type SiteReported struct {
 
 // CentreDiskRequest has the files of a disk for this site. Without a state, the site only applies and reports.
 type CentreDiskRequest struct {
-	CentreKey string                   `json:"centreKey,omitempty"`
-	State     *Signed                  `json:"state,omitempty"`
-	Revisions map[digest.Digest][]byte `json:"revisions,omitempty"`
-	Failure   string                   `json:"failure,omitempty"` // why images of the disk were not loaded
+	CentreKey string                   `json:"centreKey,omitempty"` // the centre's public key, in PEM
+	State     *Signed                  `json:"state,omitempty"`     // the signed state for this site
+	Revisions map[digest.Digest][]byte `json:"revisions,omitempty"` // the bytes of each revision, by digest
+	Failure   string                   `json:"failure,omitempty"`   // why images of the disk were not loaded
 	// Blobs has the sizes of blobs that are about to be loaded. If it has any, the site only checks its room for them.
 	Blobs map[digest.Digest]int64 `json:"blobs,omitempty"`
 }
 
 // CentreDisk is the answer of a site to a disk.
 type CentreDisk struct {
-	Status  CentreStatus `json:"status"`
+	Status  CentreStatus `json:"status"`            // the state of this site
 	Refused string       `json:"refused,omitempty"` // why the state has changed nothing
 	Missing []DiskImage  `json:"missing,omitempty"` // the images that may be loaded now
-	Report  Signed       `json:"report"`
-	Full    string       `json:"full,omitempty"` // why the blobs of the request do not fit
+	Report  Signed       `json:"report"`            // the signed report to carry to the centre
+	Full    string       `json:"full,omitempty"`    // why the blobs of the request do not fit
 	// LeftOut has the images that the site itself denies, if they are its only problem.
 	LeftOut []string `json:"leftOut,omitempty"`
 }

@@ -8,22 +8,21 @@ import (
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
-// SiteHealth is what a site reports about itself (ADR 275). All methods accept nil, which means unknown.
+// SiteHealth is what a site reports about itself (ADR 275).
 type SiteHealth struct {
-	Problems []SiteProblem `json:"problems,omitempty"` // the most serious first, without notes
-	Requests Requests      `json:"requests,omitzero"`
-	// These count the items that the lists omit.
-	MoreProblems int `json:"moreProblems,omitempty"`
-	MoreRequests int `json:"moreRequests,omitempty"`
+	Problems     []SiteProblem `json:"problems,omitempty"`     // the most serious first, without notes
+	Requests     Requests      `json:"requests,omitzero"`      // the absent images that its clients request
+	MoreProblems int           `json:"moreProblems,omitempty"` // the number of problems that Problems omits
+	MoreRequests int           `json:"moreRequests,omitempty"` // the number of images that Requests omits
 	// Stale is set by the centre if the report is not recent. The site may then have further problems and requests.
 	Stale bool `json:"stale,omitempty"`
 }
 
 // A SiteProblem is a problem in the status of a site. It lacks the text, which can quote any error.
 type SiteProblem struct {
-	Level  problem.Level  `json:"level"`
-	Reason problem.Reason `json:"reason"`
-	Title  string         `json:"title"`
+	Level  problem.Level  `json:"level"`  // critical or warning
+	Reason problem.Reason `json:"reason"` // one word for programs; it stays the same in later releases
+	Title  string         `json:"title"`  // the problem, in one sentence
 }
 
 // LevelUnknown is the level of a site without a recent report of its health.

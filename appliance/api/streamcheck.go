@@ -25,19 +25,19 @@ type StreamTags struct {
 
 // A StreamCheck is the result of checking that all references of image streams can be pulled.
 type StreamCheck struct {
-	Streams    int             `json:"streams"`
-	References int             `json:"references"` // tags, and items of their histories
-	Findings   []StreamFinding `json:"findings"`
+	Streams    int             `json:"streams"`    // the number of checked image streams
+	References int             `json:"references"` // the number of checked tags and items of their histories
+	Findings   []StreamFinding `json:"findings"`   // the references that may not be pullable
 }
 
 // A StreamFinding is a reference of an image stream that is not known to be pullable.
 type StreamFinding struct {
-	Repository meta.RepoName `json:"repository"`
-	Tag        meta.Tag      `json:"tag,omitempty"` // empty if the stream could not be read
-	Digest     digest.Digest `json:"digest,omitempty"`
+	Repository meta.RepoName `json:"repository"`        // the image stream, as NAMESPACE/NAME
+	Tag        meta.Tag      `json:"tag,omitempty"`     // empty if the stream could not be read
+	Digest     digest.Digest `json:"digest,omitempty"`  // the image that the stream names
 	History    bool          `json:"history,omitempty"` // the tag names a newer image
 	State      string        `json:"state"`             // Missing, Locked, Outdated or Unknown
-	Problem    string        `json:"problem"`
+	Problem    string        `json:"problem"`           // the reason for State, for people
 	// Preexisting is set during a migration, if OpenShift's integrated registry serves no more of the image than Skerry.
 	Preexisting bool `json:"preexisting,omitempty"`
 }

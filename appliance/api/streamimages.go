@@ -12,7 +12,7 @@ import (
 
 // StreamImages are the images that an image stream lists, in its tags and in their histories.
 type StreamImages struct {
-	Repository meta.RepoName `json:"repository"`
+	Repository meta.RepoName `json:"repository"` // the image stream, as NAMESPACE/NAME
 	// Locked is set if the repository belongs to an earlier project of the same name.
 	Locked bool `json:"locked,omitempty"`
 	// Pushed are the images for which the stream names no other registry. Imported are the others.

@@ -10,7 +10,7 @@ import (
 
 // StoredImages is a page of image streams, each with [StreamImages.Stored].
 type StoredImages struct {
-	Streams  []StreamImages `json:"streams"`
+	Streams  []StreamImages `json:"streams"`            // the image streams of this page
 	Continue string         `json:"continue,omitempty"` // selects the next page; empty on the last one
 }
 

@@ -34,7 +34,7 @@ type StreamsOperator interface {
 
 // Streams is the state of the synchronization of repositories to image streams.
 type Streams struct {
-	Kubernetes KubernetesStatus `json:"kubernetes"`
+	Kubernetes KubernetesStatus `json:"kubernetes"` // the connection to the Kubernetes cluster
 	// APIs lists the optional APIs of the Kubernetes cluster that the registry can use.
 	APIs []KubernetesAPI `json:"apis"`
 	// Kept is set if the Kubernetes cluster has image streams, and the registry sends changes to them.
@@ -50,26 +50,27 @@ type Streams struct {
 	// Nameless lists the first repositories that cannot have an image stream. An image stream needs a repository of the
 	// form NAMESPACE/NAME, with names that are valid in Kubernetes.
 	Nameless      []meta.RepoName `json:"nameless,omitempty"`
-	NamelessCount int             `json:"namelessCount"`
-	// Tags and Owners are absent if the Kubernetes cluster is not OpenShift.
-	Tags   *StreamTags `json:"tags,omitempty"`
-	Owners *Owners     `json:"owners,omitempty"`
+	NamelessCount int             `json:"namelessCount"` // the number of all such repositories
+	// Tags compares the tags of all image streams with the registry. It is absent if the cluster is not OpenShift.
+	Tags *StreamTags `json:"tags,omitempty"`
+	// Owners has the repositories of former projects. It is absent if the cluster is not OpenShift.
+	Owners *Owners `json:"owners,omitempty"`
 }
 
 // A KubernetesAPI is an API group that the registry uses if the Kubernetes cluster serves it.
 type KubernetesAPI struct {
-	Group  string `json:"group"`
-	Served bool   `json:"served"`
-	Use    string `json:"use"` // the purpose of the group, or the effect of its absence
+	Group  string `json:"group"`  // such as image.openshift.io
+	Served bool   `json:"served"` // the Kubernetes cluster has this API group
+	Use    string `json:"use"`    // the purpose of the group, or the effect of its absence
 }
 
 // A RejectedChange is a change that the Kubernetes cluster refused.
 type RejectedChange struct {
-	Repository meta.RepoName `json:"repository"`
-	Tag        meta.Tag      `json:"tag,omitempty"`
-	Change     meta.Change   `json:"change"`
-	Time       time.Time     `json:"time"`
-	Problem    string        `json:"problem"`
+	Repository meta.RepoName `json:"repository"`    // the repository that was changed
+	Tag        meta.Tag      `json:"tag,omitempty"` // the tag that was changed, if any
+	Change     meta.Change   `json:"change"`        // push, delete or undelete
+	Time       time.Time     `json:"time"`          // when the change was made in the registry
+	Problem    string        `json:"problem"`       // why the Kubernetes cluster refused it
 }
 
 // A StreamRequest asks for the image stream of a repository. Without a source, the stream waits for its first push.

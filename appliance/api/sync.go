@@ -29,23 +29,23 @@ type SyncOperator interface {
 
 // A SyncRequest has the objects of some files.
 type SyncRequest struct {
-	Documents []Document `json:"documents"`
+	Documents []Document `json:"documents"` // the objects, at most 32 MiB together
 	// Set is the set that the objects belong to. If it is empty, the request replaces the objects as [ApplyRequest] does.
 	Set        string   `json:"set,omitempty"`
 	Prune      bool     `json:"prune,omitempty"`      // delete the other members of the set
 	PruneKinds []string `json:"pruneKinds,omitempty"` // kinds that may be deleted in addition to the default ones
 	Reset      bool     `json:"reset,omitempty"`      // end the overrides that commands have made
 	Delete     bool     `json:"delete,omitempty"`     // delete the objects instead of storing them
-	DryRun     bool     `json:"dryRun,omitempty"`
-	Adopt      bool     `json:"adopt,omitempty"` // take objects from other sets, with their overrides
+	DryRun     bool     `json:"dryRun,omitempty"`     // report the changes, but store nothing
+	Adopt      bool     `json:"adopt,omitempty"`      // take objects from other sets, with their overrides
 	// EmptyDirectories may stand for objects that were not read. If there are any, pruning deletes nothing.
 	EmptyDirectories []string `json:"emptyDirectories,omitempty"`
 }
 
 // A Document is one object of a file.
 type Document struct {
-	Place  string          `json:"place"` // the file and the line, for errors
-	Object json.RawMessage `json:"object"`
+	Place  string          `json:"place"`  // the file and the line, for errors
+	Object json.RawMessage `json:"object"` // the configuration object
 }
 
 // These are the values of [Applied].Result. Only a [SyncRequest] has the last four.
@@ -69,18 +69,18 @@ func (a Applied) Drifted() bool {
 
 // A SyncSummary counts the results of a sync of objects-dir.
 type SyncSummary struct {
-	Changed  int `json:"changed"`
-	Withheld int `json:"withheld"` // objects that were not pruned, because a subdirectory is empty
+	Changed  int `json:"changed"`  // the number of objects that the sync has changed
+	Withheld int `json:"withheld"` // the number of objects not pruned, because a subdirectory is empty
 }
 
 // An ExportRequest asks for all objects and views.
 type ExportRequest struct {
-	ShowSecrets bool `json:"showSecrets,omitempty"`
+	ShowSecrets bool `json:"showSecrets,omitempty"` // include the secret values
 }
 
 // An Export is the result of an [ExportRequest].
 type Export struct {
-	Items   []json.RawMessage `json:"items"`             // sorted by kind and name
+	Items   []json.RawMessage `json:"items"`             // the objects, sorted by kind and name
 	Omitted []string          `json:"omitted,omitempty"` // sentences about access rules that no object can express
 }
 

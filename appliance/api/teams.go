@@ -8,15 +8,15 @@ import (
 
 // A Team has the title and the description of a namespace. A namespace does not need a Team.
 type Team struct {
-	Name        string `json:"name"` // the namespace
-	Title       string `json:"title,omitempty"`
-	Description string `json:"description,omitempty"`
+	Name        string `json:"name"`                  // the namespace
+	Title       string `json:"title,omitempty"`       // a name for people
+	Description string `json:"description,omitempty"` // free text about the namespace
 }
 
 // A TeamText is the text of a [Team].
 type TeamText struct {
-	Title       string `json:"title,omitempty"`
-	Description string `json:"description,omitempty"`
+	Title       string `json:"title,omitempty"`       // a name for people
+	Description string `json:"description,omitempty"` // free text about the namespace
 }
 
 const teamsPath = Prefix + "/teams"

@@ -18,15 +18,15 @@ type WebhookOperator interface {
 
 // WebhookStatus is the state of the deliveries to a webhook.
 type WebhookStatus struct {
-	Name        string `json:"name"`
-	Waiting     int    `json:"waiting"`           // events that are not accepted yet
-	DeadLetters int    `json:"deadLetters"`       // events that were given up
+	Name        string `json:"name"`              // the name of the webhook
+	Waiting     int    `json:"waiting"`           // the number of events that are not accepted yet
+	DeadLetters int    `json:"deadLetters"`       // the number of events that were given up
 	Problem     string `json:"problem,omitempty"` // the error of the last delivery or check; absent if it succeeded
 }
 
 // A WebhookTest is the result of the test of a webhook.
 type WebhookTest struct {
-	Name     string `json:"name"`
+	Name     string `json:"name"`              // the name of the webhook
 	Node     string `json:"node"`              // the node that sends the events
 	Accepted bool   `json:"accepted"`          // the endpoint has responded with a status from 200 to 299
 	Status   int    `json:"status,omitempty"`  // the HTTP status of the endpoint; absent if it has not responded

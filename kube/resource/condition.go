@@ -17,11 +17,11 @@ const notApplicableType = ownPrefix + "FieldsNotApplicable"
 
 // A Condition is one entry of status.conditions.
 type Condition struct {
-	Type    string    `json:"type"`
-	Status  string    `json:"status"`
-	Since   time.Time `json:"lastTransitionTime"`
-	Reason  string    `json:"reason,omitempty"`
-	Message string    `json:"message,omitempty"`
+	Type    string    `json:"type"`               // what the condition is about, such as Available
+	Status  string    `json:"status"`             // "True", "False" or "Unknown"
+	Since   time.Time `json:"lastTransitionTime"` // when Status last changed
+	Reason  string    `json:"reason,omitempty"`   // the cause, as one word for programs
+	Message string    `json:"message,omitempty"`  // the cause, for people
 }
 
 // A Since returns the time at which a condition got a status.

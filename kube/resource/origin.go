@@ -17,8 +17,8 @@ const (
 
 // A Place is the location of an object in a Kubernetes cluster.
 type Place struct {
-	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
+	Namespace string `json:"namespace"` // the namespace of the object
+	Name      string `json:"name"`      // the name of the object
 }
 
 // String returns NAMESPACE/NAME.
@@ -27,7 +27,7 @@ func (p Place) String() string { return p.Namespace + "/" + p.Name }
 // An Origin marks a stored Secret or ConfigMap as the copy of an object of the Kubernetes cluster. It is zero for the
 // registry's own objects.
 type Origin struct {
-	From Place `json:"from,omitzero"`
+	From Place `json:"from,omitzero"` // the object of which this is a copy; absent for an own object
 	// Replaced is the time at which the copy replaced an own object with other data. It is zero if there was none.
 	Replaced time.Time `json:"replaced,omitzero"`
 }
@@ -88,7 +88,7 @@ const (
 // A ReferenceStatus is the state of a Secret or a ConfigMap that a registry in Kubernetes uses.
 type ReferenceStatus struct {
 	Object string         `json:"object"` // such as secret/NAME
-	State  ReferenceState `json:"state"`
+	State  ReferenceState `json:"state"`  // Own, Followed, Deleted, Missing or Unreadable
 	Origin
-	Problem string `json:"problem,omitempty"` // with its remedy
+	Problem string `json:"problem,omitempty"` // what is wrong, with the remedy
 }

@@ -15,11 +15,11 @@ import (
 	"skerry.dev/skerry/appliance/oci/naming"
 )
 
-// A TagFilter selects the tags that match all of its fields that are set. The zero value selects all tags.
+// A TagFilter selects the tags that match all of its fields that are set. An empty filter selects all tags.
 type TagFilter struct {
-	Tags     []string `json:"tags,omitempty"`
-	TagRegex string   `json:"tagRegex,omitempty"`
-	Semver   string   `json:"semver,omitempty"`
+	Tags     []string `json:"tags,omitempty"`     // patterns such as v1.*; one of them must match
+	TagRegex string   `json:"tagRegex,omitempty"` // a regular expression (RE2) for the entire tag
+	Semver   string   `json:"semver,omitempty"`   // a range of semantic versions, such as >=1.2 <2
 }
 
 // SwaggerDoc explains the fields.

@@ -23,14 +23,14 @@ func (l Level) rank() int { return slices.Index([]Level{Critical, Warning, Note,
 // A Reason names a kind of problem. Programs read it, so a released one never changes.
 type Reason string
 
-// A Problem is one thing that is wrong. Callers get it from [Reason.New].
+// A Problem is one thing that is wrong.
 type Problem struct {
-	Level  Level  `json:"level"`
-	Reason Reason `json:"reason"`
+	Level  Level  `json:"level"`            // critical, warning or note
+	Reason Reason `json:"reason"`           // one word for programs; it stays the same in later releases
 	Title  string `json:"title"`            // the problem, in one sentence
 	Text   string `json:"text"`             // the cause or the remedy
 	Object string `json:"object,omitempty"` // the affected object, such as upstream/NAME
-	Node   string `json:"node,omitempty"`   // the other node that has it
+	Node   string `json:"node,omitempty"`   // the node with the problem, if it is not the responding one
 	Manual string `json:"manual,omitempty"` // the page and the section with the remedy
 
 	// Line is its line in the condition Degraded, or "" if it does not degrade the registry.
