@@ -5,11 +5,11 @@ import (
 	"testing"
 )
 
-func TestTheHealthOfSitesFollowsTheReleasedColumns(t *testing.T) {
+func TestTheWideTableOfSitesHasTheReleasedColumns(t *testing.T) {
 	t.Parallel()
 	var table strings.Builder
 	siteTable(&table, nil, true)
-	const want = "SITE STATE READY REMAINING ETA SEEN DISK VERSION LABELS HEALTH PROBLEM"
+	const want = "SITE STATE READY REMAINING ETA SEEN DISK VERSION LABELS PROBLEM"
 	if got := strings.Join(strings.Fields(table.String()), " "); got != want {
 		t.Errorf("the columns are %s, want %s", got, want)
 	}

@@ -26,6 +26,12 @@ func (r *registry) prints(pattern string, args ...string) {
 	})
 }
 
+// hasHealth waits until a centre shows a site with this state, and with a health that begins with this text.
+func (r *registry) hasHealth(site, state, health string) {
+	r.t.Helper()
+	r.prints("State: +"+state+"(?s:.*)Health: +"+health, "site", "show", site)
+}
+
 // restartWithCertificate restarts a node with a certificate that ends after this time. Afterwards only commands work,
 // because they use the socket.
 func (r *registry) restartWithCertificate(lasts time.Duration, args ...string) {
@@ -104,14 +110,14 @@ func TestTheCentreShowsTheProblemsOfItsSites(t *testing.T) {
 	boat.Must("patch", "config.imageregistry", "cluster", "-p", `{"spec":{"managementState":"Removed"}}`)
 	ship.await("boat", "Failed", "rejects all requests")
 	c.await("ship", "Ready", "1 site has failed")
-	c.prints("ship +Ready .* warning ", "site", "list", "-o", "wide")
+	c.hasHealth("ship", "Ready", "warning")
 	c.prints("State .* 1 site reports problems", "status")
 
 	boat.Must("patch", "config.imageregistry", "cluster", "-p", `{"spec":{"managementState":"Managed"}}`)
 	c.prints("All is well", "status")
 	ship.Kill()
 	c.await("ship", "Away", "")
-	c.prints("All is well(?s:.*)SitesUnchecked", "status")
+	c.prints("All is well(?s:.*)SitesUnchecked - ship", "status")
 	c.prints("Health: +unknown", "site", "show", "ship")
 	c.prints("site ship since its last report", "ready", "--requested")
 }

@@ -20,12 +20,14 @@ func TestOlderSitesHaveAnUnknownHealth(t *testing.T) {
 	t.Parallel()
 	f := newReadyFleet(t, "", withoutHealth(t))
 	c := f.centre
-	c.prints("mine +Ready .* unknown .*\nship +Ready .* unknown ", "site", "list", "-o", "wide")
+	c.hasHealth("mine", "Ready", "unknown")
+	c.hasHealth("ship", "Ready", "unknown")
 	c.prints("All is well(?s:.*)SitesUnchecked", "status")
 
 	upgrade(f.ship, f.mine)
 	f.delivers("")
-	c.prints("mine +Ready .* ok .*\nship +Ready .* ok ", "site", "list", "-o", "wide")
+	c.hasHealth("mine", "Ready", "no problems")
+	c.hasHealth("ship", "Ready", "no problems")
 }
 
 func TestOlderCentreShowsASiteWithoutPullsAndLosesItsHealth(t *testing.T) {
@@ -36,9 +38,10 @@ func TestOlderCentreShowsASiteWithoutPullsAndLosesItsHealth(t *testing.T) {
 	c.await("ship", "Failed", "no machine can pull")
 
 	upgrade(c)
-	c.prints("ship +Failed .* critical .*\nmine +Ready .* unknown ", "site", "list", "-o", "wide")
+	c.hasHealth("ship", "Failed", "critical")
+	c.hasHealth("mine", "Ready", "unknown")
 	f.carry()
-	c.prints("mine +Ready .* ok ", "site", "list", "-o", "wide")
+	c.hasHealth("mine", "Ready", "no problems")
 
 	c.Stop()
 	c.Options.Binary = withoutHealth(t)
@@ -55,9 +58,9 @@ func TestOlderNodeOfACentreForwardsNoHealth(t *testing.T) {
 	old.Restart()
 	ship := start(t, skerry.Options{})
 	ship.Must("site", "join", old.URL, c.token("add", "ship", "--every", "1s"))
-	c.prints("ship +Ready .* unknown ", "site", "list", "-o", "wide")
+	c.hasHealth("ship", "Ready", "unknown")
 	c.prints("SitesUnchecked", "status")
 
 	upgrade(old)
-	c.prints("ship +Ready .* ok ", "site", "list", "-o", "wide")
+	c.hasHealth("ship", "Ready", "no problems")
 }
