@@ -6,6 +6,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/tls"
 )
 
 // An Answer says whether pulls work, or whether pushes do. Programs read it, so a released one never changes.
@@ -59,10 +60,11 @@ func pushes(s api.Status) Answer {
 
 // handshakes answers whether clients get a certificate that has not expired.
 func handshakes(t api.TLSStatus) Answer {
+	expiredOutsideRoutes := func(c api.Certificate) bool { return c.Expired && c.From != tls.FromHosts }
 	switch {
 	case !slices.ContainsFunc(t.Certificates, func(c api.Certificate) bool { return c.Expired }):
 		return Yes
-	case t.MayPass:
+	case t.MayPass, !slices.ContainsFunc(t.Certificates, expiredOutsideRoutes): // a route may have no clients
 		return Unknown
 	case slices.ContainsFunc(t.Certificates, func(c api.Certificate) bool { return !c.Expired }):
 		return Some

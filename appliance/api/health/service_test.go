@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/health"
+	"skerry.dev/skerry/tls"
 )
 
 // serviceMetric returns the answers of the metric, as "PULLS PUSHES".
@@ -41,6 +42,11 @@ func certificates(mayPass bool, expired ...bool) func(*api.Status) {
 	}
 }
 
+// expiredRoute gives a status the expired certificate of a route, and a valid one for the registry's own names.
+func expiredRoute(s *api.Status) {
+	s.TLS.Certificates = []api.Certificate{{From: tls.FromHosts, Expired: true}, {From: tls.FromFiles}}
+}
+
 func TestTheSummaryAndTheMetricGiveTheSameAnswers(t *testing.T) {
 	t.Parallel()
 	for i, tc := range []struct {
@@ -63,6 +69,7 @@ func TestTheSummaryAndTheMetricGiveTheSameAnswers(t *testing.T) {
 		{certificates(true, false), "yes yes", "All is well"},
 		{certificates(false, true, true), "no no", "Images cannot be pulled here."},
 		{certificates(false, true, false), "some some", "Pulls and pushes can fail."},
+		{expiredRoute, "unknown unknown", "It is unknown whether images can be pulled and pushed."},
 		{certificates(true, true), "unknown unknown", "It is unknown whether images can be pulled and pushed."},
 	} {
 		s := well()
