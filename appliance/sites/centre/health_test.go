@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -232,6 +233,23 @@ func TestOnlyAProblemMakesAReportUrgent(t *testing.T) {
 		rows, err := w.Centre.Sites(w.T.Context(), api.SitesQuery{})
 		if err != nil || rows[0].Health.Requests.Images != nil || rows[0].Health.MoreRequests != 3 {
 			w.T.Errorf("the list must only count the requests: %+v (%v)", rows[0].Health, err)
+		}
+	})
+}
+
+// A leader that leaves in a scale-down rejects requests for a while, and the other nodes serve them.
+func TestALeaderThatStopsDoesNotFailItsSite(t *testing.T) {
+	sitestest.Run(t, func(w *sitestest.World) {
+		p, closing := newPatient(w, false, "5s"), make(chan struct{})
+		p.Closing = closing
+		p.Restart()
+		w.Pass(time.Minute)
+
+		close(closing)
+		p.condition.Store(int64(slices.IndexFunc(conditions, func(c condition) bool { return c.name == "removed" })))
+		w.Pass(time.Minute)
+		if row := p.row(); row.State == api.StateFailed || row.Health.Level() != problem.OK {
+			w.T.Errorf("the site is %s, with the health %+v", row.State, row.Health)
 		}
 	})
 }

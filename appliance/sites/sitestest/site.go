@@ -28,9 +28,10 @@ type Site struct {
 	Slow atomic.Pointer[digest.Digest]
 	// Pods has the images that pods use, or nil.
 	Pods atomic.Pointer[sites.Set]
-	// Health and Requests are as in [agent.Config]. They apply from the next [Site.Restart] on.
+	// Health, Requests and Closing are as in [agent.Config]. They apply from the next [Site.Restart] on.
 	Health   func(context.Context) (api.Status, error)
 	Requests func() (api.Requests, error)
+	Closing  <-chan struct{}
 
 	reports func(seen time.Time)
 }
@@ -72,7 +73,7 @@ func (s *Site) Restart() {
 func (s *Site) agentConfig(line agent.Line, over http.RoundTripper, disk agent.Disk) agent.Config {
 	return agent.Config{
 		Meta: s.Meta, Log: slog.New(slog.DiscardHandler), Version: "test", Now: s.w.Now, Confirm: s.confirm,
-		Line: line, Transport: over, Disk: disk, Health: s.Health, Requests: s.Requests,
+		Line: line, Transport: over, Disk: disk, Health: s.Health, Requests: s.Requests, Closing: s.Closing,
 		Writable: func() error { return nil },
 		InUse:    func(context.Context) (meta.InUse, error) { return s.inUse(), nil },
 		Admit:    func(context.Context, string, sites.Image) error { return nil },
