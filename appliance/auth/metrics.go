@@ -12,7 +12,7 @@ func newRefusalCounters() refusalCounters {
 	c := refusalCounters{
 		all: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "skerry_auth_login_failures_total",
-			Help: "Logins that were rejected, by their form, and whether they were wrong or came too often to be looked at.",
+			Help: "Rejected logins, by method and result: wrong credentials (failed), or too many attempts (limited).",
 		}, []string{"method", "result"}),
 		failed: map[Method]prometheus.Counter{}, limited: map[Method]prometheus.Counter{},
 	}

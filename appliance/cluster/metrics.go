@@ -12,7 +12,7 @@ func (c *Cluster) Collectors() []prometheus.Collector {
 		quorum: prometheus.NewDesc("skerry_cluster_quorum",
 			"1 while this node knows a leader, so that changes can be agreed on; 0 while it serves reads only.", nil, nil),
 		clock: prometheus.NewDesc("skerry_cluster_clock_offset_seconds",
-			"How far this machine's clock is ahead of the one that the nodes go by; 0 up to 2 s.", nil, nil),
+			"How far this machine's clock is ahead of the cluster's time; 0 if the difference is at most 2 s.", nil, nil),
 	})
 }
 

@@ -51,7 +51,7 @@ func (i *Integration) StreamProblems() (all []problem.Problem) {
 func (i *Integration) waitingChanges() prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "skerry_imagestream_waiting_changes",
-		Help: "Changes that image streams are yet to be told of, or have rejected.",
+		Help: "Changes that image streams have not received yet, or have rejected.",
 	}, func() float64 {
 		box, err := i.Meta.Outbox()
 		if err != nil {

@@ -26,7 +26,7 @@ func (s *Service) Collectors() []prometheus.Collector {
 		images: prometheus.NewDesc("skerry_scan_images",
 			"Images by the coverage of their vulnerability scan.", []string{"coverage"}, nil),
 		critical: prometheus.NewDesc("skerry_scan_critical_images_in_use",
-			"Images in use that have a fixable critical vulnerability which is not ignored.", nil, nil),
+			"Deployed or recently pulled images with a fixable critical vulnerability that is not ignored.", nil, nil),
 		denied: prometheus.NewDesc("skerry_scan_gate_denied_images",
 			"Images that the gate denies, by their verdict: waiting or failed.", []string{"verdict"}, nil),
 	}}

@@ -22,7 +22,7 @@ func (s *Server) Collectors() []prometheus.Collector {
 		damaged: prometheus.NewDesc("skerry_scrub_damaged_blobs",
 			"Blobs whose bytes are in quarantine, that something refers to, and that were not pushed again.", nil, nil),
 		period: prometheus.NewDesc("skerry_scrub_period_seconds",
-			"How long one scrub of all blobs may take, and be ago (--scrub-period).", nil, nil),
+			"The period in which each blob must be verified once (--scrub-period).", nil, nil),
 	}}
 }
 

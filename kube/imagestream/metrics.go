@@ -31,7 +31,7 @@ func NewMetrics() *Metrics {
 			Name: "skerry_imagestream_failures_total", Help: "Attempts to tell an image stream of a change that failed.",
 		}),
 		followed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "skerry_imagestream_followed_total", Help: "Tags that moved here because they moved in an image stream.",
+			Name: "skerry_imagestream_followed_total", Help: "Tags that Skerry has moved to follow an image stream.",
 		}),
 		refused: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "skerry_imagestream_refused_changes",

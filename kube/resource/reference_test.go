@@ -18,7 +18,7 @@ func TestFieldsReference(t *testing.T) {
 		end   = "<!-- end of fields -->"
 	)
 	var want bytes.Buffer
-	want.WriteString("| Object | Fields | What becomes of them |\n|---|---|---|\n")
+	want.WriteString("| Object | Fields | Effect |\n|---|---|---|\n")
 	for _, k := range resource.Kinds() {
 		var order []string
 		paths := map[string][]string{}

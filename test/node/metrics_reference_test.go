@@ -78,7 +78,7 @@ func exported(t *testing.T) map[string]*dto.MetricFamily {
 // reference is the table of our metrics.
 func reference(families map[string]*dto.MetricFamily) string {
 	var b strings.Builder
-	b.WriteString("| Metric | Type | Labels | What |\n|---|---|---|---|\n")
+	b.WriteString("| Metric | Type | Labels | Meaning |\n|---|---|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(families)) {
 		if f := families[name]; strings.HasPrefix(name, "skerry_") {
 			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n",

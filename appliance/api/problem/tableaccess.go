@@ -24,7 +24,7 @@ var (
 		"Correct the reported cause. If the certificate is [invalid](certificates.md#invalid-certificates), replace "+
 			"it in the Secret of the route.", Degrades)
 	CAFileExpires = row("CAFileExpires", Warning, Certificates, ends(ByRepair),
-		"The CA file that clients have expires.",
+		"The clients' copy of the CA certificate expires.",
 		"[Give the clients the renewed CA certificate](certificates.md#when-the-ca-certificate-expires), and "+
 			"confirm that.")
 	TLSProblem = row("TLSProblem", Warning, Certificates, ends(ByRepair),

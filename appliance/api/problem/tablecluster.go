@@ -47,7 +47,7 @@ var (
 		"[Upgrade](cluster.md#rolling-upgrades-without-downtime) the listed nodes.")
 	ClusterIncomplete = row("ClusterIncomplete", Warning, Cluster, ends(ByRepair, "TwoRegistries"),
 		"The nodes have not formed one cluster yet.",
-		"Start all nodes with the same `peers` and cluster secret. Unused registries then [join "+
+		"Start all nodes with the same `peers` and cluster secret. Empty registries then [join "+
 			"automatically](cluster.md#set-up-three-nodes).")
 	TwoRegistries = row("TwoRegistries", Warning, Cluster, ends(ByRepair),
 		"The nodes belong to different registries.",
@@ -99,7 +99,7 @@ var (
 		"Drains wait for an update of the pods.",
 		"Wait until the update finishes.")
 	MembersMissing = row("MembersMissing", Warning, Cluster, ends(ByRepair),
-		"The registry has fewer members than replicas.",
+		"The registry has fewer nodes than its StatefulSet has replicas.",
 		"Wait for a scale-up to end. After the loss of a machine, [delete its "+
 			"claim](kubernetes-operate.md#replace-a-lost-machine).")
 	QuorumOnOneMachine = row("QuorumOnOneMachine", Warning, Cluster, ends(ByRepair),
@@ -109,14 +109,14 @@ var (
 		"The loss of one zone would stop pushes.",
 		"[Move a pod](kubernetes-operate.md#move-a-pod) to another zone.")
 	PodsHeld = row("PodsHeld", Warning, Cluster, ends(ByRepair),
-		"Drains and updates wait, because the registry cannot spare a pod.",
-		"Start the missing pods, or wait until the blobs are replicated. See [when a hold "+
+		"Drains and updates wait, because the registry needs all its running pods.",
+		"Start the missing pods, or wait until the blobs are replicated. See [when the wait "+
 			"ends](kubernetes-operate.md#if-a-drain-or-an-update-is-stuck).")
 	ZoneBudgetLow = row("ZoneBudgetLow", Warning, Cluster, ends(ByRepair),
-		"The monthly budget of a zone will not last.",
+		"The monthly budget of a zone will run out before the month ends.",
 		"Push less, or raise `spec.link.monthlyBytes` of the `Zone`.", Local)
 	HoldsInactive = row("HoldsInactive", Warning, Cluster, ends(ByRepair),
-		"Drains and updates may not follow the state of the registry.",
+		"Skerry may be unable to delay unsafe drains and updates.",
 		"Correct the reported cause. If the message names a policy, apply the manifests or the chart of this "+
 			"version.")
 )

@@ -25,12 +25,13 @@ var (
 		"Service accounts cannot log in while the cluster is unreachable.",
 		"Bind the ClusterRole `system:service-account-issuer-discovery` to the user of the kubeconfig.")
 	ProjectsUnknown = row("ProjectsUnknown", Warning, Kubernetes, ends(ByRepair),
-		"Known projects cannot pull or push, and others may get a deleted project's images.",
+		"Skerry cannot read the projects. Known projects cannot pull or push, and others may get a deleted project's "+
+			"images.",
 		"If the registry may not read namespaces, apply the manifests of this version.")
 	PermissionsMissing = row("PermissionsMissing", Warning, Kubernetes, ends(ByRepair),
 		"The registry lacks permissions for image streams.",
-		"Apply the manifests or the chart of this version. Without ConfigMaps, deleted streams return after a "+
-			"restart. Without `get images`, a repeated push does not restore a pruned `Image`.", Local)
+		"Apply the manifests or the chart of this version. Without the permission for ConfigMaps, deleted streams "+
+			"return after a restart. Without `get images`, a repeated push does not restore a pruned `Image`.", Local)
 	PrunerJobDiffers = row("PrunerJobDiffers", Warning, Kubernetes, ends(ByRepair),
 		"The CronJob image-pruner does not follow the ImagePruner.",
 		"[Correct the CronJob](openshift.md#installations-with-the-override). If the CronJob or a permission is "+
@@ -46,7 +47,7 @@ var (
 			"there](kubernetes-install.md#limit-triggers), or remove the workload's annotation. "+
 			"`kubectl get events -A --field-selector reason=ImageTriggerFailed` lists the workloads.")
 	UsageUnknown = row("UsageUnknown", Warning, Kubernetes, ends(ByRepair),
-		"For now nothing is pruned, until the cluster reports again which images it uses.",
+		"Pruning is paused until Skerry can read which images the Kubernetes cluster needs.",
 		"If a permission is missing, apply `packaging/kubernetes/access.yaml` of this version. Otherwise check the "+
 			"API server, and give all nodes the same kubeconfig. If the cluster is gone permanently, remove "+
 			"`kubeconfig` from the settings of all nodes.")

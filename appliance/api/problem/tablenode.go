@@ -42,7 +42,7 @@ var (
 		"image.config cannot be used.",
 		"Correct the reported field of `image.config`.")
 	ReloadFailed = row("ReloadFailed", Warning, General, ends(ByRepair),
-		"The settings are not in use, and the next start can fail.",
+		"The changed settings were not applied, and the next start can fail.",
 		"Correct the file, and run `skerry reload`. Do not restart before that succeeds.", Local)
 	ProxyInvalid = row("ProxyInvalid", Warning, General, ends(ByRepair),
 		"A proxy variable is invalid.",

@@ -88,8 +88,8 @@ func newMonthGauges(of, came string) monthGauges {
 		return prometheus.NewDesc("skerry_"+of+"_month_"+name, help, []string{of}, nil)
 	}
 	return monthGauges{
-		used: desc("bytes", "Bytes that came "+came+" this month (UTC), to all nodes; what others noted is up to a "+
-			"minute old."),
+		used: desc("bytes", "Bytes that came "+came+" this month (UTC), to all nodes. The figures of other nodes are "+
+			"up to a minute old."),
 		limit: desc("limit_bytes", "Bytes that may come "+came+" in a month (spec.link.monthlyBytes); absent where there is "+
 			"no limit."),
 		forecast: desc("forecast_bytes", "Bytes that will have come "+came+" by the end of the month if it continues as it "+
@@ -117,8 +117,8 @@ func newLinkGauges(c *Cache) linkGauges {
 		zones: newMonthGauges("zone", "into a zone from others and from other registries"),
 		opens: prometheus.NewDesc("skerry_zone_opens_seconds", "How long copies of pushes wait until they may come into a "+
 			"zone; 0 while they may.", []string{"zone"}, nil),
-		failing: prometheus.NewDesc("skerry_upstream_failing_mirrors", "Repositories of an upstream that are to be "+
-			"mirrored, and were not brought up to date by the last look.", []string{"upstream"}, nil),
+		failing: prometheus.NewDesc("skerry_upstream_failing_mirrors", "Mirrored repositories of an upstream "+
+			"that the last run could not update.", []string{"upstream"}, nil),
 		outage: prometheus.NewDesc("skerry_upstream_failing_seconds", "How long all requests of a node to an upstream have "+
 			"failed; 0 while the upstream responds.", []string{"upstream"}, nil),
 	}

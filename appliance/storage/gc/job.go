@@ -23,7 +23,7 @@ func newJobMetrics(part, what, never string) *jobMetrics {
 	j := &jobMetrics{
 		runs: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "skerry_" + part + "_runs_total",
-			Help: "How often a " + what + " ended, and how. One that was called off counts as neither.",
+			Help: "How often a " + what + " has ended, by result. Cancelled runs are not counted.",
 		}, []string{"result"}),
 		success: gauge(part+"_last_success_timestamp_seconds",
 			"When a "+what+" last succeeded; "+never+"."),

@@ -35,7 +35,7 @@ func newMetrics() *metrics {
 		foreign:      counter("upstream_fetched_total", "Blobs that this node fetched from other registries and keeps."),
 		foreignBytes: counter("upstream_fetched_bytes_total",
 			"Bytes of the blobs that this node fetched from other registries and keeps."),
-		withheld: counter("upstream_failures_total", "Blobs that another registry did not give, or gave wrong."),
+		withheld: counter("upstream_failures_total", "Downloads of blobs from other registries that failed or were corrupt."),
 		unkept: counter("upstream_unkept_total",
 			"Blobs of other registries that this node passed on without keeping them, because its disk was full or failed."),
 		barriers: prometheus.NewHistogramVec(prometheus.HistogramOpts{
