@@ -177,7 +177,8 @@ func TestTheAuditLogHasOnlyTheValuesOfASpec(t *testing.T) {
 		n.apply("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, annotations: {note: " + value + "}}\n" +
 			"data: {dsn: " + value + "}")
 	}
-	n.config("{managementState: Managed, replicas: 1, logLevel: Debug}")
+	n.config("{managementState: Managed, replicas: 1, logLevel: Debug, observedConfig: {dsn: hunter3}, " +
+		"unsupportedConfigOverrides: {deployment: {annotations: {dsn: hunter4}}}}")
 	if _, from, _ := n.lastEdit("configmap/a"); !strings.Contains(from, "hunter1") {
 		t.Errorf("the history lacks the old data: %s", from)
 	}
