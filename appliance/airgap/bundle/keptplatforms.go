@@ -109,8 +109,11 @@ func (r platformReader) lossToOne(ctx context.Context, m tagMove, unread error) 
 // servesNoMachine reports whether an image is unreadable because it is incomplete or blocked. Its replacement must not
 // need a flag. An image that waits for its scan may still pass, and a foreign registry may deny only this account.
 func (r platformReader) servesNoMachine(err error) bool {
-	if refused, is := errors.AsType[*RefusedError](err); is && r.to.foreign == nil {
-		return isDenial(err) && admission.State(refused.head.Get(admission.Header)) != admission.Waiting
+	if refused, is := errors.AsType[*RefusedError](err); is {
+		state := admission.State(refused.head.Get(admission.Header)) // a foreign registry may be another Skerry
+		if r.to.foreign == nil || state != "" {
+			return isDenial(err) && state != admission.Waiting
+		}
 	}
 	return errors.Is(err, fs.ErrNotExist) || r.to.blocked(err)
 }

@@ -184,6 +184,28 @@ func TestAnotherRegistryKeepsATagThatItFailsToShow(t *testing.T) {
 	}
 }
 
+func TestAnotherSkerryReplacesAnImageThatNoMachineGets(t *testing.T) {
+	old := buildFor("amd64", "1")
+
+	for state, kept := range map[admission.State]int{admission.Blocked: 0, admission.Failed: 0, admission.Waiting: 1} {
+		s := newSite(t)
+		s.put("app", "1", old)
+		s.answer(func(w http.ResponseWriter, r *http.Request) bool {
+			denies := r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, old.Digest.String())
+			if denies {
+				w.Header().Set(admission.Header, string(state))
+				w.WriteHeader(http.StatusForbidden)
+			}
+			return denies
+		})
+
+		l := bundle.Loader{To: s.creator().From.Target("far.test", "", false), KeepPlatforms: true}
+		if r, err := l.Load(t.Context(), layouts(t, buildFor("amd64", "2"))); err != nil || len(r.Untagged) != kept {
+			t.Errorf("%s: %v; the report is %+v", state, err, r)
+		}
+	}
+}
+
 func TestOneLateResponseDoesNotHoldBackTheOtherTags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		versions := func(age string) (all []ocitest.Image) {
