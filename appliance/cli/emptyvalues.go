@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"os"
 	"slices"
 	"strings"
@@ -10,27 +11,26 @@ import (
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 )
 
-// This file rejects the empty values that a script passes for a variable that is not set (ADR 264). Other flags and
-// variables may be empty, because wrappers and container tools pass optional values like that.
+// This file rejects the empty values that a script passes for a variable that is not set (ADR 264). It rejects only
+// those that remove a check, widen a selection or select another target.
 
-// checkEmptyValues returns a usage error if an empty flag or variable would remove a check, or select another target.
+// checkEmptyValues returns a usage error if a flag, an argument or an environment variable has such a value.
 func checkEmptyValues(c *cli.Context, given givenFlags) error {
 	command := commandPath(c)
-	if err := checkEmptyFlags(c, command, given); err != nil {
+	if err := checkEmptyArguments(c, command); err != nil {
 		return err
 	}
 
-	// A reload runs in units and containers, with the environment of skerry serve.
-	if cmdutil.UsesContext(c.Command) && command != "reload" && !given.namesRegistry(command, "") {
-		if err := checkVariable("SKERRY_SERVER", otherRegistry); err != nil {
-			return err
-		}
+	// These commands run in units and containers, and read the settings as skerry serve does.
+	if strings.HasPrefix(command, "config ") {
+		return checkEmptyFlags(c, command, slices.DeleteFunc(slices.Clone(given), isSetting))
+	}
+	if command == "reload" {
+		return checkEmptyFlags(c, command, given)
 	}
 
-	if slices.Contains([]string{"bundle load", "bundle diff", "bundle verify"}, command) && !given.has("key") {
-		return checkVariable("SKERRY_BUNDLE_KEY", withoutKey)
-	}
-	return nil
+	return cmp.Or(checkEmptyFlags(c, command, given), checkRegistryVariables(c, command, given),
+		checkKeyVariables(c, command, given))
 }
 
 // commandPath returns the name of the command without that of the program, such as "bundle load".
@@ -44,7 +44,20 @@ func commandPath(c *cli.Context) string {
 	return strings.Join(words[1:], " ")
 }
 
+// isSetting reports whether a flag of skerry config is a setting of the registry.
+func isSetting(f cmdutil.GivenFlag) bool { return f.Name != "config" }
+
 func isEmpty(value string) bool { return strings.TrimSpace(value) == "" }
+
+// checkEmptyArguments checks the commands in which an optional argument selects the target. [cmdutil.WantArgs] checks
+// the required arguments.
+func checkEmptyArguments(c *cli.Context, command string) error {
+	selectsTarget := slices.Contains([]string{"import", "download", "logout", "config validate"}, command)
+	if selectsTarget && slices.ContainsFunc(c.Args().Slice(), isEmpty) {
+		return cmdutil.Usagef("an argument is empty; for its default, leave it out")
+	}
+	return nil
+}
 
 func checkEmptyFlags(c *cli.Context, command string, given givenFlags) error {
 	for i, f := range given {
@@ -69,20 +82,26 @@ const (
 	withoutKey    = "the command would run without that key"
 )
 
-// effectOfEmpty returns the harm that an empty value of a flag does. It returns "" if the command decides about it.
+// effectOfEmpty returns the harm that an empty value of a flag does. It returns "" if the value is harmless.
 func effectOfEmpty(flag string) string {
 	switch flag {
-	case "server", "context":
+	case "server", "context", "data", "config", "registry", "from-harbor":
 		return otherRegistry
-	case "key", "base-key":
+	case "key", "base-key", "release-key", "recipient":
 		return withoutKey
-	case "fingerprint":
+	case "fingerprint", "fail-on":
 		return "nothing would be checked"
 	case "secret-name":
 		return "the events would not be signed"
-	case "semver", "tag-regex":
+	case "semver", "tag-regex", "tags":
 		return "it would exclude no tag"
-	case "namespace", "repository", "file":
+	case "repositories", "events", "platform", "selector", "state", "kind", "upstream", "groups-base-dn",
+		"groups-filter", "older-than", "not-pulled", "larger-than":
+		return "the command might select too much"
+	case "expires", "for", "rate", "keep-pushed-within", "keep-pulled-within", "keep-younger-than":
+		return "that limit would not apply"
+	case "namespace", "repository", "name", "from", "to", "file", "root", "host", "graph", "signatures", "report",
+		"label", "time-zone", "ldap":
 		return "the command would run without it"
 	}
 	return ""
@@ -102,6 +121,54 @@ func (g givenFlags) namesRegistry(command, except string) bool {
 	return slices.ContainsFunc(g, func(f cmdutil.GivenFlag) bool {
 		return f.Name != except && !isEmpty(f.Value) && slices.Contains(registryFlags(command), f.Name)
 	})
+}
+
+// checkRegistryVariables rejects an empty variable that would select the registry if it had a value.
+func checkRegistryVariables(c *cli.Context, command string, given givenFlags) error {
+	if given.namesRegistry(command, "") {
+		return nil
+	}
+
+	usesContext := cmdutil.UsesContext(c.Command)
+	if usesContext && os.Getenv("SKERRY_SERVER") == "" && os.Getenv("SKERRY_DATA") == "" {
+		if err := checkVariable("SKERRY_CONTEXTS", otherRegistry); err != nil { // the file with the current context
+			return err
+		}
+	}
+
+	var variables []string // in the order of their precedence
+	if usesContext {
+		variables = append(variables, "SKERRY_SERVER", "SKERRY_CONTEXT")
+	}
+	// An empty SKERRY_DATA is the way to reach the current context of a named file from a shell that has set it.
+	namesContexts := usesContext && os.Getenv("SKERRY_CONTEXTS") != ""
+	if cmdutil.FlagIn(c.Command.Flags, "--data") != nil && !namesContexts {
+		variables = append(variables, "SKERRY_DATA", "SKERRY_CONFIG")
+	}
+
+	for _, name := range variables {
+		if os.Getenv(name) != "" {
+			return nil
+		}
+		if err := checkVariable(name, otherRegistry); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkKeyVariables rejects an empty variable for a key, unless a flag gives the key.
+func checkKeyVariables(c *cli.Context, command string, given givenFlags) error {
+	verifiesBundle := slices.Contains([]string{"bundle load", "bundle diff", "bundle verify"}, command)
+	createsBackup := command == "backup create" ||
+		command == "backup" && !slices.ContainsFunc([]string{"init", "list", "check"}, c.Bool)
+	switch {
+	case verifiesBundle && !given.has("key"):
+		return checkVariable("SKERRY_BUNDLE_KEY", withoutKey)
+	case createsBackup && !given.has("recipient"):
+		return checkVariable("SKERRY_BACKUP_RECIPIENTS", "the backup might not be encrypted")
+	}
+	return nil
 }
 
 func checkVariable(name, effect string) error {
