@@ -63,7 +63,8 @@ func checkEmptyFlags(c *cli.Context, command string, given givenFlags) error {
 	for i, f := range given {
 		keepsOnlyLast := hasOneValue(cmdutil.FlagIn(c.Command.Flags, "--"+f.Name)) && f.Name != "file"
 		overridden := keepsOnlyLast && given[i+1:].has(f.Name)
-		if !isEmpty(f.Value) || overridden {
+		limitsDates := command == "activity" && (f.Name == "from" || f.Name == "to") // elsewhere these select a target
+		if !isEmpty(f.Value) || overridden || limitsDates {
 			continue
 		}
 		if slices.Contains(registryFlags(command), f.Name) && given.namesRegistry(command, f.Name) {
@@ -95,8 +96,8 @@ func effectOfEmpty(flag string) string {
 		return "the events would not be signed"
 	case "semver", "tag-regex", "tags":
 		return "it would exclude no tag"
-	case "repositories", "events", "platform", "selector", "state", "kind", "upstream", "groups-base-dn",
-		"groups-filter", "older-than", "not-pulled", "larger-than":
+	case "repositories", "events", "platform", "upstream", "groups-base-dn", "groups-filter", "older-than",
+		"not-pulled", "larger-than":
 		return "the command might select too much"
 	case "expires", "for", "rate", "keep-pushed-within", "keep-pulled-within", "keep-younger-than":
 		return "that limit would not apply"
@@ -142,7 +143,9 @@ func checkRegistryVariables(c *cli.Context, command string, given givenFlags) er
 	}
 	// An empty SKERRY_DATA is the way to reach the current context of a named file from a shell that has set it.
 	namesContexts := usesContext && os.Getenv("SKERRY_CONTEXTS") != ""
-	if cmdutil.FlagIn(c.Command.Flags, "--data") != nil && !namesContexts {
+	// A container's health check has the environment of skerry serve, for which an empty variable is not set.
+	isHealthCheck := command == "status"
+	if cmdutil.FlagIn(c.Command.Flags, "--data") != nil && !namesContexts && !isHealthCheck {
 		variables = append(variables, "SKERRY_DATA", "SKERRY_CONFIG")
 	}
 

@@ -15,7 +15,7 @@ import (
 // With an empty value, each of these flags has a harmless default, or its command reports an error.
 const harmlessIfEmpty = `add-group addresses allow authfile base before bind-dn bind-password-file ca ca-config-map
 	cert certificate database date dismiss docker-password docker-server docker-username domain every except filename
-	format
+	format kind selector state
 	from-file from-literal group group-provider hard id identity import-mode insecure keep listen login-password-file
 	machine mirror mirror-sets missing node on order output package password-file patch patch-file prune-kind reason
 	remove remove-group role runtime search server-ca set sites sort split stale-after team-rules test timeout token type
@@ -35,7 +35,9 @@ func TestEachFlagHasADecisionAboutEmptyValues(t *testing.T) {
 			flag := f.Names()[0]
 			got := s.run(append(strings.Fields(name), "--"+flag, "")...)
 			rejected := strings.Contains(got, "error: --"+flag+" is empty")
-			if rejected == slices.Contains(strings.Fields(harmlessIfEmpty), flag) {
+			isDate := name == " activity" && (flag == "from" || flag == "to")
+			harmless := isDate || slices.Contains(strings.Fields(harmlessIfEmpty), flag)
+			if rejected == harmless {
 				t.Errorf("%s --%s '' prints %q; add the flag to effectOfEmpty or to harmlessIfEmpty", name, flag, got)
 			}
 		}
@@ -84,6 +86,8 @@ func TestEmptyValues(t *testing.T) {
 		"SKERRY_SERVER= SKERRY_DATA= reload":          "",
 		"SKERRY_SERVER= SKERRY_DATA= config validate": "",
 		"SKERRY_SERVER= SKERRY_DATA= version":         "",
+		"SKERRY_CONFIG= SKERRY_DATA= status":          "",
+		"SKERRY_SERVER= SKERRY_DATA= status":          "SKERRY_SERVER",
 	} {
 		t.Run(line, func(t *testing.T) {
 			checker := newSlipChecker(t)
