@@ -2,7 +2,6 @@ package manual_test
 
 import (
 	"errors"
-	"log"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,7 +14,7 @@ import (
 func TestMain(m *testing.M) {
 	changelog, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	manual.SetChangelog(string(changelog))
 	m.Run()
