@@ -114,7 +114,7 @@ func (s *site) startsAlone(t *testing.T, digests map[string]string) {
 	}
 	s.plane.StopServer()
 	s.becomes("it is noticed that there are no news", func() bool {
-		return strings.Contains(s.status(), "until the cluster reports again")
+		return strings.Contains(s.status(), "UsageUnknown")
 	})
 	if err := prune(); err == nil || !strings.Contains(err.Error(), "nothing is pruned") {
 		t.Errorf("prune without news: %v", err)
@@ -123,7 +123,7 @@ func (s *site) startsAlone(t *testing.T, digests map[string]string) {
 	if err := prune(); err == nil || !strings.Contains(err.Error(), "nothing is pruned") {
 		t.Errorf("prune: %v", err)
 	}
-	if out := s.status(); !strings.Contains(out, "nothing is pruned") {
+	if out := s.status(); !strings.Contains(out, "UsageUnknown") {
 		t.Errorf("status does not tell:\n%s", out)
 	}
 	if out := s.skerry("get", "--output", "yaml", "imagepruner"); !strings.Contains(out, "InUseUnknown") {
