@@ -16,7 +16,7 @@ var (
 
 	// errorHeading matches a heading that quotes an error. The group omits an HTTP status or an error code.
 	errorHeading = regexp.MustCompile(`(?m)^### (?:\d{3} [A-Z][\w ]+: |\d{3} |denied: |unauthorized: )?([a-z].+)$`)
-	shellCommand = regexp.MustCompile(`^(skerry|systemctl|journalctl|kubectl|docker|helm|du) `)
+	shellCommand = regexp.MustCompile(`^(skerry|systemctl|journalctl|kubectl|docker|podman|helm|du) `)
 )
 
 // foreign are the quoted messages that other programs print.
