@@ -63,7 +63,7 @@ quick-tests:
 	@$(IN_MEMORY) $(CACHED_TEST) -tags '$(GO_TAGS),$(TAGS)' -p 4 -parallel 4 \
 	  $(if $(value RUN),-run '$(value RUN)',-skip "$(LONG)") $(PKG)
 
-check: build lint unit ## lint and all unit tests; lint needs micromamba
+check: build lint unit ## lint and all unit tests
 
 env: ## the flags of make build for your own go commands and your editor: eval "$(make env)"
 	@export $(GO_ENV) && echo export CGO_ENABLED=$$CGO_ENABLED GOFIPS140=$$GOFIPS140 GOFLAGS=\"-vet=off $$GOFLAGS\"

@@ -92,7 +92,7 @@ PROXIES      = /usr/sbin/nginx=nginx /usr/lib/nginx/modules/ngx_stream_module.so
                /usr/sbin/haproxy=haproxy caddy=caddy
 
 clients: build ## skopeo, podman, buildah, docker, ctr, crictl, crane, regctl, helm, cosign, oc, flux, trivy and oras-go against bin/skerry
-	@$(APT) $(CLIENTS) $(FILE_CLIENTS) $(PROXIES) $(DOCKER) $(NODEJS) \
+	@$(APT) $(CLIENTS) $(FILE_CLIENTS) $(PROXIES) $(DOCKER) \
 	  /usr/sbin/update-ca-certificates=ca-certificates umoci=umoci gpg=gpg gpg-agent=gpg-agent
 	$(call with,CRANE REGCTL DISTRIBUTION TRAEFIK OC MORE_CLIENTS TALOS KO CRICTL VERIFIER SCHEMA_TOOLS) \
 	sigstore=$(SIGSTORE) && SIGSTORE_SKOPEO=$$sigstore/skopeo $(TAGGED),clients -timeout 20m ./test/clients
@@ -104,7 +104,7 @@ runtimes: build ## the manual's steps with current Docker, podman and containerd
 	$(TAGGED),runtimes $(AS_ROOT_WITH_PATH) -timeout 20m -v -run '$(value RUN)' ./test/runtimes
 
 storage: build ## blobs in S3, Google Cloud Storage and Azure, as versitygw, SeaweedFS, Garage, fake-gcs-server and Azurite serve them
-	@$(APT) $(NODEJS) skopeo=skopeo
+	@$(APT) skopeo=skopeo
 	$(call with,GO_STORES AZURITE CONDA_STORES OLLAMA) $(TAGGED),storage -timeout 20m -parallel 4 ./test/storage
 
 cluster: build ## several nodes in network namespaces: lose, cut, pause and replace them, with clients between them; chaos
@@ -131,7 +131,7 @@ kubelet: build ## the StatefulSet under a real kubelet, with containerd, kube-pr
 	HELM4="$$helm4/helm" $(TAGGED),kubelet $(AS_ROOT_WITH_PATH) -timeout 25m -parallel 8 ./test/kubelet
 
 console: build ## the web console in a real browser: large and small, light and dark, without JavaScript, by keyboard
-	@$(APT) $(NODEJS) skopeo=skopeo chromium=chromium
+	@$(APT) skopeo=skopeo chromium=chromium
 	bin=$$(packaging/tools/npm test/console/axe) && AXE="$${bin%/.bin}/axe-core/axe.min.js" $(TAGGED),console -timeout 20m ./test/console
 
 directories: build ## logins by OpenLDAP and by Samba as a domain controller, on three nodes and with real clients; needs root

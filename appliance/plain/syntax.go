@@ -130,7 +130,7 @@ func UnmarshalJSON(text []byte, into any) error {
 		return err
 	}
 
-	// The offset is after the first byte of the wrong character in Go 1.26, and after its last byte in Go 1.27.
+	// The offset is after the last byte of the wrong character.
 	_, size := utf8.DecodeLastRune(text[:syntax.Offset])
 	at := int(syntax.Offset) - size
 

@@ -9,7 +9,7 @@ import (
 
 func TestAnOlderGoGetsAWarning(t *testing.T) {
 	t.Setenv("GOTOOLCHAIN", "local")
-	for named, warns := range map[string]bool{"go1.999.1": true, "go1.26.3": false, "go1.21.100": false} {
+	for named, warns := range map[string]bool{"go1.999.1": true, "go1.27.0": false, "go1.21.100": false} {
 		j := buildJob{root: t.TempDir()}
 		module := "module example.org/m\n\ngo 1.21.0\n\ntoolchain " + named + "\n"
 		if err := os.WriteFile(j.source("go.mod"), []byte(module), 0o600); err != nil {

@@ -5,7 +5,7 @@ with = dirs= && $(foreach tool,$1,dirs=$$dirs$($(tool)): &&) export PATH="$$dirs
 
 # A tool is a command that prints its directory. Its version is pinned here, in a go.mod or in a package-lock.json.
 DEV          = $$(packaging/tools/install packaging/tools)
-LINTER       = $$(packaging/tools/conda golangci-lint=2.12.2)
+LINTER       = $$(packaging/tools/install packaging/tools/linter)
 PROMTOOL     = $$(packaging/tools/unpack prometheus)
 TRAEFIK      = $$(packaging/tools/conda traefik=3.7.1)
 DEX          = $$(packaging/tools/install test/identities/dex)
@@ -51,7 +51,6 @@ C_COMPILER = gcc=gcc /usr/include/stdlib.h=libc6-dev
 EXT4       = /usr/sbin/mkfs.ext4=e2fsprogs
 FUSE       = fusermount3=fuse3
 NETNS      = ip=iproute2 iptables=iptables $(EXT4)
-NODEJS     = node=nodejs npm=npm
 CLIENTS    = skopeo=skopeo podman=podman buildah=buildah ctr=containerd zstd=zstd
 # Debian 13 has the client in a package of its own, docker-cli.
 DOCKER     = /usr/sbin/dockerd=docker.io 'docker=^docker(-cli|\.io)$$'

@@ -164,7 +164,7 @@ func (s ship) ko() func(ref string) {
 	base := s.centre.Addr + "/team/base:1"
 	s.run("crane", "append", "-f", s.write("empty.tar", string(make([]byte, 1024))), "-t", base)
 	s.run("crane", "mutate", "--set-platform", "linux/"+runtime.GOARCH, base)
-	s.write("src/go.mod", "module example.com/app\n\ngo 1.26\n")
+	s.write("src/go.mod", "module example.com/app\n\ngo 1.27\n")
 	s.write("src/main.go", "package main\n\nimport _ \"embed\"\n\n//go:embed file\nvar file string\n\n"+
 		"func main() { print(file) }\n")
 	return func(ref string) {

@@ -60,7 +60,7 @@ func newSample(t *testing.T) *sample {
 		s.write("skerry/"+name, string(code))
 	}
 
-	s.write("go.mod", "module sample.test/sample\n\ngo 1.26\n")
+	s.write("go.mod", "module sample.test/sample\n\ngo 1.27\n")
 	s.write("main.go", sampleMain)
 	s.write("word.go", "package main\n\nconst word = `good`\n")
 	s.write("a/sample_test.go", sampleTest)

@@ -2,7 +2,7 @@
 // with its own dependencies and none of ours.
 module skerry.dev/skerry/test/bench/distribution
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/distribution/distribution/v3/cmd/registry
 

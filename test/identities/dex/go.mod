@@ -1,13 +1,13 @@
 module skerry.dev/skerry/test/identities/dex
 
-go 1.26.0
+go 1.27.0
 
 tool skerry.dev/skerry/test/identities/dex
 
 require (
 	github.com/dexidp/dex v2.13.0+incompatible
 	github.com/prometheus/client_golang v1.25.0
-	github.com/sirupsen/logrus v1.10.2
+	github.com/sirupsen/logrus v1.10.3
 	sigs.k8s.io/yaml v1.6.0
 )
 

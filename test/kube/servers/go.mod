@@ -1,6 +1,6 @@
 module skerry.dev/skerry/test/kube/servers
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	skerry.dev/skerry/test/kube/servers/credentials

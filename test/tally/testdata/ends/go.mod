@@ -1,3 +1,3 @@
 module ends
 
-go 1.26
+go 1.27
