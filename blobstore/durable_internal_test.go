@@ -8,7 +8,7 @@ import (
 )
 
 func TestBlobDirectoriesAreSyncedTogetherBeforeTheirUse(t *testing.T) {
-	r := &recorder{osDisk: osDisk{dir: t.TempDir()}}
+	r := &recorder{dir: t.TempDir()}
 	s := r.open(t)
 	for i := range 4 * shardsSingly {
 		r.push(t, s, []byte{byte(i)}, digest.SHA256)

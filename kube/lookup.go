@@ -62,8 +62,8 @@ func (c *Cluster) ServiceTransport(host string, ca []byte) (http.RoundTripper, e
 		return nil, fmt.Errorf("the CA of %s is unknown", host)
 	}
 	return rest.TransportFor(&rest.Config{
-		TLSClientConfig: rest.TLSClientConfig{ServerName: host, CAData: ca},
-		BearerToken:     c.at.server.BearerToken, BearerTokenFile: c.at.server.BearerTokenFile,
+		ServerName: host, CAData: ca,
+		BearerToken: c.at.server.BearerToken, BearerTokenFile: c.at.server.BearerTokenFile,
 		UserAgent: c.cfg.UserAgent, Proxy: http.ProxyURL(nil),
 	})
 }

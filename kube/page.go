@@ -29,9 +29,9 @@ func (i *Informer[T]) source() pagedSource {
 			if err != nil {
 				return nil, err
 			}
-			page := &listPage{ListMeta: metav1.ListMeta{
+			page := &listPage{
 				ResourceVersion: list.GetResourceVersion(), Continue: list.GetContinue(),
-			}}
+			}
 			for n := range list.Items {
 				page.Items = append(page.Items, i.reduce(&list.Items[n]))
 			}

@@ -251,10 +251,9 @@ func (m *model) push(ctx context.Context) {
 		}
 		return
 	}
-	var immutable *meta.ImmutableError
 	for _, t := range p.Tags {
 		if d, ok := m.repo(p.Repo).tags[t]; ok && d != p.Digest && m.immutable(p.Repo, t) {
-			if !errors.As(err, &immutable) {
+			if _, ok := errors.AsType[*meta.ImmutableError](err); !ok {
 				m.t.Fatalf("step %d: push over immutable %s: got %v", m.steps, t, err)
 			}
 			return
@@ -304,14 +303,13 @@ func (m *model) deleteTag(ctx context.Context, repo meta.RepoName) {
 	t := m.anyTag()
 	r := m.repos[repo]
 	err := m.DeleteTag(ctx, repo, t, "dave")
-	var immutable *meta.ImmutableError
 	switch {
 	case r == nil:
 		m.agree("delete tag", err, meta.ErrRepositoryUnknown)
 	case r.tags[t] == "":
 		m.agree("delete tag", err, meta.ErrNotFound)
 	case m.immutable(repo, t):
-		if !errors.As(err, &immutable) {
+		if _, ok := errors.AsType[*meta.ImmutableError](err); !ok {
 			m.t.Fatalf("step %d: delete immutable %s: got %v", m.steps, t, err)
 		}
 	default:
@@ -345,9 +343,8 @@ func (m *model) deleteManifest(ctx context.Context) {
 		return
 	}
 	for _, t := range r.tagsOf(p.Digest) {
-		var immutable *meta.ImmutableError
 		if m.immutable(p.Repo, t) {
-			if !errors.As(err, &immutable) {
+			if _, ok := errors.AsType[*meta.ImmutableError](err); !ok {
 				m.t.Fatalf("step %d: delete manifest of immutable %s: got %v", m.steps, t, err)
 			}
 			return

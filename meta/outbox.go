@@ -97,9 +97,7 @@ func parseMessage(k, v []byte) (m Message, err error) {
 	}
 	m = Message{
 		Repo: RepoName(repo), Tag: Tag(t), Problem: rec.Problem, Again: rec.Again,
-		TagEvent: TagEvent{
-			Digest: unpackDigest(rec.Digest), Time: time.UnixMilli(rec.Time), Actor: rec.Actor, Change: rec.Change.change(),
-		},
+		Digest: unpackDigest(rec.Digest), Time: time.UnixMilli(rec.Time), Actor: rec.Actor, Change: rec.Change.change(),
 	}
 	if len(t) > 0 {
 		generation, is := parseID(last)

@@ -103,7 +103,7 @@ func TestSumsAreSavedWhileNothingChanges(t *testing.T) {
 	ended := make(chan error)
 	go func() { ended <- db.Run(ctx) }()
 	path := filepath.Join(dir, sumsFile)
-	for tries := 0; tries < 10_000; tries++ {
+	for range 10_000 {
 		if _, err := os.Stat(path); err == nil {
 			break
 		}

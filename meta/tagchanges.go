@@ -109,10 +109,8 @@ func tagChanges(tx *txn, prefix []byte, since int64) (changes []TagChange, err e
 		last = of
 		changes = append(changes, TagChange{
 			Repo: RepoName(repo.Name), Tag: Tag(of[4 : len(of)-1]),
-			TagEvent: TagEvent{
-				Generation: generationOf(k), Digest: unpackDigest(rec.Digest), Time: time.UnixMilli(rec.Time),
-				Actor: rec.Actor, Change: rec.Change.change(),
-			},
+			Generation: generationOf(k), Digest: unpackDigest(rec.Digest), Time: time.UnixMilli(rec.Time),
+			Actor: rec.Actor, Change: rec.Change.change(),
 		})
 	}
 	return changes, nil

@@ -80,7 +80,7 @@ func TestLostFollowerIsToldAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	lost := leader.lost.advanced()
-	req := &hraft.AppendEntriesRequest{RPCHeader: hraft.RPCHeader{Addr: []byte("n1")}, Term: 3}
+	req := &hraft.AppendEntriesRequest{Addr: []byte("n1"), Term: 3}
 	if err := leader.AppendEntries("n2", follower.LocalAddr(), req, &hraft.AppendEntriesResponse{}); err == nil {
 		t.Fatal("a closed node answered")
 	}
@@ -116,7 +116,7 @@ func TestHeartbeatChangesNothing(t *testing.T) {
 			handled = true
 			rpc.Respond(&hraft.AppendEntriesResponse{Term: 3, LastLog: 10, Success: true}, nil)
 		})
-		req := &hraft.AppendEntriesRequest{RPCHeader: hraft.RPCHeader{Addr: []byte("n1")}, Term: test.term}
+		req := &hraft.AppendEntriesRequest{Addr: []byte("n1"), Term: test.term}
 		var resp hraft.AppendEntriesResponse
 		if err := leader.AppendEntries("n2", follower.LocalAddr(), req, &resp); err != nil {
 			t.Fatal(err)
@@ -136,7 +136,7 @@ func TestClosedNodeConfirmsNothing(t *testing.T) {
 		t.Error("hashicorp/raft got a heartbeat after its end")
 		rpc.Respond(nil, ErrClosed)
 	})
-	req := &hraft.AppendEntriesRequest{RPCHeader: hraft.RPCHeader{Addr: []byte("n1")}, Term: 3}
+	req := &hraft.AppendEntriesRequest{Addr: []byte("n1"), Term: 3}
 	var resp hraft.AppendEntriesResponse
 	if err := leader.AppendEntries("n2", follower.LocalAddr(), req, &resp); err == nil {
 		t.Errorf("a closed node answered %+v", resp)
@@ -171,7 +171,7 @@ func TestLeaderWithAHangingDiskIsSilent(t *testing.T) {
 			leader.stall.Begin()
 			<-time.After(test.runs)
 		})
-		req := &hraft.AppendEntriesRequest{RPCHeader: hraft.RPCHeader{Addr: []byte("n1")}, Term: 3}
+		req := &hraft.AppendEntriesRequest{Addr: []byte("n1"), Term: 3}
 		err := leader.AppendEntries("n2", follower.LocalAddr(), req, &hraft.AppendEntriesResponse{})
 		if !errors.Is(err, test.want) {
 			t.Errorf("%s: a heartbeat ends with %v, want %v", test.name, err, test.want)

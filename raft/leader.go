@@ -190,11 +190,11 @@ func (n *Node) campaign() {
 	}
 	id := hraft.ServerID(n.cfg.NodeID)
 	address := n.transport.LocalAddr()
-	req := &hraft.TimeoutNowRequest{RPCHeader: hraft.RPCHeader{
+	req := &hraft.TimeoutNowRequest{
 		ProtocolVersion: hraft.ProtocolVersionMax,
 		ID:              []byte(id),
 		Addr:            n.transport.EncodePeer(id, address),
-	}}
+	}
 	if err := n.transport.TimeoutNow(id, address, req, &hraft.TimeoutNowResponse{}); err != nil {
 		n.cfg.Log.Debug("cannot start election immediately", "err", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"sync"
@@ -41,9 +42,7 @@ type page struct {
 
 func (p page) clone() page {
 	c := page{p.Index, p.Position, make(map[string]uint64, len(p.Entries))}
-	for k, v := range p.Entries {
-		c.Entries[k] = v
-	}
+	maps.Copy(c.Entries, p.Entries)
 	return c
 }
 

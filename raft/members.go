@@ -30,7 +30,7 @@ func (n *Node) Members() []Member {
 	members := make([]Member, 0, len(conf.Servers))
 	for _, s := range conf.Servers {
 		m := Member{
-			Server: Server{ID: string(s.ID), Address: string(s.Address)},
+			ID: string(s.ID), Address: string(s.Address),
 			Voter:  s.Suffrage == hraft.Voter,
 			Leader: s.ID == leader,
 		}

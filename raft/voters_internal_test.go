@@ -12,13 +12,13 @@ import (
 // L(eader), F(ailed), U(nfit), W(itness), N(ew: not stable), - for a stable
 // server without a vote.
 func parse(text string) (all []voterCandidate) {
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		id, marks, _ := strings.Cut(word, ":")
 		has := func(m string) bool { return strings.Contains(marks, m) }
 		all = append(all, voterCandidate{
-			Member:     Member{Server: Server{ID: id}, Voter: has("V"), Leader: has("L")},
-			ServerInfo: ServerInfo{Zone: id[:1], Ineligible: has("U"), Witness: has("W")},
-			known:      true, stable: !has("F") && !has("N"), failed: has("F"),
+			ID: id, Voter: has("V"), Leader: has("L"),
+			Zone: id[:1], Ineligible: has("U"), Witness: has("W"),
+			known: true, stable: !has("F") && !has("N"), failed: has("F"),
 		})
 	}
 	return all

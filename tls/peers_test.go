@@ -77,7 +77,7 @@ func (l *logged) String() string {
 func (l *logged) holds(tb testing.TB, words ...string) {
 	tb.Helper()
 	has := func() bool {
-		for _, line := range strings.Split(l.String(), "\n") {
+		for line := range strings.SplitSeq(l.String(), "\n") {
 			all := true
 			for _, w := range words {
 				all = all && strings.Contains(line, w)

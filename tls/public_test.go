@@ -164,8 +164,7 @@ func TestOtherAuthoritiesAreRefusedByClients(t *testing.T) {
 	other, _ := config(t, "localhost")
 	for name, ca := range map[string][]byte{"another CA": open(t, other).CA(), "the system's": nil} {
 		_, err := get(&http.Client{Transport: transport(t, ca)}, url)
-		var unknown x509.UnknownAuthorityError
-		if !errors.As(err, &unknown) {
+		if _, ok := errors.AsType[x509.UnknownAuthorityError](err); !ok {
 			t.Errorf("%s: %v, want an unknown authority", name, err)
 		}
 	}

@@ -35,7 +35,7 @@ func (a *Control) ChangedIssuerFiles() (changes []setting.Change) {
 		path := a.Settings.OIDC.IssuerFiles[i]
 		if sum != now[i] {
 			changes = append(changes, setting.Change{
-				Setting: setting.Setting{Key: "oidc-issuer-files"}, From: path, To: path + " (changed)",
+				Key: "oidc-issuer-files", From: path, To: path + " (changed)",
 			})
 		}
 	}

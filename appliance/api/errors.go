@@ -56,8 +56,7 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if f.Code == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", `Basic realm="Skerry"`)
 	}
-	var limit *LimitError
-	if errors.As(err, &limit) {
+	if limit, ok := errors.AsType[*LimitError](err); ok {
 		w.Header().Set("Retry-After", strconv.Itoa(limit.RetryAfter))
 	}
 	if errors.Is(err, ErrUnsure) {

@@ -57,7 +57,7 @@ func (h *handler) scanRoute() route {
 			{"package", "only images with this package"},
 			{"search", "the ID of a vulnerability, or a part of the name of a package"},
 		},
-		bodyTypes: bodyTypes{out: reflect.TypeFor[ScanReport](), content: contentJSON},
+		out: reflect.TypeFor[ScanReport](), content: contentJSON,
 		handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if err := h.scan(w, r); err != nil {
 				h.fail(w, r, err)

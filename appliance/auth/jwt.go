@@ -95,10 +95,8 @@ func (a *Authority) claimsFor(who *Principal, use, audience string, life time.Du
 	now := a.cfg.Now()
 	life = who.life(now, life)
 	c := claims{
-		Claims: jwt.Claims{
-			Issuer: issuer, Subject: who.Name, Audience: jwt.Audience{audience}, ID: rand.Text(),
-			IssuedAt: jwt.NewNumericDate(now), NotBefore: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(life)),
-		},
+		Issuer: issuer, Subject: who.Name, Audience: jwt.Audience{audience}, ID: rand.Text(),
+		IssuedAt: jwt.NewNumericDate(now), NotBefore: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(life)),
 		Use: use, Kind: who.Kind, Method: who.Method, Bound: who.bound,
 	}
 	if c.Bound == "" {

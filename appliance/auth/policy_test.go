@@ -63,10 +63,10 @@ func TestPatterns(t *testing.T) {
 		secret := w.made(name)
 		w.grant("registry-viewer", meta.SubjectUser, name, c.pattern)
 		p := w.in(w.login(name, secret))
-		for _, repo := range strings.Fields(c.matches) {
+		for repo := range strings.FieldsSeq(c.matches) {
 			w.wants(p, auth.Pull, repo, nil)
 		}
-		for _, repo := range strings.Fields(c.not) {
+		for repo := range strings.FieldsSeq(c.not) {
 			w.wants(p, auth.Pull, repo, auth.ErrDenied)
 		}
 		if c.pattern != "*" {

@@ -70,7 +70,7 @@ func completeRevision(c *cli.Context) {
 func completeRepositories(
 	ctx context.Context, c *cli.Context, client *api.Client, word string, names imageCompletion,
 ) (only string) {
-	p, err := client.Repositories(ctx, api.RepositoriesQuery{Filter: api.Filter{Limit: api.PageMax}, Prefix: word})
+	p, err := client.Repositories(ctx, api.RepositoriesQuery{Limit: api.PageMax, Prefix: word})
 	if err != nil {
 		return ""
 	}
@@ -91,7 +91,7 @@ func completeTags(ctx context.Context, c *cli.Context, client *api.Client, repo,
 	if err != nil {
 		return
 	}
-	p, err := client.Tags(ctx, api.TagsQuery{Filter: api.Filter{Limit: api.PageMax}, Repository: name, Prefix: prefix})
+	p, err := client.Tags(ctx, api.TagsQuery{Limit: api.PageMax, Repository: name, Prefix: prefix})
 	if err != nil {
 		return
 	}

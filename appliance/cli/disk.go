@@ -53,7 +53,7 @@ func disk(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	largest, err := client.Repositories(c.Context, api.RepositoriesQuery{Filter: api.Filter{Sort: api.BySize, Limit: n}})
+	largest, err := client.Repositories(c.Context, api.RepositoriesQuery{Sort: api.BySize, Limit: n})
 	if err != nil {
 		return err
 	}

@@ -101,7 +101,7 @@ func kubeconfig(c *cli.Context) error {
 func checkLogin(c *cli.Context, client *api.Client, host string) error {
 	ctx, cancel := context.WithTimeout(c.Context, checkLoginMax)
 	defer cancel()
-	_, err := client.Repositories(ctx, api.RepositoriesQuery{Filter: api.Filter{Limit: 1}})
+	_, err := client.Repositories(ctx, api.RepositoriesQuery{Limit: 1})
 	var f *api.Failure
 	switch {
 	case errors.As(err, &f) && f.Code == http.StatusUnauthorized:

@@ -173,7 +173,7 @@ func TestLongResultsNameWhatToUpdate(t *testing.T) {
 	i.Counts.High, i.Fixable.High = 301, 1
 	var p api.ScannedPlatform
 	for n := range 301 {
-		f := api.ScanFinding{ID: fmt.Sprint("CVE-", n), Severity: "high", ScanPackage: api.ScanPackage{Package: "headers"}}
+		f := api.ScanFinding{ID: fmt.Sprint("CVE-", n), Severity: "high", Package: "headers"}
 		if n == 300 {
 			f.Package, f.FixedIn = "openssl", "2"
 		}

@@ -46,7 +46,7 @@ func TestAReadOnlyNodeDoesNotDifferFromPeersThatHaveGoneOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = dir.Close() }()
-	c := &Cluster{Config: Config{Dir: dir, Log: log}}
+	c := &Cluster{Dir: dir, Log: log}
 	if err := c.openDB(); err != nil {
 		t.Fatal(err)
 	}

@@ -3,8 +3,6 @@ package cluster
 import (
 	"testing"
 	"time"
-
-	"skerry.dev/skerry/appliance/cluster/peer"
 )
 
 func TestAPeerIsAskedAgainUnlessItStayedConnected(t *testing.T) {
@@ -27,7 +25,7 @@ func TestAPeerIsAskedAgainUnlessItStayedConnected(t *testing.T) {
 			m.asked = m.asked.Add(-meetEvery)
 		}, false},
 	} {
-		m := helloResponse{Hello: peer.Hello{Server: n.Server, Origin: s.origin()}, asked: time.Now()}
+		m := helloResponse{Server: n.Server, Origin: s.origin(), asked: time.Now()}
 		seen := NodeStatus{At: time.Now().Add(time.Hour)} // recent, however slow the test is
 		test.change(&m, &seen)
 		s.Cluster.mu.Lock()

@@ -110,7 +110,7 @@ func (c *Cluster) ReloadSecret(ctx context.Context) ([]setting.Change, error) {
 	if c.Secret() == before {
 		return nil, err
 	}
-	return []setting.Change{{Setting: setting.Setting{Key: key, Live: true}, From: source, To: source + " (changed)"}}, err
+	return []setting.Change{{Key: key, Live: true, From: source, To: source + " (changed)"}}, err
 }
 
 // sharedSecret reads the secret from Kubernetes. If it does not exist there, or is stale, sharedSecret creates one.

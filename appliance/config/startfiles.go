@@ -36,7 +36,7 @@ func (files StartFiles) Changed() (changes []setting.Change) {
 	for _, f := range files {
 		if sumFile(f.path) != f.sum {
 			changes = append(changes, setting.Change{
-				Setting: setting.Setting{Key: f.key}, From: f.path, To: f.path + " (changed)",
+				Key: f.key, From: f.path, To: f.path + " (changed)",
 			})
 		}
 	}

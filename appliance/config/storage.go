@@ -79,7 +79,7 @@ func (s Storage) driverConflicts() (found []Conflict) {
 
 // plainPath reports whether all object stores accept p as a part of their paths.
 func plainPath(p string) bool {
-	for _, part := range strings.Split(p, "/") {
+	for part := range strings.SplitSeq(p, "/") {
 		if p != "" && (part == "" || part == "." || part == ".." || strings.Trim(part, "._-") == "") {
 			return false
 		}

@@ -261,7 +261,7 @@ func (pr *pageRequest) addMirror(p newRepositoryPage) error {
 	o.Kind = resource.UpstreamKind
 	o.Name = registry
 	o.Spec.Mirror = append(o.Spec.Mirror, resource.UpstreamMirror{
-		Repository: repo, TagFilter: resource.TagFilter{Tags: words(p.Tags)},
+		Repository: repo, Tags: words(p.Tags),
 	})
 	doc, err := json.Marshal(o)
 	if err != nil {

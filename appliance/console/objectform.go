@@ -95,8 +95,8 @@ func (k objectKind) page(name string, form url.Values) objectPage {
 			continue
 		}
 		in := objectInput{
-			textField: textField{Name: f.name, Label: f.label, Value: form.Get(f.name), Hint: f.hint},
-			Was:       form.Get(wasPrefix + f.name), Flag: f.is == flagValue,
+			Name: f.name, Label: f.label, Value: form.Get(f.name), Hint: f.hint,
+			Was: form.Get(wasPrefix + f.name), Flag: f.is == flagValue,
 		}
 		for _, o := range f.choices {
 			in.Options = append(in.Options, selectOption{o.Value, o.Name, o.Value == in.Value})

@@ -63,7 +63,7 @@ func (o *operations) Collect(ctx context.Context, q api.CollectRequest) (api.Col
 	}
 	o.add(rehearsed(what, q.DryRun))
 	outcome.Warn(ctx, "repeat this later")
-	return api.CollectReport{CollectReport: meta.CollectReport{DryRun: q.DryRun, Now: q.Now, Bytes: 3 << 30}}, nil
+	return api.CollectReport{DryRun: q.DryRun, Now: q.Now, Bytes: 3 << 30}, nil
 }
 
 func (o *operations) Retain(_ *http.Request, q api.RetentionRequest, _ string) (api.RetentionReport, error) {

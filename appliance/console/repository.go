@@ -214,7 +214,7 @@ func (pr *pageRequest) pullCommand(i api.TaggedImage) *shellCommand {
 func (pr *pageRequest) usage(repo meta.RepoName) (r api.Repository, err error) {
 	// If the repository exists, it sorts before all repositories below its name.
 	own, err := pr.Catalog.Repositories(pr.r.Context(), pr.viewer, api.RepositoriesQuery{
-		Filter: api.Filter{Limit: 1}, Within: string(repo),
+		Limit: 1, Within: string(repo),
 	})
 	if err != nil {
 		return r, err

@@ -41,8 +41,8 @@ func TestPagesShowFindingsAsTextAndUnknownAsUnknown(t *testing.T) {
 	pkg := api.ScanPackage{Package: evil, Version: evil, Path: evil, Unassessed: evil}
 	found := api.ScannedPlatform{
 		Coverage: api.Covered, OS: evil, Gaps: []api.ScanGap{{Message: evil}}, Unassessed: []api.ScanPackage{pkg},
-		Findings:   []api.ScanFinding{{ID: evil, ScanPackage: pkg, Title: evil, FixedIn: evil, Ignored: evil}},
-		ScanCounts: api.ScanCounts{Counts: api.Severities{Critical: 1}},
+		Findings: []api.ScanFinding{{ID: evil, ScanPackage: pkg, Title: evil, FixedIn: evil, Ignored: evil}},
+		Counts:   api.Severities{Critical: 1},
 	}
 	w := newWorld(t)
 	w.push("team/app", "1", "amd64")
@@ -74,13 +74,15 @@ func TestOneNoisyPackageFillsNoPage(t *testing.T) {
 	i := scannedImage("team/app", api.Severities{Critical: 388}, "")
 	p := api.ScannedPlatform{Coverage: api.Covered}
 	for n := range 388 {
-		f := api.ScanFinding{ID: fmt.Sprint("CVE-", n), Severity: "critical", FixedIn: "2", Title: "a flaw"}
-		f.Package = "headers"
+		f := api.ScanFinding{
+			ID: fmt.Sprint("CVE-", n), Severity: "critical", FixedIn: "2", Title: "a flaw",
+			Package: "headers",
+		}
 		p.Findings, i.Matches = append(p.Findings, f), append(i.Matches, &f)
 	}
 	p.Findings = append(p.Findings,
-		api.ScanFinding{ID: "CVE-900", Severity: "critical", ScanPackage: api.ScanPackage{Package: "zlib"}},
-		api.ScanFinding{ID: "CVE-901", Severity: "high", FixedIn: "3", ScanPackage: api.ScanPackage{Package: "openssl"}})
+		api.ScanFinding{ID: "CVE-900", Severity: "critical", Package: "zlib"},
+		api.ScanFinding{ID: "CVE-901", Severity: "high", FixedIn: "3", Package: "openssl"})
 	i.Platforms = []api.ScannedPlatform{p}
 
 	w := newWorld(t)

@@ -40,7 +40,7 @@ func mayPull(ctx context.Context, v api.Viewer, repo meta.RepoName) (bool, error
 func scannedImage(name string, counts api.Severities, cluster string) *api.ScannedImage {
 	return &api.ScannedImage{
 		Repository: meta.RepoName(name), Tags: []meta.Tag{"1"}, Digest: digest.FromString(name), Coverage: api.Covered,
-		ScanCounts: api.ScanCounts{Counts: counts}, Use: api.ScanUse{Cluster: cluster},
+		Counts: counts, Use: api.ScanUse{Cluster: cluster},
 	}
 }
 
@@ -51,7 +51,7 @@ func TestTheSecurityPageAndTheMainSearch(t *testing.T) {
 		Images: api.ScanCoverage{Covered: 63, Incomplete: 1, Unassessed: 2, Gaps: map[string]int{"EndOfLife": 1}},
 	}}}
 	match := []*api.ScanFinding{{
-		ID: "CVE-1", Title: "a flaw" + evil, FixedIn: evil, Ignored: evil, ScanPackage: api.ScanPackage{Package: evil},
+		ID: "CVE-1", Title: "a flaw" + evil, FixedIn: evil, Ignored: evil, Package: evil,
 	}}
 	partial := scannedImage("team/partial", api.Severities{}, "")
 	partial.Unassessed = 3

@@ -71,7 +71,7 @@ var markup = regexp.MustCompile(`<[^>]*>`)
 
 // cell returns the text in a column of the table row that starts with name, or "" if there is no such row.
 func cell(page, name string, column int) string {
-	for _, row := range strings.Split(page, "<tr ") {
+	for row := range strings.SplitSeq(page, "<tr ") {
 		cells := strings.Split(markup.ReplaceAllString("<"+strings.ReplaceAll(row, "<td ", "\t<"), ""), "\t")
 		if strings.TrimSpace(cells[0]) == name {
 			return strings.TrimSpace(cells[column])

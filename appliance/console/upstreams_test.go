@@ -16,9 +16,7 @@ func TestUpstreams(t *testing.T) {
 		t.Error("without an upstream, the page does not say so")
 	}
 	w.status.Upstreams = []api.UpstreamStatus{{
-		LineStatus: api.LineStatus{
-			Name: "quay.io", State: api.LineClients, Speed: 2 << 20, Used: 83 << 30, Monthly: 100 << 30, Forecast: 122 << 30,
-		},
+		Name: "quay.io", State: api.LineClients, Speed: 2 << 20, Used: 83 << 30, Monthly: 100 << 30, Forecast: 122 << 30,
 		Registry: "quay.io", Saved: 9 << 30, Failing: []string{"ceph/ceph: " + hostile},
 	}}
 	_, text, _ = as["admin"].get("/console/upstreams/")
@@ -40,8 +38,8 @@ func TestUpstreams(t *testing.T) {
 func TestAMirrorThatSelectsNothingIsNotGreen(t *testing.T) {
 	w, as := team(t)
 	w.status.Upstreams = []api.UpstreamStatus{{
-		LineStatus: api.LineStatus{Name: "quay.io", State: api.LineOpen},
-		Mirrors:    []api.MirrorStatus{{Repository: "ceph/ceph", Note: "selects no tag"}},
+		Name: "quay.io", State: api.LineOpen,
+		Mirrors: []api.MirrorStatus{{Repository: "ceph/ceph", Note: "selects no tag"}},
 	}}
 
 	_, text, _ := as["admin"].get("/console/upstreams/")
@@ -77,7 +75,7 @@ func TestAnImageIsImported(t *testing.T) {
 func TestTheLinkToTheCentreHasNoForm(t *testing.T) {
 	w, as := team(t)
 	w.status.Upstreams = []api.UpstreamStatus{{
-		LineStatus: api.LineStatus{Name: "site/centre", State: api.LineOpen}, Registry: "centre.example", Saved: 9 << 30,
+		Name: "site/centre", State: api.LineOpen, Registry: "centre.example", Saved: 9 << 30,
 	}}
 	_, text, _ := as["admin"].get("/console/upstreams/")
 	if !strings.Contains(text, "9.0 GiB saved") || strings.Contains(text, "Change site/centre") {

@@ -175,8 +175,10 @@ func decode(doc api.Document) (items []item, err error) {
 		}
 	case resource.TagRuleSpec:
 		for _, repositories := range spec.Repositories {
-			rule := api.OwnedTagRule{Namespace: d.Namespace()}
-			rule.TagRule = meta.TagRule{Repositories: repositories, Tags: spec.Tags, Except: spec.Except}
+			rule := api.OwnedTagRule{
+				Namespace: d.Namespace(),
+				TagRule:   meta.TagRule{Repositories: repositories, Tags: spec.Tags, Except: spec.Except},
+			}
 			add(ruleName(rule), rule)
 		}
 	default:

@@ -15,7 +15,7 @@ func TestAReloadReportsSlowWorkAsUnfinished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		live := new(config.Live)
 		live.Set(config.Config{ObjectsDir: "objects", SiteJoinFile: "join"})
-		s := &Syncer{Config: Config{Cluster: new(cluster.Cluster)}}
+		s := &Syncer{Cluster: new(cluster.Cluster)}
 		d, j := NewDirectory(s, live), NewJoinFile(s, live, nil, nil) // neither runs, so neither replies
 
 		for range 2 { // the second reload finds the requests of the first

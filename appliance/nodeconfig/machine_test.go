@@ -24,7 +24,7 @@ type node struct {
 }
 
 func newNode(t *testing.T) node {
-	return node{Machine: nodeconfig.Machine{Root: t.TempDir()}, t: t}
+	return node{Root: t.TempDir(), t: t}
 }
 
 // install installs the plan of a site for a runtime, and returns the outcome for each file that has changed.

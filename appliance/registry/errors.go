@@ -300,8 +300,7 @@ func (h *frontHandler) fail(w http.ResponseWriter, r *http.Request, t target, er
 
 // adviseRetry sets the header Retry-After if waiting may help against err, whose answer is f.
 func adviseRetry(head http.Header, f *httpError, err error) {
-	var limit *LimitError
-	if errors.As(err, &limit) {
+	if limit, ok := errors.AsType[*LimitError](err); ok {
 		head["Retry-After"] = []string{strconv.Itoa(limit.RetryAfter)}
 	}
 	if f.status == http.StatusServiceUnavailable {

@@ -13,8 +13,10 @@ func TestAHiddenDirectoryBlocksNoTag(t *testing.T) {
 	p := &policy{user: "ann", may: []string{"a:pull", "a:push", "b:pull", "b:push"}}
 	w := newWorld(t, p.into)
 	named := func(m *ocispec.Manifest) { m.Layers[0].Annotations = map[string]string{ocispec.AnnotationTitle: "x"} }
-	directory := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex}
-	directory.SchemaVersion = 2
+	directory := ocispec.Index{
+		MediaType:     ocispec.MediaTypeImageIndex,
+		SchemaVersion: 2,
+	}
 	for _, name := range []string{"x", "y"} {
 		part := w.image("a", name, named)
 		w.do("PUT", "/v2/a/manifests/"+digest.FromBytes(part).String(), part).want(201)

@@ -195,10 +195,12 @@ func TestReferrersAreListed(t *testing.T) {
 	add(w.refer(subject, 2, func(m *ocispec.Manifest) { m.ArtifactType = "application/y" }), "application/y")
 	// Without a type of its own, that of its config.
 	add(w.refer(subject, 3, func(m *ocispec.Manifest) { m.Config.MediaType = "application/y" }), "application/y")
-	list := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex, Manifests: []ocispec.Descriptor{}}
-	list.Annotations = map[string]string{"n": "4"}
-	list.SchemaVersion = 2
-	list.Subject = &ocispec.Descriptor{MediaType: ocispec.MediaTypeImageManifest, Digest: subject, Size: 1}
+	list := ocispec.Index{
+		MediaType: ocispec.MediaTypeImageIndex, Manifests: []ocispec.Descriptor{},
+		Annotations:   map[string]string{"n": "4"},
+		SchemaVersion: 2,
+		Subject:       &ocispec.Descriptor{MediaType: ocispec.MediaTypeImageManifest, Digest: subject, Size: 1},
+	}
 	body := asJSON(t, list)
 	w.do("PUT", "/v2/a/manifests/list", body, head{"Content-Type", ocispec.MediaTypeImageIndex}).want(201).
 		wantHead("OCI-Subject", subject.String())

@@ -200,11 +200,13 @@ func TestAManifestNeedsItsBlobs(t *testing.T) {
 	held := w.pushBlob("a", []byte("held"))
 	elsewhere := w.pushBlob("b", []byte("elsewhere")).Digest // a digest is no permission
 	absent := digest.FromString("absent")
-	m := ocispec.Manifest{MediaType: ocispec.MediaTypeImageManifest, Config: held, Layers: []ocispec.Descriptor{
-		{MediaType: ocispec.MediaTypeImageLayer, Digest: elsewhere, Size: 9},
-		{MediaType: ocispec.MediaTypeImageLayer, Digest: absent, Size: 6},
-	}}
-	m.SchemaVersion = 2
+	m := ocispec.Manifest{
+		MediaType: ocispec.MediaTypeImageManifest, Config: held, Layers: []ocispec.Descriptor{
+			{MediaType: ocispec.MediaTypeImageLayer, Digest: elsewhere, Size: 9},
+			{MediaType: ocispec.MediaTypeImageLayer, Digest: absent, Size: 6},
+		},
+		SchemaVersion: 2,
+	}
 	a := w.do("PUT", "/v2/a/manifests/v1", asJSON(t, m), typed).want(404, "MANIFEST_BLOB_UNKNOWN")
 	if s := string(a.body); !strings.Contains(s, elsewhere.String()) || !strings.Contains(s, absent.String()) ||
 		strings.Contains(s, held.Digest.String()) {
@@ -228,10 +230,12 @@ func TestOddReferencesAreReferences(t *testing.T) {
 	w.do("GET", "/v2/a/blobs/"+layer.Digest.String(), nil).want(200)
 
 	foreign := w.pushBlob("a", []byte("foreign"))
-	m := ocispec.Manifest{Config: config, Layers: []ocispec.Descriptor{
-		{MediaType: "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip", Digest: foreign.Digest, Size: 7},
-	}}
-	m.SchemaVersion = 2
+	m := ocispec.Manifest{
+		Config: config, Layers: []ocispec.Descriptor{
+			{MediaType: "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip", Digest: foreign.Digest, Size: 7},
+		},
+		SchemaVersion: 2,
+	}
 	w.do("PUT", "/v2/a/manifests/foreign", asJSON(t, m), typed).want(201)
 	w.do("DELETE", "/v2/a/blobs/"+foreign.Digest.String(), nil).want(202)
 	w.do("GET", "/v2/a/blobs/"+foreign.Digest.String(), nil).want(200)

@@ -160,12 +160,12 @@ func TestTheKernelStillCopiesBlobs(t *testing.T) {
 	content := make([]byte, registry.SmallBytes+1)
 	path := "/v2/a/blobs/" + w.pushBlob("a", content).Digest.String()
 
-	k := &kernelWriter{sink: sink{head: http.Header{}}}
+	k := &kernelWriter{head: http.Header{}}
 	w.h.ServeHTTP(k, httptest.NewRequest("GET", path, nil))
 	if _, ok := k.from.(*os.File); !ok || k.n != int64(len(content)) {
 		t.Errorf("a whole blob reaches the server as %T of %d bytes, want the file", k.from, k.n)
 	}
-	k = &kernelWriter{sink: sink{head: http.Header{}}}
+	k = &kernelWriter{head: http.Header{}}
 	r := httptest.NewRequest("GET", path, nil)
 	r.Header.Set("Range", "bytes=5-14")
 	w.h.ServeHTTP(k, r)

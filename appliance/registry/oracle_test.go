@@ -176,8 +176,10 @@ func oracleScript(t *testing.T) []step {
 	content := "0123456789"
 	d, d512 := digest.FromString(content).String(), digest.SHA512.FromString(content).String()
 	config := ocispec.Descriptor{MediaType: ocispec.MediaTypeImageConfig, Digest: digest.Digest(d), Size: 10}
-	m := ocispec.Manifest{MediaType: ocispec.MediaTypeImageManifest, Config: config, Layers: []ocispec.Descriptor{config}}
-	m.SchemaVersion = 2
+	m := ocispec.Manifest{
+		MediaType: ocispec.MediaTypeImageManifest, Config: config, Layers: []ocispec.Descriptor{config},
+		SchemaVersion: 2,
+	}
 	image := string(asJSON(t, m))
 	id := digest.FromString(image).String()
 	m.Subject = &config

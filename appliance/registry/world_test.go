@@ -225,9 +225,11 @@ func (w *world) pushBlob(repo string, content []byte) ocispec.Descriptor {
 // image pushes two blobs and returns a manifest over them that was not pushed.
 func (w *world) image(repo, seed string, change ...func(*ocispec.Manifest)) []byte {
 	w.t.Helper()
-	m := ocispec.Manifest{MediaType: ocispec.MediaTypeImageManifest}
-	m.SchemaVersion = 2
-	m.Config = w.pushBlob(repo, []byte(`{"seed":"`+seed+`"}`))
+	m := ocispec.Manifest{
+		MediaType:     ocispec.MediaTypeImageManifest,
+		SchemaVersion: 2,
+		Config:        w.pushBlob(repo, []byte(`{"seed":"`+seed+`"}`)),
+	}
 	m.Config.MediaType = ocispec.MediaTypeImageConfig
 	m.Layers = []ocispec.Descriptor{w.pushBlob(repo, []byte("layer of "+seed))}
 	for _, c := range change {
@@ -239,8 +241,10 @@ func (w *world) image(repo, seed string, change ...func(*ocispec.Manifest)) []by
 // index is an image index over manifests of these digests.
 func index(t testing.TB, children ...digest.Digest) []byte {
 	t.Helper()
-	m := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex, Manifests: []ocispec.Descriptor{}}
-	m.SchemaVersion = 2
+	m := ocispec.Index{
+		MediaType: ocispec.MediaTypeImageIndex, Manifests: []ocispec.Descriptor{},
+		SchemaVersion: 2,
+	}
 	for _, d := range children {
 		m.Manifests = append(m.Manifests, ocispec.Descriptor{MediaType: ocispec.MediaTypeImageManifest, Digest: d, Size: 1})
 	}

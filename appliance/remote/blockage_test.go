@@ -77,7 +77,7 @@ func TestAWebPageForAMistypedNameIsNoOutage(t *testing.T) {
 			return nil
 		}}
 		withFake(t, name, f, func(t *testing.T, client *remote.Client, r remote.Repository) {
-			for _, image = range strings.Fields(c.pulls) {
+			for image = range strings.FieldsSeq(c.pulls) {
 				var tag string
 				r.Name, tag, _ = strings.Cut("r.test/team/"+image, ":")
 				_, _, _ = client.Tagged(t.Context(), r, tag) // the outage has the error

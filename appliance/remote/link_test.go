@@ -203,19 +203,19 @@ func TestTheNarrowerLineSaysHowLongItTakes(t *testing.T) {
 		}{
 			{
 				"rates",
-				[]remote.LinkState{{Limits: remote.Limits{Rate: 1000}}, {Limits: remote.Limits{Rate: 100}}},
+				[]remote.LinkState{{Rate: 1000}, {Rate: 100}},
 				360_000, time.Hour, time.Hour,
 			},
 			{
 				"a part of a rate",
-				[]remote.LinkState{{Speed: 1000}, {Limits: remote.Limits{Rate: 300, Sharing: 3}}},
+				[]remote.LinkState{{Speed: 1000}, {Rate: 300, Sharing: 3}},
 				360_000, time.Hour, time.Hour,
 			},
 			{"windows", []remote.LinkState{{Limits: nights}, {Limits: sundays}}, 3_600_000, 25 * time.Hour, time.Hour},
 			{
 				"months", []remote.LinkState{
-					{Limits: remote.Limits{Rate: 1000, Monthly: 3_600_000}},
-					{Limits: remote.Limits{Monthly: 2_000_000}, Used: 2_000_000},
+					{Rate: 1000, Monthly: 3_600_000},
+					{Monthly: 2_000_000, Used: 2_000_000},
 				}, 1_800_000, 31*24*time.Hour + 30*time.Minute, 30 * time.Minute,
 			},
 		} {

@@ -80,12 +80,12 @@ func (w *gateWorld) openStore(commands [][]byte) {
 	w.stop()
 	db := metatest.Open(w).DB
 	w.Cleanup(func() { w.stop() })
-	w.log = &journal{Log: metatest.Log{DB: db, Before: func(context.Context) error {
+	w.log = &journal{DB: db, Before: func(context.Context) error {
 		if w.noQuorum.Load() {
 			return errors.New("no quorum")
 		}
 		return nil
-	}}}
+	}}
 	for _, c := range commands {
 		_, err := w.log.Propose(w.Context(), c)
 		w.must(err)

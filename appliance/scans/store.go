@@ -107,7 +107,7 @@ func (s *store) load() {
 		p = resultSetFile{}
 	}
 	if p.Readers != scan.ReaderVersion { // the results may lack packages, so their images are pending
-		p = resultSetFile{resultSet: resultSet{Database: p.Database}}
+		p = resultSetFile{Database: p.Database}
 	}
 	for _, name := range p.Segments {
 		segment, failed := results.Open(s.path(resultsDir, filepath.Base(name.Name)), name.Sum)

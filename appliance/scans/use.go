@@ -23,7 +23,7 @@ type imageUsage struct {
 
 func (s *Service) readUsage(ctx context.Context, rollouts bool) (*imageUsage, error) {
 	cluster, stale, err := s.InCluster(ctx)
-	u := &imageUsage{db: s.Meta.DB, ImageUsers: api.ImageUsers{Cluster: cluster, Unsure: stale != nil || err != nil}}
+	u := &imageUsage{db: s.Meta.DB, Cluster: cluster, Unsure: stale != nil || err != nil}
 	if !rollouts {
 		return u, nil
 	}

@@ -44,7 +44,7 @@ func TestAReportIsTrimmed(t *testing.T) {
 	texts := slices.Repeat([]string{long}, 11)
 	valid := api.Withdrawal{Digest: digest.FromString("image")}
 	r := sites.Report{
-		Order: sites.Order{Epoch: long, Seen: long, Follows: long}, Run: long, State: digest.Digest(long), Version: long,
+		Epoch: long, Seen: long, Follows: long, Run: long, State: digest.Digest(long), Version: long,
 		Problem: long, Notes: slices.Clone(texts), Rollouts: make([]sites.RolloutReport, 300),
 		Withdrawals: append([]api.Withdrawal{{Digest: "none"}, {ID: long, Digest: valid.Digest}},
 			slices.Repeat([]api.Withdrawal{valid}, 101)...),

@@ -56,12 +56,7 @@ type claim struct {
 
 // covers reports whether the signature is for d.
 func (c claim) covers(d digest.Digest) bool {
-	for _, one := range c.digests {
-		if one == d {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(c.digests, d)
 }
 
 // identity returns the name in the signature, or "".

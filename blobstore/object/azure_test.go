@@ -23,7 +23,6 @@ import (
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/blobstoretest"
 	"skerry.dev/skerry/blobstore/object"
-	"skerry.dev/skerry/blobstore/object/backend"
 )
 
 // An azure is a container of an account with a hierarchical namespace, as the REST reference of Blob Storage has it:
@@ -167,9 +166,7 @@ func openAzure(t *testing.T, a *azure) *object.Store {
 	srv := httptest.NewServer(a)
 	t.Cleanup(srv.Close)
 	s, err := object.Open(t.Context(), object.Config{
-		Settings: backend.Settings{
-			Kind: "azure", Bucket: "c", Prefix: "site/one", Endpoint: srv.URL + "/account", Account: "account", Key: "a2V5",
-		},
+		Kind: "azure", Bucket: "c", Prefix: "site/one", Endpoint: srv.URL + "/account", Account: "account", Key: "a2V5",
 		Staging: blobstore.Config{Dir: t.TempDir(), Reserve: -1},
 	})
 	if err != nil {

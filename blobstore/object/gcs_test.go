@@ -23,7 +23,6 @@ import (
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/blobstoretest"
 	"skerry.dev/skerry/blobstore/object"
-	"skerry.dev/skerry/blobstore/object/backend"
 )
 
 // A google is a token service and a bucket, as the references of the Security Token Service (token), of IAM Credentials
@@ -148,9 +147,7 @@ func workloadIdentity(t *testing.T, url, token string, more map[string]any) stri
 		"service_account_impersonation_url": url + "/v1/projects/-/serviceAccounts/a@b.iam:generateAccessToken",
 		"credential_source":                 map[string]any{"file": file, "format": map[string]any{"type": "text"}},
 	}
-	for name, value := range more {
-		doc[name] = value
-	}
+	maps.Copy(doc, more)
 	b, err := json.Marshal(doc)
 	if err != nil {
 		t.Fatal(err)
@@ -171,9 +168,9 @@ func onGoogle(t *testing.T, g *google) (url string) {
 
 func TestAWorkloadIdentityOpensTheBucket(t *testing.T) {
 	url := onGoogle(t, new(google))
-	cfg := object.Config{Settings: backend.Settings{
+	cfg := object.Config{
 		Kind: "gcs", Bucket: "b", Endpoint: url, Key: workloadIdentity(t, url, "the pod's token", nil),
-	}}
+	}
 	if err := object.Reach(t.Context(), cfg); err != nil {
 		t.Errorf("from a Secret: %v", err)
 	}
@@ -201,9 +198,9 @@ func TestAKeyFromASecretNamesOnlyGoogle(t *testing.T) {
 		"similar": {"token_url": "https://sts.googleapis.com.example/v1/token"},
 		"plain":   {"token_url": "http://sts.googleapis.com/v1/token"},
 	} {
-		err := object.Reach(t.Context(), object.Config{Settings: backend.Settings{
+		err := object.Reach(t.Context(), object.Config{
 			Kind: "gcs", Bucket: "b", Endpoint: url, Key: workloadIdentity(t, url, "the pod's token", more),
-		}})
+		})
 		if !errors.Is(err, blobstore.ErrRefused) || !strings.Contains(err.Error(), "of the key is not an address") &&
 			!strings.Contains(err.Error(), "names a program") {
 			t.Errorf("%s: %v", name, err)
@@ -215,9 +212,7 @@ func openGCS(t *testing.T, g *google) *object.Store {
 	t.Helper()
 	url := onGoogle(t, g)
 	s, err := object.Open(t.Context(), object.Config{
-		Settings: backend.Settings{
-			Kind: "gcs", Bucket: "b", Endpoint: url, Key: workloadIdentity(t, url, "the pod's token", nil),
-		},
+		Kind: "gcs", Bucket: "b", Endpoint: url, Key: workloadIdentity(t, url, "the pod's token", nil),
 		Staging: blobstore.Config{Dir: t.TempDir(), Reserve: -1},
 	})
 	if err != nil {

@@ -12,13 +12,12 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/blobstore"
-	"skerry.dev/skerry/blobstore/object/backend"
 )
 
 func openAt(t *testing.T, endpoint, ca string) *Store {
 	s, err := Open(t.Context(), Config{
-		Settings: backend.Settings{Kind: "s3", Bucket: "images", Endpoint: endpoint, CA: ca, KeyID: "k", Key: "s"},
-		Staging:  blobstore.Config{Dir: t.TempDir(), Reserve: -1},
+		Kind: "s3", Bucket: "images", Endpoint: endpoint, CA: ca, KeyID: "k", Key: "s",
+		Staging: blobstore.Config{Dir: t.TempDir(), Reserve: -1},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -33,7 +33,7 @@ func (s *signer) RedirectURL(*http.Request, string) (string, error) {
 func TestAStoreThatSignsNothingIsNotAskedEachTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		d := &signer{Failing: backend.Failing{Err: errors.New("403 signBlob")}}
+		d := &signer{Err: errors.New("403 signBlob")}
 		s := &Store{log: slog.New(slog.NewTextHandler(&log, nil)), cfg: Config{}.withDefaults()}
 		s.backend = failingClient(d.Err)
 		s.backend.StorageDriver = d

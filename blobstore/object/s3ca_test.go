@@ -10,7 +10,6 @@ import (
 
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/object"
-	"skerry.dev/skerry/blobstore/object/backend"
 )
 
 // Certificates are one store's: another one, and the rest of the process, do not trust
@@ -25,9 +24,9 @@ func TestCertificatesAreOfOneStore(t *testing.T) {
 	}
 	before := http.DefaultClient.Transport
 	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: srv.Certificate().Raw}))
-	cfg := object.Config{Settings: backend.Settings{
+	cfg := object.Config{
 		Kind: "s3", Bucket: "b", Endpoint: srv.URL, KeyID: "k", Key: "s", CA: ca,
-	}}
+	}
 	if err := object.Reach(t.Context(), cfg); !errors.Is(err, blobstore.ErrRefused) { // 404: it has been asked
 		t.Errorf("with its certificate: %v", err)
 	}

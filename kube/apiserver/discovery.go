@@ -38,14 +38,14 @@ func (h *handler) groups(w http.ResponseWriter, r *http.Request, core bool) erro
 		return writeJSON(w, contentJSON+";g="+group+";v="+o.version+";as="+as, http.StatusOK, list)
 	}
 	if core {
-		list := metav1.APIVersions{TypeMeta: metav1.TypeMeta{Kind: "APIVersions"}, Versions: []string{}}
+		list := metav1.APIVersions{Kind: "APIVersions", Versions: []string{}}
 		for _, gv := range versions {
 			list.Versions = append(list.Versions, gv.Version)
 		}
 		return writeJSON(w, contentJSON, http.StatusOK, list)
 	}
 	list := metav1.APIGroupList{
-		TypeMeta: metav1.TypeMeta{Kind: "APIGroupList", APIVersion: "v1"}, Groups: []metav1.APIGroup{},
+		Kind: "APIGroupList", APIVersion: "v1", Groups: []metav1.APIGroup{},
 	}
 	for _, gv := range versions {
 		list.Groups = append(list.Groups, apiGroup(gv))
@@ -83,7 +83,7 @@ func (h *handler) group(w http.ResponseWriter, name string) error {
 // groupVersion describes the resources of one group version, for clients that do not know aggregated discovery.
 func (h *handler) groupVersion(w http.ResponseWriter, gv schema.GroupVersion) error {
 	list := metav1.APIResourceList{
-		TypeMeta: metav1.TypeMeta{Kind: "APIResourceList", APIVersion: "v1"}, GroupVersion: gv.String(),
+		Kind: "APIResourceList", APIVersion: "v1", GroupVersion: gv.String(),
 	}
 	for i := range h.Resources {
 		if r := &h.Resources[i]; r.Group == gv.Group && r.Version == gv.Version {
@@ -102,7 +102,7 @@ func (h *handler) groupVersion(w http.ResponseWriter, gv schema.GroupVersion) er
 // aggregated describes the resources of all the group versions in one document.
 func (h *handler) aggregated(versions []schema.GroupVersion) apidiscovery.APIGroupDiscoveryList {
 	list := apidiscovery.APIGroupDiscoveryList{
-		TypeMeta: metav1.TypeMeta{Kind: "APIGroupDiscoveryList"}, Items: []apidiscovery.APIGroupDiscovery{},
+		Kind: "APIGroupDiscoveryList", Items: []apidiscovery.APIGroupDiscovery{},
 	}
 	for _, gv := range versions {
 		v := apidiscovery.APIVersionDiscovery{Version: gv.Version, Freshness: apidiscovery.DiscoveryFreshnessCurrent}
@@ -112,7 +112,7 @@ func (h *handler) aggregated(versions []schema.GroupVersion) apidiscovery.APIGro
 			}
 		}
 		list.Items = append(list.Items, apidiscovery.APIGroupDiscovery{
-			ObjectMeta: metav1.ObjectMeta{Name: gv.Group}, Versions: []apidiscovery.APIVersionDiscovery{v},
+			Name: gv.Group, Versions: []apidiscovery.APIVersionDiscovery{v},
 		})
 	}
 	return list

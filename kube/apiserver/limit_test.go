@@ -50,7 +50,7 @@ func guarded() http.Handler {
 		Update: func(
 			_ context.Context, k apiserver.Key, change func(runtime.Object) (runtime.Object, error), _ apiserver.WriteOptions,
 		) (runtime.Object, bool, error) {
-			obj, err := change(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: k.Namespace, Name: k.Name}})
+			obj, err := change(&corev1.ConfigMap{Namespace: k.Namespace, Name: k.Name})
 			return obj, false, err
 		},
 		Delete: func(context.Context, apiserver.Key, apiserver.WriteOptions) (runtime.Object, error) {
@@ -115,7 +115,7 @@ func aliases(name string) string {
 // Each of these bodies would get 400 or 413 if it were decoded.
 func TestThePermissionComesBeforeTheBody(t *testing.T) {
 	t.Parallel()
-	wrong := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "closed"}}
+	wrong := &corev1.Pod{Name: "closed"}
 	all := []exchange{
 		{method: "POST", path: closedMaps, kind: asJSON, body: "{"},
 		{method: "POST", path: closedMaps, kind: asJSON, body: strings.Repeat(" ", 3<<20+1)},
@@ -222,7 +222,7 @@ func FuzzBody(f *testing.F) {
 		`[{"op": "add", "path": "/data", "value": {}}]`, `[{"op": "replace", "path": ""}]`, "null", "k8s\x00\x12\x02\x0a\x05",
 		`{"metadata": {"$setElementOrder/finalizers": ["a"], "finalizers": ["a"]}}`, `{"$retainKeys": [{}]}`,
 		`{"metadata": {"ownerReferences": [{"uid": {}}, {"uid": {}}]}}`, "apiVersion: v1\nkind: ConfigMap\ntypo: 1",
-		inProtobuf(f, "ConfigMap", &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a"}}),
+		inProtobuf(f, "ConfigMap", &corev1.ConfigMap{Name: "a"}),
 	} {
 		f.Add(seed)
 	}

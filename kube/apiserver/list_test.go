@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	"k8s.io/apimachinery/pkg/watch"
@@ -25,7 +24,7 @@ const onlyProtobuf = "application/vnd.kubernetes.protobuf"
 
 // listInParts lists three objects: at once in the namespace "whole", and with a late error in "broken".
 func listInParts(_ context.Context, namespace string, o apiserver.ListOptions) (runtime.Object, error) {
-	list := &corev1.ConfigMapList{ListMeta: metav1.ListMeta{ResourceVersion: "7"}}
+	list := &corev1.ConfigMapList{ResourceVersion: "7"}
 	for _, name := range []string{"a", "b", "c"} {
 		if len(list.Items) > 0 && namespace != "whole" {
 			if err := o.Part(list.DeepCopy()); err != nil {
@@ -33,7 +32,7 @@ func listInParts(_ context.Context, namespace string, o apiserver.ListOptions) (
 			}
 			list.Items = nil
 		}
-		list.Items = append(list.Items, corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: strings.Repeat(name, 50_000)}})
+		list.Items = append(list.Items, corev1.ConfigMap{Name: strings.Repeat(name, 50_000)})
 	}
 	if namespace == "broken" {
 		return nil, errors.New("the disk is broken")

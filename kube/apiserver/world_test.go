@@ -126,7 +126,7 @@ func (w *world) list(_ context.Context, namespace string, o apiserver.ListOption
 	if o.Fields != nil {
 		return nil, errors.New("the disk is broken")
 	}
-	list := &corev1.ConfigMapList{ListMeta: metav1.ListMeta{ResourceVersion: strconv.Itoa(w.version)}}
+	list := &corev1.ConfigMapList{ResourceVersion: strconv.Itoa(w.version)}
 	for _, m := range w.objects {
 		if (namespace == "" || m.Namespace == namespace) && o.Matches(m) && m.Name > o.Continue {
 			list.Items = append(list.Items, *m)

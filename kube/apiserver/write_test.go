@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 )
@@ -111,7 +110,7 @@ func TestProtobufBody(t *testing.T) {
 	}
 	var body strings.Builder
 	m := &corev1.ConfigMap{
-		TypeMeta: metav1.TypeMeta{Kind: "ConfigMap", APIVersion: "v1"}, ObjectMeta: metav1.ObjectMeta{Name: "a"},
+		Kind: "ConfigMap", APIVersion: "v1", Name: "a",
 		Data: map[string]string{"x": "binary"},
 	}
 	if err := protobuf.NewSerializer(scheme, scheme).Encode(m, &body); err != nil {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	imagev1 "github.com/openshift/api/image/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // A watch costs something if it gets the event, and more if the event is large.
@@ -16,7 +15,7 @@ func TestTheCostOfARound(t *testing.T) {
 		for _, n := range namespaces {
 			h.add(&watcher{namespace: n, rounds: make(chan []event, 1)}, 0)
 		}
-		e := event{stream: &imagev1.ImageStream{ObjectMeta: metav1.ObjectMeta{Namespace: "a"}}, size: size}
+		e := event{stream: &imagev1.ImageStream{Namespace: "a"}, size: size}
 		return h.cost([]event{e})
 	}
 	alone := cost(1000, "")

@@ -21,7 +21,7 @@ const quay = "quay.test/acme/app"
 // importV1 is oc import-image app:v1 --from=quay.test/acme/app:v1, with or without --confirm.
 func (w *world) importV1(confirm bool) *imagev1.ImageStreamImport {
 	w.t.Helper()
-	i := &imagev1.ImageStreamImport{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "app"}}
+	i := &imagev1.ImageStreamImport{Namespace: "team", Name: "app"}
 	i.Spec.Import = confirm
 	i.Spec.Images = []imagev1.ImageImportSpec{{
 		From: corev1.ObjectReference{Kind: "DockerImage", Name: quay + ":v1"},
@@ -100,7 +100,7 @@ func TestTheMostImportantTagsOfARepositoryAreImported(t *testing.T) {
 	for _, tag := range []string{"zebra", "latest", "v1.1", "1.0.52_a.b"} {
 		w.has(tag, "one")
 	}
-	i := &imagev1.ImageStreamImport{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "app"}}
+	i := &imagev1.ImageStreamImport{Namespace: "team", Name: "app"}
 	i.Spec.Import = true
 	i.Spec.Repository = &imagev1.RepositoryImportSpec{From: corev1.ObjectReference{Kind: "DockerImage", Name: quay}}
 	_, err := w.by["imagestreamimports"].Create(w.ctx(), "team", i, apiserver.WriteOptions{})
@@ -124,7 +124,7 @@ func TestUsersImportOnlyWhatAdministratorsAllow(t *testing.T) {
 	for source, want := range map[string]metav1.StatusReason{
 		quay + ":v1": metav1.StatusReasonForbidden, "quay.test/free/app:v2": "",
 	} {
-		i := &imagev1.ImageStreamImport{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "app"}}
+		i := &imagev1.ImageStreamImport{Namespace: "team", Name: "app"}
 		i.Spec.Images = []imagev1.ImageImportSpec{{From: corev1.ObjectReference{Kind: "DockerImage", Name: source}}}
 		_, imports := w.by["imagestreamimports"].Create(ctx, "team", i, apiserver.WriteOptions{})
 		tag := from("app:"+source[len(source)-2:], "DockerImage", source)

@@ -27,9 +27,9 @@ type cachedObject struct {
 // object returns the stored object of a stream, or a default one. The caller must not change it.
 func (a *API) object(s meta.Stream) (*imagev1.ImageStream, error) {
 	if s.Object.Version == 0 {
-		return &imagev1.ImageStream{ObjectMeta: metav1.ObjectMeta{
+		return &imagev1.ImageStream{
 			UID: uid(s), CreationTimestamp: metav1.NewTime(s.Created), Generation: 1,
-		}}, nil
+		}, nil
 	}
 	if known, is := a.objects.Get(s.Repo); is && bytes.Equal(known.doc, s.Object.Doc) {
 		return known.object, nil

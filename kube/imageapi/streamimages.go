@@ -8,7 +8,6 @@ import (
 	"github.com/opencontainers/go-digest"
 	imagev1 "github.com/openshift/api/image/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"skerry.dev/skerry/kube/apiserver"
@@ -54,10 +53,8 @@ func (a *API) getStreamImage(ctx context.Context, k apiserver.Key) (runtime.Obje
 	}
 	i.DockerImageReference = event.DockerImageReference
 	return &imagev1.ImageStreamImage{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: s.Namespace, Name: k.Name, UID: i.UID, ResourceVersion: s.ResourceVersion,
-			CreationTimestamp: i.CreationTimestamp, Annotations: s.Annotations,
-		},
+		Namespace: s.Namespace, Name: k.Name, UID: i.UID, ResourceVersion: s.ResourceVersion,
+		CreationTimestamp: i.CreationTimestamp, Annotations: s.Annotations,
 		Image: *i,
 	}, nil
 }

@@ -144,10 +144,8 @@ func newStreamTag(s *imagev1.ImageStream, tag string) *imagev1.ImageStreamTag {
 		event = *e
 	}
 	t := &imagev1.ImageStreamTag{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: s.Namespace, Name: s.Name + ":" + tag, UID: s.UID, ResourceVersion: s.ResourceVersion,
-			CreationTimestamp: event.Created, Labels: s.Labels, Annotations: map[string]string{},
-		},
+		Namespace: s.Namespace, Name: s.Name + ":" + tag, UID: s.UID, ResourceVersion: s.ResourceVersion,
+		CreationTimestamp: event.Created, Labels: s.Labels, Annotations: map[string]string{},
 		Generation: event.Generation, LookupPolicy: s.Spec.LookupPolicy,
 	}
 	if h := statusTag(s, tag); h != nil {

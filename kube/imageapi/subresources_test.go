@@ -99,7 +99,7 @@ func TestMappingsSetTags(t *testing.T) {
 	d, secret := w.push("team/other", "three", "v1"), w.push("secret/app", "four", "v1")
 	create := func(stream, image, tag string, o apiserver.WriteOptions) error {
 		m := &imagev1.ImageStreamMapping{
-			ObjectMeta: metav1.ObjectMeta{Name: stream}, Tag: tag,
+			Name: stream, Tag: tag,
 			Image: imagev1.Image{ObjectMeta: metav1.ObjectMeta{Name: image}},
 		}
 		var obj runtime.Object

@@ -112,9 +112,9 @@ func (a *API) current(repo meta.RepoName) (s *imagev1.ImageStream, version uint6
 
 // newStream returns a stream that was just created.
 func newStream(repo meta.RepoName) *imagev1.ImageStream {
-	s := &imagev1.ImageStream{ObjectMeta: metav1.ObjectMeta{
+	s := &imagev1.ImageStream{
 		UID: types.UID(uuid.NewString()), CreationTimestamp: metav1.NewTime(time.Now().Truncate(time.Second)),
-	}}
+	}
 	s.Namespace, s.Name = split(repo)
 	return s
 }

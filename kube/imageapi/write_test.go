@@ -17,7 +17,7 @@ import (
 
 // from returns an ImageStreamTag as oc tag sends it.
 func from(name, kind, source string) *imagev1.ImageStreamTag {
-	t := &imagev1.ImageStreamTag{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "team"}}
+	t := &imagev1.ImageStreamTag{Name: name, Namespace: "team"}
 	t.Tag = &imagev1.TagReference{From: &corev1.ObjectReference{Kind: kind, Name: source}}
 	return t
 }
@@ -199,7 +199,7 @@ func TestStreamsAreCreatedAndDeleted(t *testing.T) {
 	w := newWorld(t)
 	w.push("team/app", "one", "v1")
 	create := func(name string, o apiserver.WriteOptions) error {
-		s := &imagev1.ImageStream{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "team"}}
+		s := &imagev1.ImageStream{Name: name, Namespace: "team"}
 		_, err := w.by["imagestreams"].Create(w.ctx(), "team", s, o)
 		return err
 	}
@@ -241,7 +241,7 @@ func TestOnlyUsersWhoMayPushChangeStreams(t *testing.T) {
 	k := apiserver.Key{Namespace: "team", Name: "app"}
 	tag := apiserver.Key{Namespace: "team", Name: "app:v1"}
 	_, created := w.by["imagestreams"].Create(ctx, "team",
-		&imagev1.ImageStream{ObjectMeta: metav1.ObjectMeta{Name: "app", Namespace: "team"}}, apiserver.WriteOptions{})
+		&imagev1.ImageStream{Name: "app", Namespace: "team"}, apiserver.WriteOptions{})
 	_, _, updated := w.by["imagestreams"].Update(ctx, k, nil, apiserver.WriteOptions{})
 	_, deleted := w.by["imagestreams"].Delete(ctx, k, apiserver.WriteOptions{})
 	_, _, tagged := w.by["imagestreamtags"].Update(ctx, tag, nil, apiserver.WriteOptions{})
@@ -262,7 +262,7 @@ func TestAReadOnlyRegistryChangesNoStream(t *testing.T) {
 	w.has("v1", "one")
 	w.readOnly.Store(true)
 	_, _, tagged := w.setTag("app:x", "ImageStreamTag", "app:v1")
-	i := &imagev1.ImageStreamImport{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "app"}}
+	i := &imagev1.ImageStreamImport{Namespace: "team", Name: "app"}
 	i.Spec.Import = true
 	i.Spec.Images = []imagev1.ImageImportSpec{{From: corev1.ObjectReference{Kind: "DockerImage", Name: quay + ":v1"}}}
 	_, imported := w.by["imagestreamimports"].Create(w.ctx(), "team", i, apiserver.WriteOptions{})

@@ -41,7 +41,7 @@ func Create(ctx context.Context, c *kube.Cluster, repo meta.RepoName, w Wish) er
 		return fmt.Errorf("%w: it imports an entire repository only once; name the tags that it must check again", ErrRefused)
 	}
 	name := nameOf(repo)
-	s := &imagev1.ImageStream{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}}
+	s := &imagev1.ImageStream{Namespace: name.Namespace, Name: name.Name}
 	if w.Insecure {
 		s.Annotations = map[string]string{annotationInsecure: "true"}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	imagev1 "github.com/openshift/api/image/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -45,10 +44,8 @@ func (c Config) image(
 ) (imagev1.Image, manifest.Manifest, error) {
 	in := manifest.Stored(m.Payload)
 	i := imagev1.Image{
-		ObjectMeta: metav1.ObjectMeta{
-			Name:        m.Digest.String(),
-			Annotations: map[string]string{annotationManaged: "true", annotationStored: "true", annotationOrder: ""},
-		},
+		Name:                         m.Digest.String(),
+		Annotations:                  map[string]string{annotationManaged: "true", annotationStored: "true", annotationOrder: ""},
 		DockerImageReference:         fmt.Sprintf("%s/%s@%s", c.Host(), repo, m.Digest),
 		DockerImageManifest:          string(m.Payload),
 		DockerImageManifestMediaType: m.MediaType,

@@ -17,7 +17,7 @@ import (
 // What the Image has is a matter of openshift/image-registry, pkg/dockerregistry/server/manifestservice.go.
 func TestImagesAreFilledAsOpenShiftsRegistryFillsThem(t *testing.T) {
 	const config = `{"architecture": "arm64"}`
-	s := &Syncer{Config: Config{
+	s := &Syncer{
 		Host: func() string { return "registry.test:5000" },
 		Blob: func(_ context.Context, _ meta.RepoName, d digest.Digest, _ int) ([]byte, error) {
 			if d != digest.FromString(config) {
@@ -25,7 +25,7 @@ func TestImagesAreFilledAsOpenShiftsRegistryFillsThem(t *testing.T) {
 			}
 			return []byte(config), nil
 		},
-	}}
+	}
 	imageOf := func(mediaType string, manifest any) (imagev1.Image, string) {
 		t.Helper()
 		payload, err := json.Marshal(manifest)

@@ -142,7 +142,7 @@ func (t *sender) mapTo(ctx context.Context, home string, name kube.Name, tag met
 		delete(image.Annotations, annotationManaged)
 	}
 	o, err := objectOf("ImageStreamMapping", &imagev1.ImageStreamMapping{
-		ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}, Image: image, Tag: string(tag),
+		Namespace: name.Namespace, Name: name.Name, Image: image, Tag: string(tag),
 	})
 	if err != nil {
 		return err
@@ -171,7 +171,7 @@ func createEmpty(
 	ctx context.Context, c *kube.Cluster, name kube.Name, options metav1.CreateOptions,
 ) (*unstructured.Unstructured, error) {
 	o, err := objectOf("ImageStream",
-		&imagev1.ImageStream{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}})
+		&imagev1.ImageStream{Namespace: name.Namespace, Name: name.Name})
 	if err != nil {
 		return nil, err
 	}

@@ -227,7 +227,7 @@ func TestRemovedEndsThePods(t *testing.T) {
 	for storage, want := range map[string]string{"Managed": `"Delete"`, "Unmanaged": `"Retain"`, "": `"Retain"`} {
 		s := inPods(t, `{"managementState": "Removed", "storage": {"managementState": "`+storage+`"}}`)
 		s.routes = []route{
-			{object: object{kind: routes(), name: "ours"}, ours: true}, {object: object{kind: routes(), name: "theirs"}},
+			{kind: routes(), name: "ours", ours: true}, {kind: routes(), name: "theirs"},
 		}
 		w := s.desired()
 		if w.last == nil || len(w.apply) > 0 || len(w.remove) != 1 || w.remove[0].name != "ours" {
@@ -290,7 +290,7 @@ func TestRoutes(t *testing.T) {
 			s.served, s.secrets = nil, map[string]secret{"cert": {own: true}}
 		}, "Ingress", "spec", "", "create it with kubectl --namespace"},
 		{"not over somebody else's", own, func(s *observedState) {
-			s.routes = []route{{object: object{kind: routes(), name: "r"}}}
+			s.routes = []route{{kind: routes(), name: "r"}}
 		}, "Route", "spec", "", "somebody else"},
 		{
 			"an Ingress", own, func(s *observedState) { s.served = nil }, "Ingress", "spec/tls",
@@ -402,9 +402,9 @@ func TestRoutesStayWhatTheyWere(t *testing.T) {
 		s := inPods(t, `{"routes": [{"name": "r", "hostname": "r.example", "secretName": "cert"}]}`)
 		s.served, s.gateway = byName(httpRoutes()), "public"
 		s.routes = []route{
-			{object: object{kind: httpRoutes(), name: "r"}, ours: true, hosts: []string{"r.example"}},
-			{object: object{kind: tlsPolicies("v1"), name: "skerry"}, ours: true},
-			{object: object{kind: httpRoutes(), name: "old"}, ours: true},
+			{kind: httpRoutes(), name: "r", ours: true, hosts: []string{"r.example"}},
+			{kind: tlsPolicies("v1"), name: "skerry", ours: true},
+			{kind: httpRoutes(), name: "old", ours: true},
 		}
 		lose(&s)
 		w := s.desired()

@@ -26,7 +26,7 @@ type route struct {
 
 // routeOf reads a route from an object.
 func routeOf(k kind, o *unstructured.Unstructured) (route, error) {
-	r := route{object: object{kind: k, namespace: o.GetNamespace(), name: o.GetName()}}
+	r := route{kind: k, namespace: o.GetNamespace(), name: o.GetName()}
 	r.ours = o.GetAnnotations()[ownerNote] == "true"
 	type conditions []struct{ Type, Status, Message string }
 	var found struct {

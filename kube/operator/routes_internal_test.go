@@ -48,7 +48,7 @@ func TestOnlyTheConfigChangesTheKindOfARoute(t *testing.T) {
 		s := inPods(t, `{"routes": [{"name": "r", "hostname": "r.example"}]}`)
 		s.served, s.gateway, s.gatewayKind = byName(c.served...), c.gateway, c.asked
 		if c.existing != (kind{}) {
-			s.routes = []route{{object: object{kind: c.existing, name: "r"}, ours: true}}
+			s.routes = []route{{kind: c.existing, name: "r", ours: true}}
 		}
 
 		var w desiredState

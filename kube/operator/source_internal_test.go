@@ -11,7 +11,7 @@ import (
 func TestAnIgnoredConfigDoesNotHideTheOriginOfACopy(t *testing.T) {
 	source := Source{Cluster: new(kube.Cluster)}
 	origin := resource.Place{Namespace: resource.ConfigMapNamespace, Name: "upstreams"}
-	q := resource.Search{Reference: resource.Reference{Kind: resource.ConfigMapKind, Name: origin.Name}}
+	q := resource.Search{Kind: resource.ConfigMapKind, Name: origin.Name}
 	if slices.Contains(source.places(q), origin) {
 		t.Error("an own object gets a new copy from OpenShift's namespace")
 	}

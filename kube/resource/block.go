@@ -74,9 +74,9 @@ func BlockName(d digest.Digest) string { return strings.Replace(string(d), ":", 
 // NewBlock returns the object for spec.
 func NewBlock(spec BlockSpec) BlockObject {
 	return BlockObject{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "skerry.dev/v1", Kind: BlockKind},
-		ObjectMeta: metav1.ObjectMeta{Name: BlockName(spec.Digest)},
-		Spec:       spec,
+		APIVersion: "skerry.dev/v1", Kind: BlockKind,
+		Name: BlockName(spec.Digest),
+		Spec: spec,
 	}
 }
 

@@ -132,8 +132,8 @@ func docOf(t reflect.Type, name string) string {
 			return text
 		}
 	}
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
+		f := f
 		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "" || !f.Anonymous || tag != "" {
 			continue

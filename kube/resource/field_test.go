@@ -70,8 +70,8 @@ func structPaths(t reflect.Type, path string) (paths []string) {
 	if t.Kind() != reflect.Struct || !ours || t.NumField() == 0 || path == "status.storage" {
 		return []string{strings.TrimSuffix(path, "[]")}
 	}
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
+		f := f
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "" {
 			paths = append(paths, structPaths(f.Type, path)...)

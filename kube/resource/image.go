@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	configv1 "github.com/openshift/api/config/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"skerry.dev/skerry/appliance/oci/naming"
 )
@@ -37,8 +36,8 @@ const sourcesMax = 1024
 
 func defaultImage(bool) ([]byte, error) {
 	return encode(configv1.Image{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "config.openshift.io/v1", Kind: ImageKind},
-		ObjectMeta: metav1.ObjectMeta{Name: SingleName},
+		APIVersion: "config.openshift.io/v1", Kind: ImageKind,
+		Name: SingleName,
 	})
 }
 

@@ -41,12 +41,8 @@ stringData: {bindPassword: x}
 	}
 	got, err := resource.ReadLDAP(store(t, string(parts[0].Text)))
 	want := resource.LDAP{
-		LDAPURL: resource.LDAPURL{
-			Servers: []string{"ldaps://a.test:636", "ldap://[::1]:389"},
-			LDAPSearch: resource.LDAPSearch{
-				Base: "ou=Head Office,dc=acme", Attribute: "uid", Filter: "(cn=a b)", OneLevel: true,
-			},
-		},
+		Servers: []string{"ldaps://a.test:636", "ldap://[::1]:389"},
+		Base:    "ou=Head Office,dc=acme", Attribute: "uid", Filter: "(cn=a b)", OneLevel: true,
 		Name: "corp-ad", UID: got.UID, CAName: "ca-config-map", IDs: []string{}, Usernames: []string{"uid"},
 		CheckEvery: 10 * time.Minute, KeepLogins: 720 * time.Hour,
 	}

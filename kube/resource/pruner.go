@@ -11,7 +11,6 @@ import (
 	registryv1 "github.com/openshift/api/imageregistry/v1"
 	operatorv1 "github.com/openshift/api/operator/v1"
 	"github.com/robfig/cron/v3"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // PrunerKind is the name of the kind ImagePruner.
@@ -52,9 +51,9 @@ func (p Pruner) Next(after time.Time) time.Time { return p.schedule.Next(after) 
 // user asks for it.
 func DefaultPruner() ([]byte, error) {
 	return encode(registryv1.ImagePruner{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "imageregistry.operator.openshift.io/v1", Kind: PrunerKind},
-		ObjectMeta: metav1.ObjectMeta{Name: SingleName},
-		Spec:       defaultPrunerSpec(true),
+		APIVersion: "imageregistry.operator.openshift.io/v1", Kind: PrunerKind,
+		Name: SingleName,
+		Spec: defaultPrunerSpec(true),
 	})
 }
 

@@ -18,8 +18,8 @@ func textPaths(t reflect.Type, path []string, found func([]string)) {
 	case reflect.Slice:
 		textPaths(t.Elem(), append(slices.Clip(path), "[]"), found)
 	case reflect.Struct:
-		for i := range t.NumField() {
-			f := t.Field(i)
+		for f := range t.Fields() {
+			f := f
 			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" {
 				textPaths(f.Type, append(slices.Clip(path), name), found)
 			} else if f.Anonymous {

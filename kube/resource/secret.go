@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -59,9 +60,7 @@ func ConfigMapData(doc []byte) (map[string][]byte, error) {
 	for key, v := range o.Data {
 		data[key] = []byte(v)
 	}
-	for key, v := range o.BinaryData {
-		data[key] = v
-	}
+	maps.Copy(data, o.BinaryData)
 	return data, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -259,15 +260,13 @@ func hasUnmarshaler(t reflect.Type) bool {
 // fieldsOf returns the types of the fields of a struct by their JSON names, including embedded fields.
 func fieldsOf(t reflect.Type) map[string]reflect.Type {
 	all := map[string]reflect.Type{}
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
+		f := f
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch {
 		case name == "-", !f.IsExported() && !f.Anonymous:
 		case f.Anonymous && (name == "" || strings.Contains(options, "inline")):
-			for n, inner := range fieldsOf(f.Type) {
-				all[n] = inner
-			}
+			maps.Copy(all, fieldsOf(f.Type))
 		default:
 			all[cmp.Or(name, f.Name)] = f.Type
 		}

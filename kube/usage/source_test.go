@@ -13,7 +13,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -31,12 +30,13 @@ func podSpec() (spec corev1.PodSpec, names []string) {
 		InitContainers: []corev1.Container{{Image: "registry.test:5000/team/init:1"}},
 		Containers:     []corev1.Container{{Image: "registry.test/team/app"}, {Image: "registry.test/team/app:latest"}},
 		Volumes: []corev1.Volume{
-			{VolumeSource: corev1.VolumeSource{Image: &corev1.ImageVolumeSource{Reference: "localhost/a/b/c/data:3"}}},
-			{VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}},
+			{Image: &corev1.ImageVolumeSource{Reference: "localhost/a/b/c/data:3"}},
+			{EmptyDir: &corev1.EmptyDirVolumeSource{}},
 		},
 	}
-	debug := corev1.EphemeralContainer{}
-	debug.Image = "team/debug:2@" + one
+	debug := corev1.EphemeralContainer{
+		Image: "team/debug:2@" + one,
+	}
 	spec.EphemeralContainers = append(spec.EphemeralContainers, debug)
 	return spec, []string{"@" + one, "a/b/c/data:3", "team/app:latest", "team/init:1"}
 }
@@ -66,7 +66,7 @@ func TestEveryKindOfObjectNamesItsImages(t *testing.T) {
 	}}}
 	docker.Output.To = &corev1.ObjectReference{Kind: "ImageStreamTag", Name: "built:1"} // which it does not run
 	stream := imagev1.ImageStream{
-		ObjectMeta: metav1.ObjectMeta{Name: "app"},
+		Name: "app",
 		Spec: imagev1.ImageStreamSpec{Tags: []imagev1.TagReference{
 			{Name: "live", From: &corev1.ObjectReference{Kind: "ImageStreamTag", Name: "stable"}},
 			{Name: "local"},

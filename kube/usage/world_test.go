@@ -106,7 +106,7 @@ func (w *world) serve(rw http.ResponseWriter, r *http.Request) {
 	case status != 0:
 		rw.WriteHeader(status)
 		_ = json.NewEncoder(rw).Encode(metav1.Status{
-			TypeMeta: metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}, Status: metav1.StatusFailure,
+			Kind: "Status", APIVersion: "v1", Status: metav1.StatusFailure,
 			Reason: map[int]metav1.StatusReason{
 				403: metav1.StatusReasonForbidden, 404: metav1.StatusReasonNotFound, 503: metav1.StatusReasonServiceUnavailable,
 			}[status], Message: "no", Code: int32(status),

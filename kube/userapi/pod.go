@@ -4,7 +4,6 @@ import (
 	"context"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"skerry.dev/skerry/kube/apiserver"
@@ -16,7 +15,7 @@ func pods() apiserver.Resource {
 		Version: "v1", Name: "pods", Singular: "pod", Kind: "Pod", Namespaced: true,
 		New: func() runtime.Object { return new(corev1.Pod) },
 		List: func(context.Context, string, apiserver.ListOptions) (runtime.Object, error) {
-			return &corev1.PodList{ListMeta: metav1.ListMeta{ResourceVersion: listVersion}, Items: []corev1.Pod{}}, nil
+			return &corev1.PodList{ResourceVersion: listVersion, Items: []corev1.Pod{}}, nil
 		},
 	}
 }

@@ -46,7 +46,7 @@ func (a API) namespaces() apiserver.Resource {
 		return namespace(k.Name), false, err
 	}
 	r.List = func(ctx context.Context, _ string, o apiserver.ListOptions) (runtime.Object, error) {
-		list := &corev1.NamespaceList{ListMeta: metav1.ListMeta{ResourceVersion: listVersion}}
+		list := &corev1.NamespaceList{ResourceVersion: listVersion}
 		err := a.each(ctx, o, func(name string) { list.Items = append(list.Items, *namespace(name)) })
 		return list, err
 	}
@@ -62,7 +62,7 @@ func (a API) projects() apiserver.Resource {
 		return project(k.Name), a.exists(ctx, r.GroupResource(), k.Name)
 	}
 	r.List = func(ctx context.Context, _ string, o apiserver.ListOptions) (runtime.Object, error) {
-		list := &projectv1.ProjectList{ListMeta: metav1.ListMeta{ResourceVersion: listVersion}}
+		list := &projectv1.ProjectList{ResourceVersion: listVersion}
 		err := a.each(ctx, o, func(name string) { list.Items = append(list.Items, *project(name)) })
 		return list, err
 	}
@@ -137,12 +137,12 @@ func (a API) exists(ctx context.Context, r schema.GroupResource, name string) er
 
 func namespace(name string) *corev1.Namespace {
 	return &corev1.Namespace{
-		ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NamespaceStatus{Phase: corev1.NamespaceActive},
+		Name: name, Status: corev1.NamespaceStatus{Phase: corev1.NamespaceActive},
 	}
 }
 
 func project(name string) *projectv1.Project {
 	return &projectv1.Project{
-		ObjectMeta: metav1.ObjectMeta{Name: name}, Status: projectv1.ProjectStatus{Phase: corev1.NamespaceActive},
+		Name: name, Status: projectv1.ProjectStatus{Phase: corev1.NamespaceActive},
 	}
 }

@@ -6,7 +6,6 @@ import (
 	userv1 "github.com/openshift/api/user/v1"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"skerry.dev/skerry/kube/apiserver"
@@ -39,7 +38,7 @@ func users() apiserver.Resource {
 		if k.Name != self && k.Name != user.String() {
 			return nil, apierrors.NewNotFound(r.GroupResource(), k.Name)
 		}
-		return &userv1.User{ObjectMeta: metav1.ObjectMeta{Name: user.String()}, Groups: user.Groups()}, nil
+		return &userv1.User{Name: user.String(), Groups: user.Groups()}, nil
 	}
 	return r
 }

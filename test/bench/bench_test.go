@@ -163,7 +163,7 @@ func TestEveryRowHasOneGroup(t *testing.T) {
 func TestTablesShowAimsAndVerdict(t *testing.T) {
 	r := &Report{Names: [2]string{"distribution", "skerry"}}
 	result := &Result{
-		Row:     Row{Name: "ping", What: "GET /v2/", Unit: perOp, Ratio: 5},
+		Name: "ping", What: "GET /v2/", Unit: perOp, Ratio: 5,
 		Samples: [2][]Sample{{{Value: 57e-6, Ops: 10, Wall: time.Millisecond}}, {{Value: 19e-6}}},
 	}
 	result.judge()

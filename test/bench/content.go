@@ -45,8 +45,9 @@ func manifest(config, layer []byte, version string) []byte {
 			MediaType: ocispec.MediaTypeImageLayer, Digest: digest.FromBytes(layer), Size: int64(len(layer)),
 		}},
 		Annotations: map[string]string{ocispec.AnnotationVersion: version},
+
+		SchemaVersion: 2,
 	}
-	m.SchemaVersion = 2
 	text, err := json.Marshal(m)
 	if err != nil {
 		panic("a manifest is plain data: " + err.Error())

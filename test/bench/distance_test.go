@@ -42,7 +42,7 @@ func BenchmarkDistance(b *testing.B) {
 const distantRepo = "team/app"
 
 func imageOf(name string, layers ...ocitest.Blob) ocitest.Image {
-	config := ocispec.Image{Author: name, Platform: ocispec.Platform{OS: "linux", Architecture: "amd64"}}
+	config := ocispec.Image{Author: name, OS: "linux", Architecture: "amd64"}
 	config.RootFS.Type = "layers"
 	for _, l := range layers {
 		config.RootFS.DiffIDs = append(config.RootFS.DiffIDs, l.Digest)

@@ -164,8 +164,10 @@ func (p grownPlanter) plantImage(ctx context.Context, i int) error {
 	var all []meta.PutManifest
 	switch (i + i/p.smallRepos()) % 20 {
 	case 0:
-		index := ocispec.Index{MediaType: indexType, Manifests: []ocispec.Descriptor{described}}
-		index.SchemaVersion = 2
+		index := ocispec.Index{
+			MediaType: indexType, Manifests: []ocispec.Descriptor{described},
+			SchemaVersion: 2,
+		}
 		put := meta.PutManifest{MediaType: indexType, Manifests: []digest.Digest{described.Digest}, Tags: tags}
 		put.Payload, err = json.Marshal(index)
 		all = append(all, image, put)

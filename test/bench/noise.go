@@ -17,8 +17,10 @@ type Noise struct {
 func (n *Noise) push(
 	ctx context.Context, c *Client, repo, tag string, bytes int64, layers []ocispec.Descriptor,
 ) (ocispec.Manifest, error) {
-	m := ocispec.Manifest{MediaType: ocispec.MediaTypeImageManifest, Layers: layers[:len(layers):len(layers)]}
-	m.SchemaVersion = 2
+	m := ocispec.Manifest{
+		MediaType: ocispec.MediaTypeImageManifest, Layers: layers[:len(layers):len(layers)],
+		SchemaVersion: 2,
+	}
 	var err error
 	if m.Config, err = n.blob(ctx, c, repo, ocispec.MediaTypeImageConfig, 4096); err != nil {
 		return m, err

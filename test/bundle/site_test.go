@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/test/skerry"
@@ -72,7 +71,7 @@ type layer struct {
 // push makes an image of layers and pushes it.
 func (s *site) push(repository, tag string, layers ...layer) {
 	s.t.Helper()
-	m := ocispec.Manifest{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest}
+	m := ocispec.Manifest{SchemaVersion: 2, MediaType: ocispec.MediaTypeImageManifest}
 	for _, l := range layers {
 		noise := io.LimitReader(rand.NewChaCha8([32]byte{l.seed}), l.size*mib)
 		m.Layers = append(m.Layers, s.blob(repository, ocispec.MediaTypeImageLayer, noise))

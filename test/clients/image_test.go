@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
@@ -99,12 +98,12 @@ func build(dir string, sources []source) (layout, error) {
 		return l, err
 	}
 	config := ocispec.Image{
-		Created:  &time.Time{},
-		Platform: ocispec.Platform{Architecture: runtime.GOARCH, OS: "linux"},
-		Config:   ocispec.ImageConfig{Cmd: []string{"/usr/bin/true"}, Labels: map[string]string{"made-of": "noise"}},
-		RootFS:   ocispec.RootFS{Type: "layers"},
+		Created:      &time.Time{},
+		Architecture: runtime.GOARCH, OS: "linux",
+		Config: ocispec.ImageConfig{Cmd: []string{"/usr/bin/true"}, Labels: map[string]string{"made-of": "noise"}},
+		RootFS: ocispec.RootFS{Type: "layers"},
 	}
-	manifest := ocispec.Manifest{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest}
+	manifest := ocispec.Manifest{SchemaVersion: 2, MediaType: ocispec.MediaTypeImageManifest}
 	for _, c := range sources {
 		desc, diffID, err := l.layer(c)
 		if err != nil {
@@ -124,7 +123,7 @@ func build(dir string, sources []source) (layout, error) {
 	}
 	l.manifest = desc.Digest
 	desc.Annotations = map[string]string{ocispec.AnnotationRefName: "latest"}
-	index := ocispec.Index{Versioned: specs.Versioned{SchemaVersion: 2}, Manifests: []ocispec.Descriptor{desc}}
+	index := ocispec.Index{SchemaVersion: 2, Manifests: []ocispec.Descriptor{desc}}
 	return l, errors.Join(
 		writeJSON(filepath.Join(dir, "index.json"), index),
 		writeJSON(filepath.Join(dir, "oci-layout"), ocispec.ImageLayout{Version: "1.0.0"}),

@@ -21,7 +21,7 @@ import (
 func writeLayout(t testing.TB, dir string, layers, size int) digest.Digest {
 	t.Helper()
 	config := ocispec.Image{
-		Platform: ocispec.Platform{Architecture: runtime.GOARCH, OS: "linux"}, RootFS: ocispec.RootFS{Type: "layers"},
+		Architecture: runtime.GOARCH, OS: "linux", RootFS: ocispec.RootFS{Type: "layers"},
 	}
 	var blobs []ocitest.Blob
 	for i := range layers {

@@ -113,7 +113,7 @@ func (c *cluster) says(w *waiting, words ...string) {
 			return err
 		}
 	lines:
-		for _, line := range strings.Split(string(b), "\n") {
+		for line := range strings.SplitSeq(string(b), "\n") {
 			for _, word := range words {
 				if !strings.Contains(line, word) {
 					continue lines

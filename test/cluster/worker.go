@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -66,9 +67,7 @@ func (w *worker) askOf(n target, method, path string, head http.Header, body []b
 		w.writes.addViolation("%v", err)
 		return r
 	}
-	for k, v := range head {
-		req.Header[k] = v
-	}
+	maps.Copy(req.Header, head)
 	req.SetBasicAuth("admin", w.password)
 	w.asked.Add(1)
 	resp, err := w.client.Do(req)

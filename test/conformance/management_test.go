@@ -4,6 +4,7 @@ package conformance_test
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/opencontainers/go-digest"
@@ -121,8 +122,8 @@ func indexIsDeletedFirst(r *repository) {
 	b.index(ocispec.Index{Manifests: b.platforms()})
 	b.tag("latest")
 	r.push(b)
-	for i := len(b.manifests) - 1; i >= 0; i-- {
-		r.delete(r.manifestPath(b.manifests[i].digest.String())).want(http.StatusAccepted)
+	for i, v := range slices.Backward(b.manifests) {
+		r.delete(r.manifestPath(v.digest.String())).want(http.StatusAccepted)
 		for _, m := range b.manifests[i:] {
 			r.head(r.manifestPath(m.digest.String())).want(http.StatusNotFound)
 		}

@@ -4,6 +4,7 @@ package conformance_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -88,9 +89,7 @@ func (u *upload) close(query string, rest []byte, header map[string]string) *rep
 	}
 	at.RawQuery = query
 	c := call{method: http.MethodPut, to: at.String(), body: rest, header: map[string]string{"Content-Type": octets}}
-	for k, v := range header {
-		c.header[k] = v
-	}
+	maps.Copy(c.header, header)
 	return u.repo.do(c)
 }
 

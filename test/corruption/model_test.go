@@ -65,8 +65,9 @@ func (a *author) push(repo, tag string, subject *ocispec.Descriptor) ocispec.Des
 		Layers:      []ocispec.Descriptor{a.blob(repo, randomBytes(a.random, 1+a.random.IntN(2*blockSize)))},
 		Subject:     subject,
 		Annotations: map[string]string{"note": fmt.Sprintf("%x", randomBytes(a.random, 4<<a.random.IntN(12)))},
+
+		SchemaVersion: 2,
 	}
-	m.SchemaVersion = 2
 	content, err := json.Marshal(m)
 	must(a.t, err)
 	d := digest.FromBytes(content)

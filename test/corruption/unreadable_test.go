@@ -36,9 +36,7 @@ func mountUnreadable(t *testing.T, dir, file string, offset int) {
 	cached := time.Minute
 	server, err := fs.Mount(dir, root, &fs.Options{
 		EntryTimeout: &cached, AttrTimeout: &cached,
-		MountOptions: fuse.MountOptions{
-			Name: "unreadable", DirectMount: true, DisableXAttrs: true, DisabledCapabilities: fuse.CAP_PASSTHROUGH,
-		},
+		Name: "unreadable", DirectMount: true, DisableXAttrs: true, DisabledCapabilities: fuse.CAP_PASSTHROUGH,
 	})
 	must(t, err)
 	t.Cleanup(func() {

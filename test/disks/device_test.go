@@ -85,7 +85,7 @@ func newDevice(t *testing.T) *device {
 
 	d, root, served := &device{image: image, dir: t.TempDir()}, new(fs.Inode), t.TempDir()
 	server, err := fs.Mount(served, root, &fs.Options{
-		MountOptions: fuse.MountOptions{DirectMount: true, MaxWrite: 1 << 20, DisableXAttrs: true},
+		DirectMount: true, MaxWrite: 1 << 20, DisableXAttrs: true,
 		OnAdd: func(ctx context.Context) {
 			root.AddChild("device", root.NewPersistentInode(ctx, d, fs.StableAttr{}), false)
 		},

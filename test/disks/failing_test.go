@@ -15,7 +15,6 @@ import (
 	"unsafe"
 
 	"github.com/hanwen/go-fuse/v2/fs"
-	"github.com/hanwen/go-fuse/v2/fuse"
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sys/unix"
 
@@ -305,7 +304,7 @@ func TestDropCacheTellsARefusedSyncFromAFailedOne(t *testing.T) {
 	refusals := []syscall.Errno{syscall.EINVAL, syscall.EROFS, syscall.EACCES, syscall.EBADF, syscall.EOPNOTSUPP}
 	root, dir := new(fs.Inode), t.TempDir()
 	server, err := fs.Mount(dir, root, &fs.Options{
-		MountOptions: fuse.MountOptions{DirectMount: true},
+		DirectMount: true,
 		OnAdd: func(ctx context.Context) {
 			for _, errno := range append(refusals, syscall.EIO) {
 				file := &refusingFile{fs.MemRegularFile{Data: make([]byte, 1<<16)}, errno}

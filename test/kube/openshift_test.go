@@ -146,7 +146,7 @@ func (a *imageAPI) must(method, path, body string) (answer any) {
 
 // at finds a value by its path, as in status.tags.0.items.1.image; "#" counts a list.
 func at(v any, path string) any {
-	for _, key := range strings.Split(path, ".") {
+	for key := range strings.SplitSeq(path, ".") {
 		switch in := v.(type) {
 		case map[string]any:
 			v = in[key]

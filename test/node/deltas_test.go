@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -77,9 +78,7 @@ func (s deltaCache) changed(change func(head http.Header, body []byte) []byte) h
 		got := httptest.NewRecorder()
 		s.line.to.ServeHTTP(got, r)
 		body := got.Body.Bytes()
-		for name, values := range got.Header() {
-			w.Header()[name] = values
-		}
+		maps.Copy(w.Header(), got.Header())
 		if got.Header().Get("Skerry-Delta-Old") != "" {
 			body = change(w.Header(), body)
 		}

@@ -72,12 +72,14 @@ func TestASplitDirectoryIsWholeOrSaysSo(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.publish("os")
-	index := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex, ArtifactType: "a/b", Manifests: []ocispec.Descriptor{
-		n.putFiles("os/deb", "part", "a/1", "1", "a/b/2", "2", "a/b/3", "3", "a/b0", "4"),
-		n.putFiles("os/deb", "part", "a/c/5", "5", "b", "6"),
-		{MediaType: manifestType, Digest: digest.FromString("absent"), Size: 6},
-	}}
-	index.SchemaVersion = 2
+	index := ocispec.Index{
+		MediaType: ocispec.MediaTypeImageIndex, ArtifactType: "a/b", Manifests: []ocispec.Descriptor{
+			n.putFiles("os/deb", "part", "a/1", "1", "a/b/2", "2", "a/b/3", "3", "a/b0", "4"),
+			n.putFiles("os/deb", "part", "a/c/5", "5", "b", "6"),
+			{MediaType: manifestType, Digest: digest.FromString("absent"), Size: 6},
+		},
+		SchemaVersion: 2,
+	}
 	for i, first := range []string{"a/1", "a/c/5", "x"} {
 		index.Manifests[i].Annotations = map[string]string{fileset.FirstName: first}
 	}
@@ -108,8 +110,10 @@ func TestAPartNeverPassesForItsDirectory(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.publish("os")
-	index := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex, ArtifactType: "a/b"}
-	index.SchemaVersion = 2
+	index := ocispec.Index{
+		MediaType: ocispec.MediaTypeImageIndex, ArtifactType: "a/b",
+		SchemaVersion: 2,
+	}
 	for _, name := range []string{"a", "b"} {
 		entry := n.putFiles("os/test", "first", name, name)
 		entry.Annotations = map[string]string{fileset.FirstName: name}

@@ -91,8 +91,10 @@ func (s *site) blob(repo, mediaType string, content []byte) ocispec.Descriptor {
 }
 
 func (s *site) manifest(repo, tag string, config ocispec.Descriptor, layers ...ocispec.Descriptor) {
-	m := ocispec.Manifest{MediaType: ocispec.MediaTypeImageManifest, Config: config, Layers: layers}
-	m.SchemaVersion = 2
+	m := ocispec.Manifest{
+		MediaType: ocispec.MediaTypeImageManifest, Config: config, Layers: layers,
+		SchemaVersion: 2,
+	}
 	text, err := json.Marshal(m)
 	check(s.t, err)
 	s.send(http.MethodPut, "/v2/"+repo+"/manifests/"+tag, m.MediaType, text)
@@ -100,7 +102,7 @@ func (s *site) manifest(repo, tag string, config ocispec.Descriptor, layers ...o
 
 // push pushes an image with the tag 1.
 func (s *site) push(repo string, layers ...[]byte) {
-	config := ocispec.Image{Platform: ocispec.Platform{OS: "linux", Architecture: "amd64"}}
+	config := ocispec.Image{OS: "linux", Architecture: "amd64"}
 	var pushed []ocispec.Descriptor
 	for _, layer := range layers {
 		mediaType := ocispec.MediaTypeImageLayerZstd

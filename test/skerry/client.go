@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"time"
@@ -68,9 +69,7 @@ func (s *Server) TryDo(method, path string, header http.Header, body io.Reader) 
 	if err != nil {
 		return 0, nil, nil, err
 	}
-	for k, v := range header {
-		req.Header[k] = v
-	}
+	maps.Copy(req.Header, header)
 	req.SetBasicAuth(s.User, s.Password)
 	resp, err := s.client.Do(req)
 	if err != nil {

@@ -21,7 +21,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob"
 
 	"skerry.dev/skerry/blobstore/object"
@@ -122,9 +121,9 @@ func openAzureTLS(t *testing.T) *place {
 }
 
 func azureConfig(url, container string) object.Config {
-	return object.Config{Settings: backend.Settings{
+	return object.Config{
 		Kind: "azure", Bucket: container, Endpoint: url + "/" + azureAccount, Account: azureAccount, Key: azureKey,
-	}}
+	}
 }
 
 // A shared server is there for all tests, because it takes seconds to start.
@@ -198,7 +197,7 @@ func makeContainer(t *testing.T, url string, by *http.Client) (name string) {
 		t.Fatal(err)
 	}
 	client, err := azblob.NewClientWithSharedKeyCredential(endpoint, credential,
-		&azblob.ClientOptions{ClientOptions: azcore.ClientOptions{Transport: by}})
+		&azblob.ClientOptions{Transport: by})
 	if err != nil {
 		t.Fatal(err)
 	}

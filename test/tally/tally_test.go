@@ -109,7 +109,7 @@ cd "${0%/*}" && touch "running-$4" && sleep 0.1 && ls -d running-* | wc -l >"saw
 		t.Fatalf("%d passed, %d failed, want 6 and 0", passed, failed)
 	}
 	most := ""
-	for _, name := range strings.Split("abcdef", "") {
+	for name := range strings.SplitSeq("abcdef", "") {
 		b, err := os.ReadFile(filepath.Join(dir, "saw-"+name))
 		if err != nil {
 			t.Fatal(err)

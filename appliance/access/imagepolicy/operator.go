@@ -34,8 +34,7 @@ func (o operator) Admit(ctx context.Context, q api.AdmitRequest, actor string) (
 	if !q.DryRun {
 		o.policy.Access.Audit.RecordAdmission(ctx, q, actor, v, err)
 	}
-	var no *trust.RefusedError
-	if errors.As(err, &no) {
+	if no, ok := errors.AsType[*trust.RefusedError](err); ok {
 		return api.Admission{Refused: no.Error()}, nil
 	}
 	return api.Admission{SignedBy: v.By}, err

@@ -76,7 +76,7 @@ type repoReview struct {
 
 // Lead checks the stored tags against the policy until ctx ends. ctx must end with the leadership.
 func (p *Policy) Lead(ctx context.Context) error {
-	r := &reviewer{judge: judge{Policy: p}}
+	r := &reviewer{Policy: p}
 	failing := false
 	for pacer := wait.NewPacer(time.Second, p.Meta.Changed); pacer.Next(ctx, true); {
 		err := r.round(ctx)
@@ -93,7 +93,7 @@ func (r *reviewer) round(ctx context.Context) error {
 	stored, missing := reviewKind.Stored(r.Meta.DB, "", reviewName)
 	data, hash, err := r.policyHash()
 	if errors.Is(err, meta.ErrNotFound) {
-		*r = reviewer{judge: judge{Policy: r.Policy}}
+		*r = reviewer{Policy: r.Policy}
 		if missing != nil {
 			return nil //nolint:nilerr // without a policy, nothing is written
 		}

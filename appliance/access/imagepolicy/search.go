@@ -117,7 +117,7 @@ func (s *Search) read(ctx context.Context, d digest.Digest, tags ...string) erro
 	if len(found) > 0 {
 		s.signatures = append(s.signatures, found...)
 		s.Found = append(s.Found, graph.Node{
-			Descriptor: ocispec.Descriptor{MediaType: mediaType, Digest: d}, Payload: payload, Tags: tags,
+			MediaType: mediaType, Digest: d, Payload: payload, Tags: tags,
 		})
 	}
 	return err

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/airgap/bundle"
@@ -129,7 +128,7 @@ func (t *tree) buildManifest(c *contents, i dockerImage) (m ocispec.Manifest, er
 			dockerList, len(i.Layers), i.Config, len(config.RootFS.DiffIDs))
 	}
 	m = ocispec.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
+		SchemaVersion: 2, MediaType: ocispec.MediaTypeImageManifest,
 		Config: c.addFile(ocispec.MediaTypeImageConfig, digest.FromBytes(text), t.files[layer.Clean(i.Config)]),
 		Layers: []ocispec.Descriptor{},
 	}

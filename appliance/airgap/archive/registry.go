@@ -27,8 +27,8 @@ func (t *tree) registryData() []string {
 	all := map[string]bool{}
 	for name := range t.files {
 		before, _, manifests := strings.Cut(name, registryManifests)
-		if i := strings.Index(before, registryRepositories); manifests && i >= 0 {
-			all[before[:i]] = true
+		if before0, _, ok := strings.Cut(before, registryRepositories); manifests && ok {
+			all[before0] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(all))

@@ -39,7 +39,7 @@ func Arrange(all []Named, read func(digest.Digest) ([]byte, error)) (repositorie
 		a := known[n.Repository]
 		if a == nil {
 			a = &repoBuilder{
-				summaryCache: from, Repository: Repository{Name: n.Repository, From: n.From},
+				summaryCache: from, Name: n.Repository, From: n.From,
 				at: map[digest.Digest]int{}, listed: map[digest.Digest]bool{}, tagged: map[Named]bool{},
 			}
 			known[n.Repository], order = a, append(order, a)

@@ -7,7 +7,7 @@ import (
 
 func TestAnExtensionKeepsTheProgram(t *testing.T) {
 	const usual = `{"Cmd":["serve","/new"],"Entrypoint":["opm"]}`
-	x := extender{Extension: Extension{Command: []string{"serve", "/new"}}}
+	x := extender{Command: []string{"serve", "/new"}}
 	for _, c := range []struct{ old, want string }{
 		{`{"Entrypoint":["opm"],"Cmd":["serve","/old"]}`, usual},
 		{`{"Entrypoint":["opm","serve"],"Cmd":["/old"]}`, usual},

@@ -125,7 +125,7 @@ func (j *loadJob) withoutBlocked(ctx context.Context, into string, all []parsedM
 			j.report.Refused = append(j.report.Refused, blockRefusal(name, cause))
 		}
 		if j.BareIndexes && cause != m.Digest {
-			indexes = append(indexes, parsedManifest{Manifest: Manifest{Digest: m.Digest, MediaType: m.MediaType}})
+			indexes = append(indexes, parsedManifest{Digest: m.Digest, MediaType: m.MediaType})
 		}
 	}
 	return append(withoutRefused(all, withOrphans(all, causes)), indexes...), nil

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
@@ -107,7 +106,7 @@ func markerOf(name string) (layer, config, payload []byte) {
 	config = fmt.Appendf(nil, `{"architecture":"amd64","os":"linux","config":{},`+
 		`"rootfs":{"type":"layers","diff_ids":[%q]}}`, digest.FromBytes(layer))
 	payload, _ = json.Marshal(ocispec.Manifest{ // cannot fail for these types
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
+		SchemaVersion: 2, MediaType: ocispec.MediaTypeImageManifest,
 		Config:      describe(ocispec.MediaTypeImageConfig, config),
 		Layers:      []ocispec.Descriptor{describe(ocispec.MediaTypeImageLayer, layer)},
 		Annotations: map[string]string{markerAnnotation: name},

@@ -80,7 +80,7 @@ func TestPlatformsThatACacheNeverFetchedAreNoDamage(t *testing.T) {
 				"app:1: the source has only linux/amd64, not linux/arm64" {
 				t.Error(got)
 			}
-			s.holds("app", "1", image{Descriptor: ocispec.Descriptor{Digest: index}})
+			s.holds("app", "1", image{Digest: index})
 		})
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/graph"
@@ -85,7 +84,7 @@ func (t Target) addReferrers(
 		return errTagTaken
 	}
 	index := ocispec.Index{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageIndex,
+		SchemaVersion: 2, MediaType: ocispec.MediaTypeImageIndex,
 		Manifests: old.Manifests, Annotations: old.Annotations,
 	}
 	for _, r := range referrers {

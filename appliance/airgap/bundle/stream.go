@@ -22,7 +22,7 @@ type blobRange struct {
 
 // restOf returns a blob from the offset at on.
 func restOf(from remote.Repository, d digest.Digest, size, at int64) blobRange {
-	return blobRange{from: from, Range: remote.Range{Digest: d, Size: size, Offset: at, Length: max(size-at, 0)}}
+	return blobRange{from: from, Digest: d, Size: size, Offset: at, Length: max(size-at, 0)}
 }
 
 // advance removes the first n bytes.

@@ -74,8 +74,7 @@ func (u *upload) addFromFiles(ctx context.Context, from []Section, count *blobPr
 // taken reports whether the registry has read the files, given the error of the request. If the registry cannot see the
 // files or the header is too large, taken returns false and no error. The caller must then send the bytes.
 func taken(err error) (bool, error) {
-	var refused *RefusedError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*RefusedError](err); ok {
 		switch refused.Status {
 		case http.StatusUnprocessableEntity, http.StatusRequestHeaderFieldsTooLarge:
 			return false, nil

@@ -166,9 +166,7 @@ func (u *upload) request(ctx context.Context, method string, query url.Values, b
 		return nil, err
 	}
 	more := at.Query()
-	for k, v := range query {
-		more[k] = v
-	}
+	maps.Copy(more, query)
 	at.RawQuery = more.Encode()
 	return http.NewRequestWithContext(ctx, method, u.to.Base+at.RequestURI(), body)
 }

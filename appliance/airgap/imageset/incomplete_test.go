@@ -96,7 +96,7 @@ func TestAnOperatorWithoutOneOfItsImagesCannotBeInstalled(t *testing.T) {
 			strings.Contains(lacking, "package a: 1.1.0 cannot be installed") == c.travels {
 			t.Errorf("%+v: the bundle has %q, and lacks\n%s", c, names, lacking)
 		}
-		text := r.text(&imageset.Set{Wanted: bundle.Wanted{Made: []bundle.Made{{Manifests: [][]byte{r.content["v4.17"]}}}}})
+		text := r.text(&imageset.Set{Made: []bundle.Made{{Manifests: [][]byte{r.content["v4.17"]}}}})
 		if strings.Contains(text, "1.1.0") != c.offered || !strings.Contains(text, "3.0.0") {
 			t.Errorf("%+v: the catalog is\n%s", c, text)
 		}

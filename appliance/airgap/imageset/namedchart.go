@@ -48,7 +48,7 @@ func chartAt(url, name string, version any) namedChart {
 	if strings.HasPrefix(name, "oci://") {
 		url, name = name, ""
 	}
-	c := namedChart{url: url, chartSpec: chartSpec{Name: name}}
+	c := namedChart{url: url, Name: name}
 	if version != nil {
 		c.Version = fmt.Sprint(version)
 	}
@@ -81,7 +81,7 @@ func (c *namedChart) splitAddress() {
 
 // leftChart returns a chart that cannot be taken.
 func leftChart(name, obstacle string) namedChart {
-	return namedChart{chartSpec: chartSpec{Name: name}, obstacle: obstacle}
+	return namedChart{Name: name, obstacle: obstacle}
 }
 
 // addValues adds the values in a field of a mapping, as a mapping or as YAML. They override the earlier values.

@@ -36,7 +36,7 @@ type Directory []Snapshot
 
 // Next returns the snapshot that a node with the history h adds.
 func (d Directory) Next(h History) Snapshot {
-	next := Snapshot{Number: 1, Lineage: Lineage{History: h}}
+	next := Snapshot{Number: 1, History: h}
 	for _, s := range d {
 		next.Number = s.Number + 1
 		if !s.History.Known() {

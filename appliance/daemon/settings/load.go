@@ -72,7 +72,7 @@ func resolve(from Sources) (*Configuration, error) {
 	}
 	if other := foreign.Read(content); other != nil {
 		return conf, InvalidError{setting.Mistakes{{
-			Origin: setting.Origin{Source: setting.File, Where: name}, Text: other.String(),
+			Source: setting.File, Where: name, Text: other.String(),
 		}}}
 	}
 	conf.Resolved, err = conf.Table.Resolve(setting.Sources{

@@ -81,7 +81,7 @@ type imageUsers struct {
 // this node save its count of pulls.
 func (o Operator) readUsers(ctx context.Context, v api.Viewer) (u imageUsers, unknown []string) {
 	cluster, stale, err := o.InCluster(ctx)
-	u = imageUsers{db: o.Meta.DB, ImageUsers: api.ImageUsers{Cluster: cluster, Unsure: stale != nil || err != nil}}
+	u = imageUsers{db: o.Meta.DB, Cluster: cluster, Unsure: stale != nil || err != nil}
 	if u.Unsure {
 		unknown = append(unknown, "the use in the Kubernetes cluster is unknown; run skerry status")
 	}

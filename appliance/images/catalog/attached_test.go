@@ -13,7 +13,7 @@ import (
 func TestAgesOmitSignaturesOfVisibleImagesElsewhere(t *testing.T) {
 	w := newWorld(t)
 	w.push("sigs", "sha256-"+w.push("app", "1", 10).Encoded()+".sig", 1)
-	q := api.TagsQuery{Repository: "sigs", Filter: api.Filter{Before: w.now.Add(time.Hour)}}
+	q := api.TagsQuery{Repository: "sigs", Before: w.now.Add(time.Hour)}
 	for _, c := range []struct {
 		visible bool
 		err     error

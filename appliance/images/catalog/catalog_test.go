@@ -117,13 +117,13 @@ func TestRepositoriesInEveryOrderAndPageSize(t *testing.T) {
 		{ann, api.RepositoriesQuery{Within: "b"}, "b b/one b/two"},
 		{ann, api.RepositoriesQuery{Prefix: "b"}, "b b/one b/two bb"},
 		{ann, api.RepositoriesQuery{Prefix: "c-"}, "c-d/e"},
-		{ann, api.RepositoriesQuery{Filter: api.Filter{Match: "*/*e"}}, "b/one c-d/e"},
-		{ann, api.RepositoriesQuery{Filter: api.Filter{Sort: api.ByPushed}}, "c-d/e bb b/one b a b/two"},
-		{ann, api.RepositoriesQuery{Filter: api.Filter{Sort: api.BySize}}, "b bb c-d/e a b/one b/two"},
-		{ann, api.RepositoriesQuery{Filter: api.Filter{Larger: 3500}}, "b bb c-d/e"},
+		{ann, api.RepositoriesQuery{Match: "*/*e"}, "b/one c-d/e"},
+		{ann, api.RepositoriesQuery{Sort: api.ByPushed}, "c-d/e bb b/one b a b/two"},
+		{ann, api.RepositoriesQuery{Sort: api.BySize}, "b bb c-d/e a b/one b/two"},
+		{ann, api.RepositoriesQuery{Larger: 3500}, "b bb c-d/e"},
 		{ann, api.RepositoriesQuery{Untagged: true}, ""},
-		{ann, api.RepositoriesQuery{Filter: api.Filter{Match: "b"}}, "b"},
-		{ann, api.RepositoriesQuery{Filter: api.Filter{Match: "b/*", Sort: api.ByPushed}}, "b/one b/two"},
+		{ann, api.RepositoriesQuery{Match: "b"}, "b"},
+		{ann, api.RepositoriesQuery{Match: "b/*", Sort: api.ByPushed}, "b/one b/two"},
 	} {
 		for limit := 1; limit < 9; limit++ {
 			c.q.Limit = limit
@@ -146,10 +146,10 @@ func TestTagsInEveryOrderAndPageSize(t *testing.T) {
 	}{
 		{api.TagsQuery{}, "1 10 2 3"},
 		{api.TagsQuery{Prefix: "1"}, "1 10"},
-		{api.TagsQuery{Filter: api.Filter{Match: "1?"}}, "10"},
-		{api.TagsQuery{Filter: api.Filter{Sort: api.ByPushed}}, "3 2 10 1"},
-		{api.TagsQuery{Filter: api.Filter{Sort: api.BySize}}, "1 10 2 3"},
-		{api.TagsQuery{Filter: api.Filter{Before: w.now}}, "1 10 2"},
+		{api.TagsQuery{Match: "1?"}, "10"},
+		{api.TagsQuery{Sort: api.ByPushed}, "3 2 10 1"},
+		{api.TagsQuery{Sort: api.BySize}, "1 10 2 3"},
+		{api.TagsQuery{Before: w.now}, "1 10 2"},
 		{api.TagsQuery{Untagged: true}, old.String()},
 	} {
 		for limit := 1; limit < 6; limit++ {

@@ -283,7 +283,7 @@ func (c *Catalog) TagNames(ctx context.Context, v api.Viewer, repo meta.RepoName
 		return nil, false, err
 	}
 	defer done()
-	q := api.TagsQuery{Repository: repo, Filter: api.Filter{Match: pattern, Limit: readMax}}
+	q := api.TagsQuery{Repository: repo, Match: pattern, Limit: readMax}
 	err = c.eachTag(ctx, q, sortKey{}, func(tag meta.Tag) (bool, error) {
 		if more = len(tags) == limit; !more {
 			tags = append(tags, tag)

@@ -22,7 +22,7 @@ func workerOfNewLeader(t *testing.T, store *meta.Store, hook resource.Webhook) *
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &worker{Sender: &Sender{Config: Config{Log: slog.New(slog.DiscardHandler)}}, hook: hook, queue: q}
+	return &worker{Sender: &Sender{Log: slog.New(slog.DiscardHandler)}, hook: hook, queue: q}
 }
 
 // A checkModel predicts the checks of one webhook. The zero value is the state after a change.

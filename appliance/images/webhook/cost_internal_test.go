@@ -70,7 +70,7 @@ func TestDeadLettersAreStoredTogetherAndBeforeTheirPage(t *testing.T) {
 		q := queueWithChanges(t, store, 20)
 		mustRead(t, q)
 		err := q.save(t.Context())
-		w := worker{Sender: &Sender{Config: Config{Log: slog.New(slog.DiscardHandler)}}, queue: q}
+		w := worker{Sender: &Sender{Log: slog.New(slog.DiscardHandler)}, queue: q}
 		allowed = 1
 		for err == nil && q.size > 0 {
 			_, err = w.giveUp(t.Context(), resource.Webhook{}, event{})

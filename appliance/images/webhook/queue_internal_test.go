@@ -18,7 +18,6 @@ import (
 	"github.com/distribution/distribution/v3/notifications"
 	"github.com/distribution/reference"
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/kube/resource"
@@ -117,7 +116,7 @@ func (address) BuildManifestURL(name reference.Named) (string, error) {
 // TestAPullIsNotifiedAsByDistribution compares the envelope with the one that Distribution makes.
 func TestAPullIsNotifiedAsByDistribution(t *testing.T) {
 	m, err := ocischema.FromStruct(ocischema.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest,
+		SchemaVersion: 2, MediaType: ocispec.MediaTypeImageManifest,
 		Layers: []ocispec.Descriptor{},
 	})
 	if err != nil {

@@ -67,7 +67,7 @@ func (w *world) wantRecords(kind string, want int) {
 
 // importOf returns the graph of an import of the image d.
 func importOf(d digest.Digest, gaps ...graph.Gap) graph.Graph {
-	return graph.Graph{Nodes: []graph.Node{{Descriptor: ocispec.Descriptor{Digest: d}}}, Gaps: gaps}
+	return graph.Graph{Nodes: []graph.Node{{Digest: d}}, Gaps: gaps}
 }
 
 func TestOnlyAbsentAttachmentsOfCachedImagesOutlastARestart(t *testing.T) {

@@ -69,7 +69,7 @@ func (im *Importer) transferFrom(at meta.Origin) *transfer {
 	const rememberBytes = 8 << 20 // two of the largest manifests; older ones are stored already
 	ask := func(ctx context.Context, f func(remote.Repository) error) error { return im.Upstreams.Ask(ctx, at, f) }
 	return &transfer{
-		Importer: im, repo: at.Via, at: at, runReport: runReport{report: api.ImportReport{Images: []api.ImportedImage{}}},
+		Importer: im, repo: at.Via, at: at, report: api.ImportReport{Images: []api.ImportedImage{}},
 		from: &source.Registry{Client: im.Client, Ask: ask, Origin: at.Name, Remember: rememberBytes},
 	}
 }

@@ -30,7 +30,7 @@ func (i *imageTransfer) fetchParts(ctx context.Context) error {
 		if err := remote.AwaitTurn(ctx); err != nil {
 			return err
 		}
-		if err := i.setTag(ctx, i.as, graph.Node{Descriptor: ocispec.Descriptor{Digest: i.root}}); err != nil {
+		if err := i.setTag(ctx, i.as, graph.Node{Digest: i.root}); err != nil {
 			return err
 		}
 	}

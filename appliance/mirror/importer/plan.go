@@ -241,7 +241,7 @@ func (im *Importer) planned(ctx context.Context, q api.MirrorPlanRequest) (all [
 			u, _ := im.Links.OfHost(registry)
 			at = len(all)
 			all = append(all, &plannedUpstream{
-				UpstreamPlan: api.UpstreamPlan{Name: u.Name, Registry: cmp.Or(u.Registry, registry)}, link: u.Link,
+				Name: u.Name, Registry: cmp.Or(u.Registry, registry), link: u.Link,
 			})
 		}
 		all[at].jobs = append(all[at].jobs, planJob{i, from})
@@ -251,7 +251,7 @@ func (im *Importer) planned(ctx context.Context, q api.MirrorPlanRequest) (all [
 
 // plannedMirrors returns the images that the Upstream object u demands.
 func (im *Importer) plannedMirrors(u resource.Upstream) *plannedUpstream {
-	p := &plannedUpstream{UpstreamPlan: api.UpstreamPlan{Name: u.Name, Registry: u.Registry}, link: u.Link}
+	p := &plannedUpstream{Name: u.Name, Registry: u.Registry, link: u.Link}
 	for _, m := range u.Mirror {
 		at, err := remote.Parse(u.Registry + "/" + m.Repository)
 		if err != nil {

@@ -114,7 +114,7 @@ func (l *attachmentLookup) resolve(ctx context.Context, tag meta.Tag) error {
 			return err
 		}
 	}
-	l.found = append(l.found, Attachment{Descriptor: ocispec.Descriptor{Digest: d}, Tag: string(tag)})
+	l.found = append(l.found, Attachment{Digest: d, Tag: string(tag)})
 	return nil
 }
 

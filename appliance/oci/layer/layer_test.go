@@ -124,7 +124,7 @@ func TestTheMemoryForLinksIsLimited(t *testing.T) {
 
 func TestManyLinksAreALimitOnlyForAPathThroughThem(t *testing.T) {
 	var links entries
-	for _, name := range strings.Fields("a b c d e f g h") {
+	for name := range strings.FieldsSeq("a b c d e f g h") {
 		links = append(links, ocitest.File{Name: name, Symlink: "x"})
 	}
 	for want, more := range map[string]entries{

@@ -62,8 +62,10 @@ func NewFrom(m ocispec.Manifest, config Blob, layers ...Blob) Image {
 
 // Index returns an index of these images.
 func Index(entries ...Image) Image {
-	index := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex, Manifests: []ocispec.Descriptor{}}
-	index.SchemaVersion = 2
+	index := ocispec.Index{
+		MediaType: ocispec.MediaTypeImageIndex, Manifests: []ocispec.Descriptor{},
+		SchemaVersion: 2,
+	}
 	for _, entry := range entries {
 		index.Manifests = append(index.Manifests, entry.Descriptor)
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
@@ -53,7 +52,7 @@ func (r Record) Manifest(image ocispec.Descriptor) []byte {
 	empty := ocispec.DescriptorEmptyJSON
 	empty.Data = nil
 	text, err := json.Marshal(ocispec.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest, ArtifactType: RecordType,
+		SchemaVersion: 2, MediaType: ocispec.MediaTypeImageManifest, ArtifactType: RecordType,
 		Config: empty, Layers: []ocispec.Descriptor{empty},
 		Subject:     &ocispec.Descriptor{MediaType: image.MediaType, Digest: image.Digest, Size: image.Size},
 		Annotations: r.annotations(),

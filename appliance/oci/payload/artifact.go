@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/oci/manifest"
@@ -51,7 +50,7 @@ func artifact(artifactType, mediaType string, content []byte, subject *ocispec.D
 	config := ocispec.DescriptorEmptyJSON
 	config.Data = nil
 	text, err := json.Marshal(ocispec.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest, ArtifactType: artifactType,
+		SchemaVersion: 2, MediaType: ocispec.MediaTypeImageManifest, ArtifactType: artifactType,
 		Config: config, Subject: subject,
 		Layers: []ocispec.Descriptor{{MediaType: mediaType, Digest: digest.FromBytes(content), Size: int64(len(content))}},
 	})

@@ -25,7 +25,7 @@ type Search struct {
 
 // Findings returns a search for the findings that have one of these IDs.
 func (s *Segment) Findings(names []string) *Search {
-	q := &Search{reader: reader{Segment: s}, findings: map[uint32][]uint32{}, hits: map[uint32][]*Hit{}}
+	q := &Search{Segment: s, findings: map[uint32][]uint32{}, hits: map[uint32][]*Hit{}}
 	q.blocks = new(blockCache)
 	if len(names) == 0 {
 		return q
@@ -46,7 +46,7 @@ func (s *Segment) Findings(names []string) *Search {
 // Packages returns a search for the packages that are [Hit.Named] so. For group:artifact, it also finds the probable
 // jars of that artifact, because their group is not certain.
 func (s *Segment) Packages(name string) *Search {
-	q := &Search{reader: reader{Segment: s}, hits: map[uint32][]*Hit{}}
+	q := &Search{Segment: s, hits: map[uint32][]*Hit{}}
 	artifact := cmp.Or(name[strings.LastIndexByte(name, ':')+1:], name)
 	q.wanted = func(h *Hit) bool { return h.Named(name) || h.Probable && h.Named(artifact) }
 	for _, p := range q.find(packages, packageFirst, map[uint32]bool{hash(name): true, hash(artifact): true}) {

@@ -78,7 +78,7 @@ func (w *world) Fetch(ctx context.Context, i sites.Image, _ []string) error {
 	for _, a := range i.TaggedAttachments() {
 		_ = w.Fetch(ctx, a, nil) // a gap does not stop the rest
 	}
-	for _, content := range strings.Fields("1 2 3 4") {
+	for content := range strings.FieldsSeq("1 2 3 4") {
 		if digest.FromBytes(payload(content)) == i.Digest {
 			return w.Meta.PutManifest(ctx, meta.PutManifest{
 				Repo: i.Repository, Digest: i.Digest, MediaType: "x", Payload: payload(content), Actor: sites.Actor,

@@ -74,7 +74,7 @@ func (p *reconcilePass) removeFormer(ctx context.Context) (errs error) {
 		}
 	}
 	for _, repo := range slices.Sorted(maps.Keys(due)) {
-		j := &rolloutJob{Rollout: sites.Rollout{Name: "(former)"}, rolloutProgress: &rolloutProgress{Leftovers: due[repo]}}
+		j := &rolloutJob{Name: "(former)", rolloutProgress: &rolloutProgress{Leftovers: due[repo]}}
 		if p.moveAndDrop(ctx, j, nil, p.tagDeletions(ctx, j)) {
 			errs = errors.Join(errs, p.removeLeftovers(ctx, j))
 		}

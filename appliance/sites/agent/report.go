@@ -91,8 +91,10 @@ func (p *reconcilePass) status() api.CentreStatus {
 	for n, w := range p.l.Withdrawals {
 		withdrawals[n] = w.Withdrawal
 	}
-	s := api.CentreStatus{Centre: p.login.URL, Error: p.term.failure, Rejected: p.term.rejected}
-	s.SiteStatus = sites.NewJudge(p.revisions, withdrawals).Row(&p.l.Wanted, p.l.State, &p.report, p.now)
+	s := api.CentreStatus{
+		Centre: p.login.URL, Error: p.term.failure, Rejected: p.term.rejected,
+		SiteStatus: sites.NewJudge(p.revisions, withdrawals).Row(&p.l.Wanted, p.l.State, &p.report, p.now),
+	}
 	s.Kept = p.kept
 	s.Name = p.login.Site
 	s.CentreKey = p.login.CentreKey.Fingerprint()

@@ -162,7 +162,7 @@ func (l *lifecycle) checkPrevious(p *place, before inventory, unruled map[sites.
 // checkAgeFilter checks that a list of old tags has no signature of an image that exists.
 func (l *lifecycle) checkAgeFilter(p *place) {
 	noBlob := func(context.Context, meta.RepoName, digest.Digest, int) ([]byte, error) { return []byte("{}"), nil }
-	q := api.TagsQuery{Repository: ownRepo, Filter: api.Filter{Before: l.Now().Add(time.Hour)}}
+	q := api.TagsQuery{Repository: ownRepo, Before: l.Now().Add(time.Hour)}
 	images := catalog.New(catalog.Config{Meta: p.Meta, Log: p.GC.Log, Blob: noBlob})
 	page, err := images.Tags(l.T.Context(), api.Viewer{}, q)
 	l.Must(err)

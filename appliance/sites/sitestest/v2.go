@@ -83,8 +83,10 @@ func (v v2Handler) read(repo meta.RepoName, kind, name string) (mediaType string
 		m, err := v.Meta.Manifest(repo, d)
 		return m.MediaType, m.Payload, err
 	case "referrers":
-		index := ocispec.Index{MediaType: ocispec.MediaTypeImageIndex}
-		index.SchemaVersion = 2
+		index := ocispec.Index{
+			MediaType:     ocispec.MediaTypeImageIndex,
+			SchemaVersion: 2,
+		}
 		index.Manifests, _, err = v.Meta.Referrers(repo, digest.Digest(name), "", "", listMax)
 		content, err = encode(index, err)
 		return index.MediaType, content, err

@@ -62,7 +62,7 @@ func (b *box) restart() {
 	checkTakes := b.checkTakes
 	live := new(config.Live)
 	live.Set(config.Config{Backup: config.Backup{Dir: b.path, Schedule: "TZ=UTC 0 2 * * *", Recipients: b.to.Names()}})
-	k := newKeeper(Config{Source: Source{Node: "n1", Dir: b.data, Log: quiet()}, Live: live}, keeperDeps{
+	k := newKeeper(Config{Node: "n1", Dir: b.data, Log: quiet(), Live: live}, keeperDeps{
 		now: b.site.now,
 		doubt: func() error {
 			b.mu.Lock()

@@ -14,7 +14,7 @@ import (
 
 func TestAFailedCollectionIsRepeatedSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := &Collector{Config: Config{Live: new(config.Live), Log: slog.New(slog.DiscardHandler)}}
+		g := &Collector{Live: new(config.Live), Log: slog.New(slog.DiscardHandler)}
 		g.Live.Set(config.Config{CollectFirst: 10 * time.Minute, CollectEvery: 24 * time.Hour})
 		results := []error{meta.ErrUnavailable, meta.ErrUnavailable, errNotStarted, nil, meta.ErrUnavailable, nil}
 		ctx, cancel := context.WithTimeout(t.Context(), 26*time.Hour)

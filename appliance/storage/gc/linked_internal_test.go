@@ -13,7 +13,7 @@ import (
 
 func TestHardLinkedBlobsAreCopiedBelowDiskLowAndOtherwiseCounted(t *testing.T) {
 	blobs := openBlobs(t)
-	g := &Collector{Config: Config{Meta: metatest.Open(t), Storage: &storage.Store{Blobs: blobs}}}
+	g := &Collector{Meta: metatest.Open(t), Storage: &storage.Store{Blobs: blobs}}
 	d := blobstoretest.Push(t, blobs, []byte("layer"))
 	f, err := blobs.Open(t.Context(), d)
 	if err != nil {

@@ -34,7 +34,7 @@ func (b *countedBlobs) Stat(ctx context.Context, d digest.Digest) (blobstore.Inf
 func TestOnlyALargeRegistryTakesAnInventory(t *testing.T) {
 	const blobCount = 3
 	blobs := &countedBlobs{Store: openBlobs(t)}
-	g := &Collector{Config: Config{Meta: metatest.Open(t), Storage: &storage.Store{Blobs: blobs}}}
+	g := &Collector{Meta: metatest.Open(t), Storage: &storage.Store{Blobs: blobs}}
 	for i := range blobCount {
 		d := blobstoretest.Push(t, blobs.Store, fmt.Append(nil, i))
 		if err := g.Meta.LinkBlob(t.Context(), "app", d, 1, "ann"); err != nil {

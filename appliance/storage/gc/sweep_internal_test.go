@@ -33,7 +33,7 @@ func openBlobs(t *testing.T) *blobstore.Store {
 // Trash can arrive after the scan of the metadata that has approved a sweep. It must wait for the next scan (I14).
 func TestASweepRemovesOnlyApprovedTrash(t *testing.T) {
 	blobs := openBlobs(t)
-	g := &Collector{Config: Config{Meta: metatest.Open(t), Storage: &storage.Store{Blobs: blobs}}, metrics: newMetrics()}
+	g := &Collector{Meta: metatest.Open(t), Storage: &storage.Store{Blobs: blobs}, metrics: newMetrics()}
 	approved := meta.TrashItem{ID: 1, Digest: blobstoretest.Push(t, blobs, []byte("approved"))}
 	late := meta.TrashItem{ID: 2, Digest: blobstoretest.Push(t, blobs, []byte("late"))}
 
@@ -71,7 +71,7 @@ func (b interruptedBlobs) RemoveAll(
 // withTrash returns a collector whose blobs are all in the trash, and their IDs.
 func withTrash(t *testing.T, blobs *interruptedBlobs, n int) (g *Collector, ids []uint64) {
 	t.Helper()
-	g = &Collector{Config: Config{Meta: metatest.Open(t), Storage: &storage.Store{Blobs: blobs}}, metrics: newMetrics()}
+	g = &Collector{Meta: metatest.Open(t), Storage: &storage.Store{Blobs: blobs}, metrics: newMetrics()}
 	for i := range n {
 		d := blobstoretest.Push(t, blobs.Store, fmt.Append(nil, i))
 		if err := g.Meta.LinkBlob(t.Context(), "app", d, 1, "ann"); err != nil {

@@ -18,7 +18,7 @@ func TestTasksWaitForTheirWindow(t *testing.T) {
 		dir := &datadir.Dir{Path: t.TempDir()}
 		g := New(Config{
 			Dir: dir, Live: &live, Log: slog.New(slog.DiscardHandler),
-			Cluster: &cluster.Cluster{Config: cluster.Config{Clock: cluster.NewClock(time.Now)}},
+			Cluster: &cluster.Cluster{Clock: cluster.NewClock(time.Now)},
 		})
 		at := func(want string, urgent func() bool) {
 			t.Helper()

@@ -17,7 +17,8 @@ import (
 type repository meta.RepoName
 
 func (r repository) Manifest(repo meta.RepoName, _ digest.Digest) bool { return repository(repo) == r }
-func (r repository) Tag(repo meta.RepoName, _ meta.Tag) bool           { return repository(repo) == r }
+
+func (r repository) Tag(repo meta.RepoName, _ meta.Tag) bool { return repository(repo) == r }
 
 // Each of the sources names a repository of its own.
 type sources struct {

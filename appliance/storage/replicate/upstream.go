@@ -159,8 +159,7 @@ const putOffMax = time.Minute
 
 // putOff returns the pause that a [LaterError] demands, or 0 if err is another error.
 func putOff(err error) time.Duration {
-	var later *LaterError
-	if errors.As(err, &later) {
+	if later, ok := errors.AsType[*LaterError](err); ok {
 		return max(later.After, 1)
 	}
 	return 0

@@ -56,7 +56,7 @@ func (n *node) claim(repo meta.RepoName, at string, b []byte) *foreign {
 	if err != nil {
 		n.c.t.Fatal(err)
 	}
-	return &foreign{Blob: meta.Blob{Digest: d, Size: int64(len(b))}, n: n, repo: repo, sends: b}
+	return &foreign{Digest: d, Size: int64(len(b)), n: n, repo: repo, sends: b}
 }
 
 func (f *foreign) upstream() *replicate.Upstream {

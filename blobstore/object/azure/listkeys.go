@@ -51,7 +51,7 @@ func openWithListedKey(cfg backend.Settings) (backend.Client, error) {
 	}
 	cfg.Identity = backend.Identity{}
 	return backend.Client{Status: status, ChunksMax: blocksMax, StorageDriver: &listKeysDriver{
-		Failing: backend.Failing{Err: errors.ErrUnsupported}, cfg: cfg,
+		Err: errors.ErrUnsupported, cfg: cfg,
 		manager: runtime.NewPipeline("skerry", "v1", runtime.PipelineOptions{
 			PerRetry: []policy.Policy{runtime.NewBearerTokenPolicy(login, []string{manager + "/.default"}, nil)},
 		}, nil),

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
 	"skerry.dev/skerry/blobstore/object/backend"
@@ -38,7 +37,7 @@ func TestMoveWaitsForACopyAndReportsItsProgress(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			service := &slowCopy{result: result}
 			client, err := container.NewClientWithNoCredential("https://account.test/c",
-				&container.ClientOptions{ClientOptions: azcore.ClientOptions{Transport: service}})
+				&container.ClientOptions{Transport: service})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -28,8 +28,7 @@ func statusOf(err error) int {
 
 // codeOf returns the error code of the answer in err, such as NoSuchKey, or "" if there is none.
 func codeOf(err error) string {
-	var answer smithy.APIError
-	if errors.As(err, &answer) {
+	if answer, ok := errors.AsType[smithy.APIError](err); ok {
 		return answer.ErrorCode()
 	}
 	return ""

@@ -61,8 +61,8 @@ func fields(path string, t reflect.Type) []string {
 }
 
 func structFields(path string, t reflect.Type) (all []string) {
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
+		f := f
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch {
 		case f.Anonymous && name == "":

@@ -89,7 +89,7 @@ func skerryImage(program []byte) Image {
 func (i Image) build() ocitest.Image {
 	layer := ocitest.NewBlob(ocispec.MediaTypeImageLayer, pack(i.dirs, i.Files))
 	config, _ := json.Marshal(ocispec.Image{ // this type always encodes
-		Platform: ocispec.Platform{OS: "linux", Architecture: runtime.GOARCH}, Config: i.Config,
+		OS: "linux", Architecture: runtime.GOARCH, Config: i.Config,
 		RootFS: ocispec.RootFS{Type: "layers", DiffIDs: []digest.Digest{layer.Digest}},
 	})
 	return ocitest.New(ocitest.Config(config), layer)

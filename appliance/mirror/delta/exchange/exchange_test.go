@@ -111,7 +111,7 @@ func (r *repository) named(name string) meta.Blob {
 func (r *repository) image(arch string, layers ...string) {
 	arch, label, _ := strings.Cut(arch, " ")
 	arch, tag, _ := strings.Cut(arch, ":")
-	config, m := ocispec.Image{Platform: ocispec.Platform{OS: "linux", Architecture: arch}}, ocispec.Manifest{}
+	config, m := ocispec.Image{OS: "linux", Architecture: arch}, ocispec.Manifest{}
 	config.Config.Labels = map[string]string{"name": label}
 	for _, l := range layers {
 		command, name, _ := strings.Cut(l, "=")

@@ -94,7 +94,7 @@ func NewImage(t testing.TB, architecture string, labels, files map[string]string
 	t.Helper()
 	layer := Archive(t, files)
 	config := encode(t, ocispec.Image{
-		Platform: ocispec.Platform{OS: "linux", Architecture: architecture}, Config: ocispec.ImageConfig{Labels: labels},
+		OS: "linux", Architecture: architecture, Config: ocispec.ImageConfig{Labels: labels},
 		RootFS: ocispec.RootFS{Type: "layers", DiffIDs: []digest.Digest{digest.FromBytes(tarOf(t, files))}},
 	})
 	image := ocitest.New(ocitest.Config(config), ocitest.NewBlob(ocispec.MediaTypeImageLayerGzip, layer))
