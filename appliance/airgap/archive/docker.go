@@ -39,7 +39,7 @@ func (t *tree) addDockerImages(c *contents) error {
 		return err
 	}
 	var images imageList[dockerImage]
-	if err := decodeList(dockerList, text, &images); err != nil {
+	if err := decodeList[[]struct{}](dockerList, text, &images); err != nil {
 		return err
 	}
 	images = slices.DeleteFunc(images, func(i dockerImage) bool { return i.Config == "" && len(i.RepoTags) == 0 })

@@ -105,15 +105,18 @@ func (l *imageList[T]) UnmarshalJSON(text []byte) error {
 }
 
 // decodeList decodes a file with an [imageList]. It estimates the number of entries by counting commas, including the
-// rare commas in strings.
-func decodeList(name string, text []byte, v any) error {
+// rare commas in strings. Outline is the type of v without its fields. A file that does not fit it belongs to another
+// program, and a file that fits only the outline is damaged.
+func decodeList[Outline any](name string, text []byte, v any) error {
 	if bytes.Count(text, []byte(",")) > listEntriesMax {
 		return plain.Limitf("%s is over the limit of %d fields and items: save fewer images at a time", name, listEntriesMax)
 	}
-	var shape *json.UnmarshalTypeError
-	if err := json.Unmarshal(text, v); errors.As(err, &shape) && shape.Field == "" {
+
+	// The path in an error of v cannot tell these apart, because it starts again at the imageList.
+	if errors.As(json.Unmarshal(text, new(Outline)), new(*json.UnmarshalTypeError)) {
 		return notImageListError{fmt.Errorf("%s is not a list of images", name)}
-	} else if err != nil {
+	}
+	if err := json.Unmarshal(text, v); err != nil {
 		return fmt.Errorf("read %s: %w", name, err)
 	}
 	return nil

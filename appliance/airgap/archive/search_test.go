@@ -115,6 +115,9 @@ func TestAnArchiveIsSearchedLikeADirectory(t *testing.T) {
 		},
 		"an unfinished upload":    {append(laidOut(t, "", one, ref, "r.example/a:1"), "ingest/1/data", zipped[:999]), "a"},
 		"lists of other programs": {[]string{"index.json", "[1]", "manifest.json", `{"name":"x"}`, "a.tar", a}, "a"},
+		"a list of names beside blobs": {
+			append(inLayout(t, "", two), "manifest.json", `["a.tar"]`, "a.tar", a), "a",
+		},
 		"an empty index": {append(inLayout(t, "", one), "index.json", `{"manifests":null}`,
 			"manifest.json", "["+dockerEntry(t, one, "r.example/a:1")+"]"), "a"},
 		"an empty list of docker": {append(laidOut(t, "", one, ref, "r.example/a:1"), "manifest.json", "null"), "a"},
@@ -140,6 +143,7 @@ func TestEachWrappingGivesTheReason(t *testing.T) {
 		"a.tar.01 is missing":       {"a.tar.00", a[:999], "a.tar.02", a[1999:]},
 		"this is a bundle":          {"disk/bundle.json", "{}", "disk/part-0001.tar", a},
 		"read index.json":           append(inLayout(t, "", image(t)), "index.json", `{"manifests":[`, "a.tar", a),
+		"read index.json: json":     append(inLayout(t, "", image(t)), "index.json", `{"manifests":{}}`, "a.tar", a),
 		"index.json lists no image": {"index.json", `{"manifests":[]}`},
 	} {
 		for _, path := range wrappings(t, files...) {
