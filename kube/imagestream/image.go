@@ -44,8 +44,9 @@ func (c Config) image(
 ) (imagev1.Image, manifest.Manifest, error) {
 	in := manifest.Stored(m.Payload)
 	i := imagev1.Image{
-		Name:                         m.Digest.String(),
-		Annotations:                  map[string]string{annotationManaged: "true", annotationStored: "true", annotationOrder: ""},
+		Name:        m.Digest.String(),
+		Annotations: map[string]string{annotationManaged: "true", annotationStored: "true", annotationOrder: ""},
+
 		DockerImageReference:         fmt.Sprintf("%s/%s@%s", c.Host(), repo, m.Digest),
 		DockerImageManifest:          string(m.Payload),
 		DockerImageManifestMediaType: m.MediaType,
