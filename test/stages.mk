@@ -65,11 +65,10 @@ RACED    = CGO_ENABLED=1 $(GO_FLAGS) GORACE=atexit_sleep_ms=10 $(GO) test $(THRI
            -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false \
            -count=$(COUNT) -shuffle=on -timeout 30m -skip "^($$(echo $(UNRACED) | tr ' ' '|'))\$$"
 
-# In Go 1.26, all timers of a synctest bubble share one context of the race detector, which crashes if two threads fire
-# them at once. So one thread runs the tests, except those of whole nodes: they have no bubbles, and real deadlines.
+# The tests of whole nodes run alone, because they have real deadlines.
 race: ## unit tests with goroutines under the race detector (COUNT times)
 	@$(APT) $(C_COMPILER)
-	$(RACED) -cpu=1 $(call packages_of,$(RACY))
+	$(RACED) $(call packages_of,$(RACY))
 	$(RACED) ./test/node
 
 SAMPLED_FILES = $(call files_with,'"skerry.dev/skerry/test/rounds"')
