@@ -138,7 +138,10 @@ func TestCloseDoesNotWaitForACrowd(t *testing.T) {
 	closed := make(chan error, 1)
 	go func() { closed <- s.Config.Close() }()
 	select {
-	case <-closed:
+	case err := <-closed:
+		if err != nil {
+			t.Error(err)
+		}
 	case <-time.After(time.Minute): // each connection would take five seconds
 		t.Errorf("Close waits for %d clients", len(l.sockets))
 	}

@@ -233,7 +233,7 @@ func (r *scanRound) readLayer(ctx context.Context, layer meta.Blob, urgent bool)
 		givesWay = preempt
 	}
 	previous := r.swapPreempt(givesWay)
-	defer r.swapPreempt(previous)
+	defer func() { r.swapPreempt(previous) }()
 	if urgent || r.overtaking {
 		err = r.Worker.Read(reading, job)
 	} else {

@@ -9,8 +9,8 @@ import (
 	"time"
 	_ "time/tzdata" // the machines of sites may have no files for time zones
 
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
 )
 
 // SiteKind is the name of the kind Site.
@@ -138,7 +138,7 @@ func siteFields() []Field {
 
 func validateSite(o *SiteObject, p *problems) {
 	for _, key := range slices.Sorted(maps.Keys(o.Labels)) {
-		wrong := append(validation.IsQualifiedName(key), validation.IsValidLabelValue(o.Labels[key])...)
+		wrong := append(content.IsLabelKey(key), content.IsLabelValue(o.Labels[key])...)
 		if len(wrong) > 0 {
 			p.add("metadata.labels", "%q: no selector can name this label; expected letters, digits, -, _ and ., "+
 				"such as kind=ship",

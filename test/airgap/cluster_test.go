@@ -102,7 +102,7 @@ func (c cluster) wantOffer(source string, packages ...string) (images []string) 
 	c.t.Helper()
 	repository, tag, _ := strings.Cut(strings.TrimPrefix(c.sources[source], c.Addr+"/"), ":")
 	_, _, text := c.Do(http.MethodGet, "/v2/"+repository+"/manifests/"+tag, nil, nil)
-	open := func(b ocispec.Descriptor) (io.ReadCloser, error) { //nolint:unparam // as layer.Files needs it
+	open := func(b ocispec.Descriptor) (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(c.blob(repository, b.Digest))), nil
 	}
 	offered, err := olm.List(func(each func(string, io.Reader) error) error {

@@ -33,7 +33,10 @@ func TestHardLinkedBlobsAreCopiedBelowDiskLowAndOtherwiseCounted(t *testing.T) {
 	}{{0, true}, {100, false}} {
 		g.Settings.DiskLow = c.diskLow
 		var linked linkedBlobs
-		for b := range blobs.All(t.Context()) {
+		for b, err := range blobs.All(t.Context()) {
+			if err != nil {
+				t.Fatal(err)
+			}
 			linked.add(g.unshare(t.Context(), b, nil))
 		}
 		g.linked.Store(&linked)

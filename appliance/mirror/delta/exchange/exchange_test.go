@@ -360,8 +360,8 @@ func TestASenderKeepsDeltasWithinLimits(t *testing.T) {
 	unlike := r.put(deltatest.Random(1, 100_000))
 	s := exchange.NewSender(r.config(store, 20)) // a disk with room for only the last delta
 	ctx, stop := context.WithCancel(t.Context())
-	done := make(chan error)
-	go func() { done <- s.Run(ctx) }()
+	done := make(chan struct{})
+	go func() { _ = s.Run(ctx); close(done) }()
 	defer func() { stop(); <-done }()
 	want := func(why string, old, layer meta.Blob, status int, works bool) {
 		t.Helper()
