@@ -99,7 +99,7 @@ func TestABundleWithAFilteredCatalogGoesOnAfterAKill(t *testing.T) {
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	<-ended //nolint:errcheck // it was killed
+	<-ended                  //nolint:errcheck // it was killed
 	v.Add("v4.20", operator) // the tag has moved meanwhile
 	if got := create(dir); got != whole {
 		t.Errorf("the resumed archive is %s, want %s", got, whole)
