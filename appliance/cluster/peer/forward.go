@@ -3,16 +3,18 @@ package peer
 import (
 	"encoding/base64"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httputil"
+	"sync/atomic"
 	"time"
 )
 
 // Forward forwards a client's request to the node that it concerns, and returns the answer to the client. identity
 // describes the client to that node, which trusts it. If the request cannot be forwarded, Forward calls failed, which
 // must answer. Its error is [ErrNotSent] if nothing reached the node, and [ErrLoop] if the request was forwarded
-// before.
+// before. In both cases, the caller can still read the body.
 func (c *Client) Forward(
 	w http.ResponseWriter, r *http.Request, to Node, identity []byte,
 	failed func(http.ResponseWriter, *http.Request, error),
@@ -33,7 +35,31 @@ func (c *Client) Forward(
 		FlushInterval: time.Second,
 		ErrorLog:      slog.NewLogLogger(c.cfg.Log.Handler(), slog.LevelDebug),
 	}
-	proxy.ServeHTTP(w, r)
+
+	lent := *r
+	lent.Body = &lentBody{body: r.Body}
+	proxy.ServeHTTP(w, &lent)
+}
+
+// A lentBody is a request's body for the proxy, which closes what it gets. Close leaves the client's body open, and
+// only stops the reads that a transport could start later.
+type lentBody struct {
+	body   io.Reader
+	closed atomic.Bool
+}
+
+// Read implements [io.Reader].
+func (b *lentBody) Read(p []byte) (int, error) {
+	if b.closed.Load() {
+		return 0, http.ErrBodyReadAfterClose
+	}
+	return b.body.Read(p)
+}
+
+// Close implements [io.Closer].
+func (b *lentBody) Close() error {
+	b.closed.Store(true)
+	return nil
 }
 
 // address sets the target of a forwarded request, and adds the headers that describe the client.

@@ -229,3 +229,25 @@ func TestACertificateOfANodeIsNotItsClients(t *testing.T) {
 		t.Errorf("it is passed on %d times", seen)
 	}
 }
+
+// A node takes over an upload if the node that has begun it is down.
+func TestTheBodyOfARequestThatWasNotSentCanBeRead(t *testing.T) {
+	_, b := pair(t)
+	gone := httptest.NewServer(nil)
+	gone.Close()
+	to := peer.Node{Server: "gone.disk", Address: gone.Listener.Addr().String()}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var failure error
+		b.client.Forward(w, r, to, nil, func(_ http.ResponseWriter, _ *http.Request, err error) { failure = err })
+		if body, err := io.ReadAll(r.Body); !errors.Is(failure, peer.ErrNotSent) || err != nil || string(body) != "layer" {
+			t.Errorf("after the failure %v, the body is %q (%v)", failure, body, err)
+		}
+	}))
+	defer s.Close()
+
+	resp, err := http.Post(s.URL+"/v2/x", "application/octet-stream", strings.NewReader("layer"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = resp.Body.Close()
+}
