@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
-import rpc from "vscode-jsonrpc/node.js";
+import * as rpc from "vscode-jsonrpc/node";
 
 const server = spawn("yaml-language-server", ["--stdio"], { stdio: ["pipe", "pipe", "inherit"], timeout: 120_000 });
 const editor = rpc.createMessageConnection(server.stdout, server.stdin);
