@@ -133,7 +133,6 @@ func docOf(t reflect.Type, name string) string {
 		}
 	}
 	for f := range t.Fields() {
-		f := f
 		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "" || !f.Anonymous || tag != "" {
 			continue

@@ -71,7 +71,6 @@ func structPaths(t reflect.Type, path string) (paths []string) {
 		return []string{strings.TrimSuffix(path, "[]")}
 	}
 	for f := range t.Fields() {
-		f := f
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "" {
 			paths = append(paths, structPaths(f.Type, path)...)

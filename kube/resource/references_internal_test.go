@@ -19,7 +19,6 @@ func textPaths(t reflect.Type, path []string, found func([]string)) {
 		textPaths(t.Elem(), append(slices.Clip(path), "[]"), found)
 	case reflect.Struct:
 		for f := range t.Fields() {
-			f := f
 			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" {
 				textPaths(f.Type, append(slices.Clip(path), name), found)
 			} else if f.Anonymous {

@@ -27,8 +27,8 @@ func (t *tree) registryData() []string {
 	all := map[string]bool{}
 	for name := range t.files {
 		before, _, manifests := strings.Cut(name, registryManifests)
-		if before0, _, ok := strings.Cut(before, registryRepositories); manifests && ok {
-			all[before0] = true
+		if root, _, ok := strings.Cut(before, registryRepositories); manifests && ok {
+			all[root] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(all))

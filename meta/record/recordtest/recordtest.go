@@ -62,7 +62,6 @@ func fields(path string, t reflect.Type) []string {
 
 func structFields(path string, t reflect.Type) (all []string) {
 	for f := range t.Fields() {
-		f := f
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch {
 		case f.Anonymous && name == "":
