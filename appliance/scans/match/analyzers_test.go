@@ -39,8 +39,7 @@ func imageAnalyzers(t *testing.T) (names []string) {
 
 const (
 	// These analyzers find no packages, or Trivy needs an option to use them.
-	withoutPackages = `DpkgLicense LicenseFile Secret Executable ApkCommand HistoryDockerfile ImageConfigSecret RpmArchive
-		Crypto`
+	withoutPackages = `DpkgLicense LicenseFile Secret Executable ApkCommand HistoryDockerfile ImageConfigSecret RpmArchive`
 	// These only say which advisories apply. An image with packages of an unknown release is incomplete.
 	ofReleases = `OSRelease Alpine Amazon Azure CBLMariner Debian Photon CentOS Rocky Alma Fedora Oracle RedHatBase SUSE
 		Ubuntu UbuntuESM CoreOS ApkRepo RedHatContentManifestType RedHatDockerfileType RapidFortCurated`

@@ -90,3 +90,13 @@ func TestALibraryIsOnlyPacked(t *testing.T) {
 		t.Errorf("%d bytes, %q, %v", len(r.Archive), r.Manifests, err)
 	}
 }
+
+// The version of gobwas/glob decides this, and other modules can raise it above Helm's (ADR 9).
+func TestAGlobFindsTheFilesThatHelmFinds(t *testing.T) {
+	q := app(t, `{{ range $name, $_ := .Files.Glob "files/**/a.txt" }}{{ $name }};{{ end }}`,
+		"files/a.txt", "top", "files/sub/a.txt", "nested")
+	r, err := chart.Render(t.Context(), q)
+	if got := r.Manifests["app/templates/a.yaml"]; err != nil || got != "files/a.txt;files/sub/a.txt;" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
