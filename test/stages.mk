@@ -59,6 +59,9 @@ UNRACED  = TestScripts TestWhatIsPrintedHasNamesInLowerCamelCase TestHiddenIsLik
 UNRACED += TestNodesFindEachOtherAtNewAddresses TestAddressesChange
 # The race detector ends a huge allocation with an error of its own.
 UNRACED += TestASmallMachineLowersTheLimitAndDoesNotBlameTheInput
+# It makes each sync.Pool drop a random quarter of its items, so a count of allocations would be random and too high.
+COUNTING = $$(awk -F '[ (]' '/^func /{ test = $$2 } /AllocsPerRun\(/{ print test }' $(call files_with,AllocsPerRun))
+UNRACED += $(COUNTING)
 # By default a program under the race detector sleeps for a second at its end, and tests run hundreds. It makes a
 # password cost a second of CPU, and finds nothing in its hash.
 RACED    = CGO_ENABLED=1 $(GO_FLAGS) GORACE=atexit_sleep_ms=10 $(GO) test $(THRIFTY) $(JSON) \
