@@ -1,6 +1,7 @@
 package resource_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -221,15 +222,37 @@ func TestHiddenValuesStay(t *testing.T) {
 	}
 }
 
-// A pruner that is told to keep no revisions keeps fewer than one that is told
-// nothing: 0 is a change.
-func TestZeroIsAChange(t *testing.T) {
-	d, err := resource.Decode([]byte(head + "spec: {keepTagRevisions: 0}"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, changes, err := d.Revise(store(t, head+"spec: {}"), resource.Stamp{}); err != nil || len(changes) != 1 {
-		t.Errorf("changes %v, %v", changes, err)
+// A field whose default is not its zero value changes when a user sets it to zero, and when the user removes it again.
+func TestZeroIsAChangeUnlessItIsTheDefault(t *testing.T) {
+	const (
+		upstream = upstreamHead + "metadata: {name: quay.io}\nspec: {%s}"
+		ldap     = ldapHead + "spec: {url: 'ldaps://ldap.test/dc=test?uid', %s}"
+	)
+	for _, c := range []struct {
+		doc, field string
+		changes    int
+	}{
+		{head + "spec: {%s}", "keepTagRevisions: 0", 1},
+		{head + "spec: {%s}", "keepYoungerThanDuration: 0s", 1},
+		{upstream, "sharePrivate: false", 1},
+		{upstream, "plainNames: false", 1},
+		{upstream, "freshFor: 0s", 1},
+		{ldap, "keepLogins: 0s", 1},
+		{upstreamHead + "metadata: {name: quay.io, labels: {a: b, %s}}", "wait: 0s", 1},
+		{upstream, "offline: false", 0},
+		{head + "spec: {%s}", "suspend: false", 0},
+		{configHead + "spec: {replicas: 1, %s}", "requests: {read: {maxWaitInQueue: 0s}}", 0},
+	} {
+		unset, zero := fmt.Sprintf(c.doc, ""), fmt.Sprintf(c.doc, c.field)
+		for old, next := range map[string]string{unset: zero, zero: unset} {
+			d, err := resource.Decode([]byte(next))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, changes, err := d.Revise(store(t, old), resource.Stamp{}); err != nil || len(changes) != c.changes {
+				t.Errorf("%s: the changes are %v (%v), want %d", c.field, changes, err, c.changes)
+			}
+		}
 	}
 }
 
