@@ -140,6 +140,8 @@ func UnmarshalJSON(text []byte, into any) error {
 		cause = noMark
 	case strings.Contains(cause, "unexpected end"):
 		cause = "the text ends too early; copy all of it"
+	case strings.Contains(cause, "escape sequence"): // the library quotes the characters that follow
+		cause = "a backslash without a valid escape sequence; write a backslash twice"
 	case retyped(r) != r:
 		cause = describe(r)
 	case r == '\'':

@@ -73,6 +73,8 @@ func TestJSONNamesPlaceAndCause(t *testing.T) {
 		{"{\"a\": 1,\n}", "line 2, column 1: not JSON: a comma after the last item"},
 		{"{'a': 1}", "line 1, column 2: not JSON: a single quote"},
 		{"{\"a\": ", "line 1, column 6: not JSON: the text ends too early"},
+		{`{"a": "x\uSecret"}`, "line 1, column 14: not JSON: a backslash without a valid escape sequence"},
+		{`{"a": "C:\data"}`, "line 1, column 11: not JSON: a backslash without a valid escape sequence"},
 	} {
 		if err := plain.UnmarshalJSON([]byte(c[0]), new(any)); err == nil || !strings.HasPrefix(err.Error(), c[1]) {
 			t.Errorf("%q: %v, want %s", c[0], err, c[1])
