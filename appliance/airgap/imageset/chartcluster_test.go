@@ -11,7 +11,7 @@ import (
 func TestImagesThatDependOnTheClusterGetAWarning(t *testing.T) {
 	const (
 		follows   = "{{ .Capabilities.KubeVersion.Version }}"
-		older     = `semverCompare "<1.18" .Capabilities.KubeVersion.Version` // in tests, Helm assumes 1.20
+		older     = `semverCompare "<1.35" .Capabilities.KubeVersion.Version`
 		openShift = `{{ if .Capabilities.APIVersions.Has "security.openshift.io/v1" }}ubi{{ else }}1{{ end }}`
 	)
 	for _, c := range []struct{ tag, metadata, options, want string }{

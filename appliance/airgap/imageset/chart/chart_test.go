@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -63,6 +64,25 @@ func TestAChartThatHelmRefusesGivesTheReason(t *testing.T) {
 		if _, err := chart.Render(t.Context(), q); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
+	}
+}
+
+func TestAChartIsRenderedForTheKubernetesOfHelmsRelease(t *testing.T) {
+	path, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.GoMod}}", "helm.sh/helm/v4").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	required, err := os.ReadFile(strings.TrimSpace(string(path)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, clientVersion, _ := strings.Cut(string(required), "k8s.io/client-go v0.")
+	minor, _, _ := strings.Cut(clientVersion, ".")
+	want := "v1." + minor + ".0"
+
+	r, err := chart.Render(t.Context(), app(t, "{{ .Capabilities.KubeVersion.Version }}"))
+	if got := r.Manifests["app/templates/a.yaml"]; err != nil || got != want || r.Assumptions.KubeVersion != want {
+		t.Errorf("got %q and %+v (%v), want %s: update assumedVersion", got, r.Assumptions, err, want)
 	}
 }
 

@@ -19,6 +19,10 @@ type Assumptions struct {
 	AbsentAPIs       []string // that the templates name, and that Helm has assumed to be absent
 }
 
+// assumedVersion is the Kubernetes that the released Helm assumes. Helm's library would take the version of Skerry's
+// client-go, which can be newer than charts accept.
+const assumedVersion = "v1.37.0"
+
 // olderMinors is how far a cluster may be behind the version that Helm assumes.
 const olderMinors = 10
 
@@ -33,9 +37,9 @@ func (q Request) assumptions(c *helm.Chart) (a Assumptions) {
 		a.AbsentAPIs = slices.DeleteFunc(namedAPIs(c), common.DefaultCapabilities.APIVersions.Has)
 	}
 
-	assumed := common.DefaultCapabilities.KubeVersion
-	a.KubeVersion = assumed.Version
-	minor, _ := strconv.Atoi(assumed.Minor) // Helm has formatted it
+	a.KubeVersion = assumedVersion
+	assumed, _ := common.ParseKubeVersion(assumedVersion) // a test checks the constant
+	minor, _ := strconv.Atoi(assumed.Minor)               // Helm has formatted it
 	for other := minor - olderMinors; other <= minor+1; other++ {
 		version := fmt.Sprintf("v%s.%d.1", assumed.Major, other)
 		if c.Metadata.KubeVersion == "" || chartutil.IsCompatibleRange(c.Metadata.KubeVersion, version) {

@@ -2,6 +2,7 @@ package chart
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -63,13 +64,11 @@ func (q Request) check(c *helm.Chart) error {
 func (q Request) renderValues(c *helm.Chart) (common.Values, error) {
 	cluster := common.DefaultCapabilities.Copy()
 	cluster.APIVersions = slices.Concat(cluster.APIVersions, q.APIVersions)
-	if q.KubeVersion != "" {
-		v, err := common.ParseKubeVersion(q.KubeVersion)
-		if err != nil {
-			return nil, fmt.Errorf("kubeVersion %q: expected a version of Kubernetes, such as 1.34.0", q.KubeVersion)
-		}
-		cluster.KubeVersion = *v
+	version, err := common.ParseKubeVersion(cmp.Or(q.KubeVersion, assumedVersion))
+	if err != nil {
+		return nil, fmt.Errorf("kubeVersion %q: expected a version of Kubernetes, such as 1.34.0", q.KubeVersion)
 	}
+	cluster.KubeVersion = *version
 	if want, is := c.Metadata.KubeVersion, cluster.KubeVersion.String(); want != "" &&
 		!chartutil.IsCompatibleRange(want, is) {
 		return nil, fmt.Errorf("it is for Kubernetes %s, not for %s: set kubeVersion in mirror.helm", want, is)
