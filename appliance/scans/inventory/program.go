@@ -44,7 +44,7 @@ func programParser(ctx context.Context, name string, mode int64, content *bufio.
 // readProgram reads the list of modules that Go and cargo-auditable put into a program. It returns nil without one.
 func readProgram(ctx context.Context, content *io.SectionReader) *File {
 	f := &File{Kind: Go}
-	found, _, err := gobinary.NewParser().Parse(ctx, content)
+	found, _, err := gobinary.NewParser().Parse(ctx, withGoSection(content))
 	if err != nil {
 		f.Kind = Rust
 		found, _, err = rustbinary.NewParser().Parse(ctx, content)
