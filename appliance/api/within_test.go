@@ -7,9 +7,13 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
 )
 
 // slow reports its progress, and ends when the caller has seen it.
@@ -66,4 +70,45 @@ func TestWithinIsTheSender(t *testing.T) {
 	if err := ann.Backup(t.Context(), io.Discard); err == nil {
 		t.Error("half an archive looks like a whole one")
 	}
+}
+
+// prompt ends each action at once.
+type prompt struct {
+	api.Operator
+	err error
+}
+
+func (p prompt) Reload(context.Context) (api.ReloadReport, error) { return api.ReloadReport{}, p.err }
+
+func (p prompt) Check(context.Context, func(meta.Problem)) error { return p.err }
+
+// Otherwise the page that follows a form can lack the change in its history.
+func TestACallReturnsAfterItsActionIsRecorded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, failure := range []error{nil, errors.New("the disk is gone")} {
+			var records atomic.Int32
+			h := api.Handler(api.Config{
+				Operator: prompt{err: failure}, Log: slog.New(slog.DiscardHandler),
+				Admit: func(*http.Request) (string, error) { return "ann", nil },
+				Audit: func(*http.Request, string, error) {
+					time.Sleep(time.Second)
+					records.Add(1)
+				},
+			})
+			ann := api.Within(h, httptest.NewRequest(http.MethodGet, "/console/", nil))
+
+			_, err := ann.Reload(t.Context())
+			if n := records.Load(); n != 1 || (err == nil) != (failure == nil) {
+				t.Errorf("a call that fails with %v: %d records, %v", failure, n, err)
+			}
+			synctest.Sleep(time.Minute)
+			records.Store(0)
+
+			err = ann.Check(t.Context(), nil)
+			if n := records.Load(); n != 1 || (err == nil) != (failure == nil) {
+				t.Errorf("a stream that fails with %v: %d records, %v", failure, n, err)
+			}
+			synctest.Sleep(time.Minute)
+		}
+	})
 }
