@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"bytes"
+	"debug/buildinfo"
 	"debug/elf"
 	"encoding/binary"
 	"io"
@@ -12,24 +13,29 @@ import (
 // goSection is the only place in an ELF file where Go's library looks for the list of modules.
 const goSection = ".go.buildinfo"
 
+// segmentsSearched limits the work for a program with many writable segments. Linkers make one or two.
+const segmentsSearched = 4
+
 // withGoSection returns a program in which Go's library can find the list of modules. Tools such as sstrip remove the
-// table of sections. The list then remains in the first writable segment, so new headers name that segment as the
-// section. Other programs are returned unchanged.
+// table of sections. The list then remains in a writable segment, so new headers name that segment as the section.
+// Other programs are returned unchanged.
 func withGoSection(program *io.SectionReader) *io.SectionReader {
 	f, err := elf.NewFile(program)
 	if err != nil || f.Section(goSection) != nil || len(f.Progs) >= math.MaxUint16 {
 		return program
 	}
 
-	at := slices.IndexFunc(f.Progs, func(p *elf.Prog) bool {
-		return p.Type == elf.PT_LOAD && p.Flags&(elf.PF_X|elf.PF_W) == elf.PF_W
+	writable := slices.DeleteFunc(slices.Clone(f.Progs), func(p *elf.Prog) bool {
+		return p.Type != elf.PT_LOAD || p.Flags&(elf.PF_X|elf.PF_W) != elf.PF_W
 	})
-	if at < 0 {
-		return program
+	for _, data := range writable[:min(len(writable), segmentsSearched)] {
+		head := elfHeaders(f.Progs, data)
+		extended := io.NewSectionReader(prefixed{head, program}, 0, head.Size()+program.Size())
+		if _, err := buildinfo.Read(extended); err == nil {
+			return extended
+		}
 	}
-
-	head := elfHeaders(f.Progs, f.Progs[at])
-	return io.NewSectionReader(prefixed{head, program}, 0, head.Size()+program.Size())
+	return program
 }
 
 // elfHeaders returns the start of an ELF file that continues with the program of these segments. Its word size and byte
