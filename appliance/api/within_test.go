@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
 )
 
@@ -91,7 +92,7 @@ func TestACallReturnsAfterItsActionIsRecorded(t *testing.T) {
 				Operator: prompt{err: failure}, Log: slog.New(slog.DiscardHandler),
 				Admit: func(*http.Request) (string, error) { return "ann", nil },
 				Audit: func(*http.Request, string, error) {
-					time.Sleep(time.Second)
+					wait.For(t.Context(), time.Second)
 					records.Add(1)
 				},
 			})
