@@ -1,6 +1,7 @@
 package replicate
 
 import (
+	"math"
 	"sync"
 	"time"
 )
@@ -54,13 +55,14 @@ func (c *recentValues[K, V]) get(k K, d time.Duration) (V, bool) {
 	return v.value, known && time.Since(v.at) < d
 }
 
-// take removes the value of k and returns it, however old it is.
-func (c *recentValues[K, V]) take(k K) (V, bool) {
+// last returns the value of k, however old it is.
+func (c *recentValues[K, V]) last(k K) (V, bool) { return c.get(k, math.MaxInt64) }
+
+// remove forgets the value of k.
+func (c *recentValues[K, V]) remove(k K) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	v, known := c.all[k]
 	delete(c.all, k)
-	return v.value, known
 }
 
 // note records that k happened now.

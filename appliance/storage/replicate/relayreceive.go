@@ -101,10 +101,12 @@ func (r *Replicator) takeHeadStart(ctx context.Context, tr *transfer) *blobstore
 	if tr.from != nil {
 		return nil
 	}
-	id, found := r.headStarts.take(tr.copies.Digest)
+	id, found := r.headStarts.last(tr.copies.Digest)
 	if !found {
 		return nil
 	}
+	defer r.headStarts.remove(tr.copies.Digest) // not before the transfer reports these bytes, see Progress
+
 	u, err := r.holdRelayed(ctx, id, tr.advance)
 	if err != nil {
 		r.log.DebugContext(ctx, "relayed upload not used", "digest", tr.copies.Digest, "err", err)
