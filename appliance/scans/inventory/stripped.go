@@ -29,6 +29,7 @@ func withGoSection(program *io.SectionReader) *io.SectionReader {
 		return p.Type != elf.PT_LOAD || p.Flags&(elf.PF_X|elf.PF_W) != elf.PF_W
 	})
 	for _, data := range writable[:min(len(writable), segmentsSearched)] {
+		data.Filesz = min(data.Filesz, uint64(program.Size())) // other segments could repeat the file behind its end
 		head := elfHeaders(f.Progs, data)
 		extended := io.NewSectionReader(prefixed{head, program}, 0, head.Size()+program.Size())
 		if _, err := buildinfo.Read(extended); err == nil {

@@ -40,3 +40,39 @@ func TestAGoProgramWithoutSectionsHasItsModules(t *testing.T) {
 		t.Errorf("with two writable segments: got %+v, want %+v", got, want)
 	}
 }
+
+// countedFile counts the bytes that are read from it.
+type countedFile struct {
+	io.ReaderAt
+	read int
+}
+
+func (f *countedFile) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := f.ReaderAt.ReadAt(p, offset)
+	f.read += n
+	return n, err
+}
+
+func TestSegmentsThatRepeatAFileDoNotMultiplyTheSearch(t *testing.T) {
+	const size, repeats = 1 << 20, 100
+	var segments []elf.Prog64
+	for i := range uint64(repeats) {
+		segments = append(segments, elf.Prog64{Type: uint32(elf.PT_LOAD), Vaddr: (i + 1) * size, Filesz: size})
+	}
+	segments = append(segments, elf.Prog64{
+		Type: uint32(elf.PT_LOAD), Flags: uint32(elf.PF_W), Vaddr: size, Filesz: repeats * size,
+	})
+	header := elf.Header64{
+		Ident: [elf.EI_NIDENT]byte{0x7f, 'E', 'L', 'F', byte(elf.ELFCLASS64), byte(elf.ELFDATA2LSB), 1}, Version: 1,
+		Phoff: 64, Phentsize: 56, Phnum: uint16(len(segments)),
+	}
+	program := make([]byte, size)
+	n, _ := binary.Encode(program, binary.LittleEndian, header)
+	_, _ = binary.Encode(program[n:], binary.LittleEndian, segments)
+
+	file := &countedFile{ReaderAt: bytes.NewReader(program)}
+	withGoSection(io.NewSectionReader(file, 0, size))
+	if file.read < size || file.read > 2*size {
+		t.Errorf("%d bytes were read from a file of %d", file.read, size)
+	}
+}
