@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -162,21 +163,29 @@ func TestRotIsPutAsideAndHealed(t *testing.T) {
 	})
 }
 
-// TestUnknownReadIsNoRot has a store that does not answer while a blob is verified.
+// TestUnknownReadIsNoRot has a store whose downloads all fail while a blob is verified.
 func TestUnknownReadIsNoRot(t *testing.T) {
 	onEach(t, func(t *testing.T, p *place) {
-		dir, data := t.TempDir(), blobstoretest.Noise(large)
-		s := p.open(t, dir, "first")
+		s, data := p.open(t, t.TempDir(), "first"), blobstoretest.Noise(large)
 		d := blobstoretest.Push(t, s, data)
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
+		// An early end may concern one object. Only the failure of a second blob shows that it is an outage.
+		blobstoretest.Push(t, s, blobstoretest.Noise(small))
+
+		// The library of GCS connects again until the read counts as stalled.
+		impatient := p.open(t, t.TempDir(), "first", hasty, func(c *object.Config) { c.StallTimeout = time.Second })
+		p.proxy.dropDownloads()
+		if err := impatient.Verify(t.Context(), d, nil); !errors.Is(err, blobstore.ErrUnavailable) {
+			t.Errorf("verify without a response: %v, want an outage", err)
 		}
-		s = p.open(t, dir, "first", hasty)
-		p.proxy.cutAfter(0, 1000)
-		if err := s.Verify(t.Context(), d, nil); !errors.Is(err, blobstore.ErrUnavailable) {
-			t.Errorf("verify: %v, want that it could not be found out", err)
+		p.proxy.cutAfter(0, math.MaxInt64)
+		if err := impatient.Verify(t.Context(), d, nil); !errors.Is(err, blobstore.ErrUnavailable) {
+			t.Errorf("verify with an early end: %v, want an outage", err)
 		}
+
 		p.proxy.do(nil)
+		if _, err := impatient.Stat(t.Context(), d); err != nil {
+			t.Errorf("stat after the outage: %v", err)
+		}
 		blobstoretest.MustHold(t, s, d, data)
 	})
 }

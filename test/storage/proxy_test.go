@@ -96,7 +96,17 @@ func download(r *http.Request) bool {
 		(!strings.Contains(r.URL.Path, "/storage/v1/b/") || strings.Contains(r.URL.RawQuery, "alt=media"))
 }
 
-// cutAfter breaks the connection of downloads after n bytes, times times.
+// dropDownloads breaks the connection of each download before its response.
+func (p *proxy) dropDownloads() {
+	p.do(func(_ http.ResponseWriter, r *http.Request) bool {
+		if download(r) {
+			panic(http.ErrAbortHandler)
+		}
+		return false
+	})
+}
+
+// cutAfter breaks the connection of downloads after their headers and n bytes, times times.
 func (p *proxy) cutAfter(n, times int64) {
 	var cuts atomic.Int64
 	p.do(func(w http.ResponseWriter, r *http.Request) bool {
@@ -106,6 +116,7 @@ func (p *proxy) cutAfter(n, times int64) {
 		left := n
 		p.to.ServeHTTP(filter{w, func(w http.ResponseWriter, b []byte) (int, error) {
 			if left -= int64(len(b)); left < 0 {
+				_ = http.NewResponseController(w).Flush() // otherwise chance decides whether the headers arrive
 				panic(http.ErrAbortHandler)
 			}
 			return w.Write(b)
