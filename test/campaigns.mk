@@ -118,7 +118,7 @@ laptop: build ## the program for Windows under wine: bundles, logins, bad paths,
 	  -args -exe $(abspath $(or $(EXE),bin/skerry.exe))
 
 # LINE is a pattern such as 64k/import. The jobs mostly wait, so all run at once.
-lines: build ## each job over thin and dropping lines with real TCP, beside the previous release and skopeo (LINE); 15 minutes, over 30 GB of disk
+lines: build ## each job over thin and dropping lines with real TCP, beside the previous release and skopeo (LINE); 15 minutes, 40 GB of free disk
 	@$(APT) ip=iproute2 unshare=util-linux skopeo=skopeo
 	@test/cluster/release older $$(cat test/cluster/upgraded-from) env $(BUILD)
 	SKERRY_CONFIG=/dev/null $(TAGGED),lines -exec $(CURDIR)/test/years/isolate -v -run 'Campaign/$(LINE)' -parallel 80 \
