@@ -149,8 +149,15 @@ func TestRetentionKeepsWhatIsPulled(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	pull()
-	runUntil(31 * day)
-	if r := n.retain(false); !slices.Equal(retentionTags(r, true), []string{"team/app:unused"}) || r.Deleted != 1 {
+
+	// The node also writes the record soon after its start. If that replaces the one of the test, all images stay.
+	var r api.RetentionReport
+	eventually(t, "retention deletes an image", func() bool {
+		runUntil(31 * day)
+		r = n.retain(false)
+		return r.Deleted > 0
+	})
+	if !slices.Equal(retentionTags(r, true), []string{"team/app:unused"}) || r.Deleted != 1 {
 		t.Errorf("%+v", r)
 	}
 }
