@@ -92,7 +92,8 @@ func TestASiteIsFailedOnlyIfNoNodeServes(t *testing.T) {
 	nodes := c.site("ship").grow("two", "three")
 	nodes[0].restartWithCertificate(-time.Hour)
 	nodes[1].restartWithCertificate(-time.Hour)
-	nodes[2].Stop() // so that a node with an expired certificate leads
+	nodes[2].Stop()
+	nodes[0].succeeds("cluster", "token", "create") // a node with an expired certificate leads
 	nodes[2].Restart()
 	c.prints(`State: +Ready(?s:.*)critical: The certificate has expired`, "site", "show", "ship")
 	nodes[2].prints("State +Images can be pulled and pushed(?s:.*)CertificateExpired - node two", "status")
