@@ -14,7 +14,7 @@ import (
 
 // OldestRelease is the oldest release that works with this program: as the registry of a command, or as another node.
 // It is the release of [meta.BaseLevel].
-const OldestRelease = "1.10.0"
+const OldestRelease = "1.11.0"
 
 // VersionPath is where a registry of any release shows its version, without a login. The local socket of 1.10.0 and
 // older lacks this path.

@@ -7,14 +7,14 @@ import (
 )
 
 // number is the version of these sources. packaging/build reads it from here.
-const number = "1.11.0"
+const number = "1.12.0"
 
 // stamp is set by the linker: -X skerry.dev/skerry/appliance/build.stamp=1.2.3. If it begins with "+", it is
 // appended to number. "make build" sets it to the commit in this way.
 var stamp string //nolint:gochecknoglobals // the linker can set nothing else
 
 // Version returns the version of this program, as semantic versioning writes it. Build metadata names the commit if the
-// build knows it: 1.11.0+g0123456789ab, with ".dirty" if the sources had other changes.
+// build knows it: 1.12.0+g0123456789ab, with ".dirty" if the sources had other changes.
 func Version() string {
 	if stamp != "" && stamp[0] != '+' {
 		return stamp
