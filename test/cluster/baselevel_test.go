@@ -16,13 +16,13 @@ import (
 	"time"
 )
 
-// stopAllNodes is the advice of a node that has met a release before 1.10.0.
-const stopAllNodes = "stop all nodes before you start this version, or upgrade all nodes to 1.10.0 first"
+// stopAllNodes is the advice of a node that has met a release before 1.11.0.
+const stopAllNodes = "stop all nodes before you start this version, or upgrade all nodes to 1.11.0 first"
 
 // forOldReleases runs a test for the last release that cannot share a cluster with this one, and for a much older one.
 func forOldReleases(t *testing.T, test func(t *testing.T, old release)) {
 	t.Parallel()
-	for _, name := range []string{"1.9.0", "1.3.0"} {
+	for _, name := range []string{"1.10.0", "1.3.0"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, upgrades(t, name))
@@ -256,11 +256,11 @@ func (n *node) hasRaisedTheLevel() error {
 	return nil
 }
 
-// The cluster is within its day of rollback to 1.9.0, so its level is still low. One node is unreachable.
+// The cluster is within its day of rollback to 1.10.0, so its level is still low. One node is unreachable.
 func TestAClusterThatHasJustReachedTheBaseReleaseRollsOn(t *testing.T) {
 	t.Parallel()
-	base := upgrades(t, "1.10.0")
-	c, img := newClusterOf(t, upgrades(t, "1.9.0"))
+	base := upgrades(t, "1.11.0")
+	c, img := newClusterOf(t, upgrades(t, "1.10.0"))
 	for _, n := range c.nodes {
 		n.restartAs(base)
 		c.eventually(n.name+" runs "+base.version, func() error { return c.runs(n, base) })

@@ -18,13 +18,7 @@ var (
 	measurement = regexp.MustCompile(
 		`("(?:markNanoseconds|freeBytes|freeInodes|otherBytes|metadataBytes|logBytes)":|problems found in) [\w.µ]+`)
 	// added matches the output that the previous release lacks. Empty it after each release.
-	added = regexp.MustCompile(strings.Join([]string{
-		`\n *"untagged": \[\],`,
-		`\n *"pulledBytes": 0,`,
-		`,\n *"why": "(?:delete|prune|retention)"`,
-	}, "|"))
-	// repeated matches the keys with a capital letter, by which 1.10.0 repeats the fields of a deleted image.
-	repeated = regexp.MustCompile(`\n *"[A-Z]\w*": (?:\[[^\]]*\]|.*),`)
+	added = regexp.MustCompile(strings.Join([]string{}, "|"))
 )
 
 // run returns the lines of a command's output, without what depends on the moment or on the machine.
@@ -36,7 +30,7 @@ func run(s *skerry.Server, args []string) (lines []string, code int) {
 	out = added.ReplaceAllString(out, "")
 
 	if args[0] == "deleted" { // its order depends on which deletions share a millisecond
-		return sortedObjects(repeated.ReplaceAllString(out, "")), code
+		return sortedObjects(out), code
 	}
 	lines = strings.Split(out, "\n")
 	if args[0] == "rm" || args[0] == "undelete" { // the order depends on which of the concurrent deletions ends first

@@ -21,7 +21,7 @@ func addRules(t *testing.T, c *content, s *skerry.Server) {
 	s.Must("tag", "protect", data, pick(r, repositories()...), pick(r, "build-*1", "pr-*7", "latest", "sha256-*"))
 	s.Must("block", data, "--yes", "--reason", "test", pick(r, c.images...).Digest.String())
 
-	// Since 1.11.0, apply rejects a rule whose tags an earlier rule deletes. The rules that 1.10.0 accepts stay.
+	// The command rejects a rule whose tags an earlier rule deletes.
 	const drawsMax = 100
 	file := filepath.Join(t.TempDir(), "policies.yaml")
 	for range drawsMax {
