@@ -135,7 +135,7 @@ func (c *Client) conclude(ctx context.Context, q request, tried *loginFailures) 
 	if q.of.Logins.HasUnread() && !tried.absent && worst.refused() && Rejected(worst) && worst.isOfRegistry() {
 		return Unread(worst)
 	}
-	if rejected != nil && c.mayBeTypo(ctx, q, rejected) {
+	if rejected != nil && c.concernsRepository(ctx, q, rejected) {
 		rejected = nil
 	}
 	c.statuses.recordRejected(q, rejected, worst)
@@ -143,16 +143,23 @@ func (c *Client) conclude(ctx context.Context, q request, tried *loginFailures) 
 	return worst
 }
 
-// mayBeTypo reports whether the registry accepts the login in general, and has never served this repository to it.
-func (c *Client) mayBeTypo(ctx context.Context, q request, r *rejectedLogin) bool {
-	switch {
-	case c.worked(q.at, r.login) && !isAttachmentRequest(q.what):
-		return false
-	case r.login != Login{}:
-		s, known := c.sessions.Get(sessionKey{q.at.Name(), q.of.Insecure, r.login})
-		return !r.answer.general && known && s.guard.challenged.Load() // checkLogin has succeeded
+// concernsRepository reports whether the registry accepts the login in general. The name may then be mistyped, or the
+// repository may have been deleted, or have become private.
+func (c *Client) concernsRepository(ctx context.Context, q request, r *rejectedLogin) bool {
+	worked := c.worked(q.at, r.login) && !isAttachmentRequest(q.what)
+	if r.login == (Login{}) {
+		mayHaveClosed := worked && r.answer.basic && !r.answer.general // without tokens, the root shows that
+		return c.statuses.of(q.at.RegistryStr()).public && !mayHaveClosed || c.logInOnly(ctx, q, Login{}) == nil
 	}
-	return c.statuses.of(q.at.RegistryStr()).public || c.logInOnly(ctx, q, Login{}) == nil
+
+	s, known := c.sessions.Get(sessionKey{q.at.Name(), q.of.Insecure, r.login})
+	switch {
+	case !known || !s.guard.challenged.Load(): // the root of the API checks no login
+		return false
+	case !r.answer.general: // checkLogin has succeeded
+		return true
+	}
+	return worked && !r.answer.wrongLogin && c.logInOnly(ctx, q, r.login) == nil // a token service may deny one scope
 }
 
 // recordRejected records the refusal of a login in a request that has failed with worst. rejected may be nil. A refusal

@@ -288,6 +288,46 @@ func TestARefusedLoginIsKnownUntilOneIsAccepted(t *testing.T) {
 	}
 }
 
+func TestADeletedRepositoryBlamesNoLogin(t *testing.T) {
+	for _, password := range []string{"", "right"} {
+		for _, deniedAt := range []string{"/v2/team/gone/", "/token"} {
+			var deleted, expired atomic.Bool
+			f := &fake{first: func(r *http.Request) answer {
+				gone := deleted.Load() && strings.HasPrefix(r.URL.Path, deniedAt) && strings.Contains(r.URL.String(), "gone")
+				if gone || expired.Load() && r.URL.Path != "/v2/" {
+					return says(http.StatusUnauthorized, "")
+				}
+				return nil
+			}}
+
+			withFake(t, password+deniedAt, f, func(t *testing.T, c *remote.Client, _ remote.Repository) {
+				r := remote.Repository{Name: "r.test/team/gone", Insecure: true}
+				if password != "" {
+					secret, _ := remote.WithLogin(nil, "r.test", "ann", password)
+					r.Logins, _ = remote.ReadKeyring(secret)
+				}
+				blames := func() bool {
+					wait.For(t.Context(), time.Hour) // the session ends
+					_, _, err := c.Tagged(t.Context(), r, "1")
+					if (err != nil) != deleted.Load() {
+						t.Fatalf("deleted: %v, error: %v", deleted.Load(), err)
+					}
+					o, _ := c.Outage("r.test")
+					return o.Refused
+				}
+
+				blames()
+				if deleted.Store(true); blames() {
+					t.Error("a deleted repository counts as a refused login")
+				}
+				if expired.Store(true); password != "" && !blames() {
+					t.Error("an expired password does not count")
+				}
+			})
+		}
+	}
+}
+
 // wantRefusal reads a tag with a password, and compares the end of the refusal afterwards. "" means no refusal.
 func wantRefusal(t *testing.T, c *remote.Client, repository, password, want string) {
 	t.Helper()
