@@ -102,3 +102,19 @@ func TestASecondUpstreamOfARegistryKeepsTheCredentials(t *testing.T) {
 	const edit = path + "?name=two"
 	wantText(t, root.leads(edit, root.form(edit, "anonymous", "true"), list), "also apply to upstream/one")
 }
+
+func TestTheDeletionOfAnUpstreamNamesWhatGoesAndWhatRemains(t *testing.T) {
+	host, ca := privateUpstream(t)
+	r := startRegistry(t)
+	_, err := r.admin.SetUpUpstream(t.Context(), api.UpstreamSetup{
+		Name: "far", Registry: host, Create: true, Username: "ann", Password: secret, CA: ca,
+	})
+	r.must(err)
+
+	const path = "/console/upstreams/delete?name=far"
+	root := r.visitor(r.admin.User, r.admin.Password)
+	want := []string{"also removes the credentials of " + host, "keeps the CA of " + host, "skerry patch configmap"}
+	_, question := root.get(path)
+	wantText(t, question, want...)
+	wantText(t, root.leads(path, nil, "/console/upstreams/"), want...)
+}

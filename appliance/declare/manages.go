@@ -29,14 +29,21 @@ func (s *Syncer) WarnOfDeclaredRules(ctx context.Context, namespace string, rule
 	}
 }
 
+// SetOf returns the set of files to which an object belongs, or "".
+func (s *Syncer) SetOf(kind, name string) (string, error) {
+	var m setMember
+	err := memberKind.Load(s.Meta.DB, kind, fingerprint(name), &m)
+	return m.Set, err
+}
+
 // setWarnings returns the warning for a change by hand, if the object is a member of a set.
 func (s *Syncer) setWarnings(k itemKey) []string {
-	var m setMember
-	if err := memberKind.Load(s.Meta.DB, k.kind, fingerprint(k.name), &m); err != nil {
+	set, err := s.SetOf(k.kind, k.name)
+	if err != nil {
 		return []string{"cannot read whether it belongs to a set: " + err.Error()}
 	}
-	if m.Set == "" {
+	if set == "" {
 		return nil
 	}
-	return []string{memberWarning(m.Set)}
+	return []string{memberWarning(set)}
 }

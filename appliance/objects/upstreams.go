@@ -17,6 +17,33 @@ func (u Upstreams) Of(host string) Set[resource.Upstream] {
 	return all
 }
 
+// LogsIn reports whether the cache of an upstream may use the credentials for other registries (ADR 292).
+func (u Upstreams) LogsIn(one resource.Upstream) bool {
+	if one.Login != nil {
+		return *one.Login
+	}
+	return len(u.Beside(one)) == 0
+}
+
+// Beside returns the other upstreams of the same registry, in the order of their names.
+func (u Upstreams) Beside(one resource.Upstream) (others []resource.Upstream) {
+	for name, other := range u.Of(one.Registry).All() {
+		if name != one.Name {
+			others = append(others, other)
+		}
+	}
+	return others
+}
+
+// UndecidedBeside returns the only other upstream of the same registry, if that upstream has no spec.login.
+func (u Upstreams) UndecidedBeside(one resource.Upstream) (other resource.Upstream, is bool) {
+	others := u.Beside(one)
+	if len(others) != 1 || others[0].Login != nil {
+		return other, false
+	}
+	return others[0], true
+}
+
 // With returns upstreams in which name is one.
 func (u Upstreams) With(name string, one resource.Upstream) Upstreams {
 	u = u.Without(name)

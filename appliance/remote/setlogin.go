@@ -1,7 +1,9 @@
 package remote
 
 import (
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"maps"
 
 	"github.com/google/go-containerregistry/pkg/authn"
@@ -28,6 +30,21 @@ func WithLogin(secret map[string][]byte, host, user, password string) (next map[
 	}
 	next[dockerConfigJSON], err = json.Marshal(file)
 	return next, err
+}
+
+// Fingerprint returns a salted hash of the login that [WithLogin] would replace for host, or "" if there is none.
+func (k Keyring) Fingerprint(host, salt string) string {
+	var logins []byte
+	for _, key := range k {
+		if auth := key.login.auth; key.host == naming.Host(host) && key.path == "" {
+			logins = fmt.Appendf(logins, "%q", []string{auth.Username, auth.Password, auth.IdentityToken, auth.RegistryToken})
+		}
+	}
+
+	if logins == nil {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(append(logins, salt...)))
 }
 
 // withEntry replaces the entries for all spellings of host in a JSON object.

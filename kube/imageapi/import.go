@@ -26,6 +26,8 @@ type Upstreams interface {
 	// MayImport reports whether all users may import from a repository into streams to which they may push. Otherwise
 	// only administrators may do that, because this registry uses its own credentials.
 	MayImport(repository string) bool
+	// CheckAccess returns [apiserver.ErrForbidden] if such a user would get a private source only by these credentials.
+	CheckAccess(ctx context.Context, into meta.RepoName, source Source) error
 	// ImportMode returns the mode of imports for which the client gives none.
 	ImportMode() string
 	// Tags returns the tags of a repository.
@@ -37,6 +39,12 @@ type Upstreams interface {
 	// Import copies an image into a repository, sets a tag to it, and returns its digest. With the mode Legacy, only the
 	// image for one platform is copied from an index. The quotas apply, as to a push.
 	Import(ctx context.Context, image string, repo meta.RepoName, tag meta.Tag, mode, actor string) (digest.Digest, error)
+}
+
+// A Source is what a user wants to read from another registry.
+type Source struct {
+	Name string // of an image; with All, of a repository
+	All  bool   // the user wants the list of tags
 }
 
 // A HeldError of [Upstreams.Import] means that the tag keeps its image until the new one is admitted.
@@ -84,9 +92,10 @@ func (a *API) createImport(
 	if errs := validateImport(i); len(errs) > 0 {
 		return nil, invalidObject("ImageStreamImport", i.Name, errs)
 	}
-	if err := a.mayImport(ctx, k, sourcesOf(i)); err != nil {
+	if err := a.mayImport(ctx, k, sourcesOf(i)...); err != nil {
 		return nil, err
 	}
+
 	store := i.Spec.Import && !o.DryRun
 	if a.ReadOnly() && store {
 		return nil, answer(errReadOnly, r, i.Name)
@@ -105,8 +114,15 @@ func (a *API) createImport(
 			return nil, err
 		}
 	}
+
 	i.Status = imagev1.ImageStreamImportStatus{}
 	all := a.wanted(ctx, i)
+	for _, listed := range all[len(i.Spec.Images):] { // a public repository can have private tags
+		if err := a.mayImport(ctx, k, Source{Name: listed.from}); err != nil {
+			return nil, err
+		}
+	}
+
 	for _, w := range all {
 		*w.status = a.fetch(ctx, repo, w, store, apiserver.UserFrom(ctx).String())
 	}
@@ -132,13 +148,13 @@ func firstFailure(s imagev1.ImageStreamImportStatus) error {
 	return nil
 }
 
-// sourcesOf returns the names of the images and of the repository that a client wants to import.
-func sourcesOf(i *imagev1.ImageStreamImport) (all []string) {
+// sourcesOf returns the images and the repository that a client wants to import.
+func sourcesOf(i *imagev1.ImageStreamImport) (all []Source) {
 	for _, image := range i.Spec.Images {
-		all = append(all, image.From.Name)
+		all = append(all, Source{Name: image.From.Name})
 	}
 	if r := i.Spec.Repository; r != nil {
-		all = append(all, r.From.Name)
+		all = append(all, Source{Name: r.From.Name, All: true})
 	}
 	return all
 }

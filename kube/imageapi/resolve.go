@@ -45,7 +45,7 @@ func (a *API) resolve(ctx context.Context, s *imagev1.ImageStream, t *imagev1.Ta
 	}
 	if t.From.Kind == kindDockerImage {
 		if !t.Reference {
-			return a.mayImport(ctx, apiserver.Key{Namespace: s.Namespace, Name: s.Name}, []string{t.From.Name})
+			return a.mayImport(ctx, apiserver.Key{Namespace: s.Namespace, Name: s.Name}, Source{Name: t.From.Name})
 		}
 		refer(s, t)
 		return nil
@@ -118,7 +118,7 @@ func (a *API) source(ctx context.Context, repo meta.RepoName, name string) (stri
 const VerbImport apiserver.Verb = "import"
 
 // mayImport returns an error if the user may not import images into a stream.
-func (a *API) mayImport(ctx context.Context, stream apiserver.Key, images []string) error {
+func (a *API) mayImport(ctx context.Context, stream apiserver.Key, sources ...Source) error {
 	r := resource("imagestreamimports")
 	repo := string(repository(stream.Namespace, stream.Name))
 	if err := apiserver.Authorize(ctx, VerbImport, repo, r, stream); !apierrors.IsForbidden(err) {
@@ -127,10 +127,14 @@ func (a *API) mayImport(ctx context.Context, stream apiserver.Key, images []stri
 	if err := apiserver.Authorize(ctx, apiserver.VerbUpdate, repo, r, stream); err != nil {
 		return err
 	}
-	for _, image := range images {
-		if name := nameOf(image); !a.Upstreams.MayImport(name) {
+
+	for _, source := range sources {
+		if name := nameOf(source.Name); !a.Upstreams.MayImport(name) {
 			return apierrors.NewForbidden(r, stream.Name, fmt.Errorf("only administrators may import %s; they can allow its "+
 				"registry for all users with spec.allowedRegistriesForImport of image.config", name))
+		}
+		if err := a.Upstreams.CheckAccess(ctx, meta.RepoName(repo), source); err != nil {
+			return answer(err, r, stream.Name)
 		}
 	}
 	return nil

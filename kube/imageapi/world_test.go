@@ -246,6 +246,9 @@ func (w *world) has(tag, name string) {
 // MayImport implements [imageapi.Upstreams].
 func (upstreams) MayImport(repository string) bool { return repository == "quay.test/free/app" }
 
+// CheckAccess implements [imageapi.Upstreams].
+func (upstreams) CheckAccess(context.Context, meta.RepoName, imageapi.Source) error { return nil }
+
 // ImportMode implements [imageapi.Upstreams].
 func (upstreams) ImportMode() string { return "Legacy" }
 

@@ -9,6 +9,7 @@ import (
 	configv1 "github.com/openshift/api/config/v1"
 
 	"skerry.dev/skerry/appliance/oci/naming"
+	"skerry.dev/skerry/meta"
 )
 
 // DigestMirrorKind is the name of the kind ImageDigestMirrorSet.
@@ -190,4 +191,29 @@ func (m mirrorSetRule) cut(repository string) (rest string, fits bool) {
 	}
 	rest, fits = strings.CutPrefix(repository, m.Source)
 	return rest, fits && (rest == "" || rest[0] == '/')
+}
+
+// HostsFor returns the hosts of the mirrors that may have images of the registry called host.
+func (m Mirrors) HostsFor(host string) (all []string) {
+	for _, rule := range m {
+		if source, _, _ := strings.Cut(rule.Source, "/"); meta.MatchGlob(source, naming.Host(host)) {
+			all = append(all, rule.hosts()...)
+		}
+	}
+	return all
+}
+
+// Uses reports whether a mirror is in the registry called host.
+func (m Mirrors) Uses(host string) bool {
+	host = naming.Host(host)
+	return slices.ContainsFunc(m, func(rule mirrorSetRule) bool { return slices.Contains(rule.hosts(), host) })
+}
+
+// hosts returns the [naming.Host] of each mirror.
+func (r mirrorSetRule) hosts() (all []string) {
+	for _, mirror := range r.Mirrors {
+		host, _, _ := strings.Cut(mirror, "/")
+		all = append(all, naming.Host(host))
+	}
+	return all
 }

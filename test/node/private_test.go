@@ -33,9 +33,9 @@ func startOpenCache(t *testing.T, pattern, spec string) (far, near *node, l *ups
 func TestAPrivateImageIsLikeAMissingOne(t *testing.T) {
 	t.Parallel()
 	far, near, l := startOpenCache(t, "vault", "")
+	near.deleteUpstream("plant")
 	near.apply("apiVersion: skerry.dev/v1\nkind: Upstream\nmetadata: {name: vault}\n" +
 		fmt.Sprintf("spec: {registry: '%s', shortNames: true, plainNames: true}\n", l.host))
-	near.noError(near.client().DeleteObject(t.Context(), api.ObjectName{Kind: "Upstream", Name: "plant"}))
 	near.want(http.StatusOK, http.MethodPost, api.Prefix+"/users/joe", "", []byte(`{"password":"password"}`))
 	near.grant(meta.SubjectUser, "joe", "registry-editor on own")
 

@@ -35,6 +35,9 @@ type Config struct {
 
 	// Namespaces returns the namespaces in which a viewer sees a repository.
 	Namespaces func(context.Context, api.Viewer) ([]catalog.Namespace, error)
+	// CheckImport returns [api.ErrForbidden] if a user must not read an image, or with all the tags of a repository, with
+	// the credentials of this registry.
+	CheckImport func(ctx context.Context, who *auth.Principal, into meta.RepoName, source string, all bool) error
 	// Audit records a request for a change, and its result.
 	Audit func(r *http.Request, actor string, err error)
 	// MayTag, Blob, Confirm and Lead are those of [imageapi.Config].
@@ -89,7 +92,7 @@ func New(cfg Config) *API {
 	return &API{cfg, imageapi.New(imageapi.Config{
 		Meta: cfg.Meta, Log: cfg.Log, Host: cfg.Objects.ImageHost, Blob: cfg.Blob, MayTag: cfg.MayTag,
 		Confirm: cfg.Confirm, Lead: cfg.Lead, ReadOnly: cfg.Objects.ReadOnly,
-		Images: imageEditor{cfg.Editor}, Upstreams: upstreamImporter{cfg.Importer, cfg.Objects},
+		Images: imageEditor{cfg.Editor}, Upstreams: upstreamImporter{cfg.Importer, cfg.Objects, cfg.CheckImport},
 	})}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
@@ -77,6 +78,7 @@ const reasonsMax = 5
 type upstreamImporter struct {
 	importer Importer
 	objects  Objects
+	check    func(ctx context.Context, who *auth.Principal, into meta.RepoName, source string, all bool) error
 }
 
 var _ imageapi.Upstreams = upstreamImporter{}
@@ -84,6 +86,15 @@ var _ imageapi.Upstreams = upstreamImporter{}
 // MayImport implements [imageapi.Upstreams].
 func (u upstreamImporter) MayImport(repository string) bool {
 	return u.objects.Sources().MayImport(repository)
+}
+
+// CheckAccess implements [imageapi.Upstreams].
+func (u upstreamImporter) CheckAccess(ctx context.Context, into meta.RepoName, source imageapi.Source) error {
+	who, err := apiserver.UserFrom(ctx).(*user).currentPrincipal() //nolint:forcetypeassert // it comes from API.user
+	if err != nil {
+		return refusal(err)
+	}
+	return answerOf(u.check(ctx, who, into, source.Name, source.All))
 }
 
 // ImportMode implements [imageapi.Upstreams].

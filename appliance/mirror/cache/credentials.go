@@ -54,18 +54,21 @@ func newCredentials(cfg *Config) credentials {
 	}
 }
 
-// repository returns the repository of an origin, with the logins for it.
+// repository returns the repository of an origin, with the logins that at.Via may use for it.
 func (c *Cache) repository(ctx context.Context, at meta.Origin) remote.Repository {
 	insecure := at.Insecure || c.Objects.Sources().Insecure(at.Name)
 	if logins := c.centreLogin(at); logins != nil {
 		return remote.Repository{Name: at.Name, Insecure: at.Insecure, Logins: logins, Foreign: true}
 	}
+
 	logins, current := c.credentials.streams.of(ctx, askStreamMax, at.Via)
-	_, isCache := c.cached(at.Via)
+	of, isCache := c.cached(at.Via)
 	if !current && !isCache { // a cache must not depend on the cluster
 		logins = logins.WithUnread()
 	}
-	logins = slices.Concat(logins, c.credentials.global(isCache))
+	if !isCache || c.Objects.Effective().Upstreams.LogsIn(of.Upstream) {
+		logins = slices.Concat(logins, c.credentials.global(isCache))
+	}
 	return remote.Repository{Name: at.Name, Insecure: insecure, Logins: logins}
 }
 

@@ -2,5 +2,6 @@
 //
 // These settings are in three objects that all upstreams share, as in OpenShift: the pull secret, the ConfigMap of
 // trusted CAs, and image.config. A [Setup] changes only the entries of one registry. It validates all objects before it
-// stores the first, and stores the Upstream last, so an interrupted request can be repeated.
+// stores the first. It stores a registry's first Upstream last, so an interrupted request can be repeated. It records
+// the entries that it has stored, and removes them with the registry's last upstream (ADR 293).
 package setup

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,34 +17,70 @@ import (
 const defaultCAs = "upstream-ca"
 
 // edits returns the changes that q asks for, in the order in which they must be stored.
-func (s Setup) edits(q api.UpstreamSetup, t Target) (all []edit, err error) {
-	image, err := s.Objects.Get(kindOf(resource.ImageKind), resource.SingleName)
+func (s Setup) edits(ctx context.Context, q api.UpstreamSetup, t Target) (all []edit, err error) {
+	trusted, err := s.trustedCAs()
 	if err != nil {
 		return nil, err
 	}
-	trusted, err := resource.TrustedCA(image.Doc)
-	if err != nil {
-		return nil, err
-	}
+
 	if q.CA != "" {
 		all = append(all, setCA(cmp.Or(trusted, defaultCAs), t.host(), q.CA))
 	}
 	if q.CA != "" && trusted == "" {
 		all = append(all, trustDefaultCAs())
 	}
-	if q.Insecure != nil && *q.Insecure != s.Objects.Sources().Insecure(anyRepository(t.host())) {
+	if q.Insecure != nil && *q.Insecure != s.isInsecure(t.host()) {
 		all = append(all, setInsecure(t.host(), *q.Insecure))
 	}
+
+	var login []edit
 	if q.Username != "" || q.Anonymous {
-		all = append(all, setLogin(t.host(), q.Username, q.Password))
+		login = append(login, setLogin(t.host(), q.Username, q.Password))
 	}
-	if q.Create {
-		all = append(all, create(t, q))
-	} else if q.Offline != nil || q.PlainNames != nil {
-		all = append(all, editSwitches(t, q))
+	if s.sharing(t) != "" { // otherwise another upstream would be alone with the new credentials
+		return slices.Concat(all, s.upstreamEdits(ctx, q, t), login), nil
 	}
-	return all, nil
+	return slices.Concat(all, login, s.upstreamEdits(ctx, q, t)), nil
 }
+
+// upstreamEdits returns the change of the Upstream object, if q needs one.
+func (s Setup) upstreamEdits(ctx context.Context, q api.UpstreamSetup, t Target) []edit {
+	switches := object{}
+	if q.Offline != nil {
+		switches["offline"] = *q.Offline
+	}
+	if q.PlainNames != nil {
+		switches["plainNames"] = *q.PlainNames
+	}
+
+	stored, _ := s.Objects.Effective().Upstreams.Get(t.Name)
+	hasField := stored.Login != nil && *stored.Login
+	if (q.Create || !hasField) && s.setsLogin(ctx, q, t) {
+		switches["login"] = true
+	}
+	if q.Anonymous && hasField { // later credentials may be meant for another cache
+		switches["login"] = nil
+	}
+
+	switch {
+	case q.Create:
+		return []edit{create(t, q.Replace, switches)}
+	case len(switches) > 0:
+		return []edit{editSwitches(t, switches)}
+	}
+	return nil
+}
+
+// trustedCAs returns the name of the ConfigMap with the CAs of other registries, or "".
+func (s Setup) trustedCAs() (string, error) {
+	image, err := s.Objects.Get(kindOf(resource.ImageKind), resource.SingleName)
+	if err != nil {
+		return "", err
+	}
+	return resource.TrustedCA(image.Doc)
+}
+
+func (s Setup) isInsecure(host string) bool { return s.Objects.Sources().Insecure(anyRepository(host)) }
 
 func setCA(configMap, host, ca string) edit {
 	return edit{resource.ConfigMapKind, configMap, func(o object) error {
@@ -100,34 +137,25 @@ func setLogin(host, user, password string) edit {
 	}}
 }
 
-func create(t Target, q api.UpstreamSetup) edit {
+func create(t Target, replace bool, switches object) edit {
 	return edit{resource.UpstreamKind, t.Name, func(o object) error {
-		if len(o) > 0 && !q.Replace {
+		if len(o) > 0 && !replace {
 			return fmt.Errorf("%w: upstream/%s already exists; change it with skerry upstream edit, or add --replace",
 				api.ErrConflict, t.Name)
 		}
 		clear(o)
 		o.part("spec")["registry"] = t.Registry
-		setSwitches(o.part("spec"), q)
+		maps.Copy(o.part("spec"), switches)
 		return nil
 	}}
 }
 
-func editSwitches(t Target, q api.UpstreamSetup) edit {
+func editSwitches(t Target, switches object) edit {
 	return edit{resource.UpstreamKind, t.Name, func(o object) error {
 		if len(o) == 0 {
 			return fmt.Errorf("%w: upstream/%s has just been deleted", api.ErrConflict, t.Name)
 		}
-		setSwitches(o.part("spec"), q)
+		maps.Copy(o.part("spec"), switches)
 		return nil
 	}}
-}
-
-func setSwitches(spec object, q api.UpstreamSetup) {
-	if q.Offline != nil {
-		spec["offline"] = *q.Offline
-	}
-	if q.PlainNames != nil {
-		spec["plainNames"] = *q.PlainNames
-	}
 }

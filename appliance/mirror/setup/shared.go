@@ -3,7 +3,6 @@ package setup
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
@@ -11,13 +10,7 @@ import (
 
 // sharing names the other upstreams with the registry of t, which use the same entries. It returns "" for none.
 func (s Setup) sharing(t Target) string {
-	var others []string
-	for name := range s.Objects.Effective().Upstreams.Of(t.host()).All() {
-		if name != t.Name {
-			others = append(others, "upstream/"+name)
-		}
-	}
-	return strings.Join(others, ", ")
+	return namesOf(s.Objects.Effective().Upstreams.Beside(resource.Upstream{Name: t.Name, Registry: t.host()}))
 }
 
 // checkSharedLogin returns an error if a new upstream would replace the credentials of another one. planned is the
@@ -40,8 +33,8 @@ func (s Setup) checkSharedLogin(q api.UpstreamSetup, t Target, planned []api.App
 func (s Setup) noteShared(t Target, applied []api.Applied) {
 	at := slices.IndexFunc(applied, func(a api.Applied) bool { return a.Object != "upstream/"+t.Name && changed(a) })
 	if others := s.sharing(t); at >= 0 && others != "" {
-		applied[at].Warnings = append(applied[at].Warnings,
-			"the connection settings of "+t.host()+" also apply to "+others)
+		applied[at].Warnings = append(applied[at].Warnings, "the connection settings of "+t.host()+" also apply to "+
+			others+", but the credentials only with spec.login")
 	}
 }
 

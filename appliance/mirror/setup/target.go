@@ -15,6 +15,8 @@ type Target struct {
 	Name     string
 	Registry string // host[:port]; "" if it equals Name
 	Plain    bool   // the address began with http://
+
+	deleted bool // the registry has entries, but no upstream
 }
 
 // ParseTarget reads what a user has typed. Without registry, name is the address. The name of an object has no colon,

@@ -1,0 +1,9 @@
+package setup
+
+import (
+	"testing"
+
+	"skerry.dev/skerry/meta/record/recordtest"
+)
+
+func TestRecordsAreFrozen(t *testing.T) { recordtest.Frozen(t, entriesKind) }
