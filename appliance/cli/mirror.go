@@ -73,8 +73,8 @@ func mirrorStatus(c *cli.Context) error {
 			}
 			cmdutil.Row(w, u.Name, u.State, rate(u.Rate), rate(u.Speed), human.Size(u.Used), human.Size(u.Saved),
 				human.Size(u.Forecast), sizeOrDash(u.Monthly), note)
-			if u.DeltaNote != "" {
-				cmdutil.Row(w, "", "", "", "", "", "", "", "", u.DeltaNote)
+			for _, note := range furtherNotes(u) {
+				cmdutil.Row(w, "", "", "", "", "", "", "", "", note)
 			}
 			for _, why := range u.Failing {
 				cmdutil.Row(w, "", "", "", "", "", "", "", "", "not mirrored: "+strings.ReplaceAll(why, "\n", "; "))
@@ -85,6 +85,20 @@ func mirrorStatus(c *cli.Context) error {
 		}
 		mirrorRows(w, s.Upstreams)
 	})
+}
+
+// furtherNotes returns the notes about an upstream that do not depend on its state.
+func furtherNotes(u api.UpstreamStatus) (notes []string) {
+	if u.DeltaNote != "" {
+		notes = append(notes, u.DeltaNote)
+	}
+	if u.Unconfirmed > 0 {
+		notes = append(notes, fmt.Sprintf("repositories with images that are not confirmed as public yet: %d", u.Unconfirmed))
+	}
+	if u.Presumed > 0 {
+		notes = append(notes, fmt.Sprintf("repositories that are presumed to be public until their check: %d", u.Presumed))
+	}
+	return notes
 }
 
 // mirrorRows adds a table of the mirrors, if there are any.
@@ -173,8 +187,8 @@ func upstreamRows(w io.Writer, all []api.UpstreamStatus) {
 		if note := upstreamNote(u); note != "" && !finding {
 			cmdutil.Row(w, "Upstream", u.Name, u.State, note)
 		}
-		if u.DeltaNote != "" {
-			cmdutil.Row(w, "Upstream", u.Name, u.State, u.DeltaNote)
+		for _, note := range furtherNotes(u) {
+			cmdutil.Row(w, "Upstream", u.Name, u.State, note)
 		}
 		if n := slices.IndexFunc(u.Mirrors, selectsNothing); n >= 0 {
 			cmdutil.Row(w, "Upstream", u.Name, u.State,

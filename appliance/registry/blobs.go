@@ -111,24 +111,41 @@ func blobHeaders(head http.Header, b meta.Blob, length bool) {
 
 // getBlob serves a blob or ranges of it, or 304 if the client has it already.
 func (h *frontHandler) getBlob(w http.ResponseWriter, r *http.Request, t target) error {
-	actor, err := h.allow(w, r, Access{t.repo, Pull})
+	caller, err := h.allowCaller(w, r, Access{t.repo, Pull})
 	if err != nil {
 		return err
 	}
-	return h.repository(t.repo, actor).serve(w, r, t)
+	repo := h.repository(t.repo, caller.Name)
+	b, err := repo.confirmedBlob(w, r, t.repo, t.digest)
+	if err != nil {
+		return err
+	}
+
+	// A private image may have arrived since the authorization. A delta could tell bytes of its layers.
+	if repo.noDeltas = h.hidesAny(r.Context(), caller, t.repo); repo.noDeltas {
+		if err := h.private.CheckBlob(r.Context(), t.repo, t.digest); err != nil {
+			return h.refusalFor(w, r, t.repo, err)
+		}
+	}
+	return repo.send(w, r, t, b)
 }
 
 // trySendDelta answers a request that asks for a delta of b, and reports whether it did.
 func (r repository) trySendDelta(w http.ResponseWriter, req *http.Request, b meta.Blob) bool {
-	return r.deltas != nil && req.URL.RawQuery != "" && r.deltas.Serve(w, req, r.name, b, r.actor)
+	return r.deltas != nil && !r.noDeltas && req.URL.RawQuery != "" && r.deltas.Serve(w, req, r.name, b, r.actor)
 }
 
-// serve is getBlob after the authorization.
+// serve looks up a blob, and sends it.
 func (r repository) serve(w http.ResponseWriter, req *http.Request, t target) error {
 	b, err := r.confirmedBlob(w, req, r.name, t.digest)
 	if err != nil {
 		return err
 	}
+	return r.send(w, req, t, b)
+}
+
+// send answers a request for a blob that the repository has.
+func (r repository) send(w http.ResponseWriter, req *http.Request, t target, b meta.Blob) error {
 	r.notifyPulled(t.repo, t.digest)
 	if fromOllama(req) {
 		r.announceLocation(w, b)

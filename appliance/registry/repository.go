@@ -44,8 +44,9 @@ type namespace struct {
 // use it. Its errors are those of meta and blobstore, and httpErrors.
 type repository struct {
 	*namespace
-	name  meta.RepoName
-	actor string
+	name     meta.RepoName
+	actor    string
+	noDeltas bool // the actor must not read some of its blobs
 }
 
 // repository returns a repository for an actor.

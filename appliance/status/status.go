@@ -136,6 +136,7 @@ func (p *Parts) addServices(ctx context.Context, s *api.Status) {
 	for i, u := range s.Upstreams {
 		s.Upstreams[i].DeltaNote = p.Cache.DeltaNote(u.Registry)
 	}
+	p.Cache.CountOpenQuestions(ctx, s.Upstreams)
 	s.Zones = p.Cache.ZoneStatus()
 	s.Deltas = p.Deltas.Status()
 	s.Updates = p.Updates.Status(ctx)

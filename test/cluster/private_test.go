@@ -7,24 +7,28 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
-// TestUpgradesKeepThePrivateImagesThatWereOpen upgrades three nodes from 1.10, rolls back, and upgrades again.
-func TestUpgradesKeepThePrivateImagesThatWereOpen(t *testing.T) {
+// TestUpgradesWithholdOnlyThePrivateImages upgrades three nodes from 1.11, rolls back, and upgrades again.
+func TestUpgradesWithholdOnlyThePrivateImages(t *testing.T) {
 	from, to := older(t), present(t)
 	far := skerry.Start(t, skerry.Options{Plain: true})
-	for _, repo := range []string{"library/debian", "secret/first", "secret/mixed", "secret/rollback", "secret/new"} {
+	repos := []string{"library/debian", "turned/before", "turned/after", "secret/first", "secret/mixed", "secret/new"}
+	for _, repo := range repos {
 		if err := far.Push(repo, "1", []byte(repo)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	everybody := []string{"role", "grant", "system:image-puller", "--group", "system:unauthenticated", "--on"}
-	command(t, far, append(everybody, "library")...)
+	role := func(s *skerry.Server, verb, on string) {
+		command(t, s, "role", verb, "system:image-puller", "--group", "system:unauthenticated", "--on", on)
+	}
+	for _, repo := range repos[:3] {
+		role(far, "grant", repo)
+	}
 	password := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(password, []byte(far.Password), 0o600); err != nil {
 		t.Fatal(err)
@@ -33,39 +37,38 @@ func TestUpgradesKeepThePrivateImagesThatWereOpen(t *testing.T) {
 	c := newLocalClusterOf(t, from.path, 3)
 	command(t, c.nodes[0], "upstream", "create", "far", "--registry", far.Addr, "--plain-http",
 		"--upstream-username", far.User, "--upstream-password-file", password)
-	command(t, c.nodes[0], append(everybody, "far")...)
-	kept := []string{"library/debian", "secret/first"}
+	role(c.nodes[0], "grant", "far")
+	fetch := func(n *skerry.Server, repo string) { command(t, n, "import", far.Addr+"/"+repo+":1") }
+	withheld := []string{"secret/first"}
 	run := func(r release, nodes ...*skerry.Server) {
 		for _, n := range nodes {
 			n.Stop()
 			n.Options.Binary = r.path
 			n.Restart()
-			c.wantAnonymous(http.StatusOK, c.nodes, kept...)
+			c.wantAnonymous(http.StatusOK, c.nodes, "library/debian")
+			c.wantAnonymous(http.StatusUnauthorized, c.nodes, withheld...)
 		}
 	}
 
-	c.wantAnonymous(http.StatusOK, c.nodes, kept...)
+	fetch(c.nodes[0], "secret/first")
+	c.wantAnonymous(http.StatusOK, c.nodes, "library/debian", "turned/before")
+	role(far, "revoke", "turned/before")
+
+	run(to, c.nodes[0])
+	fetch(c.nodes[0], "secret/mixed")
+	withheld = append(withheld, "secret/mixed")
+	run(to, c.nodes[1:]...)
+	c.wantAnonymous(http.StatusUnauthorized, c.nodes, "turned/before")
+
+	fetch(c.nodes[1], "secret/new")
+	withheld = append(withheld, "secret/new", "turned/before")
+	run(from, c.nodes...)
 	run(to, c.nodes...)
-	c.wantAnonymous(http.StatusUnauthorized, c.nodes, "secret/new")
 
-	run(from, c.nodes[0])
-	c.wantAnonymous(http.StatusOK, c.nodes[:1], "secret/mixed")
-	c.wantAnonymous(http.StatusUnauthorized, c.nodes[1:], "secret/mixed")
-
-	run(from, c.nodes[1:]...)
-	kept = append(kept, "secret/rollback")
-	c.wantAnonymous(http.StatusOK, c.nodes, kept...)
+	c.wantAnonymous(http.StatusOK, c.nodes, "turned/after")
+	role(far, "revoke", "turned/after")
 	run(to, c.nodes...)
-	c.wantAnonymous(http.StatusUnauthorized, c.nodes, "secret/new", "secret/mixed")
-	c.wantAnonymous(http.StatusOK, c.nodes, kept...)
-
-	await.Within(patience).Success(t, "the status has the note", func() error {
-		status, _ := c.nodes[1].Run("status", "--data", c.nodes[1].Options.Data)
-		if !strings.Contains(status, "far/secret/first, far/secret/rollback.") {
-			return fmt.Errorf("the status is:\n%s", status)
-		}
-		return nil
-	})
+	c.wantAnonymous(http.StatusOK, c.nodes, "turned/after")
 }
 
 // wantAnonymous waits until the nodes answer anonymous pulls from repositories of the cache far with a status.

@@ -2,16 +2,23 @@ package node_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/mirror/delta"
+	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/rounds"
 )
 
 const pullerOn = "system:image-puller on "
@@ -131,6 +138,104 @@ func TestTheFirstPrivateTagOfAPublicRepositoryIsWithheld(t *testing.T) {
 		t.Errorf("the tags are %s", got.body)
 	}
 	near.wantAs(http.StatusUnauthorized, "", http.MethodGet, "/v2/plant/library/debian/manifests/2", nil)
+	near.wantAs(http.StatusOK, "", http.MethodGet, "/v2/plant/library/debian/manifests/1", nil)
+}
+
+// A delta would tell bytes of its base.
+func TestGuestsGetNoDeltaFromAPrivateLayer(t *testing.T) {
+	t.Parallel()
+	far, near, _ := startOpenCache(t, "plant", "")
+	const repo = "plant/library/debian"
+	public := ocitest.Noise("layer", 2<<20).Content
+	private := append(slices.Clone(public), "a secret"...)
+	pull := func(tag string, layer []byte) {
+		far.push("library/debian", tag, layer)
+		near.want(http.StatusOK, http.MethodGet, "/v2/"+repo+"/manifests/"+tag, "", nil)
+		near.want(http.StatusOK, http.MethodGet, blobPath(repo, layer), "", nil)
+	}
+
+	pull("2", public)
+	near.noError(far.client().Revoke(t.Context(), api.Grant{
+		Role: "system:image-puller", Kind: meta.SubjectGroup, Subject: auth.GroupUnauthenticated, On: "library",
+	}))
+	pull("3", private)
+
+	request := blobPath(repo, public) + "?deltas=" + delta.Format + "&old=" + digestOf(private)
+	own, other := near.robot("own", pullerOn+"plant"), near.robot("other")
+	eventuallySlow(t, "a client with a role gets the delta", func() bool {
+		return near.doAs(own, http.MethodGet, request, nil).head.Get(remote.HeadDeltaOld) != ""
+	})
+	if got := near.wantAs(http.StatusOK, other, http.MethodGet, request, nil); got.body != string(public) {
+		t.Errorf("a guest gets %d bytes, with the headers %v", len(got.body), got.head)
+	}
+	near.wantAs(http.StatusForbidden, other, http.MethodGet, blobPath(repo, private), nil)
+}
+
+// TestThreeNodesAgreeOnWhatIsPublic lets all nodes fetch different tags of a new repository at once. The upstream denies
+// some of the tags to anonymous clients.
+func TestThreeNodesAgreeOnWhatIsPublic(t *testing.T) {
+	t.Parallel()
+	far := start(t, appliance.Config{Data: t.TempDir()})
+	far.grant(meta.SubjectGroup, auth.GroupUnauthenticated, pullerOn+"org")
+	l := newProxy(t, far)
+	var closed sync.Map // the tags and digests, as REPOSITORY/manifests/REFERENCE
+	l.answer.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, is := closed.Load(strings.TrimPrefix(r.URL.Path, "/v2/")); is && r.Method == http.MethodHead {
+			w.WriteHeader(http.StatusForbidden) // the account fetches a new tag with GET
+			return
+		}
+		l.to.ServeHTTP(w, r)
+	})))
+
+	all, client, password := startThree(t)
+	var nodes []*node
+	for _, a := range all {
+		nodes = append(nodes, &node{t: t, url: "https://" + a.Addr().String(), password: password, over: client})
+	}
+	nodes[0].giveLogin(l.host, far.password)
+	nodes[0].apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n" +
+		"spec: {registrySources: {insecureRegistries: ['" + l.host + "']}}\n")
+	nodes[0].upstream(l, "freshFor: 1h")
+	nodes[0].grant(meta.SubjectGroup, auth.GroupUnauthenticated, pullerOn+"plant")
+
+	far.push("org/first", "1", []byte("first"))
+	for _, n := range nodes {
+		eventuallySlow(t, "the node has the cache", func() bool {
+			return n.doAs("", http.MethodGet, "/v2/plant/org/first/manifests/1", nil).status == http.StatusOK
+		})
+	}
+
+	for seed := range rounds.Of(4, 40) {
+		random, repo := rand.New(rand.NewPCG(uint64(seed), 0)), fmt.Sprint("org/app", seed)
+		want := map[string]int{} // by the path at the cache
+		var fetches []func()
+		for n := range 2 * len(nodes) {
+			tag, content := fmt.Sprint(n), fmt.Appendf(nil, "%s %d", repo, n)
+			far.push(repo, tag, content)
+			byTag, byDigest := repo+"/manifests/"+tag, repo+"/manifests/"+digest.FromBytes(manifestOf(content)).String()
+
+			status := http.StatusOK
+			if random.IntN(2) == 0 {
+				status = http.StatusUnauthorized
+				closed.Store(byTag, true)
+				closed.Store(byDigest, true)
+			}
+			want["/v2/plant/"+byDigest], want[blobPath("plant/"+repo, content)] = status, status
+			fetches = append(fetches, func() {
+				nodes[n%len(nodes)].want(http.StatusOK, http.MethodGet, "/v2/plant/"+byTag, "", nil)
+			})
+		}
+
+		var running sync.WaitGroup
+		for _, fetch := range fetches {
+			running.Go(fetch)
+		}
+		running.Wait()
+
+		for path, status := range want {
+			nodes[random.IntN(len(nodes))].wantAs(status, "", http.MethodGet, path, nil)
+		}
+	}
 }
 
 // A plain name answers for a repository that the upstream lacks, but never for a private tag.
@@ -155,7 +260,7 @@ func TestARoleForEverybodyMayPushIntoACache(t *testing.T) {
 	near.wantAs(http.StatusNotFound, user, http.MethodHead, blobPath("plant/own/tool", content), nil)
 	near.wantAs(http.StatusCreated, user, http.MethodPost,
 		"/v2/plant/own/tool/blobs/uploads/?digest="+digestOf(content), content)
-	near.wantAs(http.StatusNotFound, user, http.MethodGet, "/v2/plant/secret/app/manifests/1", nil)
+	near.wantAs(http.StatusForbidden, user, http.MethodGet, "/v2/plant/secret/app/manifests/1", nil)
 
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/secret/app/manifests/1", "", nil)
 	near.wantAs(http.StatusForbidden, user, http.MethodDelete, "/v2/plant/secret/app/manifests/1", nil)
