@@ -48,6 +48,7 @@ func (a *Appliance) editor() *edit.Editor {
 		Retained: func(ctx context.Context, err error) { a.gc.Retained(ctx, err) },
 		Warned:   func(warning string) { a.gc.RetentionWarned(warning) },
 		Rules:    a.objects.RetentionRules, Stream: a.kubernetes.CreateStream, Cache: a.cache, Imports: a.gc,
+		Names:       a.objects.Names(),
 		Overwriters: &edit.Overwriters{Cache: a.cache, Streams: a.kubernetes, Site: a.sites.AsSite},
 		Move: edit.MoveConfig{
 			UpstreamOf: a.cache.CacheOf, InProject: a.kubernetes.InProject, MayTag: a.policy.MayTagFrom,

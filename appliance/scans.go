@@ -19,7 +19,8 @@ func (a *Appliance) newScans() *scans.Service {
 	return scans.New(scans.Config{
 		Node: a.cfg.Node, Version: Version(), Dir: a.dir.Join(datadir.Scans), Log: a.log, Meta: a.meta,
 		Worker: scan.Process{}, Now: a.cluster.Clock.Latest,
-		Spec: a.objects.Scanner, Open: a.storage.OpenStored, Room: a.roomForScans, Resolve: a.catalog.Resolve,
+		Spec: a.objects.ScannerWithStandIns, Upstreams: a.objects.Names().Upstreams,
+		Open: a.storage.OpenStored, Room: a.roomForScans, Resolve: a.catalog.Resolve,
 		Confirm: a.cluster.ConfirmRead, InCluster: a.kubernetes.Needed, InRollouts: a.inRollouts,
 		Forward: func(ctx context.Context, to meta.Node, question []byte) ([]byte, error) {
 			if a.cluster.Client == nil {

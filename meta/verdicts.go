@@ -132,6 +132,37 @@ func (db *DB) Unpassed() (all []Unpassed, err error) {
 	return all, err
 }
 
+// UnpassedIn is [DB.Unpassed] for the repositories that selected chooses, whether the gate covers them or not.
+func (db *DB) UnpassedIn(selected func(RepoName) bool) (all []Unpassed, err error) {
+	err = db.view(func(tx *txn) error {
+		return eachUnpassed(tx, selected, nil, func(_ manifestKey, u Unpassed) bool {
+			all = append(all, u)
+			return true
+		})
+	})
+	return all, err
+}
+
+// VerdictOf returns the stored verdict of a manifest, whether the gate covers its repository or not. It returns
+// [ErrNotFound] if the manifest is absent.
+func (db *DB) VerdictOf(repo RepoName, d digest.Digest) (passed bool, failure string, err error) {
+	packed, err := appendDigest(nil, d)
+	if err != nil {
+		return false, "", err
+	}
+
+	err = db.view(func(tx *txn) error {
+		r, _ := findRepo(tx, repo) // 0 if it is unknown
+		i, _, found := findManifest(tx, r, packed)
+		if !found {
+			return ErrNotFound
+		}
+		passed, failure = getVerdict(tx, manifestKey{r, i})
+		return nil
+	})
+	return passed, failure, err
+}
+
 // eachUnpassed visits the manifests without a pass in the selected repositories, until visit returns false. It skips
 // indexes, and the keys of bucketManifests up to after.
 func eachUnpassed(tx *txn, selected func(RepoName) bool, after []byte, visit func(manifestKey, Unpassed) bool) error {

@@ -15,8 +15,9 @@ import (
 
 // A Checker returns verdicts. It is safe for concurrent use.
 type Checker struct {
-	db     *meta.DB
-	blocks atomic.Pointer[blockList] // nil before the first read
+	db       *meta.DB
+	standIns bool                      // see [NewForStandIns]
+	blocks   atomic.Pointer[blockList] // nil before the first read
 }
 
 // New returns a Checker. It reads nothing yet.
@@ -37,6 +38,14 @@ func (c *Checker) read(repo meta.RepoName, d digest.Digest) (v Verdict, m meta.M
 	if m, err = c.db.Manifest(repo, d); err != nil {
 		return v, m, err
 	}
+	if c.standIns {
+		passed, failure, err := c.db.VerdictOf(repo, d)
+		if err != nil {
+			return v, m, err
+		}
+		m.Unpassed, m.Failure = !passed, failure
+	}
+
 	switch {
 	case m.Failure != "":
 		return Verdict{Failed, d, m.Failure}, m, nil

@@ -6,4 +6,4 @@ import (
 	"skerry.dev/skerry/meta/record/recordtest"
 )
 
-func TestRecordsAreFrozen(t *testing.T) { recordtest.Frozen(t, waitingKind) }
+func TestRecordsAreFrozen(t *testing.T) { recordtest.Frozen(t, waitingKind, standInGateKind) }

@@ -11,16 +11,20 @@ import (
 
 // SyncGate puts the gate of the stored Scanner into effect, or ends the gate if there is none. It writes nothing if
 // they agree. Any node may call it at any time. It returns [meta.ErrConflict] if the Scanner has changed meanwhile.
-func SyncGate(ctx context.Context, store *meta.Store) error {
+func SyncGate(ctx context.Context, store *meta.Store, upstreams Upstreams) error {
 	spec, scanner, err := readScanner(store.DB)
 	if err != nil {
 		return err
 	}
+
 	inEffect, err := store.Gate()
-	if err != nil || slices.Equal(inEffect, spec.Gated()) {
+	if err == nil && !slices.Equal(inEffect, spec.Gated()) {
+		err = store.SetGate(ctx, spec.Gated(), scanner)
+	}
+	if err != nil {
 		return err
 	}
-	return store.SetGate(ctx, spec.Gated(), scanner)
+	return syncStandInGate(ctx, store, spec.Gated(), upstreams)
 }
 
 // HasDatabase reports whether repo has the scan database of a gate for which imports wait.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/meta"
 )
 
@@ -18,11 +20,18 @@ func IsAccessList(path string) bool { return path == grantsPath || path == token
 // AppliesTo reports whether a role applies to a repository, or to a repository of a namespace. Each applies to "".
 func (g Grant) AppliesTo(on meta.RepoName) bool { return on == "" || auth.MayOverlap(g.On, string(on)) }
 
-func listGrants(ctx context.Context, o DelegateOperator, name string) ([]Grant, error) {
-	on, err := meta.ParseRepoName(name)
+// listGrants lists the roles on a name as it is written, and those on the repository that it means.
+func (h *handler) listGrants(r *http.Request, o DelegateOperator) ([]Grant, error) {
+	ctx, name := r.Context(), r.URL.Query().Get("on")
+	written, local := name, name
+	if err := cmp.Or(h.resolve(r, names.List, &written), h.resolve(r, names.Read, &local)); err != nil {
+		return nil, err
+	}
+	on, err := meta.ParseRepoName(local)
 	if name != "" && err != nil {
 		return nil, fmt.Errorf("%w: %.300q is not the name of a repository or a namespace", ErrInvalid, name)
 	}
+
 	notes, err := o.OmittedGrants(ctx, on)
 	if err != nil {
 		return nil, err
@@ -30,7 +39,8 @@ func listGrants(ctx context.Context, o DelegateOperator, name string) ([]Grant, 
 	outcome.Warn(ctx, notes...)
 
 	grants, err := o.Grants(ctx)
-	return slices.DeleteFunc(grants, func(g Grant) bool { return !g.AppliesTo(on) }), err
+	isOther := func(g Grant) bool { return !g.AppliesTo(on) && !g.AppliesTo(meta.RepoName(written)) }
+	return slices.DeleteFunc(grants, isOther), err
 }
 
 func listTokens(ctx context.Context, o DelegateOperator) ([]Token, error) {
@@ -48,12 +58,10 @@ func (c *Client) Grants(ctx context.Context) ([]Grant, error) {
 }
 
 // GrantsOn returns the roles that apply to a repository or a namespace, or all roles for "". It warns of omitted ones.
-// It also filters the response, because release 1.10 ignores the parameter.
 func (c *Client) GrantsOn(ctx context.Context, on string) ([]Grant, error) {
 	path := grantsPath
 	if on != "" {
 		path += "?on=" + url.QueryEscape(on)
 	}
-	grants, err := fetch[[]Grant](ctx, c, http.MethodGet, path, nil)
-	return slices.DeleteFunc(grants, func(g Grant) bool { return !g.AppliesTo(meta.RepoName(on)) }), err
+	return fetch[[]Grant](ctx, c, http.MethodGet, path, nil)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -87,6 +88,14 @@ func (h *handler) importRoute() route {
 	return h.forAdmins("POST "+importPath, "Import images from other registries",
 		withProgress(h, func(p *ImportReport) event { return event{Import: p} },
 			func(r *http.Request, actor string, q ImportRequest, progress func(ImportReport)) (ImportReport, error) {
+				use := names.Write
+				if strings.Contains(q.Source, "*") {
+					use = names.List
+				}
+				if err := h.resolve(r, use, (*string)(&q.Repository)); err != nil {
+					return ImportReport{}, err
+				}
+
 				report, err := h.Operator.Import(r.Context(), q, actor, progress)
 				if n := len(report.Lacking); n > 0 {
 					outcome.Of(r.Context()).Err = fmt.Errorf("%d of the images were not imported, first %s", n, report.Lacking[0])

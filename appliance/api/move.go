@@ -1,9 +1,11 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
+	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/meta"
 )
 
@@ -30,6 +32,9 @@ type MovedRepository struct {
 func (h *handler) moveRoute() route {
 	return h.forAdmins("POST "+movePath, "Rename a repository",
 		answer(func(r *http.Request, actor string, q MoveRequest) (MovedRepository, error) {
+			if err := cmp.Or(h.resolve(r, names.Read, &q.Source), h.resolve(r, names.Write, &q.Target)); err != nil {
+				return MovedRepository{}, err
+			}
 			return h.Operator.MoveRepository(r, q, actor)
 		}))
 }

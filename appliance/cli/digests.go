@@ -10,7 +10,6 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/plain"
-	"skerry.dev/skerry/meta"
 )
 
 // shortMin is the minimum number of characters of a shortened digest that names a deleted image.
@@ -49,7 +48,7 @@ func deletedDigest(ctx context.Context, client *api.Client, name string) (string
 	}
 	var whole digest.Digest
 	for _, d := range deleted {
-		if d.Repo != meta.RepoName(repo) || !strings.HasPrefix(d.Digest.Encoded(), hash) || d.Digest == whole {
+		if !strings.HasPrefix(d.Digest.Encoded(), hash) || d.Digest == whole {
 			continue
 		}
 		if whole != "" {
@@ -71,6 +70,6 @@ func cutShort(name string) (repo, hash string, short bool) {
 	hash = strings.TrimPrefix(pin, digest.SHA256.String()+":")
 	_, err := digest.Parse(pin)
 	short = pinned && err != nil && hash != "" && strings.Trim(hash, "0123456789abcdef") == "" &&
-		!strings.ContainsAny(repo, ":*?")
+		!strings.ContainsAny(withoutAddress(repo), ":*?")
 	return repo, hash, short
 }

@@ -64,8 +64,13 @@ func scannerFields(c *cli.Context, _ string) (map[string]any, error) {
 	if c.String("database") == "" {
 		return nil, cmdutil.Usagef("give the tag of the database, for example --database aquasecurity/trivy-db:2")
 	}
+	database, err := nameInObject(c, c.String("database"))
+	if err != nil {
+		return nil, err
+	}
+
 	spec := map[string]any{
-		"database": withoutHost(c, c.String("database")), "node": c.String("node"),
+		"database": database, "node": c.String("node"),
 		"repositories": c.StringSlice("repositories"),
 	}
 	if c.Bool("delete-old-databases") {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/meta"
 )
 
@@ -50,6 +51,11 @@ func parsePlace(text string) (p imageLocation, err error) {
 	p.reference = reference
 	p.repo, err = meta.ParseRepoName(name)
 	return p, err
+}
+
+// localName resolves a name that the reader has typed.
+func (pr *pageRequest) localName(use names.Use, text string) (string, error) {
+	return pr.viewer.LocalName(pr.r.Context(), pr.Names, names.Typed{Text: text, Use: use, Server: pr.at.Host})
 }
 
 // safeRedirectPath returns to if it is the path of a console page, with an optional query, or the path of a file.

@@ -1,9 +1,11 @@
 package console
 
 import (
+	"net/url"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/meta"
 )
 
@@ -133,6 +135,16 @@ func (pr *pageRequest) imagesSection(rest string) error {
 	if name, action, asks := strings.Cut(rest, "/-/"); asks {
 		return pr.imagesConfirmation(name, action)
 	}
+
+	local, err := pr.localName(names.Restore, rest) // the page of a repository offers to restore its images
+	if err != nil {
+		return err
+	}
+	if local != rest {
+		pr.redirect((&url.URL{Path: imagesRoot + local, RawQuery: pr.r.URL.RawQuery}).String())
+		return nil
+	}
+
 	p, err := parsePlace(rest)
 	switch {
 	case err != nil:

@@ -11,13 +11,21 @@ import (
 // there.
 const dockerDir = "/etc/docker/certs.d"
 
+// HubPath is the path of a mirror below which the site serves only images of Docker Hub (ADR 291). BuildKit may put it
+// after /v2/, where it means the same.
+const HubPath = "/" + hub
+
 // docker returns the plan for both of docker's image stores. The classic store can mirror only docker.io, and reads the
 // mirrors from daemon.json. The containerd store reads the same host files as containerd, and prefers them.
 // https://docs.docker.com/engine/daemon/configure-registry/
 func (s Site) docker() Plan {
 	var daemon daemonJSON
 	for _, e := range s.Endpoints {
-		daemon.Mirrors = append(daemon.Mirrors, e.URL())
+		mirror := e.URL()
+		if s.WithHubPath {
+			mirror += HubPath
+		}
+		daemon.Mirrors = append(daemon.Mirrors, mirror)
 	}
 	p := Plan{
 		Runtime: Docker,
@@ -44,6 +52,11 @@ func (s Site) docker() Plan {
 		p.Files = append(p.Files, File{Path: DockerFile, Content: append(text, '\n')})
 		p.Notes = append(p.Notes, "if docker is logged in to Docker Hub, it sends those credentials to the mirror, "+
 			"which rejects them: docker then pulls from Docker Hub")
+		if s.WithHubPath {
+			break
+		}
+		p.Notes = append(p.Notes, "docker's classic image store also gets this registry's own public images as those of "+
+			"docker.io: to prevent that, run skerry node-config --install on a machine with docker 25 or newer")
 		if at < 0 || !s.Upstreams[at].Offline && !s.Upstreams[at].ShortNames {
 			p.Notes = append(p.Notes, "docker asks a mirror for an image without the name of its registry, "+
 				"so of docker.io only official images, such as nginx, are fetched through, "+

@@ -16,6 +16,8 @@ type Site struct {
 	// images of Docker Hub.
 	ShortNames bool
 	HubClosed  bool // pulling images of Docker Hub from the site needs a login
+	// WithHubPath is true if docker and the site both work with [HubPath]. An older docker would not start.
+	WithHubPath bool
 	// Named restricts the mirror to the Upstreams. Otherwise, runtimes that support a default mirror try the site first
 	// for every registry, including upstreams that are added later.
 	Named    bool

@@ -82,8 +82,7 @@ func parseFile(u *url.URL) (q fileRequest, err error) {
 
 // getFile serves a file, or the list of a directory.
 func (h *frontHandler) getFile(w http.ResponseWriter, r *http.Request, q *fileRequest) error {
-	var err error
-	if q.caller, err = h.allowCaller(w, r, Access{q.repo, Pull}); err != nil {
+	if err := h.resolveFile(w, r, q); err != nil {
 		return err
 	}
 	m, _, err := h.lookUpFor(w, r, q.caller, q.target, true)
@@ -101,6 +100,26 @@ func (h *frontHandler) getFile(w http.ResponseWriter, r *http.Request, q *fileRe
 		return packedError(q, f)
 	}
 	return h.sendFile(w, r, q, f)
+}
+
+// resolveFile sets the repository that the name in q means, and the caller, who may pull from that repository.
+func (h *frontHandler) resolveFile(w http.ResponseWriter, r *http.Request, q *fileRequest) (err error) {
+	written := q.repo
+	if h.origins != nil && h.origins.IsShort(written) {
+		q.repo = h.origins.Locate(q.request(r, "")).Places[0]
+	}
+
+	q.caller, err = h.allowCaller(w, r, Access{q.repo, Pull})
+	if q.repo == written || !isRefused(err) {
+		return err
+	}
+
+	q.repo = written // the client's role may name only the short name
+	if errors.Is(err, ErrUnauthorized) {
+		r = asAnonymous(r) // otherwise a wrong password would count twice
+	}
+	q.caller, err = h.allowCaller(w, r, Access{q.repo, Pull})
+	return err
 }
 
 // findFile returns a file of the manifest that q has found, with the time for Last-Modified.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -119,7 +120,7 @@ func (w *gateWorld) putScanner(spec *resource.ScannerSpec) {
 // apply is putScanner with all that the control API does afterwards.
 func (w *gateWorld) apply(spec *resource.ScannerSpec) {
 	w.putScanner(spec)
-	w.must(admission.SyncGate(w.Context(), w.store))
+	w.must(admission.SyncGate(w.Context(), w.store, maps.All(map[string]resource.Upstream(nil))))
 	w.service.ObjectsChanged()
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -69,7 +70,7 @@ func (j *judge) run(ctx context.Context) {
 
 // round finishes a change of the gate that a crash has interrupted. On the scanning node, it then stores new verdicts.
 func (j *judge) round(ctx context.Context) (gated bool, err error) {
-	if err := admission.SyncGate(ctx, j.Meta); err != nil {
+	if err := admission.SyncGate(ctx, j.Meta, j.upstreams()); err != nil {
 		return false, err
 	}
 	if gate, err := j.Meta.Gate(); err != nil || len(gate) == 0 {
@@ -94,7 +95,7 @@ func (j *judge) newVerdicts() (all []meta.Verdict, err error) {
 	if _, here, err := j.duty(); !here {
 		return nil, err
 	}
-	unpassed, err := j.Meta.Unpassed()
+	unpassed, err := j.unpassed()
 	if err != nil || len(unpassed) == 0 {
 		return nil, err
 	}
@@ -115,6 +116,23 @@ func (j *judge) newVerdicts() (all []meta.Verdict, err error) {
 		return nil, err
 	}
 	return j.judgeAll(r, spec, unpassed)
+}
+
+// unpassed returns the manifests that need a verdict.
+func (j *judge) unpassed() ([]meta.Unpassed, error) {
+	gated, err := j.Meta.Unpassed()
+	if err != nil {
+		return nil, err
+	}
+	standIns, err := admission.UnpassedStandIns(j.Meta.DB, j.upstreams())
+	return append(gated, standIns...), err
+}
+
+func (j *judge) upstreams() admission.Upstreams {
+	if j.Upstreams == nil {
+		return maps.All(map[string]resource.Upstream(nil))
+	}
+	return j.Upstreams()
 }
 
 // isCurrent reports whether results are good for a verdict. A pass is final, so images wait for the match of a new

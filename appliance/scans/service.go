@@ -12,6 +12,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/scans/scan"
 	"skerry.dev/skerry/kube/resource"
@@ -30,6 +31,8 @@ type Config struct {
 
 	// Spec returns the Scanner, or [api.ErrNoScanner].
 	Spec func() (resource.ScannerSpec, error)
+	// Upstreams returns the Upstream objects, whose plain names meet the gate. It may be nil.
+	Upstreams func() admission.Upstreams
 	// Open opens a blob. It must not contact an upstream, or count as a pull.
 	Open func(context.Context, digest.Digest) (io.ReadSeekCloser, error)
 	// Room returns how many bytes scans may still write. It returns an error if they must pause for another reason.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 
 	"skerry.dev/skerry/appliance/auth"
@@ -19,6 +20,8 @@ func Route(r *http.Request) (route, repository string) {
 		return path, ""
 	case path == "/v2", strings.HasPrefix(path, "/v2/"):
 		return registry.Route(r.URL)
+	case strings.HasPrefix(path, hubMirror+"/v2/"):
+		return registry.Route(&url.URL{Path: path[len(hubMirror):]})
 	case strings.HasPrefix(path, fileset.Root):
 		a, _ := fileset.Parse(path[len(fileset.Root):]) // a wrong path has a route, too
 		repo, _ := meta.ParseRepoName(a.Repository)

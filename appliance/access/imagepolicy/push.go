@@ -58,7 +58,7 @@ func (p *Policy) MayTagFrom(r *http.Request, from, repo meta.RepoName, tags []me
 		}
 
 		image.Tag = string(tag)
-		err := p.admitAll(append(p.underOwnNames(rules, image), image), stored)
+		err := p.admitAll(p.asPushed(rules, image), stored)
 		var no *trust.RefusedError
 		if errors.As(err, &no) && no.Unsigned {
 			no.Reason += "; push it by its digest, sign it there, and then give it the tag"
@@ -91,13 +91,30 @@ func (p *Policy) MayImport(
 	return p.admitAll(p.asTarget(rules, image), slices.Insert(more, 0, stored)...)
 }
 
+// asPushed returns the names under which a pushed image must meet the policy. rules may be nil.
+func (p *Policy) asPushed(rules *trust.Policy, local trust.Image) []trust.Image {
+	return slices.Concat(p.underOwnNames(rules, local), []trust.Image{local}, p.underUsualName(rules, local))
+}
+
+// underUsualName is asTarget for the usual spelling of a local image, such as quay.io/team/app for quay.io-443/team/app.
+func (p *Policy) underUsualName(rules *trust.Policy, local trust.Image) []trust.Image {
+	repo, isLocal := strings.CutPrefix(local.Repository, localHost+"/")
+	usual := naming.Usual(repo)
+	if !isLocal || usual == "" {
+		return nil
+	}
+
+	local.Repository = p.localImage(meta.RepoName(usual), local.Digest).Repository
+	return p.asTarget(rules, local)
+}
+
 // asTarget returns the names of a local image that a scope covers. The default does not count. rules may be nil.
 func (p *Policy) asTarget(rules *trust.Policy, local trust.Image) []trust.Image {
 	names := p.underOwnNames(rules, local)
 	if rules == nil || rules.Names(local) {
 		names = append(names, local)
 	}
-	return names
+	return append(names, p.underUsualName(rules, local)...)
 }
 
 // admitAll is [Policy.Admit] for each name of an image.

@@ -159,7 +159,7 @@ func (j judge) names(repo meta.RepoName, tag meta.Tag, m meta.Manifest) ([]trust
 		}
 		source.Repository, local.Origin = origin.Name, cmp.Or(origin.Name, local.Origin)
 	case j.pushes:
-		return append(j.underOwnNames(j.rules, local), local), nil
+		return j.asPushed(j.rules, local), nil
 	}
 
 	var names []trust.Image

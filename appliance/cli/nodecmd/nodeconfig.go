@@ -219,6 +219,7 @@ func installNodeConfig(
 		if err := checkEndpoints(c, site); err != nil {
 			return fmt.Errorf("nothing was written: %w", err)
 		}
+		site.WithHubPath = slices.Contains(runtimes, nodeconfig.Docker) && takesHubPath(c.Context, site)
 	}
 	var plans []nodeconfig.Plan
 	for _, r := range runtimes {

@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/images/newest"
+	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/keep"
@@ -32,6 +33,7 @@ type Config struct {
 	Log      *slog.Logger
 	Registry http.Handler // serves /v2/
 	Cache    Cache
+	Names    names.Facts // only for messages, because the control API resolves the names; may be nil
 	Auth     registry.Authorizer
 	Audit    func(r *http.Request, e registry.Event)
 	// Confirm returns nil when this node knows what the other nodes had agreed on before the call.

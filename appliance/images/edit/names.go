@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/remote"
@@ -40,16 +41,12 @@ func parse(text string) (s imageSelector, err error) {
 	if s.repo, s.tag, s.digest, err = remote.Cut(text); err != nil {
 		return s, fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
-	host, _, _ := strings.Cut(s.repo, "/")
 	badRepo := naming.CheckRepositories(s.repo)
 	if !isPattern(s.repo) {
 		_, badRepo = meta.ParseRepoName(s.repo)
 	}
 	_, badTag := meta.ParseTag(strings.NewReplacer("*", "x", "?", "x").Replace(s.tag))
 	switch {
-	case strings.Contains(host, ":"):
-		return s, fmt.Errorf("%w: image %s: this command reaches no other registry; for an image of this one, "+
-			"leave out the address of the registry: %s", api.ErrInvalid, text, strings.TrimPrefix(text, host+"/"))
 	case badRepo != nil && isPattern(s.repo):
 		return s, fmt.Errorf("%w: %w", api.ErrInvalid, badRepo)
 	case badRepo != nil:
@@ -116,6 +113,20 @@ func (s *imageSelector) hasTag(t meta.Tag) bool {
 }
 
 func (s *imageSelector) hasManifest(d digest.Digest) bool { return s.digest == d || s.isRepository() }
+
+// pulledAs returns the name of the stored images that a pull of a selection would get, or "" if that is the selection.
+func (e *Editor) pulledAs(r *http.Request, s *imageSelector) string {
+	if e.Names == nil {
+		return ""
+	}
+
+	sees := func(repo meta.RepoName) bool { return e.sees(r, repo) }
+	local, _ := names.Typed{Text: s.repo, Use: names.Read, Server: r.Host, Sees: sees}.Local(e.Names) // never fails
+	if repo := meta.RepoName(local); local == s.repo || !e.Names.Stores(repo) || !sees(repo) {
+		return ""
+	}
+	return strings.Replace(s.text, s.repo, local, 1)
+}
 
 // repositories is how many names are read at once.
 const repositories = 1000

@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
@@ -61,6 +62,8 @@ type Config struct {
 	Apply func(ctx context.Context, doc []byte) error
 	// Open opens the configurations of images, for their build dates.
 	Open newest.Opener
+	// Names resolves the repositories of rollouts. If it is nil, they are taken as written.
+	Names names.Facts
 }
 
 // A Centre is the part of a registry that has sites. It is safe for concurrent use.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/images/newest"
+	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -118,8 +119,12 @@ func (c *Centre) repositories(spec resource.RolloutImages) (all []meta.RepoName,
 	const pageSize = 100
 	name, pattern := spec.Namespace()
 	if !pattern {
+		if c.Names != nil {
+			name = names.Source(c.Names, name)
+		}
 		return []meta.RepoName{meta.RepoName(name)}, nil
 	}
+
 	prefix := name + "/"
 	for last := prefix; ; {
 		page, more, err := c.Meta.Repositories(last, pageSize)

@@ -72,7 +72,7 @@ func New(cfg Config) *Sites {
 	s := &Sites{Config: cfg}
 	s.AsCentre = centre.New(centre.Config{
 		Meta: cfg.Meta, Log: cfg.Log, Now: cfg.Cluster.Clock.Now, Latest: cfg.Cluster.Clock.Latest, Term: s.term,
-		Open: cfg.Storage.OpenStored,
+		Open: cfg.Storage.OpenStored, Names: cfg.Objects.Names(),
 		Fingerprint: func() string {
 			fingerprint, _ := tls.Fingerprint(cfg.CA()) // fails if there is no CA
 			return fingerprint

@@ -24,8 +24,15 @@ type Facts interface {
 	// HasNamespace reports whether a repository below namespace has an image, and Stores whether repo has one.
 	HasNamespace(namespace string) bool
 	Stores(repo meta.RepoName) bool
+	// Knows is like Stores, but also counts the images that can be restored.
+	Knows(repo meta.RepoName) bool
 	// Twins compares the two spellings of an official image.
 	Twins(short, full meta.RepoName) Twins
+}
+
+// PullFacts adds what only the request for a tag depends on.
+type PullFacts interface {
+	Facts
 	// IsLocal reports whether a user has given a tag of a cache its image.
 	IsLocal(repo meta.RepoName, tag meta.Tag) bool
 }
@@ -50,6 +57,8 @@ type Name struct {
 	// Short is docker.io/NAME if the request has that spelling, and docker.io/library/NAME answers. It serves the
 	// clients whose roles name only it. For all others, it must not ask an upstream.
 	Short meta.RepoName
+	// Plain has the origins whose plain names are among Places because of spec.plainNames.
+	Plain []Origin
 }
 
 // An Origin is a repository of another registry.
@@ -64,15 +73,22 @@ func At(f Facts, host string, path meta.RepoName) Origin { return Origin{host, f
 
 // Local returns the one repository that caches, imports and mirrors fill. The name may be invalid.
 func (o Origin) Local() meta.RepoName {
-	if o.Upstream.Name != "" {
-		return meta.RepoName(o.Upstream.Name + "/" + naming.Path(o.Upstream.Registry, string(o.Path)))
-	}
-	return meta.RepoName(remote.Place(o.Host) + "/" + naming.Path(o.Host, string(o.Path)))
+	return meta.RepoName(o.place() + "/" + naming.Path(cmp.Or(o.Upstream.Registry, o.Host), string(o.Path)))
 }
 
+// place returns the first element of [Origin.Local].
+func (o Origin) place() string {
+	if o.Upstream.Name != "" {
+		return o.Upstream.Name
+	}
+	return remote.Place(o.Host)
+}
+
+func (o Origin) hasPlainNames() bool { return o.Upstream.PlainNames != nil && *o.Upstream.PlainNames }
+
 // Resolve returns the meaning of a request. The rows of its test are the specification.
-func Resolve(f Facts, q Request) Name {
-	s := search{f: f, q: q}
+func Resolve(f PullFacts, q Request) Name {
+	s := search{f: f, tags: f, q: q}
 	if q.Host != "" && !f.Ours(q.Host) {
 		s.withHost(At(f, q.Host, q.Repo))
 	} else if o, has := inPath(f, q.Repo); has {
@@ -101,8 +117,9 @@ func inPath(f Facts, repo meta.RepoName) (o Origin, has bool) {
 // A search collects the places of one request.
 type search struct {
 	Name
-	f Facts
-	q Request
+	f    Facts
+	tags PullFacts // nil for a typed name
+	q    Request
 }
 
 // withHost handles the parameter ns. A mirror with a path, or a rewrite of K3s, names the registry a second time.
@@ -158,7 +175,7 @@ func (s *search) addAll(o Origin) {
 	}
 	s.addLoaded(o)
 	if first, _, below := strings.Cut(string(o.Path), "/"); s.standsIn(o) && (!below || s.f.HasNamespace(first)) {
-		s.add(o.Path)
+		s.addPlain(o)
 	}
 }
 
@@ -173,8 +190,13 @@ func (s *search) addLoaded(o Origin) {
 }
 
 // standsIn reports whether the plain name of an origin may answer (ADR 261).
-func (s *search) standsIn(o Origin) bool {
-	return s.q.ByContent || o.Upstream.PlainNames != nil && *o.Upstream.PlainNames
+func (s *search) standsIn(o Origin) bool { return s.q.ByContent || o.hasPlainNames() }
+
+func (s *search) addPlain(o Origin) {
+	s.add(o.Path)
+	if o.hasPlainNames() {
+		s.Plain = append(s.Plain, o)
+	}
 }
 
 // withPlace handles a path that begins with a place of the registry of o.
@@ -186,7 +208,7 @@ func (s *search) withPlace(o Origin) {
 		s.addLoaded(o)
 	}
 	if s.standsIn(o) {
-		s.add(o.Path)
+		s.addPlain(o)
 	}
 }
 
@@ -214,40 +236,4 @@ func (s *search) add(repo meta.RepoName) {
 	if _, err := meta.ParseRepoName(string(repo)); err == nil && !slices.Contains(s.Places, repo) {
 		s.Places = append(s.Places, repo)
 	}
-}
-
-// Typed returns an image or a repository, as a person has typed it, with the local name of its repository. A stored
-// repository of exactly that name comes first. The name of another registry's image never means a plain name.
-func Typed(f Facts, text string) string {
-	text = strings.TrimSpace(text)
-	slash := strings.LastIndexByte(text, '/')
-	if slash < 0 || strings.Contains(text, "://") {
-		return text
-	}
-	name, reference := text, ""
-	if at := strings.IndexAny(text[slash:], ":@"); at >= 0 {
-		name, reference = text[:slash+at], text[slash+at:]
-	}
-	if f.Stores(meta.RepoName(name)) {
-		return text
-	}
-
-	first, path, _ := strings.Cut(name, "/")
-	o, has := inPath(f, meta.RepoName(name))
-	switch {
-	case naming.IsHost(first) && f.Ours(first):
-		return Typed(f, path+reference)
-	case strings.Contains(first, ":"):
-		o = At(f, first, meta.RepoName(path))
-	case !has:
-		return text
-	}
-
-	s := search{f: f}
-	s.add(o.Local())
-	s.addLoaded(o)
-	if len(s.Places) == 0 {
-		return text // the caller reports the invalid name
-	}
-	return string(s.Places[max(0, slices.IndexFunc(s.Places, f.Stores))]) + reference
 }

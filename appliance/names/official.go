@@ -1,6 +1,7 @@
 package names
 
 import (
+	"fmt"
 	"strings"
 
 	"skerry.dev/skerry/appliance/oci/naming"
@@ -27,6 +28,28 @@ func IsShort(f Facts, repo meta.RepoName) bool {
 
 func isHub(u resource.Upstream) bool { return u.Name != "" && naming.Host(u.Registry) == naming.Hub }
 
+// fullName returns the full name for a short one.
+func fullName(short meta.RepoName) meta.RepoName {
+	place, word, _ := strings.Cut(string(short), "/")
+	return meta.RepoName(place + "/" + naming.Official + word)
+}
+
+// CheckRule returns an error if the pattern of a new rule or role covers the short name of an official image, but not
+// the full name. Such a rule would miss the pulls of all runtimes. siblings are the other patterns of the same rule.
+func CheckRule(f Facts, pattern string, siblings ...string) error {
+	short := meta.RepoName(pattern)
+	if !IsShort(f, short) {
+		return nil
+	}
+
+	example := strings.NewReplacer("*", "1", "?", "1").Replace(string(fullName(short)))
+	if meta.MatchGlob(pattern, example) || meta.Gate(siblings).Covers(meta.RepoName(example)) {
+		return nil
+	}
+	return fmt.Errorf("%.200q misses the official image that runtimes pull: write %.200s, or %.200s/* for a namespace",
+		pattern, fullName(short), pattern)
+}
+
 // addAt adds a path below a place, in the spellings that may answer.
 func (s *search) addAt(place string, path meta.RepoName) {
 	written := meta.RepoName(place) + "/" + path
@@ -35,7 +58,7 @@ func (s *search) addAt(place string, path meta.RepoName) {
 		return
 	}
 
-	full := meta.RepoName(place+"/"+naming.Official) + path
+	full := fullName(written)
 	u, twins := s.f.Upstream(place), s.f.Twins(written, full)
 	_, tooLong := meta.ParseRepoName(string(full))
 	switch {
@@ -58,7 +81,7 @@ func (s *search) addAt(place string, path meta.RepoName) {
 // evadesRule reports whether a stored short name would serve an upstream's image to which a rule of the full name
 // applies. It must not depend on spec.offline, or a tag would step back to the older copy of the short name.
 func (s *search) evadesRule(short meta.RepoName, u resource.Upstream, twins Twins) bool {
-	return twins.RuleOnFull && u.Name != "" && s.q.ReadsManifest && (s.q.Tag == "" || !s.f.IsLocal(short, s.q.Tag))
+	return twins.RuleOnFull && u.Name != "" && s.q.ReadsManifest && (s.q.Tag == "" || !s.tags.IsLocal(short, s.q.Tag))
 }
 
 // Mirrored returns the repositories that an entry of spec.mirror fills. A short name is among them while it answers.

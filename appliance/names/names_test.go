@@ -7,21 +7,22 @@ import (
 	"strings"
 	"testing"
 
-	"skerry.dev/skerry/appliance/mirror/names"
+	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
-// A world implements [names.Facts].
+// A world implements [names.PullFacts].
 type world struct {
 	upstreams []resource.Upstream
 	stored    []meta.RepoName
+	deleted   []meta.RepoName
 	rules     []string
 }
 
-// worldOf reads words: NAME=REGISTRY[,offline][,plain][,short] is an upstream, !PATTERN is a rule, and all others are
-// stored repositories. The tag "own" is local.
+// worldOf reads words: NAME=REGISTRY[,offline][,plain][,short] is an upstream, !PATTERN is a rule, -NAME has only
+// deleted images, and all others are stored repositories. The tag "own" is local.
 func worldOf(text string) (w world) {
 	for word := range strings.FieldsSeq(text) {
 		name, spec, isUpstream := strings.Cut(word, "=")
@@ -33,6 +34,8 @@ func worldOf(text string) (w world) {
 			})
 		case word[0] == '!':
 			w.rules = append(w.rules, word[1:])
+		case word[0] == '-':
+			w.deleted = append(w.deleted, meta.RepoName(word[1:]))
 		default:
 			w.stored = append(w.stored, meta.RepoName(word))
 		}
@@ -43,6 +46,10 @@ func worldOf(text string) (w world) {
 func (world) Ours(host string) bool                      { return host == "own.test" || host == "own.test:5000" }
 func (world) IsLocal(_ meta.RepoName, tag meta.Tag) bool { return tag == "own" }
 func (w world) Stores(repo meta.RepoName) bool           { return slices.Contains(w.stored, repo) }
+
+func (w world) Knows(repo meta.RepoName) bool {
+	return w.Stores(repo) || slices.Contains(w.deleted, repo)
+}
 
 func (w world) HasNamespace(namespace string) bool {
 	return slices.ContainsFunc(w.stored, func(r meta.RepoName) bool { return strings.HasPrefix(string(r), namespace+"/") })
@@ -190,9 +197,70 @@ func TestTheMeaningsOfTypedNames(t *testing.T) {
 		{"hub=docker.io", short, "hub/library/web"},
 		{full + " " + short, short + ":1", short + ":1"},
 	} {
-		if got := names.Typed(worldOf(row.world), row.text); got != row.want {
+		if got := names.Source(worldOf(row.world), row.text); got != row.want {
 			t.Errorf("with %q, %q means %q, want %q", row.world, row.text, got, row.want)
 		}
+	}
+}
+
+func TestTheUseOfATypedNameLimitsItsCompletion(t *testing.T) {
+	for _, row := range []struct {
+		world      string
+		use        names.Use
+		text, want string // want is "" for an error
+	}{
+		{full, names.Delete, short, short},
+		{"a/b", names.Delete, "own.test:5000/a/b:1", "a/b:1"},
+		{"a/b", names.Delete, "own.test/a/b", "own.test/a/b"},
+		{"v=v.test v/a/b", names.Delete, "v.test/a/b", "v.test/a/b"},
+		{"a/b", names.Delete, "v.test:5000/a/b", ""},
+		{"", names.Write, short + ":1", full + ":1"},
+		{short, names.Write, short + ":1", short + ":1"},
+		{"!" + short, names.Write, short + ":1", short + ":1"},
+		{"v=v.test", names.Write, "v.test/a/b", "v.test/a/b"},
+		{"", names.Write, "proxy.test:8443/" + short, full},
+		{"", names.Write, "v.test:5000/a/b", ""},
+		{full + " -" + short, names.Restore, short + ":1", short + ":1"},
+		{"-" + full, names.Restore, short + ":1", full + ":1"},
+		{"", names.Restore, "v.test:5000/a/*", "v.test-5000/a/*"},
+		{full, names.List, "docker.io/team", "docker.io/team"},
+		{"v=v.test:5000", names.List, "v.test:5000/a/*", "v/a/*"},
+		{"", names.List, "own.test/team", "team"},
+		{full, names.Read, `"docker://` + short + `:1"`, full + ":1"},
+		{"docker.io=centre.test " + full, names.Read, short, full},
+	} {
+		got, err := names.Typed{Text: row.text, Use: row.use, Server: "proxy.test:8443"}.Local(worldOf(row.world))
+		if got != row.want || (err != nil) != (row.want == "") {
+			t.Errorf("with %q, %s of %q means %q (%v), want %q", row.world, row.use, row.text, got, err, row.want)
+		}
+	}
+}
+
+func TestAHiddenRepositoryChangesNoName(t *testing.T) {
+	for _, use := range []names.Use{names.Read, names.Restore, names.Write} {
+		for _, text := range []string{short, "own.test/a/b", "v.test/a/b", "v.test:443/a/b"} {
+			typed := names.Typed{Text: text, Use: use, Sees: func(meta.RepoName) bool { return false }}
+			without, errWithout := typed.Local(worldOf("v=v.test"))
+			with, errWith := typed.Local(worldOf("v=v.test own.test/a/b v.test/a/b " + short))
+			if with != without || fmt.Sprint(errWith) != fmt.Sprint(errWithout) {
+				t.Errorf("%s of %q means %q (%v), or %q (%v)", use, text, with, errWith, without, errWithout)
+			}
+		}
+	}
+}
+
+func TestARuleMustNotCoverOnlyAShortName(t *testing.T) {
+	w := worldOf("hub=docker.io")
+	for pattern, valid := range map[string]bool{
+		short: false, "hub/web": false, "docker.io/we*": false, "docker.io/???": false,
+		full: true, "docker.io": true, "docker.io/*": true, "docker.io/*b": true, "docker.io/web/*": true, "quay.io/web": true,
+	} {
+		if err := names.CheckRule(w, pattern); (err == nil) != valid {
+			t.Errorf("%s: %v", pattern, err)
+		}
+	}
+	if err := names.CheckRule(w, short, short, "docker.io/library/*"); err != nil {
+		t.Errorf("a gate with both names: %v", err)
 	}
 }
 
