@@ -209,3 +209,25 @@ func TestPullsOutlastAFirstNodeThatDropsPackets(t *testing.T) {
 		m.t.Logf("the pull took %.0f s", time.Since(began).Seconds())
 	}, newDocker(), containerd())
 }
+
+func TestAnOwnImageDoesNotPassForDockerHubs(t *testing.T) {
+	forEach(t, func(m *machine, c client) {
+		hub := m.publicVendor("docker.io")
+		name, image := hub.release("grafana/grafana:1")
+		base, _ := hub.release("grafana/base:1")
+		server := m.serve()
+		for _, repo := range []string{"grafana/grafana", "grafana/base"} {
+			m.check(server.Push(repo, "1", []byte("no archive, so a pull or a build with it fails")))
+		}
+		m.publish("grafana")
+		m.cache(hub.host)
+		m.trust("sudo skerry trust")
+		c.install(m)
+		m.configure()
+
+		m.pull(c, name, image)
+		m.write("app/Dockerfile", "FROM "+base+"\nCOPY Dockerfile /\n")
+		m.run("docker build app")
+		m.run("skerry show " + name + " && skerry show " + base)
+	}, classicDocker(), newDocker())
+}
