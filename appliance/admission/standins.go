@@ -16,7 +16,7 @@ import (
 // quay.io-443/team/app for quay.io/team/app. Such a pull also meets the gate of that other name (ADR 290). So the
 // manifests of stand-ins get verdicts, although the gate itself does not cover them.
 
-// standInGateKind has one record with the patterns of the gate that is in effect for stand-ins. It follows the Scanner
+// standInGateKind has one record with the patterns of the gate that is in effect for stand-ins. It follows the gate
 // only after the images that could be pulled before have got their passes.
 const standInGateKind record.Kind[meta.Gate] = "StandInGate"
 
@@ -117,10 +117,14 @@ func unpassedIn(db *meta.DB, patterns, except meta.Gate) ([]meta.Unpassed, error
 	return db.UnpassedIn(func(repo meta.RepoName) bool { return patterns.Covers(repo) && !except.Covers(repo) })
 }
 
-// syncStandInGate puts a gate into effect for stand-ins. Like [meta.Store.SetGate], it first passes the manifests that
+// syncStandInGate puts the gate into effect for stand-ins. Like [meta.Store.SetGate], it first passes the manifests that
 // the change would deny. So the images that are stored at an upgrade pass, too.
-func syncStandInGate(ctx context.Context, store *meta.Store, next meta.Gate, upstreams Upstreams) error {
+func syncStandInGate(ctx context.Context, store *meta.Store, upstreams Upstreams) error {
 	before, stored, err := readStandInGate(store.DB)
+	if err != nil {
+		return err
+	}
+	next, err := store.Gate() // it is read second, so it is never older than the record
 	if err != nil || slices.Equal(before, next) {
 		return err
 	}
@@ -131,7 +135,7 @@ func syncStandInGate(ctx context.Context, store *meta.Store, next meta.Gate, ups
 		return err
 	}
 
-	// If another node was faster, some of these manifests may be newer than the gate.
+	// If another caller was faster, some of these manifests may be newer than the gate.
 	if _, now, err := readStandInGate(store.DB); err != nil || now.Version != stored.Version {
 		return err
 	}
@@ -143,7 +147,12 @@ func syncStandInGate(ctx context.Context, store *meta.Store, next meta.Gate, ups
 	if err := store.SetVerdicts(ctx, passes); err != nil {
 		return err
 	}
-	return standInGateKind.Replace(ctx, store, stored, next)
+
+	err = standInGateKind.Replace(ctx, store, stored, next)
+	if now, _, unread := readStandInGate(store.DB); unread == nil && slices.Equal(now, next) {
+		return nil // even if another caller has written it
+	}
+	return err
 }
 
 func readStandInGate(db *meta.DB) (gate meta.Gate, stored meta.Resource, err error) {

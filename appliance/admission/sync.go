@@ -24,7 +24,7 @@ func SyncGate(ctx context.Context, store *meta.Store, upstreams Upstreams) error
 	if err != nil {
 		return err
 	}
-	return syncStandInGate(ctx, store, spec.Gated(), upstreams)
+	return syncStandInGate(ctx, store, upstreams)
 }
 
 // HasDatabase reports whether repo has the scan database of a gate for which imports wait.

@@ -172,7 +172,7 @@ func (w *nameWorld) writers() map[string]func(name string) string {
 			return undo(field(w.run("show", d, "-o", "json"), "repository"))
 		},
 		"the console's copy": func(name string) string {
-			last, _ := w.page("/console/images/copies/app:1/-/copy", url.Values{"typed": {name + ":2"}, "shown": {""}})
+			last, _ := w.page("/console/images/copies/app:1/-/copy", url.Values{"typed": {name + ":2"}, "asked": {""}})
 			if repo, copied := strings.CutSuffix(last, ":2"); copied {
 				return undo(strings.TrimPrefix(repo, "/console/images/"))
 			}

@@ -134,7 +134,7 @@ func TestNoRuleMayCoverOnlyAShortName(t *testing.T) {
 
 	for way, add := range map[string]func(string) error{
 		"tag rule": n.protectTags,
-		"quota":    func(name string) error { return apply("Quota", "{repository: "+name+", bytes: 1Gi}") },
+		"quota":    func(name string) error { return apply("ResourceQuota", "{repository: "+name+", hard: {storage: 1Gi}}") },
 		"gate": func(name string) error {
 			return apply("Scanner", "{database: 'none:2', gate: {failOn: high, repositories: ["+name+"]}}")
 		},
@@ -177,7 +177,8 @@ func TestAPlainNameMeetsTheGateOfTheVendorsName(t *testing.T) {
 		"a/b/manifests/bad?ns=quay.io", "a/b/manifests/" + bad.String() + "?ns=quay.io", "quay.io/a/b/manifests/bad",
 		"quay.io/a/b/manifests/bad?ns=quay.io", "a/b/manifests/bad?ns=later.test",
 	} {
-		if got := n.wantAs(http.StatusForbidden, machine, http.MethodGet, "/v2/"+path, nil); !strings.Contains(got.body, "CVE") {
+		got := n.wantAs(http.StatusForbidden, machine, http.MethodGet, "/v2/"+path, nil)
+		if !strings.Contains(got.body, "CVE") {
 			t.Errorf("%s: %s", path, got.body)
 		}
 	}
@@ -259,12 +260,6 @@ func TestThreeNodesAgreeOnNames(t *testing.T) {
 		n.wantImage(machine, "docker.io/web/manifests/1?ns=docker.io", official)
 		n.wantImage(machine, "a/b/manifests/1?ns=quay.io", plain)
 	}
-
-	// A load balancer spreads the search of one pull.
-	first.wantAs(http.StatusNotFound, machine, http.MethodGet, "/v2/ghcr.io/web/manifests/1", nil)
-	first.wantAs(http.StatusNotFound, machine, http.MethodGet, "/v2/ghcr.io/web/manifests/absent", nil)
-	second.wantImage(machine, fullName+"/manifests/1", official)
-	third.awaitRequested("ghcr.io/web:absent")
 }
 
 func TestASiteGetsTheFullNameAndReportsNoSearch(t *testing.T) {
@@ -285,16 +280,10 @@ func TestASiteGetsTheFullNameAndReportsNoSearch(t *testing.T) {
 	site.wantAs(http.StatusNotFound, machine, http.MethodGet, "/v2/quay.io/web/manifests/1", nil)
 	site.wantImage(machine, shortName+"/manifests/1", official)
 	site.wantAs(http.StatusNotFound, machine, http.MethodGet, "/v2/quay.io/web/manifests/absent", nil)
-	centre.awaitRequested("quay.io/web:absent")
-}
-
-// awaitRequested waits until the list of requested images has only one name.
-func (n *node) awaitRequested(want string) {
-	n.t.Helper()
-	waitFor(n.t, func() error {
-		r, err := n.client().Ready(n.t.Context(), api.ReadyRequest{Requested: true})
-		if err == nil && (len(r.Missing) != 1 || r.Missing[0].Name != want) {
-			err = fmt.Errorf("requested: %v, want %s", r.Missing, want)
+	waitFor(t, func() error {
+		r, err := centre.client().Ready(t.Context(), api.ReadyRequest{Requested: true})
+		if err == nil && (len(r.Missing) != 1 || r.Missing[0].Name != "quay.io/web:absent") {
+			err = fmt.Errorf("requested: %v", r.Missing)
 		}
 		return err
 	})

@@ -221,7 +221,8 @@ func TestAnOwnImageDoesNotPassForDockerHubs(t *testing.T) {
 		}
 		m.publish("grafana")
 		m.cache(hub.host)
-		m.trust("sudo skerry trust")
+		m.trust("sudo skerry trust --server")
+		m.trust("sudo skerry trust system")
 		c.install(m)
 		m.configure()
 
