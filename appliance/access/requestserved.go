@@ -123,8 +123,8 @@ func (a *Control) wasServed(pull api.Activity) bool {
 	return a.served.follows(a.searchedImageOf(pull), pull.Time)
 }
 
-// drop forgets today's requests of a source for which ended returns true, and reports whether there were any. Those that
-// are not saved yet no longer count for the daily limits.
+// drop forgets today's requests of a source for which ended returns true, and reports whether there were any. Those
+// that are not saved yet no longer count for the daily limits.
 func (l *requestLog) drop(source requestSource, ended func(api.Activity) bool) (dropped bool) {
 	l.dayMu.Lock()
 	defer l.dayMu.Unlock()

@@ -117,8 +117,8 @@ func unpassedIn(db *meta.DB, patterns, except meta.Gate) ([]meta.Unpassed, error
 	return db.UnpassedIn(func(repo meta.RepoName) bool { return patterns.Covers(repo) && !except.Covers(repo) })
 }
 
-// syncStandInGate puts the gate into effect for stand-ins. Like [meta.Store.SetGate], it first passes the manifests that
-// the change would deny. So the images that are stored at an upgrade pass, too.
+// syncStandInGate puts the gate into effect for stand-ins. Like [meta.Store.SetGate], it first passes the manifests
+// that the change would deny. So the images that are stored at an upgrade pass, too.
 func syncStandInGate(ctx context.Context, store *meta.Store, upstreams Upstreams) error {
 	before, stored, err := readStandInGate(store.DB)
 	if err != nil {

@@ -54,7 +54,7 @@ func (h *handler) resolveFor(r *http.Request, v Viewer, use names.Use, texts ...
 	return nil
 }
 
-// resolve is resolveFor for a route that has no viewer. Few names need one, so it checks the credentials only for those.
+// resolve is resolveFor for a route that has no viewer. It checks the credentials only if a name needs that.
 func (h *handler) resolve(r *http.Request, use names.Use, texts ...*string) error {
 	var viewer *Viewer
 	mayPull := func(ctx context.Context, repo meta.RepoName) (bool, error) {

@@ -253,7 +253,8 @@ func TestARuleMustNotCoverOnlyAShortName(t *testing.T) {
 	w := worldOf("hub=docker.io")
 	for pattern, valid := range map[string]bool{
 		short: false, "hub/web": false, "docker.io/we*": false, "docker.io/???": false,
-		full: true, "docker.io": true, "docker.io/*": true, "docker.io/*b": true, "docker.io/web/*": true, "quay.io/web": true,
+		full: true, "docker.io": true, "docker.io/*": true, "docker.io/*b": true, "docker.io/web/*": true,
+		"quay.io/web": true,
 	} {
 		if err := names.CheckRule(w, pattern); (err == nil) != valid {
 			t.Errorf("%s: %v", pattern, err)

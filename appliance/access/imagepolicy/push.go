@@ -96,7 +96,7 @@ func (p *Policy) asPushed(rules *trust.Policy, local trust.Image) []trust.Image 
 	return slices.Concat(p.underOwnNames(rules, local), []trust.Image{local}, p.underUsualName(rules, local))
 }
 
-// underUsualName is asTarget for the usual spelling of a local image, such as quay.io/team/app for quay.io-443/team/app.
+// underUsualName is asTarget for the usual spelling of a local image, such as quay.io/a/b for quay.io-443/a/b.
 func (p *Policy) underUsualName(rules *trust.Policy, local trust.Image) []trust.Image {
 	repo, isLocal := strings.CutPrefix(local.Repository, localHost+"/")
 	usual := naming.Usual(repo)
