@@ -20,9 +20,11 @@ const shortName, fullName = "docker.io/web", "docker.io/library/web"
 // wantImage checks which manifest a pull gets.
 func (n *node) wantImage(bearer, path string, want digest.Digest) {
 	n.t.Helper()
-	got := n.wantAs(http.StatusOK, bearer, http.MethodGet, "/v2/"+path, nil)
-	if d := got.head.Get("Docker-Content-Digest"); d != want.String() {
-		n.t.Errorf("%s is %s, want %s", path, d, want)
+	got, text := n.ask(http.MethodGet, n.url+"/v2/"+path, "", func(r *http.Request) {
+		r.Header.Set("Authorization", "Bearer "+bearer)
+	})
+	if d := got.Header.Get("Docker-Content-Digest"); got.StatusCode != http.StatusOK || d != want.String() {
+		n.t.Errorf("%s is %s (%d %.200s), want %s", path, d, got.StatusCode, text, want)
 	}
 }
 
