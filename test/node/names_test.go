@@ -20,11 +20,15 @@ const shortName, fullName = "docker.io/web", "docker.io/library/web"
 // wantImage checks which manifest a pull gets.
 func (n *node) wantImage(bearer, path string, want digest.Digest) {
 	n.t.Helper()
-	got, text := n.ask(http.MethodGet, n.url+"/v2/"+path, "", func(r *http.Request) {
-		r.Header.Set("Authorization", "Bearer "+bearer)
-	})
+	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, n.url+"/v2/"+path, nil)
+	n.noError(err)
+	req.Header.Set("Authorization", "Bearer "+bearer)
+	got, err := n.over.Do(req)
+	n.noError(err)
+	defer got.Body.Close()
+
 	if d := got.Header.Get("Docker-Content-Digest"); got.StatusCode != http.StatusOK || d != want.String() {
-		n.t.Errorf("%s is %s (%d %.200s), want %s", path, d, got.StatusCode, text, want)
+		n.t.Errorf("%s is %s with the status %d, want %s", path, d, got.StatusCode, want)
 	}
 }
 
