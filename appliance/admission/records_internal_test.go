@@ -6,4 +6,7 @@ import (
 	"skerry.dev/skerry/meta/record/recordtest"
 )
 
-func TestRecordsAreFrozen(t *testing.T) { recordtest.Frozen(t, waitingKind, standInGateKind) }
+func TestRecordsAreFrozen(t *testing.T) {
+	recordtest.Frozen(t, waitingKind)
+	recordtest.Frozen(t, standInGateKind)
+}
