@@ -79,6 +79,7 @@ func TestOnlyListedRoutesAreOpenToOtherUsers(t *testing.T) {
 		"GET /repositories": "viewers", "GET /tags": "viewers", "GET /image": "viewers", "GET /history": "viewers",
 		"GET /disk": "viewers", "GET /openapi": "viewers", "POST /ready": "viewers", "GET /scan": "viewers",
 		"GET /images/untagged": "viewers", "GET /schema": "viewers", "GET /images/locate": "viewers",
+		"GET /images/name":    "viewers",
 		"POST /images/delete": "users", "POST /images/undelete": "users", "POST /images/copy": "users",
 		"POST /images/revert": "users", "GET /deleted": "users", "POST /kubernetes/streams": "users",
 		"GET /whoami": "users", "POST /images/hold": "users", "GET /activities": "users",
