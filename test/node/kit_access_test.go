@@ -79,7 +79,7 @@ func (n *node) doAs(bearer, method, path string, body []byte) reply {
 		req.Header.Set("Authorization", "Bearer "+bearer)
 	}
 	req.Header.Set("Content-Type", manifestType)
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := n.over.Do(req)
 	if err != nil {
 		n.t.Fatal(err)
 	}

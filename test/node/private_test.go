@@ -15,8 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/mirror/delta"
-	"skerry.dev/skerry/appliance/oci/ocitest"
-	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/mirror/delta/deltatest"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/test/rounds"
 )
@@ -146,10 +145,9 @@ func TestGuestsGetNoDeltaFromAPrivateLayer(t *testing.T) {
 	t.Parallel()
 	far, near, _ := startOpenCache(t, "plant", "")
 	const repo = "plant/library/debian"
-	public := ocitest.Noise("layer", 2<<20).Content
-	private := append(slices.Clone(public), "a secret"...)
+	public, private := deltatest.Layer(2), deltatest.Layer(1)
 	pull := func(tag string, layer []byte) {
-		far.push("library/debian", tag, layer)
+		far.putImage("library/debian", tag, []byte("{}"), layer)
 		near.want(http.StatusOK, http.MethodGet, "/v2/"+repo+"/manifests/"+tag, "", nil)
 		near.want(http.StatusOK, http.MethodGet, blobPath(repo, layer), "", nil)
 	}
@@ -160,13 +158,12 @@ func TestGuestsGetNoDeltaFromAPrivateLayer(t *testing.T) {
 	}))
 	pull("3", private)
 
-	request := blobPath(repo, public) + "?deltas=" + delta.Format + "&old=" + digestOf(private)
 	own, other := near.robot("own", pullerOn+"plant"), near.robot("other")
-	eventuallySlow(t, "a client with a role gets the delta", func() bool {
-		return near.doAs(own, http.MethodGet, request, nil).head.Get(remote.HeadDeltaOld) != ""
-	})
-	if got := near.wantAs(http.StatusOK, other, http.MethodGet, request, nil); got.body != string(public) {
-		t.Errorf("a guest gets %d bytes, with the headers %v", len(got.body), got.head)
+	if base := near.askDelta(own, repo, delta.Format, public, private); base != digestOf(private) {
+		t.Errorf("a client with a role gets a delta from %q", base)
+	}
+	if base := near.askDelta(other, repo, delta.Format, public, private); base != "" {
+		t.Errorf("a guest gets a delta from %q", base)
 	}
 	near.wantAs(http.StatusForbidden, other, http.MethodGet, blobPath(repo, private), nil)
 }
