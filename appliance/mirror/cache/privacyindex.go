@@ -60,7 +60,8 @@ func (r *indexedRepo) setList(name string, list markList) {
 	r.countList(r.lists[name], -1)
 	r.countList(list, 1)
 
-	if r.lists[name] = list; len(list.Digests) == 0 {
+	r.lists[name] = list
+	if len(list.Digests) == 0 {
 		delete(r.lists, name)
 	}
 }
@@ -72,7 +73,8 @@ func (r *indexedRepo) countList(list markList, n int32) {
 		marks[list.Mark] += n
 		r.count[marks.highest()]++
 
-		if r.marks[d] = marks; marks.highest() == unmarked {
+		r.marks[d] = marks
+		if marks.highest() == unmarked {
 			delete(r.marks, d)
 		}
 	}

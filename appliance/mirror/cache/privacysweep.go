@@ -65,7 +65,8 @@ func (s *privacySweep) run(ctx context.Context) error {
 	var failures error
 	for repo := range s.due {
 		waits, err := s.sweep(ctx, repo)
-		if failures = errors.Join(failures, err); err == nil && !waits {
+		failures = errors.Join(failures, err)
+		if err == nil && !waits {
 			delete(s.due, repo)
 			delete(s.needless, repo)
 		}
@@ -144,7 +145,8 @@ func (s *privacySweep) sweep(ctx context.Context, repo meta.RepoName) (waits boo
 	s.needless[repo] = map[recordVersion]time.Time{}
 	for _, r := range needless {
 		since := cmp.Or(seen[r], time.Now())
-		if s.needless[repo][r] = since; time.Since(since) < needlessFor {
+		s.needless[repo][r] = since
+		if time.Since(since) < needlessFor {
 			continue
 		}
 		if err := s.Meta.DeleteResource(ctx, r.Kind, r.Namespace, r.Name); err != nil {
