@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"skerry.dev/skerry/meta"
@@ -50,4 +51,12 @@ func (r repository) lastPushes(c meta.PutManifest) ([]time.Time, error) {
 		}
 	}
 	return times, nil
+}
+
+// outlastingElections lets a write wait for a new leader. A read keeps its short wait.
+func outlastingElections(r *http.Request) *http.Request {
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		return r
+	}
+	return r.WithContext(meta.OutlastElections(r.Context()))
 }
