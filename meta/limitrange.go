@@ -31,11 +31,13 @@ func (s *usageSums) newImage(own *usageSum, i id, refs []id) (bytes int64) {
 }
 
 // fitsImages returns a [*QuotaError] if a tag on manifest i would give repository r too many images. As in an image
-// stream of OpenShift, the images are those in the history of the tags. Deleted images do not count.
-func fitsImages(tx *txn, q quotaRecord, r repoID, i id, packed []byte) error {
+// stream of OpenShift, the images are those in the history of the tags. Deleted images do not count, unless they
+// are among planned, which may be nil.
+func fitsImages(tx *txn, q quotaRecord, r repoID, i id, packed []byte, planned idSet) error {
 	if q.RepositoryImages == 0 || i != 0 && hasPrefix(bucket(tx, bucketTagged), keyRepoID(r, i)) {
 		return nil
 	}
+
 	images := map[string]bool{string(packed): true}
 	for _, v := range under(bucket(tx, bucketHistory), keyRepo(r)) {
 		var event eventRecord
@@ -45,7 +47,7 @@ func fitsImages(tx *txn, q quotaRecord, r repoID, i id, packed []byte) error {
 		if images[string(event.Digest)] {
 			continue
 		}
-		if _, _, found := findManifest(tx, r, event.Digest); found {
+		if other, _, found := findManifest(tx, r, event.Digest); found || planned.has(other) {
 			images[string(event.Digest)] = true
 		}
 		if int64(len(images)) > q.RepositoryImages { // the rest of the history changes nothing

@@ -51,5 +51,5 @@ func (s *usageSums) allowsRepository(tx *txn, q quotaRecord, r repoID) error {
 	if err := q.allows(u, nil, more); err != nil || tagged == nil {
 		return err
 	}
-	return fitsImages(tx, q, r, 0, tagged)
+	return fitsImages(tx, q, r, 0, tagged, nil)
 }
