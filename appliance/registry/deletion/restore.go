@@ -27,20 +27,38 @@ func restore(
 	if len(images) == 0 {
 		return nil, nil
 	}
-	held, err := store.HeldManifests(repo, true)
+	family, err := ReadFamily(store.DB, repo)
 	if err != nil {
 		return nil, err
 	}
-	by := map[digest.Digest]meta.HeldManifest{}
-	about := map[digest.Digest][]digest.Digest{}
+
+	tooOld := func(m meta.HeldManifest) bool { return m.DeletedAt.Before(since) }
+	return undeleteAll(ctx, store, repo, slices.DeleteFunc(family.Deleted(images...), tooOld), actor)
+}
+
+// A Family has the manifests of a repository, including the deleted ones, and knows which belong to an image.
+type Family struct {
+	byDigest map[digest.Digest]meta.HeldManifest
+	about    map[digest.Digest][]digest.Digest // from an image to its signatures and other artifacts
+}
+
+// ReadFamily reads the manifests of a repository.
+func ReadFamily(db *meta.DB, repo meta.RepoName) (Family, error) {
+	held, err := db.HeldManifests(repo, true)
+
+	f := Family{map[digest.Digest]meta.HeldManifest{}, map[digest.Digest][]digest.Digest{}}
 	for _, m := range held {
-		by[m.Digest] = m
-		about[m.Subject] = append(about[m.Subject], m.Digest)
+		f.byDigest[m.Digest] = m
+		f.about[m.Subject] = append(f.about[m.Subject], m.Digest)
 		for _, t := range m.Tags {
-			about[t.About(m.Digest)] = append(about[t.About(m.Digest)], m.Digest)
+			f.about[t.About(m.Digest)] = append(f.about[t.About(m.Digest)], m.Digest)
 		}
 	}
-	var lost []meta.HeldManifest
+	return f, err
+}
+
+// Deleted returns the deleted manifests among some images and all that belongs to them.
+func (f Family) Deleted(images ...digest.Digest) (lost []meta.HeldManifest) {
 	done := map[digest.Digest]bool{}
 	for rest := slices.Clone(images); len(rest) > 0; rest = rest[1:] {
 		d := rest[0]
@@ -48,13 +66,14 @@ func restore(
 			continue
 		}
 		done[d] = true
-		m := by[d]
-		rest = append(append(rest, m.Children...), about[d]...)
-		if m.Deleted && !m.DeletedAt.Before(since) {
+
+		m := f.byDigest[d]
+		rest = append(append(rest, m.Children...), f.about[d]...)
+		if m.Deleted {
 			lost = append(lost, m)
 		}
 	}
-	return undeleteAll(ctx, store, repo, lost, actor)
+	return lost
 }
 
 // undeleteAll returns the manifests that it has restored, also after an error. It skips those that are gone or back.
