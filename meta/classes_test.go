@@ -56,7 +56,7 @@ func TestOwnRemoteBytesOmitStoredSharedAndDeletedBlobs(t *testing.T) {
 		w.must(w.Import(t.Context(), i))
 	}
 	w.must(w.DeleteManifest(t.Context(), "a", deleted.Digest, "ann"))
-	if got, err := w.OwnRemoteBytes(t.Context()); err != nil || len(got) != 1 || got["a"] != int64(len("own")) {
+	if got, err := w.OwnRemoteBytes(); err != nil || len(got) != 1 || got["a"] != int64(len("own")) {
 		t.Errorf("got %v, %v; want only the blob own of a", got, err)
 	}
 }

@@ -12,7 +12,7 @@ type Usage struct {
 	Name            string // of the repository or namespace
 	Tags, Manifests int64
 	Bytes           int64     // of the blobs and manifests that it refers to, each once
-	Own             int64     // of those that nothing else refers to: what deleting it would free
+	Own             int64     // of those that nothing else refers to; see also [DB.OwnRemoteBytes]
 	Repositories    int64     // of a namespace
 	Pushed          time.Time // the last push of what is still there; zero: not known
 	Pusher          string

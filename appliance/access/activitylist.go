@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -43,6 +44,11 @@ func (l ActivityLister) Activities(r *http.Request, q api.ActivityQuery) (page a
 	if page.Items, page.Continue, err = selectActivities(r.Context(), history.Activities, reader, q); err != nil {
 		return page, err
 	}
+	// The name of a role binding can look like an invalid pattern, so only an empty list is an error.
+	if invalid := api.ParseImageSearch(q.Search).Check(); invalid != nil && len(page.Items) == 0 {
+		return page, fmt.Errorf("%w: %w", api.ErrInvalid, invalid)
+	}
+
 	page.Notes = history.omissions(q)
 	if q.Search != "" && history.lacksTags(r.Context(), reader, q) {
 		page.Notes = append(page.Notes, "A request had too many tags, so some of them are only in the audit log.")

@@ -13,14 +13,17 @@ import (
 // hashMin is how many hexadecimal digits a word needs to be taken for the start of a digest.
 const hashMin = 8
 
-// An ImageSearch is a text that a person has typed or pasted to find images. In names, * matches any characters.
+// An ImageSearch is a text that a person has typed or pasted to find images. A word without wildcards is any
+// part of a name. With wildcards, it selects what it selects in skerry rm.
 type ImageSearch struct {
 	Host string // a name of this registry, or the start of the name of a cache
 	Text string // all that follows Host
 
-	Repository, Tag string // parts of these names; "" matches all
+	Repository, Tag string // parts of these names, or patterns; "" matches all
 	Hash            string // the start of a digest, without its algorithm
 	ByDigest        bool   // the text names a digest, which overrides the tag, as in clients
+
+	isWord bool // the text is only Tag, so with wildcards it can also mean repositories
 }
 
 // ParseImageSearch parses [SCHEME://][HOST/]REPOSITORY[:TAG][@DIGEST], also within a command or a line of YAML. A
@@ -49,19 +52,38 @@ func ParseImageSearch(text string) (s ImageSearch) {
 		return s
 	}
 
-	s.Tag = name
+	s.Tag, s.isWord = name, true
 	if len(name) >= hashMin && strings.Trim(name, "0123456789abcdef") == "" {
 		s.Hash = name
 	}
 	return s
 }
 
+// Check returns an error if the text has a pattern that a command would reject.
+func (s ImageSearch) Check() error {
+	if strings.ContainsAny(s.Repository, "*?[") {
+		if err := naming.CheckRepositories(s.Repository); err != nil {
+			return err
+		}
+	}
+
+	_, err := naming.TagSearch(s.Tag)
+	if err != nil && s.isWord && strings.Contains(s.Tag, "/") {
+		return naming.CheckRepositories(strings.ToLower(s.Tag))
+	}
+	return err
+}
+
 // Covers reports whether images of a repository can match.
 func (s ImageSearch) Covers(repo meta.RepoName) bool {
-	if s.Host == "" {
-		return meta.MatchGlob("*"+s.Repository+"*", string(repo))
+	matches := func(pattern string) bool { return meta.MatchGlob(pattern, string(repo)) }
+	switch {
+	case s.Host == "":
+		return matches(naming.NameSearch(s.Repository))
+	case strings.ContainsAny(s.Repository, "*?"):
+		return matches(s.Repository) || matches(s.Host+"/"+s.Repository)
 	}
-	return meta.MatchGlob(s.Repository+"*", string(repo)) || meta.MatchGlob("*"+s.Host+"/"+s.Repository+"*", string(repo))
+	return matches(s.Repository+"*") || matches(naming.NameSearch(s.Host+"/"+s.Repository))
 }
 
 // Matches reports whether the search finds an image. If d is no digest, only the tags count.
@@ -71,6 +93,11 @@ func (s ImageSearch) Matches(repo meta.RepoName, d digest.Digest, tags ...meta.T
 	if s.ByDigest && (known || s.Tag == "") {
 		return hasHash && s.Covers(repo)
 	}
-	hasTag := slices.ContainsFunc(tags, func(t meta.Tag) bool { return meta.MatchGlob("*"+s.Tag+"*", string(t)) })
+	if s.isWord && meta.MatchGlob(strings.ToLower(s.Tag), string(repo)) {
+		return true
+	}
+
+	pattern, invalid := naming.TagSearch(s.Tag)
+	hasTag := invalid == nil && slices.ContainsFunc(tags, func(t meta.Tag) bool { return pattern.Matches(string(t)) })
 	return (hasHash || hasTag) && s.Covers(repo)
 }

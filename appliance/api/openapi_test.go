@@ -12,6 +12,7 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/meta"
 )
 
 // description is the part of the description that these tests read.
@@ -68,6 +69,10 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 type emptyOperator struct{ api.Operator }
 
 func (emptyOperator) WhoAmI(*http.Request) (api.Identity, error) { return api.Identity{}, nil }
+
+func (emptyOperator) DeletedImages(*http.Request, meta.RepoName) ([]meta.Deleted, error) {
+	return nil, nil
+}
 
 func (emptyOperator) Activities(*http.Request, api.ActivityQuery) (api.ActivityPage, error) {
 	return api.ActivityPage{}, nil

@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
@@ -52,7 +53,7 @@ func importImages(c *cli.Context) error {
 	if c.NArg() < 1 || c.NArg() > 2 {
 		return cmdutil.Usagef("specify an image, and optionally a target repository")
 	}
-	if _, tag, _, _ := remote.Cut(c.Args().First()); strings.ContainsAny(tag, "*?[") {
+	if _, tag, _, _ := remote.Cut(c.Args().First()); naming.TagPattern(tag).HasWildcards() {
 		return cmdutil.Usagef("a tag cannot be a pattern: specify the repository, and select tags with --tags 'v1.*'")
 	}
 	client, err := cmdutil.Connect(c)

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 
 	"skerry.dev/skerry/appliance/api"
@@ -43,6 +44,9 @@ func (pr *pageRequest) activitySection(rest string) error {
 
 	var err error
 	p.ActivityPage, err = pr.Activities(pr.r, q)
+	if invalid := searchError(q.Search); invalid != "" && errors.Is(err, api.ErrInvalid) {
+		p.Error, err = invalid, nil
+	}
 	if err := cmp.Or(err, pr.checkPage(len(p.Items))); err != nil {
 		return err
 	}

@@ -120,7 +120,7 @@ func TestAllThatMatchAreDeletedAsAsked(t *testing.T) {
 	_, text := mira.get("/console/images/web/shop?q=pr-")
 	wantText(t, text, "All 60 that match", `href="/console/images/web/shop/-/delete?q=pr-"`)
 	_, text = mira.get("/console/images/web/shop/-/delete?q=pr-")
-	wantText(t, text, "Delete 60 tags of web/shop?", "pr-e9, and 10 more")
+	wantText(t, text, "Delete 60 tags of web/shop?", "pr-f8, pr-f9</p>")
 	r.push("web/shop", "pr-new", "image")
 	fields := regexp.MustCompile(`name="tags" value="([^"]*)"`).FindStringSubmatch(text)
 	text = mira.leads("/console/images/web/shop/-/delete",

@@ -89,8 +89,8 @@ func runImport(
 	return c.Import(ctx, q, progress)
 }
 
-// importReport returns the progress or the result of an import. Questions and failures come first, and
-// rowsShown does not limit them.
+// importReport returns the progress or the result of an import. Questions and failures come first. rowsKept does not
+// limit them, nor the images that a button imports.
 func importReport(r api.ImportReport, dryRun bool) jobReport {
 	images := max(r.Done, len(r.Images))
 	out := jobReport{
@@ -124,9 +124,9 @@ func importReport(r api.ImportReport, dryRun bool) jobReport {
 		case !dryRun:
 			out.add(importedRow(i, "is here"))
 		case i.Was != "":
-			out.add(importedRow(i, "has another image here; the import asks before it replaces the tag"))
+			out.Rows = append(out.Rows, importedRow(i, "has another image here; the import asks before it replaces the tag"))
 		default:
-			out.add(reportRow{Name: importedName(i), Cells: []string{"would be imported"}})
+			out.Rows = append(out.Rows, reportRow{Name: importedName(i), Cells: []string{"would be imported"}})
 		}
 	}
 	return out

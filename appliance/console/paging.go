@@ -6,7 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"skerry.dev/skerry/appliance/images/catalog"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/meta"
 )
 
@@ -48,12 +49,17 @@ type paging struct {
 //
 // names returns the name of a row, and further texts that the search covers. If it is nil, the list has no search.
 func onePage[T any](pr *pageRequest, all []T, names func(T) []string) (rows []T, p paging) {
+	return pageOfSize(pr, rowsMax, all, names)
+}
+
+// pageOfSize is [onePage] for pages of size rows.
+func pageOfSize[T any](pr *pageRequest, size int, all []T, names func(T) []string) (rows []T, p paging) {
 	query := pr.r.URL.Query()
 	p.Path, _, _ = strings.Cut(pr.currentURL(), "?")
 	p.Query = pr.searchTerm(query.Get("q"))
 	start, _ := strconv.Atoi(query.Get("after"))
 	if names != nil {
-		pattern := catalog.Containing(strings.ToLower(p.Query))
+		pattern := naming.NameSearch(strings.ToLower(p.Query))
 		matches := func(name string) bool { return meta.MatchGlob(pattern, strings.ToLower(name)) }
 		all = slices.DeleteFunc(all, func(row T) bool { return !slices.ContainsFunc(names(row), matches) })
 
@@ -62,14 +68,14 @@ func onePage[T any](pr *pageRequest, all []T, names func(T) []string) (rows []T,
 			changed = result.Row
 		}
 		if at := slices.IndexFunc(all, func(row T) bool { return names(row)[0] == changed }); at >= 0 {
-			start = at - at%rowsMax
+			start = at - at%size
 		}
 	}
 	if start < 0 || start >= len(all) {
 		start = 0
 	}
 
-	end := min(start+rowsMax, len(all))
+	end := min(start+size, len(all))
 	query.Del("after")
 	if start > 0 {
 		p.First = p.Path + "?" + query.Encode()
@@ -80,4 +86,12 @@ func onePage[T any](pr *pageRequest, all []T, names func(T) []string) (rows []T,
 	}
 	p.Count = len(all)
 	return all[start:end], p
+}
+
+// searchError returns why the text of a search for images is an invalid pattern, or "".
+func searchError(text string) string {
+	if err := api.ParseImageSearch(text).Check(); err != nil {
+		return inWords(err)
+	}
+	return ""
 }

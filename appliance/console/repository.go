@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/images/catalog"
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/meta"
 )
 
@@ -29,6 +30,7 @@ type repositoryPage struct {
 	Label       *label
 	View        string
 	Query, Sort string
+	Error       string // why Query is invalid
 	Images      []api.TaggedImage
 	Found       []api.TaggedImage // the images whose digest matches the search
 	Matching    string            // the label that selects all matching tags; "" if they fit on one page
@@ -140,11 +142,12 @@ func (pr *pageRequest) listImages(p *repositoryPage) error {
 	}
 	filter := api.Filter{Sort: api.Order(p.Sort), Limit: rowsMax, Continue: pr.r.URL.Query().Get("after")}
 	if p.Query != "" && p.View == viewTags {
-		if err := pr.searchRepository(p); err != nil {
+		if err := pr.searchRepository(p); err != nil || p.Error != "" {
 			return err
 		}
-		filter.Match = catalog.Containing(p.Query)
+		filter.Match, filter.Search = p.Query, true
 	}
+
 	q := api.TagsQuery{Filter: filter, Repository: p.Name, Untagged: p.View == viewUntagged}
 	q.HideAttached = p.View == viewTags && p.Query == ""
 	tags, err := pr.Catalog.Tags(pr.r.Context(), pr.viewer, q)
@@ -177,13 +180,16 @@ func (pr *pageRequest) listImages(p *repositoryPage) error {
 // searchRepository reduces a pasted name to its tag, and finds the images with its digest.
 func (pr *pageRequest) searchRepository(p *repositoryPage) (err error) {
 	search := api.ParseImageSearch(p.Query)
-	if !search.Covers(p.Name) {
-		return nil
+	if search.Covers(p.Name) {
+		p.Query = cmp.Or(search.Tag, p.Query)
+		if search.Hash != "" {
+			p.Found, _, err = pr.Catalog.Find(pr.r.Context(), pr.viewer, string(p.Name), "@"+search.Hash, foundMax)
+		}
 	}
-	if search.Hash != "" {
-		p.Found, _, err = pr.Catalog.Find(pr.r.Context(), pr.viewer, string(p.Name), "@"+search.Hash, foundMax)
+
+	if _, invalid := naming.TagSearch(p.Query); invalid != nil {
+		p.Error = inWords(invalid)
 	}
-	p.Query = cmp.Or(search.Tag, p.Query)
 	return err
 }
 

@@ -17,38 +17,51 @@ func bareNameAdvice(name string) string {
 	return fmt.Sprintf("there is no repository %s; for those below it, name '%[1]s/*'", name)
 }
 
-// keepBareNamespaces returns rules that keep all tags below each namespace that a rule names like a repository. That
-// rule may be meant to keep tags from later rules. Widening it could delete more (ADR 164).
-func (o *Objects) keepBareNamespaces(rules []resource.RetentionRule) (keeping []resource.RetentionRule, err error) {
+// keepingRules returns rules that keep all tags that a mistaken rule may be meant to keep. One mistake is a namespace
+// that is named like a repository (ADR 164). The other is a class such as [!v] (ADR 294). Correcting either could
+// delete more.
+func (o *Objects) keepingRules(rules []resource.RetentionRule) (keeping []resource.RetentionRule, err error) {
 	for _, r := range rules {
 		bare, err := resource.BareNamespaces(o.Meta.DB, r.Repos)
 		if err != nil {
 			return nil, err
 		}
 		for _, name := range bare {
-			keeping = append(keeping, keepAllBelow(name, r.Name, bareNameAdvice(name)))
+			keeping = append(keeping, keepAllIn(r.Name, bareNameAdvice(name), name+"/*"))
+		}
+
+		if negation := r.Filter.CheckNegation(); negation != nil {
+			rule := keepAllIn(r.Name, negation.Error(), r.Repos...)
+			rule.Negated = true
+			keeping = append(keeping, rule)
 		}
 	}
 	return keeping, nil
 }
 
-// keepAllBelow returns a rule that keeps all tags below a name, because of a mistake in another rule.
-func keepAllBelow(name, rule, mistake string) resource.RetentionRule {
+// keepAllIn returns a rule that keeps all tags of some repositories, because of a mistake in another rule.
+func keepAllIn(rule, mistake string, repositories ...string) resource.RetentionRule {
 	return resource.RetentionRule{
-		Name: rule, Repos: []string{name + "/*"}, Tag: func(string) bool { return true }, Mistake: mistake,
+		Name: rule, Repos: repositories, Tag: func(string) bool { return true }, Mistake: mistake,
 	}
 }
 
-// BareNameProblems returns a problem for each central rule that names a namespace like a repository. A team gets a
-// warning instead, so that it cannot raise the alerts of the registry.
-func (o *Objects) BareNameProblems() (all []problem.Problem) {
+// RuleProblems returns a problem for each central rule that names a namespace like a repository, or has a class such as
+// [!v]. A team gets a warning instead, so that it cannot raise the alerts of the registry.
+func (o *Objects) RuleProblems() (all []problem.Problem) {
 	rules, _ := o.RetentionRules() // an error is the problem RetentionFails
 	for _, r := range rules {
-		if r.Mistake != "" && r.Team == "" {
-			all = append(all, problem.RuleNamesNamespace.New("In retentionpolicy/"+r.Name+": "+r.Mistake+
-				". Until then, retention keeps all their tags.").Affecting("retentionpolicy/"+r.Name))
+		if r.Mistake == "" || r.Team != "" {
+			continue
 		}
+		reason := problem.RuleNamesNamespace
+		if r.Negated {
+			reason = problem.RuleNegationInvalid
+		}
+		all = append(all, reason.New("In retentionpolicy/"+r.Name+": "+r.Mistake+
+			". Until then, retention keeps all tags of these repositories.").Affecting("retentionpolicy/"+r.Name))
 	}
+
 	unknown := func(err error) []problem.Problem {
 		return append(all, problem.StateUnknown.New("cannot check the repositories of rules: "+err.Error()))
 	}

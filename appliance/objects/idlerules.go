@@ -1,9 +1,7 @@
 package objects
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -69,7 +67,7 @@ const partlyHiddenMax = 20
 // coveredRules returns a warning for each retention rule that never applies, or not in some of its repositories. That
 // rule or the rule that hides it must be among the policy's own.
 func (o *Objects) coveredRules(policy meta.Resource) (warnings []string) {
-	order, _ := o.orderOf(policy.Namespace, policy.Doc, nil) // the apply has just checked the order
+	order, _ := o.orderOf(policy, nil) // the apply has just checked the order
 
 	var partly []string
 	for at := order.start; at < len(order.all); at++ {
@@ -84,8 +82,7 @@ func (o *Objects) coveredRules(policy meta.Resource) (warnings []string) {
 				continue
 			}
 			if lost := rule.lostRepositories(first); len(lost) > 0 {
-				partly = append(partly, fmt.Sprintf("%s does not apply in %.200s, because %s comes first and matches all "+
-					"its tags there; %s", rule.Name, strings.Join(lost, ", "), other.Name, order.advice(first, at)))
+				partly = append(partly, order.appliesPartly(first, at, lost))
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package objects_test
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -45,8 +43,8 @@ func TestAChangedRuleThatMatchesNothingGetsANote(t *testing.T) {
 		`"repositories": ["team/*"], "tags": ["v*"]`:                      "",
 		`"repositories": ["team/app"]`:                                    "",
 		`"repositories": ["shop/*"], "tags": ["v*"]`:                      "",
-		`"repositories": ["team/*"], "tags": ["v.*"]`:                     noTag,
-		`"repositories": ["team/*"], "tagRegex": "v*"`:                    noTag,
+		`"repositories": ["team/*"], "tags": ["w.*"]`:                     noTag,
+		`"repositories": ["team/*"], "tagRegex": "w*"`:                    noTag,
 		`"repositories": ["team/*"], "tagRegex": "^v"`:                    noTag,
 		`"repositories": ["team/*"], "tags": ["latest"], "semver": ">=1"`: noTag,
 		`"repositories": ["team/*", "tema/*"]`:                            "no repository matches tema/* yet",
@@ -104,18 +102,37 @@ func TestARuleMustNotDeleteTheTagsOfALaterRule(t *testing.T) {
 		{policy{"b", specialRule}, policy{"a", generalRule}, "b, rule 1 never applies, because a, rule 1 comes first"},
 		{policy{"a", generalRule}, policy{"a", generalRule + "," + specialRule}, "put the special rule first"},
 	} {
-		n := newNode(t)
-		n.apply(resource.RetentionKind, c.first.name, `{"rules": [`+c.first.rules+`]}`)
+		for _, owner := range []string{"", "team/"} {
+			n := newNode(t)
+			n.apply(resource.RetentionKind, owner+c.first.name, `{"rules": [`+c.first.rules+`]}`)
+			rules, want := `"rules": [`+c.second.rules+`]`, strings.ReplaceAll(c.want, "because ", "because "+owner)
+			n.wantRejection(resource.RetentionKind, owner+c.second.name, "{"+rules+"}", want)
 
-		rules := `"rules": [` + c.second.rules + `]`
-		q := api.ApplyRequest{Document: object(resource.RetentionKind, c.second.name, "{"+rules+"}")}
-		_, err := n.Operator().ApplyObject(t.Context(), q, "")
-		if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s after %s: %v, want %q", c.second, c.first, err, c.want)
+			doc := object(resource.RetentionKind, owner+c.second.name, "{"+rules+"}")
+			n.storePolicy(strings.TrimSuffix(owner, "/"), c.second.name, doc)
+			n.wantNote(resource.RetentionKind, owner+c.second.name, `{"suspend": true, `+rules+"}", want)
 		}
+	}
+}
 
-		n.store(resource.RetentionKind, c.second.name, "{"+rules+"}")
-		n.wantNote(resource.RetentionKind, c.second.name, `{"suspend": true, `+rules+"}", c.want)
+func TestARuleMustNotLoseRepositoriesToAnotherPolicy(t *testing.T) {
+	const (
+		scratch  = `{"rules": [{"repositories": ["team/scratch/*"], "keep": {"mostRecentlyPushedCount": 2}}]}`
+		releases = `{"rules": [{"repositories": ["team/*"], "tags": ["v*"]}]}`
+		lost     = "b, rule 1 does not apply in team/scratch/*"
+	)
+	for _, c := range []struct{ first, firstSpec, second, secondSpec, want string }{
+		{"a", scratch, "b", releases, lost},
+		{"b", releases, "a", scratch, lost},
+		{"team/a", scratch, "team/b", releases, lost},
+		{"team/b", releases, "team/a", scratch, "put both rules into one policy"},
+		{"a", scratch, "team/b", releases, ""},
+		{"team/b", releases, "a", scratch, ""},
+		{"team/b", scratch, "team/a", releases, ""},
+	} {
+		n := newNode(t)
+		n.apply(resource.RetentionKind, c.first, c.firstSpec)
+		n.wantRejection(resource.RetentionKind, c.second, c.secondSpec, c.want)
 	}
 }
 
@@ -149,7 +166,12 @@ func TestARuleThatLosesSomeRepositoriesGetsANote(t *testing.T) {
 	} {
 		n := newNode(t)
 		n.apply(resource.RetentionKind, c.first.name, `{"rules": [`+c.first.rules+`]}`)
-		n.wantNote(resource.RetentionKind, c.second.name, `{"rules": [`+c.second.rules+`]}`, c.want)
+		rules := `"rules": [` + c.second.rules + `]`
+		if c.want == note { // only a stored policy can have this fault
+			n.wantRejection(resource.RetentionKind, c.second.name, "{"+rules+"}", note)
+			n.store(resource.RetentionKind, c.second.name, "{"+rules+"}")
+		}
+		n.wantNote(resource.RetentionKind, c.second.name, `{"suspend": true, `+rules+"}", c.want)
 	}
 }
 

@@ -40,7 +40,7 @@ func TestOtherPoliciesAreNotDecodedAgain(t *testing.T) {
 	}
 	works := map[string]func(){
 		"the first policy": apply("a"), "the last policy": apply("z"), "the policy of a team": apply("shop/a"),
-		"the status": func() { n.BareNameProblems() },
+		"the status": func() { n.RuleProblems() },
 	}
 
 	alone := map[string]float64{}

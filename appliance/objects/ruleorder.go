@@ -4,20 +4,24 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
-// PlannedPolicies has the central retention policies that one request changes, in their order.
+// PlannedPolicies has the retention policies that one request changes, in their order.
 type PlannedPolicies []*Policy
 
-// PlanPolicies decodes policies by their names. The documents are as they would be stored, and nil for a policy that
-// the request drops.
+// PlanPolicies decodes policies by their full names. The documents are as they would be stored, and nil for a policy
+// that the request drops.
 func PlanPolicies(docs map[string][]byte) (planned PlannedPolicies) {
+	k, _ := resource.KindOf(resource.RetentionKind)
 	for name, doc := range docs {
-		planned = append(planned, readPolicy(meta.Resource{Name: name, Doc: doc}))
+		r := meta.Resource{Doc: doc}
+		r.Namespace, r.Name = k.Place(name)
+		planned = append(planned, readPolicy(r))
 	}
 	slices.SortFunc(planned, comparePolicies)
 	return planned
@@ -30,38 +34,41 @@ func WithPlannedPolicies(ctx context.Context, planned PlannedPolicies) context.C
 	return context.WithValue(ctx, plannedKey{}, planned)
 }
 
-// applyTo returns the policies after the request, in their order. A dropped policy remains, without rules. Unless p is
-// empty, stored must have only central policies.
+// applyTo returns the policies after the request, in their order. A dropped policy remains, without rules.
 func (p PlannedPolicies) applyTo(stored []*Policy) []*Policy {
 	if len(p) == 0 {
 		return stored
 	}
 	all := slices.Concat(p, stored)
 	slices.SortStableFunc(all, comparePolicies)
-	return slices.CompactFunc(all, func(a, b *Policy) bool { return a.Name == b.Name })
+	return slices.CompactFunc(all, func(a, b *Policy) bool { return comparePolicies(a, b) == 0 })
 }
 
-// A ruleOrder has the retention rules of a policy among those of the other policies, in the order in which they apply.
+// A ruleOrder has the retention rules of a policy among those of its owner's other policies, in the order in which they
+// apply.
 type ruleOrder struct {
 	all        []resource.RetentionRule
 	start, end int // of the policy's own rules
 }
 
 // orderOf returns the order for a policy. It leaves out invalid policies, because they stop all retention. For the
-// policy of a team, it has no other policies, because [HiddenRules] compares those. planned may be nil.
-func (o *Objects) orderOf(team string, policy []byte, planned PlannedPolicies) (ruleOrder, error) {
-	own, _ := resource.ReadRetention(policy)
-	if team != "" {
-		return ruleOrder{own, 0, len(own)}, nil
+// policy of a team, it has no central policies, because [HiddenRules] compares those. planned may be nil.
+func (o *Objects) orderOf(policy meta.Resource, planned PlannedPolicies) (ruleOrder, error) {
+	stored, err := o.PoliciesFor(policy.Namespace)
+
+	var earlier, later []resource.RetentionRule
+	for _, p := range planned.applyTo(stored) {
+		switch {
+		case p.Namespace != policy.Namespace:
+		case p.Name < policy.Name:
+			earlier = append(earlier, p.Rules...)
+		case p.Name > policy.Name:
+			later = append(later, p.Rules...)
+		}
 	}
 
-	earlier, later, err := o.policiesAround("", policy, planned)
-	all := readableRules(slices.Concat(earlier, []*Policy{{Rules: own}}, later))
-	start := 0
-	for _, p := range earlier {
-		start += len(p.Rules)
-	}
-	return ruleOrder{all, start, start + len(own)}, err
+	own, _ := resource.ReadRetention(policy.Doc)
+	return ruleOrder{slices.Concat(earlier, own, later), len(earlier), len(earlier) + len(own)}, err
 }
 
 // rivals returns the range of the earlier rules that a rule must be compared with, so that one of the two rules is the
@@ -93,6 +100,12 @@ func (r ruleOrder) neverApplies(first, second int) string {
 		r.all[second].Name, r.all[first].Name, r.advice(first, second))
 }
 
+// appliesPartly describes a rule that loses the repositories lost to an earlier one.
+func (r ruleOrder) appliesPartly(first, second int, lost []string) string {
+	return fmt.Sprintf("%s does not apply in %.200s, because %s comes first and matches all its tags there; %s",
+		r.all[second].Name, strings.Join(lost, ", "), r.all[first].Name, r.advice(first, second))
+}
+
 // overruled describes each rule for some tags that loses them all to an earlier rule that deletes more tags. One of the
 // two rules is the policy's own.
 func (r ruleOrder) overruled() (all []string) {
@@ -109,6 +122,26 @@ func (r ruleOrder) overruled() (all []string) {
 	return all
 }
 
+// partlyOverruled is like overruled for rules that lose only some repositories, and only to another policy. Within one
+// policy, the author has chosen the order. It describes the first loss, and counts the lost patterns of all.
+func (r ruleOrder) partlyOverruled() (firstLoss string, patterns int) {
+	for at := r.start; at < len(r.all); at++ {
+		rule := laterRule{RetentionRule: r.all[at], before: r.all[:at]}
+		for first, end := r.rivals(at); first < end; first++ {
+			if r.isOwn(first) && r.isOwn(at) {
+				break
+			}
+
+			lost := rule.lostRepositories(first)
+			if len(lost) > 0 && patterns == 0 {
+				firstLoss = r.appliesPartly(first, at, lost) + "; to keep this order, put both rules into one policy"
+			}
+			patterns += len(lost)
+		}
+	}
+	return firstLoss, patterns
+}
+
 // checkRuleOrder returns an error if a change lets retention delete the tags that another rule should keep (I21). old
 // is the stored policy, or nil. Its faults do not count, so that a user can still suspend it.
 func (o *Objects) checkRuleOrder(ctx context.Context, next meta.Resource, old []byte) error {
@@ -117,17 +150,23 @@ func (o *Objects) checkRuleOrder(ctx context.Context, next meta.Resource, old []
 	}
 
 	planned, _ := ctx.Value(plannedKey{}).(PlannedPolicies)
-	order, err := o.orderOf(next.Namespace, next.Doc, planned)
-	overruled := order.overruled()
-	if err != nil || len(overruled) == 0 {
+	after, err := o.orderOf(next, planned)
+	overruled := after.overruled()
+	firstLoss, lost := after.partlyOverruled()
+	if err != nil || len(overruled)+lost == 0 {
 		return err
 	}
 
-	if old != nil {
-		before, err := o.orderOf(next.Namespace, old, nil)
-		if err != nil || len(overruled) <= len(before.overruled()) {
-			return err
-		}
+	before, err := o.orderOf(meta.Resource{Namespace: next.Namespace, Name: next.Name, Doc: old}, nil)
+	overruledBefore := len(before.overruled())
+	_, lostBefore := before.partlyOverruled()
+	switch {
+	case err != nil:
+		return err
+	case len(overruled) > overruledBefore:
+		return fmt.Errorf("%w: %s", api.ErrInvalid, overruled[0])
+	case len(overruled)+lost > overruledBefore+lostBefore:
+		return fmt.Errorf("%w: %s", api.ErrInvalid, firstLoss)
 	}
-	return fmt.Errorf("%w: %s", api.ErrInvalid, overruled[0])
+	return nil
 }

@@ -17,8 +17,8 @@ const (
 	searchPage, pageCost = 100, 5
 )
 
-// A ruleSearch compares the rules of one object with the registry's content. It only leads to warnings, so after an
-// error or searchMax names, each rule counts as matched.
+// A ruleSearch compares the rules of one object with the registry's content. After an error or searchMax names,
+// each rule counts as matched.
 type ruleSearch struct {
 	db      *meta.DB
 	retired bool // whether retired repositories match by their former names

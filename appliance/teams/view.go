@@ -84,8 +84,8 @@ func (t *Teams) addPolicies(rules *api.Rules, v view) error {
 	if err != nil {
 		return err
 	}
-	read := map[string][]resource.RetentionRule{} // by owner; the central policies come first
-	stopped := map[string]bool{}                  // by owner
+	var central []resource.RetentionRule // the central policies come first
+	stopped := map[string]bool{}         // by owner
 	for _, r := range policies {
 		own, mistake := r.Rules, r.Mistake
 		if r.Namespace == "" && mistake == nil && !v.everything && !slices.ContainsFunc(own, v.isReachedBy) {
@@ -96,10 +96,10 @@ func (t *Teams) addPolicies(rules *api.Rules, v view) error {
 		summary := api.SummarizePolicy(part)
 		if r.Namespace == "" {
 			summary.Stopped = mistake != nil
-		} else if err := t.addWarnings(&summary, slices.Concat(read[""], read[r.Namespace]), own, mistake); err != nil {
+			central = append(central, own...)
+		} else if err := t.addWarnings(&summary, central, own, mistake); err != nil {
 			return err
 		}
-		read[r.Namespace] = append(read[r.Namespace], own...)
 		stopped[r.Namespace] = stopped[r.Namespace] || summary.Stopped
 		listsEmpty := r.Namespace != "" && v.repository == ""
 		if len(summary.Rules) > 0 || listsEmpty || v.everything {
@@ -116,7 +116,7 @@ func (t *Teams) addPolicies(rules *api.Rules, v view) error {
 }
 
 // addWarnings completes the summary of a team's policy. own and mistake are the results of reading the policy.
-func (t *Teams) addWarnings(s *api.PolicySummary, earlier, own []resource.RetentionRule, mistake error) error {
+func (t *Teams) addWarnings(s *api.PolicySummary, central, own []resource.RetentionRule, mistake error) error {
 	switch cache, err := t.Objects.IsCache(s.Namespace); {
 	case err != nil:
 		return err
@@ -125,7 +125,12 @@ func (t *Teams) addWarnings(s *api.PolicySummary, earlier, own []resource.Retent
 	case mistake != nil:
 		s.Stopped, s.Warnings = true, []string{mistake.Error()}
 	default:
-		s.Warnings = objects.HiddenRules(earlier, own)
+		s.Warnings = objects.HiddenRules(central, own)
+		for _, rule := range own {
+			if err := rule.Filter.CheckNegation(); err != nil {
+				s.Warnings = append(s.Warnings, rule.Name+" keeps all tags of its repositories, because "+err.Error())
+			}
+		}
 	}
 	return nil
 }

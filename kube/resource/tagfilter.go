@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -53,7 +52,7 @@ func (f TagFilter) mistakes(b *naming.Budget) []error {
 	if len(f.Tags) > patternsMax {
 		p.add("tags", "%d patterns: expected at most %d", len(f.Tags), patternsMax)
 	} else {
-		checkEach(&p, "tags", f.Tags, naming.CheckTagGlob)
+		checkEach(&p, "tags", f.Tags, func(pattern string) error { return naming.TagPattern(pattern).CheckMatchable() })
 	}
 	if f.TagRegex != "" {
 		if err := b.CheckTags(f.TagRegex); err != nil {
@@ -88,11 +87,8 @@ func (f TagFilter) compile(b *naming.Budget) (_ func(tag string) bool, err error
 		return nil, fmt.Errorf("semver: %w", err)
 	}
 	return func(tag string) bool {
-		fits := len(f.Tags) == 0
-		for _, glob := range f.Tags {
-			is, _ := path.Match(glob, tag)
-			fits = fits || is
-		}
+		matches := func(pattern string) bool { return naming.TagPattern(pattern).Matches(tag) }
+		fits := len(f.Tags) == 0 || slices.ContainsFunc(f.Tags, matches)
 		if !fits || f.TagRegex != "" && !expression.MatchString(tag) {
 			return false
 		}

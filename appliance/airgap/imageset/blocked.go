@@ -104,7 +104,7 @@ func (b *blocklist) unused(images []string) (entries []string) {
 		for _, entry := range n.blockers() {
 			used[entry] = true
 		}
-		patterns[n.repository] = patterns[n.repository] || strings.ContainsAny(n.tag, "*?[")
+		patterns[n.repository] = patterns[n.repository] || naming.TagPattern(n.tag).HasWildcards()
 		if strings.Contains(n.repository, "*") {
 			globs = append(globs, n.repository)
 		}

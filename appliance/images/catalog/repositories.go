@@ -3,14 +3,22 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/meta"
 )
 
 // Repositories implements [api.ImagesOperator].
 func (c *Catalog) Repositories(ctx context.Context, v api.Viewer, q api.RepositoriesQuery) (api.RepositoryPage, error) {
+	if q.Search {
+		q.Match = naming.NameSearch(q.Match)
+	} else if err := checkRepositories(q.Match, q.Within); err != nil {
+		return api.RepositoryPage{}, err
+	}
+
 	p, err := newPageBuilder[*api.Repository](q.Filter)
 	if err != nil {
 		return api.RepositoryPage{}, err
@@ -26,7 +34,14 @@ func (c *Catalog) Repositories(ctx context.Context, v api.Viewer, q api.Reposito
 	if err != nil {
 		return api.RepositoryPage{}, err
 	}
+
 	all, next := p.result()
+	if v.Admin && q.Prefix == "" {
+		if err := c.subtractRemote(all); err != nil {
+			return api.RepositoryPage{}, err
+		}
+	}
+
 	answer := api.RepositoryPage{Items: make([]api.Repository, len(all)), Continue: next}
 	uncounted := c.uncounted()
 	for i, r := range all {
@@ -34,6 +49,25 @@ func (c *Catalog) Repositories(ctx context.Context, v api.Viewer, q api.Reposito
 		answer.Items[i] = *r
 	}
 	return answer, nil
+}
+
+// checkRepositories returns an [api.ErrInvalid] if a pattern can match no repository. It accepts empty patterns.
+func checkRepositories(patterns ...string) error {
+	for _, pattern := range patterns {
+		if err := naming.CheckRepositories(pattern); err != nil && pattern != "" {
+			return fmt.Errorf("%w: %w", api.ErrInvalid, err)
+		}
+	}
+	return nil
+}
+
+// subtractRemote takes the blobs that no disk has out of OwnBytes, because deleting them frees nothing.
+func (c *Catalog) subtractRemote(all []*api.Repository) error {
+	remote, err := c.Meta.OwnRemoteBytes()
+	for _, r := range all {
+		r.OwnBytes = max(0, r.OwnBytes-remote[r.Name])
+	}
+	return err
 }
 
 func (c *Catalog) addRepositories(

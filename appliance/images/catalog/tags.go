@@ -15,6 +15,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/meta"
 )
 
@@ -32,17 +33,19 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 	if err := checkVisible(ctx, v, q.Repository); err != nil {
 		return api.TagPage{}, err
 	}
+	pattern, invalid := tagPattern(q.Filter)
 	p, err := newPageBuilder[listedImage](q.Filter)
-	if err != nil {
+	if err = cmp.Or(invalid, err); err != nil {
 		return api.TagPage{}, err
 	}
+
 	if q.Prefix != "" {
-		err = c.eachTag(ctx, q, p.after, func(tag meta.Tag) (bool, error) {
+		err = c.eachTag(ctx, q, pattern, p.after, func(tag meta.Tag) (bool, error) {
 			p.add(sortKey{0, string(tag)}, listedImage{tag: tag})
 			return !p.full(), nil
 		})
 	} else {
-		err = c.addImages(ctx, v, q, p)
+		err = c.addImages(ctx, v, q, pattern, p)
 	}
 	if errors.Is(err, meta.ErrRepositoryUnknown) {
 		err = unknown(v, q.Repository)
@@ -50,6 +53,7 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 	if err != nil {
 		return api.TagPage{}, err
 	}
+
 	all, next := p.result()
 	answer := api.TagPage{Items: make([]api.TaggedImage, 0, len(all)), Continue: next}
 	platforms := make([][]platform, 0, len(all))
@@ -74,6 +78,20 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 	}
 	c.addPlatforms(ctx, answer.Items, platforms)
 	return answer, nil
+}
+
+// tagPattern returns the pattern of a filter for tags. Its error is an [api.ErrInvalid].
+func tagPattern(f api.Filter) (pattern naming.TagPattern, err error) {
+	pattern = naming.TagPattern(cmp.Or(naming.Tag(f.Match), "*"))
+	if f.Search {
+		pattern, err = naming.TagSearch(string(pattern))
+	} else {
+		err = pattern.Check()
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", api.ErrInvalid, err)
+	}
+	return pattern, nil
 }
 
 // An imageDescriber describes the images on one page. It reads each image once, however many tags it has.
@@ -202,7 +220,9 @@ type listedImage struct {
 }
 
 // addImages puts the tags on a page, or the images without a tag, if the query is about them.
-func (c *Catalog) addImages(ctx context.Context, v api.Viewer, q api.TagsQuery, p *pageBuilder[listedImage]) error {
+func (c *Catalog) addImages(
+	ctx context.Context, v api.Viewer, q api.TagsQuery, pattern naming.TagPattern, p *pageBuilder[listedImage],
+) error {
 	if !indexSuffices(q.Filter) || q.Untagged {
 		done, err := c.scan(ctx)
 		if err != nil {
@@ -227,7 +247,7 @@ func (c *Catalog) addImages(ctx context.Context, v api.Viewer, q api.TagsQuery, 
 	want.Bytes = q.Sort == api.BySize || q.Larger > 0
 	return c.Meta.EachTag(q.Repository, startAfter(q.Filter, p.after, ""), want, func(u meta.ImageUse) bool {
 		hidden := q.HideAttached && isAttached(u.Tag)
-		if !hidden && (q.Match == "" || meta.MatchGlob(q.Match, string(u.Tag))) {
+		if !hidden && pattern.Matches(string(u.Tag)) {
 			add(u)
 		}
 		return !byName(q.Filter) || !p.full()
@@ -242,8 +262,10 @@ func indexSuffices(f api.Filter) bool {
 	return byName(f) && f.Match == "" && f.Before.IsZero() && f.Larger == 0 && f.Idle.IsZero()
 }
 
-// eachTag calls f for the tags that match, sorted by name, until f returns false.
-func (c *Catalog) eachTag(ctx context.Context, q api.TagsQuery, from sortKey, f func(meta.Tag) (bool, error)) error {
+// eachTag calls f for the tags that match a pattern, sorted by name, until f returns false.
+func (c *Catalog) eachTag(
+	ctx context.Context, q api.TagsQuery, pattern naming.TagPattern, from sortKey, f func(meta.Tag) (bool, error),
+) error {
 	last := startAfter(q.Filter, from, q.Prefix)
 	for more := true; more; {
 		var tags []meta.Tag
@@ -256,7 +278,7 @@ func (c *Catalog) eachTag(ctx context.Context, q api.TagsQuery, from sortKey, f 
 			if beyondPrefix(last, q.Prefix) {
 				return ctx.Err()
 			}
-			if !strings.HasPrefix(last, q.Prefix) || q.Match != "" && !meta.MatchGlob(q.Match, last) {
+			if !strings.HasPrefix(last, q.Prefix) || !pattern.Matches(last) {
 				continue
 			}
 			if goOn, err := f(tag); err != nil || !goOn {
@@ -270,21 +292,23 @@ func (c *Catalog) eachTag(ctx context.Context, q api.TagsQuery, from sortKey, f 
 	return nil
 }
 
-// TagNames returns the first tags of a repository that match a pattern, sorted by name, and at most limit. more reports
-// whether others match.
-func (c *Catalog) TagNames(ctx context.Context, v api.Viewer, repo meta.RepoName, pattern string, limit int) (
+// TagNames returns the first tags of a repository that the text of a search box finds, sorted by name, and at most
+// limit. more reports whether it finds others.
+func (c *Catalog) TagNames(ctx context.Context, v api.Viewer, repo meta.RepoName, search string, limit int) (
 	tags []meta.Tag, more bool, err error,
 ) {
-	if err := checkVisible(ctx, v, repo); err != nil {
+	pattern, invalid := tagPattern(api.Filter{Match: search, Search: true})
+	if err := cmp.Or(checkVisible(ctx, v, repo), invalid); err != nil {
 		return nil, false, err
 	}
+
 	done, err := c.scan(ctx)
 	if err != nil {
 		return nil, false, err
 	}
 	defer done()
-	q := api.TagsQuery{Repository: repo, Match: pattern, Limit: readMax}
-	err = c.eachTag(ctx, q, sortKey{}, func(tag meta.Tag) (bool, error) {
+	q := api.TagsQuery{Repository: repo, Limit: readMax}
+	err = c.eachTag(ctx, q, pattern, sortKey{}, func(tag meta.Tag) (bool, error) {
 		if more = len(tags) == limit; !more {
 			tags = append(tags, tag)
 		}

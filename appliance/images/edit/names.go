@@ -28,11 +28,12 @@ const (
 type imageSelector struct {
 	text   string
 	repo   string // may be a pattern
-	tag    string // may be a pattern
+	tag    string // a [naming.TagPattern]
 	digest digest.Digest
 	found  bool
 }
 
+// isPattern reports whether the name of a repository has wildcards.
 func isPattern(s string) bool { return strings.ContainsAny(s, "*?") }
 
 // parse reads a name as people write it.
@@ -45,7 +46,11 @@ func parse(text string) (s imageSelector, err error) {
 	if !isPattern(s.repo) {
 		_, badRepo = meta.ParseRepoName(s.repo)
 	}
-	_, badTag := meta.ParseTag(strings.NewReplacer("*", "x", "?", "x").Replace(s.tag))
+	_, badTag := meta.ParseTag(s.tag)
+	if s.hasTagPattern() {
+		badTag = naming.TagPattern(s.tag).Check()
+	}
+
 	switch {
 	case badRepo != nil && isPattern(s.repo):
 		return s, fmt.Errorf("%w: %w", api.ErrInvalid, badRepo)
@@ -62,8 +67,8 @@ func parse(text string) (s imageSelector, err error) {
 // parseOne reads the name of one image.
 func parseOne(text string) (imageSelector, error) {
 	s, err := parse(text)
-	if err == nil && (isPattern(s.repo) || isPattern(s.tag)) {
-		err = fmt.Errorf("%w: image %s: name one image, without * and ?", api.ErrInvalid, text)
+	if err == nil && (isPattern(s.repo) || s.hasTagPattern()) {
+		err = fmt.Errorf("%w: image %s: name one image, without wildcards", api.ErrInvalid, text)
 	}
 	return s, err
 }
@@ -98,18 +103,20 @@ func byRepo(all []*imageSelector) (named map[meta.RepoName][]*imageSelector, pat
 	return named, patterns
 }
 
+func (s *imageSelector) hasTagPattern() bool { return naming.TagPattern(s.tag).HasWildcards() }
+
 // isRepository reports whether the selection is a whole repository.
 func (s *imageSelector) isRepository() bool { return s.tag == "" && s.digest == "" }
 
 // exact reports whether the selection names one tag or manifest, and not a pattern.
-func (s *imageSelector) exact() bool { return !s.isRepository() && !isPattern(s.tag) }
+func (s *imageSelector) exact() bool { return !s.isRepository() && !s.hasTagPattern() }
 
 func (s *imageSelector) inRepo(repo meta.RepoName) bool {
 	return s.repo == string(repo) || isPattern(s.repo) && meta.MatchGlob(s.repo, string(repo))
 }
 
 func (s *imageSelector) hasTag(t meta.Tag) bool {
-	return s.tag != "" && meta.MatchGlob(s.tag, string(t)) || s.isRepository()
+	return naming.TagPattern(s.tag).Matches(string(t)) || s.isRepository()
 }
 
 func (s *imageSelector) hasManifest(d digest.Digest) bool { return s.digest == d || s.isRepository() }

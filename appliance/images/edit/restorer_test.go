@@ -2,7 +2,6 @@ package edit_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -69,7 +68,15 @@ func (w *restoreWorld) pushAndDelete(name string, tags ...meta.Tag) digest.Diges
 
 func (w *restoreWorld) restore(expect api.Expected, images ...string) api.ImagesReport {
 	w.Helper()
-	report, err := w.tryRestore(expect, images...)
+	list := new(keep.List)
+	list.Mirrors.Meta = w.store
+	e := edit.New(edit.Config{
+		Meta: w.store, Auth: permissive{}, Keep: list, Audit: w.audit,
+		Confirm: func(context.Context) error { return nil },
+	})
+
+	r := httptest.NewRequestWithContext(w.Context(), http.MethodPost, "/", http.NoBody)
+	report, err := e.UndeleteImages(r, api.ImagesRequest{Images: images, Expect: expect}, func(api.ImagesReport) {})
 	w.must(err)
 	return report
 }
@@ -78,17 +85,6 @@ func (w *restoreWorld) audit(_ *http.Request, e registry.Event) {
 	if e.Status >= http.StatusBadRequest {
 		w.failures++
 	}
-}
-
-func (w *restoreWorld) tryRestore(expect api.Expected, images ...string) (api.ImagesReport, error) {
-	list := new(keep.List)
-	list.Mirrors.Meta = w.store
-	e := edit.New(edit.Config{
-		Meta: w.store, Auth: permissive{}, Keep: list, Audit: w.audit,
-		Confirm: func(context.Context) error { return nil },
-	})
-	r := httptest.NewRequestWithContext(w.Context(), http.MethodPost, "/", http.NoBody)
-	return e.UndeleteImages(r, api.ImagesRequest{Images: images, Expect: expect}, func(api.ImagesReport) {})
 }
 
 func (w *restoreWorld) imageOf(t meta.Tag) digest.Digest {
@@ -181,9 +177,9 @@ func TestAQuotaStopsARestoreAfterTheNewestWholeImages(t *testing.T) {
 		}
 		w.must(w.store.SetQuotas(t.Context(), []meta.Quota{{Name: "few", Repository: "app", Tags: room}}, "ann"))
 
-		_, err := w.tryRestore(nil, "app:*")
-		if _, is := errors.AsType[*meta.QuotaError](err); !is || w.failures != 1 {
-			t.Errorf("the audit log has %d failures after %v", w.failures, err)
+		report := w.restore(nil, "app:*")
+		if len(report.Images) != room || len(report.Refused) != images-room || w.failures != 1 {
+			t.Errorf("the audit log has %d failures after %+v", w.failures, report)
 		}
 		for n, part := range parts {
 			_, _, err := w.store.StatManifest("app", part)
@@ -191,6 +187,19 @@ func TestAQuotaStopsARestoreAfterTheNewestWholeImages(t *testing.T) {
 			if want := n >= images-room; hasTag != want || hasPart != want {
 				t.Errorf("image %d has its tag: %t, and its part: %t; want %t", n, hasTag, hasPart, want)
 			}
+		}
+	})
+}
+
+func TestATagGetsNoOlderImageIfAQuotaRefusesItsLastOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newRestoreWorld(t)
+		w.pushAndDelete("old", "stable")
+		w.pushAndDelete("new", "stable", "2")
+		w.must(w.store.SetQuotas(t.Context(), []meta.Quota{{Name: "one", Repository: "app", Tags: 1}}, "ann"))
+
+		if report := w.restore(nil, "app"); w.imageOf("stable") != "" || len(report.Refused) != 3 {
+			t.Errorf("the report is %+v", report)
 		}
 	})
 }

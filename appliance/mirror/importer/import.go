@@ -202,7 +202,8 @@ func (im *Importer) newTransfer(q api.ImportRequest) (i *transfer, from imageSel
 	}
 	from = imageSelector{tag: tag, digest: d}
 	if hasFilter(q) {
-		if from.tags, err = q.Filter.Compile(); err != nil {
+		from.tags, err = q.Filter.Compile()
+		if err = cmp.Or(err, q.Filter.CheckNegation()); err != nil {
 			return nil, from, err
 		}
 		if strings.Contains(q.Source[strings.LastIndexByte(q.Source, '/')+1:], ":") || q.Tag != "" {

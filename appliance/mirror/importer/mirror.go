@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/appliance/wait"
@@ -104,8 +105,7 @@ func countSelection(m resource.Mirror, tags []string) keep.MirrorRun {
 	}
 
 	for _, pattern := range m.Filter.Tags {
-		fits, err := resource.TagFilter{Tags: []string{pattern}}.Compile()
-		if err == nil && !slices.ContainsFunc(selected, fits) {
+		if !slices.ContainsFunc(selected, naming.TagPattern(pattern).Matches) {
 			run.Unmatched = append(run.Unmatched, pattern)
 		}
 	}

@@ -140,8 +140,8 @@ func unmatchedTags(q api.ImportRequest, images []api.ImportedImage) (messages []
 		return []string{q.Source + ": no repository has a matching tag"}
 	}
 	for _, glob := range q.Filter.Tags {
-		fits, err := resource.TagFilter{Tags: []string{glob}}.Compile()
-		if err == nil && !slices.ContainsFunc(images, func(i api.ImportedImage) bool { return fits(string(i.Tag)) }) {
+		fits := func(i api.ImportedImage) bool { return naming.TagPattern(glob).Matches(string(i.Tag)) }
+		if !slices.ContainsFunc(images, fits) {
 			messages = append(messages, fmt.Sprintf("%s: no repository has a tag that matches %s", q.Source, glob))
 		}
 	}

@@ -3,8 +3,8 @@ package importer
 import (
 	"context"
 	"slices"
-	"strings"
 
+	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -12,7 +12,7 @@ import (
 // spells out its tags, listTags returns those that exist.
 func (i *transfer) listTags(ctx context.Context, r remote.Repository) ([]string, error) {
 	names, unlisted := i.from.Tags(ctx, r)
-	isPattern := func(tag string) bool { return strings.ContainsAny(tag, `*?[\`) }
+	isPattern := func(tag string) bool { return naming.TagPattern(tag).HasWildcards() }
 	if len(names) > 0 || !remote.Missing(unlisted) || slices.ContainsFunc(i.filter.Tags, isPattern) {
 		return names, unlisted
 	}

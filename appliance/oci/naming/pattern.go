@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"path"
 	"strconv"
 	"strings"
 
@@ -22,8 +21,6 @@ const tagCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ01234
 var (
 	wholeTag = lazy.Regexp(`^` + reference.TagRegexp.String() + `$`)
 	dnsName  = lazy.Regexp(`^[a-z0-9_]([a-z0-9_-]*[a-z0-9])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9])?)*$`)
-	// globPart matches the parts of a pattern of [path.Match] that do not stand for themselves.
-	globPart = lazy.Regexp(`\\.|\[(\\.|[^\]\\])*\]`)
 )
 
 // example returns a text that a pattern with * and ? matches. Every place in a name may have the digit that it inserts.
@@ -65,21 +62,12 @@ func CheckRepositories(pattern string) error {
 }
 
 // CheckTags returns an error if a pattern with * and ? can match no tag.
-func CheckTags(pattern string) error { return checkTags(pattern, pattern) }
-
-// CheckTagGlob is [CheckTags] for a pattern of [path.Match], which may also have classes such as [0-9].
-func CheckTagGlob(pattern string) error {
-	if err := checkLength(pattern); err != nil {
-		return err
+func CheckTags(pattern string) error {
+	if strings.ContainsAny(pattern, `[\`) && TagPattern(pattern).CheckMatchable() == nil {
+		return fmt.Errorf("%q can match no tag here, because only * and ? are wildcards; remove the brackets and "+
+			"backslashes", pattern)
 	}
-	return checkTags(pattern, globPart().ReplaceAllStringFunc(pattern, func(part string) string {
-		for _, c := range tagCharacters {
-			if is, err := path.Match(part, string(c)); is && err == nil {
-				return string(c)
-			}
-		}
-		return part
-	}))
+	return checkTags(pattern, pattern)
 }
 
 // checkTags checks a pattern by simple, which is the pattern with only * and ?.

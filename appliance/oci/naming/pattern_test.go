@@ -30,9 +30,9 @@ func TestPatternsThatCanMatchNothingAreRefused(t *testing.T) {
 			[]string{"", "“v*”", "v*\u00a0", "v*, r*", "^v.*", ".*", "team/app:v*", "v[0-9]*", strings.Repeat("a", 129)},
 		},
 		"tags with classes": {
-			naming.CheckTagGlob,
+			func(text string) error { return naming.TagPattern(text).Check() },
 			[]string{"v[0-9]*", "[^v]*", `v\.1`, "v[._]1", `v[\]a]`},
-			[]string{"", "[", "v[]", "[.]1", "v[/:]", `v\*`, "v{1,2}", "^v.*", long},
+			[]string{"", "[", "v[]", "[.]1", "v[/:]", `v\*`, "v{1,2}", "^v.*", "[!v]*", "v[a-]", long},
 		},
 		"expressions": {
 			checkExpression,
@@ -107,7 +107,7 @@ func FuzzPatterns(f *testing.F) {
 		if !valid.MatchString(tag) || len(pattern) > 90 {
 			return
 		}
-		if is, err := path.Match(pattern, tag); is && err == nil && naming.CheckTagGlob(pattern) != nil {
+		if is, err := path.Match(pattern, tag); is && err == nil && naming.TagPattern(pattern).CheckMatchable() != nil {
 			t.Errorf("the pattern %q matches %s, and is refused", pattern, tag)
 		}
 		e, err := new(naming.Budget).Tags(pattern)

@@ -72,7 +72,7 @@ func (g *Collector) Problems() (all []problem.Problem) {
 			all = append(all, problem.RetentionUnordered.If(*warning)...)
 		}
 	}
-	return slices.Concat(all, g.Objects.BareNameProblems(), g.scrubProblems(), g.linkedProblems())
+	return slices.Concat(all, g.Objects.RuleProblems(), g.scrubProblems(), g.linkedProblems())
 }
 
 // failedRun returns the failure of a job, unless the job is suspended.
