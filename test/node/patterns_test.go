@@ -227,7 +227,7 @@ func (w patternWorld) imported(pattern string) ([]string, error) {
 
 func (w patternWorld) bundled(pattern string) (tags []string, err error) {
 	client, err := remote.New(remote.Config{Name: "test", Transport: func(string, bool, bool) (http.RoundTripper, error) {
-		return socketTransport{w.client()}, nil
+		return socketTransport{socketClient(w.data)}, nil
 	}})
 	w.noError(err)
 

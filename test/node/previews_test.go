@@ -22,6 +22,7 @@ const previewedBytes = 100_000
 // build-1 was promoted to prod/app. The tags of team/old and web/old are deleted. The upstream has other images.
 type previewWorld struct {
 	*node
+	far      *node
 	upstream string
 }
 
@@ -45,7 +46,7 @@ func newPreviewWorld(t *testing.T) previewWorld {
 	n.quota("{openshift.io/image-tags: 7}")
 	n.apply("{apiVersion: skerry.dev/v1, kind: RetentionPolicy, metadata: {name: builds}, " +
 		"spec: {rules: [{repositories: [team/app], keep: {mostRecentlyPushedCount: 1}}]}}")
-	return previewWorld{n, l.host}
+	return previewWorld{n, far, l.host}
 }
 
 // A previewedCommand runs a command, and returns its report without the fields that name the kind or the time of a run.
@@ -65,7 +66,7 @@ func TestEachDryRunEqualsItsRun(t *testing.T) {
 		"mv of an immutable tag": {previewedMove("team/app", "web/app"), `the tag is protected`},
 		"mv into a quota":        {previewedMove("prod/app", "team/new"), `"target":"team/new"`},
 		"mv into a full quota":   {afterQuota(5, previewedMove("prod/app", "team/new")), `exceeded quota`},
-		"import of a list":       {previewedImport("", "*"), `build-4.*team/app:v1 is immutable`},
+		"import of a list":       {afterImportOfV2(previewedImport("", "*")), `"tag":"new".*team/app:v2 is immutable`},
 		"import of one tag":      {previewedImport(":v1"), `team/app:v1 is immutable`},
 		"import without trust":   {afterPolicy(previewedImport(":build-1")), `(?i)signature`},
 	} {
@@ -135,6 +136,21 @@ func previewedImport(tag string, patterns ...string) previewedCommand {
 func afterQuota(tags int, run previewedCommand) previewedCommand {
 	return func(w previewWorld, dryRun bool) (any, error) {
 		w.quota(fmt.Sprintf("{openshift.io/image-tags: %d}", tags))
+		return run(w, dryRun)
+	}
+}
+
+// afterImportOfV2 first imports an immutable tag, which then moves at the upstream.
+func afterImportOfV2(run previewedCommand) previewedCommand {
+	return func(w previewWorld, dryRun bool) (any, error) {
+		if dryRun {
+			w.far.pushImage("far/app", "v2", ocitest.NewImage("first"))
+			_, err := previewedImport(":v2")(w, false)
+			w.noError(err)
+
+			w.far.pushImage("far/app", "v2", ocitest.NewImage("second"))
+			w.far.pushImage("far/app", "new", ocitest.NewImage("new"))
+		}
 		return run(w, dryRun)
 	}
 }
