@@ -66,7 +66,7 @@ func disk(c *cli.Context) error {
 		cmdutil.Row(w)
 		cmdutil.Row(w, "REPOSITORY", "SIZE", "FREES")
 		for _, r := range largest.Items {
-			cmdutil.Row(w, r.Name, human.Size(r.Bytes), human.Size(r.OwnBytes))
+			cmdutil.Row(w, r.Name, human.Size(r.Bytes), human.Size(r.FreedBytes))
 		}
 	})
 }

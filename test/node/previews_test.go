@@ -189,7 +189,7 @@ func TestDeletingARepositoryFreesNoBlobThatOnlyItsUpstreamHas(t *testing.T) {
 
 	page, err := near.client().Repositories(t.Context(), api.RepositoriesQuery{})
 	near.noError(err)
-	if r := page.Items[0]; r.Bytes < previewedBytes || r.OwnBytes >= previewedBytes {
-		t.Errorf("the repository has %d bytes, and its deletion would free %d", r.Bytes, r.OwnBytes)
+	if r := page.Items[0]; r.Bytes < previewedBytes || r.FreedBytes >= previewedBytes {
+		t.Errorf("the repository has %d bytes, and its deletion would free %d", r.Bytes, r.FreedBytes)
 	}
 }

@@ -37,7 +37,7 @@ func (c *Catalog) Repositories(ctx context.Context, v api.Viewer, q api.Reposito
 
 	all, next := p.result()
 	if v.Admin && q.Prefix == "" {
-		if err := c.subtractRemote(all); err != nil {
+		if err := c.addFreedBytes(all); err != nil {
 			return api.RepositoryPage{}, err
 		}
 	}
@@ -61,11 +61,11 @@ func checkRepositories(patterns ...string) error {
 	return nil
 }
 
-// subtractRemote takes the blobs that no disk has out of OwnBytes, because deleting them frees nothing.
-func (c *Catalog) subtractRemote(all []*api.Repository) error {
+// addFreedBytes leaves out the blobs that no disk has, because deleting them frees nothing.
+func (c *Catalog) addFreedBytes(all []*api.Repository) error {
 	remote, err := c.Meta.OwnRemoteBytes()
 	for _, r := range all {
-		r.OwnBytes = max(0, r.OwnBytes-remote[r.Name])
+		r.FreedBytes = max(0, r.OwnBytes-remote[r.Name])
 	}
 	return err
 }
