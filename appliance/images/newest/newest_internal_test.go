@@ -11,6 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/metatest"
 )
@@ -34,6 +35,19 @@ func TestSeriesAscend(t *testing.T) {
 				t.Errorf("%s has the series %q and the key %q; want %q and more than %q", tag, series, key, want, lower)
 			}
 			lower = key
+		}
+	}
+}
+
+func TestADateThatEndsWithTheYearGivesNoOrder(t *testing.T) {
+	for ordered, tags := range map[bool]string{
+		false: "nightly-29-12-2026 12-31-2026 31.12.2026 v1.1.2027 31_12_2026-3 b-31-dec-2026 Dec-31-2026 r-12-2026 12.2026",
+		true:  "2026-12-31 2026.12.31 v10.0.2019 1.32.2026 1.2.20261 build-2026 7-2026-12-31 12-2026-12-31",
+	} {
+		for tag := range strings.FieldsSeq(tags) {
+			if series, _ := seriesOf(tag); ordered != (series != "") || !ordered && resource.IsVersion(tag) {
+				t.Errorf("%s has the series %q", tag, series)
+			}
 		}
 	}
 }

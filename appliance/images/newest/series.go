@@ -21,7 +21,7 @@ const (
 // seriesOf returns the series of a tag, such as "build-*", or "" if it has none. A series has all versions, or the
 // names that differ only in numbers. A higher tag has a greater key.
 func seriesOf(tag string) (series, key string) {
-	if hasHash(tag) {
+	if hasHash(tag) || resource.YearComesLast(tag) {
 		return "", ""
 	}
 	if resource.IsVersion(tag) {
