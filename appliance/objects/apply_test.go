@@ -82,10 +82,10 @@ func TestADeletedConfigIsReplacedByTheDefault(t *testing.T) {
 	n.must(err)
 }
 
-func TestTheDefaultPrunerRunsOnlyWithKubernetes(t *testing.T) {
+func TestTheDefaultPrunerIsSuspendedEverywhere(t *testing.T) {
 	for kubernetes, there := range map[bool]objects.Kubernetes{false: nil, true: &cluster{}} {
 		n := newNode(t, func(c *objects.Config) { c.Kubernetes = there })
-		if p, err := n.Pruner(); err != nil || p.Suspend == kubernetes {
+		if p, err := n.Pruner(); err != nil || !p.Suspend {
 			t.Errorf("Kubernetes: %t, suspended: %t (%v)", kubernetes, p.Suspend, err)
 		}
 	}

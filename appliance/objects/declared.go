@@ -48,7 +48,7 @@ func (o *Objects) untouched(k resource.Kind, r meta.Resource) (bool, error) {
 		return false, nil
 	}
 	if k.Name == resource.PrunerKind {
-		_, unset, err := resource.UnsetPruner(r.Doc, false)
+		_, unset, err := resource.UnsetPruner(r.Doc)
 		return unset, err
 	}
 	doc, err := k.Default(o.Ephemeral())

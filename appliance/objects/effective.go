@@ -57,8 +57,3 @@ func (o *Objects) Pruner() (resource.Pruner, error) {
 	}
 	return resource.ReadPruner(r.Doc)
 }
-
-// clustered reports whether this node or another one has a Kubernetes cluster.
-func (o *Objects) clustered() bool {
-	return o.Kubernetes != nil || o.Cluster.FollowedElsewhere() != nil
-}

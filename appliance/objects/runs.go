@@ -99,7 +99,7 @@ func (o *Objects) Active(job Job) bool {
 // Otherwise an old record could make the new rule due at once.
 func (o *Objects) startSchedule(ctx context.Context, d resource.Document) error {
 	job := Job(d.Kind.Name)
-	if job != PrunerJob && job != RetentionJob || d.Default && !o.clustered() || o.Active(job) {
+	if job != PrunerJob && job != RetentionJob || d.Default || o.Active(job) {
 		return nil
 	}
 	if job == PrunerJob && o.prunerKeepsItsRecord() {

@@ -71,12 +71,11 @@ func defaultPrunerSpec(suspend bool) registryv1.ImagePrunerSpec {
 }
 
 // UnsetPruner returns a stored ImagePruner as it is in force. If the object is the default, unset is true. The default
-// is suspended unless there is a Kubernetes cluster, which reports the images in use. If a user has applied the object,
-// UnsetPruner returns doc unchanged.
+// is suspended (I11). If a user has applied the object, UnsetPruner returns doc unchanged.
 //
 // Earlier versions did not mark their default. UnsetPruner recognizes it by its first generation and OpenShift's
 // values.
-func UnsetPruner(doc []byte, cluster bool) (inForce []byte, unset bool, err error) {
+func UnsetPruner(doc []byte) (inForce []byte, unset bool, err error) {
 	var o registryv1.ImagePruner
 	if err := Unmarshal(doc, &o); err != nil {
 		return nil, false, fmt.Errorf("read stored %s: %w", PrunerKind, err)
@@ -88,8 +87,7 @@ func UnsetPruner(doc []byte, cluster bool) (inForce []byte, unset bool, err erro
 		}
 		o.Annotations = map[string]string{defaultNote: "true"}
 	}
-	suspend := !cluster
-	o.Spec.Suspend = &suspend
+	o.Spec.Suspend = new(true)
 	inForce, err = encode(o)
 	return inForce, true, err
 }

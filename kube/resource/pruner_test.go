@@ -56,16 +56,12 @@ func TestADefaultPrunerIsInForceInAClusterAlone(t *testing.T) {
 		{"applied", store(t, head+"spec: {keepTagRevisions: 5}"), false},
 		{"applied with a label", store(t, labelled+earlierDefault), false},
 	} {
-		for _, cluster := range []bool{false, true} {
-			doc, unset, err := resource.UnsetPruner(c.doc, cluster)
-			if err != nil {
-				t.Fatal(err)
-			}
-			p, err := resource.ReadPruner(doc)
-			if want := c.unset && !cluster; err != nil || unset != c.unset || p.Suspend != want {
-				t.Errorf("%s, cluster %v: unset %v, suspended %v, %v; want %v, %v",
-					c.name, cluster, unset, p.Suspend, err, c.unset, want)
-			}
+		doc, unset, err := resource.UnsetPruner(c.doc)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p, err := resource.ReadPruner(doc); err != nil || unset != c.unset || p.Suspend != c.unset {
+			t.Errorf("%s: unset %v, suspended %v, %v; want %v", c.name, unset, p.Suspend, err, c.unset)
 		}
 	}
 }

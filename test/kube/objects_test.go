@@ -125,7 +125,7 @@ func TestTheClustersObjects(t *testing.T) {
 
 	// They are made of what there is.
 	o.condition(configKind, "Available", "True", "Ready")
-	o.condition(prunerKind, "Scheduled", "True", "Scheduled")
+	o.condition(prunerKind, "Scheduled", "False", "Suspended")
 	const operator = "clusteroperators.config.openshift.io/image-registry"
 	o.condition(operator, "Available", "True", "")
 	o.becomes(operator, `.status.versions[?(@.name=="operator")].version`, "4.20.1") // or upgrades would wait for it
@@ -138,10 +138,10 @@ func TestTheClustersObjects(t *testing.T) {
 
 	t.Run("what is changed there holds here", func(t *testing.T) {
 		o := objects{t, p}
-		o.set(prunerKind, `{"spec": {"suspend": true}}`)
+		o.set(prunerKind, `{"spec": {"suspend": false}}`)
 		o.set(configKind, `{"spec": {"readOnly": true, "defaultRoute": true}}`)
 		s.pushGets(http.StatusMethodNotAllowed)
-		o.condition(prunerKind, "Scheduled", "False", "Suspended")
+		o.condition(prunerKind, "Scheduled", "True", "Scheduled")
 		o.becomes(imageKind, ".status.externalRegistryHostnames[0]", ":"+port)
 		o.set(configKind, `{"spec": {"readOnly": false}}`)
 		s.pushGets(http.StatusAccepted)

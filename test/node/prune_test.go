@@ -70,24 +70,17 @@ func TestNothingIsPrunedByARuleThatNobodySet(t *testing.T) {
 	}
 }
 
-// An object of a cluster that is the default has been set by nobody either.
-func TestADefaultPrunerOfAClusterStaysADefault(t *testing.T) {
+func TestThePrunerRunsInAClusterOnlyByItsObject(t *testing.T) {
 	t.Parallel()
 	n := start(t, appliance.Config{Data: t.TempDir() + "/data", Kubeconfig: kubeconfig(t, unreachableURL(t))})
+	n.noError(takeObject(t, n.a, strings.Replace(prunerBefore, `"suspend":false`, `"suspend":true`, 1)))
+	if s := n.pruning(); s.Active || !s.Unset {
+		t.Errorf("with the default object: %+v", s)
+	}
+
+	n.noError(takeObject(t, n.a, prunerBefore)) // as OpenShift's operator creates it
 	if n.suspended() {
-		t.Error("the default is suspended in a cluster")
-	}
-	if err := takeObject(t, n.a, prunerBefore); err != nil {
-		t.Fatal(err)
-	}
-	if doc, err := storedObject(n.a, resource.PrunerKind); err != nil || !strings.Contains(doc, `"suspend":true`) {
-		t.Errorf("taken for set: %s, %v", doc, err)
-	}
-	if err := takeObject(t, n.a, strings.Replace(prunerBefore, `Revisions":3`, `Revisions":5`, 1)); err != nil {
-		t.Fatal(err)
-	}
-	if doc, err := storedObject(n.a, resource.PrunerKind); err != nil || !strings.Contains(doc, `"suspend":false`) {
-		t.Errorf("not taken: %s, %v", doc, err)
+		t.Error("the cluster's own object does not apply")
 	}
 }
 
