@@ -34,13 +34,13 @@ func pullsManifest(r *http.Request, t target) bool {
 // nothing else if they have the image (ADR 211). Only a GET causes an event.
 func (h *frontHandler) countUse(r *http.Request, actor string, repo meta.RepoName, tag meta.Tag, d digest.Digest) {
 	switch {
-	case onlyChecks(r):
+	case onlyChecks(r), r.Header[remote.HeadPoll] != nil:
 	case r.Method == http.MethodGet:
 		h.meta.Pulled(repo, tag, d)
 		if h.notePull != nil {
 			h.notePull(r, actor, repo, tag, d)
 		}
-	case r.Header[remote.HeadPoll] == nil:
+	default:
 		h.meta.Checked(repo, tag, d)
 	}
 }

@@ -48,8 +48,24 @@ func (c *Client) Current(ctx context.Context, r Repository, tag string) (digest.
 	return state.Digest, err
 }
 
-// HeadPoll is the header of a HEAD request that is not part of a pull. Skerry does not count that as use of the image.
+// HeadPoll is the header of a request that is not part of a pull. Skerry does not count that as use of the image.
 const HeadPoll = "Skerry-Poll"
+
+type comparingKey struct{}
+
+// Comparing returns a context whose requests for manifests have the header [HeadPoll].
+func Comparing(ctx context.Context) context.Context {
+	return context.WithValue(ctx, comparingKey{}, true)
+}
+
+// acceptedIn is accepted, with the header for [Comparing].
+func acceptedIn(ctx context.Context) http.Header {
+	request := accepted()
+	if ctx.Value(comparingKey{}) != nil {
+		request.Set(HeadPoll, "true")
+	}
+	return request
+}
 
 // HeadMayDeny is the header in which Skerry sends [TagState.MayDeny].
 const HeadMayDeny = "Skerry-May-Deny"

@@ -79,10 +79,11 @@ func (c *Client) ConfirmManifest(ctx context.Context, r Repository, d digest.Dig
 		return "", nil
 	}
 	var head http.Header
-	err = c.askDocument(ctx, r, http.MethodHead, "manifests/"+d.String(), accepted(), func(answer *http.Response) error {
+	read := func(answer *http.Response) error {
 		head = answer.Header
 		return nil
-	})
+	}
+	err = c.askDocument(ctx, r, http.MethodHead, "manifests/"+d.String(), acceptedIn(ctx), read)
 	switch {
 	case Temporary(err):
 		return "", err
