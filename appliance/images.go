@@ -20,6 +20,10 @@ func (a *Appliance) newCatalog() *catalog.Catalog {
 		Log: a.log, Meta: a.meta, Blob: a.storage.ReadBlob, InUse: a.keep.FromDeletion,
 		Shared: func() bool { return a.storage.Bucket != nil }, FewCopies: a.storage.FewCopies,
 		FromCentre: a.sites.FetchedBytes, Disk: func() (catalog.Disk, error) { return a.Parts().DiskUse() },
+		KeepReasons: func(ctx context.Context, v api.Viewer, repo meta.RepoName) catalog.KeepReasons {
+			now := a.cluster.Clock.Now()
+			return a.keep.Explain(ctx, v, repo, a.keep.PullClock(now, now, a.cluster.Clock.Wrong()))
+		},
 		LocalTag: func(repo meta.RepoName, tag meta.Tag) (string, error) { return a.cache.DescribeLocalTag(repo, tag) },
 		PolicyVerdict: func(ctx context.Context, repo meta.RepoName, tag meta.Tag, m meta.Manifest) api.PolicyVerdict {
 			return a.policy.Verdict(ctx, repo, tag, m)

@@ -76,6 +76,8 @@ type DB struct {
 	due     chan struct{}
 	dirty   atomic.Int64 // bytes written since the last checkpoint
 
+	latePulls latePulls
+
 	access    changeLog                  // see AccessGeneration
 	resources changeLog                  // see ResourceGeneration
 	losses    atomic.Uint64              // see LossGeneration
@@ -273,6 +275,7 @@ func (db *DB) Apply(indexes []uint64, commands [][]byte, position []byte) (resul
 	if sums.lost {
 		db.losses.Add(1)
 	}
+	db.latePulls.add(sums.latePulls)
 	db.recent.add(after)
 	db.setApplied(next)
 	db.nodes.Store(nodes)

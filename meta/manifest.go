@@ -280,6 +280,10 @@ func (c *commandTx) removeManifest(r repoID, i id, rec manifestRecord) error {
 	if err := manifests.Delete(keyRepoID(r, i)); err != nil {
 		return err
 	}
+	pulls, _ := getPulls(c.tx, keyPulled(r, pullDigest, i)) // a corrupt record must not prevent the deletion
+	if pulls.last > c.now-latePullAge.Milliseconds() {
+		c.noteLatePull(r, rec.packed, pulls.last)
+	}
 	if err := c.forgetPulls(keyPulled(r, pullManifest, i), keyPulled(r, pullDigest, i)); err != nil {
 		return err
 	}

@@ -21,6 +21,8 @@ type sumChanges struct {
 
 	content []contentChange // what the transaction changes of tags and manifests
 	renamed bool            // it renames a repository
+
+	latePulls map[latePull]int64
 }
 
 // count has f change the sums, if somebody keeps them. f must not use memory of the transaction.

@@ -73,15 +73,28 @@ func (c *Cluster) RenewOthers(ctx context.Context) (silent []meta.Node) {
 	})
 }
 
-// GatherPulls returns when the metadata has the pulls that the reachable nodes have noted, or after a timeout.
-func (c *Cluster) GatherPulls(ctx context.Context) {
-	c.Broadcast(ctx, CallMax, func(ctx context.Context, n meta.Node) error {
-		if !c.Reachable(n.ID) {
+// GatherPulls returns when the metadata has the pulls that the other nodes have noted, or after a timeout. It returns
+// the names of the nodes whose pulls are missing. Each node first applies the log, so that it cannot serve a deleted
+// image after it has saved its pulls.
+func (c *Cluster) GatherPulls(ctx context.Context) (unknown []string) {
+	silent := c.Broadcast(ctx, CallMax, func(ctx context.Context, n meta.Node) error {
+		switch {
+		case n.Role == meta.RoleWitness:
 			return nil
+		case !c.Reachable(n.ID):
+			return meta.ErrUnavailable
+		}
+		if err := c.Client.Confirm(ctx, PeerOf(n)); err != nil {
+			return err
 		}
 		return c.Client.Renew(ctx, PeerOf(n))
 	})
 	_ = c.Confirm(ctx) // without a quorum, nothing can be deleted either
+
+	for _, n := range silent {
+		unknown = append(unknown, n.Name)
+	}
+	return unknown
 }
 
 // LastPulls asks the other nodes when their clients last pulled cached blobs. It calls each concurrently, with the

@@ -64,9 +64,13 @@ func (h *frontHandler) deleteManifest(w http.ResponseWriter, r *http.Request, t 
 	default:
 		err = unknown(t)
 	}
+	if errors.Is(err, deletion.ErrChanged) {
+		return &httpError{status: http.StatusConflict, code: codeDenied, message: deletion.ErrChanged.Error()}
+	}
 	if err != nil {
 		return err
 	}
+
 	w.Header()["Content-Length"] = valueZero
 	w.WriteHeader(http.StatusAccepted)
 	return nil

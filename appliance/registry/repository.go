@@ -32,6 +32,7 @@ type namespace struct {
 	origins  Origins                                            // nil if there are none
 	deltas   Deltas                                             // nil if all layers are sent whole
 	compare  func(context.Context, digest.Digest)               // Config.Compare
+	byRule   deletion.ByRule                                    // Config.DeletedByRule
 	sent     lru.Cache[blobDownload, *atomic.Int64]             // the number of sent bytes
 	log      *slog.Logger
 	metrics  *Metrics
@@ -126,7 +127,7 @@ func (r repository) put(ctx context.Context, p manifestPush, c meta.PutManifest)
 	if p.stored != nil {
 		p.stored()
 	}
-	return deletion.Recall(ctx, r.meta, r.name, c.Manifests, r.actor)
+	return deletion.Recall(ctx, r.meta, r.name, c.Manifests, r.byRule, r.actor)
 }
 
 // classifyReferences decides whether ambiguous references are blobs or manifests, by what the repository has. The

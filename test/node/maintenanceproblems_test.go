@@ -50,13 +50,14 @@ func TestFailedPruningAndRetentionAreProblems(t *testing.T) {
 	w := watch(t, appliance.Config{})
 	w.pushPart("old", "a")
 	w.pushPart("new", "b")
+	w.pushPart("untagged", "") // a job that would delete nothing reads no release
 	w.apply(retentionHead + `  - {repositories: [site/parts], tags: ["*"], keep: {mostRecentlyPushedCount: 1}}`)
 	const pruner = "apiVersion: imageregistry.operator.openshift.io/v1\nkind: ImagePruner\nmetadata: {name: cluster}\n"
 	w.apply(pruner + "spec: {suspend: false}")
 	unreadable := w.pushMade("site/release", "1", releasetest.NewImage(t, "amd64",
 		map[string]string{payload.Label: "4.20.1"}, map[string]string{payload.References: "{"}))
 	run := func(want int) {
-		_, errPrune := w.client().Prune(t.Context(), api.PruneRequest{Held: true})
+		_, errPrune := w.client().Prune(t.Context(), api.PruneRequest{Held: true, KeepYoungerThan: new(time.Duration)})
 		_, errRetain := w.client().Retain(t.Context(), api.RetentionRequest{})
 		t.Log(errPrune, errRetain)
 		w.agree(want, problem.PruningFails, problem.RetentionFails)

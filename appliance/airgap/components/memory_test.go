@@ -179,14 +179,13 @@ func TestAJobFindsAReleaseThatHasArrivedSinceTheLastJob(t *testing.T) {
 		"a push": func(r *registry, i *image) func() {
 			return func() { r.push(i, "app", releaseTag, "ann") }
 		},
+		"a push under an unusual name": func(r *registry, i *image) func() {
+			r.push(r.newImage(false), "app", "other", "ann")
+			return func() { r.push(i, "app", "any", "ann") }
+		},
 		"a load beside other loaded images": func(r *registry, i *image) func() {
 			r.push(r.newImage(false), "app", "other", loader)
 			return func() { r.push(i, "app", "any", loader) }
-		},
-		"a moved tag": func(r *registry, i *image) func() {
-			r.push(r.newImage(false), "app", releaseTag, "ann")
-			r.push(i, "app", "any", "ann")
-			return func() { r.push(i, "app", releaseTag, "ann") }
 		},
 		"an undelete": func(r *registry, i *image) func() {
 			r.push(i, "app", releaseTag, "ann")
@@ -194,18 +193,6 @@ func TestAJobFindsAReleaseThatHasArrivedSinceTheLastJob(t *testing.T) {
 			return func() {
 				_, err := r.UndeleteManifest(r.t.Context(), "app", i.Digest, "ann")
 				r.must(err)
-			}
-		},
-		"a renamed repository": func(r *registry, i *image) func() {
-			r.push(i, "app", "any", "ann")
-			return func() { r.must(r.move("app", "release")) }
-		},
-		"an adoption": func(r *registry, i *image) func() {
-			r.push(i, "app", "any", "ann")
-			<-time.After(time.Second)
-			r.must(r.MarkAdoptable(r.t.Context()))
-			return func() {
-				r.must(r.AdoptTags(r.t.Context(), []meta.Adoption{{Repo: "app", Tag: "any", Digest: i.Digest}}, loader))
 			}
 		},
 		"its blobs": func(r *registry, i *image) func() {

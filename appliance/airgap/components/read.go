@@ -22,11 +22,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-var (
-	errDatabase = errors.New("it is a catalog with an SQLite database")
-	// errUpstream marks an image that a cache has only in part. Its upstream also has its components.
-	errUpstream = errors.New("only an upstream has the blob")
-)
+// errUpstream marks an image that a cache has only in part. Its upstream also has its components.
+var errUpstream = errors.New("only an upstream has the blob")
 
 // List returns the components of a manifest. An ordinary image has none.
 func (f *Finder) List(ctx context.Context, repo meta.RepoName, d digest.Digest) ([]string, error) {
@@ -49,7 +46,7 @@ func (f *Finder) list(ctx context.Context, repo meta.RepoName, d digest.Digest) 
 	if images, known := f.lists.Get(d); known || err != nil {
 		return images, err
 	}
-	images, err := read(manifest.Stored(m.Payload), func(blob ocispec.Descriptor) (io.ReadCloser, error) {
+	images, err := f.read(manifest.Stored(m.Payload), func(blob ocispec.Descriptor) (io.ReadCloser, error) {
 		if b, err := f.meta.Blob(repo, blob.Digest); err != nil || b.Remote {
 			return nil, cmp.Or(err, errUpstream)
 		}
@@ -70,7 +67,7 @@ func (f *Finder) list(ctx context.Context, repo meta.RepoName, d digest.Digest) 
 type blobOpener = func(ocispec.Descriptor) (io.ReadCloser, error)
 
 // read returns the components that the layers of an image list.
-func read(m manifest.Manifest, open blobOpener) ([]string, error) {
+func (f *Finder) read(m manifest.Manifest, open blobOpener) ([]string, error) {
 	labels, err := readLabels(m, open)
 	switch {
 	case err != nil:
@@ -83,7 +80,7 @@ func read(m manifest.Manifest, open blobOpener) ([]string, error) {
 		})
 		return slices.Concat(slices.Collect(maps.Values(packages))...), err
 	case labels[olm.DatabaseLabel] != "":
-		return nil, errDatabase
+		return readDatabase(m, open, labels[olm.DatabaseLabel], f.TempDir)
 	}
 	return nil, nil
 }

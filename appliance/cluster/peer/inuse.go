@@ -11,6 +11,8 @@ type InUse struct {
 	Watched bool     `json:"watched"`         // whether the node is connected to a Kubernetes cluster
 	Names   []string `json:"names,omitempty"` // in a format of the caller
 	Stale   string   `json:"stale,omitempty"` // why the list may be out of date
+	// Users has an object for each name, if the question asks for them. Version 1.11.0 omits it.
+	Users map[string]string `json:"users,omitempty"`
 }
 
 // inUseMax is the largest answer, in bytes. At a hundred bytes per name, it has room for half a million images.
@@ -29,6 +31,8 @@ type InUseQuestion struct {
 	Young time.Duration `json:"young"`
 	// Needed leaves out the tags of image streams that only repeat the tags of the registry.
 	Needed bool `json:"needed,omitempty"`
+	// Users asks for [InUse].Users instead of the names.
+	Users bool `json:"users,omitempty"`
 }
 
 // InUse asks a node, which should be the leader, which images are in use.

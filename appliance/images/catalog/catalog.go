@@ -24,6 +24,8 @@ type Config struct {
 
 	// InUse returns the images that the Kubernetes cluster uses, or nil without a cluster.
 	InUse func(ctx context.Context) (meta.InUse, error)
+	// KeepReasons prepares to explain images of a repository to a viewer. It may be nil.
+	KeepReasons func(context.Context, api.Viewer, meta.RepoName) KeepReasons
 	// Disk returns what the disk of this node is used for.
 	Disk func() (Disk, error)
 	// FromCentre returns the part of [meta.DiskUse].Cached that belongs to rollouts. It may be nil.
@@ -37,6 +39,10 @@ type Config struct {
 	// PolicyVerdict returns the verdict of the image policy on a stored image. It may be nil.
 	PolicyVerdict func(context.Context, meta.RepoName, meta.Tag, meta.Manifest) api.PolicyVerdict
 }
+
+// KeepReasons lists the reasons to keep an image. It gets the tag, which may be empty, and the digests of the image and
+// of its parts.
+type KeepReasons = func(meta.Tag, []digest.Digest) []api.KeepReason
 
 // A Catalog implements [api.ImagesOperator]. It is safe for concurrent use.
 type Catalog struct {
@@ -88,6 +94,14 @@ func mayPull(ctx context.Context, v api.Viewer, repo meta.RepoName) (bool, error
 		return true, nil
 	}
 	return v.MayPull(ctx, repo)
+}
+
+// keepReasons returns nil for a viewer without a login, who gets no reasons.
+func (c *Catalog) keepReasons(ctx context.Context, v api.Viewer, repo meta.RepoName) KeepReasons {
+	if c.KeepReasons == nil || v.Anonymous {
+		return nil
+	}
+	return c.KeepReasons(ctx, v, repo)
 }
 
 // actor returns the name of an account as the viewer may see it. Viewers without a login see no names.

@@ -78,7 +78,11 @@ func (c *Catalog) Image(ctx context.Context, v api.Viewer, repo meta.RepoName, r
 	if i.Policy.State == api.PolicyRejected && v.Anonymous {
 		i.Policy.Reason = "log in to see the reason" // it may name the signers that the policy requires
 	}
+
 	i.InUse = c.inUse(ctx, i, o)
+	if reasons := c.keepReasons(ctx, v, repo); reasons != nil {
+		i.Kept = reasons(i.Tag, append([]digest.Digest{i.Digest}, o.manifests...))
+	}
 	err = c.addVerdicts(&i)
 	return i, err
 }

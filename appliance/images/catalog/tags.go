@@ -58,6 +58,9 @@ func (c *Catalog) Tags(ctx context.Context, v api.Viewer, q api.TagsQuery) (api.
 	answer := api.TagPage{Items: make([]api.TaggedImage, 0, len(all)), Continue: next}
 	platforms := make([][]platform, 0, len(all))
 	d := c.newDescriber(q.Repository, len(all))
+	if q.KeepReasons {
+		d.reasons = c.keepReasons(ctx, v, q.Repository)
+	}
 	uncounted := c.uncounted()
 	for _, f := range all {
 		i := api.TaggedImage{Repository: q.Repository, Tag: f.tag, Digest: f.digest, Pushed: f.pushed, Platforms: []string{}}
@@ -103,6 +106,7 @@ type imageDescriber struct {
 	read  int // bytes of manifests
 
 	denials map[digest.Digest]string // nil if the repository denies no image
+	reasons KeepReasons              // nil if the page has none
 }
 
 func (c *Catalog) newDescriber(repo meta.RepoName, images int) *imageDescriber {
@@ -137,6 +141,7 @@ type imageSummary struct {
 	kind, label, actor string
 	bytes              int64
 	platforms          []platform
+	parts              []digest.Digest // only if the page has reasons
 }
 
 // describe adds what a list shows of an image, except the platforms, which it returns for addPlatforms.
@@ -166,6 +171,9 @@ func (d *imageDescriber) describe(ctx context.Context, i *api.TaggedImage) ([]pl
 	i.Kind = cmp.Or(s.label, api.ArtifactKind(i.Tag, "", nil))
 	i.Pushed = t.Time
 	i.PushedBy = cmp.Or(t.Actor, s.actor)
+	if d.reasons != nil {
+		i.Kept = d.reasons(i.Tag, append([]digest.Digest{i.Digest}, s.parts...))
+	}
 	return s.platforms, nil
 }
 
@@ -187,7 +195,10 @@ func (d *imageDescriber) summarize(ctx context.Context, repo meta.RepoName, m me
 		return imageSummary{}, err
 	}
 	d.read += o.partsBytes
-	s := imageSummary{o.kind, o.label, m.Actor, o.bytes(), o.storedPlatforms()}
+	s := imageSummary{kind: o.kind, label: o.label, actor: m.Actor, bytes: o.bytes(), platforms: o.storedPlatforms()}
+	if d.reasons != nil {
+		s.parts = o.manifests
+	}
 	if o.parts == 0 && len(o.configs) == 1 && strings.HasPrefix(o.configs[0].String(), "sha256:") {
 		config, _ := hex.DecodeString(o.configs[0].Encoded()) // the parser has checked the digest
 		d.images.add(m.Digest, plainImage{s.bytes, [sha256.Size]byte(config)})

@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/registry"
 	"skerry.dev/skerry/appliance/registry/deletion"
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/meta"
 )
 
@@ -48,7 +49,7 @@ func (e *Editor) DeleteUntagged(ctx context.Context, repo meta.RepoName, images 
 }
 
 func (e *Editor) planUntagged(ctx context.Context, repo meta.RepoName, images []digest.Digest) (*deletion.Plan, error) {
-	used, err := e.Keep.FromRetention(usedWithin)(ctx)
+	used, err := e.Keep.Guard(keep.Query{Job: keep.Retention, Young: usedWithin})(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -111,15 +114,70 @@ func TestATagThatArrivesDuringTheDeletionKeepsItsImage(t *testing.T) {
 		return deletion.Manifest(ctx, w.store, repo, digest.Digest(reference), "ann")
 	}
 	run.Done = func(did deletion.Result) {
-		if did.Gone || did.Err != nil || !slices.Equal(did.Removed, []meta.Tag{"one"}) {
+		if did.Gone || !did.Spared() || len(did.Removed) > 0 {
 			t.Errorf("the result is %+v, and gone is %t", did, did.Gone)
 		}
 	}
 	w.must(run.Do(t.Context(), w.plan(nil, "one")))
 
 	w.wantLeft(all)
-	if tags, err := w.store.TagsOn(repo, of("one")); err != nil || !slices.Equal(tags, []meta.Tag{"release"}) {
+	if tags, err := w.store.TagsOn(repo, of("one")); err != nil || !slices.Equal(tags, []meta.Tag{"one", "release"}) {
 		t.Errorf("the image has the tags %q: %v", tags, err)
+	}
+}
+
+func TestAnImageThatIsUsedAfterThePlanIsSpared(t *testing.T) {
+	parts := []digest.Digest{of("arm"), of("shared")}
+	for name, use := range map[string]func(*world){
+		"a push by digest":  func(w *world) { w.put("one", meta.PutManifest{Manifests: parts}) },
+		"a push of its tag": func(w *world) { w.index("one", "arm", "shared") },
+		"a new index":       func(w *world) { w.index("three", "one") },
+		"a pull":            func(w *world) { w.store.Pulled(repo, "", of("one")) },
+		"a pull of a part":  func(w *world) { w.store.Pulled(repo, "", of("arm")) },
+	} {
+		for _, during := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t)
+				run, spared := w.run(), false
+				run.Done = func(did deletion.Result) { spared = spared || did.Digest == of("one") && did.Spared() }
+				watch, err := deletion.NewWatch(t.Context(), w.store, func(context.Context) ([]string, error) { return nil, nil })
+				w.must(err)
+				run.Watch = watch
+				p := w.plan(nil, "one")
+				synctest.Sleep(time.Second)
+
+				if once := sync.OnceFunc(func() { use(w) }); during {
+					run.Via = func(ctx context.Context, _ meta.RepoName, reference string, _ *digest.Digest) error {
+						once()
+						return deletion.Manifest(ctx, w.store, repo, digest.Digest(reference), "ann")
+					}
+				} else {
+					once()
+				}
+				w.must(run.Do(t.Context(), p))
+
+				w.wantLeft(all)
+				pushes, err := w.store.LastPushes(repo)
+				if push, tagged := pushes["one"]; err != nil || !tagged || push.Restored || !spared {
+					t.Errorf("%s, during the deletion %t: spared is %t, and the tag is %+v (%v)", name, during, spared, push, err)
+				}
+			})
+		}
+	}
+}
+
+func TestAnIndexRecallsAnImageThatARuleHasDeleted(t *testing.T) {
+	for byRule, left := range map[bool]string{true: all, false: "shared two"} {
+		w := newWorld(t)
+		w.must(w.run().Do(t.Context(), w.plan(nil, "one")))
+		w.index("three", "one")
+		isByRule := func(meta.RepoName, digest.Digest) (bool, error) { return byRule, nil }
+		w.must(deletion.Recall(t.Context(), w.store, repo, []digest.Digest{of("one")}, isByRule, "ann"))
+
+		w.wantLeft(left)
+		if _, err := w.store.ResolveTag(repo, "one"); !meta.Absent(err) {
+			t.Errorf("the deleted tag is back: %v", err)
+		}
 	}
 }
 
@@ -228,7 +286,7 @@ func TestANewIndexRecallsAPartThatWentWithAnotherImage(t *testing.T) {
 	w := newWorld(t)
 	w.must(w.run().Do(t.Context(), w.plan(nil, "one")))
 	w.index("three", "arm")
-	w.must(deletion.Recall(t.Context(), w.store, repo, []digest.Digest{of("arm")}, "ann"))
+	w.must(deletion.Recall(t.Context(), w.store, repo, []digest.Digest{of("arm")}, nil, "ann"))
 	w.wantLeft("arm sbom shared two")
 }
 

@@ -9,9 +9,9 @@
 // A [Plan] decides for the manifests of one repository, and a [Run] carries it out. [Manifest] and [Run.Parts] do the
 // same for the one manifest that a client names.
 //
-// The rules are checked before the commands are proposed, and not when they are applied. That is enough, because an
-// index may be pushed without its parts: a deletion that overtakes the push of an index has the same result as an
-// earlier one. [Recall] then brings back the parts that nobody has asked to delete.
+// A Run checks each item again, and its command fails if the item has changed since that check. So a push or a new
+// index spares an image. A [Watch] also spares the images that are pulled during a job. If an index arrives after the
+// deletion of a part, [Recall] brings back the part, unless a user has asked to delete it.
 //
 // The package does not know who may delete; the caller must check that.
 package deletion

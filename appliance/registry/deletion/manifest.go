@@ -27,6 +27,10 @@ func Manifest(ctx context.Context, store *meta.Store, repo meta.RepoName, d dige
 	if len(p.Refused) > 0 {
 		return fmt.Errorf("the manifest cannot be deleted: %w", p.Refused[0].Err)
 	}
+
+	if state, conditional := conditionIn(ctx); conditional {
+		return deleteUnchanged(ctx, store, state, actor)
+	}
 	return store.DeleteManifest(ctx, repo, d, actor)
 }
 

@@ -107,25 +107,73 @@ func undeleteAll(
 	return restored, err
 }
 
-// Recall restores those parts of a pushed index that were deleted because nothing needed them. A client does not push
-// a part that it has just seen, so the index would lack a part that went along with an older image in between.
-// A signature that was deleted before its part stays deleted.
-func Recall(ctx context.Context, store *meta.Store, repo meta.RepoName, parts []digest.Digest, actor string) error {
+// restoreDeleted restores deleted manifests with what went along. A signature that was deleted before them stays
+// deleted.
+func restoreDeleted(
+	ctx context.Context, store *meta.Store, repo meta.RepoName, manifests []digest.Digest, actor string,
+) ([]meta.HeldManifest, error) {
 	var lost []digest.Digest
 	var since time.Time
-	for _, d := range parts {
+	for _, d := range manifests {
 		m, err := store.DeletedManifest(repo, d)
-		if err != nil && !meta.Absent(err) {
-			return err
-		}
-		if !m.Loose {
+		if meta.Absent(err) {
 			continue
 		}
+		if err != nil {
+			return nil, err
+		}
+
 		lost = append(lost, d)
 		if since.IsZero() || m.DeletedAt.Before(since) {
 			since = m.DeletedAt
 		}
 	}
-	_, err := restore(ctx, store, repo, lost, since, actor)
-	return err
+	return restore(ctx, store, repo, lost, since, actor)
+}
+
+// ByRule reports whether a retention rule has deleted a manifest. A nil function reports none.
+type ByRule = func(meta.RepoName, digest.Digest) (bool, error)
+
+// Recallable returns the deleted parts that the push of an index restores. These are the parts that a rule has deleted,
+// or that were deleted because nothing needed them.
+func Recallable(store *meta.Store, repo meta.RepoName, parts []digest.Digest, byRule ByRule) ([]digest.Digest, error) {
+	var lost []digest.Digest
+	for _, d := range parts {
+		m, err := store.DeletedManifest(repo, d)
+		unasked := m.Loose
+		if err == nil && !unasked && byRule != nil {
+			unasked, err = byRule(repo, d)
+		}
+		if err != nil && !meta.Absent(err) {
+			return nil, err
+		}
+		if unasked {
+			lost = append(lost, d)
+		}
+	}
+	return lost, nil
+}
+
+// Recall restores the [Recallable] parts of a pushed index, without their former tags. A client does not push a part
+// again that it has just pushed or seen, so the index would lack a part that was deleted in between.
+func Recall(
+	ctx context.Context, store *meta.Store, repo meta.RepoName, parts []digest.Digest, byRule ByRule, actor string,
+) error {
+	lost, err := Recallable(store, repo, parts, byRule)
+	if err != nil {
+		return err
+	}
+	restored, err := restoreDeleted(ctx, store, repo, lost, actor)
+	if err != nil {
+		return err
+	}
+
+	for _, m := range restored {
+		for _, t := range m.Tags {
+			if t.About(m.Digest) == "" {
+				_ = Tag(ctx, store, repo, t, &m.Digest, actor) // it may have moved on; otherwise it only keeps the part
+			}
+		}
+	}
+	return nil
 }

@@ -41,18 +41,22 @@ func (p *reconcilePass) inUse(ctx context.Context, ref sites.Ref, tags []meta.Ta
 	if u.pods == nil {
 		return ""
 	}
-	if slices.ContainsFunc(tags, func(t meta.Tag) bool { return u.pods.Tag(ref.Repository, t) }) {
+	if deletion.Names(u.pods, ref.Repository, tags) {
 		return used
 	}
+	if !whole {
+		return ""
+	}
+
 	digests := []digest.Digest{ref.Digest}
 	m, err := p.Meta.Manifest(ref.Repository, ref.Digest)
-	if whole && err != nil && !meta.Absent(err) {
+	if err != nil && !meta.Absent(err) {
 		return "its manifest cannot be read"
 	}
-	if err == nil { // a pod may name one platform of an index
+	if err == nil {
 		digests = append(digests, manifest.Stored(m.Payload).References().Manifests...)
 	}
-	if whole && slices.ContainsFunc(digests, func(d digest.Digest) bool { return u.pods.Manifest(ref.Repository, d) }) {
+	if deletion.Names(u.pods, ref.Repository, nil, digests...) {
 		return used
 	}
 	return ""

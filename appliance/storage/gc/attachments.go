@@ -18,11 +18,15 @@ import (
 //
 // It deletes an attachment only while its image can be restored in the same repository. Any other attached tag may
 // belong to an image elsewhere. Images of earlier runs count, so that an interrupted run leaves nothing behind.
-func (g *Collector) pruneAttachments(ctx context.Context, rules meta.Prune, report *meta.PruneReport) error {
+func (g *Collector) pruneAttachments(ctx context.Context, rules meta.Prune, held bool, report *meta.PruneReport) error {
 	repos, err := g.Meta.RepositoriesWithDeleted()
+	if err == nil && !held {
+		rules.Held, err = g.Keep.Held(keep.Query{Job: keep.StrictestPruning})
+	}
 	if err != nil {
 		return err
 	}
+
 	previewed := map[meta.RepoName]digestSet{}
 	for _, repo := range repos {
 		previewed[repo] = digestSet{}
@@ -34,8 +38,10 @@ func (g *Collector) pruneAttachments(ctx context.Context, rules meta.Prune, repo
 		previewed[m.Repo][m.Digest] = rules.DryRun
 	}
 	// The pruner's own guard would keep each tag that an image stream only repeats.
-	guard := sync.OnceValue(func() keep.Guard { return g.Keep.FromRetention(rules.KeepYoungerThan) })
+	q := keep.Query{Job: keep.Retention, Young: rules.KeepYoungerThan}
+	guard := sync.OnceValue(func() keep.Guard { return g.Keep.Guard(q) })
 	rules.InUse = func(ctx context.Context) (meta.InUse, error) { return guard()(ctx) }
+
 	before := len(report.Manifests)
 	for _, repo := range slices.Sorted(maps.Keys(previewed)) {
 		if err := g.pruneAttachmentsIn(ctx, rules, repo, previewed[repo], report); err != nil && !meta.Absent(err) {

@@ -3,6 +3,7 @@ package gc
 import (
 	"context"
 
+	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/meta"
 )
 
@@ -13,16 +14,16 @@ func (g *Collector) ClassifyBlobs(ctx context.Context, evicts func(meta.RepoName
 	if err != nil {
 		return meta.BlobClasses{}, err
 	}
-	needed, err := g.Keep.ForReport(ctx)
+	needed, err := g.Keep.Guard(keep.Query{Job: keep.Retention | keep.Report})(ctx)
 	if err != nil {
 		return meta.BlobClasses{}, err
 	}
-	held, err := g.Imported()
+	held, err := g.Keep.Held(keep.Query{Job: keep.StrictestPruning})
 	if err != nil {
 		return meta.BlobClasses{}, err
 	}
 	c := meta.Classify{
-		Needed: needed, Held: held.loose, Pulled: g.pullClock(meta.Prune{}).Pinned, Evicts: evicts,
+		Needed: needed, Held: held, Pulled: g.pullClock(meta.Prune{}).Pinned, Evicts: evicts,
 		Unevictable: unevictable,
 	}
 	return g.Meta.ClassifyBlobs(ctx, c)

@@ -80,7 +80,7 @@ func (g *Collector) addRecentForecast(ctx context.Context, s api.PruningStatus, 
 		f.known, f.basis = g.addForecast(ctx, s), now
 		return f.known
 	}
-	if _, err := g.retention(ctx, api.PruneRequest{DryRun: true, Held: true}); err != nil { // Held skips the imports
+	if _, err := g.retention(ctx, api.PruneRequest{DryRun: true}); err != nil {
 		s.Error = err.Error()
 		return s
 	}
@@ -95,10 +95,7 @@ func (g *Collector) addForecast(ctx context.Context, s api.PruningStatus) api.Pr
 	var report meta.PruneReport
 	if err == nil {
 		rules.At = *s.Next
-		report, err = g.Meta.Prune(ctx, rules)
-	}
-	if err == nil && len(report.Manifests)+len(report.Revisions) > 0 { // otherwise the status need not read catalogs
-		report, err = g.pruneOnce(ctx, g.withPinned(rules), keep.Search{})
+		report, err = g.pruneOnce(ctx, rules, keep.Query{Job: keep.Pruning}, nil)
 	}
 	if err != nil {
 		s.Error = err.Error()

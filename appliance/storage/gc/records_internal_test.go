@@ -7,6 +7,5 @@ import (
 )
 
 func TestRecordsAreFrozen(t *testing.T) {
-	recordtest.Frozen(t, heldKind)
 	recordtest.Frozen(t, scrubKind)
 }

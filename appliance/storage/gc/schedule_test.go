@@ -83,10 +83,9 @@ func (n *node) start() {
 	}, time.Time{})
 	c.Follow(n.store.DB, false)
 	log := slog.New(slog.DiscardHandler)
-	var anyCluster struct{ objects.Kubernetes } // the default pruner runs only with one
 	live := new(config.Live)
 	live.Set(config.Config{CollectFirst: 10 * time.Minute})
-	o := objects.New(objects.Config{Live: live, Meta: n.store, Kubernetes: anyCluster})
+	o := objects.New(objects.Config{Live: live, Meta: n.store})
 	kept := &keep.List{Kubernetes: n, Rollouts: n, GraphData: o.GraphData, ScanDatabase: o.ScanDatabase}
 	kept.Mirrors = keep.Mirrors{Meta: n.store, Effective: o.Effective}
 	kept.Started = began

@@ -58,7 +58,7 @@ func (g *Collector) Untagged(ctx context.Context, v api.Viewer) (api.UntaggedIma
 
 // UntaggedPins returns the images of a repository that were imported or loaded by their digests, and have no tag.
 func UntaggedPins(db *meta.DB, repo meta.RepoName) (pins []digest.Digest, err error) {
-	records, err := db.ResourcesIn(string(heldKind), string(repo))
+	records, err := db.ResourcesIn(string(keep.ImportedKind), string(repo))
 	if err != nil || len(records) == 0 {
 		return nil, err
 	}
@@ -81,19 +81,20 @@ func UntaggedPins(db *meta.DB, repo meta.RepoName) (pins []digest.Digest, err er
 // strictestPruning returns what the pruner would delete if no image were young or in use, and no tag kept a history.
 // If the components are unknown, it returns [api.ErrConflict], and a report in which they are not protected.
 func (g *Collector) strictestPruning(ctx context.Context) (meta.PruneReport, error) {
-	held, err := g.Imported()
+	q := keep.Query{Job: keep.StrictestPruning}
+	held, err := g.Keep.Held(q)
 	if err != nil {
 		return meta.PruneReport{}, err
 	}
-	rules := meta.Prune{
-		DryRun: true, At: time.Now().AddDate(1, 0, 0), Held: held.loose,
-		InUse: func(context.Context) (meta.InUse, error) { return nil, nil },
-	}
+	rules := meta.Prune{DryRun: true, At: time.Now().AddDate(1, 0, 0), Held: held}
 	unprotected, err := g.Meta.Prune(ctx, rules)
 	if err != nil || len(unprotected.Manifests) == 0 {
 		return unprotected, err
 	}
-	report, err := g.pruneOnce(ctx, rules, keep.Search{Without: unprotected.Manifests})
+
+	q.Search.Without = unprotected.Manifests
+	rules.InUse = g.Keep.Guard(q)
+	report, err := g.Meta.Prune(ctx, rules)
 	if err != nil {
 		return unprotected, err
 	}

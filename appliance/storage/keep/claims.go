@@ -8,6 +8,8 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/meta"
 )
 
@@ -58,10 +60,20 @@ func (l *List) SaveUse(ctx context.Context) error {
 	return l.SaveClaims(ctx)
 }
 
-// GatherUse is [List.SaveUse] on all reachable nodes. A job must call it before it decides by pulls.
-func (l *List) GatherUse(ctx context.Context) error {
+// GatherUse is [List.SaveUse] on all reachable nodes. It returns the names of the other nodes, and warns the user of
+// them (I15). A preview must call it before it decides by pulls.
+func (l *List) GatherUse(ctx context.Context) (unknown []string, err error) {
 	if l.GatherPulls != nil {
-		l.GatherPulls(ctx)
+		unknown = l.GatherPulls(ctx)
 	}
-	return l.SaveUse(ctx)
+	for _, node := range unknown {
+		outcome.Warn(ctx, "the latest pulls on node "+node+" are unknown, because the node is unreachable; "+
+			"these pulls keep no image")
+	}
+	return unknown, l.SaveUse(ctx)
+}
+
+// Watch is [List.GatherUse] for a job that deletes.
+func (l *List) Watch(ctx context.Context) (*deletion.Watch, error) {
+	return deletion.NewWatch(ctx, l.Mirrors.Meta, l.GatherUse)
 }

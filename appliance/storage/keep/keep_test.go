@@ -22,6 +22,7 @@ func (r repository) Tag(repo meta.RepoName, _ meta.Tag) bool { return repository
 
 // Each of the sources names a repository of its own.
 type sources struct {
+	keep.Kubernetes
 	keep.Rollouts
 	faults map[string]error
 }
@@ -48,26 +49,26 @@ func (s sources) OfRollouts() (meta.InUse, error) {
 }
 
 func TestWhatEachDeletionKeeps(t *testing.T) {
-	mirrors := mirrorsOf(t)
+	mirrors, d := mirrorsOf(t), digest.FromString("an image")
 	for _, fault := range []string{"none", "cluster", "stale", "rollout", "graph", "scan", "part"} {
 		s := sources{faults: map[string]error{fault: errors.New(fault)}}
 		l := keep.List{Kubernetes: s, Rollouts: s, GraphData: func() (meta.RepoName, digest.Digest, error) {
-			return "graph", "d", s.faults["graph"]
+			return "graph", d, s.faults["graph"]
 		}}
 		l.Mirrors = mirrors
-		l.ScanDatabase = func() (meta.RepoName, digest.Digest, error) { return "scan", "d", s.faults["scan"] }
+		l.ScanDatabase = func() (meta.RepoName, digest.Digest, error) { return "scan", d, s.faults["scan"] }
 		l.Components = func(keep.Search) keep.Guard {
 			return func(context.Context) (meta.InUse, error) { return repository("part"), s.faults["part"] }
 		}
-		pruning := l.WithComponents(l.FromPruning(0), keep.Search{})
+		guard := func(job keep.Job) keep.Guard { return l.Guard(keep.Query{Job: job}) }
 		for name, c := range map[string]struct {
 			guard            keep.Guard
 			keeps, stoppedBy string
 		}{
-			"pruning":    {pruning, "used rollout graph scan part", "cluster stale rollout graph scan part"},
+			"pruning":    {guard(keep.Pruning), "used rollout graph scan part", "cluster stale rollout graph scan part"},
 			"eviction":   {l.FromEviction, "used rollout graph scan", "cluster stale rollout graph scan"},
-			"retention":  {l.FromRetention(0), "needed rollout graph scan part", "cluster stale rollout graph scan part"},
-			"report":     {l.ForReport, "needed rollout graph scan part", "cluster stale rollout graph scan part"},
+			"retention":  {guard(keep.Retention), "needed rollout graph scan part", "cluster stale rollout graph scan part"},
+			"strictest":  {guard(keep.StrictestPruning), "part", "part"},
 			"collection": {l.FromCollection, "used rollout", "cluster rollout"},
 			"deletion":   {l.FromDeletion, "needed", "cluster"},
 		} {
@@ -76,7 +77,7 @@ func TestWhatEachDeletionKeeps(t *testing.T) {
 				t.Errorf("%s with fault %s: error %v", name, fault, err)
 			}
 			for _, repo := range []meta.RepoName{"used", "needed", "rollout", "graph", "scan", "part", "other"} {
-				if want := strings.Contains(c.keeps, string(repo)); err == nil && kept.Manifest(repo, "d") != want {
+				if want := strings.Contains(c.keeps, string(repo)); err == nil && kept.Manifest(repo, d) != want {
 					t.Errorf("%s with fault %s: keeps %s is not %t", name, fault, repo, want)
 				}
 			}

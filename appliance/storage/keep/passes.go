@@ -14,20 +14,16 @@ import (
 // CachedFor is how long the pruner keeps a pinned image, or a passed image of a cache, after its last use.
 const CachedFor = 90 * 24 * time.Hour
 
-// WithPasses adds to a Guard the passed images of gated caches that were stored or pulled after since. A cache can
+// passes is the source of the passed images of gated caches that were stored or pulled within [CachedFor]. A cache can
 // fetch such an image again, but the image may then fail with a newer database (ADR 212).
-func (l *List) WithPasses(guard Guard, since time.Time) Guard {
-	checker := admission.New(l.Mirrors.Meta.DB)
-	return func(ctx context.Context) (meta.InUse, error) {
-		used, err := guard(ctx)
-		if err != nil {
-			return nil, err
-		}
+func (l *List) passes(q Query) Guard {
+	checker, since := admission.New(l.Mirrors.Meta.DB), q.Pulls.Since(CachedFor)
+	return func(context.Context) (meta.InUse, error) {
 		gate, err := l.Mirrors.Meta.Gate()
 		if err != nil || len(gate) == 0 {
-			return used, err
+			return nil, err
 		}
-		return Union(used, recentPasses{l.Mirrors, gate, checker, since}), nil
+		return recentPasses{l.Mirrors, gate, checker, since}, nil
 	}
 }
 

@@ -41,11 +41,16 @@ func TestOnlyRecentPassesOfGatedCachesAreKept(t *testing.T) {
 		}
 		admissiontest.Gate(t, store, "*/app")
 		idle, checked := judged(t, store, "up/app", "idle", ""), judged(t, store, "up/app", "checked", "")
+		store.SavePulls(t.Context())
 		wait.For(t.Context(), 2*time.Hour)
 		store.Checked("up/app", "", checked)
 		store.SavePulls(t.Context())
-		none := func(context.Context) (meta.InUse, error) { return nil, nil }
-		kept, err := l.WithPasses(none, time.Now().Add(-time.Hour))(t.Context())
+
+		l.Components = func(keep.Search) keep.Guard {
+			return func(context.Context) (meta.InUse, error) { return nil, nil }
+		}
+		pulls := l.PullClock(time.Now(), time.Now().Add(keep.CachedFor-time.Hour), nil)
+		kept, err := l.Guard(keep.Query{Job: keep.Pruning, Sources: keep.Costly, Pulls: pulls})(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,7 +2,7 @@
 // deleted its image (ADR 184).
 //
 // A deleted tag or manifest has a time and an actor. A record has the period, the actor and the rules of one run, so
-// its size does not depend on the number of deletions. Records only explain; no deletion depends on them.
+// its size does not depend on the number of deletions. No deletion depends on a record.
 package ruleruns
 
 import (
@@ -24,6 +24,8 @@ const (
 	runKind record.Kind[Run] = "RuleRun"
 	// saveTimeout limits how long the end of a run waits for the other nodes.
 	saveTimeout = 5 * time.Second
+	// announcedFor is how long the record of Announce counts. It outlasts a run that has crashed.
+	announcedFor = 6 * time.Hour
 )
 
 // A Run is one run of retention or of the pruner.
@@ -51,13 +53,46 @@ func Begin(store *meta.Store, actor string) Run {
 // Save records a run after its last deletion, even if ctx has ended. Retention must pass the rules that have deleted
 // tags, in their order.
 func (r Run) Save(ctx context.Context, store *meta.Store, rules ...resource.RetentionRule) error {
-	r.Lasted, r.Grace = store.Clock().Last.Sub(r.After), store.GraceIn(ctx)
+	r.Lasted = store.Clock().Last.Sub(r.After)
+	return r.put(ctx, store, rand.Text(), rules)
+}
+
+// Announce records a run of retention before its first deletion, for [ByRule]. The caller must call end after
+// [Run.Save]. A scheduled run needs no such record, because its actor identifies it.
+func (r Run) Announce(ctx context.Context, store *meta.Store, rules []resource.RetentionRule) (end func(), err error) {
+	if r.Actor == auth.ActorPruner {
+		return func() {}, nil
+	}
+
+	name := rand.Text()
+	r.Lasted = announcedFor
+	return func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTimeout)
+		defer cancel()
+		_ = runKind.Delete(ctx, store, "", name) // otherwise Forget removes it
+	}, r.put(ctx, store, name, rules)
+}
+
+func (r Run) put(ctx context.Context, store *meta.Store, name string, rules []resource.RetentionRule) error {
+	r.Grace = store.GraceIn(ctx)
 	for _, used := range rules {
 		r.Rules = append(r.Rules, rule{used.Name, used.Repos, used.Filter})
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTimeout)
 	defer cancel()
-	return runKind.Put(ctx, store, "", rand.Text(), r)
+	return runKind.Put(ctx, store, "", name, r)
+}
+
+// ByRule returns a function that reports whether a rule has deleted a manifest that can still be restored.
+func ByRule(store *meta.Store) func(meta.RepoName, digest.Digest) (bool, error) {
+	return func(repo meta.RepoName, d digest.Digest) (bool, error) {
+		_, err := Find(store, repo, "", d)
+		if meta.Absent(err) {
+			return false, nil
+		}
+		return err == nil, err
+	}
 }
 
 // Forget removes the records of runs whose grace period has ended.
