@@ -17,10 +17,11 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// CheckImport returns [api.ErrForbidden] if the import of source into the image stream into would lend who the
-// registry's credentials (I21, ADR 292). With all, source is a repository whose tags are to be listed, and otherwise an
-// image. The error does not show whether a private image exists. If the other registry fails, the error is its own.
-func (c *Cache) CheckImport(
+// CheckTeamImport returns [api.ErrForbidden] if the import of source into the image stream into would lend who
+// the registry's credentials (I21, ADR 292). With all, source is a repository whose tags are to be listed, and
+// otherwise an image. The error does not show whether a private image exists. If the other registry fails, the error is
+// its own.
+func (c *Cache) CheckTeamImport(
 	ctx context.Context, who *auth.Principal, into meta.RepoName, source string, all bool,
 ) error {
 	logins := c.credentials.global(false)
