@@ -168,8 +168,8 @@ func TestGuestsGetNoDeltaFromAPrivateLayer(t *testing.T) {
 	near.wantAs(http.StatusForbidden, other, http.MethodGet, blobPath(repo, private), nil)
 }
 
-// TestThreeNodesAgreeOnWhatIsPublic lets all nodes fetch different tags of a new repository at once. The upstream denies
-// some of the tags to anonymous clients.
+// TestThreeNodesAgreeOnWhatIsPublic lets all nodes fetch different tags of a new repository at once. The upstream
+// denies some of the tags to anonymous clients.
 func TestThreeNodesAgreeOnWhatIsPublic(t *testing.T) {
 	t.Parallel()
 	far := start(t, appliance.Config{Data: t.TempDir()})

@@ -228,7 +228,8 @@ func TestAnImportBeforeTheUpstreamReturnsIsReviewed(t *testing.T) {
 		p.wantGuest(true, p.release("open", true), "at first")
 		p.objects.now.Store(&objects.Effective{})
 		closed := p.release("closed", false)
-		p.must(p.cache.ImportFrom(p.t.Context(), app, "closed", closed.Digest, meta.Origin{Name: "up.test/org/app", Via: app}))
+		at := meta.Origin{Name: "up.test/org/app", Via: app}
+		p.must(p.cache.ImportFrom(p.t.Context(), app, "closed", closed.Digest, at))
 
 		p.changeUpstream(resource.Upstream{})
 		p.wantGuest(false, closed, "with the new upstream")

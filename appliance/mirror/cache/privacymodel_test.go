@@ -29,7 +29,8 @@ import (
 //     without a login at some time, or if it is presumed.
 //  2. What a guest has got, and was not presumed, stays available until it is deleted.
 //  3. While the upstream serves a manifest without a login, a guest's pull succeeds within 5 seconds.
-//  4. A tag gives a guest its present image, an earlier public one, or an error. After a denial, it gives no earlier one.
+//  4. A tag gives a guest its present image, an earlier public one, or an error. After a denial, it gives no earlier
+//     image.
 //  5. A repository is hidden in the other APIs exactly while it has a withheld manifest.
 //  6. A presumed image stays available until the upstream denies it to anonymous clients, and serves it to the account.
 //  7. Without pulls, no request is sent once each question has an answer.

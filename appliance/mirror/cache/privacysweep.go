@@ -13,12 +13,12 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// needlessFor is how long a record must be needless, because it precedes its manifest. [Cache.storeWithPrivacy] gives up
-// much earlier.
+// needlessFor is how long a record must be needless, because it precedes its manifest. [Cache.storeWithPrivacy] gives
+// up much earlier.
 const needlessFor = 2 * importMax
 
-// A privacySweep deletes the records about manifests that the collection has removed, and the marks that have no effect.
-// It reads a repository only after a change, and while something there waits for its deletion.
+// A privacySweep deletes the records about manifests that the collection has removed, and the marks that have no
+// effect. It reads a repository only after a change, and while something there waits for its deletion.
 type privacySweep struct {
 	*Cache
 	index      uint64 // of the log; earlier changes of images are in due

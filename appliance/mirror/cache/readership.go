@@ -31,8 +31,8 @@ func (c *Cache) readersOfManifest(ctx context.Context, of cachedRepo, m meta.Hel
 	return readers, err
 }
 
-// askWithAccount is for a reference that a client without a login was denied. The reference must name the manifest want.
-// It uses all credentials of the registry, because an earlier release has given them to each cache.
+// askWithAccount is for a reference that a client without a login was denied. The reference must name the manifest
+// want. It uses all credentials of the registry, because an earlier release has given them to each cache.
 func (c *Cache) askWithAccount(
 	ctx context.Context, of cachedRepo, reference string, want digest.Digest,
 ) (readership, error) {
