@@ -120,6 +120,8 @@ type search struct {
 	f    Facts
 	tags PullFacts // nil for a typed name
 	q    Request
+
+	namesCache bool // the name begins with that of an upstream
 }
 
 // withHost handles the parameter ns. A mirror with a path, or a rewrite of K3s, names the registry a second time.
@@ -183,9 +185,12 @@ func (s *search) addAll(o Origin) {
 // empty namespace, so that a client gets 404 at once, and is not asked for a login that is for another registry.
 func (s *search) addLoaded(o Origin) {
 	for _, place := range remote.Places(o.Host) {
-		if place != o.Upstream.Name && s.f.HasNamespace(place) {
-			s.addAt(place, o.Path)
+		other := s.f.Upstream(place)
+		fetches := other.Name != "" && !other.Offline // it would bring the image past the rules of the named cache
+		if place == o.Upstream.Name || fetches && s.namesCache || !s.f.HasNamespace(place) {
+			continue
 		}
+		s.addAt(place, o.Path)
 	}
 }
 
@@ -194,8 +199,15 @@ func (s *search) standsIn(o Origin) bool { return s.q.ByContent || o.hasPlainNam
 
 func (s *search) addPlain(o Origin) {
 	s.add(o.Path)
-	if o.hasPlainNames() {
-		s.Plain = append(s.Plain, o)
+	if !o.hasPlainNames() {
+		return
+	}
+	s.Plain = append(s.Plain, o)
+
+	// Where the full name of an official image may answer, its plain name may, too.
+	_, path, _ := strings.Cut(string(o.Local()), "/")
+	if meta.RepoName(path) != o.Path && slices.Contains(s.Places, o.Local()) {
+		s.addPlain(Origin{o.Host, o.Upstream, meta.RepoName(path)})
 	}
 }
 
@@ -204,7 +216,7 @@ func (s *search) withPlace(o Origin) {
 	s.Origin = o
 	place := s.q.Repo.Namespace()
 	s.addAt(place, o.Path)
-	if place == o.Upstream.Name {
+	if s.namesCache = place == o.Upstream.Name; s.namesCache {
 		s.addLoaded(o)
 	}
 	if s.standsIn(o) {

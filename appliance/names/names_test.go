@@ -127,6 +127,9 @@ func TestTheMeaningsOfRequests(t *testing.T) {
 		{"a plain name needs the setting", "quay.io=quay.io,offline a/b", "quay.io a/b:1", "quay.io/a/b"},
 		{"a plain name for containerd", "quay.io=quay.io,offline,plain a/b", "quay.io a/b:1", "quay.io/a/b a/b"},
 		{"a plain name for podman", "quay.io=quay.io,offline,plain a/b", "quay.io/a/b:1", "quay.io/a/b a/b"},
+		{"an official plain name", "docker.io=docker.io,offline,plain library/web", short + ":1",
+			full + " web library/web (" + short + ")"},
+		{"a second cache has its own rules", "q.io=q.io two=q.io q.io/a/b", "two/a/b:1", "two/a/b"},
 		{"a digest needs no setting", "a/b", "quay.io a/b@", "a/b"},
 
 		{"override_path", "quay.io/a/b", "quay.io quay.io/a/b:1", "quay.io/a/b quay.io/quay.io/a/b"},
@@ -190,6 +193,7 @@ func TestTheMeaningsOfTypedNames(t *testing.T) {
 		{"v=v.test v.test/a/b", "v.test/a/b:1", "v.test/a/b:1"},
 		{"v=v.test v.test/a/b", "v.test:443/a/b:1", "v.test/a/b:1"},
 		{"v=v.test v/a/b", "v.test/a/b:1", "v/a/b:1"},
+		{"q.io=q.io two=q.io q.io/a/b", "two/a/b:1", "two/a/b:1"},
 		{"a/b", "[::1]:5000/a/b:1", "[::1]:5000/a/b:1"},
 		{full, short + ":1", full + ":1"},
 		{full, "index.docker.io/web", full},
@@ -250,11 +254,11 @@ func TestAHiddenRepositoryChangesNoName(t *testing.T) {
 }
 
 func TestARuleMustNotCoverOnlyAShortName(t *testing.T) {
-	w := worldOf("hub=docker.io")
+	w := worldOf("hub=docker.io shop/api")
 	for pattern, valid := range map[string]bool{
 		short: false, "hub/web": false, "docker.io/we*": false, "docker.io/???": false,
 		full: true, "docker.io": true, "docker.io/*": true, "docker.io/*b": true, "docker.io/web/*": true,
-		"quay.io/web": true,
+		"quay.io/web": true, "own.test/shop/api": false, "own.test/shop/*": false, "own.test/new/app": true,
 	} {
 		if err := names.CheckRule(w, pattern); (err == nil) != valid {
 			t.Errorf("%s: %v", pattern, err)

@@ -35,8 +35,14 @@ func fullName(short meta.RepoName) meta.RepoName {
 }
 
 // CheckRule returns an error if the pattern of a new rule or role covers the short name of an official image, but not
-// the full name. Such a rule would miss the pulls of all runtimes. siblings are the other patterns of the same rule.
+// the full name. Such a rule would miss the pulls of all runtimes. It also rejects a pattern that misses stored images
+// because it begins with this registry's host. siblings are the other patterns of the same rule.
 func CheckRule(f Facts, pattern string, siblings ...string) error {
+	local, _ := Typed{Text: pattern, Use: List}.Local(f) // only a change can fail
+	if local != pattern && f.HasNamespace(meta.RepoName(local).Namespace()) {
+		return fmt.Errorf("%.200q is not the name under which these images are stored: write %.200s", pattern, local)
+	}
+
 	short := meta.RepoName(pattern)
 	if !IsShort(f, short) {
 		return nil

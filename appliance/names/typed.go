@@ -128,7 +128,7 @@ func (t Typed) source(f Facts, name string) string {
 		return name
 	}
 
-	s := search{f: f}
+	s := search{f: f, namesCache: o.Upstream.Name == written.Namespace()}
 	s.add(written)
 	s.add(o.Local())
 	if IsShort(f, written) {
