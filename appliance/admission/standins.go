@@ -78,6 +78,19 @@ func StandIns(gate meta.Gate, upstreams Upstreams) (patterns meta.Gate) {
 	return slices.Compact(patterns)
 }
 
+// possiblePlainNames returns patterns for the plain names of all registries behind a gate, even without an upstream.
+func possiblePlainNames(gate meta.Gate, upstreams Upstreams) (patterns meta.Gate) {
+	for _, u := range upstreams {
+		patterns = append(patterns, pathsAt(gate, u.Name, u.Registry)...)
+	}
+	for _, pattern := range gate {
+		if host, _, _ := strings.Cut(pattern, "/"); naming.IsHost(host) {
+			patterns = append(patterns, pathsAt(gate, host, host)...)
+		}
+	}
+	return patterns
+}
+
 // pathsAt returns patterns for the paths of a registry that the gate covers below a place.
 func pathsAt(gate meta.Gate, place, registry string) (paths []string) {
 	for _, pattern := range gate {
@@ -129,8 +142,17 @@ func syncStandInGate(ctx context.Context, store *meta.Store, upstreams Upstreams
 		return err
 	}
 
+	standIns := StandIns(next, upstreams)
+	upgrade, err := store.LastUpgradeFrom111()
+	if err != nil {
+		return err
+	}
+	if upgrade != 0 && stored.Version == 0 { // spec.plainNames may be set only after the upgrade
+		standIns = append(standIns, possiblePlainNames(next, upstreams)...)
+	}
+
 	stillGated := slices.Concat(next, StandIns(before, upstreams))
-	unpassed, err := unpassedIn(store.DB, StandIns(next, upstreams), stillGated)
+	unpassed, err := unpassedIn(store.DB, standIns, stillGated)
 	if err != nil {
 		return err
 	}

@@ -264,6 +264,9 @@ func TestARuleMustNotCoverOnlyAShortName(t *testing.T) {
 			t.Errorf("%s: %v", pattern, err)
 		}
 	}
+	if names.CheckRole(w, "docker.io/acme*") != nil || names.CheckRole(w, short) == nil {
+		t.Error("a role must be able to cover namespaces, but not only a short name")
+	}
 	if err := names.CheckRule(w, short, short, "docker.io/library/*"); err != nil {
 		t.Errorf("a gate with both names: %v", err)
 	}

@@ -34,13 +34,12 @@ func fullName(short meta.RepoName) meta.RepoName {
 	return meta.RepoName(place + "/" + naming.Official + word)
 }
 
-// CheckRule returns an error if the pattern of a new rule or role covers the short name of an official image, but not
+// CheckRule returns an error if the pattern of a new rule covers the short name of an official image, but not
 // the full name. Such a rule would miss the pulls of all runtimes. It also rejects a pattern that misses stored images
 // because it begins with this registry's host. siblings are the other patterns of the same rule.
 func CheckRule(f Facts, pattern string, siblings ...string) error {
-	local, _ := Typed{Text: pattern, Use: List}.Local(f) // only a change can fail
-	if local != pattern && f.HasNamespace(meta.RepoName(local).Namespace()) {
-		return fmt.Errorf("%.200q is not the name under which these images are stored: write %.200s", pattern, local)
+	if err := checkHost(f, pattern); err != nil {
+		return err
 	}
 
 	short := meta.RepoName(pattern)
@@ -54,6 +53,23 @@ func CheckRule(f Facts, pattern string, siblings ...string) error {
 	}
 	return fmt.Errorf("%.200q misses the official image that runtimes pull: write %.200s, or %.200s/* for a namespace",
 		pattern, fullName(short), pattern)
+}
+
+// CheckRole is [CheckRule] for a role. It accepts a pattern such as docker.io/acme*, which also covers namespaces,
+// because a role keeps no pull from the full name.
+func CheckRole(f Facts, pattern string) error {
+	if strings.Contains(pattern, "*") {
+		return checkHost(f, pattern)
+	}
+	return CheckRule(f, pattern)
+}
+
+func checkHost(f Facts, pattern string) error {
+	local, _ := Typed{Text: pattern, Use: List}.Local(f) // only a change can fail
+	if local != pattern && f.HasNamespace(meta.RepoName(local).Namespace()) {
+		return fmt.Errorf("%.200q is not the name under which these images are stored: write %.200s", pattern, local)
+	}
+	return nil
 }
 
 // addAt adds a path below a place, in the spellings that may answer.

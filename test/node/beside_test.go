@@ -182,6 +182,9 @@ func (p *pipeline) step(n int) {
 		if p.pulled++; p.send(p.node(), http.MethodHead, digestOf(image), nil) {
 			p.release(release, indexListing(name, image), image)
 		}
+	case choice == 8: // the other platforms take so long that retention has deleted the first one
+		image = p.builds[p.rng.IntN(len(p.builds))]
+		p.release(release, indexListing(name, image), image)
 	default:
 		image = p.recent(p.builds)
 		if p.send(p.node(), http.MethodPut, digestOf(image), image) {

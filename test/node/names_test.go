@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
 )
@@ -191,6 +192,32 @@ func TestAPlainNameMeetsTheGateOfTheVendorsName(t *testing.T) {
 
 	n.gate("failOn: high, repositories: [prod/*]")
 	n.wantImage(machine, "a/b/manifests/bad?ns=quay.io", bad)
+}
+
+func TestImagesFromBeforeTheUpgradePassIfPlainNamesAreSetLater(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	machine := n.robot("machine", "system:image-puller on *")
+	stored := n.pushImage("a/b", "stored", runnable("stored")).Digest
+	upgrade := meta.Resource{Kind: "UpgradeFrom111", Name: "cluster", Doc: []byte("{}")}
+	_, err := n.a.Parts().Meta.PutResource(t.Context(), upgrade)
+	n.noError(err)
+
+	n.gate("failOn: high, repositories: [quay.io/*]")
+	n.plainNames("quay.io")
+	n.fail("a/b", stored)
+	n.wantImage(machine, "a/b/manifests/stored?ns=quay.io", stored)
+}
+
+func TestAPusherOfOnlyTheShortNameSkipsNoUpload(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	old, machine := n.robotOfShortName("system:image-pusher"), n.robot("machine")
+	n.grant(meta.SubjectGroup, auth.GroupAuthenticated, "system:image-puller on docker.io")
+	n.push(fullName, "v1", []byte("layer"))
+
+	n.wantAs(http.StatusOK, machine, http.MethodHead, blobPath(shortName, []byte("layer")), nil)
+	n.wantAs(http.StatusNotFound, old, http.MethodHead, blobPath(shortName, []byte("layer")), nil)
 }
 
 func TestTheStatusNamesTheScopesThatPlainNamesPassBy(t *testing.T) {

@@ -158,6 +158,40 @@ func TestAMovedTagGivesTheEarlierImageOnlyInDoubt(t *testing.T) {
 	})
 }
 
+func TestADeletionWithdrawsAnImageThatHasTurnedPrivate(t *testing.T) {
+	for _, besidePrivate := range []bool{false, true} {
+		inPlant(t, func(p *plant) {
+			kept, index := p.release("kept", true), p.vendor.add("1", ocitest.NewIndex("1", []byte("1")), true)
+			p.wantGuest(true, kept, "at first")
+			p.wantGuest(true, index, "at first")
+			p.answerAnonymous(http.StatusUnauthorized)
+			if besidePrivate {
+				p.manifest(0, member, p.release("2", false).Digest)
+			}
+
+			for _, i := range append([]ocitest.Image{index}, index.Entries...) {
+				p.must(p.meta.DeleteManifest(p.t.Context(), app, i.Digest, "ann"))
+			}
+			p.parts(0, member, index)
+			p.wantGuest(false, index, "after the deletion")
+			p.wantGuest(true, kept, "after the deletion of another image")
+		})
+	}
+}
+
+func TestAPrivateIndexWithholdsNoPlatformOfAPublicOne(t *testing.T) {
+	inPlant(t, func(p *plant) {
+		open := p.vendor.add("open", ocitest.NewIndex("open", []byte("open")), true)
+		p.manifest(0, guest, "open")
+		closed := p.vendor.add("closed", ocitest.Index(open.Entries[0], ocitest.NewImage("closed").On("s390x")), false)
+
+		p.answerAnonymous(http.StatusUnauthorized)
+		p.parts(0, member, closed)
+		p.wantGuest(true, open, "beside the private index")
+		p.wantGuest(false, closed.Entries[1], "beside the public index")
+	})
+}
+
 func TestAListVouchesForNoEarlierImageOfATag(t *testing.T) {
 	inPlant(t, func(p *plant) {
 		closed := p.release("1", false)

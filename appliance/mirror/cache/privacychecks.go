@@ -30,20 +30,68 @@ func (c *Cache) markAllServed(ctx context.Context, repo meta.RepoName) error {
 	return c.writeMarks(ctx, repo, c.markOfServed(), served)
 }
 
-// markServed gives a mark to those of some manifests that guests get without one.
-func (c *Cache) markServed(ctx context.Context, repo meta.RepoName, manifests []digest.Digest) error {
-	if len(manifests) == 0 {
-		return nil
+// separateFromServed prepares the mark that withholds an arriving image. The platforms that it shares with a served
+// index must not be withheld even for a moment. Its other manifests lose the marks that they had before a deletion.
+func (c *Cache) separateFromServed(ctx context.Context, repo meta.RepoName, image []digest.Digest) error {
+	if found, err := c.privacies.get(repo); err != nil || found.closed() && !found.hasServedMark() {
+		return err
 	}
-	served, err := c.servedManifests(repo)
+	held, err := c.heldManifests(repo)
 	if err != nil {
 		return err
 	}
 
-	served = slices.DeleteFunc(served, func(d digest.Digest) bool {
-		return !slices.Contains(manifests, d) || c.privacies.markOf(repo, d) != unmarked
+	var shared []digest.Digest
+	for _, m := range held {
+		found, mark, err := c.privacies.lookUp(repo, m.Digest)
+		if err != nil {
+			return err
+		}
+		if !m.Deleted && !found.withholdsManifest(mark) {
+			shared = append(shared, slices.DeleteFunc(withPlatforms(m), notIn(image))...)
+		}
+	}
+
+	formerlyServed := slices.DeleteFunc(slices.Clone(image), func(d digest.Digest) bool {
+		return !c.privacies.markOf(repo, d).serves() || slices.Contains(shared, d)
 	})
-	return c.writeMarks(ctx, repo, c.markOfServed(), served)
+	if err := c.removeServedMarks(ctx, repo, formerlyServed); err != nil {
+		return err
+	}
+
+	hasMark := func(d digest.Digest) bool { return c.privacies.markOf(repo, d) != unmarked }
+	return c.writeMarks(ctx, repo, c.markOfServed(), slices.DeleteFunc(shared, hasMark))
+}
+
+func notIn(list []digest.Digest) func(digest.Digest) bool {
+	return func(d digest.Digest) bool { return !slices.Contains(list, d) }
+}
+
+// removeServedMarks replaces each list that serves one of some manifests by a list without them.
+func (c *Cache) removeServedMarks(ctx context.Context, repo meta.RepoName, manifests []digest.Digest) error {
+	if len(manifests) == 0 {
+		return nil
+	}
+	unlock, err := c.privacyLocks.Lock(ctx, repo)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	isRemoved := func(d digest.Digest) bool { return slices.Contains(manifests, d) }
+	for name, list := range c.privacies.lists(repo) {
+		if !list.Mark.serves() || !slices.ContainsFunc(list.Digests, isRemoved) {
+			continue
+		}
+
+		if err := c.writeMarks(ctx, repo, list.Mark, slices.DeleteFunc(slices.Clone(list.Digests), isRemoved)); err != nil {
+			return err
+		}
+		if err := marksKind.Delete(ctx, c.Meta, string(repo), name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // markOfServed returns the mark for the manifests that a checked repository has served without one.
