@@ -136,6 +136,26 @@ func TestARuleMustNotLoseRepositoriesToAnotherPolicy(t *testing.T) {
 	}
 }
 
+func TestARuleMustNotLoseATagPatternToAnotherPolicy(t *testing.T) {
+	for _, c := range []struct{ deleted, kept, want string }{
+		{`"[^v]*"`, `"1.2.3", "release-*"`, "b, rule 1 never applies"},
+		{`"[a-z]*"`, `"v*"`, "b, rule 1 never applies"},
+		{`"?*"`, `"v*"`, "b, rule 1 never applies"},
+		{`"[0-9]*"`, `"[12]-*"`, "b, rule 1 never applies"},
+		{`"v*"`, `"v1-*", "1-*"`, "b, rule 1 does not apply to the tags v1-*"},
+		{`"[^v]*"`, `"v*"`, ""},
+		{`"[12]*"`, `"[0-9]*"`, ""},
+		{`"v?"`, `"v*"`, ""},
+		{`"pr-*"`, `"pr-*", "v*"`, ""},
+	} {
+		n := newNode(t)
+		n.apply(resource.RetentionKind, "a",
+			`{"rules": [{"repositories": ["team/*"], "tags": [`+c.deleted+`], "keep": {"mostRecentlyPushedCount": 2}}]}`)
+		keeping := `{"rules": [{"repositories": ["team/*"], "tags": [` + c.kept + `]}]}`
+		n.wantRejection(resource.RetentionKind, "b", keeping, c.want)
+	}
+}
+
 func TestARuleThatLosesSomeRepositoriesGetsANote(t *testing.T) {
 	const (
 		prod     = `{"repositories": ["prod/*"], "keep": {"mostRecentlyPushedCount": 2}}`

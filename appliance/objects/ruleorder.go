@@ -87,7 +87,7 @@ func (r ruleOrder) advice(first, second int) string {
 	case firstIsOwn && secondIsOwn:
 		return "put the special rule first"
 	case firstIsOwn || secondIsOwn:
-		return "policies apply in the order of their names"
+		return "policies apply in the order of their names, so rename one"
 	}
 	return ""
 }
@@ -138,8 +138,40 @@ func (r ruleOrder) partlyOverruled() (firstLoss string, patterns int) {
 			}
 			patterns += len(lost)
 		}
+
+		losses := r.lostTagPatterns(at)
+		if len(losses) > 0 && patterns == 0 {
+			firstLoss = losses[0] + "; to keep this order, put both rules into one policy"
+		}
+		patterns += len(losses)
 	}
 	return firstLoss, patterns
+}
+
+// lostTagPatterns describes each of a rule's several tag patterns that a deleting rule of another policy overrules.
+func (r ruleOrder) lostTagPatterns(at int) (losses []string) {
+	rule := r.all[at]
+	if len(rule.Filter.Tags) < 2 {
+		return nil
+	}
+
+	start, end := r.rivals(at)
+	for _, pattern := range rule.Filter.Tags {
+		part := rule
+		part.Filter.Tags = []string{pattern}
+		if !slices.ContainsFunc(r.all[start:end], part.CoveredBy) {
+			continue
+		}
+
+		first := slices.IndexFunc(r.all[:at], part.CoveredBy)
+		if r.isOwn(first) == r.isOwn(at) || rule.CoveredBy(r.all[first]) || len(part.HiddenIn(r.all[first])) == 0 {
+			continue
+		}
+		loss := fmt.Sprintf("%s does not apply to the tags %.200s, because %s comes first and matches them; %s",
+			rule.Name, pattern, r.all[first].Name, r.advice(first, at))
+		losses = append(losses, loss)
+	}
+	return losses
 }
 
 // checkRuleOrder returns an error if a change lets retention delete the tags that another rule should keep (I21). old

@@ -142,10 +142,10 @@ func coversAll(wide, narrow []string) bool {
 	return true
 }
 
-// covers matches wide against the text of narrow. Only a star of wide can then match a wildcard of narrow.
+// covers reports whether wide certainly matches each name that narrow matches.
 func covers(wide, narrow string) bool {
 	if strings.ContainsAny(wide, `?[\`) {
-		return wide == narrow
+		return wide == narrow || naming.TagPattern(wide).Covers(naming.TagPattern(narrow))
 	}
 	return meta.MatchGlob(wide, withoutClasses(narrow))
 }

@@ -64,8 +64,8 @@ func CheckRepositories(pattern string) error {
 // CheckTags returns an error if a pattern with * and ? can match no tag.
 func CheckTags(pattern string) error {
 	if strings.ContainsAny(pattern, `[\`) && TagPattern(pattern).CheckMatchable() == nil {
-		return fmt.Errorf("%q can match no tag here, because only * and ? are wildcards; remove the brackets and "+
-			"backslashes", pattern)
+		return fmt.Errorf("%q can match no tag here, because only * and ? are wildcards; write ? for a class, and "+
+			"remove backslashes", pattern)
 	}
 	return checkTags(pattern, pattern)
 }

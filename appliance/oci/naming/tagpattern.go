@@ -39,6 +39,43 @@ func (p TagPattern) Matches(tag string) bool {
 	return matches
 }
 
+// patternElement matches one element of a [TagPattern]: a class, an escaped character, or any other character.
+var patternElement = lazy.Regexp(`\\.|\[(\\.|[^\]\\])*\]|.`)
+
+// Covers reports whether p certainly matches each tag that narrow matches. It compares the patterns element by element.
+func (p TagPattern) Covers(narrow TagPattern) bool {
+	elements := patternElement().FindAllString(string(narrow), -1)
+	covered := make([]bool, len(elements)+1) // the prefixes of narrow that p covers so far, by their length
+	covered[0] = true
+
+	for _, wide := range patternElement().FindAllString(string(p), -1) {
+		next := make([]bool, len(covered))
+		next[0] = covered[0] && wide == "*"
+		for n, element := range elements {
+			if wide == "*" {
+				next[n+1] = covered[n+1] || next[n]
+			} else {
+				next[n+1] = covered[n] && element != "*" && coversElement(wide, element)
+			}
+		}
+		covered = next
+	}
+	return covered[len(elements)]
+}
+
+// coversElement compares two elements that each match one character.
+func coversElement(wide, narrow string) bool {
+	if wide == narrow || wide == "?" {
+		return true
+	}
+	if !TagPattern(narrow).HasWildcards() {
+		return TagPattern(wide).Matches(narrow)
+	}
+	return !strings.ContainsFunc(tagCharacters, func(c rune) bool {
+		return TagPattern(narrow).Matches(string(c)) && !TagPattern(wide).Matches(string(c))
+	})
+}
+
 // HasWildcards reports whether the pattern is more than the name of one tag.
 func (p TagPattern) HasWildcards() bool { return strings.ContainsAny(string(p), `*?[\`) }
 
