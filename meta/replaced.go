@@ -45,6 +45,11 @@ func (sh *repoView) readReplaced(tx *txn) error {
 	}
 
 	sh.replaced = map[*manifestView]time.Time{}
+	ownTags := imagesWithOwnTags(histories)
+	isOnlyName := func(e tagEventView) bool {
+		return sh.manifests[string(e.Digest)].exists() && !ownTags[string(e.Digest)]
+	}
+
 	var oldestEvents []tagEventView // of the full histories
 	for _, events := range histories {
 		// The newest event is first, so events[0] has ended the time of events[1].
@@ -53,7 +58,9 @@ func (sh *repoView) readReplaced(tx *txn) error {
 				sh.markReplaced(events[at].Digest, time.UnixMilli(events[at-1].Time))
 			}
 		}
-		if len(events) >= historyMax {
+
+		// If each build also gets a tag of its own, the images without any event are no builds.
+		if len(events) >= historyMax && slices.ContainsFunc(events, isOnlyName) {
 			oldestEvents = append(oldestEvents, events[len(events)-1])
 		}
 	}
@@ -62,6 +69,20 @@ func (sh *repoView) readReplaced(tx *txn) error {
 		sh.markOverflow(oldestEvents, sh.withoutEvents(histories))
 	}
 	return nil
+}
+
+// imagesWithOwnTags returns the images in the histories that are not full.
+func imagesWithOwnTags(histories [][]tagEventView) map[string]bool {
+	images := map[string]bool{}
+	for _, events := range histories {
+		if len(events) >= historyMax {
+			continue
+		}
+		for _, e := range events {
+			images[string(e.Digest)] = true
+		}
+	}
+	return images
 }
 
 // markReplaced notes that a tag has left an image, and so its parts.

@@ -32,3 +32,18 @@ func TestATagHasLeftTheImagesThatItsFullHistoryLacks(t *testing.T) {
 		t.Errorf("the image that never had a tag is %+v", m)
 	}
 }
+
+func TestBuildsWithOwnTagsMakeNoOtherImageReplaced(t *testing.T) {
+	w := newWorld(t)
+	neverTagged := w.push(manifest("a", "by digest", nil))
+	for n := range 130 {
+		w.pass(time.Minute)
+		w.push(manifest("a", fmt.Sprint("build", n), []meta.Tag{"latest", meta.Tag(fmt.Sprint("build-", n))}))
+	}
+
+	all, err := w.LooseIn("a")
+	w.must(err)
+	if m, found := all[neverTagged]; !found || !m.Replaced.IsZero() {
+		t.Errorf("the image that never had a tag is %+v", m)
+	}
+}

@@ -115,6 +115,10 @@ func (r repository) put(ctx context.Context, p manifestPush, c meta.PutManifest)
 	if p.was != nil && len(c.Tags) > 0 {
 		c.Was = p.was
 	}
+	if err := deletion.CheckRecall(r.meta, r.name, c.Manifests, r.byRule); err != nil {
+		return err
+	}
+
 	err := r.putWhenReplicated(ctx, c.Blobs, p.waitLimit, func() error { return r.putOnce(ctx, c) })
 	switch {
 	case errors.Is(err, ErrCopies):

@@ -140,7 +140,7 @@ func ByVersion(tags []string) (sorted []string) {
 	versions := make(map[string]*semver.Version, len(tags))
 	for _, tag := range tags {
 		text, _ := naming.Version(tag)
-		if v, err := semver.NewVersion(text); err == nil && !YearComesLast(tag) {
+		if v, err := semver.NewVersion(text); err == nil && !isDate(tag) {
 			versions[tag], sorted = v, append(sorted, tag)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path"
 	"slices"
 
@@ -21,20 +20,16 @@ const (
 )
 
 // readDatabase returns the components of a catalog that has an SQLite database in the named file. It copies the
-// database to a temporary file in dir, because layers cannot be read in any order.
+// database, because layers cannot be read in any order.
 func readDatabase(m manifest.Manifest, open blobOpener, name, dir string) ([]string, error) {
-	file, err := os.CreateTemp(dir, "catalog-*.tmp")
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	_ = os.Remove(file.Name()) // so that a crash leaves nothing behind
+	file := &spool{dir: dir}
+	defer file.close()
 
 	size, err := copyDatabase(file, m, open, layer.Clean(name))
 	if err != nil {
 		return nil, err
 	}
-	db, err := sqlite.Open(file, size, rowBytesMax)
+	db, err := sqlite.Open(file.content(), size, rowBytesMax)
 	if err != nil {
 		return nil, err
 	}
@@ -68,15 +63,18 @@ func copyDatabase(to io.Writer, m manifest.Manifest, open blobOpener, name strin
 	return size, nil
 }
 
-// readColumn returns the texts in a column, except empty ones.
+// readColumn returns the texts in a column, except empty ones. An older schema may lack the table or the column.
 func readColumn(db *sqlite.DB, table, column string) (texts []string, err error) {
 	t, err := db.Table(table)
+	if errors.Is(err, sqlite.ErrNoTable) {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}
 	at := slices.Index(t.Columns(), column)
 	if at < 0 {
-		return nil, fmt.Errorf("the table %s of its database has no column %s", table, column)
+		return nil, nil
 	}
 
 	err = t.Rows(func(row sqlite.Row) error {

@@ -45,9 +45,17 @@ func TestADateThatEndsWithTheYearGivesNoOrder(t *testing.T) {
 		true:  "2026-12-31 2026.12.31 v10.0.2019 1.32.2026 1.2.20261 build-2026 7-2026-12-31 12-2026-12-31",
 	} {
 		for tag := range strings.FieldsSeq(tags) {
-			if series, _ := seriesOf(tag); ordered != (series != "") || !ordered && resource.IsVersion(tag) {
+			if series, _ := seriesOf(tag); ordered != (series != "") {
 				t.Errorf("%s has the series %q", tag, series)
 			}
+		}
+	}
+
+	for tag, want := range map[string]bool{
+		"31.12.2026": false, "01.02.2027": false, "1.4.2031": true, "v1.2.3-2024-01-05": true,
+	} {
+		if resource.IsVersion(tag) != want {
+			t.Errorf("%s is a version: %t", tag, !want)
 		}
 	}
 }

@@ -181,6 +181,18 @@ func TestAnIndexRecallsAnImageThatARuleHasDeleted(t *testing.T) {
 	}
 }
 
+func TestAnIndexIsRefusedBeforeItsPushIfItsPartsDoNotFit(t *testing.T) {
+	w := newWorld(t)
+	w.must(w.run().Do(t.Context(), w.plan(nil, "one")))
+	parts, isByRule := []digest.Digest{of("one")}, func(meta.RepoName, digest.Digest) (bool, error) { return true, nil }
+	w.must(deletion.CheckRecall(w.store, repo, parts, isByRule))
+
+	w.must(w.store.SetQuotas(t.Context(), []meta.Quota{{Name: "q", Repository: repo, Bytes: 1}}, "ann"))
+	if err := deletion.CheckRecall(w.store, repo, parts, isByRule); !errors.As(err, new(*meta.QuotaError)) {
+		t.Errorf("with a full quota: %v", err)
+	}
+}
+
 func TestADryRunRestoresNothing(t *testing.T) {
 	w := newWorld(t)
 	held, err := w.store.HeldManifests(repo, false)

@@ -154,6 +154,24 @@ func Recallable(store *meta.Store, repo meta.RepoName, parts []digest.Digest, by
 	return lost, nil
 }
 
+// CheckRecall returns a [*meta.QuotaError] if a quota has no room for the [Recallable] parts of an index. It must
+// precede the push, or a refused index would get its tag.
+func CheckRecall(store *meta.Store, repo meta.RepoName, parts []digest.Digest, byRule ByRule) error {
+	lost, err := Recallable(store, repo, parts, byRule)
+	if err != nil || len(lost) == 0 {
+		return err
+	}
+
+	var all []meta.Undeletion
+	for _, d := range lost {
+		all = append(all, meta.Undeletion{Digest: d})
+	}
+	if err := store.NewUndeletePlan().Add(repo, all...); !meta.Absent(err) { // Recall skips a part that is gone
+		return err
+	}
+	return nil
+}
+
 // Recall restores the [Recallable] parts of a pushed index, without their former tags. A client does not push a part
 // again that it has just pushed or seen, so the index would lack a part that was deleted in between.
 func Recall(
