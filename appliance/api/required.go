@@ -10,6 +10,7 @@ func requiredInput(pattern string) []string {
 		"GET /history":                  {"repository", "tag"},
 		"GET /image":                    {"repository", "reference"},
 		"GET /images/locate":            {"digest"},
+		"GET /images/name":              {"use"},
 		"GET /kubernetes/streams/check": {"repository"},
 		"GET /reports/revisions":        {"rollout"},
 		"GET /tags":                     {"repository"},

@@ -275,7 +275,7 @@ func TestAnOldConnectionFormUndoesNothing(t *testing.T) {
 		spec    string
 		refused bool
 	}{
-		{"{registry: '" + host + "', offline: true, plainNames: true}", false},
+		{"{registry: '" + host + "', offline: true, login: true, plainNames: true}", false},
 		{"{registry: '" + host + "', sharePrivate: true}", true},
 		{"{registry: '127.0.0.1:1', offline: true, sharePrivate: true}", true},
 	} {

@@ -36,7 +36,8 @@ func WithLogin(secret map[string][]byte, host, user, password string) (next map[
 func (k Keyring) Fingerprint(host, salt string) string {
 	var logins []byte
 	for _, key := range k {
-		if auth := key.login.auth; key.host == naming.Host(host) && key.path == "" {
+		if key.host == naming.Host(host) && key.path == "" {
+			auth := key.login.auth
 			logins = fmt.Appendf(logins, "%q", []string{auth.Username, auth.Password, auth.IdentityToken, auth.RegistryToken})
 		}
 	}

@@ -177,11 +177,16 @@ func TestThreeNodesAgreeOnWhatIsPublic(t *testing.T) {
 	l := newProxy(t, far)
 	var closed sync.Map // the tags and digests, as REPOSITORY/manifests/REFERENCE
 	l.answer.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, is := closed.Load(strings.TrimPrefix(r.URL.Path, "/v2/")); is && r.Method == http.MethodHead {
-			w.WriteHeader(http.StatusForbidden) // the account fetches a new tag with GET
-			return
+		_, isClosed := closed.Load(strings.TrimPrefix(r.URL.Path, "/v2/"))
+		switch anonymous := r.Header.Get("Authorization") == ""; {
+		case anonymous && r.URL.Path == "/v2/": // so the account sends its password, and not a token
+			w.Header().Set("WWW-Authenticate", `Basic realm="far"`)
+			w.WriteHeader(http.StatusUnauthorized)
+		case anonymous && isClosed:
+			w.WriteHeader(http.StatusNotFound)
+		default:
+			l.to.ServeHTTP(w, r)
 		}
-		l.to.ServeHTTP(w, r)
 	})))
 
 	all, client, password := startThree(t)

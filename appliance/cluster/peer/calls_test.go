@@ -373,7 +373,7 @@ func TestCallsWithoutWordsArriveAndFail(t *testing.T) {
 func TestImagesInUseAreAskedFor(t *testing.T) {
 	a, b := pair(t)
 	u, err := b.client.InUse(t.Context(), a.at, peer.InUseQuestion{Young: time.Minute, Needed: true})
-	if err != nil || !u.Watched || !slices.Equal(u.Names, []string{"{1m0s true}"}) {
+	if err != nil || !u.Watched || !slices.Equal(u.Names, []string{"{1m0s true false}"}) {
 		t.Errorf("in use %+v, %v", u, err)
 	}
 	a.fails(errNoLeader)

@@ -79,7 +79,8 @@ type blockingOrigins struct {
 	referrer digest.Digest
 }
 
-func (blockingOrigins) Asks(meta.RepoName) bool { return true }
+func (blockingOrigins) Asks(meta.RepoName) bool    { return true }
+func (blockingOrigins) IsShort(meta.RepoName) bool { return false }
 
 func (o blockingOrigins) Refer(*http.Request, meta.RepoName, digest.Digest) error {
 	return registry.BlockedReferrersError{o.referrer}

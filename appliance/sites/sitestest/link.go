@@ -169,6 +169,11 @@ type importerDeps struct {
 	link *centreLink
 }
 
+// CheckImport implements [importer.Cache]. A site of these tests has no image policy.
+func (id importerDeps) CheckImport(_ context.Context, i meta.Import) error {
+	return id.link.Meta.CheckMove(i.Repo, i.Tag)
+}
+
 // Ask implements [importer.Upstreams].
 func (importerDeps) Ask(_ context.Context, at meta.Origin, f func(remote.Repository) error) error {
 	return f(remote.Repository{Name: at.Name})
