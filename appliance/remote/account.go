@@ -32,7 +32,7 @@ func (r Repository) WithoutAccount() Repository {
 	return r
 }
 
-// SentWithoutAccount reports whether a repository has recently sent a manifest to a request that had no account. A
+// SentWithoutAccount reports whether a repository has last sent a manifest to a request that had no account. A
 // later change of the credentials does not affect the result.
 func (c *Client) SentWithoutAccount(repository string, d digest.Digest) bool {
 	return c.withoutAccount.Contains(sentManifest{naming.Name(repository), d})
@@ -40,13 +40,15 @@ func (c *Client) SentWithoutAccount(repository string, d digest.Digest) bool {
 
 // noteSent records a manifest for [Client.SentWithoutAccount]. reference is the tag or the digest of the request.
 func (c *Client) noteSent(r Repository, reference string, payload []byte) {
-	if r.HasAccount() {
-		return
-	}
-
 	algorithm := digest.Canonical
 	if d, err := digest.Parse(reference); err == nil {
 		algorithm = d.Algorithm()
 	}
-	c.withoutAccount.Add(sentManifest{naming.Name(r.Name), algorithm.FromBytes(payload)}, struct{}{})
+
+	sent := sentManifest{naming.Name(r.Name), algorithm.FromBytes(payload)}
+	if r.HasAccount() { // the manifest may have turned private since an earlier request
+		c.withoutAccount.Remove(sent)
+	} else {
+		c.withoutAccount.Add(sent, struct{}{})
+	}
 }
