@@ -129,6 +129,9 @@ func previewedImport(tag string, patterns ...string) previewedCommand {
 		q := api.ImportRequest{Source: w.upstream + "/far/app" + tag, Repository: "team/app", DryRun: dryRun}
 		q.Filter.Tags = patterns
 		r, err := w.client().Import(w.t.Context(), q, func(api.ImportReport) {})
+		if len(r.Images) == 0 { // a report of the progress may have preceded the error
+			r.Images = nil
+		}
 		return []any{r.Images, r.Lacking, r.Notes}, err
 	}
 }
