@@ -12,9 +12,13 @@ import (
 func TestAPlanOfUndeletesAgreesWithTheCommands(t *testing.T) {
 	limits := map[string]int{}
 	for seed, quota := range []meta.Quota{
-		{Namespace: "team", Bytes: 400}, {Repository: "team/a", Bytes: 200}, {Namespace: "team", Tags: 5},
-		{Namespace: "team", Repositories: 2}, {Namespace: "team", RepositoryTags: 2},
-		{Namespace: "team", RepositoryImages: 2}, {Namespace: "team", ImageBytes: 30},
+		{Namespace: "team", Bytes: 400},
+		{Repository: "team/a", Bytes: 200},
+		{Namespace: "team", Tags: 5},
+		{Namespace: "team", Repositories: 2},
+		{Namespace: "team", RepositoryTags: 2},
+		{Namespace: "team", RepositoryImages: 2},
+		{Namespace: "team", ImageBytes: 30},
 	} {
 		w, random := newWorld(t), rand.New(rand.NewPCG(uint64(seed), 0))
 		var deleted []meta.Import

@@ -3,7 +3,6 @@ package cli_test
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
@@ -70,8 +69,8 @@ func (w *nameWorld) run(args ...string) string {
 	return out
 }
 
-// page returns the path to which a page or a form of the console leads, and its text.
-func (w *nameWorld) page(path string, form url.Values) (last, text string) {
+// page returns the path to which a page or a form of the console leads.
+func (w *nameWorld) page(path string, form url.Values) string {
 	method := http.MethodGet
 	if form != nil {
 		method = http.MethodPost
@@ -87,8 +86,7 @@ func (w *nameWorld) page(path string, form url.Values) (last, text string) {
 		w.Fatal(err)
 	}
 	defer resp.Body.Close()
-	body, _ := io.ReadAll(resp.Body) // a short page fails the test
-	return resp.Request.URL.Path, string(body)
+	return resp.Request.URL.Path
 }
 
 // owner returns the repository whose image a text names.
@@ -151,7 +149,7 @@ func (w *nameWorld) readers() map[string]func(name string) string {
 			return w.owner(w.run("rollout", "show", "r", "-o", "json"))
 		},
 		"the console's page": func(name string) string {
-			last, _ := w.page("/console/images/"+name+":1", nil)
+			last := w.page("/console/images/"+name+":1", nil)
 			return strings.TrimSuffix(strings.TrimPrefix(last, "/console/images/"), ":1")
 		},
 	}
@@ -172,7 +170,7 @@ func (w *nameWorld) writers() map[string]func(name string) string {
 			return undo(field(w.run("show", d, "-o", "json"), "repository"))
 		},
 		"the console's copy": func(name string) string {
-			last, _ := w.page("/console/images/copies/app:1/-/copy", url.Values{"typed": {name + ":2"}, "asked": {""}})
+			last := w.page("/console/images/copies/app:1/-/copy", url.Values{"typed": {name + ":2"}, "asked": {""}})
 			if repo, copied := strings.CutSuffix(last, ":2"); copied {
 				return undo(strings.TrimPrefix(repo, "/console/images/"))
 			}

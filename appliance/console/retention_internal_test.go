@@ -9,7 +9,9 @@ import (
 
 func TestTheButtonOfRetentionCoversOnlyListedRows(t *testing.T) {
 	decisions := []api.RetainedTag{
-		{Tag: "kept"}, {Tag: "suspended", Delete: true, Suspended: true}, {Tag: "listed", Delete: true},
+		{Tag: "kept"},
+		{Tag: "suspended", Delete: true, Suspended: true},
+		{Tag: "listed", Delete: true},
 		{Tag: "beyond", Delete: true},
 	}
 	list := newDecisionList(&api.RetentionRequest{DryRun: true}, 2)

@@ -127,8 +127,10 @@ func TestTheMeaningsOfRequests(t *testing.T) {
 		{"a plain name needs the setting", "quay.io=quay.io,offline a/b", "quay.io a/b:1", "quay.io/a/b"},
 		{"a plain name for containerd", "quay.io=quay.io,offline,plain a/b", "quay.io a/b:1", "quay.io/a/b a/b"},
 		{"a plain name for podman", "quay.io=quay.io,offline,plain a/b", "quay.io/a/b:1", "quay.io/a/b a/b"},
-		{"an official plain name", "docker.io=docker.io,offline,plain library/web", short + ":1",
-			full + " web library/web (" + short + ")"},
+		{
+			"an official plain name", "docker.io=docker.io,offline,plain library/web", short + ":1",
+			full + " web library/web (" + short + ")",
+		},
 		{"a second cache has its own rules", "q.io=q.io two=q.io q.io/a/b", "two/a/b:1", "two/a/b"},
 		{"a digest needs no setting", "a/b", "quay.io a/b@", "a/b"},
 

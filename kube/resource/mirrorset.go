@@ -210,8 +210,8 @@ func (m Mirrors) Uses(host string) bool {
 }
 
 // hosts returns the [naming.Host] of each mirror.
-func (r mirrorSetRule) hosts() (all []string) {
-	for _, mirror := range r.Mirrors {
+func (m mirrorSetRule) hosts() (all []string) {
+	for _, mirror := range m.Mirrors {
 		host, _, _ := strings.Cut(mirror, "/")
 		all = append(all, naming.Host(host))
 	}

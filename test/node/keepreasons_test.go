@@ -26,10 +26,10 @@ func (n *node) wantKept(repo, reference string, want ...string) {
 	succeeds(n.t, "the reasons", func() error {
 		image, err := n.client().Image(n.t.Context(), repo, reference)
 		matches := func(r api.KeepReason, pattern string) bool { return meta.MatchGlob(pattern, r.String()) }
-		if err != nil || !slices.EqualFunc(image.Kept, want, matches) {
-			return fmt.Errorf("%s of %s is kept by %q (%v), want %q", reference, repo, image.Kept, err, want)
+		if err == nil && !slices.EqualFunc(image.Kept, want, matches) {
+			return fmt.Errorf("%s of %s is kept by %q, want %q", reference, repo, image.Kept, want)
 		}
-		return nil
+		return err
 	})
 }
 

@@ -113,7 +113,7 @@ func previewedRetention(w previewWorld, dryRun bool) (any, error) {
 
 func previewedCollection(w previewWorld, dryRun bool) (any, error) {
 	r := w.collectNow(dryRun)
-	return []int64{int64(r.Manifests), r.Bytes}, nil
+	return []int64{r.Manifests, r.Bytes}, nil
 }
 
 func previewedMove(from, to string) previewedCommand {

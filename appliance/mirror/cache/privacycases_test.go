@@ -92,7 +92,7 @@ func TestAPublicImageStaysPublicIfItsRepositoryClosesDuringItsImport(t *testing.
 
 		p.beforeWrite.Store(new(func(context.Context) error {
 			p.beforeWrite.Store(nil)
-			p.manifest(2, member, "closed")
+			p.manifest(2, member, "closed") //nolint:contextcheck // it uses the test's context
 			return nil
 		}))
 		p.manifest(0, member, "open")
