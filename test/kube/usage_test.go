@@ -112,6 +112,7 @@ func (s *site) startsAlone(t *testing.T, digests map[string]string) {
 			"--keep-tag-revisions", "0", "--keep-younger-than", "0s")
 		return err
 	}
+	s.skerry("prune", "--enable", "--yes")
 	s.plane.StopServer()
 	s.becomes("it is noticed that there are no news", func() bool {
 		return strings.Contains(s.status(), "UsageUnknown")
