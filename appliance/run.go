@@ -75,6 +75,7 @@ func (a *Appliance) startJobs(ctx, serving context.Context, g *errgroup.Group) {
 		g.Go(func() error { return a.importer.Run(ctx) })
 		g.Go(func() error { return a.sites.Run(ctx) })
 		g.Go(func() error { return a.webhooks.Run(ctx) })
+		g.Go(func() error { return a.backups.RecordRevocations(ctx) })
 	}
 	if a.tls != nil {
 		g.Go(func() error { return a.tls.Run(ctx) })

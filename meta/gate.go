@@ -53,53 +53,98 @@ type setGate struct {
 	After    []byte   `cbor:"7,keyasint,omitempty"` // a key of bucketManifests, up to which the command does not look
 }
 
+// setGate2 is setGate, but leaves the manifests that have failed.
+type setGate2 setGate
+
 type setGateReply struct {
 	Done  bool   `cbor:"1,keyasint,omitempty"`
 	After []byte `cbor:"2,keyasint,omitempty"` // for the next command
 }
 
-// SetGate replaces the gate. It first passes all manifests of the repositories that the present gate does not cover,
-// and the new one does. So no manifest that could be pulled before is denied afterwards.
+// SetGate replaces the gate. It first passes the manifests without a verdict in the repositories that the present gate
+// does not cover, and the new one does. So a new gate denies no stored manifest, but a failure outlasts a pause.
 //
 // source is the object from which the patterns were read. Without a version, it must not exist. SetGate returns
 // [ErrConflict] if that object has changed, so that a node that is behind cannot bring an old gate back.
 func (s *Store) SetGate(ctx context.Context, patterns []string, source Resource) error {
 	key := keyResource(source.Kind, source.Namespace, source.Name)
+	keepsFailures, err := s.keepsFailures(patterns)
+	if err != nil {
+		return fmt.Errorf("set the gate: %w", err)
+	}
+
 	var reply setGateReply
 	for !reply.Done {
-		c := setGate{s.stamp(""), patterns, key, source.Version, reply.After}
+		body := setGate{s.stamp(""), patterns, key, source.Version, reply.After}
+		var c commandBody = body
+		if keepsFailures {
+			c = setGate2(body)
+		}
+
 		reply = setGateReply{}
 		if err := s.propose(ctx, c, &reply); err != nil {
 			return fmt.Errorf("set the gate: %w", err)
 		}
 	}
+
 	if s.spread != nil {
 		s.spread(ctx)
 	}
 	return nil
 }
 
-// setGate passes at most one batch, so a large registry needs many commands, and pushes arrive between them. Therefore
-// the gate takes effect only in a command that has looked at all manifests, and has left none without a pass.
+// keepsFailures reports whether a change of the gate uses setGate2. That command ends the time for a rollback, so it
+// waits until a failure is at stake. Beside an older node it is useless, because that node would use setGate.
+func (s *Store) keepsFailures(next Gate) (bool, error) {
+	if level, err := s.level(); err != nil || level >= Level {
+		return err == nil, err
+	}
+	if s.allowed(typeOf(setGate2{})) != nil {
+		return false, nil //nolint:nilerr // the cluster has an older node
+	}
+
+	before, err := s.Gate()
+	if err != nil {
+		return false, err
+	}
+	added, err := s.UnpassedIn(func(repo RepoName) bool { return next.Covers(repo) && !before.Covers(repo) })
+	return slices.ContainsFunc(added, func(u Unpassed) bool { return u.Failure != "" }), err
+}
+
 func (c *commandTx) setGate(cmd *setGate) (any, error) {
+	return c.passAndSetGate(cmd, func(Unpassed) bool { return true })
+}
+
+func (c *commandTx) setGate2(cmd *setGate2) (any, error) {
+	return c.passAndSetGate((*setGate)(cmd), func(u Unpassed) bool { return u.Failure == "" })
+}
+
+// passAndSetGate passes at most one batch, so a large registry needs many commands, and pushes arrive between them.
+// Therefore the gate takes effect only in a command that has looked at all manifests, and has left none that passes.
+func (c *commandTx) passAndSetGate(cmd *setGate, passes func(Unpassed) bool) (any, error) {
 	if err := c.maySetGate(cmd); err != nil {
 		return nil, err
 	}
+
 	before, next := getGate(c.tx), Gate(cmd.Patterns)
 	isNew := func(repo RepoName) bool { return next.Covers(repo) && !before.Covers(repo) }
 	var found []manifestKey
-	err := eachUnpassed(c.tx, isNew, cmd.After, func(key manifestKey, _ Unpassed) bool {
-		found = append(found, key)
+	err := eachUnpassed(c.tx, isNew, cmd.After, func(key manifestKey, u Unpassed) bool {
+		if passes(u) {
+			found = append(found, key)
+		}
 		return len(found) < batchMax
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	for _, key := range found {
 		if err := c.putVerdict(key, ""); err != nil {
 			return nil, err
 		}
 	}
+
 	switch {
 	case len(found) == batchMax:
 		last := found[len(found)-1]

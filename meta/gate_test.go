@@ -101,3 +101,18 @@ func TestANewGatePassesWhatArrivesBetweenItsCommands(t *testing.T) {
 		t.Errorf("got %v (%v), want only the later image", all, err)
 	}
 }
+
+func TestAFailureOutlastsAPauseOfTheGate(t *testing.T) {
+	w, ctx := upgradedWorld(t, meta.BaseLevel), t.Context()
+	w.must(w.SetGate(ctx, []string{"prod/*"}, meta.Resource{}))
+	if last := meta.CommandName(w.log[len(w.log)-1]); last != "SetGate" {
+		t.Errorf("a new gate has used %s, which prevents a rollback", last)
+	}
+	d := w.push(manifest("prod/app", "bad", nil))
+	w.must(w.SetVerdicts(ctx, []meta.Verdict{{Repo: "prod/app", Digest: d, Failure: "CVE-1"}}))
+
+	w.must(w.SetGate(ctx, nil, meta.Resource{}))
+	w.push(manifest("prod/app", "pushed meanwhile", nil))
+	w.must(w.SetGate(ctx, []string{"prod/*"}, meta.Resource{}))
+	w.wantUnpassed("prod/app=CVE-1")
+}

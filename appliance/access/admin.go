@@ -12,7 +12,7 @@ import (
 )
 
 // AdminName is the name of the account that the first start creates.
-const AdminName = "admin"
+const AdminName = auth.AdminName
 
 // InitAdmin creates the administrator's account if there is no account at all, and writes its password to a file in the
 // data directory. The file is written first. If the node crashes before the account exists, the next start writes a new

@@ -131,7 +131,7 @@ func unpassedIn(db *meta.DB, patterns, except meta.Gate) ([]meta.Unpassed, error
 }
 
 // syncStandInGate puts the gate into effect for stand-ins. Like [meta.Store.SetGate], it first passes the manifests
-// that the change would deny. So the images that are stored at an upgrade pass, too.
+// without a verdict that the change would deny. So the images that are stored at an upgrade pass, too.
 func syncStandInGate(ctx context.Context, store *meta.Store, upstreams Upstreams) error {
 	before, stored, err := readStandInGate(store.DB)
 	if err != nil {
@@ -162,9 +162,11 @@ func syncStandInGate(ctx context.Context, store *meta.Store, upstreams Upstreams
 		return err
 	}
 
-	passes := make([]meta.Verdict, len(unpassed))
-	for i, u := range unpassed {
-		passes[i] = meta.Verdict{Repo: u.Repo, Digest: u.Digest}
+	var passes []meta.Verdict
+	for _, u := range unpassed {
+		if u.Failure == "" {
+			passes = append(passes, meta.Verdict{Repo: u.Repo, Digest: u.Digest})
+		}
 	}
 	if err := store.SetVerdicts(ctx, passes); err != nil {
 		return err

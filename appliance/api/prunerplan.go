@@ -33,7 +33,7 @@ func (r PrunerRules) Keeps() string {
 		revisions = fmt.Sprintf("the last %d images", r.KeepTagRevisions)
 	}
 	return fmt.Sprintf("The pruner keeps %s of each tag, and images younger than %s.",
-		revisions, human.TrimDuration(r.KeepYoungerThan))
+		revisions, human.DurationText(r.KeepYoungerThan))
 }
 
 // A PrunerPlan is the change that turns on the pruner. The command and the console share it.

@@ -74,11 +74,11 @@ func resumed(r *http.Request, s session) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), fromSessionKey{}, s))
 }
 
-// newSealer returns the cipher for sessions. Its key is derived from the key that signs tokens.
-func newSealer(key []byte) (cipher.AEAD, error) {
-	derived, err := hkdf.Key(sha256.New, key, nil, useSession, sha256.Size)
+// NewSealer returns the cipher for one use, such as sessions. Its key is derived from a key that signs tokens.
+func NewSealer(key []byte, use string) (cipher.AEAD, error) {
+	derived, err := hkdf.Key(sha256.New, key, nil, use, sha256.Size)
 	if err != nil {
-		return nil, fmt.Errorf("derive the key of sessions: %w", err)
+		return nil, fmt.Errorf("derive the key for %s: %w", use, err)
 	}
 	block, err := aes.NewCipher(derived)
 	if err != nil {

@@ -81,7 +81,7 @@ func newRingKey(k TokenKey) (ringKey, error) {
 	if err != nil {
 		return ringKey{}, fmt.Errorf("make signer: %w", err)
 	}
-	sealer, err := newSealer(k.Secret)
+	sealer, err := NewSealer(k.Secret, useSession)
 	return ringKey{k.ID, k.Secret, signer, sealer}, err
 }
 

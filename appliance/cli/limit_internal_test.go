@@ -58,7 +58,7 @@ func FuzzArguments(f *testing.F) {
 			t.Errorf("the repository is %q", repo)
 		}
 		now := time.Unix(1e9, 0)
-		if end, err := parseExpires(text, now); err == nil && !end.After(now) && text != "never" {
+		if end, err := parseExpires(text, "never", now, plain.Age); err == nil && !end.After(now) && text != "never" {
 			t.Errorf("a token ends at %s", end)
 		}
 		secret, err := readSecret(strings.NewReader(text))

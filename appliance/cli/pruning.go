@@ -32,7 +32,7 @@ func pruningRows(w io.Writer, p api.PruningStatus, scans *api.ScansStatus) {
 		cmdutil.Row(w, "Pruning", "nothing is deleted: "+p.Error)
 	case p.Active && p.Next != nil:
 		cmdutil.Row(w, "Pruning", fmt.Sprintf("keeps %s of each tag, and images younger than %s (skerry get imagepruner)",
-			cmdutil.Count(p.KeepTagRevisions, "revision"), human.TrimDuration(p.KeepYoungerThan)))
+			cmdutil.Count(p.KeepTagRevisions, "revision"), human.DurationText(p.KeepYoungerThan)))
 		cmdutil.Row(w, "", fmt.Sprintf("deletes %s and %s %s",
 			cmdutil.Count(p.Revisions, "tag revision"), cmdutil.Count(p.Manifests, "manifest"), human.Time(*p.Next)))
 		for _, name := range p.Images {

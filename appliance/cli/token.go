@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 )
@@ -77,7 +78,7 @@ func tokenCreate(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	expires, err := parseExpires(c.String("expires"), time.Now())
+	expires, err := parseExpires(c.String("expires"), "never", time.Now(), plain.Age)
 	if err != nil {
 		return err
 	}
@@ -134,10 +135,10 @@ func tokenGenerate(c *cli.Context) error {
 	}
 	spec := resource.TokenSpec{Expires: c.String("expires")}
 	if _, err := spec.Expiry(); err != nil {
-		end, err := parseExpires(spec.Expires, time.Now().Truncate(time.Second))
+		now := time.Now().Truncate(time.Second)
+		end, err := parseExpires(spec.Expires, "a date such as 2030-01-31, or never", now, plain.Age)
 		if err != nil {
-			return cmdutil.Usagef("--expires %q: expected a date such as 2030-01-31, a duration such as 90d, or never",
-				spec.Expires)
+			return err
 		}
 		spec.Expires = resource.ExpiryText(end)
 	}
@@ -158,15 +159,15 @@ func tokenGenerate(c *cli.Context) error {
 	return printDocuments(c.App.Writer, doc)
 }
 
-// parseExpires parses a period such as 90d, and returns the time at which it ends. It returns the zero time for
-// "never".
-func parseExpires(s string, now time.Time) (time.Time, error) {
-	if s == "never" {
+// parseExpires reads a period such as 90d, and returns the time at which it ends. It returns the zero time for "never".
+// others names the other forms that the flag accepts.
+func parseExpires(s, others string, now time.Time, read func(string) (time.Duration, error)) (time.Time, error) {
+	if s == resource.Never {
 		return time.Time{}, nil
 	}
-	d, err := setting.ParsePeriod(s)
+	d, err := setting.Positive(s, read)
 	if err != nil {
-		return time.Time{}, cmdutil.Usagef("--expires %q: expected a duration such as 90d or 12h, or never", s)
+		return time.Time{}, cmdutil.Usagef("--expires %v; it can also be %s", err, others)
 	}
 	return now.Add(d), nil
 }

@@ -5,13 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/cli/cmdutil"
-	"skerry.dev/skerry/kube/resource"
 )
 
 // A webhookSummary has the fields of a Webhook that a table shows.
@@ -19,8 +17,7 @@ type webhookSummary struct {
 	summary
 
 	Spec struct {
-		Suspend bool   `json:"suspend"`
-		Format  string `json:"format"`
+		Suspend bool `json:"suspend"`
 	} `json:"spec"`
 	Status struct {
 		Waiting     int    `json:"waiting"`
@@ -29,17 +26,11 @@ type webhookSummary struct {
 	} `json:"status"`
 }
 
-// showWebhooks is like showObjects, with a table for webhooks. The table leaves out the URLs, because they can contain
-// passwords.
+// showWebhooks is like showObjects, with a table for webhooks.
 func showWebhooks(c *cli.Context, v any, items []json.RawMessage) error {
 	all, wide, err := tableOf[webhookSummary](c, items)
 	if err != nil {
 		return err
-	}
-	if !c.IsSet("output") && !c.Bool("show-secrets") { // skerry webhook show prints YAML by default
-		if v, err = hideChatURLs(v, items, all); err != nil {
-			return err
-		}
 	}
 	return cmdutil.Show(c, v, func(w io.Writer) {
 		head := []any{"NAME", "WAITING", "DEAD LETTERS", "AGE"}
@@ -61,23 +52,6 @@ func showWebhooks(c *cli.Context, v any, items []json.RawMessage) error {
 			cmdutil.Row(w, append(cells, cmp.Or(suspended, hook.Status.Problem))...)
 		}
 	})
-}
-
-// hideChatURLs returns v without the URLs of chats, which are secrets. v is the only item, or a list of the items.
-func hideChatURLs(v any, items []json.RawMessage, hooks []webhookSummary) (_ any, err error) {
-	hidden := slices.Clone(items)
-	for i, hook := range hooks {
-		if hook.Spec.Format != resource.Slack {
-			continue
-		}
-		if hidden[i], err = resource.HideWebhookURL(items[i]); err != nil {
-			return nil, err
-		}
-	}
-	if _, one := v.(json.RawMessage); one {
-		return hidden[0], nil
-	}
-	return objectList(hidden), nil
 }
 
 func webhookTestCommand() *cli.Command {

@@ -32,7 +32,7 @@ func (b Backup) Equal(other Backup) bool {
 		slices.Equal(b.Recipients, other.Recipients)
 }
 
-// NoRecipients is the value of backup-recipients that also ends the use of the recipients of former nodes.
+// NoRecipients is the value of backup-recipients that ends the encryption.
 const NoRecipients = "none"
 
 // Keys returns Recipients, or nil if the setting is [NoRecipients].

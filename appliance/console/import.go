@@ -136,5 +136,5 @@ func formatEstimate(seconds *int64) string {
 	case d >= time.Hour:
 		return fmt.Sprintf("%d h %d min", d/time.Hour, d%time.Hour/time.Minute)
 	}
-	return formatDuration(d.Round(time.Second))
+	return human.Duration(d.Round(time.Second))
 }

@@ -264,7 +264,7 @@ func TestAMirrorHasAnIntervalAndShowsItsRuns(t *testing.T) {
 		t.Fatalf("the status is %+v", m)
 	}
 	_, page = w.get(list)
-	wantText(t, page, "6 h", m.LastRun.Format(time.RFC3339), m.NextRun.Format(time.RFC3339))
+	wantText(t, page, "6h", m.LastRun.Format(time.RFC3339), m.NextRun.Format(time.RFC3339))
 }
 
 func TestAnOldConnectionFormUndoesNothing(t *testing.T) {

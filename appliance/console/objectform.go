@@ -12,6 +12,7 @@ import (
 	yamlv3 "go.yaml.in/yaml/v3"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -37,6 +38,7 @@ type objectPage struct {
 	Changes     []resource.Change
 	Warnings    []string
 	Earlier     string         // if the form has an earlier document, the change that has replaced it
+	Unrestored  []string       // what applying that document does not undo
 	History     *objectHistory // nil for a new object
 }
 
@@ -197,6 +199,12 @@ func (pr *pageRequest) objectForm(k objectKind) error {
 	}
 	p := k.page(name, form)
 	p.Earlier = change
+	if earlier != nil {
+		p.Unrestored = resource.Unrestored(earlier)
+	}
+	if earlier != nil && k.kind == resource.RolloutKind { // the form has a resourceVersion, unlike skerry get --before
+		p.Unrestored = append(p.Unrestored, "They also replace the present pin and pause.")
+	}
 	return pr.showObject(k, p)
 }
 
@@ -234,8 +242,6 @@ func (pr *pageRequest) editable(k objectKind, name string, earlier []byte) (stri
 				return "", meta.ErrNotFound
 			}
 			stored, err = []byte(`{"metadata": {"resourceVersion": "0"}}`), nil // only an absent object has this version
-		} else if err == nil {
-			stored, err = hideChatURL(k, stored)
 		}
 		if err != nil {
 			return "", err
@@ -250,6 +256,8 @@ func (pr *pageRequest) editable(k objectKind, name string, earlier []byte) (stri
 			return "", fmt.Errorf("read %s: %w", name, err)
 		}
 	}
+
+	o.Spec = json.RawMessage(human.DurationsIn(string(o.Spec)))
 	o.APIVersion = k.resource().APIVersion()
 	o.Kind = k.kind
 	doc, err := json.Marshal(o)

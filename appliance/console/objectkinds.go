@@ -150,7 +150,10 @@ func webhookKind() objectKind {
 		},
 		fields: []objectField{
 			objectName("For example ci"),
-			{name: "url", label: "URL", path: "spec url", hint: "For example https://ci.example.com/hook", column: true},
+			{
+				name: "url", label: "URL", path: "spec url", column: true,
+				hint: "For example https://ci.example.com/hook. After saving, only its host is shown.",
+			},
 			{name: "addresses", label: "Endpoint location", path: "spec addresses", choices: []selectOption{
 				{Name: "public internet"},
 				{Value: resource.PrivateAddresses, Name: "private network"},

@@ -136,14 +136,14 @@ func timeUnit(name string) (time.Duration, error) {
 	return 0, errDuration
 }
 
-// CheckMonths returns an error for an age such as 6m, which is 6 minutes but is often meant as 6 months.
-func CheckMonths(text string) error {
+// Age is [Duration] for a time that is usually days. It rejects 6m, which is 6 minutes but is often meant as 6 months.
+func Age(text string) (time.Duration, error) {
 	part := fewMinutes().FindStringSubmatch(spaced(text))
 	if part == nil {
-		return nil
+		return Duration(text)
 	}
 	n, _ := strconv.Atoi(part[1]) // it has one or two digits
-	return fmt.Errorf("%q: m means minutes, not months; write %dmin for minutes, or %dd for months", text, n, n*30)
+	return 0, fmt.Errorf("%q: m means minutes, not months; write %dmin for minutes, or %dd for months", text, n, n*30)
 }
 
 // spaced trims text, and replaces all kinds of spaces in it with ordinary ones.

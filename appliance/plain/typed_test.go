@@ -133,7 +133,7 @@ func TestDurations(t *testing.T) {
 		}
 	}
 	for text, doubtful := range map[string]bool{"6m": true, "24 m": true, "6min": false, "6m0s": false, "60m": false} {
-		if err := plain.CheckMonths(text); (err != nil) != doubtful {
+		if _, err := plain.Age(text); (err != nil) != doubtful {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

@@ -98,9 +98,6 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 	if s.Webhooks, err = p.Webhooks.Status(); err != nil {
 		return api.Status{}, err
 	}
-	if s.RateWarnings, err = p.Objects.RateWarnings(); err != nil {
-		s.Unknown = append(s.Unknown, "cannot read the bandwidth limits: "+text(err))
-	}
 	if rollback, err := p.Meta.Rollback(); err == nil { // otherwise it is shown as unknown
 		s.Rollback = &rollback
 	}

@@ -14,13 +14,14 @@ import (
 )
 
 var (
-	// sizeField, countField and ageField match the paths of sizes, of counts, and of the ages at which tags are deleted.
+	// sizeField, countField and ageField match the paths of sizes, of counts, and of durations that are usually days.
 	sizeField  = lazy.Regexp(`(\.storage|[bB]ytes\w*)$`)
 	countField = lazy.Regexp(`\.openshift\.io/[\w-]+$`)
-	ageField   = lazy.Regexp(`\.(pushed|pulled)Within$`)
+	ageField   = lazy.Regexp(`\.(pushedWithin|pulledWithin|staleAfter)$`)
 	// fractionForm matches the form in which Kubernetes writes a size of a megabyte or more that is no whole number of
 	// bytes. For example, 1.1Gi becomes 1181116006400m.
 	fractionForm = lazy.Regexp(`^\d{10,}m$`)
+	bitsForm     = lazy.Regexp(`^(.*\d *(?:[kKmMgGtT][iI]?)?)(?:b|[bB]its?)(?:ps|/s)?$`)
 )
 
 // wordOf returns a string or a number from JSON as text, and other values as JSON.
@@ -54,10 +55,11 @@ func readQuantity(value any, path string) (any, error) {
 		if number, is := strings.CutSuffix(text, "m"); is { // a flag takes it for megabytes
 			return nil, fmt.Errorf("%q: in Kubernetes, m means a thousandth of a byte; write %sM or %[2]sMi", text, number)
 		}
-		n, err := plain.Size(text)
-		if meant := bitsAsBytes(text); err != nil && meant != "" && strings.HasSuffix(path, rateField) {
-			return nil, fmt.Errorf("%q: expected bytes per second, not bits; write %s", text, meant)
+		if err := checkNoBits(text, path); err != nil {
+			return nil, err
 		}
+
+		n, err := plain.Size(text)
 		format := resource.DecimalSI
 		if strings.ContainsAny(text, "iI") {
 			format = resource.BinarySI
@@ -71,15 +73,30 @@ func readQuantity(value any, path string) (any, error) {
 	return value, nil
 }
 
+// checkNoBits returns an error for a rate that may be meant as bits, such as 2Mb or 2 Mbit/s.
+func checkNoBits(text, path string) error {
+	part := bitsForm().FindStringSubmatch(text)
+	if part == nil || !strings.HasSuffix(path, ".bytesPerSecond") {
+		return nil
+	}
+	n, err := plain.Size(part[1])
+	if err != nil {
+		return err
+	}
+
+	return fmt.Errorf("%q: expected bytes per second, not bits; write %s for this many bits, or %sB for bytes",
+		text, resource.NewQuantity(n/8, resource.DecimalSI), part[1])
+}
+
 // readDuration returns the value of the field at path in the form of Kubernetes. It may have all forms of
 // [plain.Duration].
 func readDuration(value any, path string) (any, error) {
 	text := wordOf(value)
 	if ageField().MatchString(path) {
-		if err := plain.CheckMonths(text); err != nil {
-			return nil, err
-		}
+		d, err := plain.Age(text)
+		return d.String(), err
 	}
+
 	if d, err := time.ParseDuration(text); err == nil { // the validation of the kind reports a negative one
 		return d.String(), nil
 	}

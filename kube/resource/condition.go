@@ -103,6 +103,5 @@ func Warnings(doc []byte) (lines []string, err error) {
 	if note := o.Annotations[notApplicableNote]; note != "" {
 		lines = append(lines, strings.Split(note, "\n")...)
 	}
-	rates, err := RateWarnings(doc)
-	return append(lines, rates...), err
+	return lines, nil
 }

@@ -1,6 +1,7 @@
 package resource
 
 import (
+	"bytes"
 	"encoding/json"
 	"strconv"
 	"strings"
@@ -37,4 +38,24 @@ func (c *Change) hidePart(hidden func(string) string) {
 	if c.From == c.To {
 		c.To = strings.Replace(c.To, Hidden, "(hidden, changed)", 1)
 	}
+}
+
+// Unrestored returns sentences about the values that an object does not get back from its earlier document, because the
+// history of objects has no secrets.
+func Unrestored(earlier []byte) (notes []string) {
+	k, _ := storedKind(earlier) // an unknown kind has no such values
+	hidden := bytes.Contains(earlier, []byte(Hidden))
+	switch {
+	case hidden && k.Name == WebhookKind:
+		notes = append(notes, "The history has only the host of the URL. To restore the earlier URL, enter it again.")
+	case hidden:
+		notes = append(notes, "The history has no hidden values. An apply keeps the present ones.")
+	}
+
+	if k.Name == WebhookKind {
+		if hook, _ := ReadWebhook(earlier); hook.SecretName != "" { // an apply reports an unreadable document
+			notes = append(notes, "The signing secret and the headers in the Secret "+hook.SecretName+" stay as they are.")
+		}
+	}
+	return notes
 }

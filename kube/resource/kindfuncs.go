@@ -24,11 +24,10 @@ type kindFuncs[P metav1.Object] struct {
 	// initial returns the default object; see [Kind.Default]. A [Kind.Single] kind must have one.
 	initial func(ephemeral bool) ([]byte, error)
 
-	// A kind with secret values must set unhide, hideChange, and hide or hideInExport.
-	hide         func(P)                 // replaces the values with [Hidden]
-	hideInExport func(P)                 // is like hide, for values that [Show] does not hide
-	unhide       func(o, stored P) error // replaces [Hidden] in o with the stored values
-	hideChange   func(*Change)           // hides the values of a change, if its field is a secret
+	// A kind with secret values must set all three.
+	hide       func(P)                 // replaces the values with [Hidden]
+	unhide     func(o, stored P) error // replaces [Hidden] in o with the stored values
+	hideChange func(*Change)           // hides the values of a change, if its field is a secret
 
 	object reflect.Type // the type that P points to; set by kindFuncsOf
 }
@@ -54,9 +53,6 @@ func kindFuncsOf[P metav1.Object](f kindFuncs[P]) *kindFuncs[metav1.Object] {
 	}
 	if f.hide != nil {
 		all.hide = func(o metav1.Object) { f.hide(o.(P)) }
-	}
-	if f.hideInExport != nil {
-		all.hideInExport = func(o metav1.Object) { f.hideInExport(o.(P)) }
 	}
 	if f.unhide != nil {
 		all.unhide = func(o, stored metav1.Object) error { return f.unhide(o.(P), stored.(P)) }

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // LDAPKind is the name of the kind for LDAP directories and Active Directory.
@@ -106,7 +107,7 @@ func (LDAPSpec) SwaggerDoc() map[string]string {
 		"domains": `the domains that select this directory in DOMAIN\name, besides those that it reports. If set, it ` +
 			"gets no passwords for other domains.",
 		"checkEvery": "how often the accounts are compared with the directory; 10m by default",
-		"keepLogins": "how long a node accepts a remembered login while the directory does not respond; 720h by default, " +
+		"keepLogins": "how long a node accepts a remembered login while the directory does not respond; 30 days by default, " +
 			"and at most. 0s means never.",
 	}
 }
@@ -226,7 +227,7 @@ func validateLDAP(o *LDAPObject, p *problems) {
 		p.add("spec.checkEvery", "%s: must be at least 1s", l.CheckEvery)
 	}
 	if l.KeepLogins < 0 || l.KeepLogins > KeepLoginsMax {
-		p.add("spec.keepLogins", "%s: expected 0s to 720h", l.KeepLogins)
+		p.add("spec.keepLogins", "%s: expected 0s to 30d", human.Duration(l.KeepLogins))
 	}
 }
 

@@ -158,11 +158,10 @@ func (o Object) decode(doc []byte, read func(doc []byte, v any, p *problems) err
 		return Document{}, err
 	}
 	d := Document{Kind: k, object: k.empty(), text: doc}
-	p := problems{rates: map[string]string{}}
+	var p problems
 	if err := read(doc, d.object, &p); err != nil {
 		return d, err
 	}
-	noteBits(d.object, p.rates)
 	d.Name, d.Version = d.object.GetName(), d.object.GetResourceVersion()
 	d.validate(&p)
 	if k.Name == ScannerKind {

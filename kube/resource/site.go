@@ -11,6 +11,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
 // SiteKind is the name of the kind Site.
@@ -151,7 +153,7 @@ func validateSite(o *SiteObject, p *problems) {
 		}
 	}
 	if o.Spec.Every != nil && o.Spec.Every.Duration != o.Spec.Interval() {
-		p.add("spec.every", "%s: expected from 1s to 24h", o.Spec.Every.Duration)
+		p.add("spec.every", "%s: expected from 1s to 24h", human.Duration(o.Spec.Every.Duration))
 	}
 	if _, err := time.LoadLocation(o.Spec.TimeZone); err != nil || strings.EqualFold(o.Spec.TimeZone, "Local") {
 		p.add("spec.timeZone", "%q: expected the name of a time zone, such as Europe/Oslo", o.Spec.TimeZone)

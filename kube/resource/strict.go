@@ -20,8 +20,7 @@ import (
 type problems struct {
 	found []error
 	count int
-	later *[]string         // if not nil, gets the paths of unknown fields, which are then no errors
-	rates map[string]string // if not nil, gets the text of each rate by its path
+	later *[]string // if not nil, gets the paths of unknown fields, which are then no errors
 	// unread has the paths of values that could not be read. They look missing, which must not become a second error.
 	unread []string
 	// offered, if not nil, gets the allowed values of the validated fields by their paths.
@@ -124,9 +123,6 @@ func unknown(tree any, t reflect.Type, path string, p *problems) (any, bool) {
 		t = t.Elem()
 	}
 	tree = respell(tree, path)
-	if p.rates != nil && strings.HasSuffix(path, rateField) && t == reflect.TypeFor[resource.Quantity]() {
-		p.rates[path] = strings.TrimSpace(wordOf(tree))
-	}
 	read, err := readValue(tree, t, path)
 	if err != nil {
 		p.add(path, "%v", err)

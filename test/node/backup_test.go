@@ -17,7 +17,6 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api/problem"
-	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
 
@@ -54,7 +53,7 @@ func (b *slowBackup) restore() (data string, report *backup.Report) {
 	t := b.n.t
 	t.Helper()
 	data = filepath.Join(t.TempDir(), "restored")
-	report, err := backup.Restore(t.Context(), data, config.Storage{}, io.MultiReader(&b.read, b.body), discardLogger())
+	report, err := backup.Restore(t.Context(), data, backup.Options{}, io.MultiReader(&b.read, b.body), discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +101,7 @@ func TestABackupThatWasDamagedLaterIsRestoredWithoutTheDamagedBlob(t *testing.T)
 	archive := b.read.Bytes()
 	cut := archive[:bytes.Index(archive, first)+1]
 	to := filepath.Join(t.TempDir(), "cut")
-	_, err := backup.Restore(t.Context(), to, config.Storage{}, bytes.NewReader(cut), discardLogger())
+	_, err := backup.Restore(t.Context(), to, backup.Options{}, bytes.NewReader(cut), discardLogger())
 	if err == nil || !strings.Contains(err.Error(), "the archive is cut off") {
 		t.Errorf("an archive without its end: %v", err)
 	}

@@ -51,7 +51,7 @@ func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
 		}
 	}
 	bucket.Bucket = "restored"
-	r, err := d.Restore(t.Context(), 0, t.TempDir(), bucket, discardLogger())
+	r, err := d.Restore(t.Context(), 0, t.TempDir(), backup.Options{Storage: bucket}, discardLogger())
 	if err != nil || r.Blobs != 4 || len(s3.Blobs("restored")) != 4 {
 		t.Errorf("restored %+v: %v", r, err)
 	}

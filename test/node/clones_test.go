@@ -92,7 +92,8 @@ func TestARestoredRegistryTakesOverItsBucket(t *testing.T) {
 	n.stop()
 
 	cfg := inBucket(s3, t.TempDir())
-	_, err := backup.Restore(t.Context(), cfg.Data, cfg.Storage, &archive, discardLogger())
+	own := backup.Options{Storage: cfg.Storage, TakeOver: true}
+	_, err := backup.Restore(t.Context(), cfg.Data, own, &archive, discardLogger())
 	n.noError(err)
 	n.noError(os.WriteFile(cfg.Data+"/admin-password", []byte(n.password), 0o600))
 	n = start(t, cfg)

@@ -83,7 +83,7 @@ func (r *randomRegistry) changeRules() {
 		}))
 	default:
 		r.apply(r.pick(
-			objectDoc("Upstream", name, "registry: "+name+".invalid, offline: true, link: {bytesPerSecond: 10Mb}"),
+			objectDoc("Upstream", name, "registry: "+name+".invalid, offline: true, link: {bytesPerSecond: 10MB}"),
 			objectDoc("ResourceQuota", name, "namespace: other, hard: {openshift.io/image-tags: "+r.pick("1", "5")+"}"),
 			objectDoc("RetentionPolicy", name, "rules: [{repositories: [tmp/*], keep: {mostRecentlyPushedCount: 3}}]"),
 			objectDoc("Rollout", name, "images: [{repository: team/app}], paused: "+r.pick("true", "false")),

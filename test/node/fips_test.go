@@ -96,7 +96,7 @@ func TestThreeNodesWorkWithOnlyApprovedAlgorithms(t *testing.T) {
 				t.Errorf("the archive has %q", secret)
 			}
 		}
-		r, err := backup.Restore(ctx, t.TempDir(), config.Storage{}, &archive, discardLogger(), identity)
+		r, err := backup.Restore(ctx, t.TempDir(), backup.Options{}, &archive, discardLogger(), identity)
 		if err != nil || !r.Encrypted || r.Blobs != 1 {
 			t.Errorf("restored %+v: %v", r, err)
 		}

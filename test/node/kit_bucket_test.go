@@ -107,7 +107,7 @@ func (p process) restore(env ...string) process {
 
 	next := newProcess(p.t, "n1", env...)
 	next.Password = p.Password
-	next.Run("restore", archive)
+	next.Run("restore", "--take-over", archive)
 	next.Restart()
 	return next
 }

@@ -8,7 +8,6 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
 
@@ -27,7 +26,7 @@ func TestARestoredBackupIsTheLastOneIfItIsComplete(t *testing.T) {
 	want := func(target string, age time.Duration) {
 		t.Helper()
 		data := t.TempDir()
-		_, err := d.Restore(t.Context(), 0, data, config.Storage{}, discardLogger())
+		_, err := d.Restore(t.Context(), 0, data, backup.Options{}, discardLogger())
 		n.noError(err)
 		n.noError(os.WriteFile(filepath.Join(data, "admin-password"), []byte(n.password), 0o600))
 		s, err := start(t, appliance.Config{Data: data}).client().Status(t.Context())

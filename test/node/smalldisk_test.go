@@ -76,7 +76,7 @@ func TestARestoreToASmallDiskAsksForRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	small := filepath.Join(smallDisk(t, "40m"), "data")
-	_, err := backup.Restore(t.Context(), small, config.Storage{}, &b.read, discardLogger())
+	_, err := backup.Restore(t.Context(), small, backup.Options{}, &b.read, discardLogger())
 	if err == nil || !strings.Contains(err.Error(), "the disk is too small for the backup: free space") {
 		t.Error(err)
 	}
@@ -194,7 +194,7 @@ func TestWatermarksDoNotStopCheckAndRestore(t *testing.T) {
 
 	other := smallDisk(t, "512m")
 	leave(t, filepath.Join(filepath.Dir(other), "hog"), 12*mib) // more than 97 %
-	report, err := backup.Restore(t.Context(), other, config.Storage{}, &archive, discardLogger())
+	report, err := backup.Restore(t.Context(), other, backup.Options{}, &archive, discardLogger())
 	if err != nil || report.Blobs != 1 {
 		t.Fatalf("restored %+v (%v)", report, err)
 	}

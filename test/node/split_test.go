@@ -20,7 +20,7 @@ import (
 func restored(t *testing.T, archive []byte) string {
 	t.Helper()
 	data := t.TempDir()
-	_, err := backup.Restore(t.Context(), data, config.Storage{}, bytes.NewReader(archive), discardLogger())
+	_, err := backup.Restore(t.Context(), data, backup.Options{}, bytes.NewReader(archive), discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}

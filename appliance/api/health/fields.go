@@ -24,7 +24,7 @@ func OfFields(s api.Status, now time.Time) []problem.Problem {
 		data(s), disk(s.Disk), certificates(s, now), upstreams(s.Upstreams), webhooks(s.Webhooks),
 		kubernetes(s.Kubernetes), references(s.Kubernetes, now), policy(s.Policy), updates(s.Updates),
 		directories(s.LDAP), issuers(s.OIDCErrors), sites(s.Sites), unknown(s.Unknown), repairs(s.Repair, now),
-		rates(s.RateWarnings), scans(s.Scans, now), zones(s.Zones), backupAge(s.Backup),
+		scans(s.Scans, now), zones(s.Zones), backupAge(s.Backup),
 	)
 }
 

@@ -11,17 +11,6 @@ import (
 	"skerry.dev/skerry/appliance/plain/human"
 )
 
-func rates(warnings []string) []problem.Problem {
-	if len(warnings) == 0 {
-		return nil
-	}
-	text := warnings[0] + "."
-	if len(warnings) > 1 {
-		text += fmt.Sprintf(" skerry status -o json lists all %d limits.", len(warnings))
-	}
-	return []problem.Problem{problem.RateInBits.New(text).Affecting(problem.NamesBefore(": ", warnings)...)}
-}
-
 func upstreams(upstreams []api.UpstreamStatus) (all []problem.Problem) {
 	for _, u := range upstreams {
 		if u.State == api.LineFailing {

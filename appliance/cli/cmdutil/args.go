@@ -69,12 +69,9 @@ func SizeFlag(c *cli.Context, name string) (int64, error) {
 	return n, nil
 }
 
-// AgeFlag reads the duration in a flag. It rejects minutes that may be meant as months, as objects do.
+// AgeFlag reads a flag with [plain.Age].
 func AgeFlag(c *cli.Context, name string) (time.Duration, error) {
-	d, err := plain.Duration(c.String(name))
-	if err == nil {
-		err = plain.CheckMonths(c.String(name))
-	}
+	d, err := plain.Age(c.String(name))
 	if err != nil {
 		return 0, Usagef("--%s %w", name, err)
 	}

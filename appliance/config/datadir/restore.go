@@ -92,7 +92,7 @@ func (r *Restoration) inspect(path string) error {
 
 // restored reports whether a restore creates this name in a data directory.
 func restored(name string) bool {
-	names := []string{Meta, Raft, TLS, Storage, StorageLocation, storageDisk, nodeID}
+	names := []string{Meta, Raft, TLS, Storage, StorageLocation, storageDisk, nodeID, AdminPassword}
 	return slices.Contains(names, strings.TrimSuffix(name, ".tmp"))
 }
 

@@ -3,7 +3,7 @@
 //
 //	{
 //		Key: "grace", Live: true,
-//		Value:   setting.Period(&c.Grace),
+//		Value:   setting.Age(&c.Grace),
 //		Meaning: "`DURATION` for which deleted content can be undeleted",
 //	}
 //

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/config/setting"
+	"skerry.dev/skerry/appliance/plain"
 )
 
 func TestAFileIsLimited(t *testing.T) {
@@ -27,11 +28,11 @@ func FuzzPeriod(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		d, err := setting.ParsePeriod(text)
+		d, err := setting.Positive(text, plain.Duration)
 		if err != nil {
 			return
 		}
-		if again, err := setting.ParsePeriod(d.String()); d <= 0 || again != d {
+		if again, err := setting.Positive(d.String(), plain.Duration); d <= 0 || again != d {
 			t.Errorf("%q is %s, and then %s, %v", text, d, again, err)
 		}
 	})

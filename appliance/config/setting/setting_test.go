@@ -43,7 +43,7 @@ func resolve(t setting.Table, file string) (setting.Resolved, error) {
 func TestPeriodsAreReadAndWritten(t *testing.T) {
 	for text, want := range map[string]string{
 		"90s": "1m30s", "60s": "1m", "24h": "24h", "1d": "24h", "2d": "2d", "48h": "2d", "1d12h": "36h",
-		"30d": "30d", "1h30m": "1h30m", "10m": "10m", "1ms": "1ms", "2d1s": "48h0m1s",
+		"30d": "30d", "1h30m": "1h30m", "10m": "10m", "1ms": "1ms", "2d1s": "2d1s",
 	} {
 		e, table := newExample()
 		if _, err := resolve(table, "the-period: "+text); err != nil {

@@ -171,37 +171,40 @@ func number[T int | uint64](at *T, low, high uint64, want string) Value {
 	}
 }
 
-// Period returns a Value that accepts a positive duration, as [ParsePeriod] does. If the default is 0, the Value also
-// accepts "0", which means that the node determines the duration at startup.
+// Period returns a Value that accepts a positive duration, as [plain.Duration] reads it. If the default is 0, the Value
+// also accepts "0", which means that the node determines the duration at startup.
 func Period(at *time.Duration) Value {
+	v := period(at, plain.Duration)
+	v.format = func(d time.Duration) string { return strings.Replace(formatPeriod(d), "min", "m", 1) } // as Go writes it
+	return v
+}
+
+// Age is [Period] for a duration that is usually days, as [plain.Age] reads it.
+func Age(at *time.Duration) Value { return period(at, plain.Age) }
+
+func period(at *time.Duration, read func(string) (time.Duration, error)) scalarValue[time.Duration] {
 	none := *at == 0
 	parse := func(s string) (time.Duration, error) {
 		if none && s == "0" {
 			return 0, nil
 		}
-		return ParsePeriod(s)
+		return Positive(s, read)
 	}
 	return scalarValue[time.Duration]{at: at, parse: parse, format: formatPeriod}
 }
 
-const day = 24 * time.Hour
-
-// ParsePeriod parses a positive duration, as [plain.Duration] does.
-func ParsePeriod(s string) (time.Duration, error) {
-	d, err := plain.Duration(s)
+// Positive reads a duration with [plain.Duration] or [plain.Age], and rejects 0.
+func Positive(s string, read func(string) (time.Duration, error)) (time.Duration, error) {
+	d, err := read(s)
 	if err == nil && d == 0 {
 		return 0, fmt.Errorf("%q: must be longer than 0", s)
 	}
 	return d, err
 }
 
-// formatPeriod formats a duration without trailing zero units. It writes two or more whole days as days.
 func formatPeriod(d time.Duration) string {
-	switch {
-	case d == 0:
+	if d == 0 {
 		return "0"
-	case d >= 2*day && d%day == 0:
-		return strconv.FormatInt(int64(d/day), 10) + "d"
 	}
 	return human.Duration(d)
 }

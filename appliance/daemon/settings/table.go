@@ -175,16 +175,16 @@ func contentSettings(c *config.Config) setting.Table {
 			Meaning: "reject pushes and deletes",
 		},
 		{
-			Key: "grace", Value: setting.Period(&c.Grace), Live: true,
+			Key: "grace", Value: setting.Age(&c.Grace), Live: true,
 			Meaning: "keep deleted content for `DURATION`, so that it can be undeleted; if not set, scheduled " +
-				"deletions get 96h while the disks have space",
+				"deletions get 4d while the disks have space",
 		},
 		{
 			Key: "collect-every", Value: setting.Period(&c.CollectEvery), Live: true,
 			Meaning: "run the garbage collection every `DURATION`",
 		},
 		{
-			Key: "scrub-period", Value: setting.Period(&c.ScrubPeriod), Live: true,
+			Key: "scrub-period", Value: setting.Age(&c.ScrubPeriod), Live: true,
 			Meaning: "verify every blob once in `DURATION`",
 		},
 		{

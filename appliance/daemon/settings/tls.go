@@ -28,7 +28,7 @@ func tlsSettings(c *config.Config) setting.Table {
 			Meaning: "read the private key of tls-cert from `FILE`",
 		},
 		{
-			Key: "tls-validity", Value: setting.Period(&c.TLSValidity), Default: "825d", Rare: true,
+			Key: "tls-validity", Value: setting.Age(&c.TLSValidity), Default: "825d", Rare: true,
 			Meaning: "let the own CA issue server certificates that are valid for `DURATION`, from 30d to 825d",
 		},
 		{

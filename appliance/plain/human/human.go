@@ -103,17 +103,3 @@ func ShortAge(t time.Time) string {
 		{D: math.MaxInt64, Format: "%dy ago", DivBy: year},
 	})
 }
-
-// TrimDuration leaves out the zeros at the end of a duration such as 1h0m0s.
-func TrimDuration(s string) string {
-	if rest, whole := strings.CutSuffix(s, "m0s"); whole {
-		s = rest + "m"
-	}
-	if rest, whole := strings.CutSuffix(s, "h0m"); whole {
-		s = rest + "h"
-	}
-	return s
-}
-
-// Duration formats d without zeros at the end, such as 720h.
-func Duration(d time.Duration) string { return TrimDuration(d.String()) }

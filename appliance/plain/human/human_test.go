@@ -25,7 +25,7 @@ func TestFormats(t *testing.T) {
 			"30 h":                     human.Remaining(30 * time.Hour),
 			"30h ago":                  human.ShortAge(time.Now().Add(-30 * time.Hour)),
 			"3 days from now":          human.Time(time.Now().Add(72*time.Hour - time.Second)),
-			"720h":                     human.Duration(720 * time.Hour),
+			"30d":                      human.Duration(720 * time.Hour),
 			"1h10m":                    human.Duration(70 * time.Minute),
 		} {
 			if got != want {

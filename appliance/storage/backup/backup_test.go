@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
 
@@ -33,7 +32,7 @@ func TestAnIncompleteArchiveSaysWhy(t *testing.T) {
 	cut := archive.Bytes()[:archive.Len()-1000]
 	_, inspected := backup.Inspect(bytes.NewReader(cut))
 	data, log := filepath.Join(t.TempDir(), "data"), slog.New(slog.DiscardHandler)
-	_, restored := backup.Restore(t.Context(), data, config.Storage{}, bytes.NewReader(cut), log)
+	_, restored := backup.Restore(t.Context(), data, backup.Options{}, bytes.NewReader(cut), log)
 	for _, err := range []error{inspected, restored} {
 		if !errors.Is(err, backup.ErrIncomplete) || !strings.Contains(err.Error(), "n2 does not respond") {
 			t.Error(err)

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-
-	"skerry.dev/skerry/appliance/config"
 )
 
 func wantError(t *testing.T, err error, text string) {
@@ -30,7 +28,7 @@ func TestTheStoredBackupsAreRestored(t *testing.T) {
 	d := must(OpenDir(filepath.Join(dir, "points")))
 	defer d.Close()
 	for number, blobs := range map[int]int64{0: 6, 1: 3} {
-		r, err := d.Restore(t.Context(), number, filepath.Join(t.TempDir(), "data"), config.Storage{}, quiet())
+		r, err := d.Restore(t.Context(), number, filepath.Join(t.TempDir(), "data"), Options{}, quiet())
 		if err != nil || r.Blobs != blobs || len(r.Damaged) > 0 {
 			t.Errorf("point %d: %+v, %v", number, r, err)
 		}
@@ -39,7 +37,7 @@ func TestTheStoredBackupsAreRestored(t *testing.T) {
 		t.Errorf("check: %+v", all)
 	}
 	archive := must(os.ReadFile(filepath.Join(dir, "site.tar")))
-	r, err := Restore(t.Context(), filepath.Join(t.TempDir(), "data"), config.Storage{}, bytes.NewReader(archive), quiet())
+	r, err := Restore(t.Context(), filepath.Join(t.TempDir(), "data"), Options{}, bytes.NewReader(archive), quiet())
 	if err != nil || r.Blobs != 6 {
 		t.Errorf("archive: %+v, %v", r, err)
 	}
@@ -128,7 +126,7 @@ func TestADamagedPointFreesNothing(t *testing.T) {
 		s.add(2, "b")
 		ok(t, os.Truncate(filepath.Join(s.path, snapshotPath(2), name), 0))
 		d := must(OpenDir(s.path))
-		_, err := d.Restore(t.Context(), 0, filepath.Join(t.TempDir(), "data"), config.Storage{}, quiet())
+		_, err := d.Restore(t.Context(), 0, filepath.Join(t.TempDir(), "data"), Options{}, quiet())
 		wantError(t, err, "choose a snapshot with --point")
 		ok(t, d.Close())
 		if a := s.add(2, "c"); !strings.Contains(a.NotFreed, "snapshot 2 is corrupt") {
@@ -251,7 +249,7 @@ func TestTheNextBackupWritesADamagedBlobAgain(t *testing.T) {
 	ok(t, os.Remove(s.file("c")))
 	d := must(OpenDir(s.path))
 	all := must(d.Check(t.Context(), 0, quiet()))
-	r := must(d.Restore(t.Context(), 0, filepath.Join(t.TempDir(), "data"), config.Storage{}, quiet()))
+	r := must(d.Restore(t.Context(), 0, filepath.Join(t.TempDir(), "data"), Options{}, quiet()))
 	ok(t, d.Close())
 	if len(all[0].Damaged) != 3 || r.Blobs != 1 || !slices.Contains(r.Damaged, digest.FromString("a")) {
 		t.Errorf("check: %+v; restore: %+v", all, r)

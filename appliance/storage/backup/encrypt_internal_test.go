@@ -17,7 +17,6 @@ import (
 	"filippo.io/age"
 
 	"skerry.dev/skerry/appliance/api/problem"
-	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/trust/encryption"
 )
 
@@ -61,7 +60,7 @@ func TestNoSecretReachesAnEncryptedDirectory(t *testing.T) {
 	if v := must(d.Check(t.Context(), 0, quiet(), identity))[0]; !v.Good() || !v.Encrypted {
 		t.Errorf("check: %+v", v)
 	}
-	must(d.Restore(t.Context(), 0, data, config.Storage{}, quiet(), identity))
+	must(d.Restore(t.Context(), 0, data, Options{}, quiet(), identity))
 	if key := string(must(os.ReadFile(filepath.Join(data, "tls/ca.key")))); key != "secret" {
 		t.Errorf("restored the key %q", key)
 	}
@@ -159,9 +158,9 @@ func TestAWrongIdentityChangesNothing(t *testing.T) {
 	}
 	for _, identities := range [][]encryption.Identity{nil, {wrong}} {
 		rejected(d.Check(ctx, 0, quiet(), identities...))
-		rejected(d.Restore(ctx, 0, data, config.Storage{}, quiet(), identities...))
+		rejected(d.Restore(ctx, 0, data, Options{}, quiet(), identities...))
 		rejected(CheckArchive(ctx, bytes.NewReader(archive), quiet(), identities...))
-		rejected(Restore(ctx, data, config.Storage{}, bytes.NewReader(archive), quiet(), identities...))
+		rejected(Restore(ctx, data, Options{}, bytes.NewReader(archive), quiet(), identities...))
 	}
 	if left := must(os.ReadDir(parent)); len(left) > 0 {
 		t.Errorf("a restore has created %v", left)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/cluster/history"
-	"skerry.dev/skerry/appliance/config"
 )
 
 // runs returns a history. A run with the ID claim is one.
@@ -38,10 +37,10 @@ func TestACloneRemovesNoSnapshotOfItsOriginal(t *testing.T) {
 
 	d := must(OpenDir(s.path))
 	data := filepath.Join(t.TempDir(), "data")
-	_, err := d.Restore(t.Context(), 0, data, config.Storage{}, quiet())
+	_, err := d.Restore(t.Context(), 0, data, Options{}, quiet())
 	wantError(t, err, "--point 1 (node n1")
 	wantError(t, err, "--point 3 (node n1")
-	must(d.Restore(t.Context(), 1, data, config.Storage{}, quiet()))
+	must(d.Restore(t.Context(), 1, data, Options{}, quiet()))
 	ok(t, d.Close())
 
 	s.past = runs("common", "original")

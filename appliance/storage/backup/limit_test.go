@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/storage/backup"
 )
@@ -38,7 +37,7 @@ func TestTheHeadOfAnArchiveIsLimited(t *testing.T) {
 		t.Fatal(err)
 	}
 	data := filepath.Join(t.TempDir(), "data")
-	_, err = backup.Restore(t.Context(), data, config.Storage{}, archive, slog.New(slog.DiscardHandler))
+	_, err = backup.Restore(t.Context(), data, backup.Options{}, archive, slog.New(slog.DiscardHandler))
 	if !errors.Is(err, plain.ErrLimit) {
 		t.Errorf("got %.200v", err)
 	}
@@ -55,7 +54,7 @@ func FuzzRestore(f *testing.F) {
 			return
 		}
 		dir := t.TempDir()
-		_, err = backup.Restore(t.Context(), filepath.Join(dir, "data"), config.Storage{}, archive,
+		_, err = backup.Restore(t.Context(), filepath.Join(dir, "data"), backup.Options{}, archive,
 			slog.New(slog.DiscardHandler))
 		if left, _ := os.ReadDir(dir); err == nil || len(left) > 0 {
 			t.Errorf("the error is %v, and there is %v", err, left)

@@ -49,8 +49,8 @@ func (f *fleet) start(name string, setting ...string) {
 	})
 }
 
-// In the model, backups are encrypted while a node has a key. If the last such node goes, they stay encrypted until an
-// operator decides.
+// In the model, backups are encrypted while a node has a key. If the last such node goes, or loses the setting, they stay
+// encrypted until an operator sets none.
 func TestOnlyAnOperatorEndsTheEncryption(t *testing.T) {
 	t.Parallel()
 	const key = "age139em2rm2gn5wdn0a0dsth3qah4eunrms4kk86765kwjdfyjpvcxq3254r5"
@@ -65,6 +65,7 @@ func TestOnlyAnOperatorEndsTheEncryption(t *testing.T) {
 			keyed[name], kept = true, false
 		case 1:
 			f.start(name)
+			kept = kept || keyed[name] && len(keyed) == 1
 			delete(keyed, name)
 		case 2: // none is removed again at once
 			f.start(name, config.NoRecipients)
