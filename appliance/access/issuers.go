@@ -14,11 +14,7 @@ func (a *Control) IssuerFailures() map[string]string { return a.oidc.Failures() 
 // IssuerProblems returns the doubtful rules of the OIDC issuers, and the users whose groups an issuer has left out.
 func (a *Control) IssuerProblems() (all []problem.Problem) {
 	for _, doubt := range a.oidc.Doubts() {
-		reason := problem.OIDCRuleLiteral
-		if doubt.Public {
-			reason = problem.OIDCIssuerPublic
-		}
-		all = append(all, reason.New("In the file of the issuer "+doubt.Issuer+", "+doubt.Text+".").
+		all = append(all, problem.OIDCRuleLiteral.New("In the file of the issuer "+doubt.Issuer+", "+doubt.Text+".").
 			About("oidc/"+doubt.Issuer))
 	}
 	for _, o := range a.oidc.Overages(a.Cluster.Clock.Latest()) {

@@ -103,7 +103,7 @@ func (w *sessionWorld) setDisabled(user string, disabled bool) {
 	}
 }
 
-// logIn starts a session, or gets a refresh token or a terminal token.
+// logIn starts a session, or gets a refresh token, an access token or a terminal token.
 func (w *sessionWorld) logIn(user string) {
 	a, r := w.anyNode().access.Authority, httptest.NewRequest(http.MethodGet, "/token?offline_token=true", nil)
 	l := &modelLogin{user: user}
@@ -116,6 +116,9 @@ func (w *sessionWorld) logIn(user string) {
 	case header.Get("Authorization") == w.starts[user][1].Get("Authorization") && w.rand.IntN(2) == 0:
 		r.Header, l.kind = header, "refresh"
 		l.secret, err = refreshToken(a, r)
+	case w.rand.IntN(2) == 0:
+		r.Header, l.kind = header, "access"
+		l.secret, err = issued(a, r, "token")
 	default:
 		name, secret, _ := (&http.Request{Header: header}).BasicAuth()
 		l.kind = "session"
@@ -130,16 +133,19 @@ func (w *sessionWorld) logIn(user string) {
 }
 
 func refreshToken(a *auth.Authority, r *http.Request) (string, error) {
+	return issued(a, r, "refresh_token")
+}
+
+// issued returns a field of the response of the token service.
+func issued(a *auth.Authority, r *http.Request, field string) (string, error) {
 	response := httptest.NewRecorder()
 	a.ServeHTTP(response, r)
 	if response.Code != http.StatusOK {
 		return "", errors.New(response.Body.String())
 	}
-	var body struct {
-		Token string `json:"refresh_token"`
-	}
+	var body map[string]any
 	err := json.Unmarshal(response.Body.Bytes(), &body)
-	return body.Token, err
+	return fmt.Sprint(body[field]), err
 }
 
 // derive signs in with a terminal token, or gets the token of oc with a session.
@@ -250,12 +256,14 @@ func TestNoSessionReturnsWithItsAccount(t *testing.T) {
 		r.Header = w.starts["ann"][1]
 		token, _, err := w.anyNode().access.Authority.SessionToken(r)
 		w.must(err)
+		access, err := issued(w.anyNode().access.Authority, r, "token")
+		w.must(err)
 		ann, err := w.store.Account("ann")
 		w.must(err)
 
 		leave(w, ann)
-		if w.use(&modelLogin{secret: token}) == nil {
-			t.Errorf("%s: the old session works", how)
+		if w.use(&modelLogin{secret: token}) == nil || w.use(&modelLogin{secret: access}) == nil {
+			t.Errorf("%s: the old session or access token works", how)
 		}
 		token, _, err = w.anyNode().access.Authority.SessionToken(r)
 		w.must(errors.Join(err, w.use(&modelLogin{secret: token})))

@@ -105,19 +105,8 @@ func TestAGroupOverageIsReported(t *testing.T) {
 }
 
 func TestDoubtfulRulesAreNamed(t *testing.T) {
-	const github, gitlab, own = "https://token.actions.githubusercontent.com", "https://gitlab.com/", "https://ci.example"
+	const own = "https://ci.example"
 	for _, c := range []struct{ issuer, rule, want string }{
-		{gitlab, "ref_protected=true", "namespace_id"},
-		{gitlab, "groups=a", "namespace_id"},
-		{github, "actor=ann", "repository_owner_id"},
-		{github, "actor_id=7", "repository_owner_id"},
-		{"https://agent.buildkite.com", "pipeline_slug=app", "organization_id"},
-		{"https://agent.buildkite.com", "organization_slug=a", ""},
-		{gitlab, "project_path=a/b", ""},
-		{github, "job_workflow_ref=a/b/.github/workflows/c.yml@refs/heads/main", "repository_owner_id"},
-		{github, "sub=repo:a/b:ref:refs/heads/main", ""},
-		{github + "/enterprise", "ref=refs/heads/main", ""},
-		{"https://accounts.google.com", "email_verified=true", "such as hd"},
 		{own, "ref_protected=true", ""},
 		{own, "ref=refs/tags/*", "wildcards"},
 		{own, "ref=^v.+$", "regular expressions"},

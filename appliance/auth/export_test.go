@@ -92,3 +92,12 @@ func (a *Authority) IssueFor(who *Principal) error {
 	_, err := a.issue(who, useSession, "registry", time.Hour)
 	return err
 }
+
+// UserOf returns the principal of a user with a verified token of o.
+func (a *Authority) UserOf(o *OIDC, name string, groups ...string) (*Principal, error) {
+	p, err := a.currentPolicy()
+	if err != nil {
+		return nil, err
+	}
+	return p.issuedUser(o, name, groups), nil
+}

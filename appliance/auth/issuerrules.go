@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"skerry.dev/skerry/meta"
 )
 
 const buildkiteHost = "agent.buildkite.com"
@@ -35,14 +37,35 @@ func ownerClaims(at *url.URL) []string {
 	return nil
 }
 
-// IsPublicIssuer reports whether an issuer is known to give tokens to anybody.
-func IsPublicIssuer(at *url.URL) bool { return ownerClaims(at) != nil }
+// admitsStrangers reports whether the issuer is public, and no required claim names an owner.
+func (c OIDCConfig) admitsStrangers() bool {
+	at, err := url.Parse(c.Issuer)
+	if err != nil || strings.Trim(at.Path, "/") != "" { // with a path, GitHub's issuer belongs to one enterprise
+		return false
+	}
+	owners := ownerClaims(at)
+	return owners != nil && !slices.ContainsFunc(owners, func(claim string) bool { return c.RequiredClaims[claim] != nil })
+}
 
-// A Doubt is a valid rule of a named issuer that probably does not do what its author meant.
+// issuedUser returns the principal of a user of the issuer o. It returns nil if o is nil, or if the name is disabled.
+// A user who may be a stranger does not get the roles of [GroupAuthenticated].
+func (p *policy) issuedUser(o *OIDC, name string, groups []string) *Principal {
+	who := p.principal(meta.SubjectUser, name, groups, MethodOIDC)
+	if who == nil || o == nil {
+		return nil
+	}
+
+	who.issuer = o
+	if o.cfg.admitsStrangers() {
+		who.grants = slices.DeleteFunc(who.grants, func(g *grants) bool { return g.group == GroupAuthenticated })
+	}
+	return who
+}
+
+// A Doubt is a valid rule of a named issuer that probably rejects the intended users.
 type Doubt struct {
 	Issuer string // the name
 	Text   string
-	Public bool // strangers can log in; otherwise the rule probably rejects the intended users
 }
 
 // Doubts returns the doubts about the required claims of all named issuers.
@@ -57,32 +80,15 @@ func (all Issuers) Doubts() (found []Doubt) {
 
 // Doubts returns the doubts about the required claims of a named issuer.
 func (c OIDCConfig) Doubts() (found []Doubt) {
-	if text := c.missingOwner(); text != "" {
-		found = append(found, Doubt{c.Name, text, true})
-	}
 	for _, claim := range slices.Sorted(maps.Keys(c.RequiredClaims)) {
 		for _, value := range c.RequiredClaims[claim] {
 			if advice := literalAdvice(claim, value); advice != "" {
 				text := fmt.Sprintf("required-claims: %s=%s is compared literally; %s", claim, value, advice)
-				found = append(found, Doubt{c.Name, text, false})
+				found = append(found, Doubt{c.Name, text})
 			}
 		}
 	}
 	return found
-}
-
-// missingOwner returns a warning if the issuer is public, and no required claim keeps strangers out.
-func (c OIDCConfig) missingOwner() string {
-	at, err := url.Parse(c.Issuer)
-	if err != nil || strings.Trim(at.Path, "/") != "" { // with a path, GitHub's issuer belongs to one enterprise
-		return ""
-	}
-	owners := ownerClaims(at)
-	if owners == nil || slices.ContainsFunc(owners, func(claim string) bool { return c.RequiredClaims[claim] != nil }) {
-		return ""
-	}
-	return fmt.Sprintf("required-claims name no owner, so any stranger with an account at %s can log in, and gets "+
-		"the roles of %s; add a claim such as %s", at.Host, GroupAuthenticated, owners[0])
 }
 
 // literalAdvice returns advice if a rule seems to use a syntax that required claims do not have.

@@ -24,8 +24,8 @@ func (c OIDCConfig) checkNamed(at *url.URL) error {
 	if !issuerName().MatchString(c.Name) {
 		return fmt.Errorf("name %q: expected up to 32 lowercase letters, digits and hyphens, such as github", c.Name)
 	}
-	// Version 1.3 has accepted such a file for Buildkite, so it only gets a warning.
-	if len(c.RequiredClaims) == 0 && IsPublicIssuer(at) && !strings.EqualFold(at.Hostname(), buildkiteHost) {
+	// Version 1.3 has accepted such a file for Buildkite.
+	if len(c.RequiredClaims) == 0 && ownerClaims(at) != nil && !strings.EqualFold(at.Hostname(), buildkiteHost) {
 		return fmt.Errorf("anybody can get a token from %s: set required-claims to accept only your organization", at.Host)
 	}
 	return nil
@@ -87,19 +87,40 @@ func (all Issuers) With(o *OIDC) (Issuers, error) {
 // of an issuer whose names cannot be told from those of accounts.
 func (all Issuers) Claims(name string) bool {
 	return slices.ContainsFunc(all, func(o *OIDC) bool {
-		if o.cfg.UsernamePrefix == "" {
-			return o.cfg.UsernameClaim == "email" && strings.Contains(name, "@")
-		}
-		rest, is := strings.CutPrefix(FoldName(name), FoldName(o.cfg.UsernamePrefix))
-		return is && rest != ""
+		return o.canName(name) && (o.cfg.UsernamePrefix != "" || o.cfg.UsernameClaim == "email")
 	})
 }
 
 // CanName reports whether a user of one of the issuers can have this name.
 func (all Issuers) CanName(name string) bool {
-	return all.Claims(name) || slices.ContainsFunc(all, func(o *OIDC) bool {
-		return o.cfg.UsernamePrefix == "" && o.cfg.UsernameClaim != "email"
-	})
+	return slices.ContainsFunc(all, func(o *OIDC) bool { return o.canName(name) })
+}
+
+func (o *OIDC) canName(name string) bool {
+	if o.cfg.UsernamePrefix == "" && o.cfg.UsernameClaim == "email" {
+		return strings.Contains(name, "@")
+	}
+	rest, is := strings.CutPrefix(FoldName(name), FoldName(o.cfg.UsernamePrefix))
+	return is && rest != ""
+}
+
+// ofLogin returns the issuer behind a token of this registry, or nil if that issuer was removed.
+func (all Issuers) ofLogin(c claims) (found *OIDC) {
+	for _, o := range all {
+		fits := o.canName(c.Subject) && (c.OIDC == "" || c.OIDC == o.id())
+		if fits && (found == nil || o.cfg.Name != "") { // the prefix of a named issuer is only for its users
+			found = o
+		}
+	}
+	return found
+}
+
+// Names returns the name of each issuer, or its URL if it has no name.
+func (all Issuers) Names() (names []string) {
+	for _, o := range all {
+		names = append(names, cmp.Or(o.cfg.Name, o.cfg.Issuer))
+	}
+	return names
 }
 
 // Failures returns, by issuer URL, why the last fetch of the keys has failed.

@@ -69,20 +69,19 @@ type claims struct {
 	GroupSums string `json:"sums,omitempty"`
 	// Sessions has the IDs of the sessions from which the token was derived. The token ends if any of them ends.
 	Sessions []string `json:"sessions,omitempty"`
-	// Epoch is the epoch of the user when the token was issued. An access token has none, as it has no Sessions.
+	// Epoch is the epoch of the user when the token was issued.
 	Epoch int64 `json:"epoch,omitempty"`
+	// OIDC identifies the issuer at which the user has logged in. The tokens of release 1.11 lack it.
+	OIDC string `json:"oidc,omitempty"`
 	// Credential is the secret of the token with which the client logged in. Only a refresh token has it.
 	Credential string `json:"credential,omitempty"`
 
 	key string // the ID of the key that has verified the token
 }
 
-// epoch returns the epoch of a token, or 0 for an access token.
+// epoch returns the epoch of a token. If the token has none, the end of the second in which it was issued counts.
 func (c claims) epoch() int64 {
-	if c.Use == useAccess {
-		return 0
-	}
-	return cmp.Or(c.Epoch, c.IssuedAt.Time().UnixMilli())
+	return cmp.Or(c.Epoch, c.IssuedAt.Time().Add(time.Second).UnixMilli()-1)
 }
 
 // issue signs a token for who. The token is valid for life, but does not outlive the credentials of who.
@@ -102,6 +101,9 @@ func (a *Authority) claimsFor(who *Principal, use, audience string, life time.Du
 	if c.Bound == "" {
 		c.Groups, c.GroupSums = a.packGroups(who) // no account stores these groups
 	}
+	if who.issuer != nil {
+		c.OIDC = who.issuer.id()
+	}
 	// An access token expires within minutes. It gets no sessions, so that pulls need no check for sign-outs.
 	if o := who.origin; o != nil && use != useAccess {
 		c.Sessions = o.sessions[:min(len(o.sessions), originsMax)]
@@ -117,11 +119,7 @@ func (a *Authority) signClaims(who *Principal, c claims) (string, error) {
 	if who.key != nil && ring.find(*who.key) == nil { // a running request must not trade a dropped key for the new one
 		return "", errDroppedKey
 	}
-	if c.Use != useAccess {
-		if c.Epoch, err = a.epochOf(who.userNames()...); err != nil {
-			return "", err
-		}
-	}
+	c.Epoch = a.policy.Load().epochOf(who)
 
 	raw, err := jwt.Signed(ring.keys[0].signer).Claims(c).Serialize()
 	if err != nil {
@@ -190,7 +188,7 @@ func (a *Authority) bearer(p *policy, c parsedCredentials) (*verifiedLogin, erro
 		if who != nil {
 			who.scope = narrow
 			who.until = token.Expiry.Time()
-			who.origin, who.epoch = originOf(token), token.epoch()
+			who.origin = originOf(token)
 		}
 		return who
 	})
@@ -200,8 +198,22 @@ func (a *Authority) bearer(p *policy, c parsedCredentials) (*verifiedLogin, erro
 	return l, nil
 }
 
+// bearerOf returns the principal of a verified token that this registry has signed, or nil if its login has ended.
+// It decides that for all uses of tokens, and reads only memory. The caller must check for a sign-out.
+func (a *Authority) bearerOf(p *policy, c claims) *Principal {
+	if a.ring.Load().find(c.key) == nil {
+		return nil
+	}
+	who := a.holder(p, c)
+	if who == nil || c.epoch() < p.epochOf(who) {
+		return nil
+	}
+	who.key = &c.key
+	return who
+}
+
 // holder returns the principal to which this registry issued a token. It returns nil if the account or the robot has
-// since been deleted, has expired, is stopped, or has another secret.
+// since been deleted, has expired, is stopped, or has another secret, or if the OIDC issuer was removed.
 func (a *Authority) holder(p *policy, c claims) *Principal {
 	var who *Principal
 	var hash string
@@ -226,6 +238,8 @@ func (a *Authority) holder(p *policy, c claims) *Principal {
 		if who, hash = p.account(account, nil, c.Method), p.bindingOf(account); who == nil {
 			return nil
 		}
+	case c.Method == MethodOIDC:
+		return p.issuedUser(a.cfg.OIDC.ofLogin(c), c.Subject, a.unpackGroups(p, c))
 	case c.Method == MethodCertificate:
 		if account, ok := p.accounts.get(c.Subject); ok {
 			return p.account(account, a.unpackGroups(p, c), c.Method)

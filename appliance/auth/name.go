@@ -13,7 +13,7 @@ import (
 
 // The virtual groups have the same names as in Kubernetes. An account cannot be added to them.
 const (
-	GroupAuthenticated   = "system:authenticated"   // all clients with a login
+	GroupAuthenticated   = "system:authenticated"   // all clients with a login, except strangers of a public issuer
 	GroupUnauthenticated = "system:unauthenticated" // all clients, with or without a login
 )
 

@@ -84,6 +84,7 @@ type issuerKeys struct {
 
 // An oidcUser is the identity in a token of the issuer.
 type oidcUser struct {
+	issuer *OIDC
 	name   string
 	groups []string
 	until  time.Time
@@ -358,10 +359,12 @@ func signingAlgorithms() []string {
 
 // hasIssuerURL reports whether name is the URL of the issuer. It ignores a trailing slash, because operators often add
 // or omit one in the configuration. It also ignores https://, because Google's tokens can lack it.
-func (o *OIDC) hasIssuerURL(name string) bool {
-	bare := func(s string) string { return strings.TrimSuffix(strings.TrimPrefix(s, "https://"), "/") }
-	return bare(name) == bare(o.cfg.Issuer)
-}
+func (o *OIDC) hasIssuerURL(name string) bool { return bareURL(name) == bareURL(o.cfg.Issuer) }
+
+func bareURL(s string) string { return strings.TrimSuffix(strings.TrimPrefix(s, "https://"), "/") }
+
+// id identifies the issuer in the tokens of this registry. It is short, because a session must fit into a cookie.
+func (o *OIDC) id() string { return hashed(o.cfg.key() + " " + bareURL(o.cfg.Issuer)) }
 
 // verify checks a token and returns its user.
 func (o *OIDC) verify(ctx context.Context, raw string, now func() time.Time) (oidcUser, error) {
@@ -405,7 +408,10 @@ func (o *OIDC) user(c claimSet) (u oidcUser, err error) {
 	if v, ok := c["email_verified"]; ok && o.cfg.UsernameClaim == "email" && strings.Trim(string(v), `"`) != "true" {
 		return u, errors.New("the issuer has not verified the token's email")
 	}
-	u.name = o.cfg.UsernamePrefix + name
+	u.issuer, u.name = o, o.cfg.UsernamePrefix+name
+	if !o.canName(u.name) { // it would get the roles of a local user
+		return u, fmt.Errorf("claim email is %.100q, which is not an address; use another oidc-username-claim", name)
+	}
 	if err := checkPrintable(u.name); err != nil {
 		return u, err
 	}

@@ -80,8 +80,5 @@ func (a *Authority) verifySigned(p *policy, raw string) (*verifiedLogin, error) 
 	if err != nil {
 		return nil, errHolderChanged
 	}
-	if err := a.checkEpoch(l.principal, c.epoch()); err != nil {
-		return nil, err
-	}
 	return l, nil
 }

@@ -53,7 +53,7 @@ func isGiven(ctx context.Context) bool {
 }
 
 // checkSession returns an error if the login of a request comes from a session that has ended.
-func (a *Authority) checkSession(ctx context.Context, who *Principal) error {
+func (a *Authority) checkSession(ctx context.Context, p *policy, who *Principal) error {
 	s, resumed := ctx.Value(fromSessionKey{}).(session)
 	// Resume has checked for a sign-out. So a job that a page has started continues after a sign-out.
 	if who.origin != nil && !resumed {
@@ -62,8 +62,8 @@ func (a *Authority) checkSession(ctx context.Context, who *Principal) error {
 		}
 	}
 
-	if epoch := cmp.Or(who.epoch, s.Epoch); epoch != 0 {
-		return a.checkEpoch(who, epoch)
+	if who.Method == MethodKubernetes && s.Epoch != 0 && s.Epoch < p.epochOf(who) {
+		return errHolderChanged
 	}
 	return nil
 }
@@ -132,10 +132,7 @@ func (a *Authority) sessionToken(r *http.Request, who *Principal) (string, error
 
 // begin seals a new session of who.
 func (a *Authority) begin(who *Principal, s session) (sealed string, err error) {
-	s.Began = a.cfg.Now()
-	if s.Epoch, err = a.epochOf(who.userNames()...); err != nil {
-		return "", err
-	}
+	s.Began, s.Epoch = a.cfg.Now(), a.policy.Load().epochOf(who)
 	return a.seal(s)
 }
 

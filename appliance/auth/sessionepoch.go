@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"skerry.dev/skerry/meta"
 )
 
-// Each session has the epoch that its user had at the sign-in, and ends when the user gets a higher one. So the order
-// of a sign-in and a disabling comes from the log, and not from clocks (ADR 116). The epoch of a user is an empty
-// record with the name sessionepoch/USER/EPOCH.
+// Each session and each signed token has the epoch that its user had at the login, and ends when the user gets a higher
+// one. So the order of a login and a disabling comes from the log, and not from clocks (ADR 116). The epoch of a user
+// is an empty record with the name sessionepoch/USER/EPOCH. The policy has all epochs, so that a pull reads no record.
 //
-// An epoch is also a time in Unix milliseconds. A session from release 1.10 has no epoch, so its start counts instead.
+// An epoch is also a time in Unix milliseconds. If a login from an earlier release has no epoch, its start counts.
 const (
 	epochName  = "sessionepoch/"
 	firstEpoch = 1 // of a user without a record
@@ -29,24 +31,37 @@ func epochIn(record string) int64 {
 	return epoch
 }
 
-// epochOf returns the highest epoch of some users.
-func (a *Authority) epochOf(users ...string) (int64, error) {
-	epoch := int64(firstEpoch)
+// epochs has the epoch of each user with a record, by the result of epochPrefix.
+type epochs map[string]int64
+
+func (a *Authority) readEpochs() (epochs, error) {
 	if a.cfg.Records == nil {
-		return epoch, nil
+		return nil, nil
+	}
+	records, err := a.cfg.Records.Secrets(epochName)
+	if err != nil {
+		return nil, fmt.Errorf("read ended sessions: %w", err)
 	}
 
-	for _, user := range users {
-		records, err := a.cfg.Records.Secrets(epochPrefix(user))
-		if err != nil {
-			return 0, fmt.Errorf("read ended sessions: %w", err)
-		}
-		for _, record := range records {
-			epoch = max(epoch, epochIn(record))
-		}
+	all := epochs{}
+	for _, record := range records {
+		prefix := record[:strings.LastIndex(record, "/")+1]
+		all[prefix] = max(all[prefix], epochIn(record))
 	}
-	return epoch, nil
+	return all, nil
 }
+
+// of returns the highest epoch of some users.
+func (all epochs) of(users ...string) int64 {
+	epoch := int64(firstEpoch)
+	for _, user := range users {
+		epoch = max(epoch, all[epochPrefix(user)])
+	}
+	return epoch
+}
+
+// epochOf returns the present epoch of who. A login with a lower epoch has ended.
+func (p *policy) epochOf(who *Principal) int64 { return p.epochs.of(who.userNames()...) }
 
 // userNames returns the names with which an administrator can disable the principal.
 func (p *Principal) userNames() []string {
@@ -55,33 +70,25 @@ func (p *Principal) userNames() []string {
 		return []string{p.owner.Name}
 	case p.Method == MethodKubernetes:
 		return []string{p.Name, guests + p.Name}
-	case p.IsUser():
+	case p.Kind == meta.SubjectUser:
 		return []string{p.Name}
 	}
 	return nil
 }
 
-// checkEpoch returns [ErrBadCredentials] with [ErrExpired] if the user has left the epoch of a session.
-func (a *Authority) checkEpoch(who *Principal, ofSession int64) error {
-	present, err := a.epochOf(who.userNames()...)
-	if err == nil && ofSession < present {
-		return errEnded("the user was disabled or deleted after this login")
-	}
-	return err
-}
-
-// EndSessions ends the sessions, terminal tokens and refresh tokens that a user has got so far. Calls must not overlap,
-// even on different nodes. Without [Config].Records, it does nothing.
+// EndSessions ends the sessions and the signed tokens that a user has got so far. Calls must not overlap, even on
+// different nodes. Without [Config].Records, it does nothing.
 func (a *Authority) EndSessions(ctx context.Context, user string) error {
-	bare := strings.TrimPrefix(FoldName(user), guests) // the sessions of a cluster's user have the epochs of both names
-	last, err := a.epochOf(bare, guests+bare)
+	stored, err := a.readEpochs()
 	if err != nil || a.cfg.Records == nil {
 		return err
 	}
 
+	bare := strings.TrimPrefix(FoldName(user), guests) // the sessions of a cluster's user have the epochs of both names
 	now := a.cfg.Now()
-	next := max(last+1, now.UnixMilli())
-	if err := a.cfg.Records.PutSecret(ctx, epochPrefix(user)+strconv.FormatInt(next, 10), nil); err != nil {
+	next := max(stored.of(bare, guests+bare)+1, now.UnixMilli())
+	raise := meta.SecretSwap{Name: epochPrefix(user) + strconv.FormatInt(next, 10), Value: []byte{}}
+	if err := a.cfg.Records.SwapSecrets(ctx, []meta.SecretSwap{raise}, ""); err != nil {
 		return fmt.Errorf("end the sessions of %s: %w", user, err)
 	}
 

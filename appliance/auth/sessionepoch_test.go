@@ -28,7 +28,7 @@ func TestASessionWithoutAnEpochEndsByItsStart(t *testing.T) {
 	begin := func() (token, cookie string) {
 		token, err := w.Sign(map[string]any{
 			"iss": "skerry", "sub": "bob", "aud": host, "iat": w.now().Unix(), "exp": w.now().Add(time.Hour).Unix(),
-			"use": "terminal", "kind": "User", "method": "oidc",
+			"use": "terminal", "kind": "User", "method": "certificate",
 		})
 		w.must(err)
 		plain, err := json.Marshal(map[string]any{"began": w.now(), "used": w.now(), "bearer": tokenOf("bob")})

@@ -100,14 +100,14 @@ func TestSignOutEndsTheTokensOfTheSessionButNotItsJobs(t *testing.T) {
 func TestPullsReadNoSignOuts(t *testing.T) {
 	w := newWorld(t)
 	r := w.withRecords()
-	secret := w.made("ann")
+	secret, robot := w.made("ann"), w.robot("ci", 0)
 	oc, _, err := w.SessionToken(request(basic("ann", secret)))
 	w.must(err)
 	ticket := w.token(basic("user", oc), scoped("repository:team/app:pull")).Token
 	r.reads = 0
 	w.in(w.bearer(ticket))
 	w.in(w.login("ann", secret))
-	w.in(w.bearer(w.robot("ci", 0)))
+	w.in(w.bearer(robot))
 	if r.reads > 0 {
 		t.Errorf("%d reads", r.reads)
 	}

@@ -136,15 +136,3 @@ func (a *Authority) currentKeys() (_ *keyRing, err error) {
 	}
 	return a.ring.Load(), err
 }
-
-// bearerOf is [Authority.holder] for a token that was verified earlier. It returns nil if the key was dropped since.
-func (a *Authority) bearerOf(p *policy, c claims) *Principal {
-	if a.ring.Load().find(c.key) == nil {
-		return nil
-	}
-	who := a.holder(p, c)
-	if who != nil {
-		who.key = &c.key
-	}
-	return who
-}

@@ -9,8 +9,6 @@ import (
 	"net/http"
 	"strings"
 	"time"
-
-	"skerry.dev/skerry/meta"
 )
 
 // A parsedCredentials is the credentials of a request, parsed but not yet verified.
@@ -265,7 +263,7 @@ func (a *Authority) acceptIssued(p *policy, u oidcUser) (*verifiedLogin, error) 
 		return nil, errDisabled(u.name)
 	}
 	return a.accept(p, func(p *policy) *Principal {
-		who := p.principal(meta.SubjectUser, u.name, u.groups, MethodOIDC)
+		who := p.issuedUser(u.issuer, u.name, u.groups)
 		if who != nil {
 			who.until = u.until
 		}

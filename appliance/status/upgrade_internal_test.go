@@ -18,9 +18,6 @@ func TestUpgradeStepsAreNamedOnlyWhereTheyApply(t *testing.T) {
 		got  []problem.Problem
 		want string
 	}{
-		"no issuer":      {publicIssuer(""), ""},
-		"private issuer": {publicIssuer("https://gitlab.example"), ""},
-		"public issuer":  {publicIssuer("https://GitLab.com"), "required-claims"},
 		"older peer":     {olderNodes(nodes, "b"), "Upgrade a (1.2.0)."},
 		"own old record": {olderNodes(nodes, "a"), ""},
 		"no locks":       {lockedRepositories(nil), ""},

@@ -62,10 +62,6 @@ var (
 	OIDCFails = row("OIDCFails", Warning, Logins, ends(ByRepair),
 		"Logins with an OIDC issuer can fail.",
 		"Check the [issuer's URL and CA](oidc.md#add-an-issuer), and the network.", Local)
-	OIDCIssuerPublic = row("OIDCIssuerPublic", Warning, Logins, ends(ByRepair),
-		"Strangers can log in with the OIDC issuer.",
-		"Move `oidc-issuer` to a [file with required claims](oidc.md#add-an-issuer). Require a claim that only your "+
-			"organization has.", Local)
 	OIDCRuleLiteral = row("OIDCRuleLiteral", Warning, Logins, ends(ByRepair),
 		"A required claim probably matches no token.",
 		"Correct the [required claim](oidc.md#add-an-issuer), and restart.", Local)
