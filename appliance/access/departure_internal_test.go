@@ -214,3 +214,51 @@ func TestAdviceQuotesTheNameOfAUser(t *testing.T) {
 		}
 	}
 }
+
+func TestTheNameOfADeletedUserStaysDisabled(t *testing.T) {
+	member := auth.Member{Directory: "corp"}.Secret()
+	disabled := []string{auth.GroupDisabled}
+	for how, c := range map[string]struct {
+		account         meta.Account
+		clientCA        string
+		marked, stays   bool
+		warnsOfNewLogin bool
+	}{
+		"no other login":     {account: meta.Account{Secret: "x$1", Groups: disabled}},
+		"client CA":          {account: meta.Account{Secret: "x$1", Groups: disabled}, clientCA: "ca.crt", stays: true},
+		"directory":          {account: meta.Account{Secret: member, Groups: disabled}, stays: true},
+		"disabled as a name": {account: meta.Account{Secret: member}, marked: true, stays: true},
+		"enabled, client CA": {account: meta.Account{Secret: "x$1"}, clientCA: "ca.crt", warnsOfNewLogin: true},
+		"enabled, directory": {account: meta.Account{Secret: member}, warnsOfNewLogin: true},
+	} {
+		t.Run(how, func(t *testing.T) {
+			w, ctx := newSessionWorld(t, 0), t.Context()
+			o := w.anyNode()
+			o.access.Settings.ClientCA, c.account.Name = c.clientCA, "eve"
+			w.must(w.store.PutAccount(ctx, c.account))
+			if c.marked {
+				w.must(w.store.DisableName(ctx, "eve", "admin"))
+			}
+
+			deleted, err := o.DeleteUser(ctx, "eve", "admin")
+			w.must(err)
+			stays, err := o.access.Authority.Marked("eve")
+			w.must(err)
+			warns := strings.Contains(fmt.Sprint(deleted.Warnings), "can still log in")
+			if stays != c.stays || warns != c.warnsOfNewLogin || strings.Contains(fmt.Sprint(deleted), "--enable") != stays {
+				t.Errorf("the name is disabled: %t, and the deletion says %q", stays, deleted)
+			}
+			if !stays {
+				return
+			}
+
+			// A file can restore the disabled user, but gives the name to nobody else.
+			_, err = Declared{o}.PutUser(ctx, meta.Account{}, meta.Account{Name: "eve", Secret: "x$2"}, "admin")
+			if !errors.Is(err, api.ErrInvalid) {
+				t.Errorf("a new user gets the name: %v", err)
+			}
+			_, err = Declared{o}.PutUser(ctx, meta.Account{}, meta.Account{Name: "eve", Secret: "x$1", Groups: disabled}, "admin")
+			w.must(err)
+		})
+	}
+}

@@ -96,11 +96,32 @@ func withDisabledNames(users []api.User, bindings []meta.Binding) []api.User {
 	return users
 }
 
+// canLogInWithoutAccount reports whether a directory, an issuer, a client CA or Kubernetes could log in a name.
+func (o accountOperator) canLogInWithoutAccount(a meta.Account) bool {
+	_, isMember := auth.MemberOf(a)
+	return isMember || len(o.access.Directories.Names()) > 0 || o.access.oidc.CanName(a.Name) ||
+		o.access.Settings.ClientCA != "" || o.access.Kubernetes != nil
+}
+
+// keepDisabled disables the name of a deleted account, and returns a sentence about that. It must follow the deletion,
+// because that removes all bindings of the name.
+func (o accountOperator) keepDisabled(ctx context.Context, name, actor string) ([]string, error) {
+	edit := "skerry user edit " + plain.Command(name)
+	if err := o.access.Meta.DisableName(ctx, auth.FoldName(name), actor); err != nil {
+		return nil, fmt.Errorf("%s was deleted, and may be able to log in again; run %s --disable --external: %w",
+			name, edit, err)
+	}
+	return []string{"The name " + name + " stays disabled. To give it to another person, run " + edit + " --enable."}, nil
+}
+
 // otherLogins returns a warning if the name of a deleted account can still log in without the account.
-func (o accountOperator) otherLogins(name string) []string {
-	if !o.access.oidc.CanName(name) && o.access.Settings.ClientCA == "" {
+func (o accountOperator) otherLogins(a meta.Account) []string {
+	login := "A client certificate or an OIDC token"
+	if m, isMember := auth.MemberOf(a); isMember {
+		login = "If the directory " + m.Directory + " allows it, its user"
+	} else if !o.access.oidc.CanName(a.Name) && o.access.Settings.ClientCA == "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("A client certificate or an OIDC token with the name %s can still log in. "+
-		"To reject it, run skerry user edit %s --disable --external.", name, plain.Command(name))}
+	return []string{fmt.Sprintf("%s with the name %s can still log in. "+
+		"To reject it, run skerry user edit %s --disable --external.", login, a.Name, plain.Command(a.Name))}
 }

@@ -173,13 +173,9 @@ func userDelete(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	users, _ := client.Users(c.Context) // only for a warning, which must not prevent the deletion
 	return deleteEach(c, "Deleted the user %s.", func(r *changeResult) error {
 		deleted, err := client.DeleteUser(c.Context, r.Name)
 		r.Revoked, r.Warnings = deleted.Revoked, deleted.Warnings
-		if err == nil && slices.ContainsFunc(users, func(u api.User) bool { return u.Name == r.Name && u.LDAP != "" }) {
-			r.Warnings = append(r.Warnings, r.Name+" can log in again if the directory allows it. Disable the user there.")
-		}
 		tellWithdrawal(c, r.Revoked, r.Warnings)
 		return cmdutil.NameNotFound(err, "user", r.Name, "user list")
 	})
