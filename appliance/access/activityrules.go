@@ -1,9 +1,15 @@
 package access
 
 import (
+	"context"
+	"slices"
+
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/outcome"
+	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/lazy"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 // These match the records about the rules of a team. The first group is the namespace.
@@ -46,4 +52,30 @@ func withoutRejectedRules(a api.Activity) api.Activity {
 		a.Why = "only the sender and the registry's administrators can read the reason"
 	}
 	return a
+}
+
+// scopeOf returns [outcome.Edit.On] for the change of a role.
+func scopeOf(g api.Grant) []string {
+	if auth.RoleActions(g.Role)&readOrWrite == 0 {
+		return nil
+	}
+	return []string{g.On}
+}
+
+// scopeOfToken returns [outcome.Edit.On] for the change of a token. bindings may include those of other subjects.
+func scopeOfToken(t meta.Token, bindings []meta.Binding) (on []string) {
+	if namespace := namespaceOf(t); namespace != "" {
+		on = append(on, namespace)
+	}
+	for _, b := range bindings {
+		if b.Kind == meta.SubjectToken && b.Subject == t.Name && !slices.Contains(on, b.On) {
+			on = append(on, scopeOf(api.Grant(b))...)
+		}
+	}
+	return on
+}
+
+// recordToken records a change of a token without its values.
+func recordToken(ctx context.Context, t meta.Token, bindings []meta.Binding, change string) {
+	api.RecordEdit(ctx, outcome.Edit{Object: "token/" + t.Name, Change: change, On: scopeOfToken(t, bindings)}, nil)
 }

@@ -51,7 +51,7 @@ func (o accountOperator) SetTeam(ctx context.Context, t api.Team, _ string) erro
 		err = teamKind.Put(ctx, o.access.Meta, "", t.Name, t)
 	}
 	if err == nil {
-		api.RecordView(ctx, resource.NamespaceKind, "namespace/"+t.Name, old, t)
+		api.RecordView(ctx, resource.NamespaceKind, "namespace/"+t.Name, old, t, t.Name)
 	}
 	return err
 }

@@ -33,7 +33,7 @@ func (o userOperator) addAtLimit(ctx context.Context, actor string, add func() (
 // longestExpired returns the token that a new one replaces, or an error if there is none. It spares the members of
 // sets, because a sync would take their deletion for a revocation.
 func (o userOperator) longestExpired() (meta.Token, error) {
-	tokens, _, err := o.visible()
+	tokens, _, err := o.managed()
 	if err != nil {
 		return meta.Token{}, err
 	}

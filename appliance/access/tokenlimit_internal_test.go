@@ -49,7 +49,7 @@ func TestAtTheLimitANewTokenReplacesTheLongestExpired(t *testing.T) {
 		if _, err := o.AddToken(t.Context(), name, api.TokenRequest{}, "ann"); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", name, err, want)
 		}
-		tokens, _, err := o.visible()
+		tokens, _, err := o.managed()
 		if len(tokens) != delegateTokensMax || slices.ContainsFunc(tokens, named(absent)) {
 			t.Errorf("%s: %d tokens, %v; want the limit, without %q", name, len(tokens), err, absent)
 		}

@@ -79,9 +79,9 @@ func TestMembersSayWhichWiderRolesApply(t *testing.T) {
 		r.must(r.admin.Grant(r.Context(), g))
 	}
 	_, text := mira.get("/console/teams/web")
-	wantText(t, text, "system:unauthenticated", "on w*", "1 more role gives access to web")
-	if strings.Contains(text, "stranger") {
-		t.Error("the page names a user of another team")
+	wantText(t, text, "system:unauthenticated", "on w*", "stranger", "(unknown)", "everywhere")
+	if strings.Contains(text, "Remove stranger") {
+		t.Error("the page offers to remove a wider role")
 	}
 }
 

@@ -44,6 +44,8 @@ type repositoryPage struct {
 	Admin       bool
 	Rules       []meta.TagRule // the rules that protect tags, only for the locks beside them
 	Applying    *rulesView     // nil unless the reader works in the team
+	Access      []api.Access   // nil unless the reader administers the repository
+	AccessNotes []string
 
 	Signed   map[digest.Digest]string
 	Commands []*shellCommand // for each of Images, the command that pulls it
@@ -99,6 +101,9 @@ func (pr *pageRequest) repository(repo meta.RepoName) (err error) {
 	}
 	p.Label = audienceLabel(audience)
 	if p.Make, err = pr.audienceAction(repo, audience); err != nil {
+		return err
+	}
+	if err := pr.addAccess(&p); err != nil {
 		return err
 	}
 	return pr.show(200, "repository.html", string(repo), "images", p)

@@ -32,6 +32,18 @@ func (pr *pageRequest) publicRepositories(team string) (names []string, err erro
 	return names, err
 }
 
+// addAccess adds who can read or write the repository. It skips a search, which reloads the page at each key.
+func (pr *pageRequest) addAccess(p *repositoryPage) (err error) {
+	if !pr.manages(string(p.Name)) || p.View != viewTags || p.Query != "" {
+		return nil
+	}
+	p.Access, p.AccessNotes, err = pr.accessTo(p.Name)
+
+	// A name without a slash also stands for a namespace, whose list has roles on other repositories.
+	p.Access = slices.DeleteFunc(p.Access, func(a api.Access) bool { return !auth.Covers(a.On, string(p.Name)) })
+	return err
+}
+
 // audienceAction returns the action that the page of a repository offers to the reader, or "".
 func (pr *pageRequest) audienceAction(repo meta.RepoName, now auth.Audience) (string, error) {
 	name := string(repo)

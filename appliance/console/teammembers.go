@@ -50,8 +50,8 @@ func higherRoles(grants []api.Grant, g api.Grant) (kept []string) {
 	return kept
 }
 
-// memberResult describes a new role. Only the administrators of the registry may learn which users and groups exist, so
-// other readers get the same text for each name.
+// memberResult describes a new role. Only the administrators of the registry may list all users, so other readers get
+// the same text for each name.
 func (pr *pageRequest) memberResult(g api.Grant) formResult {
 	const forToken = "For a token, remove this member, and add it with the kind Token."
 	granted := formResult{Sign: "ok", Title: g.Subject + " has the role " + roleName(g.Role) + " in " + g.On + " now."}
@@ -59,7 +59,7 @@ func (pr *pageRequest) memberResult(g api.Grant) formResult {
 		return granted
 	}
 
-	kind := strings.ToLower(kindName(g.Kind))
+	kind := strings.ToLower(string(g.Kind))
 	unchecked := granted
 	unchecked.Lines = []string{
 		"The name was not checked. If no such " + kind + " exists, the role waits for a later one with this name.", forToken,
@@ -87,7 +87,10 @@ func (pr *pageRequest) memberResult(g api.Grant) formResult {
 }
 
 // A roleChange replaces the role of a member. old is zero for a new member, and next for a removed one.
-type roleChange struct{ old, next api.Grant }
+type roleChange struct {
+	old, next api.Grant
+	final     bool // the reader may not give the member another role, or old again
+}
 
 // roleChangesOf returns the row that the user removes from the list of members, or else the rows with another role.
 func roleChangesOf(form url.Values) (all []roleChange, err error) {
@@ -109,7 +112,7 @@ func roleChangesOf(form url.Values) (all []roleChange, err error) {
 		next := old
 		next.Role = roles[i]
 		if next.Role != old.Role {
-			all = append(all, roleChange{old, next})
+			all = append(all, roleChange{old: old, next: next})
 		}
 	}
 	return all, nil
@@ -145,6 +148,14 @@ func (pr *pageRequest) changeMembers(team string) error {
 		})
 	}
 
+	list, _, err := pr.accessTo(meta.RepoName(team))
+	if err != nil {
+		return err
+	}
+	for i, c := range changes {
+		changes[i].final = slices.ContainsFunc(list, func(a api.Access) bool { return a.Same(c.old) && !a.MayChange })
+	}
+
 	return pr.confirmRoles(team, grants, changes, func() error {
 		if pr.r.PostForm.Has("remove") {
 			return pr.removeMember(team, changes[0].old)
@@ -153,8 +164,8 @@ func (pr *pageRequest) changeMembers(team string) error {
 	})
 }
 
-// confirmRoles calls change. It asks first if a built-in group gets a role, or if the team loses its last
-// administrator. grants has the present roles.
+// confirmRoles calls change. It asks first if a built-in group gets a role, if the team loses its last
+// administrator, or if the reader cannot undo a removal. grants has the present roles.
 func (pr *pageRequest) confirmRoles(team string, grants []api.Grant, changes []roleChange, change func() error) error {
 	q := teamQuestion(team)
 	q.Danger = true
@@ -172,6 +183,10 @@ func (pr *pageRequest) confirmRoles(team string, grants []api.Grant, changes []r
 	for _, c := range changes {
 		if administers(c.old) {
 			q.Lines = append(q.Lines, c.old.Subject+" loses the role "+roleName(c.old.Role)+".")
+		}
+		if c.final && c.next.Role == "" {
+			q.Title, q.Button = "Remove "+c.old.Subject+" from "+team+"?", "Remove the member"
+			q.Warning = "You cannot undo this. Only the registry's administrators can give the role again."
 		}
 		if who := everybodyIn(c.next); who != "" {
 			q.Title, q.Button = "Give everybody a role in "+team+"?", "Give everybody the role"
@@ -213,21 +228,27 @@ func (pr *pageRequest) removeMember(team string, old api.Grant) error {
 	return pr.redirectWithResult(to, formResult{Sign: "ok", Title: title})
 }
 
-// replaceRoles makes changes. grants has the present roles.
+// replaceRoles makes changes. It makes none if the control API would reject one. grants has the present roles.
 func (pr *pageRequest) replaceRoles(team string, grants []api.Grant, changes []roleChange) error {
-	// Administrators come last, because a reader who lowers her own role can change nothing afterwards.
-	var others, admins []roleChange
+	// The reader's own roles come last, because a reader who lowers her own role can change nothing afterwards.
+	var others, own []roleChange
 	for _, c := range changes {
-		if auth.CreatesTokens(c.old.Role) {
-			admins = append(admins, c)
-		} else {
+		mayGrant := auth.CheckBinding(meta.Binding(c.next)) == nil && (pr.viewer.Admin || pr.who.Has(c.next.Role, c.next.On))
+		switch {
+		case pr.manages(team) && (c.final || !mayGrant):
+			return pr.redirectWithResult(teamsRoot+team, formResult{
+				Sign: "warn", Title: "You cannot give " + c.old.Subject + " this role. Nothing was changed.",
+			})
+		case c.old.Subject == pr.who.Name, slices.Contains(pr.who.Groups, c.old.Subject), everybodyIn(c.old) != "":
+			own = append(own, c)
+		default:
 			others = append(others, c)
 		}
 	}
 
 	r, after := formResult{Sign: "ok"}, rolesAfter(grants, changes)
 	var changed []string
-	for _, c := range slices.Concat(others, admins) {
+	for _, c := range slices.Concat(others, own) {
 		if err := pr.replaceRole(c, slices.ContainsFunc(grants, c.next.Same)); err != nil {
 			return pr.hideTeamError(team, err)
 		}

@@ -1,8 +1,10 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,8 +14,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// recordEdit records that a request has replaced old, which is zero for a new object.
-func (o *Objects) recordEdit(ctx context.Context, a api.Applied, old meta.Resource, version uint64) {
+// recordEdit records that a request has replaced old with next. Either is zero if the object is absent.
+func (o *Objects) recordEdit(ctx context.Context, a api.Applied, old, next meta.Resource) {
 	var stored struct {
 		Metadata struct {
 			Generation        int
@@ -22,7 +24,10 @@ func (o *Objects) recordEdit(ctx context.Context, a api.Applied, old meta.Resour
 	}
 	_ = json.Unmarshal(old.Doc, &stored) // a new object has no document
 
-	e := outcome.Edit{Object: a.Object, Change: a.Result, Before: old.Doc, OldVersion: old.Version, NewVersion: version}
+	e := outcome.Edit{
+		Object: a.Object, Change: a.Result, Before: old.Doc, On: scopeOfQuotas(old, next),
+		OldVersion: old.Version, NewVersion: max(old.Version, next.Version),
+	}
 	switch {
 	case stored.Metadata.Generation == 1:
 		e.Since = stored.Metadata.CreationTimestamp
@@ -30,6 +35,16 @@ func (o *Objects) recordEdit(ctx context.Context, a api.Applied, old meta.Resour
 		e.Since = o.started
 	}
 	api.RecordEdit(ctx, e, a.Changes)
+}
+
+// scopeOfQuotas returns the namespace or the repository of each object that is a quota.
+func scopeOfQuotas(objects ...meta.Resource) (on []string) {
+	for _, object := range objects {
+		if q, err := resource.ReadQuota(object.Doc); err == nil && object.Kind == resource.QuotaKind {
+			on = append(on, cmp.Or(q.Namespace, string(q.Repository)))
+		}
+	}
+	return slices.Compact(on)
 }
 
 // recordDeletion records that a request has deleted old, or has reset it to its defaults.
@@ -41,7 +56,7 @@ func (o *Objects) recordDeletion(ctx context.Context, k resource.Kind, name stri
 	changes, _ := k.ViewChanges(before.Spec, after.Spec) // a damaged object is recorded without its values
 
 	deleted := api.Applied{Object: k.Short + "/" + name, Result: api.ResultDeleted, Changes: changes}
-	o.recordEdit(ctx, deleted, old, max(old.Version, next.Version))
+	o.recordEdit(ctx, deleted, old, next)
 }
 
 // describeTagRules returns rules as a spec with one field for each pattern, so that a record has only the changed ones.

@@ -148,10 +148,11 @@ func TestAnAdministratorOfANamespaceStaysInIt(t *testing.T) {
 	wantStatus(t, 403, eve.Grant(ctx, grant("registry-viewer", meta.SubjectUser, "carl", "a")))
 	wantStatus(t, 403, ann.Revoke(ctx, grant("registry-admin", meta.SubjectUser, "bob", "b")))
 	// Tokens of others do not exist, whether they do or not.
-	for _, name := range []string{"bob/own", "a/wide", "nobody"} {
+	for _, name := range []string{"bob/own", "nobody"} {
 		wantStatus(t, 404, ann.Grant(ctx, grant("registry-viewer", meta.SubjectToken, name, "a")))
 		wantStatus(t, 404, ann.DeleteToken(ctx, name))
 	}
+	wantStatus(t, 403, ann.DeleteToken(ctx, "a/wide"))
 
 	secret, err := ann.AddToken(ctx, "a/ci", request("registry-editor", "a"))
 	wantStatus(t, 200, err)
@@ -167,7 +168,7 @@ func TestAnAdministratorOfANamespaceStaysInIt(t *testing.T) {
 	// The lists have no foreign name.
 	tokens, err := ann.Tokens(ctx)
 	wantStatus(t, 200, err)
-	if len(tokens) != 1 || tokens[0].Name != "a/ci" {
+	if len(tokens) != 2 || tokens[0].Name != "a/ci" || len(tokens[1].Roles) != 1 {
 		t.Errorf("ann sees %+v", tokens)
 	}
 	grants, err := ann.Grants(ctx)
