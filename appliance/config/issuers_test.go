@@ -42,7 +42,7 @@ func TestADoubtfulFileOfAnIssuerStaysValid(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := config.OIDC{IssuerFiles: []string{path}}
-	if _, err := c.Open(nil); err != nil || len(c.Warnings()) != 3 {
-		t.Errorf("error %v, warnings %q; want three warnings", err, c.Warnings())
+	if _, err := c.Open(nil); err != nil || len(c.Warnings()) != 2 {
+		t.Errorf("error %v, warnings %q; want two warnings", err, c.Warnings())
 	}
 }

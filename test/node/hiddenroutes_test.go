@@ -275,7 +275,7 @@ func TestHiddenIsLikeAbsent(t *testing.T) {
 		for q, text := range n.answers(name, []apiRequest{
 			{http.MethodGet, "/console/activity/?format=json", ""}, {http.MethodGet, api.Prefix + "/activities", ""},
 		}) {
-			ownRoles := strings.Count(text, `"target":"user/ann: registry-admin on own"`)
+			ownRoles := strings.Count(text, `"edit":{"object":"user/ann: registry-admin on own"`)
 			if strings.Count(text, `"who":"admin"`) > ownRoles || strings.Contains(text, "classified") {
 				t.Errorf("%q sees activities of others in %s", name, q.path)
 			}
