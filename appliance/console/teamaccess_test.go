@@ -207,7 +207,7 @@ func TestATeamsAdministratorSeesWhoHasChangedItsAccess(t *testing.T) {
 			before := len(seenBy("mira"))
 			r.must(change())
 			if all := seenBy("mira"); (len(all) == before+1) != (team == "web") {
-				t.Errorf("after a change of %s, mira sees %d activities instead of %d: %s", team, len(all), before, all[0])
+				t.Errorf("after a change of %s, mira sees %d activities instead of %d", team, len(all), before)
 			}
 		}
 	}
