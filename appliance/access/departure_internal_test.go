@@ -257,7 +257,8 @@ func TestTheNameOfADeletedUserStaysDisabled(t *testing.T) {
 			if !errors.Is(err, api.ErrInvalid) {
 				t.Errorf("a new user gets the name: %v", err)
 			}
-			_, err = Declared{o}.PutUser(ctx, meta.Account{}, meta.Account{Name: "eve", Secret: "x$1", Groups: disabled}, "admin")
+			restored := meta.Account{Name: "eve", Secret: "x$1", Groups: disabled}
+			_, err = Declared{o}.PutUser(ctx, meta.Account{}, restored, "admin")
 			w.must(err)
 		})
 	}
