@@ -47,7 +47,7 @@ func (a *Appliance) editor() *edit.Editor {
 		Audit: a.access.RecordRegistry, Confirm: a.cluster.Confirm, ReadOnly: a.objects.ReadOnly,
 		Now: a.cluster.Clock.Now, ClockWrong: a.cluster.Clock.Wrong, Keep: a.keep, Open: a.storage.OpenStored,
 		Grace: func() time.Duration { return a.live.Now().Grace }, LargeJobs: a.cfg.LargeJobs,
-		Upgrade: a.objects, ListedInStandby: a.kubernetes.ListedInStandby,
+		SuspendUnconfirmed: a.objects.SuspendUnconfirmedPolicies, ListedInStandby: a.kubernetes.ListedInStandby,
 		PreviewRules: a.objects.PreviewRules, Locked: a.kubernetes.Locked, WhoUnprotects: a.teams.WhoUnprotects,
 		Retained: func(ctx context.Context, err error) { a.gc.Retained(ctx, err) },
 		Warned:   func(warning string) { a.gc.RetentionWarned(warning) },

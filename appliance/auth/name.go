@@ -25,12 +25,11 @@ const reserved = "system:"
 const (
 	ActorLocal  = "local"  // the owner of the data directory, through the socket
 	ActorPruner = "pruner" // the ImagePruner
-	ActorImport = "import" // images that come from other registries
 )
 
 // isOwnActor reports whether name is one of the registry's own actors, ignoring case.
 func isOwnActor(name string) bool {
-	return slices.Contains([]string{ActorLocal, ActorPruner, ActorImport}, strings.ToLower(name))
+	return slices.Contains([]string{ActorLocal, ActorPruner, meta.ActorImport}, strings.ToLower(name))
 }
 
 // users is the prefix under which a user is recorded whose name equals one of the registry's own actors.

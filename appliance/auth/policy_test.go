@@ -121,7 +121,7 @@ func TestAdministeringNeedsAll(t *testing.T) {
 // An account with a reserved name may exist from before the name was reserved.
 func TestNobodyIsRecordedAsTheRegistryItself(t *testing.T) {
 	w := newWorld(t)
-	for _, name := range []string{auth.ActorLocal, auth.ActorPruner, auth.ActorImport} {
+	for _, name := range []string{auth.ActorLocal, auth.ActorPruner, meta.ActorImport} {
 		if got := w.in(w.login(name, w.made(name))); got.String() != "user:"+name || got.Name != name {
 			t.Errorf("account %s is recorded as %s", got.Name, got)
 		}

@@ -10,7 +10,7 @@ import (
 // An alias is another form of a command. The help hides it, and skerry man lists it.
 type alias struct{ form, command string }
 
-// aliases returns the forms of earlier releases and of kubectl, and the common verbs for commands with a better name.
+// aliases returns the forms of kubectl, and the common verbs for commands with a better name.
 func aliases() []alias {
 	return []alias{
 		{"create configmap", "configmap create"},

@@ -114,7 +114,7 @@ func TestEmptyValues(t *testing.T) {
 
 func TestEmptyRecipientsStopOnlyANewBackup(t *testing.T) {
 	t.Setenv("SKERRY_BACKUP_RECIPIENTS", "")
-	for flag, want := range map[string]bool{"--keep=1": true, "--init": false, "--list": false, "--check": false} {
+	for flag, want := range map[string]bool{"create": true, "init": false, "list": false, "check": false} {
 		var stderr strings.Builder
 		args := []string{"skerry", "backup", flag, "--data", t.TempDir(), t.TempDir() + "/"}
 		Run(t.Context(), args, io.Discard, &stderr)

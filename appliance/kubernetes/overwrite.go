@@ -15,6 +15,18 @@ import (
 // scheduledWithin is how long a warning waits for the cluster.
 const scheduledWithin = 2 * time.Second
 
+// WarnAboutMove warns a user who has set a tag, if the cluster's scheduled import will overwrite it. The imports of the
+// streams that this registry serves itself keep such a tag.
+func (i *Integration) WarnAboutMove(ctx context.Context, repo meta.RepoName, tag meta.Tag) {
+	if i.clusterImports(repo) {
+		i.WarnAboutImports(ctx, repo, tag)
+	}
+}
+
+func (i *Integration) clusterImports(repo meta.RepoName) bool {
+	return i.kube != nil && i.kube.Serves(kube.StreamsGroup) && imagestream.CanBe(repo)
+}
+
 // WarnAboutImports warns a user who has set or deleted tags, if a scheduled import will overwrite one.
 func (i *Integration) WarnAboutImports(ctx context.Context, repo meta.RepoName, tags ...meta.Tag) {
 	scheduled, err := i.scheduledTags(ctx, repo)
@@ -31,7 +43,7 @@ func (i *Integration) WarnAboutImports(ctx context.Context, repo meta.RepoName, 
 }
 
 func (i *Integration) scheduledTags(ctx context.Context, repo meta.RepoName) ([]meta.Tag, error) {
-	if i.kube == nil || !i.kube.Serves(kube.StreamsGroup) || !imagestream.CanBe(repo) {
+	if !i.clusterImports(repo) {
 		return imagestream.StoredScheduledTags(i.Meta.DB, repo)
 	}
 

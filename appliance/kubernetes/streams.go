@@ -10,7 +10,6 @@ import (
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api/problem"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/imagestream"
 )
@@ -19,7 +18,7 @@ import (
 func (i *Integration) keepStreams(ctx context.Context) error {
 	return imagestream.New(imagestream.Config{
 		Streams: i.streams, Pulls: i.pulls, Blob: i.Storage.ReadBlob, Import: i.Import, Host: i.Objects.ImageHost,
-		Log: i.Log, Metrics: i.metrics, Busy: i.Busy, Migrated: auth.FromStreamsLoad, Admission: admission.New(i.Meta.DB),
+		Log: i.Log, Metrics: i.metrics, Busy: i.Busy, Admission: admission.New(i.Meta.DB),
 		MayTag: i.MayTag, Standby: i.standby,
 	}).Run(ctx)
 }

@@ -66,60 +66,30 @@ func (t *Tally) JSON(text []byte) error {
 }
 
 // measureJSON returns the size of JSON without its bytes, and the fields of its largest mapping. It ends at the
-// first level past the limit.
+// first level past the limit, or at a syntax error.
 func measureJSON(text []byte) (e expandedSize, fields int) {
-	var levels [DepthMax + 2]struct {
-		list   bool
-		fields int
-	}
-	depth, opened := 0, false
-	for i := 0; i < len(text) && depth >= 0 && depth <= DepthMax; i++ {
-		c := text[i]
-		if c <= ' ' {
-			continue
+	tokens := NewTokens(text)
+	defer tokens.Release()
+
+	for e.depth <= DepthMax {
+		parent, before := tokens.StackIndex(tokens.StackDepth())
+		token, err := tokens.ReadToken()
+		if err != nil {
+			break
 		}
-		if c == ',' || opened && c != ']' && c != '}' {
+
+		switch kind := token.Kind(); {
+		case kind == ']', kind == '}':
+		case parent == '[':
 			e.entries++
-			if levels[depth].list {
-				e.items++
-			} else {
-				levels[depth].fields++
-				fields = max(fields, levels[depth].fields)
-			}
+			e.items++
+		case parent == '{' && before%2 == 0: // a key
+			e.entries++
+			fields = max(fields, int(before/2)+1)
 		}
-		opened = c == '[' || c == '{'
-		switch c {
-		case '[', '{':
-			depth++
-			levels[depth].list = c == '['
-			levels[depth].fields = 0
-			e.depth = max(e.depth, depth)
-		case ']', '}':
-			depth--
-		case '"':
-			i = StringEnd(text, i)
-		}
+		e.depth = max(e.depth, tokens.StackDepth())
 	}
 	return e, fields
-}
-
-// StringEnd returns the place of the quote that ends the JSON string whose first quote is at i. It returns len(text) if
-// the string has no end.
-func StringEnd(text []byte, i int) int {
-	for {
-		n := bytes.IndexByte(text[i+1:], '"')
-		if n < 0 {
-			return len(text)
-		}
-		i += 1 + n
-		backslashes := 0
-		for text[i-1-backslashes] == '\\' {
-			backslashes++
-		}
-		if backslashes%2 == 0 {
-			return i
-		}
-	}
 }
 
 // YAML is [CheckYAML] for one more text.

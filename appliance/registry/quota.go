@@ -6,7 +6,6 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 )
 
@@ -24,7 +23,7 @@ func quotaError(e *meta.QuotaError) *httpError {
 // exemptFromQuotas reports whether quotas do not apply to the actor. They stop no rollout, whichever way it arrives.
 // They also reject no image that OpenShift's registry had accepted before a migration.
 func (r repository) exemptFromQuotas() bool {
-	return auth.FromRolloutDisk(r.actor) || auth.FromStreamsLoad(r.actor)
+	return meta.ProvenanceOf(r.actor).Privileged()
 }
 
 // roomFor is [meta.DB.RoomFor] for the actor.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 )
 
@@ -51,7 +50,7 @@ func (r *scanRound) worthDownloading(i image, use api.ScanUse) bool {
 		return true
 	}
 	m, _, err := r.Meta.StatManifest(i.repo, i.digest) // pulls are recorded minutes later
-	return err == nil && r.isCache(i.repo) && m.Actor == auth.ActorImport && r.Now().Sub(m.Pushed) < api.RecentPull
+	return err == nil && r.isCache(i.repo) && m.Actor == meta.ActorImport && r.Now().Sub(m.Pushed) < api.RecentPull
 }
 
 // needsPass reports whether the gate denies an image. Then no client downloads its layers.

@@ -11,7 +11,6 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/scans"
 	"skerry.dev/skerry/meta"
 )
@@ -21,7 +20,7 @@ func (w *world) countJobs(prefix string) int { return strings.Count(w.worker.don
 func TestLayersThatClientsSkipAreFetchedOnce(t *testing.T) {
 	scanned(t, func(w *world) {
 		w.must(w.store.BeginEvictions(w.Context()))
-		w.claim("hub/app:1", auth.ActorImport, "spring zlib")
+		w.claim("hub/app:1", meta.ActorImport, "spring zlib")
 		w.pass(5 * time.Second)
 		w.want(everything, "hub/app[1] Covered 1 critical", pay)
 		w.equal(w.countJobs("fetch"), 1)
@@ -34,7 +33,7 @@ func TestLayersThatClientsSkipAreFetchedOnce(t *testing.T) {
 
 func TestALayerThatArrivesBeforeTheMatchPausesNothing(t *testing.T) {
 	scanned(t, func(w *world) {
-		w.claim("stream:1", auth.ActorImport, "spring zlib")
+		w.claim("stream:1", meta.ActorImport, "spring zlib")
 		w.worker.during("match", func(ctx context.Context) error {
 			w.worker.fail("", nil)
 			return w.store.FetchedBlob(ctx, "stream", digest.FromString("spring zlib"), 1)
@@ -47,11 +46,11 @@ func TestALayerThatArrivesBeforeTheMatchPausesNothing(t *testing.T) {
 func TestOnlyImagesThatClientsWantAreDownloaded(t *testing.T) {
 	scanned(t, func(w *world) {
 		w.stop()
-		w.claim("hub/old:1", auth.ActorImport, "old", "bash")
+		w.claim("hub/old:1", meta.ActorImport, "old", "bash")
 		w.pass(api.RecentPull)
 		w.claim("hub/imported:1", "ann: import", "imported")
-		w.claim("stream/idle:1", auth.ActorImport, "idle")
-		w.claim("stream/used:1", auth.ActorImport, "used")
+		w.claim("stream/idle:1", meta.ActorImport, "idle")
+		w.claim("stream/used:1", meta.ActorImport, "used")
 		w.cfg.InCluster = func(context.Context) (u meta.InUse, stale, err error) {
 			return repository("stream/used"), nil, nil
 		}
@@ -71,7 +70,7 @@ func TestOnlyImagesThatClientsWantAreDownloaded(t *testing.T) {
 func TestAGateWaitsForTheFirstAttemptAndThenSeesItsError(t *testing.T) {
 	scanned(t, func(w *world) {
 		w.worker.during("fetch", slowly)
-		w.claim("hub/app:1", auth.ActorImport, "spring zlib")
+		w.claim("hub/app:1", meta.ActorImport, "spring zlib")
 		w.pass(10 * time.Second)
 		w.want(one("hub/app:1"), "hub/app[1] Pending unknown")
 		w.worker.fail("fetch", errors.New("10.0.0.1 is down"))
@@ -96,7 +95,7 @@ func TestAGateWaitsForTheFirstAttemptAndThenSeesItsError(t *testing.T) {
 func TestASlowLinkGetsFewDownloadsAtOnce(t *testing.T) {
 	scanned(t, func(w *world) {
 		w.worker.during("fetch", slowly)
-		w.claim("hub/app:1", auth.ActorImport, "a", "b", "spring zlib")
+		w.claim("hub/app:1", meta.ActorImport, "a", "b", "spring zlib")
 		w.settle()
 		w.equal(w.countJobs("fetch spring"), 0)
 		w.want(one("hub/app:1"), "hub/app[1] Incomplete unknown")
@@ -134,7 +133,7 @@ func TestTheNodeThatDownloadsForARepositoryFetchesItsLayers(t *testing.T) {
 			return text, err
 		}
 		w.restart()
-		w.claim("hub/app:1", auth.ActorImport, "spring zlib")
+		w.claim("hub/app:1", meta.ActorImport, "spring zlib")
 		w.settle()
 		w.want(one("hub/app:1"), "hub/app[1] Covered 1 critical")
 	})

@@ -14,7 +14,6 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -188,7 +187,7 @@ func TestACacheFetchesTheLayersOfAnImageThatOvertakes(t *testing.T) {
 		w.worker.during("read big", slowly)
 		w.push("a:1", "big")
 		w.pass(5 * time.Second)
-		w.claim("hub/app:1", auth.ActorImport, "spring zlib")
+		w.claim("hub/app:1", meta.ActorImport, "spring zlib")
 		w.pass(5 * time.Second)
 		w.want(everything, "a[1] Pending unknown", "hub/app[1] Covered 1 critical", pay)
 	})

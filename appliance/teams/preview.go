@@ -17,7 +17,7 @@ const previewTimeout = time.Minute
 
 // Retain implements [api.RulesOperator]. It only previews, and only in the member's namespaces.
 func (m member) Retain(r *http.Request, q api.RetentionRequest, actor string) (report api.RetentionReport, err error) {
-	if !q.DryRun || q.ConfirmUpgrade {
+	if !q.DryRun {
 		return report, fmt.Errorf("%w: only %s can run retention by hand; to see what it would delete, run "+
 			"skerry prune --retention --dry-run", api.ErrForbidden, registryAdmin)
 	}

@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/kube/apiserver"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 // Upstreams has the images of other registries. The names of images begin with the registry, for example
@@ -36,9 +37,19 @@ type Upstreams interface {
 	Digest(ctx context.Context, image string) (digest.Digest, error)
 	// Find returns the manifest of an image, and stores nothing.
 	Find(ctx context.Context, image string) (meta.Manifest, error)
-	// Import copies an image into a repository, sets a tag to it, and returns its digest. With the mode Legacy, only the
-	// image for one platform is copied from an index. The quotas apply, as to a push.
-	Import(ctx context.Context, image string, repo meta.RepoName, tag meta.Tag, mode, actor string) (digest.Digest, error)
+	// Import copies an image, sets its tag, and returns its digest. The quotas apply, as to a push. It returns
+	// [tagmove.ErrKept] if the tag keeps the image of a user.
+	Import(ctx context.Context, i Import) (digest.Digest, error)
+}
+
+// An Import is the copy of an image into the repository of a stream.
+type Import struct {
+	Image    string
+	Repo     meta.RepoName
+	Tag      meta.Tag
+	Mode     string // with Legacy, only the image for one platform is copied from an index
+	Actor    string
+	Transfer tagmove.Transfer // Named or Repeated
 }
 
 // A Source is what a user wants to read from another registry.
@@ -67,6 +78,9 @@ func (a *API) imports() apiserver.Resource {
 
 // A tagImport is a tag that gets, or was to get, an image of another registry.
 type tagImport struct {
+	transfer tagmove.Transfer
+	kept     bool // the tag keeps the image of a user
+
 	tag       string // of the stream; "" if the client only wants to see the image
 	from      string
 	policy    imagev1.TagImportPolicy
@@ -224,7 +238,8 @@ func (a *API) fetch(
 	if store && w.tag != "" {
 		var d digest.Digest
 		mode := cmp.Or(string(w.policy.ImportMode), a.Upstreams.ImportMode())
-		d, err = a.Upstreams.Import(ctx, w.from, repo, meta.Tag(w.tag), mode, actor)
+		d, err = a.Upstreams.Import(ctx, Import{w.from, repo, meta.Tag(w.tag), mode, actor, w.transfer})
+		w.kept = errors.Is(err, tagmove.ErrKept)
 		if err == nil {
 			image, err = a.image(ctx, repo, d, true)
 		}

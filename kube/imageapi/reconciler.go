@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/imagestream"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 const (
@@ -284,7 +285,7 @@ func (r *specReconciler) importTags(ctx context.Context, repo meta.RepoName, nam
 	}
 }
 
-// importTag imports one tag. It returns nil if nothing has changed since the last import.
+// importTag imports one tag. It returns nil if nothing has changed since the last import, or a user has set the tag.
 func (r *specReconciler) importTag(ctx context.Context, s *imagev1.ImageStream, t *imagev1.TagReference) *tagImport {
 	repo := repository(s.Namespace, s.Name)
 	source := string(repo) + ":" + t.Name + " " + t.From.Name
@@ -299,11 +300,18 @@ func (r *specReconciler) importTag(ctx context.Context, s *imagev1.ImageStream, 
 			return nil
 		}
 	}
+
 	w := &tagImport{
 		tag: t.Name, from: t.From.Name, policy: t.ImportPolicy, reference: t.ReferencePolicy, generation: t.Generation,
 		status: new(imagev1.ImageImportStatus),
 	}
-	*w.status = r.fetch(ctx, repo, w, true, reconcilerActor)
+	if specChanged := t.Generation != nil && *t.Generation > reached; !specChanged {
+		w.transfer = tagmove.Repeated
+	}
+	if *w.status = r.fetch(ctx, repo, w, true, reconcilerActor); w.kept {
+		return nil
+	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if i := w.status.Image; i != nil {

@@ -24,6 +24,7 @@ import (
 	"skerry.dev/skerry/kube/imageapi"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/metatest"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 // A world is the metadata of a registry with the resources of the image API.
@@ -285,10 +286,13 @@ func (w upstreams) Find(ctx context.Context, image string) (meta.Manifest, error
 }
 
 // Import implements [imageapi.Upstreams].
-func (w upstreams) Import(
-	ctx context.Context, image string, repo meta.RepoName, tag meta.Tag, _, actor string,
-) (digest.Digest, error) {
-	m, err := w.find(ctx, image, repo)
+func (w upstreams) Import(ctx context.Context, i imageapi.Import) (digest.Digest, error) {
+	tag, actor := i.Tag, i.Actor
+	m, err := w.find(ctx, i.Image, i.Repo)
+	history, _ := w.History(i.Repo, tag)
+	if tagmove.Decide(tagmove.Request{Transfer: i.Transfer, Next: m.Digest, History: history}) != tagmove.Move {
+		return "", tagmove.ErrKept
+	}
 	w.imports.Add(1)
 	if w.holds.Load() {
 		return "", heldError{w.world}

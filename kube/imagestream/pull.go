@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/kube/owner"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 const (
@@ -140,7 +141,8 @@ func (p *Pulls) behind(of tagKey) (streamMove, bool) {
 		return m, false
 	}
 	here, _ := p.tagHere(of) // the pull reports an error
-	pushedSince := here.Generation != m.generation && here.Actor != actor && here.Actor != importActor
+	move := tagmove.Request{Transfer: tagmove.Stream, Next: m.digest, History: tagmove.Last(here.Digest, here.Actor)}
+	pushedSince := here.Generation != m.generation && tagmove.Decide(move) == tagmove.Keep
 	if here.Digest == "" || here.Digest == m.digest || pushedSince || owner.IsLocked(p.Owners.Lock(of.repo)) {
 		return m, false
 	}

@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 // A resync fills the outbox with a repeated message for every tag. Such a message restores a tag that its stream lacks.
@@ -24,8 +25,6 @@ const (
 	retryKind record.Kind[retryRequest] = "ImageStreamRetry"
 
 	recordName = "cluster"
-	// importActor is the actor of tags that follow a stream by an import or a pull.
-	importActor = "import"
 	// onlyMax is how many namespaces a resync can be limited to, because a record is small.
 	onlyMax = 1000
 )
@@ -193,7 +192,7 @@ func (t *sender) needless(m meta.Message) bool {
 		return true
 	}
 	if !m.Again {
-		return m.Tag == "" && t.Migrated != nil && t.Migrated(m.Actor)
+		return m.Tag == "" && meta.ProvenanceOf(m.Actor).Way == meta.WayStreamsLoad // the cluster has these images
 	}
 	known, _ := t.streams.Get(nameOf(m.Repo))
 	state := t.resyncing.Load()
@@ -214,7 +213,7 @@ func (t *sender) wanted(ctx context.Context, m meta.Message) (bool, error) {
 		return false, err
 	}
 	there, has := summaryOf(live).tags[m.Tag]
-	if !has || there == m.Digest || !t.resyncing.Load().Overflowed || m.Actor == actor || m.Actor == importActor {
+	if !has || there == m.Digest || !t.resyncing.Load().Overflowed || tagmove.FollowsStream(m.Actor) {
 		return !has, nil
 	}
 	ours, err := t.Meta.StreamPart(m.Repo, meta.TagSelection{Only: []meta.Tag{m.Tag}})

@@ -6,6 +6,7 @@ import (
 
 	"skerry.dev/skerry/kube/standby"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 // In standby, the streams belong to OpenShift's integrated registry. Tags follow them, but nothing is sent (ADR 220).
@@ -38,7 +39,7 @@ func (s *Syncer) followUnseenDeletions(ctx context.Context) error {
 	return u.Find(ctx, func(repo meta.RepoName, tag meta.Tag) {
 		of := tagKey{repo, tag}
 		here, _ := s.tagHere(of) // after an error the tag stays, and skerry kube status lists it
-		if here.Actor != actor && here.Actor != importActor {
+		if !tagmove.FollowsStream(here.Actor) {
 			return
 		}
 		s.mu.Lock()

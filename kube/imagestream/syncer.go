@@ -26,7 +26,7 @@ func resource(plural string) kube.Resource {
 	return kube.Resource{Group: group, Version: "v1", Resource: plural}
 }
 
-// Config has what a [Syncer] needs. Import, Busy, Migrated and Standby are optional.
+// Config has what a [Syncer] needs. Import, Busy and Standby are optional.
 type Config struct {
 	Streams
 	// Pulls is that of this node. Its pulls stop waiting for a tag when an attempt to follow has failed.
@@ -44,8 +44,6 @@ type Config struct {
 	Host func() string
 	// Busy reports whether clients keep this machine busy. Then a backlog is sent slowly. If nil, it never is.
 	Busy func() bool
-	// Migrated reports whether an actor loads only images that the cluster has already. If nil, none does.
-	Migrated func(actor string) bool
 	// Standby knows whether the streams still belong to another registry. If nil, they never do.
 	Standby Standby
 	Log     *slog.Logger

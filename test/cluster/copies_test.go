@@ -120,7 +120,7 @@ func (c *cluster) condemned(late *node) (a *artifact, written func()) {
 // backup starts a backup that blocks until written is called.
 func (n *node) backup() (written func()) {
 	n.net.t.Helper()
-	cmd := exec.Command(n.Options.Binary, "backup", "-", "--data", n.Options.Data)
+	cmd := exec.Command(n.Options.Binary, "backup", "create", "-", "--data", n.Options.Data)
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()

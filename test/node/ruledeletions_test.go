@@ -11,7 +11,6 @@ import (
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/storage/ruleruns"
-	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
 
@@ -105,22 +104,4 @@ func TestThePrunerDeletesSignaturesOnlyWithTheirImages(t *testing.T) {
 	n.restore("app@" + old.Digest.String())
 	n.wantManifests(http.StatusOK, "app", ofPlatform)
 	n.want(http.StatusOK, http.MethodGet, "/v2/app/manifests/"+string(meta.AttachedTags(old.Digest)[1]), "", nil)
-}
-
-func TestRetentionAsksForAConfirmationOnlyWhileItSparesATag(t *testing.T) {
-	t.Parallel()
-	n := newNode(t)
-	n.push("team/app", "1", []byte("1"))
-	n.push("other/app", "1", []byte("1"))
-	n.noError(putObject(t, n.a, resource.RetentionKind, `{"metadata": {"name": "cluster"},
-		"spec": {"rules": [{"repositories": ["team", "other/*"], "keep": {"mostRecentlyPushedCount": 1}}]}}`))
-	n.noError(n.a.Parts().Objects.RecordRetentionUpgrade(t.Context()))
-	n.wantProblem(problem.RetentionUnconfirmed, false)
-	n.retain(false)
-	n.push("other/app", "2", []byte("2"))
-	n.retain(false)
-	n.wantProblem(problem.RetentionUnconfirmed, true)
-	n.want(http.StatusAccepted, http.MethodDelete, "/v2/other/app/manifests/1", "", nil)
-	n.retain(false)
-	n.wantProblem(problem.RetentionUnconfirmed, false)
 }

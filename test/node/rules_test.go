@@ -143,20 +143,14 @@ func TestRetentionThatANamespaceHadStoppedNeedsAConfirmation(t *testing.T) {
 	n.push("other/app", "2", []byte("2"))
 	n.noError(putObject(t, n.a, resource.RetentionKind, `{"metadata": {"name": "cluster"},
 		"spec": {"rules": [{"repositories": ["team", "other/*"], "keep": {"mostRecentlyPushedCount": 1}}]}}`))
-	for _, step := range []struct {
-		request api.RetentionRequest
-		deleted int
-		waits   bool
-	}{
-		{api.RetentionRequest{ConfirmUpgrade: true, DryRun: true}, 1, true},
-		{api.RetentionRequest{}, 0, true},
-		{api.RetentionRequest{ConfirmUpgrade: true}, 1, false},
-	} {
-		r, err := n.client().Retain(t.Context(), step.request)
-		n.noError(err)
-		if waits := strings.Contains(n.status(), "--confirm-upgrade"); r.Deleted != step.deleted || waits != step.waits {
-			t.Errorf("%+v: %d tags deleted; the status asks for a confirmation: %t", step, r.Deleted, waits)
-		}
+	if r := n.retain(false); r.Deleted != 0 {
+		t.Errorf("the unconfirmed policy has deleted %d tags", r.Deleted)
+	}
+
+	n.noError(putObject(t, n.a, resource.RetentionKind, `{"metadata": {"name": "cluster"},
+		"spec": {"rules": [{"repositories": ["team", "other/*"], "keep": {"mostRecentlyPushedCount": 1}}]}}`))
+	if r := n.retain(false); r.Deleted != 1 {
+		t.Errorf("the resumed policy has deleted %d tags", r.Deleted)
 	}
 }
 

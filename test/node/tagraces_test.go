@@ -8,7 +8,6 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/airgap/bundle"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 )
 
@@ -22,7 +21,7 @@ func TestALoadKeepsATagThatANewerBundleSetsMeanwhile(t *testing.T) {
 	to := bundle.Target{HTTP: &http.Client{Transport: networkTransport{n}}, Base: n.url}
 	to.History = func(context.Context, string, string) ([]meta.TagEvent, error) {
 		if overtaken {
-			return []meta.TagEvent{{Actor: "admin: " + auth.WhyBundle(time.Now().Add(time.Hour))}}, nil
+			return []meta.TagEvent{{Actor: "admin: " + meta.Provenance{Way: meta.WayBundle, Made: time.Now().Add(time.Hour)}.WayText()}}, nil
 		}
 		overtaken = true
 		n.putImage("org/app", "1", []byte("{}"), layer(3, 10)) //nolint:contextcheck // it uses the test's

@@ -14,7 +14,6 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/oci/naming"
@@ -73,7 +72,7 @@ func (j judge) verdict(ctx context.Context, repo meta.RepoName, tag meta.Tag, m 
 		return api.PolicyVerdict{State: api.PolicyUnknown, Reason: err.Error()}
 	case refusal.Unsigned && cached:
 		refusal.Reason += "; the upstream may have signatures that the cache lacks"
-	case refusal.Unsigned && m.Actor == auth.ActorImport: // an image stream verifies signatures, but stores none
+	case refusal.Unsigned && meta.ProvenanceOf(m.Actor).Automatic(): // a stream verifies signatures, but stores none
 		return api.PolicyVerdict{State: api.PolicyUnknown, Reason: "only its origin may have an accepted signature"}
 	}
 	return api.PolicyVerdict{State: api.PolicyRejected, Reason: refusal.Reason}
@@ -144,15 +143,15 @@ func (j judge) names(repo meta.RepoName, tag meta.Tag, m meta.Manifest) ([]trust
 	_, cached := j.Upstream(repo)
 
 	source := trust.Image{Digest: m.Digest}
-	switch byRollout := auth.ByRollout(m.Actor); {
-	case byRollout && j.CentreHost() != "":
+	switch came := meta.ProvenanceOf(m.Actor); {
+	case came.ByRollout() && j.CentreHost() != "":
 		source.Repository = j.CentreHost() + "/" + string(repo)
 		return []trust.Image{source}, nil
 	case cached:
 		return []trust.Image{local}, nil
-	case auth.FromLoad(m.Actor):
+	case came.Loaded():
 		source.Repository, source.Tag = loadedFrom(repo), local.Tag
-	case auth.Imported(m.Actor), byRollout:
+	case came.Imported(), came.ByRollout():
 		origin, err := j.importedFrom(repo, m.Payload)
 		if err != nil && !meta.Absent(err) { // a copy within this registry has no origin
 			return nil, err

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
 )
@@ -51,19 +50,19 @@ func TestAVerdictFollowsAKeylessIdentity(t *testing.T) {
 }
 
 func TestAnImageIsJudgedByTheWayThatItCameIn(t *testing.T) {
-	loader := "ann: " + auth.WhyBundle(time.Unix(1e9, 0))
+	loader := meta.Provenance{By: "ann", Way: meta.WayBundle, Made: time.Unix(1e9, 0)}.String()
 	for _, c := range []struct {
 		way, actor string
 		repo       meta.RepoName
 		name       string // in the policy
 	}{
-		{"cache", auth.ActorImport, "cache/org/app", "quay.example/org/app"},
-		{"import", "ann: " + auth.ActorImport, "team/app", "vendor.example/app"},
+		{"cache", meta.ActorImport, "cache/org/app", "quay.example/org/app"},
+		{"import", "ann: " + meta.ActorImport, "team/app", "vendor.example/app"},
 		{"bundle", loader, "vendor.example/app", "vendor.example/app"},
 		{"bundle with a prefix", loader, "mirror/vendor.example/app", "vendor.example/app"},
 		{"bundle of a host without a dot", loader, "nexus-8082/app", "nexus:8082/app"},
 		{"bundle of own images", loader, "own/app", "localhost/own/app"},
-		{"rollout", auth.ActorRollout, "team/app", "centre.example/team/app"},
+		{"rollout", meta.ActorRollout, "team/app", "centre.example/team/app"},
 	} {
 		t.Run(c.way, func(t *testing.T) {
 			inWorld(t, func(w *world) {
@@ -101,11 +100,11 @@ func TestASignatureThatOnlyTheOriginHasIsUnknown(t *testing.T) {
 	inWorld(t, func(w *world) {
 		s, image := newSigner(w.T), ocitest.NewImage("app")
 		w.setPolicy(false, s.required())
-		w.importAs(auth.ActorImport, "cache/app", "1", image)
-		w.importAs(auth.ActorImport, "cache/app", signatureTag(image), s.sign("quay.example/app", image.Digest))
+		w.importAs(meta.ActorImport, "cache/app", "1", image)
+		w.importAs(meta.ActorImport, "cache/app", signatureTag(image), s.sign("quay.example/app", image.Digest))
 		w.wantVerdict("cache/app", "1", image, api.PolicyUnknown, "only the upstream has the blob")
 
-		w.importAs(auth.ActorImport, "project/stream", "1", image)
+		w.importAs(meta.ActorImport, "project/stream", "1", image)
 		w.wantVerdict("project/stream", "1", image, api.PolicyUnknown, "only its origin")
 	})
 }

@@ -70,8 +70,11 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 	s.Advice = named.Advice
 	s.Lacking = named.Lacking
 	s.made = v.made.content
-	v.settlePins(ctx)
-	return combine(v.all)
+
+	old := v.settlePins(ctx)
+	merged, err := combine(v.all)
+	markCurrentTags(merged, old)
+	return merged, err
 }
 
 // read collects the images of the list and of the request.

@@ -47,7 +47,6 @@ func (p *loadStep) setGatedTags(ctx context.Context) error {
 			switch {
 			case err == nil:
 				p.result.Tags++
-				p.notePinnedMoves(t.repository, t.manifest, t.update)
 				p.recordMoves(t.repository, t.manifest, t.update)
 			case is && (p.To.forbidsTag(refused) || TagChanged(err)):
 				name := t.repository + ":" + t.update.tags[0]

@@ -7,10 +7,16 @@ import (
 	"slices"
 
 	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/errgroup"
+
+	"skerry.dev/skerry/appliance/remote"
 )
 
 // A pin is an entry that names a digest, with or without a tag. Its user pulls the digest, so the pruner must keep the
 // image, and the tag matters less than for any other entry (ADR 183).
+
+// pinsAtOnce is how many tags of pins are requested at the same time.
+const pinsAtOnce = 8
 
 // A tagClaim has the entries of a list that would set one tag.
 type tagClaim struct {
@@ -21,12 +27,18 @@ type tagClaim struct {
 
 type tagName struct{ repository, tag string }
 
-// settlePins marks the pinned images, and leaves each tag to one image. It must run before the results are merged.
-func (c *requestCollector) settlePins(ctx context.Context) {
-	for name, claim := range c.tagClaims() {
+// settlePins marks the pinned images, and leaves each tag to one image. It must run before the results are merged. It
+// returns the tags that the source is not known to have for their pinned images.
+func (c *requestCollector) settlePins(ctx context.Context) (old map[tagName]bool) {
+	claims := c.tagClaims()
+	current := c.askForPinnedTags(ctx, claims)
+
+	old = map[tagName]bool{}
+	for name, claim := range claims {
 		var owner digest.Digest
-		if !claim.alone {
-			owner = c.choosePin(ctx, claim)
+		if !claim.alone && len(claim.pins) > 0 {
+			owner = claim.choosePin(current[name].digest, current[name].err)
+			old[name] = owner != current[name].digest
 		}
 		for _, f := range claim.pins {
 			if m := f.rootManifest(); m.Digest != owner {
@@ -34,9 +46,23 @@ func (c *requestCollector) settlePins(ctx context.Context) {
 			}
 		}
 	}
+
 	for _, r := range c.wanted {
 		if m := c.known[r.key()].rootManifest(); m != nil && r.isPin() {
 			m.Pinned = true
+		}
+	}
+	return old
+}
+
+// markCurrentTags sets [Manifest.Current] in the merged results.
+func markCurrentTags(all []*repoContent, old map[tagName]bool) {
+	for _, f := range all {
+		for i, m := range f.Manifests {
+			if m.Pinned {
+				isOld := func(tag string) bool { return old[tagName{f.Name, tag}] }
+				f.Manifests[i].Current = slices.DeleteFunc(slices.Clone(m.Tags), isOld)
+			}
 		}
 	}
 }
@@ -80,39 +106,64 @@ func (c *requestCollector) tagClaims() map[tagName]tagClaim {
 	return claims
 }
 
-// choosePin returns the image that gets a tag which only pins name. That is the tag's image at the source if it is
-// among them, and otherwise the last one.
-func (c *requestCollector) choosePin(ctx context.Context, claim tagClaim) digest.Digest {
-	last, tag := claim.pins[len(claim.pins)-1], claim.entry.tag
-	if !slices.ContainsFunc(claim.pins, func(f *repoContent) bool { return f.root.Digest != last.root.Digest }) {
-		return last.root.Digest
-	}
-	at, err := c.from.locate(ctx, reference{text: claim.entry.text, from: last.From, name: last.Name, tag: tag})
-	var current digest.Digest
-	if err == nil {
-		current, err = c.from.Client.Current(ctx, at, tag)
-	}
-	if err == nil && slices.ContainsFunc(claim.pins, func(f *repoContent) bool { return f.root.Digest == current }) {
-		return current
-	}
-	last.notes = append(last.notes, fmt.Sprintf("%s:%s is pinned to several images, and gets the last one, %s; "+
-		"for its current image, also list the tag without a digest", last.Name, tag, last.root.Digest))
-	return last.root.Digest
+// A sourceTag is the response of a source for a tag.
+type sourceTag struct {
+	digest digest.Digest // "" after an error
+	err    error
 }
 
-// notePinnedMoves reports the tags that have moved to a pinned image, because a new bundle can pin an old build.
-func (p *loadStep) notePinnedMoves(repository string, m Manifest, t tagUpdate) {
-	for _, tag := range t.tags {
-		if !m.Pinned || t.previous[tag] == "" {
+// askForPinnedTags returns the present image of each tag that only pins name.
+func (c *requestCollector) askForPinnedTags(ctx context.Context, claims map[tagName]tagClaim) map[tagName]*sourceTag {
+	all := map[tagName]*sourceTag{}
+	var asking errgroup.Group
+	asking.SetLimit(pinsAtOnce)
+	for name, claim := range claims {
+		if claim.alone || len(claim.pins) == 0 {
 			continue
 		}
-		name := repository + ":" + tag
-		advice := "to move it back, run: skerry tag revert " + name
-		if p.To.foreign != nil {
-			advice = "its previous image was " + t.previous[tag].String()
-		}
-		p.result.Notes = append(p.result.Notes, name+" has moved to a pinned image, which may be older; "+advice)
+
+		t, last := new(sourceTag), claim.pins[len(claim.pins)-1]
+		all[name] = t
+		asking.Go(func() error {
+			t.digest, t.err = c.from.currentImage(ctx,
+				reference{text: claim.entry.text, from: last.From, name: last.Name, tag: name.tag})
+			return nil
+		})
 	}
+	_ = asking.Wait() // each result has its error
+	return all
+}
+
+// currentImage returns the image of a tag. A stale response counts as an error.
+func (r Registries) currentImage(ctx context.Context, tag reference) (digest.Digest, error) {
+	at, err := r.locate(ctx, tag)
+	if err != nil {
+		return "", err
+	}
+	d, err := r.Client.Current(ctx, at, tag.tag)
+	if err != nil {
+		return "", err
+	}
+	return d, nil
+}
+
+// choosePin returns the image that gets a tag which only pins name. That is the tag's image at the source if it is
+// among them, and otherwise the last one. unknown is the error of the request for the tag.
+func (claim tagClaim) choosePin(current digest.Digest, unknown error) digest.Digest {
+	if slices.ContainsFunc(claim.pins, func(f *repoContent) bool { return f.root.Digest == current }) {
+		return current
+	}
+
+	last := claim.pins[len(claim.pins)-1]
+	name := last.Name + ":" + claim.entry.tag
+	if slices.ContainsFunc(claim.pins, func(f *repoContent) bool { return f.root.Digest != last.root.Digest }) {
+		last.notes = append(last.notes, fmt.Sprintf("%s is pinned to several images, and gets the last one, %s; "+
+			"for its current image, also list the tag without a digest", name, last.root.Digest))
+	} else if unknown != nil && !remote.Missing(unknown) {
+		last.notes = append(last.notes, fmt.Sprintf("a load will not move %s to the pinned image, because the "+
+			"source has not confirmed the tag: %v", name, unknown))
+	}
+	return last.root.Digest
 }
 
 // holdPins keeps the pinned images from the pruner, including those that the registry already had.

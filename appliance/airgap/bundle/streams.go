@@ -7,7 +7,7 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/meta"
 )
 
 // A Stream has the images that an image stream lists.
@@ -51,7 +51,7 @@ func (l Loader) LoadStreams(ctx context.Context, from Volume, streams []Stream) 
 }
 
 func (l Loader) loadStreams(ctx context.Context, from Volume, streams []Stream) (r StreamsReport, err error) {
-	l.To.why = auth.WhyStreams
+	l.To.why = string(meta.WayStreamsLoad)
 	l.earlier = map[digest.Digest]string{}
 	p := &streamPlan{Volume: from, to: l.To, listed: map[digest.Digest]bool{}, counted: map[digest.Digest]Blob{}}
 	var sources []*streamSource

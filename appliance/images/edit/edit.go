@@ -48,8 +48,8 @@ type Config struct {
 	Grace func() time.Duration
 	// Rules returns the rules for [Editor.Retain].
 	Rules func() ([]resource.RetentionRule, error)
-	// Upgrade, if not nil, has the deletions that wait for a confirmation.
-	Upgrade Upgrade
+	// SuspendUnconfirmed, if not nil, is [objects.Objects.SuspendUnconfirmedPolicies].
+	SuspendUnconfirmed func(context.Context) error
 	// Retained, if not nil, gets the result of each run that has rules and may change images, unless read-only mode
 	// has stopped it.
 	Retained func(context.Context, error)

@@ -14,6 +14,7 @@ type Overwriters struct {
 		WarnAboutDeletion(context.Context, meta.RepoName)
 	}
 	Streams interface {
+		WarnAboutMove(context.Context, meta.RepoName, meta.Tag)
 		WarnAboutImports(context.Context, meta.RepoName, ...meta.Tag)
 	}
 	Site interface {
@@ -25,7 +26,7 @@ type Overwriters struct {
 func (e *Editor) WarnAboutMove(ctx context.Context, repo meta.RepoName, tag meta.Tag) {
 	if o := e.Overwriters; o != nil {
 		o.Cache.WarnAboutMove(ctx, repo, tag)
-		o.Streams.WarnAboutImports(ctx, repo, tag)
+		o.Streams.WarnAboutMove(ctx, repo, tag)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/admission"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/meta"
 )
@@ -124,6 +123,8 @@ func (n *retentionRun) classify(c *candidate) (err error) {
 
 func (c candidate) isDenied() bool { return c.class != admission.Pullable }
 
-func (c candidate) arrived() bool { return auth.Arrived(c.push.Actor) && !c.push.Restored }
+func (c candidate) arrived() bool {
+	return meta.ProvenanceOf(c.push.Actor).Arrived() && !c.push.Restored
+}
 
 func (c candidate) isSignature() bool { return c.Tag.About(c.Digest) != "" }

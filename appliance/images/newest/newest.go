@@ -11,7 +11,6 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 )
 
@@ -24,7 +23,7 @@ type Tag struct {
 }
 
 // Arrived reports whether the tag was copied from elsewhere, and not pushed.
-func (t Tag) Arrived() bool { return auth.Arrived(t.Actor) }
+func (t Tag) Arrived() bool { return meta.ProvenanceOf(t.Actor).Arrived() }
 
 // An entry is a tag with the evidence of its age.
 type entry struct {

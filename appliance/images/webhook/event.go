@@ -6,13 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/distribution/distribution/v3/notifications"
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -53,7 +51,7 @@ func eventOf(c change) event {
 	switch {
 	case c.Change == meta.ChangeDelete:
 		e.Kind, e.Before = resource.DeleteEvent, ""
-	case c.Actor == auth.ActorImport || strings.HasSuffix(c.Actor, ": "+auth.ActorImport):
+	case meta.ProvenanceOf(c.Actor).Imported():
 		e.Kind = resource.ImportEvent
 	case c.Before != "":
 		e.Kind = resource.TagMovedEvent

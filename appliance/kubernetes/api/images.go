@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/kube/apiserver"
 	"skerry.dev/skerry/kube/imageapi"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 // Editor tags and deletes images with the permissions of the client that has sent r. It is a part of
@@ -33,7 +34,7 @@ type Importer interface {
 	Digest(ctx context.Context, image string) (digest.Digest, error)
 	Find(ctx context.Context, image string) (meta.Manifest, error)
 	// ImportAsPush copies an image. It returns a [*meta.QuotaError] if a push of the image would be refused.
-	ImportAsPush(ctx context.Context, q api.ImportRequest, actor string) (api.ImportReport, error)
+	ImportAsPush(ctx context.Context, q api.ImportRequest, kind tagmove.Transfer, actor string) (api.ImportReport, error)
 }
 
 // imageEditor changes images with the request of the user, as skerry rm and skerry tag do.
@@ -119,11 +120,12 @@ func (u upstreamImporter) Find(ctx context.Context, image string) (meta.Manifest
 }
 
 // Import implements [imageapi.Upstreams].
-func (u upstreamImporter) Import(
-	ctx context.Context, image string, repo meta.RepoName, tag meta.Tag, mode, actor string,
-) (digest.Digest, error) {
-	q := api.ImportRequest{Source: image, Repository: repo, Tag: tag, Mode: mode}
-	report, err := u.importer.ImportAsPush(ctx, q, actor)
+func (u upstreamImporter) Import(ctx context.Context, i imageapi.Import) (digest.Digest, error) {
+	q := api.ImportRequest{Source: i.Image, Repository: i.Repo, Tag: i.Tag, Mode: i.Mode}
+	report, err := u.importer.ImportAsPush(ctx, q, i.Transfer, i.Actor)
+	if errors.Is(err, tagmove.ErrKept) {
+		return "", err
+	}
 	if err != nil {
 		return "", answerOf(err)
 	}

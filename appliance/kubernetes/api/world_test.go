@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/metatest"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 // A world is an API with real metadata, which has the image team/app:1. The world implements the interfaces of
@@ -119,6 +120,6 @@ func (w *world) Find(context.Context, string) (meta.Manifest, error) {
 	return meta.Manifest{}, w.importErr
 }
 
-func (w *world) ImportAsPush(context.Context, api.ImportRequest, string) (api.ImportReport, error) {
+func (w *world) ImportAsPush(context.Context, api.ImportRequest, tagmove.Transfer, string) (api.ImportReport, error) {
 	return api.ImportReport{Lacking: []string{"not for linux/arm64"}}, w.importErr
 }

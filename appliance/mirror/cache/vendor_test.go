@@ -259,7 +259,7 @@ func (p *plant) storeUnchecked(tag string, i ocitest.Image, state string) {
 
 	stored := meta.Import{
 		Repo: app, Tag: meta.Tag(tag), Digest: i.Digest, MediaType: i.MediaType, Payload: i.Payload,
-		Actor: auth.ActorImport, Origin: meta.Origin{Name: "up.test/org/app", Via: app},
+		Actor: meta.ActorImport, Origin: meta.Origin{Name: "up.test/org/app", Via: app},
 	}
 	for _, b := range i.Blobs {
 		stored.Blobs = append(stored.Blobs, meta.ImportedBlob{Digest: b.Digest, Size: b.Size})

@@ -8,6 +8,7 @@ import (
 	"skerry.dev/skerry/appliance/admission/admissiontest"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 func TestAnImportSkipsBlockedImages(t *testing.T) {
@@ -38,7 +39,7 @@ func TestAnImportSkipsBlockedImages(t *testing.T) {
 		w.wantStored("a")
 
 		q := api.ImportRequest{Source: source + ":index"}
-		if _, err := w.importer.ImportAsPush(w.t.Context(), q, "ann"); !admission.Denied(err) {
+		if _, err := w.importer.ImportAsPush(w.t.Context(), q, tagmove.Named, "ann"); !admission.Denied(err) {
 			w.t.Errorf("an import into an image stream: %v", err)
 		}
 		q.Platforms = []string{"linux/amd64"}

@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 // legacyImport is the import mode in which a tag names the image of one platform, and not an index.
@@ -40,7 +41,7 @@ type transfer struct {
 	legacy    bool
 	limited   bool // the quotas apply, as to a push
 	follows   bool // see [cache.Wanted]
-	ofList    bool // the tags come from a list, so local tags stay; see [cache.Cache.KeepsTag]
+	repeated  bool // the import is scheduled, or has a list of tags, so local tags stay; see [cache.Cache.KeepsTag]
 	setsLocal bool // see [transfer.overridesUpstream]
 	pinned    bool // the user has named the digest
 	use       remote.Priority
@@ -125,11 +126,15 @@ func (im *Importer) warnAboutChosenTag(ctx context.Context, q api.ImportRequest,
 }
 
 // ImportAsPush is [Importer.Import] for image streams, whose users need not be administrators. It returns a
-// [*meta.QuotaError] if a push of the image would be refused.
-func (im *Importer) ImportAsPush(ctx context.Context, q api.ImportRequest, actor string) (api.ImportReport, error) {
+// [*meta.QuotaError] if a push of the image would be refused. If a [tagmove.Repeated] import leaves its tag to a user's
+// image, the result is [tagmove.ErrKept].
+func (im *Importer) ImportAsPush(
+	ctx context.Context, q api.ImportRequest, kind tagmove.Transfer, actor string,
+) (api.ImportReport, error) {
 	return im.run(remote.Job{}.Begin(ctx), q, func(i *transfer) {
 		i.actor, i.limited = actor, true
 		i.follows = actor == meta.ActorStream
+		i.repeated = kind == tagmove.Repeated
 	})
 }
 

@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/remote/source"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 // fetchParts stores an image with all its parts. It stores each manifest on arrival, so that an interrupted run need
@@ -197,7 +198,7 @@ func (i *imageTransfer) store(ctx context.Context, n graph.Node, w cache.Wanted)
 	w.Repo, w.Digest = i.repo, n.Digest
 	w.Actor, w.Limited = i.actor, i.limited
 	w.Named, w.Again = w.Tag, true
-	w.SparesLocal = i.ofList && w.Was == nil
+	w.SparesLocal = i.repeated && w.Was == nil
 	w.Read = meta.Manifest{Digest: n.Digest, MediaType: n.MediaType, Payload: n.Payload}
 	return i.Cache.ImportWanted(ctx, w, i.at)
 }
@@ -211,7 +212,7 @@ func (i *imageTransfer) tagAttachments(ctx context.Context, g *graph.Graph) erro
 				err = i.hold(ctx, meta.Tag(name), n.Digest)
 			}
 			switch {
-			case errors.Is(err, cache.ErrLocalTag):
+			case errors.Is(err, tagmove.ErrKept):
 				i.reportLocalTag(meta.Tag(name))
 			case rejected(err):
 				g.Gaps = append(g.Gaps, n.Gap(err))

@@ -3,6 +3,7 @@ package olm
 import (
 	"bufio"
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 
@@ -37,58 +38,28 @@ func SplitYAML(r *bufio.Reader, each func(text []byte) error) error {
 	}
 }
 
-// SplitJSON is [SplitYAML] for a stream of JSON objects and arrays. It leaves syntax errors to the caller's parser.
+// SplitJSON is [SplitYAML] for a stream of JSON values. After a syntax error, the rest of the stream is one document, so
+// that the caller's parser reports the error.
 func SplitJSON(r *bufio.Reader, each func(text []byte) error) error {
-	var text []byte
-	var at jsonScanner
-	for {
-		if _, err := r.Peek(1); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
+	limited := &io.LimitedReader{R: r}
+	for in := jsontext.NewDecoder(limited, plain.Lenient()); ; {
+		limited.N = documentBytesMax + 1
+		text, err := in.ReadValue()
+		_, isInvalid := errors.AsType[*jsontext.SyntacticError](err)
+		if isInvalid {
+			text, err = io.ReadAll(io.MultiReader(bytes.NewReader(in.UnreadBuffer()), limited))
+		}
+
+		switch {
+		case len(text) > documentBytesMax, err != nil && limited.N == 0:
+			return errDocument
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
 			return err
 		}
-		piece, _ := r.Peek(r.Buffered()) // buffered bytes cannot fail
-		n, complete := at.advance(piece)
-		if text = append(text, piece[:n]...); len(text) > documentBytesMax {
-			return errDocument
-		}
-		_, _ = r.Discard(n)
-		if complete {
-			if err := each(bytes.TrimSpace(text)); err != nil {
-				return err
-			}
-			text = text[:0]
+		if err := each(bytes.TrimSpace(text)); err != nil || isInvalid {
+			return err
 		}
 	}
-	if text = bytes.TrimSpace(text); len(text) > 0 {
-		return each(text)
-	}
-	return nil
-}
-
-// A jsonScanner is a position in a stream of JSON.
-type jsonScanner struct {
-	depth           int // the number of open objects and arrays
-	quoted, escaped bool
-}
-
-// advance moves to the end of the piece, or of the document if that comes first. It returns the distance.
-func (s *jsonScanner) advance(piece []byte) (_ int, complete bool) {
-	for i, c := range piece {
-		switch {
-		case s.escaped:
-			s.escaped = false
-		case c == '"':
-			s.quoted = !s.quoted
-		case s.quoted:
-			s.escaped = c == '\\'
-		case c == '{', c == '[':
-			s.depth++
-		case c == '}', c == ']':
-			if s.depth--; s.depth <= 0 {
-				return i + 1, true
-			}
-		}
-	}
-	return len(piece), false
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/admission"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/appliance/sites"
@@ -57,7 +56,7 @@ func (p *reconcilePass) required(j *rolloutJob, i sites.Image) (sites.Image, err
 			if err != nil && !meta.Absent(err) {
 				return i, err
 			}
-			if err == nil && now.Digest != a.Digest && !auth.ByRollout(now.Actor) {
+			if err == nil && now.Digest != a.Digest && !sites.ByRollout(now.Actor) {
 				j.notes = append(j.notes, localTag(one, now.Actor))
 				continue
 			}

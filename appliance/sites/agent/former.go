@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -45,7 +44,7 @@ func (p *reconcilePass) tidyFormer(ctx context.Context) (err error) {
 	}
 	p.l.Former = slices.DeleteFunc(p.leftovers(p.l, p.l.Former, present), func(i sites.Image) bool {
 		m, _, err := p.Meta.StatManifest(i.Repository, i.Digest)
-		return err == nil && !auth.ByRollout(m.Actor) && !p.ownsTag(i)
+		return err == nil && !sites.ByRollout(m.Actor) && !p.ownsTag(i)
 	})
 	if p.managed && !p.frozen {
 		err = p.removeFormer(ctx)

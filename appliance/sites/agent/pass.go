@@ -11,13 +11,13 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 // A reconcilePass applies the ledger once. One goroutine uses it.
@@ -326,6 +326,7 @@ func (p *reconcilePass) moveFor(
 	ctx context.Context, j *rolloutJob, i sites.Image, judged bool,
 ) (move []meta.TagMove, ok bool) {
 	now, err := p.Meta.ResolveTag(i.Repository, i.Tag)
+	q := tagmove.Request{Transfer: tagmove.Rollout, Next: i.Digest, History: tagmove.Last(now.Digest, now.Actor)}
 	switch {
 	case meta.Absent(err):
 	case err != nil:
@@ -333,10 +334,11 @@ func (p *reconcilePass) moveFor(
 		return nil, false
 	case now.Digest == i.Digest:
 		return nil, true
-	case !auth.ByRollout(now.Actor):
+	case tagmove.Decide(q) == tagmove.Keep:
 		j.fail("%s", localTag(i, now.Actor))
 		return nil, true
 	}
+
 	if judged {
 		if err := p.Admit(ctx, p.login.Host(), i); err != nil {
 			j.fail("%s: %v", i, err)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/manifest"
 	"skerry.dev/skerry/appliance/registry/deletion"
 	"skerry.dev/skerry/appliance/sites"
@@ -140,7 +139,7 @@ const notRemoved = "the site has not removed it yet"
 // ownsTag reports whether a tag names this image, and a rollout has changed the tag last.
 func (p *reconcilePass) ownsTag(i sites.Image) bool {
 	now, err := p.Meta.ResolveTag(i.Repository, i.Tag)
-	return err == nil && now.Digest == i.Digest && auth.ByRollout(now.Actor)
+	return err == nil && now.Digest == i.Digest && sites.ByRollout(now.Actor)
 }
 
 // ownImage is why an image stays that was at the site before a rollout named it.
@@ -156,7 +155,7 @@ func (p *reconcilePass) remove(ctx context.Context, ref sites.Ref) (stays string
 	switch {
 	case err != nil || failed != nil:
 		return "", errors.Join(err, failed)
-	case !auth.ByRollout(m.Actor):
+	case !sites.ByRollout(m.Actor):
 		return ownImage, nil
 	case len(tags) > 0:
 		return "the tag " + string(tags[0]) + " names it", nil

@@ -20,6 +20,7 @@ import (
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/trust"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 // A Room returns why blobs of these sizes do not fit into the registry of a site, or "".
@@ -188,12 +189,13 @@ func (s *siteBundle) add(ctx context.Context, to bundle.Target, r bundle.Reposit
 		if f, is := errors.AsType[*api.Failure](err); is && f.Code == http.StatusNotFound {
 			err = nil
 		}
-		return len(history) > 0 && !auth.ByRollout(history[0].Actor)
+		return tagmove.Decide(tagmove.Request{Transfer: tagmove.Rollout, History: history}) == tagmove.Keep
 	}
 	kept := bundle.Repository{Name: r.Name}
 	for _, m := range r.Manifests {
 		if tags, needed := s.needed[sites.Ref{Repository: meta.RepoName(r.Name), Digest: m.Digest}]; needed {
 			m.Tags = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(tags))), local)
+			m.Current = m.Tags // the revision has them
 			kept.Manifests = append(kept.Manifests, m)
 		}
 	}
@@ -210,6 +212,6 @@ type rolloutTransport struct{ http.RoundTripper }
 // RoundTrip implements [http.RoundTripper].
 func (t rolloutTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
-	r.Header.Set(auth.HeaderWhy, auth.WhyRollout)
+	r.Header.Set(auth.HeaderWhy, string(meta.WayRolloutDisk))
 	return t.RoundTripper.RoundTrip(r)
 }

@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/sites/sitestest"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/meta/tagmove"
 )
 
 var gatedBuilds = []ocitest.Image{ocitest.NewImage("0"), ocitest.NewImage("1"), ocitest.NewIndex("2")}
@@ -268,7 +269,7 @@ func TestAMirrorKeepsItsImageUntilThePass(t *testing.T) {
 		w.Must(p.Pull(cachedRepo, next.Digest))
 
 		scheduled := api.ImportRequest{Source: sitestest.UpstreamHost + "/team/app:1"}
-		if _, err := up.Importer.ImportAsPush(ctx, scheduled, meta.ActorStream); !admission.Denied(err) {
+		if _, err := up.Importer.ImportAsPush(ctx, scheduled, tagmove.Named, meta.ActorStream); !admission.Denied(err) {
 			w.T.Errorf("the scheduled import of an image stream: %v", err)
 		}
 		admissiontest.Judge(w.T, p.Meta, cachedRepo, next.Entries[1].Digest, "")

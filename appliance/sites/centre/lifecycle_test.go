@@ -24,8 +24,7 @@ import (
 //
 //  1. Retention keeps the current release, unless its name and its date mislead.
 //  2. Rollouts select the highest tag of an imported series, and else the latest build, in any order of arrival.
-//  3. Retention deletes nothing that release 1.2.0 keeps, and everything that no rule keeps. It spares the imports
-//     from before an upgrade until the confirmation.
+//  3. Retention deletes nothing that release 1.2.0 keeps, and everything that no rule keeps.
 //  4. No arrival makes retention delete the last pushes.
 //  5. Immutable tags never change. Used, mirrored and pinned images survive the jobs.
 //  6. Every removal has a rule of an administrator, or evicts cached content.
@@ -212,9 +211,6 @@ type place struct {
 
 	pulled   fact      // the last pull
 	pulledAt time.Time // zero unless the rule counts pulls
-
-	upgraded time.Time // zero unless an upgrade waits for its confirmation
-	confirms bool      // the next run of retention confirms it
 }
 
 func newPlace(name string, r *sitestest.Registry, pods *atomic.Pointer[sites.Set], keep func(*sites.Set) error) *place {

@@ -105,16 +105,12 @@ func (f fact) among(n int, s standing) bool {
 func (l *lifecycle) retain(p *place) {
 	l.logf("%s: run retention", p.name)
 	before, facts := p.now, l.facts(p)
-	confirm := p.confirms
-	if confirm {
-		p.upgraded, p.confirms = time.Time{}, false
-	}
 	var preview, run api.RetentionReport
 	l.observe(p, byRetention, func() {
 		var err error
-		preview, err = p.Editor.Retain(l.request(), api.RetentionRequest{DryRun: true, ConfirmUpgrade: confirm}, "pruner")
+		preview, err = p.Editor.Retain(l.request(), api.RetentionRequest{DryRun: true}, "pruner")
 		l.Must(err)
-		run, err = p.Editor.Retain(l.request(), api.RetentionRequest{ConfirmUpgrade: confirm}, "pruner")
+		run, err = p.Editor.Retain(l.request(), api.RetentionRequest{}, "pruner")
 		l.Must(err)
 	})
 	if !slices.Equal(preview.Images, run.Images) {
@@ -141,11 +137,7 @@ func (l *lifecycle) checkDecisions(p *place, before inventory, facts []fact) {
 		s := f.standingAmong(facts)
 		needed := p.count == 0 || p.immutable[f.name.Tag] || l.mirrored(before, f.name) || l.isYoung(p, before, f) ||
 			used.Manifest(f.name.Repository, f.Digest) || used.Tag(f.name.Repository, f.name.Tag)
-		spared := f.arrived && f.Moved.Before(p.upgraded)
 		switch _, stays := p.now.tags[f.name]; {
-		case spared && !stays:
-			l.violate("property 3: retention has deleted %s before the upgrade was confirmed", f.name)
-		case spared:
 		case stays && (needed || laws[f.name] != "" || s.written < p.count || f.among(p.count, s)):
 		case stays:
 			unruled[f.name] = f
@@ -234,19 +226,4 @@ func (l *lifecycle) supersedes(f, other fact) bool {
 		}
 	}
 	return cmp.Or(f.date, f.Time).After(released)
-}
-
-// upgrade lets the policy of a registry be one of release 1.3.0. The next such step confirms the upgrade.
-func (l *lifecycle) upgrade(s step) {
-	p := l.at(s)
-	if p.confirms = !p.upgraded.IsZero(); p.confirms {
-		l.logf("%s: confirm the upgrade", p.name)
-	} else if p.count > 0 {
-		l.logf("%s: upgrade", p.name)
-		l.Skip(time.Second)
-		p.upgraded = l.Now()
-		l.Must(p.Meta.DeleteResource(l.T.Context(), "RetentionUpgrade", "", "cluster"))
-		l.Must(p.GC.Objects.RecordRetentionUpgrade(l.T.Context()))
-	}
-	l.retain(p)
 }

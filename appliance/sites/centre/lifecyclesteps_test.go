@@ -33,7 +33,6 @@ var lifecycleOperations = []struct {
 	{(*lifecycle).setMirror, 2, false},
 	{(*lifecycle).changeUpstream, 2, false},
 	{(*lifecycle).setPolicy, 1, false},
-	{(*lifecycle).upgrade, 1, false},
 	{(*lifecycle).applyRollout, 1, false},
 	{(*lifecycle).pin, 1, false},
 	{(*lifecycle).withdraw, 1, false},
@@ -184,7 +183,6 @@ func (l *lifecycle) setPolicy(s step) { l.setCount(l.at(s), pick(&s, 1, 1, 2, 3)
 func (l *lifecycle) setCount(p *place, count int) {
 	l.logf("%s: keep the newest %d", p.name, count)
 	p.count = count
-	l.Must(p.GC.Objects.RecordRetentionUpgrade(l.T.Context())) // as skerry apply does
 	keep := fmt.Sprintf(`"mostRecentlyPushedCount":%d`, count)
 	if !p.pulledAt.IsZero() {
 		keep += fmt.Sprintf(`,"pulledWithin":%q`, pulledWithin)

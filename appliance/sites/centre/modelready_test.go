@@ -11,7 +11,6 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/appliance/sites/sitestest"
@@ -233,7 +232,7 @@ func (m *model) healSite(s *modelSite) {
 	s.SetFree(sitestest.Plenty)
 	s.Pods.Store(nil)
 	for _, repo := range repositories { // only this tag can conflict with a rollout
-		if tag, err := s.Meta.ResolveTag(repo, "stable"); err == nil && !auth.ByRollout(tag.Actor) {
+		if tag, err := s.Meta.ResolveTag(repo, "stable"); err == nil && !meta.ProvenanceOf(tag.Actor).ByRollout() {
 			m.deleteTag(s, sites.Name{Repository: repo, Tag: tag.Tag})
 		}
 	}

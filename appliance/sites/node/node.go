@@ -11,7 +11,6 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/access/imagepolicy"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/build"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/kubernetes"
@@ -150,7 +149,7 @@ func (s *Sites) FetchedBytes(ctx context.Context) (int64, error) {
 	if !s.AsSite.Joined() {
 		return 0, nil
 	}
-	return s.Meta.CachedBy(ctx, auth.ByRollout)
+	return s.Meta.CachedBy(ctx, sites.ByRollout)
 }
 
 // Keepers returns the images that this registry sends to its sites. The leader first updates the revisions, so that an
@@ -216,7 +215,7 @@ func (l centreLink) Blobs(
 }
 
 func centreRequest(platforms []string) importer.CentreRequest {
-	return importer.CentreRequest{Actor: sites.Actor, Platforms: platforms, ByRollout: auth.ByRollout}
+	return importer.CentreRequest{Actor: sites.Actor, Platforms: platforms, ByRollout: sites.ByRollout}
 }
 
 func centreImage(i sites.Image) importer.CentreImage {

@@ -55,7 +55,7 @@ func (r *Registry) NewJobs(pods *atomic.Pointer[sites.Set], protect func(*sites.
 	now.Follow(r.Meta.DB, false)
 	j.Editor = edit.New(edit.Config{
 		Meta: r.Meta, Log: log, Registry: v2Handler{r}, Auth: allowAllAuthorizer{}, Keep: j.Keep, Confirm: r.confirm,
-		Now: r.w.Now, ClockWrong: now.Wrong, Rules: stored.RetentionRules, Open: r.openFile, Upgrade: stored,
+		Now: r.w.Now, ClockWrong: now.Wrong, Rules: stored.RetentionRules, Open: r.openFile,
 		Audit:    func(*http.Request, registry.Event) {},
 		Grace:    func() time.Duration { return time.Hour },
 		ReadOnly: func() bool { return false },

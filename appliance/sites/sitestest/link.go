@@ -19,7 +19,6 @@ import (
 
 	"skerry.dev/skerry/appliance/admission"
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/mirror/cache"
 	"skerry.dev/skerry/appliance/mirror/importer"
 	"skerry.dev/skerry/appliance/oci/graph"
@@ -154,7 +153,7 @@ func (l *centreLink) Blobs(
 }
 
 func centreRequest(platforms []string) importer.CentreRequest {
-	return importer.CentreRequest{Actor: sites.Actor, Platforms: platforms, ByRollout: auth.ByRollout}
+	return importer.CentreRequest{Actor: sites.Actor, Platforms: platforms, ByRollout: sites.ByRollout}
 }
 
 func centreImage(i sites.Image) importer.CentreImage {

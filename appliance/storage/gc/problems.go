@@ -39,7 +39,6 @@ func (r *taskResults) scrubbedAt(at time.Time) {
 // Retained records the result of applying the retention rules, for the schedule and for [Collector.Problems].
 func (g *Collector) Retained(ctx context.Context, err error) {
 	g.results.retain.record(false, &err)
-	g.spared.forget()
 	if err == nil {
 		g.recordRun(ctx, objects.RetentionJob)
 	}

@@ -2,11 +2,9 @@ package keep
 
 import (
 	"context"
-	"strings"
 
 	"github.com/opencontainers/go-digest"
 
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
 )
@@ -20,8 +18,9 @@ const ImportedKind record.Kind[record.Text] = "ImportedImage"
 
 // IsImportActor reports whether the actor of a change is a bundle, or an import that a user asked for.
 func IsImportActor(actor string) bool {
-	_, why, _ := strings.Cut(actor, ": ")
-	return why == auth.ActorImport || auth.Loaded(why)
+	came := meta.ProvenanceOf(actor)
+	requested := came.Imported() && !came.Automatic()
+	return requested || came.Loaded() || came.Privileged()
 }
 
 // importedImages knows the images that users have imported, or loaded from bundles.

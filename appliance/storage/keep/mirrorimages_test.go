@@ -6,7 +6,6 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/kube/resource"
@@ -50,13 +49,13 @@ func TestEvictionFromAMirroredRepository(t *testing.T) {
 			}
 		}
 	}
-	add("old", "1.0.0", auth.ActorImport)
-	add("tagged by a user", "2.0.0", auth.ActorImport)
+	add("old", "1.0.0", meta.ActorImport)
+	add("tagged by a user", "2.0.0", meta.ActorImport)
 	add("tagged by a user", "approved", "ann")
 	add("added by a user", "", "ann")
-	add("replaced", "3.0.0", auth.ActorImport)
-	add("selected", "3.0.0", auth.ActorImport)
-	add("downloading", "", auth.ActorImport)
+	add("replaced", "3.0.0", meta.ActorImport)
+	add("selected", "3.0.0", meta.ActorImport)
+	add("downloading", "", meta.ActorImport)
 	must(l.Mirrors.BeginDownload(t.Context(), repo, mirror, digest.FromString("other"), digest.FromString("downloading")))
 	want(true, "tagged by a user", "added by a user", "selected", "downloading")
 	want(false, "old", "replaced")
