@@ -16,7 +16,7 @@ import (
 func (a *Appliance) collector(from diagnose.Source) *diagnose.Collector {
 	return diagnose.New(diagnose.Config{
 		Name: a.cfg.Node, Source: from, Metrics: a.metrics.all, CA: a.CA, Process: a.cfg.Process,
-		Others: a.cluster.Others, Ask: a.cluster.Diagnosis,
+		Meta: a.meta, Others: a.cluster.Others, Ask: a.cluster.Diagnosis,
 	})
 }
 

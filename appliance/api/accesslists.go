@@ -48,7 +48,7 @@ func (a Access) Note() string {
 		kind = "everybody, even without a login"
 	case isGroup && a.Subject == auth.GroupAuthenticated:
 		kind = "all users and tokens"
-	case isGroup && len(a.Members) == 0:
+	case isGroup && len(a.Members) == 0 && len(a.Allows) > 0:
 		kind = "no local members"
 	}
 	return strings.Trim(a.State+", "+kind, ", ")

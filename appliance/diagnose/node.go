@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 const (
@@ -39,11 +40,9 @@ type nodeReport struct {
 	problems bytes.Buffer
 }
 
-// newNodeReport returns a report with the files that only the process can give. The function returns the objects of a
-// kind.
-func newNodeReport(p config.Process, objects func(kind string) ([][]byte, error)) *nodeReport {
-	webhooks, _ := objects(resource.WebhookKind) // addObjects reports the error
-	r := &nodeReport{redactor: newRedactor(append(webhookURLs(webhooks), p.Secrets...))}
+// newNodeReport returns a report with the files that only the process can give. store may be nil.
+func newNodeReport(p config.Process, store *meta.Store) *nodeReport {
+	r := &nodeReport{redactor: newRedactor(append(webhookURLs(store), p.Secrets...))}
 	r.add("settings.txt", p.Settings, nil)
 	if len(p.Log) > 0 {
 		r.add("log.txt", p.Log, nil)
@@ -100,7 +99,7 @@ func (r *nodeReport) pack() ([]byte, error) {
 // Node returns an archive with the files of this node. It hides secrets.
 func (c *Collector) Node(ctx context.Context) ([]byte, error) {
 	objects := func(kind string) ([][]byte, error) { return c.Source.Objects(ctx, kind) }
-	r := newNodeReport(c.process(), objects)
+	r := newNodeReport(c.process(), c.Meta)
 	status, err := c.Source.Status(ctx)
 	r.addJSON("status.json", status, err)
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/meta"
 )
 
 // hidden stands in the place of a secret.
@@ -84,10 +85,15 @@ func (r redactor) redact(text []byte) []byte {
 
 // webhookURLs returns the URLs of webhooks without their schemes. Many services accept events from everybody who knows
 // the path of such a URL.
-func webhookURLs(docs [][]byte) (all []string) {
-	for _, doc := range docs {
+func webhookURLs(store *meta.Store) (all []string) {
+	if store == nil {
+		return nil
+	}
+
+	stored, _ := store.Resources(resource.WebhookKind) // addObjects reports the error
+	for _, r := range stored {
 		var hook resource.WebhookObject
-		if json.Unmarshal(doc, &hook) != nil {
+		if json.Unmarshal(r.Doc, &hook) != nil {
 			continue
 		}
 		_, at, _ := strings.Cut(hook.Spec.URL, "://")

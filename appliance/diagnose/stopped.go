@@ -15,7 +15,7 @@ import (
 // should say why.
 func Stopped(name string, p config.Process, store *meta.Store, found error) ([]byte, error) {
 	objects := func(kind string) ([][]byte, error) { return storedObjects(store, kind) }
-	r := newNodeReport(p, objects)
+	r := newNodeReport(p, store)
 	if found != nil {
 		fmt.Fprintf(&r.problems, "%s\n", oneLine(found))
 	}

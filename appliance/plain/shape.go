@@ -32,7 +32,13 @@ var tagDirective = lazy.Regexp(`%TAG[ \t]+![\w!-]*[ \t]+\S+`)
 func CheckYAML(text []byte) error { return new(Tally).YAML(text) }
 
 // CheckJSON is [CheckYAML] for a reader that accepts only JSON. It leaves mistakes of syntax to that reader.
-func CheckJSON(text []byte) error { return new(Tally).JSON(text) }
+func CheckJSON(text []byte) error {
+	openings := bytes.Count(text, []byte("{")) + bytes.Count(text, []byte("["))
+	if openings <= DepthMax && len(text) <= EntriesMax { // saves reading nearly every manifest once more
+		return nil
+	}
+	return new(Tally).JSON(text)
+}
 
 // TooDeep reports whether JSON has more levels than [DepthMax].
 func TooDeep(text []byte) bool {

@@ -85,7 +85,7 @@ func checkNoBits(text, path string) error {
 	}
 
 	return fmt.Errorf("%q: expected bytes per second, not bits; write %s for this many bits, or %sB for bytes",
-		text, resource.NewQuantity(n/8, resource.DecimalSI), part[1])
+		text, resource.NewQuantity(n/8, resource.DecimalSI), strings.NewReplacer("m", "M", "g", "G").Replace(part[1]))
 }
 
 // readDuration returns the value of the field at path in the form of Kubernetes. It may have all forms of

@@ -126,8 +126,9 @@ func TestARestoreKeepsLaterRevocations(t *testing.T) {
 	restored.noError(restored.client().DeleteToken(ctx, "kept"))
 	disk.add(restored)
 	restored.stop()
-	if second, _ := disk.restore(n, 2, backup.Options{}); !second.canList("later", later) {
-		t.Error("the restore of the second snapshot has dropped its token")
+	if second, _ := disk.restore(n, 2, backup.Options{}); !second.canList("later", later) ||
+		second.canList("kept", logins["kept"]) {
+		t.Error("the second snapshot must have its own token, and lack the one that the first copy deleted")
 	}
 	if again, _ := disk.restore(n, 1, backup.Options{}); again.canList("kept", logins["kept"]) {
 		t.Error("a second restore has revived the token that the first copy deleted")

@@ -37,7 +37,7 @@ func RestoreCommand() *cli.Command {
 		Flags: []cli.Flag{
 			cmdutil.DataFlag(), identityFlag(), cmdutil.OutputFlag(),
 			&cli.IntFlag{Name: "point", Usage: "restore snapshot `N` (see skerry backup list)", DefaultText: "the newest"},
-			&cli.BoolFlag{Name: "revive", Usage: "also restore the users, tokens and roles that were revoked since"},
+			&cli.BoolFlag{Name: "revive", Usage: "undo all revocations and blocks since the snapshot"},
 			&cli.BoolFlag{Name: "take-over", Usage: "restore into the bucket of a registry that will never run again"},
 		},
 		Action: restore,
@@ -118,7 +118,7 @@ func restoredRows(w io.Writer, r backup.Report, data string) {
 		return
 	}
 
-	cmdutil.Row(w, "Revocations", "kept up to "+r.Revocations.KnownUntil.UTC().Format(time.DateTime)+" UTC")
+	cmdutil.Row(w, "Revocations", "kept up to "+knownUntil(r))
 	for _, change := range r.Revocations.Changes {
 		cmdutil.Row(w, "", change.Kind+" "+change.Name+": "+change.Change)
 	}
@@ -127,14 +127,25 @@ func restoredRows(w io.Writer, r backup.Report, data string) {
 	}
 }
 
+func knownUntil(r backup.Report) string {
+	return r.Revocations.KnownUntil.UTC().Format(time.DateTime) + " UTC"
+}
+
 // warnOfRestored names the protections that a restore undoes (I16).
 func warnOfRestored(c *cli.Context, r backup.Report) {
-	if r.Revocations == nil && !c.Bool("revive") {
+	why := cmp.Or(r.RevocationsUnknown, "an archive knows no later changes")
+	if c.Bool("revive") {
+		why = "--revive is set"
+	}
+
+	if r.Revocations != nil {
+		cmdutil.PrintNotes(c, []string{"Repeat the revocations after " + knownUntil(r) + ". Join tokens, sites and " +
+			"Secrets are those of the snapshot: see skerry cluster token list and skerry site list."})
+	} else {
 		_, _ = fmt.Fprintf(c.App.ErrWriter, "warning: %s, so this restore undoes each revocation since the backup. Old "+
 			"tokens, users, passwords, roles and keys work again, and blocked images can be pulled. Repeat those changes "+
-			"before clients connect: see skerry user list, skerry token list, skerry role list and skerry get blocks. "+
-			"Also repeat a later skerry key rotate --compromised\n",
-			cmp.Or(r.RevocationsUnknown, "an archive knows no later changes"))
+			"before clients connect: see skerry user list, skerry token list, skerry cluster token list, skerry role list "+
+			"and skerry get blocks. Also repeat a later skerry key rotate --compromised\n", why)
 	}
 
 	switch {

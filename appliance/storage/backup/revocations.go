@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -70,8 +71,11 @@ func (d *Dir) readRevocations(name string) (f revocations.File, err error) {
 	return f, err
 }
 
-// revocationsAfter returns the newest file of each history that has developed from a snapshot. Its error says why there
-// is none.
+// precedes reports whether the state in a file has developed from the snapshot.
+func (p Point) precedes(f revocations.File) bool { return f.Follows(p.info.History, p.info.Index) }
+
+// revocationsAfter returns the newest file of each history that was written after a snapshot, the oldest first. At
+// least one has developed from the snapshot. Otherwise the error says why there is none.
 func (d *Dir) revocationsAfter(p Point) (newest []revocations.File, err error) {
 	files, unreadable, err := d.revocationFiles()
 	if err != nil {
@@ -79,14 +83,18 @@ func (d *Dir) revocationsAfter(p Point) (newest []revocations.File, err error) {
 	}
 
 	all := slices.Collect(maps.Values(files))
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		f := files[name]
+	for _, f := range all {
 		replaced := slices.ContainsFunc(all, func(other revocations.File) bool { return other.Replaces(f) })
-		if !replaced && f.Follows(p.info.History, p.info.Index) {
+		ofLaterBranch := len(f.RestoredFrom) > 0 && !f.Written.Before(p.Created.Truncate(time.Second)) &&
+			f.History.Last().ID != p.info.History.Last().ID
+		if !replaced && (p.precedes(f) || ofLaterBranch) {
 			newest = append(newest, f)
 		}
 	}
-	if len(newest) > 0 {
+	slices.SortFunc(newest, func(a, b revocations.File) int {
+		return cmp.Or(a.Written.Compare(b.Written), cmp.Compare(a.History.Index, b.History.Index))
+	})
+	if slices.ContainsFunc(newest, p.precedes) {
 		return newest, nil
 	}
 
@@ -227,7 +235,7 @@ func recordIn(dir string, f revocations.File) error {
 	if err != nil {
 		return explain(d.path, err)
 	}
-	needed := slices.ContainsFunc(snapshots, func(p Point) bool { return f.Follows(p.info.History, p.info.Index) })
+	needed := slices.ContainsFunc(snapshots, func(p Point) bool { return p.precedes(f) })
 	if len(snapshots) > 0 && !needed { // the directory of another registry
 		return nil
 	}

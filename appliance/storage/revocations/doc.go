@@ -7,5 +7,8 @@
 //	file       ann,      token deploy
 //	restored   ann
 //
+// A restored registry is another branch of the history. Its file also has the state in which that branch began. So its
+// own revocations apply to the snapshots of other branches, too.
+//
 // The file only takes away. It adds no user and no token, because these belong to a later state of the registry.
 package revocations

@@ -15,8 +15,13 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// restoredPrefix and an index name an empty secret for each snapshot from which the registry was restored.
-const restoredPrefix = "restored-from/"
+const (
+	// restoredPrefix and an index name an empty secret for each snapshot from which the registry was restored.
+	restoredPrefix = "restored-from/"
+	// startPrefix, that index and a number name the pieces of the inForce with which the restored registry began.
+	startPrefix     = "restored-access/"
+	startPieceBytes = 32 << 10 // a secret has at most 64 KiB
+)
 
 // ErrUnreadable is returned for a file that is corrupt, or belongs to another registry.
 var ErrUnreadable = errors.New("the file of revocations is corrupt, or belongs to another registry")
@@ -51,6 +56,11 @@ func NewFile(db *meta.DB, past history.History, now time.Time) (File, error) {
 		return f, err
 	}
 	present.Index = past.Index
+	if len(f.RestoredFrom) > 0 {
+		if present.Start, err = readStart(db, slices.Max(f.RestoredFrom)); err != nil {
+			return f, err
+		}
+	}
 
 	text, err := json.Marshal(present)
 	f.Sealed = sealer.Seal(nil, nil, text, nil)
@@ -98,8 +108,52 @@ func (f File) Replaces(other File) bool {
 	return f.History.Index > other.History.Index && f.Follows(other.History, other.History.Index)
 }
 
-// RecordRestore notes in a restored database the index of its snapshot, for [File.Follows].
+// RecordRestore notes in a restored database the index of its snapshot, and the access with which it begins.
 func RecordRestore(db *meta.DB) error {
 	index, _ := db.Position()
-	return db.ResetSecret(restoredPrefix+strconv.FormatUint(index, 10), []byte{})
+	if err := db.ResetSecret(fmt.Sprint(restoredPrefix, index), []byte{}); err != nil {
+		return err
+	}
+
+	key, _, err := keysOf(db)
+	if errors.Is(err, meta.ErrNotFound) { // the registry has never had a login
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	start, err := readInForce(db, key)
+	if err != nil {
+		return err
+	}
+	text, err := json.Marshal(start)
+	if err != nil {
+		return err
+	}
+
+	for n, piece := range slices.Collect(slices.Chunk(text, startPieceBytes)) {
+		if err := db.ResetSecret(fmt.Sprintf("%s%d/%06d", startPrefix, index, n), piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readStart returns the access that [RecordRestore] has stored, or nil.
+func readStart(db *meta.DB, index uint64) (start *inForce, err error) {
+	names, err := db.Secrets(fmt.Sprintf("%s%d/", startPrefix, index))
+	if err != nil || len(names) == 0 {
+		return nil, err
+	}
+
+	var text []byte
+	for _, name := range names {
+		piece, err := db.Secret(name)
+		if err != nil {
+			return nil, err
+		}
+		text = append(text, piece...)
+	}
+	err = json.Unmarshal(text, &start)
+	return start, err
 }

@@ -18,6 +18,8 @@ type inForce struct {
 	Tokens   map[string]login `json:"tokens"`
 	Roles    []role           `json:"roles"` // with the marks of disabled names
 	bans
+
+	Start *inForce `json:"start,omitempty"` // after the last restore; nil if there was none
 }
 
 // A login is an account or a token.

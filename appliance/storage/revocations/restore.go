@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/auth"
+	"skerry.dev/skerry/appliance/times"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -23,11 +24,12 @@ type Applied struct {
 	AdminPassword string `json:"-"`
 }
 
-// Apply takes from a restored database what one of the files shows to be revoked, and ends all sessions. Each file must
-// follow the snapshot; there are several if the registry was cloned or restored. The log of db must not have begun.
+// Apply takes from a restored database what one of the files shows to be revoked, and ends all sessions. The files must
+// be in the order of their age. Those of other branches are the files for which follows returns false. The log of db
+// must not have begun.
 //
 // Apply changes nothing if it returns [ErrUnreadable] or [ErrCompromised].
-func Apply(db *meta.DB, files []File) (done Applied, err error) {
+func Apply(db *meta.DB, files []File, follows func(File) bool) (done Applied, err error) {
 	key, sealer, err := keysOf(db)
 	if err != nil {
 		return done, err
@@ -44,10 +46,14 @@ func Apply(db *meta.DB, files []File) (done Applied, err error) {
 	r := newRevoker(access, key)
 	hadAdministrator := r.hasAdministrator()
 	later := bans{Blocks: map[string][]byte{}}
+
 	for _, f := range files {
 		present, err := f.open(sealer)
 		if err != nil {
 			return done, err
+		}
+		if !follows(f) {
+			present = inForceOf(r.Access, key).withChangesOf(present)
 		}
 		if present.Lockout != "" && present.Lockout != stored.Lockout {
 			return done, ErrCompromised
@@ -56,9 +62,7 @@ func Apply(db *meta.DB, files []File) (done Applied, err error) {
 		r.revoke(present)
 		maps.Copy(later.Blocks, present.Blocks)
 		later.Epochs = append(later.Epochs, present.Epochs...)
-		if f.Written.After(done.KnownUntil) {
-			done.KnownUntil = f.Written
-		}
+		done.KnownUntil = times.Later(done.KnownUntil, f.Written)
 	}
 	if hadAdministrator && !r.hasAdministrator() {
 		done.AdminPassword = r.resetAdmin()

@@ -61,7 +61,7 @@ func (r *revoker) revoke(present inForce) {
 		}
 	}
 
-	bindings := slices.Concat(r.remainingBindings(present.Roles), r.newMarks(present.Roles))
+	bindings := slices.Concat(r.remainingBindings(present), r.newMarks(present.Roles))
 	r.Access = meta.Access{Accounts: accounts, Tokens: tokens, Bindings: bindings}
 }
 
@@ -134,15 +134,10 @@ func endsBefore(a, b time.Time) bool {
 	return b.IsZero() || a.Before(b)
 }
 
-// remainingBindings returns the parts of the snapshot's bindings that the present roles of their subjects cover.
-func (r *revoker) remainingBindings(present []role) (remaining []meta.Binding) {
-	rolesOf := map[meta.Grantee][]role{}
-	for _, now := range present {
-		subject := meta.Grantee{Kind: now.Kind, Name: now.Subject}
-		rolesOf[subject] = append(rolesOf[subject], now)
-	}
-
-	inForce := setOf(present)
+// remainingBindings returns the parts of the snapshot's bindings that present roles cover.
+func (r *revoker) remainingBindings(present inForce) (remaining []meta.Binding) {
+	rolesOf := r.coveringRoles(present)
+	inForce := setOf(present.Roles)
 	for _, b := range r.Bindings {
 		subject := meta.Grantee{Kind: b.Kind, Name: b.Subject}
 		if b.Disables() || inForce[roleOf(b)] {
@@ -162,6 +157,37 @@ func (r *revoker) remainingBindings(present []role) (remaining []meta.Binding) {
 		}
 	}
 	return remaining
+}
+
+// coveringRoles returns the present roles of each subject. A user also has the roles that a group gives only now,
+// because the restore adds neither the role nor the member.
+func (r *revoker) coveringRoles(present inForce) map[meta.Grantee][]role {
+	rolesOf := map[meta.Grantee][]role{}
+	for _, now := range present.Roles {
+		subject := meta.Grantee{Kind: now.Kind, Name: now.Subject}
+		rolesOf[subject] = append(rolesOf[subject], now)
+	}
+
+	stored := r.storedRoles()
+	for _, a := range r.Accounts {
+		user := meta.Grantee{Kind: meta.SubjectUser, Name: a.Name}
+		for _, group := range present.Accounts[a.Name].Groups {
+			for _, ofGroup := range rolesOf[meta.Grantee{Kind: meta.SubjectGroup, Name: group}] {
+				if !stored[ofGroup] || !slices.Contains(a.Groups, group) {
+					rolesOf[user] = append(rolesOf[user], ofGroup)
+				}
+			}
+		}
+	}
+	return rolesOf
+}
+
+func (r *revoker) storedRoles() map[role]bool {
+	stored := map[role]bool{}
+	for _, b := range r.Bindings {
+		stored[roleOf(b)] = true
+	}
+	return stored
 }
 
 func setOf(roles []role) map[role]bool {
@@ -211,11 +237,7 @@ func describeKept(parts []meta.Binding) (text string) {
 
 // newMarks returns the bindings for the names that were disabled since the snapshot.
 func (r *revoker) newMarks(present []role) (marks []meta.Binding) {
-	stored := map[role]bool{}
-	for _, b := range r.Bindings {
-		stored[roleOf(b)] = true
-	}
-
+	stored := r.storedRoles()
 	for _, now := range present {
 		if mark := meta.DisabledName(now.Subject); now == roleOf(mark) && !stored[now] {
 			mark.Created = time.Now()

@@ -151,3 +151,44 @@ func TestAFileFollowsOnlyItsOwnPast(t *testing.T) {
 		}
 	}
 }
+
+func TestARoleStaysThatANewGroupCovers(t *testing.T) {
+	own := meta.Binding{Kind: meta.SubjectUser, Subject: "ann", Role: "registry-editor", On: "team"}
+	ofGroup := meta.Binding{Kind: meta.SubjectGroup, Subject: "dev", Role: "registry-editor", On: "team"}
+	annIn := func(groups ...string) []meta.Account { return []meta.Account{{Name: "ann", Groups: groups}} }
+	present := meta.Access{Accounts: annIn("dev"), Bindings: []meta.Binding{ofGroup}}
+
+	for wasMember, groups := range map[bool][]string{false: nil, true: {"dev"}} {
+		r := newRevoker(meta.Access{Accounts: annIn(groups...), Bindings: []meta.Binding{own, ofGroup}}, key)
+		r.revoke(inForceOf(present, key))
+		if slices.Contains(r.Bindings, own) == wasMember {
+			t.Errorf("if she was a member (%t), the roles are %v", wasMember, r.Bindings)
+		}
+	}
+}
+
+func TestAnotherBranchTakesOnlyWhatItHasRevoked(t *testing.T) {
+	for seed := range uint64(1000) {
+		random := rand.New(rand.NewPCG(seed, 2))
+		snapshot, start := randomAccess(random), randomAccess(random)
+		want := rights(snapshot)
+
+		unchanged := inForceOf(start, key)
+		unchanged.Start = new(inForceOf(start, key))
+		r := newRevoker(snapshot, key)
+		r.revoke(inForceOf(snapshot, key).withChangesOf(unchanged))
+		if got := rights(r.Access); !slices.Equal(got, want) || len(r.changes) > 0 {
+			t.Fatalf("seed %d: a branch without changes has made these: %v", seed, r.changes)
+		}
+
+		present := randomAccess(random)
+		branch := inForceOf(present, key)
+		branch.Start = new(inForceOf(snapshot, key))
+		r.revoke(inForceOf(snapshot, key).withChangesOf(branch))
+		for _, right := range rights(r.Access) {
+			if !slices.Contains(rights(present), right) {
+				t.Fatalf("seed %d: %s, although the branch has revoked that", seed, right)
+			}
+		}
+	}
+}
