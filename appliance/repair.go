@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/server"
+	"skerry.dev/skerry/appliance/sockets"
 	"skerry.dev/skerry/appliance/status"
 	"skerry.dev/skerry/appliance/wait"
 )
@@ -17,7 +18,7 @@ import (
 // openRepaired is openOnAnyDisk, after a repair if the metadata is corrupt. It closes the sockets of from.
 func openRepaired(ctx context.Context, cfg Config, from inheritedState, log *slog.Logger) (*Appliance, error) {
 	defer func() { _ = from.sockets.Close() }()
-	ctx = cluster.Automatic(ctx)
+	ctx = cluster.Automatic(sockets.With(ctx, cfg.Network))
 	for pause := time.Duration(0); ; pause = time.Second {
 		if cluster.NeedsRepair(from.cause) {
 			if err := repair(ctx, cfg, &from, log); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/sockets"
 )
 
 // Run serves requests until ctx ends, and then completes the running requests. If the blobs move to another storage,
@@ -15,6 +16,7 @@ import (
 //
 // Run owns every goroutine of the appliance. All of them have ended when it returns.
 func (a *Appliance) Run(ctx context.Context) error {
+	ctx = sockets.With(ctx, a.cfg.Network)
 	a.storage.ExpectCheck()
 	asked := ctx.Done() // a node that leaves its cluster goes on after this until it has left
 	ctx, end := context.WithCancel(cluster.Automatic(context.WithoutCancel(ctx)))

@@ -2,10 +2,10 @@ package appliance
 
 import (
 	"fmt"
-	"net"
 
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/appliance/sockets"
 	"skerry.dev/skerry/tls"
 )
 
@@ -37,7 +37,7 @@ func (a *Appliance) openTLS() (err error) {
 
 // localNames returns a function that lists the present names and addresses of this node.
 func (a *Appliance) localNames() func() []string {
-	peers := &config.PeerNames{Config: a.cfg, Lookup: net.DefaultResolver.LookupHost}
+	peers := &config.PeerNames{Config: a.cfg, Lookup: sockets.OrSystem(a.cfg.Network).LookupHost}
 	return func() []string {
 		machine := tls.LocalNames()
 		addresses := append(a.cfg.Addresses(machine), peers.Own(machine)...)

@@ -1,10 +1,12 @@
 package kube
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"time"
@@ -12,6 +14,8 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/klog/v2"
+
+	"skerry.dev/skerry/appliance/sockets"
 )
 
 // ErrNone is returned if no cluster is configured and this process does not run in a pod.
@@ -37,6 +41,8 @@ type Config struct {
 	Log *slog.Logger
 	// Now returns the time. If nil, it is [time.Now].
 	Now func() time.Time
+	// Network has the sockets. If nil, client-go uses its own dialer.
+	Network sockets.Network
 }
 
 // LogTo lets client-go log to l, for the whole process. Call it before a cluster is in use, because client-go reads its
@@ -55,6 +61,11 @@ func Find(cfg Config) (*Cluster, error) {
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.Network != nil {
+		at.server.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			return cfg.Network.Dial(ctx, new(net.Dialer), network, address)
+		}
 	}
 	at.server.UserAgent = cfg.UserAgent
 	b := &retryAfterState{}

@@ -32,6 +32,7 @@ type heartbeatTransport struct {
 	silence  time.Duration // after this time without an answer, a node counts as unreachable
 	stallMax time.Duration // see stallElections
 
+	requests     atomic.Uint64             // counts the sent requests; unlike the clock, it orders any two
 	pinged       atomic.Pointer[time.Time] // see pingMainLoop; nil before the first ping
 	transferTerm atomic.Uint64             // the last term in which this node tried to transfer the leadership
 
@@ -54,6 +55,7 @@ type raftState interface {
 type heartbeat struct {
 	term   uint64
 	sent   time.Time
+	number uint64    // of the request; see heartbeatTransport.requests
 	first  time.Time // time of the first answered heartbeat since the last silence
 	index  uint64    // last index in the log of that node
 	steady time.Time // since when all answers were prompt, successful and the same
@@ -101,7 +103,7 @@ func (c *heartbeatTransport) AppendEntries(id hraft.ServerID, target hraft.Serve
 	if !isHeartbeat(req) {
 		told = c.waitForNews(id, req, c.lastNotice(id))
 	}
-	sent := time.Now()
+	sent, number := time.Now(), c.requests.Add(1)
 	err := c.idTransport.AppendEntries(id, target, req, resp)
 	c.noteOutage(id, err)
 	if err != nil && !isHeartbeat(req) {
@@ -123,6 +125,7 @@ func (c *heartbeatTransport) AppendEntries(id hraft.ServerID, target hraft.Serve
 	}
 	if resp.Term <= req.Term {
 		h := c.answered(c.last[id], req.Term, sent, resp)
+		h.number = number
 		h.lag = c.last[id].lag.next(resp.LastLog, c.tail.index.Load())
 		c.last[id] = h
 	}
@@ -241,9 +244,11 @@ func (c *heartbeatTransport) contact(id string) (h heartbeat, recent bool) {
 	return h, time.Since(h.sent) <= c.silence
 }
 
-// since reports whether a majority of the voters, including this node, knew no later term than this one at some time
-// after begin.
-func (c *heartbeatTransport) since(begin time.Time, term uint64, self string, conf hraft.Configuration) bool {
+// confirmed reports whether a majority of the voters, including this node, knew no later term than this one when they
+// answered a request that is recent.
+func (c *heartbeatTransport) confirmed(
+	recent func(heartbeat) bool, term uint64, self string, conf hraft.Configuration,
+) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	voters, confirmed := 0, 0
@@ -253,7 +258,7 @@ func (c *heartbeatTransport) since(begin time.Time, term uint64, self string, co
 		}
 		voters++
 		h := c.last[s.ID]
-		if s.ID == hraft.ServerID(self) || h.term == term && h.sent.After(begin) {
+		if s.ID == hraft.ServerID(self) || h.term == term && recent(h) {
 			confirmed++
 		}
 	}

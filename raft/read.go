@@ -101,7 +101,11 @@ func (n *Node) confirm() (uint64, error) {
 		return 0, ErrNoLeader
 	}
 	// The barrier of this term was applied. So the commit index includes everything that former leaders acknowledged.
-	index, begin := n.committed(), time.Now()
+	index, begin := n.committed(), uint64(0)
+	if n.heartbeats != nil {
+		begin = n.heartbeats.requests.Load()
+	}
+	recent := func(h heartbeat) bool { return h.number > begin }
 	for confirmed := false; !confirmed; {
 		// Each VerifyLeader also makes hashicorp/raft send a heartbeat at once.
 		err := n.verifyLeader(ctx)
@@ -109,7 +113,7 @@ func (n *Node) confirm() (uint64, error) {
 			return 0, fmt.Errorf("%w: %w", ErrNoLeader, err)
 		}
 		conf := n.raft.GetConfiguration().Configuration()
-		confirmed = n.heartbeats == nil || n.heartbeats.since(begin, term, n.cfg.NodeID, conf)
+		confirmed = n.heartbeats == nil || n.heartbeats.confirmed(recent, term, n.cfg.NodeID, conf)
 	}
 	if n.raft.CurrentTerm() != term {
 		return 0, ErrNoLeader

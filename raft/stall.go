@@ -91,7 +91,8 @@ func (n *Node) LiveLeader(after time.Time) string {
 		return heard.id
 	}
 	conf := n.raft.GetConfiguration().Configuration()
-	if n.raft.State() == hraft.Leader && c.since(after, n.raft.CurrentTerm(), n.cfg.NodeID, conf) {
+	recent := func(h heartbeat) bool { return h.sent.After(after) }
+	if n.raft.State() == hraft.Leader && c.confirmed(recent, n.raft.CurrentTerm(), n.cfg.NodeID, conf) {
 		return n.cfg.NodeID
 	}
 	return ""

@@ -39,8 +39,10 @@
 //	await/        polls for a condition, and finds free ports
 //	clock/        gives a process a wrong clock
 //	line/         a connection that tests can cut, corrupt and measure
+//	pauses/       adds random pauses to the sources, for make stress
 //	peers/        an OIDC issuer, an LDAP directory and their CA
 //	fakes3/       an object store in memory
+//	faketime/     runs whole nodes in fake time, on a network in memory
 //	refused/      an address that refuses connections
 //	rounds/       a sample of the rounds for make test, and all for make test-all
 //	skerry/       builds the program for a test, and starts, stops, kills and restarts it

@@ -54,7 +54,7 @@ func interim(t *testing.T) *node {
 	if n.Peers, err = tls.OpenPeers(n.cfg); err != nil {
 		t.Fatal(err)
 	}
-	at, err := n.Listen("tcp", "127.0.0.1:0")
+	at, err := n.Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"skerry.dev/skerry/appliance/sockets"
 )
 
 // dialMax limits a dial, even if the context allows more.
@@ -48,7 +50,7 @@ var (
 // Dial returns [ErrOtherServer] if server is not empty and another server answers. It returns [ErrOtherCluster] if the
 // node belongs to another cluster, and [ErrRefused] if the node refuses the connection.
 func (p *Peers) Dial(ctx context.Context, protocol, address, server string) (net.Conn, error) {
-	c, err := dial(ctx, address, p.clientConfig(protocol, server))
+	c, err := dial(sockets.With(ctx, p.cfg.Network), address, p.clientConfig(protocol, server))
 	var tracked dialedConn
 	if err == nil {
 		tracked, err = p.track(&countingConn{c, p.metrics.traffic(protocol)})
@@ -131,7 +133,7 @@ func dial(ctx context.Context, address string, config *cryptotls.Config) (*crypt
 	dialer := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{
 		Enable: true, Idle: 5 * time.Second, Interval: 5 * time.Second, Count: 3,
 	}}
-	raw, err := dialer.DialContext(ctx, "tcp", address)
+	raw, err := sockets.Of(ctx).Dial(ctx, &dialer, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"skerry.dev/skerry/appliance/sockets"
 )
 
 // Each server must run as one process at a time, because two processes would vote twice. On one machine, the lock of
@@ -117,7 +119,7 @@ func (p *Peers) identify(server, address string) probeResult {
 
 // askIdentity returns the identity of the process that answers at an address.
 func (p *Peers) askIdentity(ctx context.Context, address string) (nodeIdentity, error) {
-	c, err := dial(ctx, address, p.clientConfig(protocolWho, ""))
+	c, err := dial(sockets.With(ctx, p.cfg.Network), address, p.clientConfig(protocolWho, ""))
 	if err != nil {
 		return nodeIdentity{}, err
 	}

@@ -1,6 +1,7 @@
 package tls
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	cryptotls "crypto/tls"
@@ -16,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/singleflight"
+
+	"skerry.dev/skerry/appliance/sockets"
 )
 
 // The protocols between nodes, as values of ALPN.
@@ -56,6 +59,9 @@ type PeersConfig struct {
 
 	// Now is the clock; nil means time.Now. It has no influence on which nodes are trusted.
 	Now func() time.Time
+
+	// Network has the sockets; nil means those of the operating system.
+	Network sockets.Network
 }
 
 // Peers is the trust between the nodes of a cluster. Every node has the key of the cluster's authority and issues its
@@ -146,8 +152,8 @@ func (p *Peers) FinishBootstrap() error {
 }
 
 // Listen accepts other nodes, but no clients, at an address until Close.
-func (p *Peers) Listen(network, address string) (net.Addr, error) {
-	l, err := net.Listen(network, address)
+func (p *Peers) Listen(ctx context.Context, network, address string) (net.Addr, error) {
+	l, err := sockets.OrSystem(p.cfg.Network).Listen(ctx, network, address)
 	if err != nil {
 		return nil, err // the error has the operation and the address already
 	}

@@ -107,7 +107,7 @@ func founder(tb testing.TB, server string, change ...func(*tls.PeersConfig)) *no
 	if n.Peers, err = tls.OpenPeers(n.cfg); err != nil {
 		tb.Fatal(err)
 	}
-	at, err := n.Listen("tcp", "127.0.0.1:0")
+	at, err := n.Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -386,7 +386,7 @@ func dialUnserved(ctx context.Context, t *testing.T, from *node) (busy *node, di
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = busy.Close() })
-	at, err := busy.Listen("tcp", "127.0.0.1:0")
+	at, err := busy.Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,7 +30,7 @@ type statefulSetCache struct {
 	last atomic.Pointer[kube.Set] // nil if the last reading has failed
 
 	readAt atomic.Pointer[time.Time] // of last; nil before the first reading
-	mu     sync.Mutex                // held during a reading, so that callers share it
+	mu     wait.Mutex                // held during a reading, so that callers share it
 }
 
 // readWithin reports whether the last reading is younger than d.

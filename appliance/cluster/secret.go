@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync"
 	"sync/atomic"
 
 	"skerry.dev/skerry/appliance/cluster/peer"
@@ -25,7 +24,7 @@ type clusterSecret struct {
 	kube *kube.Cluster // has the secret; nil if the settings or a file have it; set by loadSecret
 	last atomic.Pointer[peer.Secret]
 
-	reading sync.Mutex // held while the secret is read and stored, so that an older one cannot overwrite a newer one
+	reading wait.Mutex // held while the secret is read and stored, so that an older one cannot overwrite a newer one
 }
 
 // Secret returns the cluster secret as it was last read, or "" if nodes need a token to join.

@@ -63,7 +63,7 @@ func (c *Cluster) openTrust(ctx context.Context) (err error) {
 	}
 	c.Peers, err = tls.OpenPeers(tls.PeersConfig{
 		Dir: dir, KeyFile: c.Dir.Join(datadir.NodeKey), Bootstrap: find != nil, Server: c.Server, Log: c.Log,
-		Admit: c.AdmitPeer, Address: c.expectedAt, Now: c.Clock.Wall,
+		Admit: c.AdmitPeer, Address: c.expectedAt, Now: c.Clock.Wall, Network: c.Settings.Network,
 	})
 	if err != nil {
 		return fmt.Errorf("open trust between nodes: %w", err)
@@ -71,7 +71,7 @@ func (c *Cluster) openTrust(ctx context.Context) (err error) {
 	c.loadNodeKeys(ctx)
 	c.Client = peer.NewClient(peer.ClientConfig{Dial: c.dialPeer, Errors: PeerErrors(), Log: c.Log})
 	if c.Settings.PeerListen != "" {
-		if _, err := c.Peers.Listen("tcp", c.Settings.PeerListen); err != nil {
+		if _, err := c.Peers.Listen(ctx, "tcp", c.Settings.PeerListen); err != nil {
 			return fmt.Errorf("listen for other nodes: %w", err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/appliance/sockets"
 	"skerry.dev/skerry/appliance/trace"
 	"skerry.dev/skerry/kube"
 )
@@ -176,6 +177,12 @@ type Config struct {
 
 	// Clock returns the time of this machine. Default [time.Now].
 	Clock func() time.Time
+
+	// Network has the sockets of the node. Default: those of the operating system.
+	Network sockets.Network
+
+	// MountEvents is the file that becomes readable after each mount and unmount. Default /proc/self/mountinfo.
+	MountEvents string
 
 	// Reread reads the settings again and reloads them, for the control API. If nil, the control API refuses a reload.
 	Reread func(ctx context.Context) (api.ReloadReport, error)

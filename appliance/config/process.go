@@ -25,6 +25,8 @@ func (w JobWatcher) Begin() (end func()) {
 func (c Config) In(started Config) Config {
 	c.Verbosity = started.Verbosity
 	c.Clock = started.Clock
+	c.Network = started.Network
+	c.MountEvents = started.MountEvents
 	c.Reread = started.Reread
 	c.Process = started.Process
 	c.Traces = started.Traces

@@ -76,7 +76,7 @@ func Find(s config.Config, version string, now func() time.Time, log *slog.Logge
 	if s.Isolated {
 		return nil, nil //nolint:nilnil // it has none
 	}
-	cfg := kube.Config{Kubeconfig: s.Kubeconfig, UserAgent: "skerry/" + version, Log: log, Now: now}
+	cfg := kube.Config{Kubeconfig: s.Kubeconfig, UserAgent: "skerry/" + version, Log: log, Now: now, Network: s.Network}
 	if s.Zone == "" {
 		cfg.Host, _ = os.Hostname() // without a host name, the zone stays unknown
 	}

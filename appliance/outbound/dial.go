@@ -5,6 +5,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"skerry.dev/skerry/appliance/sockets"
 )
 
 // headStart is how long an address may take before the next one is also tried. RFC 8305 recommends this value.
@@ -15,16 +17,17 @@ const headStart = 250 * time.Millisecond
 func Dial(ctx context.Context, d *net.Dialer, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
 	defer cancel()
+	over := sockets.Of(ctx)
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || host == "" {
-		return d.DialContext(ctx, network, address)
+		return over.Dial(ctx, d, network, address)
 	}
-	ips, err := d.Resolver.LookupIPAddr(ctx, host)
+	ips, err := over.LookupIPAddr(ctx, host)
 	if err != nil {
 		return nil, WithIgnoredProxies(&net.OpError{Op: "dial", Net: network, Err: err})
 	}
 	conn, err := race(ctx, alternateFamilies(ips), func(ctx context.Context, ip net.IPAddr) (net.Conn, error) {
-		return d.DialContext(ctx, network, net.JoinHostPort(ip.String(), port))
+		return over.Dial(ctx, d, network, net.JoinHostPort(ip.String(), port))
 	})
 	if err != nil {
 		return nil, WithIgnoredProxies(err)

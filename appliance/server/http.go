@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skerry.dev/skerry/appliance/sockets"
 	"skerry.dev/skerry/tls"
 )
 
@@ -26,7 +27,7 @@ func (s *Server) HTTPServer(h http.Handler) *http.Server {
 	return &http.Server{
 		Handler: s.Settings.Traces.Handler(h, Route), ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: headerBytesMax, ErrorLog: slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
-		ConnContext: tls.ConnContext, ConnState: s.Traffic.ConnState,
+		ConnContext: tls.ConnContext, ConnState: s.Traffic.ConnState, BaseContext: sockets.BaseContext(s.Settings.Network),
 	}
 }
 

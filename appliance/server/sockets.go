@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"sync"
 	"time"
 
+	"skerry.dev/skerry/appliance/sockets"
 	"skerry.dev/skerry/appliance/wait"
 )
 
@@ -17,19 +17,20 @@ const acceptGrace = 100 * time.Millisecond
 
 // Sockets are listening sockets by name. An appliance passes them on to the next one in the same process, so that the
 // addresses stay. Clients that connect in between wait.
-type Sockets map[string]*os.File
+type Sockets map[string]net.Listener
 
 // Close closes the sockets. Listeners that were made from them have their own descriptors, and stay open.
 func (s Sockets) Close() error {
 	var errs []error
-	for _, f := range s {
-		errs = append(errs, f.Close())
+	for _, l := range s {
+		errs = append(errs, l.Close())
 	}
 	return errors.Join(errs...)
 }
 
 // Listeners are the listeners of one appliance by name, below TLS. All must be added before the appliance runs.
 type Listeners struct {
+	network   sockets.Network
 	inherited Sockets
 	traffic   *Traffic
 	all       map[string]*pausableListener
@@ -40,18 +41,19 @@ type Listeners struct {
 }
 
 // NewListeners returns Listeners that use the inherited sockets, if there are any.
-func NewListeners(inherited Sockets, traffic *Traffic) *Listeners {
+func NewListeners(network sockets.Network, inherited Sockets, traffic *Traffic) *Listeners {
 	return &Listeners{
-		inherited: inherited, traffic: traffic, all: map[string]*pausableListener{}, reopening: make(chan struct{}),
+		network: network, inherited: inherited, traffic: traffic,
+		all: map[string]*pausableListener{}, reopening: make(chan struct{}),
 	}
 }
 
 // Listen opens a TCP listener, or takes over the inherited socket with that name. The caller must close it.
 func (ls *Listeners) Listen(ctx context.Context, name, addr string) (l net.Listener, err error) {
-	if f := ls.inherited[name]; f != nil {
-		l, err = net.FileListener(f)
+	if kept := ls.inherited[name]; kept != nil {
+		l, err = ls.network.Duplicate(kept)
 	} else {
-		l, err = new(net.ListenConfig).Listen(ctx, "tcp", addr)
+		l, err = ls.network.Listen(ctx, "tcp", addr)
 	}
 	if err != nil {
 		return nil, listenError(addr, err)
@@ -76,15 +78,11 @@ func (ls *Listeners) Keep(first func()) error {
 
 	kept := Sockets{}
 	for name, l := range ls.all {
-		s, ok := l.Listener.(interface{ File() (*os.File, error) })
-		if !ok {
-			return errors.Join(fmt.Errorf("keep the %s socket: it has no file descriptor", name), kept.Close())
-		}
-		f, err := s.File()
+		duplicate, err := ls.network.Duplicate(l.Listener)
 		if err != nil {
 			return errors.Join(fmt.Errorf("keep the %s socket: %w", name, err), kept.Close())
 		}
-		kept[name] = f
+		kept[name] = duplicate
 	}
 
 	first()

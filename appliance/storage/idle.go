@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"os"
@@ -123,8 +124,8 @@ func (p *diskPacer) restLightly() { p.lastWork = time.Now() }
 
 // mountLoop ends the pause after each mount and unmount, until ctx ends. If the kernel does not report them, the next
 // periodic check finds them.
-func (p *diskPacer) mountLoop(ctx context.Context) error {
-	mounts, err := os.Open("/proc/self/mountinfo")
+func (p *diskPacer) mountLoop(ctx context.Context, file string) error {
+	mounts, err := os.Open(cmp.Or(file, "/proc/self/mountinfo"))
 	if err != nil {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 func TestAMountEndsTheRestOfANode(t *testing.T) {
 	p := diskPacer{mounted: make(chan struct{}, 1)}
 	ended := make(chan struct{})
-	go func() { _ = p.mountLoop(t.Context()); close(ended) }() // ends with the test
+	go func() { _ = p.mountLoop(t.Context(), ""); close(ended) }() // ends with the test
 	t.Cleanup(func() { <-ended })
 	dir := t.TempDir()
 	wakes := func(event string, err error) {

@@ -128,7 +128,7 @@ func (s *Store) Watch(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.publishLoop(ctx) })
 	g.Go(func() error { return s.diskLoop(ctx) })
-	g.Go(func() error { return s.pacer.mountLoop(ctx) })
+	g.Go(func() error { return s.pacer.mountLoop(ctx, s.Settings.MountEvents) })
 	g.Go(func() error { return s.noteLoop(ctx) })
 	if s.Bucket != nil {
 		g.Go(func() error { return s.reachLoop(ctx) })

@@ -44,13 +44,26 @@ type Mutex struct {
 }
 
 // Lock takes the lock.
-func (m *Mutex) Lock() {
-	m.once.Do(func() { m.held = make(chan struct{}, 1) })
-	m.held <- struct{}{}
+func (m *Mutex) Lock() { m.slot() <- struct{}{} }
+
+// TryLock takes the lock if it is free, and reports whether it did.
+func (m *Mutex) TryLock() bool {
+	select {
+	case m.slot() <- struct{}{}:
+		return true
+	default:
+		return false
+	}
 }
 
 // Unlock releases the lock.
 func (m *Mutex) Unlock() { <-m.held }
+
+// slot returns the channel that has an element while the lock is held.
+func (m *Mutex) slot() chan<- struct{} {
+	m.once.Do(func() { m.held = make(chan struct{}, 1) })
+	return m.held
+}
 
 // Closed waits until ch is closed. It returns the error of ctx if that has ended.
 func Closed(ctx context.Context, ch <-chan struct{}) error {

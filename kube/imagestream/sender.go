@@ -51,7 +51,7 @@ type sender struct {
 	probes map[string]int
 	probed time.Time
 
-	slow sync.Mutex // held while a message is sent on a busy machine, so that it is the only one
+	slow wait.Mutex // held while a message is sent on a busy machine, so that it is the only one
 
 	// Only run uses these fields.
 	raised time.Time     // when the marker was last due

@@ -372,7 +372,7 @@ func TestTheAuditFileIsReopened(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "audit.log")
 	cfg := appliance.Config{Data: t.TempDir(), Listen: "127.0.0.1:0", TLS: config.TLSOff, AuditLog: file}
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), slog.New(slog.DiscardHandler))
+	a, err := appliance.Open(t.Context(), forTest(cfg), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/storage/backup"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 var laterLayer = []byte("later")
@@ -243,7 +243,7 @@ func TestABackupDoesNotWaitForTheUnneededLayersOfAHungNode(t *testing.T) {
 	})
 
 	s.stops[0]()
-	hung, err := new(net.ListenConfig).Listen(t.Context(), "tcp", addresses[0])
+	hung, err := faketime.Listen("tcp", addresses[0])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/rounds"
 )
 
@@ -337,7 +338,7 @@ func (c warningCollector) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestAJobNamesTheNodesWhosePullsAreUnknown(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startBusyRegistry(t)
 	r.stops[2]()
 

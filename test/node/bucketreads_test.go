@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"path"
 	"reflect"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage/backup"
 	"skerry.dev/skerry/test/fakes3"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A storeFault answers a request in the place of the object store, or returns false.
@@ -35,7 +35,7 @@ type faultyS3 struct {
 func openFaultyS3(t *testing.T) *faultyS3 {
 	t.Helper()
 	s := &faultyS3{Store: fakes3.New()}
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	srv := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if f := s.fault.Load(); f == nil || !(*f)(w, r) {
 			s.ServeHTTP(w, r)
 		}

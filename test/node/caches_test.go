@@ -4,7 +4,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestACacheAnswersWhenItsUpstreamDoesNot(t *testing.T) {
@@ -90,7 +90,7 @@ func TestAnUpstreamsCertificateIsTrustedByItsAuthority(t *testing.T) {
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	l := newProxy(t, far)
-	s := httptest.NewTLSServer(http.HandlerFunc(l.pass))
+	s := faketime.NewTLSServer(http.HandlerFunc(l.pass))
 	atEnd(t, s.Close)
 	l.host = strings.TrimPrefix(s.URL, "https://")
 	near.giveLogin(l.host, far.password)
@@ -214,7 +214,7 @@ func TestWhatIsDeletedInACacheIsFetchedAnew(t *testing.T) {
 }
 
 func TestMirrorsAreAskedBeforeTheUpstream(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	second := newProxy(t, far)
 	near.giveLogin(second.host, far.password)

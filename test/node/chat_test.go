@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // hears waits for a message with a text.
@@ -107,7 +107,7 @@ func TestAChatHearsOfNoRepairForAnExpiredToken(t *testing.T) {
 func TestAChatLosesOnlyAMessageThatItSinglesOut(t *testing.T) {
 	t.Parallel()
 	var notices atomic.Int32
-	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	chat := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		if strings.Contains(string(body), "has rejected a message") {
 			notices.Add(1)

@@ -32,7 +32,7 @@ func TestNodesWithOneConfigurationBecomeOneCluster(t *testing.T) {
 		dirs = append(dirs, cfg.Data)
 		go func() { // ends with ctx
 			log := slog.New(slog.NewTextHandler(t.Output(), nil)).With("node", cfg.Node)
-			a, err := appliance.Open(ctx, smallFiles(cfg), log)
+			a, err := appliance.Open(ctx, forTest(cfg), log)
 			opened <- err
 			if err == nil {
 				err = errors.Join(a.Run(ctx), a.Close())
@@ -89,7 +89,7 @@ func TestWhoDecidedToFoundDoesSoAfterACrash(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(cfg.Data, "meta"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), log)
+	a, err := appliance.Open(t.Context(), forTest(cfg), log)
 	if err != nil {
 		t.Fatal(err)
 	}

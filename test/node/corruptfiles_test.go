@@ -74,7 +74,7 @@ func TestFilesThatCannotBeRepairedStopTheStartWithARemedy(t *testing.T) {
 	f.stop()
 	wantRefused := func(name, remedy string) {
 		t.Helper()
-		a, err := appliance.Open(t.Context(), smallFiles(f.cfg), slog.New(slog.DiscardHandler))
+		a, err := appliance.Open(t.Context(), forTest(f.cfg), slog.New(slog.DiscardHandler))
 		if err == nil {
 			f.must(a.Close())
 		}

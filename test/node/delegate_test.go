@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // account makes an account with roles, "role on pattern" each, and returns its client.
@@ -96,7 +97,7 @@ func TestATokenNeverHasMoreThanItsOwner(t *testing.T) {
 }
 
 func TestUsersChangeOnlyTheirOwnPasswords(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	ctx := t.Context()
 	ann, bob := n.account("ann", "registry-editor on team"), n.account("bob")

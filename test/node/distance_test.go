@@ -3,7 +3,6 @@ package node_test
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -18,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/line"
 )
 
@@ -32,7 +32,7 @@ func TestAnImportOfARegistryOverlapsItsRequests(t *testing.T) {
 			image := ocitest.New(ocitest.Config(fmt.Sprintf(`{"n":%d}`, n)), base)
 			want = append(want, far.Add(fmt.Sprint("team/r", n/2), fmt.Sprint("v", n%2), image).Digest)
 		}
-		server := httptest.NewServer(far)
+		server := faketime.NewServer(far)
 		t.Cleanup(server.Close)
 		host := server.Listener.Addr().String()
 		near := start(t, appliance.Config{Data: t.TempDir()})
@@ -61,7 +61,7 @@ func TestAMirrorGivesItsConnectionToAPull(t *testing.T) {
 	far.Add("lab/model", "1", ocitest.New(endless))
 	far.Add("team/app", "1", ocitest.New(wanted))
 	var busy atomic.Bool
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.HasSuffix(r.URL.Path, endless.Digest.String()):
 			busy.Store(true)

@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func silent(api.ImagesReport) {}
@@ -115,7 +116,7 @@ func TestIndexesThatListEachOtherAreDeletedInTime(t *testing.T) {
 
 // The roles of the registry count, and every act is recorded.
 func TestWhoMayDeleteInARepositoryMayDoItByName(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	audit := filepath.Join(t.TempDir(), "audit.log")
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data"), AuditLog: audit})
 	for _, repo := range []string{"team/app", "other/app"} {

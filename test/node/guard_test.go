@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // withHeaders sends a request of the administrator. head has names and values of headers.
@@ -73,7 +74,7 @@ func TestOtherSitesAndImpersonationChangeNothing(t *testing.T) {
 }
 
 func TestOwnPagesPassBehindAProxy(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	urls := []string{"http://a.example", "http://b.example:81"}
 	public := start(t, appliance.Config{Data: t.TempDir(), PublicURLs: urls})
 	trusting := start(t, appliance.Config{Data: t.TempDir(), TrustedProxies: []string{"127.0.0.1"}})

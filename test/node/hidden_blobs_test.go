@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // tellingConfig is a configuration of which every reader shows something with the word "telltale".
@@ -101,7 +102,7 @@ func TestAConfigurationIsLimitedByItsRealSize(t *testing.T) {
 }
 
 func TestAStoredManifestThatWouldBeRefusedStaysUsable(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	config := []byte(tellingConfig)
 	n.putBlob("team/index", config)

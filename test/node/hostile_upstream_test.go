@@ -10,10 +10,11 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestAnImportVisitsEachPartOnce(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.part("org/app", "an image")
 	for _, tag := range []string{"inner", "middle", "outer"} {

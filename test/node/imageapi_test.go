@@ -15,11 +15,12 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // The API for image streams works without a cluster, and changes the same tags as a push.
 func TestImageStreamsWithoutACluster(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("team/app", "v1", []byte("layer"))
 	const streams = "/apis/image.openshift.io/v1/namespaces/team/imagestreams"

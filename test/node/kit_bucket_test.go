@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/test/fakes3"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -29,7 +29,7 @@ func openEndpoint(t *testing.T) *endpoint {
 	t.Helper()
 	e := new(endpoint)
 	e.Store(fakes3.New())
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { e.Load().ServeHTTP(w, r) }))
+	srv := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { e.Load().ServeHTTP(w, r) }))
 	atEnd(t, srv.Close)
 	e.url = srv.URL
 	return e

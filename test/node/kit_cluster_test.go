@@ -3,7 +3,6 @@ package node_test
 import (
 	"cmp"
 	"context"
-	cryptotls "crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -21,13 +20,19 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
-	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/tls"
 )
 
 // freeAddresses returns addresses for nodes.
-var freeAddresses = await.OwnAddresses
+func freeAddresses(t *testing.T, n int) []string {
+	t.Helper()
+	if faketime.Active() {
+		return faketime.Addresses(n)
+	}
+	return await.OwnAddresses(t, n)
+}
 
 // startThree runs three nodes of one registry, as change has them, until the end of the test.
 func startThree(t *testing.T, change ...func(node int, c *appliance.Config)) (
@@ -62,7 +67,7 @@ func startThree(t *testing.T, change ...func(node int, c *appliance.Config)) (
 		opening.Add(1)
 		running.Go(func() { // ends with ctx
 			log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", cfg.Node)
-			a, err := appliance.Open(ctx, smallFiles(cfg), log)
+			a, err := appliance.Open(ctx, forTest(cfg), log)
 			all[i] = a
 			opening.Done()
 			if err == nil {
@@ -91,7 +96,7 @@ func startThree(t *testing.T, change ...func(node int, c *appliance.Config)) (
 		t.Fatal(err)
 	}
 	t.Cleanup(transport.CloseIdleConnections)
-	return all, &http.Client{Transport: transport}, password
+	return all, &http.Client{Transport: faketime.Transport(transport)}, password
 }
 
 // A nodePair is a cluster of two nodes.
@@ -116,7 +121,7 @@ func startTwo(t *testing.T, addresses []string, configure func(node int, cfg *ap
 			}
 			configure(i, &cfg)
 			log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-			a, err := appliance.Open(t.Context(), smallFiles(cfg), log.With("node", cfg.Node))
+			a, err := appliance.Open(t.Context(), forTest(cfg), log.With("node", cfg.Node))
 			if err != nil {
 				t.Error(err)
 				return
@@ -196,11 +201,7 @@ func (s *restartableCluster) public(i int) *node {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	over := &http.Transport{TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
-	return &node{
-		t: s.t, url: "https://" + s.cfgs[i].Listen, password: strings.TrimSpace(string(password)),
-		over: &http.Client{Transport: over},
-	}
+	return &node{t: s.t, url: "https://" + s.cfgs[i].Listen, password: strings.TrimSpace(string(password)), over: unverified()}
 }
 
 func (s *restartableCluster) stopAll() {
@@ -268,7 +269,7 @@ func (s *restartableCluster) takesPush(i int, content string) {
 // runNode runs a node until stop or the end of the test.
 func runNode(t *testing.T, cfg appliance.Config) (stop func()) {
 	t.Helper()
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), slog.New(slog.DiscardHandler))
+	a, err := appliance.Open(t.Context(), forTest(cfg), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -302,7 +303,7 @@ func startMember(t *testing.T, name string, ahead time.Duration, cfg appliance.C
 	cfg = withClock(cfg, func() time.Time { return time.Now().Add(ahead) })
 	all := io.MultiWriter(append(logs, t.Output())...)
 	log := slog.New(slog.NewTextHandler(all, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), log.With("at", name))
+	a, err := appliance.Open(t.Context(), forTest(cfg), log.With("at", name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -327,9 +328,7 @@ func (m *member) do(method, path string, body io.Reader, auth func(*http.Request
 	}
 	req.Host = "registry.example"
 	auth(req)
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}}}
-	defer client.CloseIdleConnections()
-	resp, err := client.Do(req)
+	resp, err := unverified().Do(req)
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -347,7 +346,7 @@ func startJoinable(t *testing.T, cfg appliance.Config) (*appliance.Appliance, *a
 	cfg.Data, cfg.Listen, cfg.DiskSoft, cfg.DiskHigh, cfg.DiskCritical = t.TempDir(), "127.0.0.1:0", 100, 100, 100
 	cfg.SettleTime = time.Millisecond
 	log := slog.New(slog.NewTextHandler(t.Output(), nil)).With("node", cfg.Node)
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), log)
+	a, err := appliance.Open(t.Context(), forTest(cfg), log)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -360,8 +359,5 @@ func startJoinable(t *testing.T, cfg appliance.Config) (*appliance.Appliance, *a
 			t.Errorf("%s: %v", cfg.Node, err)
 		}
 	})
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return datadir.Dial(ctx, cfg.Data)
-	}
-	return a, &api.Client{HTTP: &http.Client{Transport: &http.Transport{DialContext: dial}}, Base: "http://skerry"}
+	return a, socketClient(cfg.Data)
 }

@@ -3,12 +3,10 @@ package node_test
 import (
 	"bytes"
 	"context"
-	cryptotls "crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -21,8 +19,8 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
-	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A corruptibleNode is a node whose files a test corrupts. Unlike start, its start does not wait for Open.
@@ -85,7 +83,7 @@ func (f *corruptibleNode) start() {
 	log := slog.New(slog.NewTextHandler(f.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("self", cfg.Node)
 	var running sync.WaitGroup
 	running.Go(func() {
-		a, err := appliance.Open(ctx, smallFiles(cfg), log)
+		a, err := appliance.Open(ctx, forTest(cfg), log)
 		for err == nil {
 			f.current.Store(a)
 			if err = a.Run(ctx); !errors.Is(err, appliance.ErrReopen) {
@@ -126,7 +124,7 @@ func (f *corruptibleNode) await(what string, is func() bool) {
 }
 
 // send returns the status 0 if there is no response.
-func (f *corruptibleNode) send(over *http.Transport, method, url string, body []byte) (int, string) {
+func (f *corruptibleNode) send(over http.RoundTripper, method, url string, body []byte) (int, string) {
 	req, err := http.NewRequestWithContext(f.t.Context(), method, url, bytes.NewReader(body))
 	f.must(err)
 	req.Header.Set("Content-Type", manifestType)
@@ -144,16 +142,11 @@ func (f *corruptibleNode) send(over *http.Transport, method, url string, body []
 }
 
 func (f *corruptibleNode) local(method, path string, body []byte) (int, string) {
-	data := f.cfg.Data
-	return f.send(&http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return datadir.Dial(ctx, data)
-	}}, method, "http://local"+path, body)
+	return f.send(faketime.Transport(socketOf(f.cfg.Data)), method, "http://local"+path, body)
 }
 
 func (f *corruptibleNode) get(url string) (int, string) {
-	return f.send(&http.Transport{
-		TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, //nolint:gosec // this is not about certificates
-	}, http.MethodGet, url, nil)
+	return f.send(unverified().Transport, http.MethodGet, url, nil)
 }
 
 func (f *corruptibleNode) push(tag string) {

@@ -3,12 +3,12 @@ package node_test
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/refused"
 )
 
@@ -35,7 +35,7 @@ func fakeKubernetes(t *testing.T, image string, streams ...string) (url string) 
 	if len(streams) > 0 {
 		more = `, {"name": "image.openshift.io"}`
 	}
-	cluster := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	cluster := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		items, streamed := "", len(streams) > 0 && strings.HasSuffix(r.URL.Path, "/imagestreams")
 		switch {

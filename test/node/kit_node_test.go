@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	cryptotls "crypto/tls"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -29,6 +30,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/delta/child"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/rounds"
 	"skerry.dev/skerry/test/skerry"
 )
@@ -55,6 +57,11 @@ func smallFiles(cfg appliance.Config) appliance.Config {
 	return cfg
 }
 
+// forTest completes the settings of a node. In fake time, the node gets the network in memory.
+func forTest(cfg appliance.Config) appliance.Config {
+	return smallFiles(faketime.Node(cfg))
+}
+
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == child.Command {
 		os.Exit(child.Work(os.Args[2:]))
@@ -75,7 +82,10 @@ func TestMain(m *testing.M) {
 	}
 	// Each httptest.Server closes the idle connections of http.DefaultTransport when it ends. A request of another test
 	// can fail then.
-	http.DefaultClient.Transport = ownTransport()
+	shared := ownTransport()
+	faketime.Share(shared)
+	http.DefaultClient.Transport = shared
+	faketime.Prepare(m)
 	os.Exit(m.Run())
 }
 
@@ -90,7 +100,9 @@ func atEnd(t *testing.T, f func()) {
 }
 
 func ownTransport() *http.Transport {
-	return http.DefaultTransport.(*http.Transport).Clone()
+	own := http.DefaultTransport.(*http.Transport).Clone()
+	own.DialContext = faketime.Dial
+	return own
 }
 
 // A node is a running appliance, spoken to over plain HTTP on loopback.
@@ -118,7 +130,7 @@ func start(t *testing.T, cfg appliance.Config) *node {
 	cfg.Listen, cfg.TLS, cfg.Node = "127.0.0.1:0", cmp.Or(cfg.TLS, config.TLSOff), "test"
 	cfg.SettleTime = cmp.Or(cfg.SettleTime, time.Millisecond)
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), log)
+	a, err := appliance.Open(t.Context(), forTest(cfg), log)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +151,7 @@ func start(t *testing.T, cfg appliance.Config) *node {
 		}
 		done <- err
 	}()
-	n.over = &http.Client{Transport: ownTransport()}
+	n.over = &http.Client{Transport: faketime.Transport(ownTransport())}
 	if addr := a.MetricsAddr(); addr != nil {
 		n.metrics = "http://" + addr.String()
 	}
@@ -237,11 +249,21 @@ func (n *node) client() *api.Client {
 
 // socketClient speaks to the control API of a data directory.
 func socketClient(data string) *api.Client {
+	return &api.Client{HTTP: &http.Client{Transport: faketime.Transport(socketOf(data))}, Base: "http://skerry"}
+}
+
+// socketOf returns a transport to the local socket of a data directory.
+func socketOf(data string) *http.Transport {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return datadir.Dial(ctx, data)
+		return datadir.Dial(faketime.Context(ctx), data)
 	}
-	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true}
-	return &api.Client{HTTP: &http.Client{Transport: transport}, Base: "http://skerry"}
+	return &http.Transport{DialContext: dial, DisableKeepAlives: true}
+}
+
+// unverified returns a client that accepts any certificate, and keeps no connection.
+func unverified() *http.Client {
+	over := &http.Transport{TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
+	return &http.Client{Transport: faketime.Transport(over)}
 }
 
 func (n *node) noError(err error) {

@@ -1,10 +1,10 @@
 package node_test
 
 import (
-	"net/http/httptest"
 	"testing"
 
 	"skerry.dev/skerry/test/fakes3"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A fakeS3 is an object store that runs until the end of its test.
@@ -16,7 +16,7 @@ type fakeS3 struct {
 func openS3(t *testing.T) *fakeS3 {
 	t.Helper()
 	store := fakes3.New()
-	srv := httptest.NewServer(store)
+	srv := faketime.NewServer(store)
 	atEnd(t, srv.Close)
 	return &fakeS3{store, srv.URL}
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // startCache starts a registry that is a pull-through cache of another one, under the name plant.
@@ -83,7 +83,7 @@ func newProxy(t *testing.T, to *node) *upstreamProxy {
 			r.Out.Header.Set("X-Forwarded-Proto", "https")
 		}
 	}}}
-	s := httptest.NewServer(http.HandlerFunc(l.pass))
+	s := faketime.NewServer(http.HandlerFunc(l.pass))
 	atEnd(t, s.Close)
 	l.host = strings.TrimPrefix(s.URL, "http://")
 	return l

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A receiver is a program that gets events.
@@ -36,7 +37,7 @@ type delivery struct {
 func newReceiver(t *testing.T) *receiver {
 	t.Helper()
 	r := &receiver{}
-	r.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+	r.Server = faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		body, err := io.ReadAll(req.Body)
 		if err != nil {
 			t.Error(err)

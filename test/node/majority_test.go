@@ -11,11 +11,12 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // Balancers ask /readyz/writes: it follows the majority, within seconds.
 func TestWithoutAMajorityWritesAreNotReady(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	first, client := startJoinable(t, appliance.Config{
 		Node: "n0", MetricsListen: "127.0.0.1:0", VoteAfter: time.Millisecond,
 	})

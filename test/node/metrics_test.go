@@ -260,7 +260,7 @@ func TestMetricsAreNotForTheNetworkUnlessForced(t *testing.T) {
 	cfg := appliance.Config{
 		Data: filepath.Join(t.TempDir(), "data"), Listen: "127.0.0.1:0", TLS: config.TLSOff, MetricsListen: "0.0.0.0:0",
 	}
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), discardLogger())
+	a, err := appliance.Open(t.Context(), forTest(cfg), discardLogger())
 	if err == nil {
 		t.Fatal("it started", a.Close())
 	}

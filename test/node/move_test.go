@@ -11,10 +11,11 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestAMovedRepositoryKeepsItsAgesAndHeldImages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, hook := newNode(t), newReceiver(t)
 	n.push("red/app", "9", []byte("nine"))
 	n.push("red/app", "10", []byte("ten"))

@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/tls"
 )
 
@@ -136,7 +137,7 @@ func TestANodeThatNeverAnsweredDoesNotCount(t *testing.T) {
 			_ = conn.Close()
 		}
 	}()
-	if _, err = applicant.Listen("tcp", at[1]); err == nil {
+	if _, err = applicant.Listen(t.Context(), "tcp", at[1]); err == nil {
 		_, err = peer.Join(t.Context(), dial, token, silent)
 	}
 	if err := errors.Join(err, applicant.Close()); err != nil {
@@ -185,7 +186,7 @@ func TestANodeThatRefusesIsNotAway(t *testing.T) {
 			s.start(1)
 		},
 		"another program": func(s *restartableCluster) {
-			l, err := net.Listen("tcp", s.cfgs[1].Listen)
+			l, err := faketime.Listen("tcp", s.cfgs[1].Listen)
 			if err != nil {
 				s.t.Fatal(err)
 			}

@@ -7,9 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,6 +20,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // An issuer that the configuration names lets its users in: as bearer, as password,
@@ -33,7 +32,7 @@ func TestAnIssuersUsersComeIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	mux := http.NewServeMux()
-	srv := httptest.NewTLSServer(mux)
+	srv := faketime.NewTLSServer(mux)
 	defer srv.Close()
 	answer := func(path string, v any) {
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(v) })
@@ -76,7 +75,7 @@ func TestAnIssuersUsersComeIn(t *testing.T) {
 // An issuer that takes connections and says nothing delays neither the start nor
 // anybody else.
 func TestAnIssuerThatIsAwayIsNotWaitedFor(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := faketime.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A streamsAPI is the API server of a cluster that answers for single image streams, and for
@@ -28,7 +28,7 @@ type streamsAPI struct {
 // besides runs a node beside it.
 func (c *streamsAPI) besides(t *testing.T) *node {
 	t.Helper()
-	s := httptest.NewServer(c)
+	s := faketime.NewServer(c)
 	atEnd(t, s.Close)
 	t.Cleanup(s.CloseClientConnections)
 	return start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, s.URL)})
@@ -98,7 +98,7 @@ func TestWhatAStreamNamesIsPulledAtOnce(t *testing.T) {
 	c := &streamsAPI{objects: map[string]string{}}
 	near, far := c.besides(t), start(t, appliance.Config{Data: t.TempDir()})
 	l, ours := newProxy(t, far), strings.TrimPrefix(near.url, "http://")
-	portal := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	portal := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte("<html>Welcome. Log in first."))
 	}))
 	defer portal.Close()

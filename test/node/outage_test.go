@@ -3,7 +3,6 @@ package node_test
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -11,12 +10,13 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/line"
 )
 
 // cacheOfOrigin makes n a cache of an upstream, under the name far. It returns the host of the upstream.
 func (n *node) cacheOfOrigin(upstream http.Handler, spec string) string {
-	server := httptest.NewServer(upstream)
+	server := faketime.NewServer(upstream)
 	atEnd(n.t, server.Close)
 	host := strings.TrimPrefix(server.URL, "http://")
 	for object := range strings.SplitSeq(line.Cache(host, spec), "---\n") {
@@ -129,7 +129,7 @@ func TestTheStatusShowsWhatEachMirrorSelects(t *testing.T) {
 }
 
 func TestAGuardedTagNamesItsMissingPlatformAndHowToDropIt(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, origin := newNode(t), new(ocitest.Origin)
 	host := n.cacheOfOrigin(origin, "")
 	n.gate("repositories: [prod/*], failOn: high, pushes: true")

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // wantRequested checks the names in the list of requested images, and returns its file.
@@ -96,7 +97,7 @@ func TestARequestDoesNotReturnWhenItsImageIsDeletedForGood(t *testing.T) {
 }
 
 func TestADismissedRequestWithAWrongLoginReturns(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	for range 2 {
 		n.wantAs(404, "wrong", "HEAD", "/v2/app/manifests/1?ns=vendor.test", nil)

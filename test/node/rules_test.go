@@ -5,7 +5,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const sourcesHead = "apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n"
@@ -100,7 +100,7 @@ func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	l := newProxy(t, far)
-	s := httptest.NewTLSServer(http.HandlerFunc(l.pass))
+	s := faketime.NewTLSServer(http.HandlerFunc(l.pass))
 	atEnd(t, s.Close)
 	l.host = strings.TrimPrefix(s.URL, "https://")
 	padded := strings.Replace(l.host, ":", ":0", 1)
@@ -136,7 +136,7 @@ func TestARuleThatNamesANamespaceKeepsItsTags(t *testing.T) {
 }
 
 func TestRetentionThatANamespaceHadStoppedNeedsAConfirmation(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.push("team/app", "1", []byte("1"))
 	n.push("other/app", "1", []byte("1"))

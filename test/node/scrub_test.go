@@ -16,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A check that runs beside a collection tells of no loss.
@@ -54,7 +55,7 @@ func TestWhatIsCollectedDuringACheckIsNotMissed(t *testing.T) {
 
 // The order in which the disk has the files does not show in the report.
 func TestAScrubListsMissingBlobsByAgeAndDamagedOnesByDigest(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := filepath.Join(t.TempDir(), "data")
 	n := start(t, appliance.Config{Data: data})
 	var missing, damaged []digest.Digest

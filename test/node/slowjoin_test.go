@@ -13,12 +13,14 @@ import (
 	"testing"
 
 	"github.com/opencontainers/go-digest"
+
+	"skerry.dev/skerry/test/faketime"
 )
 
 // holdLargeTransfers forwards connections. Each passes only its first 256 KiB to the target until release.
 func holdLargeTransfers(t *testing.T, address, target string) (release func()) {
 	t.Helper()
-	l, err := net.Listen("tcp", address)
+	l, err := faketime.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +29,7 @@ func holdLargeTransfers(t *testing.T, address, target string) (release func()) {
 	released := make(chan struct{})
 	forward := func(in net.Conn) {
 		defer in.Close()
-		out, err := net.Dial("tcp", target)
+		out, err := faketime.Dial(t.Context(), "tcp", target)
 		if err != nil {
 			return
 		}

@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/blobstore/stall"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // blockedOutput returns a log output whose queue for audit records is full until unblock.
@@ -29,7 +30,7 @@ func blockedOutput(t *testing.T) (output config.Output, unblock func()) {
 }
 
 func TestAFullAuditQueueRefusesChangesAndShowsOnAllNodes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := startCluster(t, freeAddresses(t, 2))
 	s.takesPush(0, "before")
 	s.stops[1]()
@@ -57,7 +58,7 @@ func TestAFullAuditQueueRefusesChangesAndShowsOnAllNodes(t *testing.T) {
 }
 
 func TestTheStatusDoesNotCountANodeThatHasJustStopped(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := startCluster(t, freeAddresses(t, 3))
 	eventually(t, "all nodes respond", func() bool { return len(s.reports(0).Cluster.Away) == 0 })
 	s.stops[2]()

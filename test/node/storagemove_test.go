@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // inBucket is a Config whose blobs are in a bucket.
@@ -253,7 +253,7 @@ func TestALateFirstRequestIsAnsweredBeforeAReopening(t *testing.T) {
 	s3 := openS3(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.credentials("good")
-	conn, err := net.Dial("tcp", strings.TrimPrefix(n.url, "http://"))
+	conn, err := faketime.Dial(t.Context(), "tcp", strings.TrimPrefix(n.url, "http://"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -91,7 +91,7 @@ func TestCertificateFilesAreServedAndReloaded(t *testing.T) {
 		Data: t.TempDir(), Node: "test", Listen: "127.0.0.1:0", TLS: config.TLSFiles,
 		TLSCert: put("tls.crt", oneCert), TLSKey: put("tls.key", oneKey), ClientCA: put("clients.crt", twoCert),
 	}
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), slog.New(slog.NewTextHandler(refused, &slog.HandlerOptions{
+	a, err := appliance.Open(t.Context(), forTest(cfg), slog.New(slog.NewTextHandler(refused, &slog.HandlerOptions{
 		Level: slog.LevelDebug,
 	})))
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/trace"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A traceReceiver takes traces by OTLP over HTTP.
@@ -34,7 +34,7 @@ type traceReceiver struct {
 func traced(t *testing.T) (r *traceReceiver, tracer *trace.Tracer, end func()) {
 	t.Helper()
 	r = &traceReceiver{spans: map[string]*tracev1.Span{}}
-	s := httptest.NewServer(r)
+	s := faketime.NewServer(r)
 	atEnd(t, s.Close)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", s.URL)
 	t.Setenv("OTEL_SERVICE_NAME", "registry-of-the-plant")

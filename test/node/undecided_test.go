@@ -3,7 +3,6 @@ package node_test
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // installed returns a stopped, unused registry. At its next start, it has a peer that is off.
@@ -27,7 +27,7 @@ func installed(t *testing.T) *restartableCluster {
 func TestAnUndecidedNodeLeavesNoTraceOutside(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int64
-	vendor := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	vendor := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		requests.Add(1)
 		http.NotFound(w, r)
 	}))
@@ -92,7 +92,7 @@ func TestAnUnusedNodeThatIsItsOnlyPeerServes(t *testing.T) {
 }
 
 func TestUnusedClonesWaitUntilOneIsUsed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := installed(t)
 	clone := s.cfgs[0]
 	clone.Data = clonedDisk(t, clone.Data)

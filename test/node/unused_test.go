@@ -99,7 +99,7 @@ func TestAnUnusedRegistryIsSetAsideOnlyForAValidToken(t *testing.T) {
 	wrong, parts := joining, strings.Split(joining.Token, ".")
 	parts[2] = strings.Repeat("a", len(parts[2]))
 	wrong.Token = strings.Join(parts, ".")
-	if a, err := appliance.Open(t.Context(), smallFiles(wrong), discardLogger()); err == nil {
+	if a, err := appliance.Open(t.Context(), forTest(wrong), discardLogger()); err == nil {
 		t.Fatal("a wrong token is accepted", a.Close())
 	}
 	wantAside(0)
@@ -119,7 +119,7 @@ func TestARegistryThatIsGivenUpAcknowledgesNothing(t *testing.T) {
 
 	cfg := older.cfgs[0]
 	cfg.Node, cfg.Peers = "older", config.Peers{Addresses: addresses, Secret: used.cfgs[0].Peers.Secret}
-	a, err := appliance.Open(t.Context(), smallFiles(cfg), discardLogger())
+	a, err := appliance.Open(t.Context(), forTest(cfg), discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}

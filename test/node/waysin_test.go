@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/files"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A way in has had its effect when machines get the bad image by the tag stable.
@@ -123,9 +124,9 @@ func inByStreamTag(w *wayWorld) attempt {
 
 // socketTarget is the target of commands that run on the node itself.
 func (n *node) socketTarget() bundle.Target {
-	client := socketClient(n.data)
-	client.HTTP.Transport.(*http.Transport).ExpectContinueTimeout = time.Minute // the registry may not read a body
-	return bundle.Target{HTTP: client.HTTP, Base: client.Base}
+	over := socketOf(n.data)
+	over.ExpectContinueTimeout = time.Minute // the registry may not read a body
+	return bundle.Target{HTTP: &http.Client{Transport: faketime.Transport(over)}, Base: "http://skerry"}
 }
 
 func inByLoad(w *wayWorld) attempt {

@@ -5,13 +5,13 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api/problem"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func webhookDoc(url, spec string) string {
@@ -20,7 +20,7 @@ func webhookDoc(url, spec string) string {
 
 func TestAWebhookIsCheckedWithoutARequest(t *testing.T) {
 	t.Parallel()
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	s := faketime.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		t.Errorf("the endpoint got %s %s", r.Method, r.URL)
 	}))
 	s.EnableHTTP2 = true

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // testWebhook tests the Webhook ci.
@@ -61,13 +61,13 @@ func TestTheTestOfAWebhookObeysTheRulesOfEvents(t *testing.T) {
 	t.Parallel()
 	const path = "/hooks/hunter2hunter2"
 	unreached, n := newReceiver(t), startForHooks(t, t.TempDir())
-	quoting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	quoting := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "no hook at "+r.URL.Path+strings.Repeat(".", 200)+"hunter2", http.StatusNotFound)
 	}))
 	t.Cleanup(quoting.Close)
-	redirecting := httptest.NewServer(http.RedirectHandler(unreached.URL, http.StatusTemporaryRedirect))
+	redirecting := faketime.NewServer(http.RedirectHandler(unreached.URL, http.StatusTemporaryRedirect))
 	t.Cleanup(redirecting.Close)
-	untrusted := httptest.NewTLSServer(unreached.Config.Handler)
+	untrusted := faketime.NewTLSServer(unreached.Config.Handler)
 	t.Cleanup(untrusted.Close)
 
 	const allowed = ", addresses: Loopback"

@@ -3,10 +3,10 @@ package components
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/meta"
 )
 
@@ -22,7 +22,7 @@ var errSearching = errors.New("releases and catalogs are still being read")
 // quickSearches lets readers share one search at a time. A search goes on when its readers have stopped waiting, so a
 // later reader finds its result.
 type quickSearches struct {
-	mu    sync.Mutex // guards the fields
+	mu    wait.Mutex // guards the fields
 	guard keep.Guard
 	last  *quickSearch
 }

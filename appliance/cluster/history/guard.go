@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"skerry.dev/skerry/appliance/wait"
 )
 
 var (
@@ -55,7 +56,7 @@ type Guard struct {
 
 	forked atomic.Bool
 
-	mu    sync.Mutex // held during a check
+	mu    wait.Mutex // held during a check
 	state guardState // guarded by mu
 }
 

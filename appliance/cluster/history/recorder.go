@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
+
+	"skerry.dev/skerry/appliance/wait"
 )
 
 // RestoreSkip is the least number of indexes that the log of a restored registry leaves out. No other log gets so far.
@@ -35,7 +36,7 @@ type Recorder struct {
 	// Confirm must return nil only if this node has applied all acknowledged changes.
 	Confirm func(context.Context) error
 
-	adding sync.Mutex // held from the decision to add a run until the run is stored
+	adding wait.Mutex // held from the decision to add a run until the run is stored
 }
 
 // Read returns the history as far as this node knows it.

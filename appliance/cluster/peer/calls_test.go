@@ -220,7 +220,7 @@ func TestConnectionsAreKept(t *testing.T) {
 		t.Errorf("%d dials", n)
 	}
 	// The same server at another address is dialed there.
-	at, err := a.peers.Listen("tcp", "127.0.0.1:0")
+	at, err := a.peers.Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ type Evictor struct {
 	cache *Cache
 	pulls lastPulls
 
-	evicting sync.Mutex // held during an eviction; guards lastCopies
+	evicting wait.Mutex // held during an eviction; guards lastCopies
 	// lastCopies has the IDs of the blobs that their upstreams lack, with the time of the response. Evictions skip these
 	// blobs for evictLong.
 	lastCopies map[uint64]time.Time

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -24,7 +24,7 @@ const mirrorsFor = 10 * time.Second
 type mirrorSets struct {
 	cfg *Config
 
-	mu    sync.Mutex       // held while the cluster is asked, because other callers need the answer, too
+	mu    wait.Mutex       // held while the cluster is asked, because other callers need the answer, too
 	known resource.Mirrors // of the cluster
 	read  bool             // whether the cluster has ever answered
 	next  time.Time        // when to ask the cluster again

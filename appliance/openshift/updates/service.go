@@ -4,12 +4,12 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/lru"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -40,7 +40,7 @@ type Service struct {
 	infos    lru.Cache[digest.Digest, *releaseInfo]
 	accepted lru.Cache[[32]byte, struct{}]
 
-	dataMu sync.Mutex // guards data; held while they are parsed
+	dataMu wait.Mutex // guards data; held while they are parsed
 	data   *graphData // the last that were read; may be nil
 
 	turn  chan struct{} // has one element while a request uses shown

@@ -80,7 +80,7 @@ type Centre struct {
 
 	directories lru.Cache[digest.Digest, struct{}] // see [fileSkippingSource]
 
-	changing sync.Mutex // held while a login, a history or the withdrawals are changed; guards resolver and choices
+	changing wait.Mutex // held while a login, a history or the withdrawals are changed; guards resolver and choices
 	resolver resolver
 	choices  choiceCache
 
@@ -88,7 +88,7 @@ type Centre struct {
 
 	mu     sync.Mutex // guards memory; never held while the log is written
 	memory leaderState
-	saving sync.Mutex // held while a page is saved, so that an older copy cannot overtake a newer one
+	saving wait.Mutex // held while a page is saved, so that an older copy cannot overtake a newer one
 
 	listing sync.Mutex // guards listed
 	listed  siteCache

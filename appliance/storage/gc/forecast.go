@@ -2,12 +2,12 @@ package gc
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 )
@@ -23,7 +23,7 @@ const (
 
 // pruneForecast is the forecast of the pruner's next run.
 type pruneForecast struct {
-	mu    sync.Mutex // held while the forecast is computed, because other callers need the result, too
+	mu    wait.Mutex // held while the forecast is computed, because other callers need the result, too
 	known api.PruningStatus
 	basis forecastBasis
 }

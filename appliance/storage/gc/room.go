@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 )
@@ -23,7 +23,7 @@ const reliefMax = time.Second
 
 // A freeableCache remembers how many bytes a collection would free.
 type freeableCache struct {
-	mu    sync.Mutex // guards the rest; held while the metadata is read
+	mu    wait.Mutex // guards the rest; held while the metadata is read
 	until time.Time
 	bytes int64
 	known bool
