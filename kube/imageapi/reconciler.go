@@ -33,7 +33,6 @@ type specReconciler struct {
 	due  map[meta.RepoName]map[string]time.Time // when tags are to be imported
 	busy map[meta.RepoName]bool                 // whose images are imported now
 	done chan meta.RepoName
-	now  func() time.Time
 	// behind has the streams with a tag that the gate keeps from the tag that it tracks.
 	behind map[meta.RepoName][]HeldError
 
@@ -54,7 +53,7 @@ type importDigests struct{ remote, local digest.Digest }
 func (a *API) reconcileSpecs(ctx context.Context) error {
 	k := &specReconciler{
 		API: a, due: map[meta.RepoName]map[string]time.Time{}, busy: map[meta.RepoName]bool{},
-		done: make(chan meta.RepoName, importsMax), now: time.Now, had: map[string]importDigests{},
+		done: make(chan meta.RepoName, importsMax), had: map[string]importDigests{},
 		held: map[streamTag]HeldError{}, behind: map[meta.RepoName][]HeldError{},
 	}
 	g, ctx := errgroup.WithContext(ctx)
@@ -194,10 +193,10 @@ func (r *specReconciler) next(
 ) (next time.Time, again bool) {
 	reached, failed := progress(s, t.Name)
 	if t.Generation != nil && *t.Generation > reached {
-		return r.now(), true
+		return time.Now(), true
 	}
 	if planned.IsZero() {
-		planned = r.now().Add(importEvery)
+		planned = time.Now().Add(importEvery)
 	}
 	return planned, failed || imagestream.IsScheduled(t)
 }
@@ -213,14 +212,14 @@ func (r *specReconciler) releaseHeld() {
 			delete(r.held, t)
 		case held.Outdated():
 			delete(r.held, t)
-			r.due[t.repo][t.tag] = r.now()
+			r.due[t.repo][t.tag] = time.Now()
 		}
 	}
 }
 
 // startImports starts the imports that are due. It returns how long it takes until the next one is due.
 func (r *specReconciler) startImports(ctx context.Context, g *errgroup.Group) time.Duration {
-	now := r.now()
+	now := time.Now()
 	first := now.Add(importEvery)
 	for repo, tags := range r.due {
 		if r.busy[repo] {
