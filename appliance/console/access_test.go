@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // grants returns the roles on web as ROLE SUBJECT.
@@ -26,6 +27,7 @@ func (r *registry) grants() string {
 }
 
 func TestTeamIsManagedByItsAdministrators(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	mira, ann := r.account("mira", "registry-admin"), r.account("ann", "registry-viewer")
@@ -70,6 +72,7 @@ func TestTeamIsManagedByItsAdministrators(t *testing.T) {
 }
 
 func TestMembersSayWhichWiderRolesApply(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	mira := r.account("mira", "registry-admin")
 	for _, g := range []api.Grant{
@@ -86,7 +89,7 @@ func TestMembersSayWhichWiderRolesApply(t *testing.T) {
 }
 
 func TestTeamHasATitleAndADescription(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	mira, ann := r.account("mira", "registry-admin"), r.account("ann", "registry-viewer")
@@ -115,6 +118,7 @@ func TestTeamHasATitleAndADescription(t *testing.T) {
 }
 
 func TestEverybodyMayPullOnlyAfterAQuestion(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	mira := r.account("mira", "registry-admin")
@@ -148,6 +152,7 @@ func secretOn(t *testing.T, text string, head http.Header) string {
 }
 
 func TestSecretsAreShownOnce(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	mira := r.account("mira", "registry-admin")
@@ -210,6 +215,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 }
 
 func TestNamesOfUsersStayText(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	r.push("web/shop", "2", "two")
@@ -256,6 +262,7 @@ func TestNamesOfUsersStayText(t *testing.T) {
 }
 
 func TestAllPagesNameTheSameRole(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	for role, name := range map[string]string{

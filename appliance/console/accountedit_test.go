@@ -10,10 +10,11 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestADisabledUserLosesAllAccessUntilEnabled(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root, session := r.visitor(r.admin.User, r.admin.Password), r.account("ann", "registry-admin")
 	ann := login{meta.SubjectUser, "ann", secret}
@@ -53,7 +54,7 @@ func TestADisabledUserLosesAllAccessUntilEnabled(t *testing.T) {
 }
 
 func TestANewSecretWarnsOfWhatTheOldOneCreated(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	made, err := r.admin.AddToken(t.Context(), "ci", api.TokenRequest{Role: "cluster-admin", On: []string{"*"}})
 	r.must(err)
@@ -64,7 +65,7 @@ func TestANewSecretWarnsOfWhatTheOldOneCreated(t *testing.T) {
 }
 
 func TestActivityNamesTheObjects(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.apply("RetentionPolicy", "{name: wipe-prod}", "{}")
 	r.must(r.admin.DeleteObject(t.Context(), api.ObjectName{Kind: "RetentionPolicy", Name: "wipe-prod"}))
@@ -82,7 +83,7 @@ func TestActivityNamesTheObjects(t *testing.T) {
 }
 
 func TestNewPasswordsNeedTheMinimumLength(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t, func(c *appliance.Config) { c.MinPasswordLength = 4 })
 	_, created := r.admin.AddUser(t.Context(), "ann", api.UserRequest{Password: "äöü"})
 	_, changed := r.admin.SetPassword(t.Context(), "admin", api.PasswordRequest{Password: "abc"})
@@ -96,7 +97,7 @@ func TestNewPasswordsNeedTheMinimumLength(t *testing.T) {
 }
 
 func TestTheConsoleNamesEachCredentialThatRemains(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	r.account("ann", "registry-admin")
@@ -111,7 +112,7 @@ func TestTheConsoleNamesEachCredentialThatRemains(t *testing.T) {
 }
 
 func TestTheConsoleDisablesAUserWithoutAnAccount(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	const disable, edit, list = "/console/accounts/-/disable", "/console/accounts/-/edit", "/console/accounts/"

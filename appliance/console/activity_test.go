@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestActivityIsOnlyForThoseWhoMayKnow(t *testing.T) {
@@ -143,7 +144,7 @@ func TestActivityIsDownloaded(t *testing.T) {
 }
 
 func TestAuditLogSaysWhatTheConsoleDid(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	file := filepath.Join(t.TempDir(), "audit")
 	r := startRegistry(t, func(c *appliance.Config) { c.AuditLog = file })
 	r.push("web/shop", "1", "one")

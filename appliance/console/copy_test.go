@@ -8,9 +8,11 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestTagsPointWhereTheyAreTold(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "old")
 	old := r.tags()
@@ -49,6 +51,7 @@ func (r *registry) protect(tag string) {
 }
 
 func TestACopyReplacesOnlyTheImageOfItsQuestion(t *testing.T) {
+	faketime.Parallel(t)
 	const path = "/console/images/lab/shop:1/-/copy"
 	for _, typed := range []string{"web/shop:1", "web/shop", "docker://web/shop:1", "`web/shop:1`,"} {
 		r := startRegistry(t)
@@ -79,6 +82,7 @@ func TestACopyReplacesOnlyTheImageOfItsQuestion(t *testing.T) {
 }
 
 func TestARefusedCopyLeavesNothingInTheTarget(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("lab/shop", "rc", "new")
 	r.push("web/shop", "stable", "released")
@@ -110,6 +114,7 @@ func TestARefusedCopyLeavesNothingInTheTarget(t *testing.T) {
 }
 
 func TestACopyWithoutATagLeadsToItsDigest(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("lab/shop", "rc", "new")
 	i, err := r.admin.Image(t.Context(), "lab/shop", "rc")
@@ -121,6 +126,7 @@ func TestACopyWithoutATagLeadsToItsDigest(t *testing.T) {
 }
 
 func TestAListActsOnlyOnTheImagesOfItsRows(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	for _, tag := range []string{"moved", "same", "gone"} {
 		r.push("web/shop", tag, tag)

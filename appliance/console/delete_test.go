@@ -8,6 +8,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // form returns the hidden fields of the form on a page that has the action.
@@ -42,6 +43,7 @@ func wantText(t *testing.T, page string, all ...string) {
 }
 
 func TestUndoLeavesWhatWasPushedAnew(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	for _, tag := range []string{"1", "2", "3"} {
 		r.push("web/shop", tag, "image "+tag)
@@ -65,6 +67,7 @@ func TestUndoLeavesWhatWasPushedAnew(t *testing.T) {
 }
 
 func TestImageWithoutATagIsDeletedAndRestored(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "old")
 	r.push("web/shop", "1", "new")
@@ -82,6 +85,7 @@ func TestImageWithoutATagIsDeletedAndRestored(t *testing.T) {
 }
 
 func TestRepositoryIsDeletedByItsName(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	r.push("web/shop", "2", "two")
@@ -111,6 +115,7 @@ func TestRepositoryIsDeletedByItsName(t *testing.T) {
 }
 
 func TestAllThatMatchAreDeletedAsAsked(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	for i := range 60 {
 		r.push("web/shop", "pr-"+string(rune('a'+i/10))+string(rune('0'+i%10)), "image")
@@ -137,6 +142,7 @@ func TestAllThatMatchAreDeletedAsAsked(t *testing.T) {
 }
 
 func TestDeletedImagesAreRestoredByWhoMayPush(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	r.push("web/shop", "2", "two")
@@ -168,6 +174,7 @@ func TestDeletedImagesAreRestoredByWhoMayPush(t *testing.T) {
 }
 
 func TestDeletedImagesAreLostForGoodAfterAQuestion(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "a secret")
 	root := r.visitor(r.admin.User, r.admin.Password)

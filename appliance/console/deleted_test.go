@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/plain/human"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const (
@@ -40,6 +41,7 @@ func (r *registry) deleteTwice() (older, newer string) {
 }
 
 func TestARowRestoresItsOwnImage(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	older, newer := r.deleteTwice()
 	root := r.visitor(r.admin.User, r.admin.Password)
@@ -64,6 +66,7 @@ func TestARowRestoresItsOwnImage(t *testing.T) {
 }
 
 func TestOfTwoSelectedRowsTheNewerOneGetsTheTag(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	_, newer := r.deleteTwice()
 	root := r.visitor(r.admin.User, r.admin.Password)
@@ -76,6 +79,7 @@ func TestOfTwoSelectedRowsTheNewerOneGetsTheTag(t *testing.T) {
 }
 
 func TestTheRowOfATagRestoresNoLaterDeletion(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "keep", "shown")
 	r.push("web/shop", "1", "shown")
@@ -94,6 +98,7 @@ func TestTheRowOfATagRestoresNoLaterDeletion(t *testing.T) {
 }
 
 func TestUndoRestoresItsOwnDeletion(t *testing.T) {
+	faketime.Parallel(t)
 	const page = "/console/images/web/shop"
 	r := startRegistry(t)
 	r.push("web/shop", "keep", "keep")
@@ -111,6 +116,7 @@ func TestUndoRestoresItsOwnDeletion(t *testing.T) {
 }
 
 func TestDeletedImagesHaveTheirCause(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	untagged := func(repo string) string {
 		r.push(repo, "1", "old")
@@ -149,6 +155,7 @@ func TestDeletedImagesHaveTheirCause(t *testing.T) {
 }
 
 func TestAPermanentDeletionNamesItsImagesEvenIfItFreesNothing(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("prod/app", "1", "shared")
 	r.push("prod/app", "alias", "shared")
@@ -171,6 +178,7 @@ func TestAPermanentDeletionNamesItsImagesEvenIfItFreesNothing(t *testing.T) {
 }
 
 func TestThePageOfADigestShowsTheTagsThatItDeletes(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "image")
 	i, err := r.admin.Image(t.Context(), "web/shop", "1")

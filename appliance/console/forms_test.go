@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // forms returns the forms that users can send, by path. The objects that they name exist in
@@ -45,6 +46,7 @@ func accessForms() map[string]url.Values {
 }
 
 func TestFormsOfWhoMayNotChangeNothing(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "old", "old")
 	r.push("web/shop", "1", "one")

@@ -16,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/console"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // commands returns the texts of a page that have a copy button.
@@ -27,6 +28,7 @@ func commands(page string) (all []string) {
 }
 
 func TestLinksPutOnlyValidNamesIntoCommands(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	for _, c := range []struct{ team, name, want string }{
@@ -44,6 +46,7 @@ func TestLinksPutOnlyValidNamesIntoCommands(t *testing.T) {
 }
 
 func TestCommandsQuoteTheNameOfTheAccount(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	_, page := r.account("x;id", "").get("/console/")
 	if all := commands(page); len(all) == 0 || !strings.HasPrefix(all[0], "podman login -u 'x;id' ") {
@@ -52,6 +55,7 @@ func TestCommandsQuoteTheNameOfTheAccount(t *testing.T) {
 }
 
 func TestFormsHaveLimits(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	large := url.Values{"name": {strings.Repeat("x", 256<<10)}}
 	root := r.visitor(r.admin.User, r.admin.Password)
@@ -108,6 +112,7 @@ func (r *registry) awaitCreation() {
 }
 
 func TestANewAccountSeesNothingOfADeletedOne(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	client := &api.Client{HTTP: http.DefaultClient, Base: r.url, User: "ann", Password: secret}
 	// use creates the account and a token, and returns the session with the activities that it sees.
@@ -132,6 +137,7 @@ func TestANewAccountSeesNothingOfADeletedOne(t *testing.T) {
 }
 
 func TestANewRobotWasNotUsed(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	used := func() bool {

@@ -3,7 +3,6 @@ package console_test
 import (
 	"html"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"regexp"
@@ -15,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const importPath = "/console/upstreams/import"
@@ -36,7 +36,7 @@ func startImportWorld(t *testing.T) *importWorld {
 	target, err := url.Parse(w.far.url)
 	near.must(err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
-	s := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+	s := faketime.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		if f := w.intercept.Load(); f == nil || !(*f)(out, r) {
 			proxy.ServeHTTP(out, r)
 		}
@@ -115,6 +115,7 @@ func TestAnImportAsksBeforeItReplacesATag(t *testing.T) {
 }
 
 func TestAnAnswerDoesNotCoverALaterPush(t *testing.T) {
+	faketime.Parallel(t)
 	w := startImportWorld(t)
 	w.far.push("web/shop", "1", "far")
 	w.push("web/shop", "1", "shown")
@@ -133,6 +134,7 @@ func TestAnAnswerDoesNotCoverALaterPush(t *testing.T) {
 }
 
 func TestAnImportOfSeveralTagsAsksAboutAPushedOne(t *testing.T) {
+	faketime.Parallel(t)
 	w := startImportWorld(t)
 	for _, tag := range []string{"1", "2"} {
 		w.far.push("web/shop", tag, "far "+tag)
@@ -151,6 +153,7 @@ func TestAnImportOfSeveralTagsAsksAboutAPushedOne(t *testing.T) {
 }
 
 func TestAnEstimateImportsWhatItHasShown(t *testing.T) {
+	faketime.Parallel(t)
 	w := startImportWorld(t)
 	w.far.push("web/shop", "1", "one")
 	shown := w.far.tags()
@@ -165,6 +168,7 @@ func TestAnEstimateImportsWhatItHasShown(t *testing.T) {
 }
 
 func TestTagsThatMatchNothingAreNotDone(t *testing.T) {
+	faketime.Parallel(t)
 	w := startImportWorld(t)
 	w.far.push("web/shop", "1", "one")
 	for _, do := range []string{"plan", "import"} {
@@ -192,6 +196,7 @@ func (w *importWorld) breakTags(last http.HandlerFunc) {
 }
 
 func TestACancelledImportListsWhatHasFailed(t *testing.T) {
+	faketime.Parallel(t)
 	w := startImportWorld(t)
 	w.breakTags(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 
@@ -201,6 +206,7 @@ func TestACancelledImportListsWhatHasFailed(t *testing.T) {
 }
 
 func TestAFailedImportListsWhatHasFailed(t *testing.T) {
+	faketime.Parallel(t)
 	w := startImportWorld(t)
 	w.breakTags(func(out http.ResponseWriter, _ *http.Request) { out.WriteHeader(http.StatusUnauthorized) })
 
@@ -212,6 +218,7 @@ func TestAFailedImportListsWhatHasFailed(t *testing.T) {
 }
 
 func TestTheErrorsOfUpstreamFormsNameNoFlags(t *testing.T) {
+	faketime.Parallel(t)
 	const connect = "/console/upstreams/connect"
 	private, _ := privateUpstream(t)
 	w := startImportWorld(t)
@@ -237,6 +244,7 @@ func TestTheErrorsOfUpstreamFormsNameNoFlags(t *testing.T) {
 }
 
 func TestAnUpstreamIsOpenOnlyAfterAResponse(t *testing.T) {
+	faketime.Parallel(t)
 	const list, connect = "/console/upstreams/", "/console/upstreams/connect?name=far"
 	w := startImportWorld(t)
 	if _, page := w.get(list); !strings.Contains(page, "Not tested") || strings.Contains(page, ">Open<") {
@@ -246,6 +254,7 @@ func TestAnUpstreamIsOpenOnlyAfterAResponse(t *testing.T) {
 }
 
 func TestAMirrorHasAnIntervalAndShowsItsRuns(t *testing.T) {
+	faketime.Parallel(t)
 	const list, change = "/console/upstreams/", "/console/upstreams/change?name=far"
 	w := startImportWorld(t)
 	w.far.push("web/shop", "1", "one")
@@ -268,6 +277,7 @@ func TestAMirrorHasAnIntervalAndShowsItsRuns(t *testing.T) {
 }
 
 func TestAnOldConnectionFormUndoesNothing(t *testing.T) {
+	faketime.Parallel(t)
 	const connect = "/console/upstreams/connect?name=far"
 	w := startImportWorld(t)
 	host, _, _ := strings.Cut(w.source, "/")

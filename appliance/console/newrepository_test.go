@@ -2,18 +2,18 @@ package console_test
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const newRepository = "/console/images/-/new"
 
 func TestNewRepositorySaysHowToPush(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	r.push("ops/tool", "1", "one")
@@ -50,10 +50,10 @@ func TestNewRepositorySaysHowToPush(t *testing.T) {
 }
 
 func TestNewRepositoryFollowsAnother(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	admin := r.visitor(r.admin.User, r.admin.Password)
-	far := httptest.NewTLSServer(http.NotFoundHandler())
+	far := faketime.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(far.Close)
 	_, err := r.admin.ApplyObject(t.Context(), api.ApplyRequest{Document: `{apiVersion: skerry.dev/v1, kind: Upstream,
 		metadata: {name: far.example}, spec: {registry: "` + far.Listener.Addr().String() + `"}}`})

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"skerry.dev/skerry/test/faketime"
 )
 
 // earlierLink returns the first link of a page to the form with an earlier document.
@@ -20,6 +22,7 @@ func (v *visitor) earlierLink(path string) string {
 }
 
 func TestAFormOpensAnEarlierDocument(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	const list, change = "/console/quotas/", "/console/quotas/change?name=web"
@@ -54,6 +57,7 @@ func TestAFormOpensAnEarlierDocument(t *testing.T) {
 }
 
 func TestATeamRestoresItsDeletedPolicy(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	lead, member := r.account("lea", "registry-admin"), r.account("mira", "registry-editor")
 	const team, forms = "/console/teams/web", "/console/teams/web/-/retention/"

@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestAllRetentionRulesAreShownEditedAndPreviewed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	r.push("web/shop", "2", "old")
@@ -40,7 +41,7 @@ func TestAllRetentionRulesAreShownEditedAndPreviewed(t *testing.T) {
 }
 
 func TestAWebhooksSecretIsStoredAndNeverShown(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	const list, path = "/console/webhooks/", "/console/webhooks/change"
@@ -71,7 +72,7 @@ func TestAWebhooksSecretIsStoredAndNeverShown(t *testing.T) {
 }
 
 func TestNoPageShowsTheURLOfAChatsWebhook(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	r.apply("Webhook", "{name: ops}", "{url: '"+r.url+"/hunter2', format: Slack, suspend: true}")
@@ -92,6 +93,7 @@ func TestNoPageShowsTheURLOfAChatsWebhook(t *testing.T) {
 }
 
 func TestAFormSaysThatItOmitsTheEndOfALongList(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	for _, n := range []int{200, 201} {

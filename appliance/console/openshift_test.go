@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // The tokens of the cluster. The signature of accountToken is never checked.
@@ -107,7 +107,7 @@ func (o *openShift) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func startWithOpenShift(t *testing.T, to string) (*visitor, *openShift) {
 	t.Helper()
 	o := &openShift{}
-	cluster := httptest.NewTLSServer(o)
+	cluster := faketime.NewTLSServer(o)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cluster.Certificate().Raw})
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	text := fmt.Sprintf(`{"current-context": "a", "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
@@ -144,7 +144,7 @@ func (v *visitor) until(page, want string) {
 }
 
 func TestSignInWithOpenShift(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	v, _ := startWithOpenShift(t, "/console/images/web/shop")
 	if _, text := v.get("/console/images/"); !strings.Contains(text, "web/shop") || strings.Contains(text, "other/app") {
 		t.Error("ann does not see what she may pull, or sees more")
@@ -162,7 +162,7 @@ func TestSignInWithOpenShift(t *testing.T) {
 
 // OpenShift imports spec.dockerImageRepository once, and at most 50 of its tags.
 func TestFormPromisesNoMoreThanTheClusterImports(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	v, o := startWithOpenShift(t, "/console/")
 	v.until(newRepository, "It gets an image stream in the cluster.")
 	_, text := v.get(newRepository)
@@ -184,7 +184,7 @@ func TestFormPromisesNoMoreThanTheClusterImports(t *testing.T) {
 }
 
 func TestNewRepositoryIsAnImageStreamInTheCluster(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	v, o := startWithOpenShift(t, "/console/")
 	v.until(newRepository, "It gets an image stream in the cluster.")
 	form := url.Values{"team": {"web"}, "name": {"postgres"}, "source": {"far.example/postgres"}, "fill": {"mirror"}}

@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // lists checks that a page has the text has, and lacks the text lacks.
@@ -23,6 +24,7 @@ func (v *visitor) lists(path, has, lacks string) {
 }
 
 func TestLongListsHavePagesAndASearch(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	for i := range 52 {
 		name := fmt.Sprintf("n%02d", i)
@@ -56,6 +58,7 @@ func TestLongListsHavePagesAndASearch(t *testing.T) {
 }
 
 func TestReferrersHavePages(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	to := ocitest.Registry{URL: r.url, User: r.admin.User, Password: r.admin.Password}
 	image := ocitest.New(ocitest.NewBlob(ocispec.MediaTypeEmptyJSON, "one"))
@@ -99,6 +102,7 @@ func TestSwappedDatesKeepTheFilter(t *testing.T) {
 }
 
 func TestEachSearchForImagesTakesAPastedName(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "7", "one")
 	image, err := r.admin.Image(t.Context(), "web/shop", "7")
@@ -125,6 +129,7 @@ func TestEachSearchForImagesTakesAPastedName(t *testing.T) {
 }
 
 func TestCommandsWorkWithoutTLS(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	check := func(where, page string) {

@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const passwordPath = "/console/password/"
@@ -20,6 +21,7 @@ func passwords(old, next, again string) url.Values {
 }
 
 func TestUsersChangeTheirOwnPassword(t *testing.T) {
+	faketime.Parallel(t)
 	audit := filepath.Join(t.TempDir(), "audit")
 	r := startRegistry(t, func(c *appliance.Config) { c.AuditLog = audit })
 	ann, other := r.account("ann", "registry-viewer"), r.visitor("ann", secret)

@@ -6,12 +6,16 @@ import (
 	"net/url"
 	"regexp"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestEachTagThatAButtonDeletesIsOnAPage(t *testing.T) {
+	faketime.Parallel(t)
 	const tags = 510
 	r := startRegistry(t)
 	to := ocitest.Registry{URL: r.url, User: r.admin.User, Password: r.admin.Password}
@@ -24,6 +28,7 @@ func TestEachTagThatAButtonDeletesIsOnAPage(t *testing.T) {
 	}
 	r.apply("RetentionPolicy", "{name: builds}",
 		"{rules: [{repositories: [web/*], tags: [build-*], keep: {pushedWithin: 1ms}}]}")
+	synctest.Sleep(time.Second)
 
 	root := r.visitor(r.admin.User, r.admin.Password)
 	preview := root.job(url.Values{"do": {"retention"}})

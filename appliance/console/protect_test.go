@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestProtectedTagsStay(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "1", "one")
 	r.push("web/shop", "2", "two")
@@ -39,7 +40,7 @@ func TestProtectedTagsStay(t *testing.T) {
 }
 
 func TestATeamSetsAndSeesItsRules(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web/shop", "build-1", "one")
 	r.push("web/shop", "v1", "two")

@@ -20,9 +20,15 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
-// A registry is a whole registry on loopback, because forms change things through its control API.
+func TestMain(m *testing.M) {
+	faketime.Prepare(m)
+	m.Run()
+}
+
+// A registry is a whole registry, because forms change things through its control API.
 type registry struct {
 	*testing.T
 	url   string
@@ -31,7 +37,7 @@ type registry struct {
 
 const secret = "correct horse battery staple"
 
-// startRegistry runs a registry until the end of the test.
+// startRegistry runs a registry until the end of the test. In fake time, it returns when all jobs of the node wait.
 func startRegistry(t *testing.T, change ...func(*appliance.Config)) *registry {
 	t.Helper()
 	data := filepath.Join(t.TempDir(), "data")
@@ -43,7 +49,7 @@ func startRegistry(t *testing.T, change ...func(*appliance.Config)) *registry {
 		c(&cfg)
 	}
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	a, err := appliance.Open(t.Context(), cfg, log)
+	a, err := appliance.Open(t.Context(), faketime.Node(cfg), log)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,6 +65,8 @@ func startRegistry(t *testing.T, change ...func(*appliance.Config)) *registry {
 			t.Errorf("close: %v", err)
 		}
 	})
+	faketime.Wait()
+
 	password, err := os.ReadFile(filepath.Join(data, "admin-password"))
 	if err != nil {
 		t.Fatal(err)

@@ -7,10 +7,11 @@ import (
 
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestOneRepositoryIsMadePublicAndPrivate(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	for _, repo := range []string{"web/shop", "web/shop/db", "web/blog"} {
 		r.push(repo, "1", repo)
@@ -48,7 +49,7 @@ func TestOneRepositoryIsMadePublicAndPrivate(t *testing.T) {
 }
 
 func TestARepositoryIsNotMadePublicWithoutASlashOrAPermission(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.push("web", "1", "one")
 	r.push("web/shop", "1", "one")
@@ -65,7 +66,7 @@ func TestARepositoryIsNotMadePublicWithoutASlashOrAPermission(t *testing.T) {
 }
 
 func TestTheQuestionForACacheNamesPrivateImages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.apply("Upstream", "{name: far}", "{registry: '"+strings.TrimPrefix(r.url, "http://")+"', offline: true}")
 	root := r.visitor(r.admin.User, r.admin.Password)

@@ -8,10 +8,11 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestAdministratorsSeeDownloadAndDismissRequests(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	admin, mira := r.visitor(r.admin.User, r.admin.Password), r.account("mira", "registry-admin")
 	const page, file = "/console/requested/", "/console/requested/requested.txt"
@@ -49,7 +50,7 @@ func TestAdministratorsSeeDownloadAndDismissRequests(t *testing.T) {
 }
 
 func TestTheRequestsHavePagesAndASearch(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	admin := r.visitor(r.admin.User, r.admin.Password)
 	for i := range 60 {

@@ -10,6 +10,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/sites"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const (
@@ -40,6 +41,7 @@ func (v *visitor) pressApply(path string, typed ...string) (status int, page str
 }
 
 func TestAChangeThatTakesImagesFromSitesAsksFirst(t *testing.T) {
+	faketime.Parallel(t)
 	r, root := startFleet(t)
 	const released = "1 site (ship) will no longer keep 3 images safe from retention and pruning"
 	objects := func() string { return r.stored("Rollout", "base") + r.stored("Site", "ship") }
@@ -73,6 +75,7 @@ func TestAChangeThatTakesImagesFromSitesAsksFirst(t *testing.T) {
 }
 
 func TestAnAnswerCoversOnlyTheSitesAndImagesOfItsQuestion(t *testing.T) {
+	faketime.Parallel(t)
 	r, root := startFleet(t)
 	_, page := root.pressApply(changeBase, "tags", "2 3")
 	for _, meanwhile := range []func(){
@@ -96,6 +99,7 @@ func TestAnAnswerCoversOnlyTheSitesAndImagesOfItsQuestion(t *testing.T) {
 }
 
 func TestTheFieldsOfSitesAndRolloutsKeepWhatOnlyTheYAMLHas(t *testing.T) {
+	faketime.Parallel(t)
 	r, root := startFleet(t)
 	r.apply("Rollout", "{name: base}", "{sites: {matchExpressions: [{key: kind, operator: In, values: [ship, boat]}]}, "+
 		"images: [{repository: web/shop}], maxConcurrency: 3, paused: true, windows: [{from: '02:00', to: '04:00'}]}")
@@ -129,6 +133,7 @@ func TestTheFieldsOfSitesAndRolloutsKeepWhatOnlyTheYAMLHas(t *testing.T) {
 }
 
 func TestANewTokenOrADeletionNamesTheSiteThatItCutsOff(t *testing.T) {
+	faketime.Parallel(t)
 	r, root := startFleet(t)
 	const renew, remove = "/console/sites/-/token?name=ship", "/console/sites/-/delete?name=ship"
 	first := root.ask(renew)
@@ -178,6 +183,7 @@ func (r *registry) postAsSite(path string, body any) {
 }
 
 func TestResumeAndUnpinNameWhatTheSitesDelete(t *testing.T) {
+	faketime.Parallel(t)
 	r, root := startFleet(t)
 	const base, spec = "/console/rollouts/base", "{images: [{repository: web/shop, tags: ['2', '3']}]}"
 	_, err := r.admin.PinRollout(t.Context(), api.RolloutPin{Name: "base", Action: api.PinSet})
@@ -202,6 +208,7 @@ func TestResumeAndUnpinNameWhatTheSitesDelete(t *testing.T) {
 }
 
 func TestAFailedForecastIsNotNothing(t *testing.T) {
+	faketime.Parallel(t)
 	w, as := team(t)
 	w.centre() // it has no objects
 	const unknown = "It is unknown which images the sites will delete"

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestAFleetIsRunFromTheConsole(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	admin := r.visitor(r.admin.User, r.admin.Password)
 	site := url.Values{"name": {"ship"}, "labels": {"kind=ship"}}

@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A fleet answers for a centre. It knows only the selector kind=ship, which selects all sites.
@@ -153,6 +154,7 @@ func TestARegistryWithoutSitesDoesNotMentionThem(t *testing.T) {
 }
 
 func TestTheFirstSiteIsReachedFromThePageOfNodes(t *testing.T) {
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	for path, want := range map[string]string{

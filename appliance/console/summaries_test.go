@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A login is a user or a token of the random test. The zero value is an anonymous client.
@@ -215,7 +216,7 @@ func (p *population) compareLabels() {
 var accessSeeds = flag.Uint64("access-seeds", 12, "how many random sets of roles are compared with real requests")
 
 func TestSummariesOfAccessAgreeWithRequests(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	ann := r.user("ann")
 	r.grant("registry-viewer", ann.kind, ann.name, "web")
@@ -242,7 +243,7 @@ func TestSummariesOfAccessAgreeWithRequests(t *testing.T) {
 }
 
 func TestPrivateClosesANamespaceOrNamesWhatIsOpen(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	const page = "/console/teams/web"

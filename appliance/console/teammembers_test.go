@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const (
@@ -36,7 +37,7 @@ func (v *visitor) isAsked(path string, form url.Values, texts ...string) url.Val
 }
 
 func TestTheListOfNamespacesHasPages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	for i := range 52 {
 		r.grant("registry-viewer", meta.SubjectUser, fmt.Sprint("user", i), fmt.Sprintf("n%02d", i))
@@ -50,7 +51,7 @@ func TestTheListOfNamespacesHasPages(t *testing.T) {
 }
 
 func TestEachRoleForEverybodyNeedsAnAnswer(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	mira, joe := r.account("mira", "registry-admin"), r.user("joe")
 	for group, client := range map[string]login{auth.GroupAuthenticated: joe, auth.GroupUnauthenticated: {}} {
@@ -74,7 +75,7 @@ func TestEachRoleForEverybodyNeedsAnAnswer(t *testing.T) {
 }
 
 func TestNoOtherSpellingOrFormReachesEverybody(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root, joe := r.visitor(r.admin.User, r.admin.Password), r.user("joe")
 	for _, group := range []string{auth.GroupAuthenticated, auth.GroupUnauthenticated} {
@@ -101,7 +102,7 @@ func TestNoOtherSpellingOrFormReachesEverybody(t *testing.T) {
 }
 
 func TestPrivateEndsExactlyTheRolesForEverybodyThatItsPageHasShown(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	mira := r.account("mira", "registry-admin")
 	r.grant("registry-viewer", meta.SubjectGroup, auth.GroupUnauthenticated, "webs/app")
@@ -129,7 +130,7 @@ func TestPrivateEndsExactlyTheRolesForEverybodyThatItsPageHasShown(t *testing.T)
 }
 
 func TestTheLastAdministratorLeavesOnlyAfterAQuestion(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	mira, ann := r.account("mira", "registry-admin"), r.account("ann", "registry-viewer")
 	r.token(r.admin, "web/ci")
@@ -150,7 +151,7 @@ func TestTheLastAdministratorLeavesOnlyAfterAQuestion(t *testing.T) {
 }
 
 func TestALowerRoleSaysThatTheHigherOneRemains(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	r.account("joe", "registry-editor")
@@ -171,7 +172,7 @@ func TestALowerRoleSaysThatTheHigherOneRemains(t *testing.T) {
 }
 
 func TestAMemberSeesHerEmptyNamespace(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	ann, joe := r.account("ann", "registry-editor"), r.account("joe", "")
 	for path, want := range map[string]string{
@@ -187,7 +188,7 @@ func TestAMemberSeesHerEmptyNamespace(t *testing.T) {
 }
 
 func TestOnlyARealChangeOfARoleIsRecorded(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t)
 	r.account("mira", "registry-admin")
 	mira := r.client(login{meta.SubjectUser, "mira", secret})

@@ -4,20 +4,20 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/tls/certfile"
 )
 
 // privateUpstream starts a registry with tokens and its own CA, and returns its host and that CA.
 func privateUpstream(t *testing.T) (host, ca string) {
 	t.Helper()
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := faketime.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, password, _ := r.BasicAuth()
 		switch {
 		case r.URL.Path == "/token" && password == secret:
@@ -34,6 +34,7 @@ func privateUpstream(t *testing.T) (host, ca string) {
 }
 
 func TestTheUpstreamFormTestsBeforeItSaves(t *testing.T) {
+	faketime.Parallel(t)
 	const path = "/console/upstreams/connect"
 	host, ca := privateUpstream(t)
 	r := startRegistry(t)
@@ -53,6 +54,7 @@ func TestTheUpstreamFormTestsBeforeItSaves(t *testing.T) {
 }
 
 func TestConcurrentUpstreamsKeepTheirEntries(t *testing.T) {
+	faketime.Parallel(t)
 	const n = 6
 	_, ca := privateUpstream(t)
 	r := startRegistry(t)
@@ -87,6 +89,7 @@ func TestConcurrentUpstreamsKeepTheirEntries(t *testing.T) {
 }
 
 func TestASecondUpstreamOfARegistryKeepsTheCredentials(t *testing.T) {
+	faketime.Parallel(t)
 	const path, list = "/console/upstreams/connect", "/console/upstreams/"
 	host, ca := privateUpstream(t)
 	r := startRegistry(t)
@@ -104,6 +107,7 @@ func TestASecondUpstreamOfARegistryKeepsTheCredentials(t *testing.T) {
 }
 
 func TestTheDeletionOfAnUpstreamNamesWhatGoesAndWhatRemains(t *testing.T) {
+	faketime.Parallel(t)
 	host, ca := privateUpstream(t)
 	r := startRegistry(t)
 	_, err := r.admin.SetUpUpstream(t.Context(), api.UpstreamSetup{

@@ -3,17 +3,17 @@ package console_test
 import (
 	"html"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // startEndpoint returns the URL of an endpoint that accepts requests, except for the path /broken.
 func startEndpoint(t *testing.T) string {
 	t.Helper()
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/broken" {
 			http.Error(w, "<b>down</b>", http.StatusBadGateway)
 		}
@@ -23,7 +23,7 @@ func startEndpoint(t *testing.T) string {
 }
 
 func TestThePageSaysWhyAWebhookGetsNoEvents(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, endpoint := startRegistry(t), startEndpoint(t)
 	root := r.visitor(r.admin.User, r.admin.Password)
 	const list, allowed = "/console/webhooks/", "', addresses: Loopback"
@@ -56,7 +56,7 @@ func TestThePageSaysWhyAWebhookGetsNoEvents(t *testing.T) {
 }
 
 func TestThePageSaysThatAnIsolatedRegistrySendsNoEvents(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startRegistry(t, func(c *appliance.Config) { c.Isolated = true })
 	r.apply("Webhook", "{name: ci}", "{url: '"+startEndpoint(t)+"', addresses: Loopback}")
 	_, page := r.visitor(r.admin.User, r.admin.Password).get("/console/webhooks/")

@@ -36,3 +36,14 @@ func TestUntilEndsWithTheConditionOrTheContext(t *testing.T) {
 		})
 	}
 }
+
+func TestTryLockTakesOnlyAFreeMutex(t *testing.T) {
+	var m wait.Mutex
+	if !m.TryLock() || m.TryLock() {
+		t.Error("want the lock at the first try, and not at the second")
+	}
+	m.Unlock()
+	if !m.TryLock() {
+		t.Error("the lock is not free after Unlock")
+	}
+}

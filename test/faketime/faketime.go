@@ -96,8 +96,15 @@ func Test(t *testing.T, test func(*testing.T)) {
 	})
 }
 
+// Wait is [synctest.Wait] in fake time, and does nothing in real time.
+func Wait() {
+	if Active() {
+		synctest.Wait()
+	}
+}
+
 // Active reports whether the caller runs in fake time.
 func Active() bool {
 	now := time.Now()
-	return now == now.Round(0) //nolint:staticcheck,revive // only the real clock has a monotonic reading, which == compares
+	return now == now.Round(0) //nolint:staticcheck // == compares the monotonic reading, which fake time lacks
 }

@@ -47,7 +47,7 @@ func (unshared) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // NewUnstartedServer is like [httptest.NewUnstartedServer]. Unlike [httptest.NewTestServer], the server has an address
-// that a node can dial. In fake time, its method Client is of no use.
+// that a node can dial.
 func NewUnstartedServer(h http.Handler) *httptest.Server {
 	l, err := Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -60,12 +60,20 @@ func NewUnstartedServer(h http.Handler) *httptest.Server {
 func NewServer(h http.Handler) *httptest.Server {
 	s := NewUnstartedServer(h)
 	s.Start()
-	return s
+	return withClient(s)
 }
 
 // NewTLSServer is like [httptest.NewTLSServer].
 func NewTLSServer(h http.Handler) *httptest.Server {
 	s := NewUnstartedServer(h)
 	s.StartTLS()
+	return withClient(s)
+}
+
+// withClient lets the client of a started server use [Network].
+func withClient(s *httptest.Server) *httptest.Server {
+	if t, ok := s.Client().Transport.(*http.Transport); ok && Active() {
+		t.DialContext = Dial
+	}
 	return s
 }

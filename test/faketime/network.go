@@ -1,6 +1,7 @@
 package faketime
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -33,7 +34,7 @@ func Network() sockets.Network {
 // Node returns cfg for a node that never waits for the kernel, if the caller runs in fake time.
 func Node(cfg config.Config) config.Config {
 	if Active() {
-		cfg.Network, cfg.MountEvents = memory, os.DevNull
+		cfg.Network, cfg.MountEvents = cmp.Or(cfg.Network, Network()), os.DevNull
 	}
 	return cfg
 }

@@ -17,12 +17,13 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A digest is no permission (I7): each way that there is to get at a blob of a
 // repository that one may not pull is tried.
 func TestABlobIsReadThroughRepositoriesOneMayPull(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	secret := []byte("a secret layer")
 	n.push("secret/app", "v1", secret)
@@ -69,7 +70,7 @@ func TestABlobIsReadThroughRepositoriesOneMayPull(t *testing.T) {
 
 // A token is good for what it was asked for, also when its owner may more.
 func TestATokensScopeLimitsMountsToo(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	content := []byte("a layer")
 	n.push("one/app", "v1", content)
@@ -94,7 +95,7 @@ func TestATokensScopeLimitsMountsToo(t *testing.T) {
 }
 
 func TestUploadsBelongToTheirRepository(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	ann := n.robot("ann", "registry-editor on ann")
 	mallory := n.robot("mallory", "registry-editor on mallory")
@@ -112,7 +113,7 @@ func TestUploadsBelongToTheirRepository(t *testing.T) {
 
 // Whatever a path is written like, it names one repository or none.
 func TestPathTricks(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	secret := []byte("a secret layer")
 	n.push("secret/app", "v1", secret)
@@ -141,7 +142,7 @@ func TestPathTricks(t *testing.T) {
 }
 
 func TestTheCatalogShowsWhatOneMayPull(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	for i := range 5 {
 		n.push(fmt.Sprintf("ann/app%d", i), "v1", []byte("x"))
@@ -201,7 +202,7 @@ func TestTheCatalogShowsWhatOneMayPull(t *testing.T) {
 }
 
 func TestAnonymousPull(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	content := []byte("for everybody")
 	n.push("public/app", "v1", content)
@@ -239,7 +240,7 @@ func TestAnonymousPull(t *testing.T) {
 }
 
 func TestTheControlAPIIsForAdministrators(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	robot := n.robot("r", "registry-admin on *", "cluster-admin on team")
 	for _, path := range []string{"/status", "/users", "/tokens", "/grants", "/backup"} {
@@ -268,7 +269,7 @@ func TestTheControlAPIIsForAdministrators(t *testing.T) {
 // The account of the first start may be deleted once there is another
 // administrator, and does not come back.
 func TestADeletedAdminStaysDeleted(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := t.TempDir()
 	n := start(t, appliance.Config{Data: data})
 	password, err := n.client().AddUser(t.Context(), "root", api.UserRequest{Admin: true})
@@ -309,7 +310,7 @@ func records(t *testing.T, file string) (all []map[string]any) {
 }
 
 func TestEveryActIsAudited(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	file := filepath.Join(t.TempDir(), "audit.log")
 	n := start(t, appliance.Config{Data: t.TempDir(), AuditLog: file})
 	ann := n.robot("ann", "registry-editor on ann")
@@ -369,7 +370,7 @@ func TestEveryActIsAudited(t *testing.T) {
 
 // logrotate renames the file, and says so.
 func TestTheAuditFileIsReopened(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	file := filepath.Join(t.TempDir(), "audit.log")
 	cfg := appliance.Config{Data: t.TempDir(), Listen: "127.0.0.1:0", TLS: config.TLSOff, AuditLog: file}
 	a, err := appliance.Open(t.Context(), forTest(cfg), slog.New(slog.DiscardHandler))
@@ -390,9 +391,9 @@ func TestTheAuditFileIsReopened(t *testing.T) {
 	if _, err := os.Stat(file); err != nil {
 		t.Error(err)
 	}
-	_, err = appliance.Open(t.Context(), appliance.Config{
+	_, err = appliance.Open(t.Context(), forTest(appliance.Config{
 		Data: t.TempDir(), Listen: "127.0.0.1:0", TLS: config.TLSOff, AuditLog: filepath.Join(file, "x"),
-	}, slog.New(slog.DiscardHandler))
+	}), slog.New(slog.DiscardHandler))
 	if err == nil || !strings.Contains(err.Error(), "audit log") {
 		t.Errorf("a file that cannot be: %v", err)
 	}
@@ -400,7 +401,7 @@ func TestTheAuditFileIsReopened(t *testing.T) {
 
 // Kubelet finds a name alone in docker's config.json, where docker keeps a refresh token.
 func TestALoginWithoutAPasswordGetsAdvice(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	for _, path := range []string{"/v2/", "/v2/_token", "/v2/team/app/manifests/1"} {
 		for password, advised := range map[string]bool{"": true, "wrong": false} {

@@ -13,11 +13,12 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // The policy for what comes over the network holds for what comes on a disk, with the signatures that are there.
 func TestOnlyWhatIsSignedIsLoaded(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	records := filepath.Join(t.TempDir(), "audit")
 	near := start(t, appliance.Config{Data: t.TempDir()})
 	far := start(t, appliance.Config{Data: t.TempDir(), AuditLog: records})
@@ -82,7 +83,7 @@ func (l networkTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // Where tags are for what is signed, a bundle brings signatures before the tags that need them.
 func TestSignedImagesAreLoadedWhereOnlyTheseHaveTags(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	near, far := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	team := newSigner(t)
 	near.putImage("org/app", "1", []byte("{}"), layer(1, 1000))

@@ -8,10 +8,11 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestNoRouteNamesAnAccountWithoutALogin(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.grant(meta.SubjectGroup, "system:unauthenticated", "registry-viewer on public")
 	robot := n.robot("telltale", "registry-editor on public")

@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage/backup"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A slowBackup is one whose client has read the first bytes, and waits.
@@ -62,7 +63,7 @@ func (b *slowBackup) restore() (data string, report *backup.Report) {
 }
 
 func TestABackupGoesOnPastABlobThatCannotBeRead(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	first, later := layer(60, largeBlobSize), []byte("later")
 	n.push("a/first", "1", first)
@@ -86,7 +87,7 @@ func TestABackupGoesOnPastABlobThatCannotBeRead(t *testing.T) {
 
 // A single wrong byte on the disk with the backup must not cost all images.
 func TestABackupThatWasDamagedLaterIsRestoredWithoutTheDamagedBlob(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	first, later := []byte("the bytes of the first image"), []byte("later")
 	n.push("a/first", "1", first)
@@ -121,7 +122,7 @@ func TestABackupThatWasDamagedLaterIsRestoredWithoutTheDamagedBlob(t *testing.T)
 }
 
 func TestABackupHoldsWhatIsDeletedMeanwhile(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{
 		Data: filepath.Join(t.TempDir(), "data"), Grace: time.Millisecond, OrphanAge: time.Nanosecond,
 	})
@@ -156,7 +157,7 @@ func TestABackupHoldsWhatIsDeletedMeanwhile(t *testing.T) {
 
 // An open snapshot would keep every page that pushes replace.
 func TestADatabaseDoesNotGrowWithEveryPushWhileABackupCopiesBlobs(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	n.push("a/first", "1", layer(60, largeBlobSize))
 	b := n.beginBackup()
@@ -182,7 +183,7 @@ func TestADatabaseDoesNotGrowWithEveryPushWhileABackupCopiesBlobs(t *testing.T) 
 
 // In a cluster, another node may collect such a blob while the backup runs.
 func TestALostBlobOfADeletedImageIsNoProblem(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w, content := watch(t, appliance.Config{}), []byte("layer")
 	w.push("team/app", "1", content)
 	w.noError(os.Remove(blobFile(w.data, content)))

@@ -66,25 +66,19 @@ func backupBesideDeletion(t *testing.T, change func(*appliance.Config)) ([]*appl
 	for _, a := range all {
 		nodes = append(nodes, &node{t: t, a: a, url: "https://" + a.Addr().String(), password: password, over: over})
 	}
-	eventually(t, "pushes work", func() bool {
-		status, _ := nodes[0].do(http.MethodGet, "/readyz/writes", "", nil)
-		return status == http.StatusOK
-	})
 
 	nodes[0].push("a/later", "1", laterLayer)
 	nodes[1].want(http.StatusOK, http.MethodHead, "/v2/a/later/manifests/1", "", nil) // it has caught up
 	b := nodes[1].pausedBackup()
 	nodes[0].deleteImage("a/later", laterLayer)
-	for _, n := range nodes { // a pull waits until the node has the deletion, and a dry run does not
-		n.want(http.StatusNotFound, http.MethodHead, "/v2/a/later/manifests/1", "", nil)
-	}
+	settle(t) // a dry run does not wait until its node has the deletion
 	return all, nodes, b
 }
 
 const collectPath = "/apis/skerry.dev/v1/collect"
 
 func TestACollectionByHandTakesNothingFromABackupOnAnotherNode(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	_, nodes, b := backupBesideDeletion(t, func(*appliance.Config) {})
 
 	for _, n := range nodes {
@@ -108,7 +102,7 @@ func TestACollectionByHandTakesNothingFromABackupOnAnotherNode(t *testing.T) {
 }
 
 func TestANodeWithoutItsDiskLetsNoCollectionEndABackup(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	all, nodes, _ := backupBesideDeletion(t, func(*appliance.Config) {})
 	nodes[2].push("a/third", "1", []byte("third")) // a node without blobs would accept the empty directory as its disk
 	unplug(t, all[2].Parts().Settings.Data)
@@ -122,7 +116,7 @@ func TestANodeWithoutItsDiskLetsNoCollectionEndABackup(t *testing.T) {
 }
 
 func TestAScheduledCollectionWaitsForABackupThatOutlastsTheGrace(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const grace = 3 * time.Second
 	all, nodes, b := backupBesideDeletion(t, func(c *appliance.Config) {
 		c.Grace, c.CollectFirst, c.CollectEvery = grace, grace/6, grace/6
@@ -146,8 +140,7 @@ func TestAScheduledCollectionWaitsForABackupThatOutlastsTheGrace(t *testing.T) {
 func TestASiteThatNeedsRoomEndsABackup(t *testing.T) {
 	t.Parallel()
 	for name, pushedAgain := range map[string]bool{"the blob is gone": false, "it is pushed again": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, name, func(t *testing.T) {
 			n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data"), Grace: time.Millisecond})
 			n.push("a/later", "1", laterLayer)
 			b := n.pausedBackup()
@@ -168,7 +161,7 @@ func TestASiteThatNeedsRoomEndsABackup(t *testing.T) {
 }
 
 func TestABackupNamesTheImagesOfItsOwnSnapshot(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	n.push("a/deleted", "1", laterLayer)
 	n.push("a/moved", "1", laterLayer)
@@ -202,6 +195,7 @@ func loseLaterLayer(t *testing.T, push func(*node)) (survivor *node) {
 		replicas = slices.DeleteFunc(replicas, func(path string) bool { _, err := os.Stat(path); return err != nil })
 		return len(replicas) > 0
 	})
+	unsettled(t)
 	s.stops[2]()
 	for _, path := range replicas {
 		if err := os.Remove(path); err != nil {
@@ -213,7 +207,7 @@ func loseLaterLayer(t *testing.T, push func(*node)) (survivor *node) {
 }
 
 func TestALayerOfAnInterruptedPushStopsNoBackup(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := loseLaterLayer(t, func(n *node) { n.putBlob("ci/app", laterLayer) })
 
 	data, report := n.beginBackup().restore()
@@ -224,7 +218,7 @@ func TestALayerOfAnInterruptedPushStopsNoBackup(t *testing.T) {
 }
 
 func TestABackupDoesNotWaitForTheUnneededLayersOfAHungNode(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const layers = 12 // each would take 10 seconds
 	addresses := freeAddresses(t, 2)
 	s := startCluster(t, addresses[:1])
@@ -237,10 +231,6 @@ func TestABackupDoesNotWaitForTheUnneededLayersOfAHungNode(t *testing.T) {
 	witness.Witness = true
 	runNode(t, witness)
 	s.cfgs = append(s.cfgs, witness)
-	eventually(t, "the witness has the metadata", func() bool {
-		status, err := s.local(1).Status(t.Context())
-		return err == nil && status.Contents.Blobs == layers
-	})
 
 	s.stops[0]()
 	hung, err := faketime.Listen("tcp", addresses[0])
@@ -260,7 +250,7 @@ func TestABackupDoesNotWaitForTheUnneededLayersOfAHungNode(t *testing.T) {
 }
 
 func TestAnUnreachableLayerOfADeletedImageStopsABackup(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := loseLaterLayer(t, func(n *node) {
 		n.push("ci/app", "1", laterLayer)
 		n.deleteImage("ci/app", laterLayer)
@@ -273,7 +263,7 @@ func TestAnUnreachableLayerOfADeletedImageStopsABackup(t *testing.T) {
 }
 
 func TestABackupIsNotCorruptBecauseADeletedImageHadLostABlob(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.push("a/later", "1", laterLayer)
 	n.deleteImage("a/later", laterLayer)

@@ -17,7 +17,7 @@ import (
 )
 
 func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	var reads atomic.Int64
 	counting := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -51,7 +51,7 @@ func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
 		}
 	}
 	bucket.Bucket = "restored"
-	r, err := d.Restore(t.Context(), 0, t.TempDir(), bucket, discardLogger())
+	r, err := d.Restore(faketime.Context(t.Context()), 0, t.TempDir(), bucket, discardLogger())
 	if err != nil || r.Blobs != 4 || len(s3.Blobs("restored")) != 4 {
 		t.Errorf("restored %+v: %v", r, err)
 	}
@@ -63,7 +63,7 @@ func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
 }
 
 func TestScheduledBackupsShowInStatusAndMetrics(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir(), Backup: config.Backup{Dir: filepath.Join(t.TempDir(), "backups")}}
 	n := startWithMetrics(t, cfg)
 	gauge := func(name string) float64 {

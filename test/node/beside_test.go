@@ -213,7 +213,7 @@ func (p *pipeline) checkRelease(tag string) {
 func TestCleanupBesidePushesAndPullsKeepsEachRelease(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(rounds.Of(1, 8)) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+		faketime.Run(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := startBusyRegistry(t)
 			jobs := cleanupJobs(time.Millisecond)
 			jobs["collection"] = func(ctx context.Context, c *api.Client) error {
@@ -296,7 +296,7 @@ func (r *busyRegistry) checkShrunk(pipelines []*pipeline) {
 
 // Each job deletes many images, while clients of the other nodes pull those that are about to go.
 func TestAPullOnAnyNodeSparesAnImageFromARunningJob(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const idle = 3 * time.Second // so a pull just before the start of rm also counts
 	r := startBusyRegistry(t)
 	for name, prefix := range map[string]string{"retention": "build", "rm": "test", "pruner": "loose"} {
@@ -340,6 +340,7 @@ func (c warningCollector) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestAJobNamesTheNodesWhosePullsAreUnknown(t *testing.T) {
 	faketime.Parallel(t)
 	r := startBusyRegistry(t)
+	unsettled(t)
 	r.stops[2]()
 
 	client := r.local(0)

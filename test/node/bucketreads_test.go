@@ -145,8 +145,7 @@ func storeOutages(s *faultyS3, empty, foreign *fakes3.Store) map[string]storeFau
 func TestAnOutageOfTheStoreIsNoLoss(t *testing.T) {
 	t.Parallel()
 	for name := range storeOutages(nil, nil, nil) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, name, func(t *testing.T) {
 			s3, empty, foreign := openFaultyS3(t), fakes3.New(), fakes3.New()
 			n := start(t, appliance.Config{Data: t.TempDir(), Storage: s3.storage})
 			layers := [][]byte{layer(1, 300_000), layer(2, 300_000), []byte("small")}
@@ -195,8 +194,7 @@ func TestAnOutageOfTheStoreIsNoLoss(t *testing.T) {
 func TestTheStatusNamesDownloadsThatKeepFailing(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"each blob fails", "each blob is denied", "large blobs fail"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, name, func(t *testing.T) {
 			s3 := openFaultyS3(t)
 			n := start(t, appliance.Config{Data: t.TempDir(), Storage: s3.storage})
 			for i, content := range [][]byte{layer(1, 300_000), layer(2, 300_000), []byte("small")} {
@@ -221,8 +219,7 @@ func TestOneUnreadableObjectCostsOnlyItsImages(t *testing.T) {
 		"hollow": s3Error(404, "NoSuchKey"), "archived": s3Error(403, "InvalidObjectState"),
 		"disabled key": s3Error(400, "KMS.DisabledException"), "short": endsAfter(content, 100_000),
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, name, func(t *testing.T) {
 			s3 := openFaultyS3(t)
 			n := start(t, appliance.Config{Data: t.TempDir(), Storage: s3.storage})
 			n.push("team/app", "old", content)
@@ -247,7 +244,7 @@ func TestOneUnreadableObjectCostsOnlyItsImages(t *testing.T) {
 }
 
 func TestACheckForABlobCostsOneRequest(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3, content := openFaultyS3(t), layer(1, 300_000)
 	n := start(t, appliance.Config{Data: t.TempDir(), Storage: s3.storage})
 	n.push("team/app", "v1", content)
@@ -288,8 +285,7 @@ func TestEachKindOfPushRepairsAnUnreadableObject(t *testing.T) {
 			n.noError(err)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, name, func(t *testing.T) {
 			s3 := openFaultyS3(t)
 			n := start(t, appliance.Config{Data: t.TempDir(), Storage: s3.storage})
 			n.push("team/app", "v1", content)
@@ -302,7 +298,7 @@ func TestEachKindOfPushRepairsAnUnreadableObject(t *testing.T) {
 }
 
 func TestALostPartOfAnObjectIsKnownAfterARestart(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3, content := openFaultyS3(t), layer(1, 300_000)
 	cfg := appliance.Config{Data: t.TempDir(), Storage: s3.storage}
 	n := start(t, cfg)
@@ -327,7 +323,7 @@ func TestALostPartOfAnObjectIsKnownAfterARestart(t *testing.T) {
 }
 
 func TestAnUnreadableObjectOfACacheIsFetchedAgain(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3, content := openFaultyS3(t), layer(1, 300_000)
 	far, near, _ := startCacheWith(t, appliance.Config{Data: t.TempDir(), Storage: s3.storage}, "")
 	far.push("org/app", "1", content)

@@ -7,10 +7,11 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestTheStatusNamesABucketThatRefusesWrites(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), Storage: config.Storage{
 		Kind: "s3", Bucket: "images", Endpoint: s3.url, KeyID: "good", Key: "secret",

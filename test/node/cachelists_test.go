@@ -10,10 +10,11 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/trust"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestACacheWithoutAListPassesTheFailureOn(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x")).String()
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/"+d, "", nil)
@@ -23,7 +24,7 @@ func TestACacheWithoutAListPassesTheFailureOn(t *testing.T) {
 }
 
 func TestACacheOfAStaleCacheIsStale(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x")).String()
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/org/app/manifests/1", "", nil)
@@ -40,7 +41,7 @@ func TestACacheOfAStaleCacheIsStale(t *testing.T) {
 }
 
 func TestABusyUpstreamMayHaveWhatItsMirrorLacks(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	_, near, l := startCache(t, "freshFor: 0s")
 	near.apply("apiVersion: config.openshift.io/v1\nkind: ImageTagMirrorSet\nmetadata: {name: second}\n" +
 		"spec: {imageTagMirrors: [{source: '" + l.host + "/org', mirrors: ['" + l.host + "/empty']}]}\n")
@@ -69,7 +70,7 @@ func (n *node) wantAbsent(path string, stale bool) {
 }
 
 func TestAnUnsignedImageIsPulledInAnOutage(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	tag := trust.Tag(far.putImage("org/app", "1", []byte("{}"), []byte("x")))
 	const manifests = "/v2/plant/org/app/manifests/"
@@ -102,7 +103,7 @@ func TestAnUnsignedImageIsPulledInAnOutage(t *testing.T) {
 }
 
 func TestAMirroredImageIsFirstPulledInAnOutage(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	far.putImage("org/app", "2", []byte("{}"), []byte("second"))
@@ -117,7 +118,7 @@ func TestAMirroredImageIsFirstPulledInAnOutage(t *testing.T) {
 }
 
 func TestEveryNodeKnowsThatAnImageIsUnsigned(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	signature := "/v2/plant/org/app/manifests/" + trust.Tag(far.putImage("org/app", "1", []byte("{}"), []byte("x")))
 	l := newProxy(t, far)

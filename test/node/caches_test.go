@@ -17,7 +17,7 @@ import (
 )
 
 func TestACacheAnswersWhenItsUpstreamDoesNot(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	content := layer(1, 200_000)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
@@ -58,7 +58,7 @@ func TestACacheAnswersWhenItsUpstreamDoesNot(t *testing.T) {
 }
 
 func TestWhatNobodyCanSayIsNotMissing(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	_, near, l := startCache(t, "")
 	l.cut.Store(true)
 	near.want(http.StatusServiceUnavailable, http.MethodGet, "/v2/plant/org/app/tags/list", "", nil)
@@ -70,7 +70,7 @@ func TestWhatNobodyCanSayIsNotMissing(t *testing.T) {
 }
 
 func TestOneAddressServesEveryUpstreamAndNoOther(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	if status, got, _ := near.head("/v2/org/app/manifests/1?ns=" + l.host); status != http.StatusOK || got != d {
@@ -86,7 +86,7 @@ func TestOneAddressServesEveryUpstreamAndNoOther(t *testing.T) {
 
 // The authority that signed an upstream's certificate is in the ConfigMap of image.config, under host..port.
 func TestAnUpstreamsCertificateIsTrustedByItsAuthority(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	l := newProxy(t, far)
@@ -112,7 +112,7 @@ func TestAnUpstreamsCertificateIsTrustedByItsAuthority(t *testing.T) {
 }
 
 func TestDockerHubIsFoundByAnyOfItsNames(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	near := start(t, appliance.Config{Data: t.TempDir()})
 	near.apply("apiVersion: skerry.dev/v1\nkind: Upstream\nmetadata: {name: hub}\n" +
 		"spec: {registry: registry-1.docker.io, offline: true}\n")
@@ -123,7 +123,7 @@ func TestDockerHubIsFoundByAnyOfItsNames(t *testing.T) {
 }
 
 func TestAnUpstreamThatIsOfflineIsNeverAsked(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	content := layer(1, 200_000)
 	far.putImage("org/app", "1", []byte("{}"), content)
@@ -147,7 +147,7 @@ func TestAnUpstreamThatIsOfflineIsNeverAsked(t *testing.T) {
 }
 
 func TestListsAreThoseOfTheUpstreamWhileItAnswers(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	for _, tag := range []string{"3", "2", "10"} {
@@ -182,7 +182,7 @@ func TestListsAreThoseOfTheUpstreamWhileItAnswers(t *testing.T) {
 // Who deletes an image in a cache wants the room, or a fresh copy: the next pull has it from the
 // upstream, by whichever name.
 func TestWhatIsDeletedInACacheIsFetchedAnew(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 1h")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	const manifests = "/v2/plant/org/app/manifests/"
@@ -235,7 +235,7 @@ func TestMirrorsAreAskedBeforeTheUpstream(t *testing.T) {
 }
 
 func TestASourceThatIsNeverToBeContactedIsNotAskedForTags(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	near.apply("apiVersion: config.openshift.io/v1\nkind: ImageDigestMirrorSet\nmetadata: {name: second}\nspec: " +
@@ -248,7 +248,7 @@ func TestASourceThatIsNeverToBeContactedIsNotAskedForTags(t *testing.T) {
 
 // An image that is named by its digest comes from a mirror for digests, with its signature. No mirror has tags.
 func TestAnImportByDigestNeedsNoMirrorForTags(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	signature := strings.Replace(d.String(), ":", "-", 1) + ".sig"
@@ -265,7 +265,7 @@ func TestAnImportByDigestNeedsNoMirrorForTags(t *testing.T) {
 }
 
 func TestADeadMirrorDoesNotStopAnImport(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	near.apply("apiVersion: config.openshift.io/v1\nkind: ImageDigestMirrorSet\nmetadata: {name: dead}\n" +
@@ -286,7 +286,7 @@ func TestADeadMirrorDoesNotStopAnImport(t *testing.T) {
 }
 
 func TestAnImportBringsAllThatBelongsToAnImage(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	one, two := layer(1, 300_000), layer(2, 300_000)
 	amd := far.pushImage("org/app", "amd64", layeredImage([]byte("{1}"), one))
@@ -349,7 +349,7 @@ func TestAnImportBringsAllThatBelongsToAnImage(t *testing.T) {
 }
 
 func TestAMirrorIsKeptUpToDate(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 1m")
 	for _, tag := range []string{"1.0", "2.0", "0.9", "latest"} {
 		far.putImage("org/app", tag, []byte(`{"`+tag+`":1}`), layer(tag[0], 100_000))
@@ -379,7 +379,7 @@ func TestAMirrorIsKeptUpToDate(t *testing.T) {
 
 // One node mirrors, and all can say which mirrors fail, until they do not any more.
 func TestEveryNodeSaysWhichMirrorsFail(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	l := newProxy(t, far)
 	all, client, password := startThree(t)
@@ -401,7 +401,7 @@ func TestEveryNodeSaysWhichMirrorsFail(t *testing.T) {
 }
 
 func TestAShortNameIsLookedForInOrder(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "")
 	second := newProxy(t, far)
 	far.putImage("app", "1", []byte("{}"), []byte("x"))
@@ -430,7 +430,7 @@ func TestAShortNameIsLookedForInOrder(t *testing.T) {
 }
 
 func TestAnImportNamesWhatDoesNotCome(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	far.putImage("org/app", "v1", []byte(`{"os":"linux","architecture":"amd64"}`), layer(1, 10))
 	far.putImage("org/app", "v2", []byte(`{"os":"linux","architecture":"arm64"}`), layer(2, 10))
@@ -458,7 +458,7 @@ func TestAnImportNamesWhatDoesNotCome(t *testing.T) {
 
 // Registries list tags of deleted images, and tags of images in formats that are no longer supported.
 func TestOneTagDoesNotKeepTheOthersAway(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "")
 	for _, tag := range []string{"a-gone", "b-old", "c-good"} {
 		far.putImage("org/app", tag, []byte("{}"), []byte("x"))
@@ -488,7 +488,7 @@ func TestOneTagDoesNotKeepTheOthersAway(t *testing.T) {
 
 // Old registries have lost layers that were in use, and others have only one platform of an image.
 func TestALostPartKeepsOnlyItsImageAway(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "")
 	far.putImage("org/app", "a", []byte("{1}"), []byte("lost"))
 	far.putImage("org/app", "b", []byte("{2}"), []byte("spoilt"))
@@ -525,7 +525,7 @@ func TestALostPartKeepsOnlyItsImageAway(t *testing.T) {
 // Without an Upstream, the image goes below the name of its registry, where nodes look for it. No repository may have a
 // colon in its name.
 func TestAnImportNeedsNoUpstream(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	l := newProxy(t, far)
 	near.giveLogin(l.host, far.password)

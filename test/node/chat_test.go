@@ -31,7 +31,7 @@ func (r *receiver) hears(t *testing.T, text string) {
 }
 
 func TestAChatIsGreetedOnceForEachURL(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const spec = ", format: Slack, addresses: Loopback, events: [Delete]"
 	r := newReceiver(t)
 	cfg := appliance.Config{Data: t.TempDir(), ObjectsDir: filepath.Join(t.TempDir(), "objects")}
@@ -59,7 +59,7 @@ func TestAChatIsGreetedOnceForEachURL(t *testing.T) {
 }
 
 func TestAChatThatHasLostAMessageStaysAProblem(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), startForHooks(t, t.TempDir())
 	r.status.Store(http.StatusBadRequest)
 	n.applyWebhook(r, ", format: Slack, events: [Push], retryFor: 1ms")
@@ -72,7 +72,7 @@ func TestAChatThatHasLostAMessageStaysAProblem(t *testing.T) {
 }
 
 func TestAChatHearsOfTheSecondQuota(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), startForHooks(t, t.TempDir())
 	n.applyWebhook(r, ", format: Slack, events: [Problem]")
 	for _, team := range []string{"shop", "payments"} {
@@ -83,7 +83,7 @@ func TestAChatHearsOfTheSecondQuota(t *testing.T) {
 }
 
 func TestAChatHearsOfNoRepairForAnExpiredToken(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const day = 24 * time.Hour
 	var days atomic.Int64
 	r, n := newReceiver(t), start(t, appliance.Config{
@@ -105,7 +105,7 @@ func TestAChatHearsOfNoRepairForAnExpiredToken(t *testing.T) {
 }
 
 func TestAChatLosesOnlyAMessageThatItSinglesOut(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	var notices atomic.Int32
 	chat := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)

@@ -15,6 +15,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // TestAWrongClockIsNotTheClusters has the second of three nodes an hour off: what it
@@ -22,8 +23,7 @@ import (
 func TestAWrongClockIsNotTheClusters(t *testing.T) {
 	t.Parallel()
 	for name, ahead := range map[string]time.Duration{"ahead": time.Hour, "behind": -time.Hour} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, name, func(t *testing.T) {
 			right := startMember(t, "n1", 0, appliance.Config{})
 			password, err := os.ReadFile(filepath.Join(right.data, "admin-password"))
 			if err != nil {
@@ -97,7 +97,7 @@ func steppedForward(t time.Time, seconds uint64) time.Time {
 }
 
 func TestAStepOfTheClockJustBeforeAStopIsNoDowntime(t *testing.T) {
-	t.Parallel()
+	t.Parallel() // fake time has no monotonic clock
 	var step atomic.Uint64
 	cfg := withClock(appliance.Config{Data: t.TempDir()}, func() time.Time {
 		return steppedForward(time.Now(), step.Load())

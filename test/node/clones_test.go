@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage/backup"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // clonedDisk returns a copy of the data directory of a stopped node.
@@ -54,7 +55,7 @@ func (n *node) awaitForked(want bool) {
 }
 
 func TestACloneDeletesNothingInTheBucket(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	original := start(t, inBucket(s3, t.TempDir()))
 	original.push("team/app", "common", []byte("common"))
@@ -82,7 +83,7 @@ func TestACloneDeletesNothingInTheBucket(t *testing.T) {
 }
 
 func TestARestoredRegistryTakesOverItsBucket(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	n := start(t, inBucket(s3, t.TempDir()))
 	n.push("team/app", "1", []byte("kept"))
@@ -92,7 +93,7 @@ func TestARestoredRegistryTakesOverItsBucket(t *testing.T) {
 	n.stop()
 
 	cfg := inBucket(s3, t.TempDir())
-	_, err := backup.Restore(t.Context(), cfg.Data, cfg.Storage, &archive, discardLogger())
+	_, err := backup.Restore(faketime.Context(t.Context()), cfg.Data, cfg.Storage, &archive, discardLogger())
 	n.noError(err)
 	n.noError(os.WriteFile(cfg.Data+"/admin-password", []byte(n.password), 0o600))
 	n = start(t, cfg)
@@ -101,7 +102,7 @@ func TestARestoredRegistryTakesOverItsBucket(t *testing.T) {
 }
 
 func TestOnlyOneOfThreeClonesIsReady(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	addresses := freeAddresses(t, 3)
 	s := startCluster(t, addresses[:1])
 	s.stopAll()
@@ -134,7 +135,7 @@ func TestOnlyOneOfThreeClonesIsReady(t *testing.T) {
 
 // After a revert with memory, the log says that the node has a new blob, and its disk lacks the file.
 func TestARunningNodeFetchesANewReplicaThatItLacks(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := startCluster(t, freeAddresses(t, 3))
 	for _, content := range []string{"a", "b", "c", "lost"} {
 		s.takesPush(0, content)

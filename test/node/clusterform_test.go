@@ -13,11 +13,12 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // TestNodesWithOneConfigurationBecomeOneCluster starts three at once.
 func TestNodesWithOneConfigurationBecomeOneCluster(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	addresses, secret := freeAddresses(t, 3), config.NewClusterSecret()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -74,7 +75,7 @@ func TestNodesWithOneConfigurationBecomeOneCluster(t *testing.T) {
 // TestWhoDecidedToFoundDoesSoAfterACrash has the directory that the decision leaves, and
 // nobody to ask: the others may have heard that this node founds, and wait for it.
 func TestWhoDecidedToFoundDoesSoAfterACrash(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	addresses := freeAddresses(t, 3)
 	cfg := appliance.Config{
 		Data: t.TempDir(), Listen: addresses[0], Node: "n0", DiskSoft: 100, DiskHigh: 100, DiskCritical: 100,
@@ -83,7 +84,7 @@ func TestWhoDecidedToFoundDoesSoAfterACrash(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
-	if _, err := appliance.Open(ctx, cfg, log); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := appliance.Open(ctx, forTest(cfg), log); !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("it does not wait for the others: %v", err)
 	}
 	if err := os.Mkdir(filepath.Join(cfg.Data, "meta"), 0o700); err != nil {

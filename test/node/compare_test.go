@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // spoil changes one bit of a blob on a disk.
@@ -68,7 +69,7 @@ func TestWrongBytesAreSentOnce(t *testing.T) {
 			return status
 		}, http.StatusNotFound},
 	} {
-		t.Run(name, func(t *testing.T) {
+		faketime.Run(t, name, func(t *testing.T) {
 			n := start(t, appliance.Config{Data: t.TempDir()})
 			n.push("a/b", "1", content)
 			spoil(t, n.data, content)
@@ -96,7 +97,7 @@ func TestWrongBytesAreSentOnce(t *testing.T) {
 
 // A client that got wrong bytes from one node gets the right ones there when it asks again, and the node has them.
 func TestWrongBytesAreHealedFromAnotherNode(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	dirs := make([]string, 3)
 	nodes, client, password := startThree(t, func(i int, c *appliance.Config) { dirs[i] = c.Data })
 	content := layer(2, 1<<20)
@@ -127,7 +128,7 @@ func TestWrongBytesAreHealedFromAnotherNode(t *testing.T) {
 
 // A file of another size is seen before anything is sent.
 func TestAFileThatIsCutOffIsNotSent(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, content := start(t, appliance.Config{Data: t.TempDir()}), layer(3, 1<<20)
 	n.push("a/b", "1", content)
 	if err := os.Truncate(blobFile(n.data, content), 1<<19); err != nil {

@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release"
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // pushPart pushes an image into the repository site/parts, and returns its name there.
@@ -34,7 +35,7 @@ func catalogWith(t *testing.T, images ...string) releasetest.Image {
 }
 
 func TestComponentsStayAsLongAsTheirRelease(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	parts := []string{n.pushPart("disk", "")}
 	r := releasetest.New(t, releasetest.Spec{Version: "4.20.1", Files: map[string]string{
@@ -58,7 +59,7 @@ func TestComponentsStayAsLongAsTheirRelease(t *testing.T) {
 }
 
 func TestOperatorsStayAsLongAsTheirCatalog(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	dropped, shared := n.pushPart("dropped", ""), n.pushPart("shared", "")
 	old := n.pushMade("site/any", "v1", catalogWith(t, dropped, shared))
@@ -84,7 +85,7 @@ func TestOperatorsStayAsLongAsTheirCatalog(t *testing.T) {
 }
 
 func TestAnUnreadableReleaseOrCatalogKeepsEverything(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	part := n.pushPart("part", "")
 	for _, c := range []struct{ label, file string }{
@@ -107,7 +108,7 @@ func TestAnUnreadableReleaseOrCatalogKeepsEverything(t *testing.T) {
 }
 
 func TestRetentionKeepsTheImagesOfACatalogThatArrivesBetweenTwoRuns(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	listed := n.pushPart("listed", "a")
 	n.pushPart("newest", "b")

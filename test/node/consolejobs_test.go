@@ -12,7 +12,7 @@ import (
 )
 
 func TestAnImportIsCancelledThroughAnotherNode(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	silent := faketime.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	atEnd(t, silent.Close)
 	all := freeAddresses(t, 4)

@@ -2,10 +2,8 @@ package node_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/pem"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -17,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func (f *corruptibleNode) readFile(name string) []byte {
@@ -40,7 +39,7 @@ func (f *corruptibleNode) wantCheckNames(name string) {
 }
 
 func TestCorruptIdentityFilesAreRepaired(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	all := startCorruptible(t, 3)
 	f := all[0]
 	if _, err := os.Stat(filepath.Join(f.cfg.Data, datadir.Member)); err != nil { // the founder
@@ -69,7 +68,7 @@ func TestCorruptIdentityFilesAreRepaired(t *testing.T) {
 }
 
 func TestFilesThatCannotBeRepairedStopTheStartWithARemedy(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 1)[0]
 	f.stop()
 	wantRefused := func(name, remedy string) {
@@ -104,7 +103,7 @@ func TestFilesThatCannotBeRepairedStopTheStartWithARemedy(t *testing.T) {
 }
 
 func TestSingleNodeWithALostEntryServesStalePulls(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 1)[0]
 	f.stop()
 	restoreCheckpoint := f.save("meta")
@@ -117,10 +116,7 @@ func TestSingleNodeWithALostEntryServesStalePulls(t *testing.T) {
 	f.flip("raft/*.wal", "doomed")
 	f.start()
 	f.reports("LogCorrupt")
-	local := &http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return datadir.Dial(ctx, f.cfg.Data) },
-	}}
+	local := socketClient(f.cfg.Data).HTTP
 	for tag, want := range map[string]int{"intact": http.StatusOK, "doomed": http.StatusNotFound} {
 		resp, err := local.Head("http://local/v2/a/b/manifests/" + tag)
 		f.must(err)
@@ -136,7 +132,7 @@ func TestSingleNodeWithALostEntryServesStalePulls(t *testing.T) {
 
 // The chart gives a single pod a list of peers, too.
 func TestASingleNodeWithPeerSettingsServesPullsWithoutItsLog(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 1)[0]
 	f.stop()
 	f.cfg.Peers = config.Peers{Addresses: []string{f.cfg.Listen}, Expect: 1, Secret: config.NewClusterSecret()}
@@ -147,7 +143,7 @@ func TestASingleNodeWithPeerSettingsServesPullsWithoutItsLog(t *testing.T) {
 }
 
 func TestHaltedNodeDoesNotReportALostQuorum(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	all := startCorruptible(t, 3)
 	f := all[2]
 	f.stop()
@@ -162,7 +158,7 @@ func TestHaltedNodeDoesNotReportALostQuorum(t *testing.T) {
 }
 
 func TestTheCheckReportsTheLostDatabaseFileOfARunningNode(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 1)[0]
 	check := func() (found string) {
 		f.must(socketClient(f.cfg.Data).Check(t.Context(), func(p meta.Problem) { found += p.What }))

@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // writeKey writes a file with a key for a bucket.
@@ -19,7 +20,7 @@ func writeKey(t *testing.T, file, id string) {
 }
 
 func TestAChangedKeyOfTheBucketNeedsNoRestart(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3, file := openS3(t), filepath.Join(t.TempDir(), "key")
 	writeKey(t, file, "revoked")
 	n := start(t, appliance.Config{Data: t.TempDir(), Storage: config.Storage{

@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/rounds"
 )
 
@@ -165,7 +166,7 @@ func awaitProblem(t *testing.T, c *api.Client, reason problem.Reason, want strin
 }
 
 func TestASyncKeepsEmergencyActions(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	c, ctx := n.client(), t.Context()
 	ann, bob, ci := newDeclaredPassword(), newDeclaredPassword(), newDeclaredToken()
@@ -224,7 +225,7 @@ func TestASyncKeepsEmergencyActions(t *testing.T) {
 }
 
 func TestASyncKeepsThePasswordAfterACompromise(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.robot("ci")
 	files, stolen := syncOf(t, n.exported()...), declaredLogin{secret: n.password}
@@ -240,7 +241,7 @@ func TestASyncKeepsThePasswordAfterACompromise(t *testing.T) {
 }
 
 func TestASyncKeepsARehashedPassword(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	const bcrypt = "$2a$10$nWggbh.j/ICf/vWg9xlbrebxh3jY/6EBWzBNC2a0JSlide0ISXRAC"
 	files := syncOf(t, userDoc("ann", declaredLogin{hash: bcrypt}, ""))
@@ -259,7 +260,7 @@ func TestASyncKeepsARehashedPassword(t *testing.T) {
 }
 
 func TestASyncRefusesMistakesAndChangesNothing(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	audit := filepath.Join(t.TempDir(), "audit.log")
 	n := start(t, appliance.Config{Data: t.TempDir(), AuditLog: audit})
 	ann, ci := newDeclaredPassword(), newDeclaredToken()
@@ -311,7 +312,7 @@ func TestASyncRefusesMistakesAndChangesNothing(t *testing.T) {
 }
 
 func TestPruningHasGuards(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	login, sync := newDeclaredPassword(), newDeclaredToken()
 	stays := viewDoc("Namespace", "team", "title: Team")
@@ -346,7 +347,7 @@ func TestPruningHasGuards(t *testing.T) {
 }
 
 func TestASyncSkipsObjectsOfKubernetes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, unreachableURL(t))})
 	managed := resource.Kubernetes{Server: "there", Kinds: []string{resource.PrunerKind}}
 	n.noError(n.a.Parts().Kubernetes.Registry().Note(t.Context(), managed))
@@ -356,7 +357,7 @@ func TestASyncSkipsObjectsOfKubernetes(t *testing.T) {
 }
 
 func TestAKilledSyncFinishesWhenRepeated(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	login, ci := newDeclaredPassword(), newDeclaredToken()
 	from := syncOf(t, userDoc("ann", login, ""), userDoc("old", login, ""), tokenDoc("ci", ci, "never"),
@@ -389,7 +390,7 @@ func TestAKilledSyncFinishesWhenRepeated(t *testing.T) {
 }
 
 func TestAKilledSyncRevivesNoToken(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	for _, renewal := range []bool{false, true} {
 		for entries, killed := 0, true; killed && entries < 20; entries++ {
@@ -425,7 +426,7 @@ func writeObjects(t *testing.T, dir string, docs ...string) {
 }
 
 func TestADirectoryIsSyncedOnlyWhenItChanges(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir(), ObjectsDir: filepath.Join(t.TempDir(), "objects")}
 	n := start(t, cfg)
 	awaitProblem(t, n.client(), problem.ObjectsDirFails, "no such file")
@@ -463,7 +464,7 @@ func TestADirectoryIsSyncedOnlyWhenItChanges(t *testing.T) {
 }
 
 func TestADirectoryWaitsUntilAllNodesAgree(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	dirs := []string{t.TempDir(), t.TempDir(), ""}
 	title := func(text string) string { return viewDoc("Namespace", "team", "title: %s", text) }
 	writeObjects(t, dirs[0], title("first"))
@@ -497,7 +498,7 @@ func TestADirectoryWaitsUntilAllNodesAgree(t *testing.T) {
 }
 
 func TestASiteJoinsOnceWithItsFile(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	centre := start(t, appliance.Config{Data: t.TempDir()})
 	centre.apply(objectDoc("Site", "ship", ""))
 	token, err := centre.client().SiteToken(t.Context(), api.SiteTokenRequest{Site: "ship"})

@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/rounds"
 )
 
@@ -130,7 +131,7 @@ func decisions(n *node, logins map[[2]string]bool) (all []string) {
 func TestAnExportMakesTheSameRegistry(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(rounds.Of(2, 30)) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+		faketime.Run(t, fmt.Sprint(seed), func(t *testing.T) {
 			from := &randomRegistry{
 				start(t, appliance.Config{Data: t.TempDir()}), mathrand.New(mathrand.NewPCG(seed, 0)), map[[2]string]bool{},
 			}

@@ -31,7 +31,7 @@ func request(role string, on ...string) api.TokenRequest {
 }
 
 func TestATokenNeverHasMoreThanItsOwner(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	ctx := t.Context()
 	for _, repo := range []string{"team/app", "team/web", "ops/base", "shared/app"} {
@@ -121,7 +121,7 @@ func TestUsersChangeOnlyTheirOwnPasswords(t *testing.T) {
 }
 
 func TestAnAdministratorOfANamespaceStaysInIt(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	ctx := t.Context()
 	n.push("a/app", "v1", []byte("a"))

@@ -7,13 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // part pushes an image by its digest.
@@ -70,9 +70,8 @@ func (n *node) wantManifests(status int, repo string, all ...digest.Digest) {
 // A deleter deletes a manifest by its digest, and returns why it was refused, or "".
 type deleter func(n *node, repo string, d digest.Digest) string
 
-// eachDeleter runs a test for each way to delete an image, in a repository of its own.
+// eachDeleter runs a test for each way to delete an image, on a node of its own.
 func eachDeleter(t *testing.T, test func(n *node, repo string, remove func(digest.Digest) string)) {
-	n := start(t, appliance.Config{Data: t.TempDir()})
 	for name, way := range map[string]deleter{
 		"registry": func(n *node, repo string, d digest.Digest) string {
 			status, answer := n.do(http.MethodDelete, "/v2/"+repo+"/manifests/"+d.String(), "", nil)
@@ -93,10 +92,9 @@ func eachDeleter(t *testing.T, test func(n *node, repo string, remove func(diges
 			return ""
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			own, repo := *n, name+"/app"
-			own.t = t
-			test(&own, repo, func(d digest.Digest) string { return way(&own, repo, d) })
+		faketime.Run(t, name, func(t *testing.T) {
+			n, repo := newNode(t), name+"/app"
+			test(n, repo, func(d digest.Digest) string { return way(n, repo, d) })
 		})
 	}
 }
@@ -179,7 +177,6 @@ func TestAnIndexGetsBackAPartThatWentWithAnotherImage(t *testing.T) {
 		signature := n.signTag(repo, same, "signature")
 		withdrawn := n.referTo(repo, same)
 		remove(withdrawn)
-		time.Sleep(2 * time.Millisecond) //nolint:forbidigo // times of deletions are in milliseconds
 		remove(n.listing(repo, "old", same))
 		n.wantManifests(http.StatusNotFound, repo, same)
 		n.listing(repo, "new", same)
@@ -189,7 +186,7 @@ func TestAnIndexGetsBackAPartThatWentWithAnotherImage(t *testing.T) {
 }
 
 func TestARepositoryGoesWithTagsOfPartsAndOfDigests(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	var parts []digest.Digest
 	for i := range 20 {
@@ -205,7 +202,7 @@ func TestARepositoryGoesWithTagsOfPartsAndOfDigests(t *testing.T) {
 }
 
 func TestAPartInUseOutlivesItsImage(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	runs := digest.FromBytes(manifestOf([]byte("runs")))
 	audit := filepath.Join(t.TempDir(), "audit.log")
 	url := fakeKubernetes(t, "team/app@"+runs.String())
@@ -225,7 +222,7 @@ func TestAPartInUseOutlivesItsImage(t *testing.T) {
 }
 
 func TestPartsStayWhileTheirUseIsUnknown(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, unreachableURL(t))})
 	part := n.part("team/app", "perhaps it runs")
 	image := n.listing("team/app", "1", part)
@@ -234,12 +231,11 @@ func TestPartsStayWhileTheirUseIsUnknown(t *testing.T) {
 }
 
 func TestRetentionKeepsTheTagThatWasPushedLast(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	for _, push := range []string{"build-1 one", "build-11 one", "build-2 two", "build-1 one", "release two"} {
 		tag, content, _ := strings.Cut(push, " ")
 		n.push("team/app", tag, []byte(content))
-		time.Sleep(2 * time.Millisecond) //nolint:forbidigo // times of pushes are in milliseconds
 	}
 	n.apply(retentionHead + `  - {repositories: ["*"], tags: ["build-*"], keep: {mostRecentlyPushedCount: 1}}`)
 	if got := fmt.Sprint(retentionTags(n.retain(false), false)); got != "[team/app:build-1 team/app:build-2]" {
@@ -249,7 +245,7 @@ func TestRetentionKeepsTheTagThatWasPushedLast(t *testing.T) {
 
 // The answers of a registry with hidden images must equal those of one without them.
 func TestDeletionsShowNothingOfHiddenRepositories(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	answers := func(hidden bool) (all string) {
 		n := start(t, appliance.Config{Data: t.TempDir()})
 		n.push("team/app", "1", []byte("a layer"))

@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/delta"
 	"skerry.dev/skerry/appliance/mirror/delta/deltatest"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A deltaCache is a cache with a budget, which has version 1 of org/app already.
@@ -106,7 +107,7 @@ func sending(t *testing.T, old, layer []byte) http.HandlerFunc {
 const smallUpdate = 50_000
 
 func TestAnUpdateComesAsADelta(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := newDeltaCache(t)
 	if n := s.update(2); n > smallUpdate {
 		t.Errorf("a pull has cost %d bytes", n)
@@ -156,7 +157,7 @@ func TestAnUpdateComesAsADelta(t *testing.T) {
 }
 
 func TestAfterAFailedDeltaTheWholeLayerComes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := newDeltaCache(t)
 	whole := func(why string, version int, failures float64) {
 		t.Helper()
@@ -194,7 +195,7 @@ func TestAfterAFailedDeltaTheWholeLayerComes(t *testing.T) {
 }
 
 func TestNoClientGetsBytesOfAWrongDelta(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := newDeltaCache(t)
 	wrong := deltatest.Layer(2)
 	wrong[500_000] ^= 1 // in a stored block
@@ -210,7 +211,7 @@ func TestNoClientGetsBytesOfAWrongDelta(t *testing.T) {
 }
 
 func TestAReceiverOpensOnlyOldLayersThatItNamed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := newDeltaCache(t)
 	s.deltasAre(sending(t, s.pushVersion("secret/app", 7), deltatest.Layer(2)))
 	if n := s.update(2); n < 1e6 || s.metric("skerry_delta_failures_total") != 1 {
@@ -220,7 +221,7 @@ func TestAReceiverOpensOnlyOldLayersThatItNamed(t *testing.T) {
 
 // An older Skerry and other registries announce no format, and a later Skerry announces another one.
 func TestOnlyASenderOfTheSameFormatLearnsOldLayers(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "link: {monthlyBytes: 1G}")
 	answer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("old") {
@@ -258,7 +259,7 @@ func (n *node) askDelta(bearer, repo, format string, layer []byte, olds ...[]byt
 }
 
 func TestADeltaNeedsBothLayersInTheRepository(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := newDeltaCache(t)
 	v1, v2, v3 := deltatest.Layer(1), s.pushVersion("secret/app", 2), s.pushVersion("secret/app", 3)
 	s.pushVersion("secret/app", 1)

@@ -9,11 +9,12 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // Clients begin a push with a read, and give up if that is denied.
 func TestAPushWithoutAnyRoleIsADeniedPush(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	secret := n.robot("ci")
 	n.awaitTokens()

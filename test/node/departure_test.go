@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/rounds"
 )
 
@@ -133,7 +134,7 @@ func ways() map[string]revocation {
 }
 
 func TestEachCredentialOfADepartedAdministratorIsRevokedOrNamed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s, ctx := newAdminClients(t), t.Context()
 	s.token(s.root, "innocent")
 	s.siteToken(s.root, "innocent-ship")
@@ -199,13 +200,11 @@ func (s *adminClients) together(f func(node int, root *api.Client) error) (errs 
 }
 
 func TestEditsThroughTwoNodesAreAtomic(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s, ctx := newAdminClients(t), t.Context()
 	s.user(s.root, "ann", api.UserRequest{Admin: true})
 	s.root = s.token(s.root, "root")
-	for node := range s.urls {
-		eventually(t, "the node has the token", func() bool { return s.administers(s.client(node, "root", s.root.Password)) })
-	}
+	settle(t)
 	edit := func(c *api.Client, name string, q api.UserEdit) error {
 		_, err := c.EditUser(ctx, name, q)
 		return err

@@ -22,7 +22,7 @@ import (
 )
 
 func TestAnImportOfARegistryOverlapsItsRequests(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const images = 16
 	base := ocitest.Noise("base", 100_000)
 	for limit, peak := range map[int]int{0: remote.RequestsMax, 4: 4} {
@@ -55,7 +55,7 @@ func TestAnImportOfARegistryOverlapsItsRequests(t *testing.T) {
 
 // The upstream admits one download, and the layer of the mirror never ends.
 func TestAMirrorGivesItsConnectionToAPull(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far := new(ocitest.Origin)
 	endless, wanted := ocitest.Noise("model", 500_000), ocitest.Config("{}")
 	far.Add("lab/model", "1", ocitest.New(endless))

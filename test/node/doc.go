@@ -1,8 +1,8 @@
-// Package node tests whole nodes and clusters inside the test process, on loopback and in real time. The tests are one
-// package, because each further package would link the server again. This is a complete test:
+// Package node tests whole nodes and clusters inside the test process, in fake time and on a network in memory. The
+// tests are one package, because each further package would link the server again. This is a complete test:
 //
 //	func TestAnImageSurvivesARestart(t *testing.T) {
-//		t.Parallel()
+//		faketime.Parallel(t)
 //		n := newNode(t)
 //		content := ocitest.Tar(t, ocitest.Text("hello.txt", "hello"))
 //		n.pushImage("team/app", "v1", ocitest.NewImage("app", content))
@@ -12,6 +12,13 @@
 //		n.pull(content)
 //	}
 //
+// Package faketime has the servers, the clients and the subtests for fake time. A test that calls the product directly
+// with a context must pass faketime.Context, if the call dials. A test of real processes, sockets or disks calls
+// t.Parallel instead, and then the same helpers use loopback and real time.
+//
+// Starts, stops and joins return when the cluster has settled. Call settle after a change that all nodes must know.
+// Call unsettled before a step whose first moment the test examines. The helpers of corruption never settle.
+//
 // A node stops when its test ends. Helpers that three or more files use belong in the files kit_TOPIC_test.go:
 //
 //	node        one node, requests and polling     newNode, start, n.want, n.client, eventually, succeeds
@@ -19,6 +26,7 @@
 //	access      tokens and roles                   n.robot, n.grant, n.wantAs
 //	objects     configuration objects              n.apply, n.config, n.wantCondition
 //	cluster     several nodes                      startTwo, startThree, and startCluster for restarts
+//	settle      the barrier                        settle, unsettled
 //	upstream    other registries and bundles       startCache, newProxy, bundleOf
 //	gate        verdicts and blocks                n.gate, n.judgeAll, n.block, runnable
 //	corruption  nodes with damaged files           startCorruptible

@@ -6,11 +6,12 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // doc.go shows this test. Keep the two equal.
 func TestAnImageSurvivesARestart(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	content := ocitest.Tar(t, ocitest.Text("hello.txt", "hello"))
 	n.pushImage("team/app", "v1", ocitest.NewImage("app", content))

@@ -30,7 +30,7 @@ func (n *node) pushIndex(repo, tag string) {
 
 // What belongs to an image goes, comes back and is copied with it.
 func TestPartsOfAnImageShareItsFate(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	n.pushIndex("team/app", "1.0")
 	n.push("team/app", "other", []byte("other"))
@@ -68,7 +68,7 @@ func TestPartsOfAnImageShareItsFate(t *testing.T) {
 
 // Forty layers of two indexes that both list the two below have a million million ways through them.
 func TestAReadOnlyRegistryShowsWhatADeletionWouldDo(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("team/app", "v1", []byte("an image"))
 	n.apply("apiVersion: imageregistry.operator.openshift.io/v1\nkind: Config\nmetadata: {name: cluster}\n" +
@@ -87,7 +87,7 @@ func TestAReadOnlyRegistryShowsWhatADeletionWouldDo(t *testing.T) {
 }
 
 func TestIndexesThatListEachOtherAreDeletedInTime(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	const indexType = "application/vnd.oci.image.index.v1+json"
 	below := ""
@@ -187,7 +187,7 @@ func TestWhoMayDeleteInARepositoryMayDoItByName(t *testing.T) {
 
 // Images that pods run stay, whichever pattern names them.
 func TestImagesOfTheKubernetesClusterStay(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	url := fakeKubernetes(t, "team/app:runs")
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data"), Kubeconfig: kubeconfig(t, url)})
 	n.push("team/app", "runs", []byte("runs"))
@@ -204,7 +204,7 @@ func TestImagesOfTheKubernetesClusterStay(t *testing.T) {
 }
 
 func TestACopyToAHostNameSaysWhereItIs(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.push("shop/app", "v1", []byte("layer"))
 	for target, notes := range map[string]int{"harbor.example/shop/app": 1, "prod/app.v2": 0} {

@@ -11,10 +11,11 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/registry"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestNoWayGivesAWorkingTagToAnEmptyIndex(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, origin := newNode(t), new(ocitest.Origin)
 	ctx, client := t.Context(), n.client()
 	host := n.cacheOfOrigin(origin, "")

@@ -13,7 +13,7 @@ import (
 
 // Whoever pulls gets all of a blob, and the right one, whatever happens to it meanwhile.
 func TestEvictionNeverBreaksAPull(t *testing.T) {
-	t.Parallel()
+	t.Parallel() // the evictions never wait, so fake time would stand still
 	far, near, _ := startCache(t, "freshFor: 1h, sharePrivate: true")
 	large, small := layer(1, mib), layer(2, 10_000)
 	far.putImage("org/app", "1", small, large)

@@ -14,12 +14,13 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestADataDirectoryHasOneUser(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
-	_, err := appliance.Open(t.Context(), appliance.Config{Data: n.data, Listen: "127.0.0.1:0"}, discardLogger())
+	_, err := appliance.Open(t.Context(), forTest(appliance.Config{Data: n.data, Listen: "127.0.0.1:0"}), discardLogger())
 	var used *datadir.InUseError
 	if !errors.As(err, &used) || used.PID == "" {
 		t.Fatalf("second user: %v, want an InUseError that names the first", err)
@@ -28,7 +29,7 @@ func TestADataDirectoryHasOneUser(t *testing.T) {
 }
 
 func TestReadOnlyRefusesWritesAndServesReads(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := filepath.Join(t.TempDir(), "data")
 	n := start(t, appliance.Config{Data: data})
 	content := []byte("read only")
@@ -69,7 +70,7 @@ func TestDamagedDataIsRepairedOrReported(t *testing.T) {
 		{"database gone", func(data string) error { return os.Remove(databaseFile(data)) }},
 		{"log gone, metadata there", func(data string) error { return os.RemoveAll(filepath.Join(data, "raft")) }},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		faketime.Run(t, c.name, func(t *testing.T) {
 			data := filepath.Join(t.TempDir(), "data")
 			n := start(t, appliance.Config{Data: data})
 			n.push("a/b", "1", []byte("x"))
@@ -93,7 +94,7 @@ func TestDamagedDataIsRepairedOrReported(t *testing.T) {
 // A log that was never cut holds everything: without its database, the
 // metadata is built again from it.
 func TestAWholeLogRebuildsTheMetadata(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	n.push("a/b", "1", []byte("x"))
 	n.stop()
@@ -120,7 +121,7 @@ func databaseFile(data string) string {
 // A blob whose bytes rot is found by a scrub, is not served, is named, and
 // heals when it is pushed again (I6).
 func TestRotIsFoundAndHealed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	content := []byte("these bytes will rot")
 	n.push("rot/app", "1", content)
@@ -151,7 +152,7 @@ func TestRotIsFoundAndHealed(t *testing.T) {
 // A file that no metadata knows, left by a push that never finished, is
 // removed by a scrub once it is old.
 func TestOrphansAreRemoved(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data"), OrphanAge: time.Nanosecond})
 	orphan := digest.FromString("orphan").Encoded()
 	file := filepath.Join(n.data, "storage", "blobs", "sha256", orphan[:2], orphan)

@@ -9,6 +9,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // open starts the node, and waits until it listens.
@@ -64,7 +65,7 @@ func (f *corruptibleNode) expel(other *corruptibleNode) {
 }
 
 func TestANodeThatWasRemovedWhileDownIsFencedUntilItsRecovery(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	all := startCorruptible(t, 3)
 	f := all[2]
 	f.stop()
@@ -90,7 +91,7 @@ func TestANodeThatWasRemovedWhileDownIsFencedUntilItsRecovery(t *testing.T) {
 }
 
 func TestANodeThatWasRemovedWhileRunningIsFencedUntilItRejoins(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	all := startCorruptible(t, 3)
 	f := all[2]
 	all[0].expel(f)
@@ -113,8 +114,7 @@ func TestAHaltedNodeIsFencedWhileItsPeersHaveALeader(t *testing.T) {
 		{"NodeDiverged", "raft/diverged", "has diverged"},
 		{"LogCorrupt", "raft/vote", "is corrupt"},
 	} {
-		t.Run(c.reason, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, c.reason, func(t *testing.T) {
 			all := startCorruptible(t, 3)
 			f := all[2]
 			f.stop()

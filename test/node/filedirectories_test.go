@@ -13,10 +13,11 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/oci/fileset"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestDirectoriesWorkForProgramsThatFollowLinks(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.publish("pub")
 	n.putFiles("pub/py", "1", "simple/index.html", "page", "links.html", "links", "docs/", "archive")
@@ -45,7 +46,7 @@ func TestDirectoriesWorkForProgramsThatFollowLinks(t *testing.T) {
 }
 
 func TestOtherBytesOfATagHaveALaterTime(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.publish("pub")
 	const at = "/files/pub/tool:1/"
@@ -69,7 +70,7 @@ func TestOtherBytesOfATagHaveALaterTime(t *testing.T) {
 }
 
 func TestASplitDirectoryIsWholeOrSaysSo(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.publish("os")
 	index := ocispec.Index{
@@ -107,7 +108,7 @@ func TestASplitDirectoryIsWholeOrSaysSo(t *testing.T) {
 }
 
 func TestAPartNeverPassesForItsDirectory(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.publish("os")
 	index := ocispec.Index{

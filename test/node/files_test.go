@@ -23,6 +23,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const fileTime = "Tue, 02 Jan 2024 03:04:05 GMT"
@@ -89,7 +90,7 @@ func (n *node) publish(namespace string) {
 }
 
 func TestFilesHavePlainURLs(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.publish("boot")
 	iso, text := string(layer(1, 200<<10)), "text/plain; charset=utf-8"
@@ -134,7 +135,7 @@ func TestFilesHavePlainURLs(t *testing.T) {
 }
 
 func TestAnIndexHasTheFilesOfAllItsManifests(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.publish("os")
 	first := n.putFiles("os/disk", "a", "same", "1", "x86", "2")
@@ -168,7 +169,7 @@ func (n *node) signInFor(to string) (cookie, next string) {
 }
 
 func TestFilesNeedTheRightToPull(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	d := n.putFiles("team/tool", "1", "a b.txt", "secret").Digest
 	n.putFiles("other/tool", "1", "x", "x")
@@ -220,7 +221,7 @@ func TestFilesNeedTheRightToPull(t *testing.T) {
 }
 
 func TestFilesHTTPServesOnlyWhatEverybodyMayRead(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	address := freeAddresses(t, 1)[0]
 	n := start(t, appliance.Config{Data: t.TempDir(), FilesHTTP: address})
 	n.publish("boot")
@@ -249,7 +250,7 @@ func TestFilesHTTPServesOnlyWhatEverybodyMayRead(t *testing.T) {
 }
 
 func TestARangeOfAFileCountsByItsBytes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), TrustedProxies: []string{"127.0.0.1"}})
 	n.publish("boot")
 	n.putFiles("boot/rack", "1", "x", "a small file")
@@ -279,7 +280,7 @@ func TestARangeOfAFileCountsByItsBytes(t *testing.T) {
 }
 
 func TestADownloadIsAPull(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	file := filepath.Join(t.TempDir(), "audit.log")
 	cfg := appliance.Config{Data: t.TempDir(), AuditLog: file, AuditPulls: true}
 	n := start(t, cfg)
@@ -308,7 +309,7 @@ func TestADownloadIsAPull(t *testing.T) {
 }
 
 func TestAFileThatWentBadOnTheDiskIsNotServed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.publish("boot")
 	script, kernel := "#!ipxe\nboot\n", string(layer(2, 100<<10))
@@ -325,7 +326,7 @@ func TestAFileThatWentBadOnTheDiskIsNotServed(t *testing.T) {
 
 // Firmware checks no digests. So /files/ must not pass bytes on while they arrive, as /v2/ does.
 func TestNoByteOfAnUnverifiedFileIsServed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	content := string(layer(3, 1<<20))
 	d := far.putFiles("org/os", "1", "disk.iso", content).Digest

@@ -9,11 +9,12 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // The whole way of a client behind a proxy that calls the registry by another name.
 func TestTheTokenServiceIsReachedThroughAProxy(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	audit := filepath.Join(t.TempDir(), "audit")
 	n := start(t, appliance.Config{
 		Data: t.TempDir(), AuditLog: audit, PublicURLs: []string{"https://registry.example"},
@@ -62,7 +63,7 @@ func TestTheTokenServiceIsReachedThroughAProxy(t *testing.T) {
 
 // A token may expire while a client uploads to a node through another one.
 func TestNodesThatHoldAnUploadKnowHowItsClientCame(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	all := freeAddresses(t, 4)
 	public := all[2:]
 	c := startTwo(t, all[:2], func(node int, cfg *appliance.Config) {
@@ -96,7 +97,7 @@ func TestNodesThatHoldAnUploadKnowHowItsClientCame(t *testing.T) {
 }
 
 func TestMistakenProxySettingsAreNamed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := config.Defaults()
 	cfg.PublicURLs, cfg.TrustedProxies = []string{"registry.example"}, []string{"10.0.0.0/99"}
 	for i, key := range []string{"public-url", "trusted-proxies"} {

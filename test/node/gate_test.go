@@ -16,10 +16,11 @@ import (
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/storage/keep"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestATagThatMovesToAFailedImageIsReported(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, bad := startWithMetrics(t, appliance.Config{}), runnable("bad")
 	n.pushImage("team/app", "stable", runnable("good"))
 	n.gate("repositories: [team/*], failOn: high")
@@ -36,7 +37,7 @@ func TestATagThatMovesToAFailedImageIsReported(t *testing.T) {
 }
 
 func TestThePrunerKeepsTheImageOfAWaitingPush(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := newWayWorld(t, "", wayRule{})
 	push, store := inByPush(w), w.a.Parts().Meta
 	w.gate("repositories: [team/*], failOn: high, pushes: true")
@@ -53,7 +54,7 @@ func TestThePrunerKeepsTheImageOfAWaitingPush(t *testing.T) {
 }
 
 func TestAnAliasWaitsForThePassOfItsSource(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := newWayWorld(t, "", wayRule{})
 	w.pushImage("team/app", "latest", w.good)
 	w.toStreams(http.MethodPut, "imagestreamtags/app:stable",
@@ -73,12 +74,12 @@ func TestAnAliasWaitsForThePassOfItsSource(t *testing.T) {
 
 // This is the check for oc tag in an OpenShift cluster.
 func TestAPromotionMeetsTheRulesOfItsTarget(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := newWayWorld(t, "", wayRule{})
 	w.runGood()
 	w.pushImage("org/app", "1", w.bad)
 	check := func() error {
-		return w.a.Parts().Cache.MayFollow(t.Context(), "org/app", w.repo, "stable", w.bad.Digest)
+		return w.a.Parts().Cache.MayFollow(faketime.Context(t.Context()), "org/app", w.repo, "stable", w.bad.Digest)
 	}
 	team := newSigner(t)
 	w.requireForPushes(team, "localhost/team")
@@ -95,7 +96,7 @@ func (n *node) requireForPushes(s signer, scope string) {
 }
 
 func TestAnImportMeetsOnlyAScopeThatNamesItsTarget(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "")
 	image, team := far.pushImage("org/app", "1", runnable("app")), newSigner(t)
 	importTo := func(repo meta.RepoName) error {
@@ -116,7 +117,7 @@ func TestAnImportMeetsOnlyAScopeThatNamesItsTarget(t *testing.T) {
 }
 
 func TestAPullThatWaitsForAScanDownloadsOutsideTheWindow(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	from, to, _ := strings.Cut(closedWindow()[0], "-")
 	far, near, _ := startCache(t, "link: {windows: [{from: '"+from+"', to: '"+to+"'}]}")
 	for _, c := range []struct {

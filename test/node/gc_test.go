@@ -11,11 +11,12 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // Who is switched off before the day is over collects all the same.
 func TestGarbageIsCollectedSoonAfterAStart(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: filepath.Join(t.TempDir(), "data"), Grace: time.Millisecond}
 	n := start(t, cfg)
 	if status, answer := n.putBlob("a/b", []byte("junk")); status != http.StatusCreated {
@@ -32,7 +33,7 @@ func TestGarbageIsCollectedSoonAfterAStart(t *testing.T) {
 
 // A copy that was made a moment ago is still in use when its image is deleted.
 func TestABlobInUseIsRemovedSoonAfter(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := t.TempDir()
 	n := start(t, appliance.Config{Data: data})
 	content := layer(8, 4096)

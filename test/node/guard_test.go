@@ -39,7 +39,7 @@ var guarded = map[string]string{
 }
 
 func TestOtherSitesAndImpersonationChangeNothing(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("team/app", "1", []byte("{}"))
 	for _, c := range []struct{ header, value, says string }{
@@ -101,7 +101,7 @@ func TestOwnPagesPassBehindAProxy(t *testing.T) {
 }
 
 func TestBrowsersRunNoStoredContent(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	page := []byte("<html><script>alert(1)</script></html>")
 	n.push("team/app", "1", page)
@@ -115,7 +115,7 @@ func TestBrowsersRunNoStoredContent(t *testing.T) {
 }
 
 func TestRolesThatMatchNothingAreRefused(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	for on, status := range map[string]int{
 		"team//app": 400, "team.": 400, "-team": 400, "team/.*": 400, "*": 200, "team-*": 200, "team/app?": 200,

@@ -11,11 +11,12 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/tls/tlstest"
 )
 
 func TestALayerThatTheScrubMissesIsCritical(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const findings = "skerry_health_findings"
 	n := startWithMetrics(t, appliance.Config{})
 	content := []byte("this file will be deleted")
@@ -37,7 +38,7 @@ func TestALayerThatTheScrubMissesIsCritical(t *testing.T) {
 }
 
 func TestACertificateDoesNotExpireByADoubtfulClock(t *testing.T) {
-	t.Parallel()
+	t.Parallel() // fake time has no monotonic clock
 	var step atomic.Uint64
 	cert, key := tlstest.SelfSigned(t, tlstest.Template("site", "localhost", "127.0.0.1")).Write(t, t.TempDir(), "tls")
 	n := startWithMetrics(t, appliance.Config{

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/remote"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // adminTransport sends requests with the administrator's password.
@@ -25,7 +26,7 @@ func (a adminTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // An image that a bundle or an import brings by its digest has no tag, and is there on purpose.
 func TestThePrunerKeepsWhatSomebodyHasBroughtByDigest(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 1h")
 	var all []digest.Digest
 	for n := range byte(4) {

@@ -8,10 +8,11 @@ import (
 	"skerry.dev/skerry/appliance/admission/admissiontest"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestACachedTagDoesNotFollowToABlockedImage(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, _ := startCache(t, "freshFor: 0s")
 	const path = "/v2/plant/org/app/manifests/"
 	first := far.putImage("org/app", "1", []byte("{}"), layer(1, 100))
@@ -27,7 +28,7 @@ func TestACachedTagDoesNotFollowToABlockedImage(t *testing.T) {
 
 // The cache has an administrator's credentials, and no block of its own.
 func TestACachedTagDoesNotFollowToAPlatformThatItsUpstreamDenies(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, _ := startCache(t, "freshFor: 0s")
 	const path = "/v2/plant/org/app/manifests/"
 	first := far.pushImage("org/app", "1", ocitest.NewIndex("first"))
@@ -55,7 +56,7 @@ func TestACachedTagDoesNotFollowToAPlatformThatItsUpstreamDenies(t *testing.T) {
 }
 
 func TestAnImportDoesNotTagAnIndexWhoseUpstreamDeniesAPlatform(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "")
 	far.pushImage("org/app", "good", ocitest.NewIndex("good"))
 	admissiontest.Block(t, far.a.Parts().Meta, far.pushImage("org/app", "bad", ocitest.NewIndex("bad")).Entries[1].Digest)

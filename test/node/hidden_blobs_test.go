@@ -45,7 +45,7 @@ func (n *node) readersShowing(namespace, tag string) (paths []string) {
 
 // I7: the readers ask as the administrator, so only the link of the repository can keep the configuration from them.
 func TestManifestsOpenNoBlobsOfOtherRepositories(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, n, l := startCache(t, "")
 	config := []byte(tellingConfig)
 	n.putImage("secret/index", "v1", config, []byte("layer"))
@@ -86,7 +86,7 @@ func TestManifestsOpenNoBlobsOfOtherRepositories(t *testing.T) {
 }
 
 func TestAConfigurationIsLimitedByItsRealSize(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	for tag, config := range map[string][]byte{
 		"large":   append([]byte(tellingConfig), bytes.Repeat([]byte(" "), 4<<20)...),

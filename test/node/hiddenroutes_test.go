@@ -17,6 +17,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // An apiRequest is a request about names that may be hidden.
@@ -227,7 +228,7 @@ func (n *node) answers(name string, all []apiRequest) map[apiRequest]string {
 
 // TestHiddenIsLikeAbsent asks everything twice: before and after a team has come that the users may not see.
 func TestHiddenIsLikeAbsent(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.a.Parts().Meta.SavePulls(t.Context()) // otherwise the first preview of retention would start the counting
 	control := func(method, path, body string) { n.want(http.StatusOK, method, api.Prefix+path, "", []byte(body)) }

@@ -30,7 +30,7 @@ func TestAnImportVisitsEachPartOnce(t *testing.T) {
 }
 
 func TestAnImportRefusesABlobThatClaimsToBeEmpty(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	far.putBlob("org/app", []byte("x"))
 	lie := bytes.Replace(manifestOf([]byte("x")), []byte(`"size":1`), []byte(`"size":0`), 1)

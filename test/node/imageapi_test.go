@@ -50,7 +50,7 @@ func TestImageStreamsWithoutACluster(t *testing.T) {
 
 // An import uses the logins of this registry for the other one.
 func TestImageStreamsImport(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	d := far.putImage("org/app", "1", []byte("{}"), []byte("layer"))
 	l := newProxy(t, far)
@@ -76,7 +76,7 @@ func TestImageStreamsImport(t *testing.T) {
 
 // A role for one namespace shows and changes nothing in another one, and the same answer hides whether it has images.
 func TestImageStreamsFollowTheRoles(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("mine/app", "v1", []byte("layer"))
 	n.push("secret/app", "v1", []byte("secret"))
@@ -103,7 +103,7 @@ func TestImageStreamsFollowTheRoles(t *testing.T) {
 
 // A watch that goes on while the user loses the role shows no further names.
 func TestWatchesFollowTheRoles(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("mine/app", "v1", []byte("layer"))
 	const path = "/apis/image.openshift.io/v1/imagestreams?watch=true&timeoutSeconds=2"
@@ -133,7 +133,7 @@ func TestWatchesFollowTheRoles(t *testing.T) {
 
 // All nodes show the same image streams with the same versions, and a watch may continue on another node.
 func TestImageStreamsAreTheSameOnAllNodes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	nodes, client, password := startThree(t)
 	ask := func(node int, method, path, body string) *http.Response {
 		t.Helper()

@@ -22,6 +22,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/tls/tlstest"
 )
 
@@ -83,7 +84,7 @@ func (n *node) policy(text, key string) {
 }
 
 func TestOnlyWhatIsSignedComesIn(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	records := filepath.Join(t.TempDir(), "audit")
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	near := start(t, appliance.Config{Data: t.TempDir(), AuditLog: records})
@@ -127,7 +128,7 @@ func TestOnlyWhatIsSignedComesIn(t *testing.T) {
 }
 
 func TestAnUnsignedImageDoesNotKeepTheOthersOut(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	far.putImage("org/app", "a", []byte("{1}"), []byte("unsigned"))
 	d := far.putImage("org/app", "b", []byte("{2}"), []byte("signed"))
@@ -147,7 +148,7 @@ func TestAnUnsignedImageDoesNotKeepTheOthersOut(t *testing.T) {
 }
 
 func TestWhatAnIndexListsIsCoveredByItsSignature(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	image := far.pushImage("org/app", "amd64", layeredImage([]byte("{}"), layer(1, 1000)))
 	index, child := far.putManifest("org/app", "1", ocitest.Index(image)).Digest, image.Digest
@@ -172,7 +173,7 @@ func TestWhatAnIndexListsIsCoveredByItsSignature(t *testing.T) {
 }
 
 func TestABrokenPolicyIsRefusedAndTold(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	const broken = `{"default": [{"type": "sigstoreSigned", "keyPath": "/etc/other.pub"}]}`
 	status, _, answer := n.tryApply(policyObject(broken, "x"), false)
@@ -200,7 +201,7 @@ func TestABrokenPolicyIsRefusedAndTold(t *testing.T) {
 }
 
 func TestACacheKeepsTheLastImageThatWasSigned(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	s := newSigner(t)
 	near.requires(s, l.host)
@@ -230,7 +231,7 @@ func TestACacheKeepsTheLastImageThatWasSigned(t *testing.T) {
 
 // Where the policy holds for pushes, an image comes in by its digest, and gets a tag when it is signed.
 func TestTagsAreForWhatIsSigned(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, team := start(t, appliance.Config{Data: t.TempDir()}), newSigner(t)
 	config, content := []byte("{}"), layer(1, 1000)
 	m := layeredImage(config, content).Payload

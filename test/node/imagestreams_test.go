@@ -6,11 +6,12 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A registry that is taken out of its cluster does not keep every change for it from then on.
 func TestChangesAreKeptForNobodyWithoutACluster(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	a, _ := startJoinable(t, appliance.Config{Node: "alone"})
 	if err := a.Parts().Meta.OpenOutbox(t.Context(), "a cluster that was"); err != nil {
 		t.Fatal(err)
@@ -23,7 +24,7 @@ func TestChangesAreKeptForNobodyWithoutACluster(t *testing.T) {
 // Whatever names a registry has outside, in its own cluster it is that of its service, for
 // which machines and pods have certificates and logins.
 func TestImagesAreCalledByTheRegistrysService(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	a, _ := startJoinable(t, appliance.Config{Names: []string{"alone"}, Kubeconfig: kubeconfig(t, unreachableURL(t))})
 	if host := a.Parts().Objects.ImageHost(); !strings.HasPrefix(host, "alone:") {
 		t.Errorf("beside a cluster it is %s", host)

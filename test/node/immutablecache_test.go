@@ -9,6 +9,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // protectAll makes all tags of some repositories immutable, and returns the warning of the response.
@@ -34,7 +35,7 @@ func (n *node) protectAll(repositories string) string {
 }
 
 func TestANewRuleForACacheGetsAWarning(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	_, near, _ := startCache(t, "")
 	for pattern, want := range map[string]bool{
 		"*": true, "*/app": true, "pl?nt/*": true, "plant/org/app": true, "plant": false, "plants/*": false, "team/*": false,
@@ -49,7 +50,7 @@ func TestANewRuleForACacheGetsAWarning(t *testing.T) {
 }
 
 func TestAProtectedCachedTagNamesItsRule(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, _ := startCache(t, "freshFor: 0s")
 	const path = "/v2/plant/org/app/manifests/1"
 	first := far.putImage("org/app", "1", []byte("{}"), layer(1, 100))

@@ -9,10 +9,11 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestImportsIntoImageStreamsCountAsPushes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, n := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	small := far.putImage("org/app", "small", []byte("{}"), []byte("layer"))
 	large := far.putImage("org/app", "large", []byte("{}"), layer(1, 200_000))

@@ -15,6 +15,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/tls"
 )
 
@@ -22,7 +23,7 @@ import (
 // agreement, whose protocol is the guest's: noise, lengths that promise gigabytes, half a
 // message.
 func TestNonsenseOfAMemberHarmsNothing(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	log := new(logBuffer)
 	n1 := startMember(t, "n1", 0, appliance.Config{}, log)
 	token, err := n1.local.Invite(t.Context(), time.Now().Add(time.Minute))
@@ -62,7 +63,7 @@ func TestNonsenseOfAMemberHarmsNothing(t *testing.T) {
 		"nothing, and no more": {},
 	} {
 		for _, to := range []*member{n1, n2} {
-			c, err := intruder.Dial(t.Context(), tls.ProtocolRaft, strings.TrimPrefix(to.url, "https://"), "")
+			c, err := intruder.Dial(faketime.Context(t.Context()), tls.ProtocolRaft, strings.TrimPrefix(to.url, "https://"), "")
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}

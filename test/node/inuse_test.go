@@ -17,7 +17,7 @@ import (
 
 // Others may still see the API server, and begin to run an old image.
 func TestPruningWaitsForNewsOfTheCluster(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	var away atomic.Bool
 	cluster := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -67,7 +67,7 @@ func TestPruningWaitsForNewsOfTheCluster(t *testing.T) {
 // The node that leads is to know what runs for all. One that was given no kubeconfig would
 // take its ignorance for peace.
 func TestNothingIsPrunedWhereOnlyAnotherNodeHasAKubeconfig(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	leader, first := startJoinable(t, appliance.Config{Node: "first"})
 	if _, err := first.Prune(t.Context(), api.PruneRequest{}); err != nil {
 		t.Fatalf("without any cluster: %v", err)

@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // wantKept waits until an image has exactly these reasons.
@@ -34,7 +35,7 @@ func (n *node) wantKept(repo, reference string, want ...string) {
 }
 
 func TestAnImageNamesTheReasonsToKeepIt(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	const tagged = "the image has a tag (from pruning)"
 	platform := runnable("platform")
@@ -65,7 +66,7 @@ func TestAnImageNamesTheReasonsToKeepIt(t *testing.T) {
 }
 
 func TestOnlyAnAdministratorLearnsWhichPodUsesAnImage(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, fakeKubernetes(t, "team/app:v1"))})
 	n.pushTwoReleases()
 	n.wantKept("team/app", "v1", "pod * uses the image (from pruning, retention, rm)", "the image has a tag*")
@@ -78,14 +79,14 @@ func TestOnlyAnAdministratorLearnsWhichPodUsesAnImage(t *testing.T) {
 }
 
 func TestAReasonIsUnknownWhileItsSourceFails(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), Kubeconfig: kubeconfig(t, unreachableURL(t))})
 	n.pushTwoReleases()
 	n.wantKept("team/app", "v1", "it is not known whether the Kubernetes cluster uses the image*", "the image has a tag*")
 }
 
 func TestAnyCatalogKeepsItsOperators(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	database, err := os.ReadFile("testdata/catalog.db") // catalog.py has written it
 	n.noError(err)
@@ -111,7 +112,7 @@ func TestAnyCatalogKeepsItsOperators(t *testing.T) {
 }
 
 func TestABundlePullsOnlyTheImagesThatItCarries(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.push("team/app", "sent", []byte("sent"))
 	n.push("team/app", "new", []byte("new"))

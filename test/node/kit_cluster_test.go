@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +15,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
@@ -39,55 +40,19 @@ func startThree(t *testing.T, change ...func(node int, c *appliance.Config)) (
 	all []*appliance.Appliance, client *http.Client, password string,
 ) {
 	t.Helper()
-	addresses, secret := freeAddresses(t, 3), config.NewClusterSecret()
-	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()} // they go after what is cleaned up below
-	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
-	var running sync.WaitGroup
-	atEnd(t, func() {
-		stop()
-		running.Wait()
-	})
-	all = make([]*appliance.Appliance, len(addresses))
-	var opening sync.WaitGroup
+	addresses := freeAddresses(t, 3)
 	host, _, err := net.SplitHostPort(addresses[0])
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, at := range addresses {
-		cfg := appliance.Config{
-			Names: []string{host},
-			Data:  dirs[i], Listen: at, Node: fmt.Sprint("n", i), DiskSoft: 100, DiskHigh: 100, DiskCritical: 100,
-			Peers: config.Peers{Addresses: addresses, Secret: secret}, SettleTime: time.Millisecond,
-			Election: steadyLeader,
-		}
+	all, _ = startPeers(t, addresses, func(node int, cfg *appliance.Config) {
+		cfg.Names = []string{host}
 		for _, f := range change {
-			f(i, &cfg)
+			f(node, cfg)
 		}
-		dirs[i] = cfg.Data
-		opening.Add(1)
-		running.Go(func() { // ends with ctx
-			log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", cfg.Node)
-			a, err := appliance.Open(ctx, forTest(cfg), log)
-			all[i] = a
-			opening.Done()
-			if err == nil {
-				err = errors.Join(a.Run(ctx), a.Close())
-			}
-			if err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	opening.Wait()
-	if t.Failed() {
-		t.FailNow()
-	}
-	for _, dir := range dirs {
-		if b, err := os.ReadFile(filepath.Join(dir, "admin-password")); err == nil {
-			password = strings.TrimSpace(string(b))
-		}
-	}
-	ca, err := os.ReadFile(filepath.Join(dirs[0], "tls", "ca.crt"))
+	})
+
+	ca, err := os.ReadFile(filepath.Join(all[0].Parts().Settings.Data, "tls", "ca.crt"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +61,60 @@ func startThree(t *testing.T, change ...func(node int, c *appliance.Config)) (
 		t.Fatal(err)
 	}
 	t.Cleanup(transport.CloseIdleConnections)
-	return all, &http.Client{Transport: faketime.Transport(transport)}, password
+	return all, &http.Client{Transport: faketime.Transport(transport)}, adminPassword(all)
+}
+
+// startPeers starts nodes that find each other at addresses. configure changes the settings of a node. The nodes stop
+// together at the end of the test.
+func startPeers(t *testing.T, addresses []string, configure func(node int, cfg *appliance.Config)) (
+	all []*appliance.Appliance, stops []func() error,
+) {
+	t.Helper()
+	all, stops = make([]*appliance.Appliance, len(addresses)), make([]func() error, len(addresses))
+	secret := config.NewClusterSecret()
+	var opening sync.WaitGroup
+	for i, at := range addresses {
+		cfg := appliance.Config{
+			Data: t.TempDir(), Listen: at, Node: fmt.Sprint("n", i), DiskSoft: 100, DiskHigh: 100, DiskCritical: 100,
+			Peers: config.Peers{Addresses: addresses, Secret: secret}, SettleTime: time.Millisecond,
+			Election: steadyLeader,
+		}
+		configure(i, &cfg)
+		opening.Go(func() {
+			log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+			a, err := appliance.Open(t.Context(), forTest(cfg), log.With("node", cfg.Node))
+			all[i], stops[i] = a, func() error { return err }
+			if err == nil {
+				stops[i] = runOpen(t, a)
+			}
+		})
+	}
+	opening.Wait()
+
+	atEnd(t, func() {
+		var stopping errgroup.Group
+		for _, stop := range stops {
+			stopping.Go(stop)
+		}
+		if err := stopping.Wait(); err != nil {
+			t.Error(err)
+		}
+	})
+	if slices.Contains(all, nil) {
+		t.FailNow() // the cleanup reports the error
+	}
+	afterChange(t)
+	return all, stops
+}
+
+// adminPassword returns the password in the data directory of the node that has founded the cluster.
+func adminPassword(all []*appliance.Appliance) string {
+	for _, a := range all {
+		if b, err := os.ReadFile(filepath.Join(a.Parts().Settings.Data, "admin-password")); err == nil {
+			return strings.TrimSpace(string(b))
+		}
+	}
+	return ""
 }
 
 // A nodePair is a cluster of two nodes.
@@ -109,48 +127,14 @@ type nodePair struct {
 // startTwo starts nodes that reach each other at addresses. configure changes the settings of a node.
 func startTwo(t *testing.T, addresses []string, configure func(node int, cfg *appliance.Config)) (c nodePair) {
 	t.Helper()
-	secret := config.NewClusterSecret()
-	var opening sync.WaitGroup
-	dirs := [2]string{t.TempDir(), t.TempDir()}
-	for i, at := range addresses {
-		opening.Go(func() {
-			cfg := appliance.Config{
-				Data: dirs[i], Listen: at, Node: fmt.Sprint("n", i), DiskSoft: 100, DiskHigh: 100, DiskCritical: 100,
-				Peers: config.Peers{Addresses: addresses, Secret: secret}, SettleTime: time.Millisecond,
-				Election: steadyLeader,
-			}
-			configure(i, &cfg)
-			log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-			a, err := appliance.Open(t.Context(), forTest(cfg), log.With("node", cfg.Node))
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
-			ended := make(chan struct{})
-			go func() { // ends with stop
-				defer close(ended)
-				if err := errors.Join(a.Run(ctx), a.Close()); err != nil {
-					t.Error(err)
-				}
-			}()
-			c.nodes[i], c.stops[i] = a, sync.OnceFunc(func() { stop(); <-ended })
-		})
-	}
-	opening.Wait()
-	for _, stop := range c.stops {
-		if stop != nil {
-			atEnd(t, stop)
+	all, stops := startPeers(t, addresses, configure)
+	for i, stop := range stops {
+		c.nodes[i], c.stops[i] = all[i], func() {
+			_ = stop() // the cleanup reports the error
+			afterChange(t)
 		}
 	}
-	if t.Failed() {
-		t.FailNow()
-	}
-	password, err := os.ReadFile(filepath.Join(dirs[0], "admin-password")) // of who founds: the first by name
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.password = strings.TrimSpace(string(password))
+	c.password = adminPassword(all)
 	return c
 }
 
@@ -201,10 +185,12 @@ func (s *restartableCluster) public(i int) *node {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return &node{t: s.t, url: "https://" + s.cfgs[i].Listen, password: strings.TrimSpace(string(password)), over: unverified()}
+	at := "https://" + s.cfgs[i].Listen
+	return &node{t: s.t, url: at, password: strings.TrimSpace(string(password)), over: unverified()}
 }
 
 func (s *restartableCluster) stopAll() {
+	defer unsettled(s.t)() // no node remains that could settle
 	var stopping sync.WaitGroup
 	for _, stop := range s.stops {
 		stopping.Go(stop)
@@ -216,6 +202,7 @@ func (s *restartableCluster) start(i int) { s.stops[i] = runNode(s.t, s.cfgs[i])
 
 // move stops all nodes, and starts them at the addresses, which become their peers.
 func (s *restartableCluster) move(addresses []string) {
+	defer unsettled(s.t)() // the nodes may belong to different registries
 	s.stopAll()
 	peers := config.Peers{Addresses: addresses, Expect: len(addresses), Secret: config.NewClusterSecret()}
 	for i, at := range addresses {
@@ -234,6 +221,7 @@ func (s *restartableCluster) recorded(addresses []string) {
 		}
 		return nil
 	})
+	afterChange(s.t)
 }
 
 // reports waits until the status of node i has all the words, and returns it.
@@ -269,20 +257,25 @@ func (s *restartableCluster) takesPush(i int, content string) {
 // runNode runs a node until stop or the end of the test.
 func runNode(t *testing.T, cfg appliance.Config) (stop func()) {
 	t.Helper()
-	a, err := appliance.Open(t.Context(), forTest(cfg), slog.New(slog.DiscardHandler))
+	_, stop = openAndRun(t, cfg)
+	return stop
+}
+
+// openAndRun is like runNode, and also returns the node.
+func openAndRun(t *testing.T, cfg appliance.Config) (a *appliance.Appliance, stop func()) {
+	t.Helper()
+	a, err := appliance.Open(t.Context(), forTest(cfg), discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	ended := make(chan struct{})
-	go func() { // ends with stop
-		defer close(ended)
-		_ = a.Run(ctx) // without a majority it cannot say goodbye
-		_ = a.Close()
-	}()
-	stop = func() { cancel(); <-ended }
+	end := runOpen(t, a)
+	stop = func() {
+		_ = end() // without a majority it cannot say goodbye
+		afterChange(t)
+	}
 	atEnd(t, stop)
-	return stop
+	afterChange(t)
+	return a, stop
 }
 
 // A member is an appliance of several, on loopback.
@@ -307,15 +300,7 @@ func startMember(t *testing.T, name string, ahead time.Duration, cfg appliance.C
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	done := make(chan error, 1)
-	go func() { done <- a.Run(ctx) }() // ended by the cleanup
-	atEnd(t, func() {
-		cancel()
-		if err := errors.Join(<-done, a.Close()); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-	})
+	runToEnd(t, a)
 	return &member{t, a, cfg.Data, "https://" + a.Addr().String(), socketClient(cfg.Data)}
 }
 
@@ -350,14 +335,6 @@ func startJoinable(t *testing.T, cfg appliance.Config) (*appliance.Appliance, *a
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	done := make(chan error, 1)
-	go func() { done <- a.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := errors.Join(<-done, a.Close()); err != nil {
-			t.Errorf("%s: %v", cfg.Node, err)
-		}
-	})
+	runToEnd(t, a)
 	return a, socketClient(cfg.Data)
 }

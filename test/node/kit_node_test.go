@@ -176,6 +176,7 @@ func start(t *testing.T, cfg appliance.Config) *node {
 		t.Fatal(err)
 	}
 	n.password = strings.TrimSpace(string(b))
+	afterChange(t)
 	return n
 }
 
@@ -233,7 +234,7 @@ var eventually = await.Within(30 * time.Second).Until
 // checkClean fails the test when the data violates an invariant.
 func checkClean(t *testing.T, data string) {
 	t.Helper()
-	ctx := context.WithoutCancel(t.Context())
+	ctx := faketime.Context(context.WithoutCancel(t.Context()))
 	err := appliance.Check(ctx, data, config.Storage{}, discardLogger(), func(p meta.Problem) {
 		t.Errorf("check: %s %s: %s", p.Invariant, p.Where, p.What)
 	})

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // withClock returns c for a machine whose clock is wrong.
@@ -34,7 +35,8 @@ func nodeState(a *appliance.Appliance) meta.NodeState {
 func importImage(
 	t *testing.T, a *appliance.Appliance, repo meta.RepoName, tag meta.Tag, from string, d digest.Digest,
 ) error {
-	return a.Parts().Cache.ImportFrom(t.Context(), repo, tag, d, meta.Origin{Name: from, Insecure: true, Via: repo})
+	ctx := faketime.Context(t.Context())
+	return a.Parts().Cache.ImportFrom(ctx, repo, tag, d, meta.Origin{Name: from, Insecure: true, Via: repo})
 }
 
 // fetchesThroughPeer reports whether another node fetches the blobs of upstreams for repo.

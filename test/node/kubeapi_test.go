@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestKubernetesAPI(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("team/app", "v1", []byte("layer"))
 
@@ -38,7 +39,7 @@ func TestKubernetesAPI(t *testing.T) {
 
 // oc takes an HTML page at / for the console of a cluster, and refuses to log in.
 func TestOCFindsNoConsole(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	for path, want := range map[string]int{"/": http.StatusOK, "/apis": http.StatusUnauthorized} {
 		method := map[string]string{"/": http.MethodHead}[path]

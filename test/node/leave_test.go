@@ -2,13 +2,14 @@ package node_test
 
 import (
 	"bytes"
-	cryptotls "crypto/tls"
 	"errors"
 	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 
@@ -16,12 +17,13 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/refused"
 )
 
 // A volume outlives its pod: when the StatefulSet grows again, a new node gets it.
 func TestTheDiskOfANodeThatLeftBeginsAnew(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	dir := t.TempDir()
 	cfg := appliance.Config{Data: dir}
 	n := start(t, cfg)
@@ -51,7 +53,7 @@ func TestTheDiskOfANodeThatLeftBeginsAnew(t *testing.T) {
 // A pod that is killed before it has left, and is wanted after all, is as good as before;
 // one that somebody drains by hand stays drained.
 func TestANodeThatComesBackIsNotDrained(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir()}
 	n := start(t, cfg)
 	if err := n.a.Parts().Members.BeginLeaving(t.Context()); err != nil || nodeState(n.a) != meta.NodeDraining {
@@ -71,12 +73,11 @@ func TestANodeThatComesBackIsNotDrained(t *testing.T) {
 
 // Nobody who leaves takes along what only it has.
 func TestANodeIsEmptyWhenOthersHaveWhatItHad(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	addresses := freeAddresses(t, 2)
 	c := startTwo(t, addresses, func(int, *appliance.Config) {})
-	client := &http.Client{Transport: &http.Transport{
-		TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, //nolint:gosec // this is not about certificates
-	}}
+	synctest.Sleep(5 * time.Second) // until then, a node ends a drain that it finds, as that of its last run
+	client := unverified()
 	do := func(node int, method, path string, body []byte) int {
 		req, err := http.NewRequestWithContext(t.Context(), method, "https://"+addresses[node]+path, bytes.NewReader(body))
 		if err != nil {
@@ -112,11 +113,11 @@ func TestANodeIsEmptyWhenOthersHaveWhatItHad(t *testing.T) {
 }
 
 func TestASecretOfTheClusterNeedsACluster(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir(), Listen: "127.0.0.1:0", Peers: config.Peers{
 		Addresses: []string{refused.Address(t)}, Expect: 1, SecretName: "skerry-cluster",
 	}}
-	if _, err := appliance.Open(t.Context(), cfg, slog.New(slog.DiscardHandler)); !errors.Is(err, kube.ErrNoPod) {
+	if _, err := appliance.Open(t.Context(), forTest(cfg), slog.New(slog.DiscardHandler)); !errors.Is(err, kube.ErrNoPod) {
 		t.Errorf("in no pod: %v", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // upstreamStatus is how the one upstream is.
@@ -22,7 +23,7 @@ func (n *node) upstreamStatus() api.UpstreamStatus {
 }
 
 func TestALinkIsNotFasterThanItMay(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, _ := startCache(t, "link: {bytesPerSecond: 200k}")
 	content := layer(1, 400_000)
 	far.putImage("org/app", "1", []byte("{}"), content)
@@ -35,7 +36,7 @@ func TestALinkIsNotFasterThanItMay(t *testing.T) {
 }
 
 func TestWhenTheBytesOfAMonthAreSpentClientsGoOnUnlessTheyMayNot(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s, link: {monthlyBytes: 300k}")
 	for _, tag := range []string{"1", "2", "3"} {
 		far.putImage("org/app", tag, []byte(`{"`+tag+`":1}`), layer(tag[0], 350_000))
@@ -74,7 +75,7 @@ func TestWhenTheBytesOfAMonthAreSpentClientsGoOnUnlessTheyMayNot(t *testing.T) {
 }
 
 func TestOutsideOfItsWindowsAnUpstreamIsForClients(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	away := time.Now().UTC().AddDate(0, 0, 3).Format("Mon")
 	const mirrored = "mirror: [{repository: org/app}]"
 	far, near, l := startCache(t, mirrored+", link: {windows: [{days: ["+away+"], from: 00:00, to: 01:00}]}")

@@ -10,11 +10,12 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // Whoever owns the data may have the registry take a file of this machine, and nobody else: they could read any.
 func TestOnlyTheOwnerNamesFiles(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	file := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(file, []byte("secret"), 0o600); err != nil {
@@ -70,7 +71,7 @@ func TestOnlyTheOwnerNamesFiles(t *testing.T) {
 
 // The scrub repairs what the loads of earlier releases have left.
 func TestTheScrubCopiesAHardLinkedBlob(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), DiskLow: 99, DiskSoft: 99, DiskHigh: 99, DiskCritical: 99})
 	content, link := layer(1, 1000), filepath.Join(t.TempDir(), "link")
 	n.push("team/app", "1", content)
@@ -87,7 +88,7 @@ func TestTheScrubCopiesAHardLinkedBlob(t *testing.T) {
 
 // The registry reads the files of a bundle itself, a large blob piece by piece: so that progress is seen.
 func TestABundleIsReadByTheRegistry(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	near, far := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	large := layer(62, 135*mib)
 	d := near.putImage("org/app", "1", []byte("{}"), large)

@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // wantTag fails the test unless a client gets this image for a tag, as in team/app:1.
@@ -29,7 +30,7 @@ func (n *node) importReport(q api.ImportRequest) api.ImportReport {
 }
 
 func TestANewUpstreamAndItsMirrorKeepPushedTags(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, origin := newNode(t), new(ocitest.Origin)
 	patched := n.pushImage("far/app", "1", ocitest.NewImage("patched"))
 	origin.Add("app", "1", ocitest.NewImage("flawed"))
@@ -51,7 +52,7 @@ func TestANewUpstreamAndItsMirrorKeepPushedTags(t *testing.T) {
 }
 
 func TestARepeatedImportKeepsPushedTags(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, origin := newNode(t), new(ocitest.Origin)
 	downloading, pushed := make(chan struct{}), make(chan struct{})
 	slow := ocitest.NewImage("slow", []byte("slow layer"))
@@ -103,7 +104,7 @@ func TestARepeatedImportKeepsPushedTags(t *testing.T) {
 }
 
 func TestACacheKeepsAnImageThatAUserImportsFromElsewhere(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, origin := newNode(t), new(ocitest.Origin)
 	host := n.cacheOfOrigin(origin, "freshFor: 0s")
 	n.wantTag("far/app:1", origin.Add("app", "1", ocitest.NewImage("flawed")))

@@ -15,6 +15,7 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
+	"skerry.dev/skerry/test/faketime"
 )
 
 var allLosses = flag.Bool("all-losses", false, "test each part of a data directory and each pair, not only a selection")
@@ -125,7 +126,7 @@ func (f *corruptibleNode) startOrRefuse() (refusal string) {
 }
 
 func TestASingleNodeWithLostStateIsRightOrHasAWayForward(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 1)[0]
 	f.stop()
 	older := f.copyOfData()
@@ -163,7 +164,7 @@ func TestASingleNodeWithLostStateIsRightOrHasAWayForward(t *testing.T) {
 
 // The pages of an old checkpoint have been reused, and the latest state has a wrong bit. So neither state is intact.
 func TestASalvageKeepsTheTagsOfAStaleCheckpointDespiteMoreDamage(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 1)[0]
 	f.stop()
 
@@ -251,8 +252,7 @@ func TestAMemberWithLostStateElectsNoStaleLeader(t *testing.T) {
 		"founder": losses("meta=missing raft=missing"),
 		"member":  losses("meta=empty raft=empty notes=missing", "meta=older raft=older"),
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, name, func(t *testing.T) {
 			all := startCorruptible(t, 3)
 			i := slices.IndexFunc(all, func(f *corruptibleNode) bool {
 				_, err := os.Stat(filepath.Join(f.cfg.Data, "member"))
@@ -306,7 +306,7 @@ func loseInCluster(damaged, stale, intact *corruptibleNode, cases []string) {
 }
 
 func TestOnlyARecoverySalvagesANodeOfACluster(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	all := startCorruptible(t, 2)
 	for _, f := range all {
 		f.stop()

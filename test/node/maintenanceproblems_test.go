@@ -16,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // obstruct replaces a file with a directory that is not empty, until the caller removes it.
@@ -30,7 +31,7 @@ func obstruct(t *testing.T, file string) (remove func()) {
 }
 
 func TestAFailedCollectionIsAProblem(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := watch(t, appliance.Config{})
 	content := []byte("garbage")
 	w.push("team/app", "1", content)
@@ -46,7 +47,7 @@ func TestAFailedCollectionIsAProblem(t *testing.T) {
 }
 
 func TestFailedPruningAndRetentionAreProblems(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := watch(t, appliance.Config{})
 	w.pushPart("old", "a")
 	w.pushPart("new", "b")
@@ -79,7 +80,7 @@ func TestFailedPruningAndRetentionAreProblems(t *testing.T) {
 }
 
 func TestADeletedImageIsNotReportedAsDamaged(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := watch(t, appliance.Config{})
 	content := []byte("layer")
 	w.push("team/app", "1", content)
@@ -108,7 +109,7 @@ func TestADeletedImageIsNotReportedAsDamaged(t *testing.T) {
 }
 
 func TestAFailingScrubIsAProblem(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := watch(t, appliance.Config{ScrubPeriod: 400 * time.Millisecond})
 	w.push("team/app", "1", []byte("layer"))
 	dir, aside := filepath.Dir(blobFile(w.data, []byte("layer"))), filepath.Join(t.TempDir(), "aside")
@@ -123,7 +124,7 @@ func TestAFailingScrubIsAProblem(t *testing.T) {
 }
 
 func TestAnOverdueScrubIsAProblem(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir(), MaintenanceWindows: closedWindow()}
 	start(t, cfg).stop()
 	last := []byte(`{"done":"2020-01-01T00:00:00Z"}`)
@@ -137,7 +138,7 @@ func TestAnOverdueScrubIsAProblem(t *testing.T) {
 }
 
 func TestFailingCheckpointsAreAProblem(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := watch(t, appliance.Config{})
 	waitFor(t, func() error { // a running checkpoint would rename the obstacle
 		return w.a.Parts().Meta.Checkpoint(0, nil)
@@ -150,7 +151,7 @@ func TestFailingCheckpointsAreAProblem(t *testing.T) {
 }
 
 func TestAFullQuotaIsAProblem(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := watch(t, appliance.Config{})
 	for _, tag := range []string{"1", "2", "3", "4", "5"} {
 		w.push("team/app", tag, []byte("layer"))
@@ -164,7 +165,7 @@ func TestAFullQuotaIsAProblem(t *testing.T) {
 }
 
 func TestAClusterDoesNotReportADeletedImageAsLost(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	var data [3]string
 	nodes, client, password := startThree(t, func(i int, c *appliance.Config) { data[i] = c.Data })
 	n := &node{t: t, a: nodes[0], url: "https://" + nodes[0].Addr().String(), password: password, over: client}

@@ -16,6 +16,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 var update = flag.Bool("update", false, "rewrite the table of metrics in doc/reference.md")
@@ -29,7 +30,7 @@ const (
 // The reference in the manual is made from what a running appliance exports, so
 // neither has what the other has not.
 func TestMetricsReference(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	want := reference(exported(t))
 	b, err := os.ReadFile(manual)
 	if err != nil {
@@ -116,7 +117,7 @@ func labelsOf(f *dto.MetricFamily) string {
 // A dashboard or an alert that names a metric which does not exist is silent
 // for ever. Histograms are named by their series.
 func TestDashboardsAndAlertsNameWhatIsExported(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	known := map[string]bool{"up": true} // Prometheus' own
 	for name, f := range exported(t) {
 		known[name] = true

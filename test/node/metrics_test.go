@@ -16,11 +16,12 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // What is scraped is what was done.
 func TestMetricsTellWhatWasDone(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{Grace: time.Millisecond})
 	content := []byte("what was pushed")
 	n.push("app/web", "1", content)
@@ -92,7 +93,7 @@ func TestMetricsTellWhatWasDone(t *testing.T) {
 
 // Damage is counted until nobody misses the blob any more.
 func TestMetricsTellOfDamage(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	content := []byte("these bytes will rot")
 	n.push("rot/app", "1", content)
@@ -120,7 +121,7 @@ func TestMetricsTellOfDamage(t *testing.T) {
 // When blobs were last verified is not forgotten over a restart: else a node that
 // restarts often would look as if it never scrubbed, or never had to.
 func TestMetricsRememberTheLastScrub(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	const name = "skerry_scrub_last_success_timestamp_seconds"
 	var first float64
@@ -142,7 +143,7 @@ func TestMetricsRememberTheLastScrub(t *testing.T) {
 // On the public address metrics are for administrators; a wrong password is
 // refused, and counted wherever it is tried.
 func TestMetricsOnThePublicAddressNeedPermission(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	get := func(path string, change func(*http.Request)) int {
 		t.Helper()
@@ -197,7 +198,7 @@ func TestMetricsOnThePublicAddressNeedPermission(t *testing.T) {
 }
 
 func TestMetricsAreNegotiatedAndCompressed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.metrics+"/metrics", nil)
 	if err != nil {
@@ -228,7 +229,7 @@ func TestMetricsAreNegotiatedAndCompressed(t *testing.T) {
 
 // The names follow the conventions that tools rely on.
 func TestMetricsPassPromlint(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{TLS: config.TLSSelf})
 	var families []*dto.MetricFamily
 	for _, f := range n.scrape() {
@@ -245,7 +246,7 @@ func TestMetricsPassPromlint(t *testing.T) {
 
 // Two appliances in one process share no metric.
 func TestMetricsAreOfOneAppliance(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	one, two := startWithMetrics(t, appliance.Config{}), startWithMetrics(t, appliance.Config{})
 	one.push("a/b", "1", []byte("x"))
 	push := []string{"object", "manifest", "operation", "push"}
@@ -256,7 +257,7 @@ func TestMetricsAreOfOneAppliance(t *testing.T) {
 }
 
 func TestMetricsAreNotForTheNetworkUnlessForced(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{
 		Data: filepath.Join(t.TempDir(), "data"), Listen: "127.0.0.1:0", TLS: config.TLSOff, MetricsListen: "0.0.0.0:0",
 	}

@@ -7,6 +7,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // plan tells what would come. Nothing may have changed by that.
@@ -20,7 +21,7 @@ func (n *node) plan(q api.MirrorPlanRequest) api.MirrorPlan {
 }
 
 func TestAPlanTellsWhatAMirrorWouldBring(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "link: {bytesPerSecond: 100k, monthlyBytes: 10M}")
 	shared := layer(1, 300_000)
 	far.putImage("org/app", "1", []byte("{}"), shared)
@@ -82,7 +83,7 @@ func TestAPlanTellsWhatAMirrorWouldBring(t *testing.T) {
 
 // What comes from an upstream comes over two lines where the zone has one: the narrower says how long it takes.
 func TestAPlanReckonsWithTheLineOfTheZone(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir(), Zone: "Ship"}
 	far, near, l := startCacheWith(t, cfg, "link: {bytesPerSecond: 100k, monthlyBytes: 10M}")
 	far.putImage("org/app", "1", []byte("{}"), layer(1, 600_000))

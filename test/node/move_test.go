@@ -40,7 +40,7 @@ func TestAMovedRepositoryKeepsItsAgesAndHeldImages(t *testing.T) {
 }
 
 func TestAMoveSendsADeleteAndAPush(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, hook := newNode(t), newReceiver(t)
 	n.applyWebhook(hook, "")
 	n.push("a", "1", []byte("one"))
@@ -51,7 +51,7 @@ func TestAMoveSendsADeleteAndAPush(t *testing.T) {
 }
 
 func TestAMovePassesTheChecksOfADeletionAndOfAPush(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, signer := newNode(t), newSigner(t)
 	image := n.putImage("org/app", "1", []byte("{}"), layer(1, 100))
 	for _, repo := range []string{"team/app", "frozen/app", "fleet/app"} {

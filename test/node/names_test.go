@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const shortName, fullName = "docker.io/web", "docker.io/library/web"
@@ -64,7 +65,7 @@ func (n *node) fail(repo meta.RepoName, d digest.Digest) {
 }
 
 func TestAShortNameMeansTheFullOneUntilItHasImages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine := n.robot("machine", "system:image-puller on docker.io")
 	old := n.robotOfShortName("registry-editor")
@@ -100,7 +101,7 @@ func TestAShortNameMeansTheFullOneUntilItHasImages(t *testing.T) {
 }
 
 func TestAStrangerDoesNotLearnWhetherAShortNameHasImages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	stranger, old := n.robot("stranger", "registry-editor on other"), n.robotOfShortName("registry-editor")
 	n.pushImage(fullName, "1", runnable("official"))
@@ -128,7 +129,7 @@ func TestAStrangerDoesNotLearnWhetherAShortNameHasImages(t *testing.T) {
 }
 
 func TestNoRuleMayCoverOnlyAShortName(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	apply := func(kind, spec string) error {
 		doc := "apiVersion: skerry.dev/v1\nkind: " + kind + "\nmetadata: {name: cluster}\nspec: " + spec
@@ -164,7 +165,7 @@ func TestNoRuleMayCoverOnlyAShortName(t *testing.T) {
 }
 
 func TestAPlainNameMeetsTheGateOfTheVendorsName(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine := n.robot("machine", "system:image-puller on *")
 	n.plainNames("quay.io", "ghcr.io")
@@ -195,7 +196,7 @@ func TestAPlainNameMeetsTheGateOfTheVendorsName(t *testing.T) {
 }
 
 func TestImagesFromBeforeTheUpgradePassIfPlainNamesAreSetLater(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine := n.robot("machine", "system:image-puller on *")
 	stored := n.pushImage("a/b", "stored", runnable("stored")).Digest
@@ -210,7 +211,7 @@ func TestImagesFromBeforeTheUpgradePassIfPlainNamesAreSetLater(t *testing.T) {
 }
 
 func TestAPusherOfOnlyTheShortNameSkipsNoUpload(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	old, machine := n.robotOfShortName("system:image-pusher"), n.robot("machine")
 	n.grant(meta.SubjectGroup, auth.GroupAuthenticated, "system:image-puller on docker.io")
@@ -221,7 +222,7 @@ func TestAPusherOfOnlyTheShortNameSkipsNoUpload(t *testing.T) {
 }
 
 func TestTheStatusNamesTheScopesThatPlainNamesPassBy(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.requires(newSigner(t), "quay.io/team")
 	n.plainNames("ghcr.io")
@@ -236,7 +237,7 @@ func TestTheStatusNamesTheScopesThatPlainNamesPassBy(t *testing.T) {
 }
 
 func TestAPushWithThePort443MeetsTheRulesOfItsHost(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine := n.robot("machine", "system:image-puller on *")
 	image := runnable("first")
@@ -265,7 +266,7 @@ func TestAPushWithThePort443MeetsTheRulesOfItsHost(t *testing.T) {
 }
 
 func TestTheMirrorsPathNamesDockerHub(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine := n.robot("machine", "system:image-puller on *")
 	n.pushImage("grafana/grafana", "1", runnable("own"))
@@ -279,14 +280,16 @@ func TestTheMirrorsPathNamesDockerHub(t *testing.T) {
 }
 
 func TestThreeNodesAgreeOnNames(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	c := startCluster(t, freeAddresses(t, 3))
 	first, second, third := c.public(0), c.public(1), c.public(2)
 	machine := first.robot("machine", "system:image-puller on *")
 	official := first.pushImage(shortName, "1", runnable("official")).Digest
 	plain := second.pushImage("a/b", "1", runnable("plain")).Digest
 	third.plainNames("quay.io")
+	settle(t)
 	second.gate("failOn: high, repositories: [quay.io/*]")
+	settle(t)
 
 	for _, n := range []*node{first, second, third} {
 		n.wantImage(machine, shortName+"/manifests/1", official)
@@ -296,7 +299,7 @@ func TestThreeNodesAgreeOnNames(t *testing.T) {
 }
 
 func TestASiteGetsTheFullNameAndReportsNoSearch(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	centre := startWithMetrics(t, appliance.Config{})
 	official := centre.pushImage(fullName, "1", runnable("official")).Digest
 	site := centre.joinedSite()

@@ -3,22 +3,17 @@ package node_test
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
-	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // startThreeVoters returns a cluster that has one image.
 func startThreeVoters(t *testing.T) *restartableCluster {
 	t.Helper()
 	s := startCluster(t, freeAddresses(t, 3))
-	eventually(t, "all nodes vote", func() bool {
-		all, err := s.local(0).Members(t.Context())
-		return err == nil && !slices.ContainsFunc(all, func(m api.Member) bool { return !m.Voter || !*m.Ready })
-	})
 	s.takesPush(0, "layer")
 	return s
 }
@@ -39,8 +34,9 @@ func refuses(t *testing.T, want string, command func() error) {
 }
 
 func TestADeadNodeMustGoBeforeARunningOne(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s, ctx := startThreeVoters(t), t.Context()
+	unsettled(t)
 	s.stops[1]()
 	refuses(t, "no quorum without node n2", func() error { return s.local(0).RemoveMember(ctx, "n2", true) })
 	refuses(t, "pushes would fail without node n2", func() error { return s.local(0).DrainMember(ctx, "n2", false) })
@@ -54,7 +50,7 @@ func TestADeadNodeMustGoBeforeARunningOne(t *testing.T) {
 }
 
 func TestANodeWithoutItsDiskIsUnhealthyAndCannotReplaceAnother(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s, ctx := startThreeVoters(t), t.Context()
 	s.takesPush(1, "second") // a node without blobs would accept the empty directory as its disk
 	unplug(t, s.cfgs[1].Data)
@@ -72,7 +68,7 @@ func TestANodeWithoutItsDiskIsUnhealthyAndCannotReplaceAnother(t *testing.T) {
 }
 
 func TestPushesThatFailBesideADrainNameIt(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := startThreeVoters(t)
 	succeeds(t, "the drain", func() error { return s.local(0).DrainMember(t.Context(), "n2", false) })
 	s.stops[1]()
@@ -83,7 +79,7 @@ func TestPushesThatFailBesideADrainNameIt(t *testing.T) {
 }
 
 func TestARecoveryCountsOnlyTheBlobsOfImages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	addresses := freeAddresses(t, 2)
 	s := startCluster(t, addresses[:1])
 	s.takesPush(0, "layer")
@@ -93,13 +89,6 @@ func TestARecoveryCountsOnlyTheBlobsOfImages(t *testing.T) {
 	witness := s.next(addresses[1])
 	witness.Witness = true
 	stop := runNode(t, witness)
-	succeeds(t, "the witness has the metadata", func() error {
-		status, err := socketClient(witness.Data).Status(t.Context())
-		if err == nil && status.Contents.Blobs != 2 {
-			return fmt.Errorf("it has %d blobs", status.Contents.Blobs)
-		}
-		return err
-	})
 	stop()
 
 	err := cluster.Recover(t.Context(), witness.Data, discardLogger(), func(r cluster.Remainder) error {

@@ -34,8 +34,7 @@ func TestNodesFindEachOtherAtNewAddresses(t *testing.T) {
 		"two of three": {3, func(old, free []string) []string { return []string{old[0], free[1], free[2]} }},
 		"two nodes":    {2, func(_, free []string) []string { return free }},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, name, func(t *testing.T) {
 			old := freeAddresses(t, c.nodes)
 			s := startCluster(t, old)
 			s.takesPush(0, "before")
@@ -58,7 +57,7 @@ func TestNodesFindEachOtherAtNewAddresses(t *testing.T) {
 }
 
 func TestASingleNodeThatMovedTakesMembers(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s, moved := startCluster(t, freeAddresses(t, 1)), freeAddresses(t, 2)
 	s.move(moved[:1])
 	runNode(t, s.next(moved[1]))
@@ -66,7 +65,7 @@ func TestASingleNodeThatMovedTakesMembers(t *testing.T) {
 }
 
 func TestMovedNodesWithoutPeersNameTheRemedy(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := startCluster(t, freeAddresses(t, 2))
 	s.stopAll()
 	s.cfgs[0].Listen = freeAddresses(t, 1)[0]
@@ -78,7 +77,7 @@ func TestMovedNodesWithoutPeersNameTheRemedy(t *testing.T) {
 }
 
 func TestAnAddressIsTriedBeforeANodeJoins(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	at := freeAddresses(t, 3)
 	s := startCluster(t, at[:1])
 	for _, c := range []struct {
@@ -92,7 +91,7 @@ func TestAnAddressIsTriedBeforeANodeJoins(t *testing.T) {
 		cfg := s.next(at[1])
 		cfg.Node, cfg.Advertise = c.node, c.advertise
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		_, err := appliance.Open(ctx, cfg, slog.New(slog.DiscardHandler))
+		_, err := appliance.Open(ctx, forTest(cfg), slog.New(slog.DiscardHandler))
 		cancel()
 		text := fmt.Sprint(err)
 		missing := slices.ContainsFunc(c.want, func(w string) bool { return !strings.Contains(text, w) })
@@ -104,7 +103,7 @@ func TestAnAddressIsTriedBeforeANodeJoins(t *testing.T) {
 }
 
 func TestAChangedAddressIsTriedBeforeItIsRecorded(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	at := freeAddresses(t, 3)
 	s := startCluster(t, at[:2])
 	s.stops[1]()
@@ -117,17 +116,19 @@ func TestAChangedAddressIsTriedBeforeItIsRecorded(t *testing.T) {
 
 // The node responds to the trial of its address, and fails right after its admission.
 func TestANodeThatNeverAnsweredDoesNotCount(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	at := freeAddresses(t, 2)
 	s := startCluster(t, at[:1])
 	token, err := peer.ParseToken(s.next(at[1]).Token)
 	if err != nil {
 		t.Fatal(err)
 	}
-	dial := func(ctx context.Context) (net.Conn, error) { return tls.DialJoin(ctx, at[0], token.CAHash) }
+	dial := func(ctx context.Context) (net.Conn, error) {
+		return tls.DialJoin(faketime.Context(ctx), at[0], token.CAHash)
+	}
 	silent := peer.Member{Server: "n1.x", Name: "n1", Address: at[1], Role: "full", Version: "1", Level: meta.Level}
 	applicant, err := tls.OpenPeers(tls.PeersConfig{
-		Dir: t.TempDir(), Bootstrap: true, Server: silent.Server, Log: slog.New(slog.DiscardHandler),
+		Dir: t.TempDir(), Bootstrap: true, Server: silent.Server, Log: discardLogger(), Network: faketime.Network(),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -155,7 +156,7 @@ func TestANodeThatNeverAnsweredDoesNotCount(t *testing.T) {
 
 // With a witness, the log goes on while one of the two nodes with blobs is away.
 func TestWritesAreNotReadyWithoutANodeForTheCopies(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	at := freeAddresses(t, 3)
 	s := startCluster(t, at[:2])
 	witness := s.next(at[2])
@@ -195,9 +196,9 @@ func TestANodeThatRefusesIsNotAway(t *testing.T) {
 			s.t.Cleanup(other.Close)
 		},
 	} {
-		t.Run(want, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, want, func(t *testing.T) {
 			s := startCluster(t, freeAddresses(t, 2))
+			unsettled(t)
 			s.stops[1]()
 			replace(s)
 			status := s.reports(0, want, "other nodes respond")

@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // unplug leaves an empty directory in the place of the blobs, as an unmount does. plug undoes that, and fails the test
@@ -55,8 +56,7 @@ func (n *node) awaitStatus(text string) {
 func TestAMissingDiskIsAwaited(t *testing.T) {
 	t.Parallel()
 	for _, when := range []string{"while running", "at the start", "at the start, without marks"} {
-		t.Run(when, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, when, func(t *testing.T) {
 			cfg, content := appliance.Config{Data: t.TempDir(), LogSegmentBytes: mib}, []byte("before")
 			n := start(t, cfg)
 			n.push("a/b", "1", content)
@@ -90,7 +90,7 @@ func TestAMissingDiskIsAwaited(t *testing.T) {
 }
 
 func TestAnAcceptedEmptyDiskTakesPushesAndReportsItsLoss(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	content := []byte("before")
 	n := start(t, appliance.Config{Data: t.TempDir(), LogSegmentBytes: mib})
 	n.push("a/b", "1", content)
@@ -106,7 +106,7 @@ func TestAnAcceptedEmptyDiskTakesPushesAndReportsItsLoss(t *testing.T) {
 }
 
 func TestTheDiskOfAnotherRegistryIsLeftAlone(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	other := start(t, appliance.Config{Data: t.TempDir(), LogSegmentBytes: mib})
 	other.push("a/b", "1", []byte("theirs"))
 	other.stop()
@@ -119,7 +119,7 @@ func TestTheDiskOfAnotherRegistryIsLeftAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, err := appliance.Open(t.Context(), fresh, discardLogger())
+	_, err := appliance.Open(t.Context(), forTest(fresh), discardLogger())
 	if !strings.Contains(fmt.Sprint(err), "empty storage/") {
 		t.Errorf("first start: %v", err)
 	}
@@ -129,7 +129,7 @@ func TestTheDiskOfAnotherRegistryIsLeftAlone(t *testing.T) {
 }
 
 func TestANodeWithoutItsDiskServesTheBlobsOfOthers(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	var data string
 	all, client, password := startThree(t, func(i int, c *appliance.Config) {
 		if i == 0 {
@@ -158,7 +158,7 @@ func TestANodeWithoutItsDiskServesTheBlobsOfOthers(t *testing.T) {
 }
 
 func TestOneBadFileDoesNotEndASweep(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), LogSegmentBytes: mib, Grace: 1})
 	var files []string
 	for _, content := range []string{"first", "second"} {

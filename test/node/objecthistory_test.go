@@ -15,6 +15,7 @@ import (
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/openshift/release/releasetest"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A historyRow changes one value of an object. body is the document below its metadata, with %s for that value.
@@ -91,7 +92,7 @@ func (n *node) lastEdit(object string) (last api.NamedActivity, from, to string)
 }
 
 func TestEachKindHasAHistory(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	rows := historyRows(t)
 	for _, k := range append(resource.Kinds(), resource.Views()...) {
@@ -145,7 +146,7 @@ func TestEachKindHasAHistory(t *testing.T) {
 }
 
 func TestSecretsInUnexpectedFieldsStayOutOfTheHistory(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	const configMap = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a%s}\ndata: {%s}"
 	copied := `'{"apiVersion":"v1","data":{"key":"hunter"}}'`
@@ -170,7 +171,7 @@ func TestSecretsInUnexpectedFieldsStayOutOfTheHistory(t *testing.T) {
 }
 
 func TestTheAuditLogHasOnlyTheValuesOfASpec(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	file := filepath.Join(t.TempDir(), "audit.log")
 	n := start(t, appliance.Config{Data: t.TempDir(), AuditLog: file})
 	for _, value := range []string{"hunter1", "hunter2"} {
@@ -193,7 +194,7 @@ func TestTheAuditLogHasOnlyTheValuesOfASpec(t *testing.T) {
 }
 
 func TestTheAnnotationsOfASecretStayOutOfTheHistory(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.apply("apiVersion: v1\nkind: Secret\nmetadata: {name: a, annotations: {openshift.io/token-secret.value: hunter}}")
 	if _, _, to := n.lastEdit("secret/a"); to != resource.Hidden {
@@ -202,7 +203,7 @@ func TestTheAnnotationsOfASecretStayOutOfTheHistory(t *testing.T) {
 }
 
 func TestAGrantIsListedInOneLine(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	g := api.Grant{Role: "registry-viewer", Kind: "Group", Subject: "qa", On: "team"}
 	n.noError(n.client().Grant(t.Context(), g))
@@ -212,7 +213,7 @@ func TestAGrantIsListedInOneLine(t *testing.T) {
 }
 
 func TestTheHistoryOutlastsARestart(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.config("{managementState: Managed, replicas: 1, logLevel: Debug}")
 	between := time.Now()
@@ -230,7 +231,7 @@ func TestTheHistoryOutlastsARestart(t *testing.T) {
 }
 
 func TestEachNodeRecordsTheValuesOfARolloutsPause(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	nodes, client, password := startThree(t)
 	k, _ := resource.KindOf(resource.RolloutKind)
 	for i, a := range nodes { // the leader changes the object

@@ -13,10 +13,11 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestReadOnlyTakesEffectAtOnce(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.push("ro/app", "1", []byte("before"))
 	n.config("{managementState: Managed, replicas: 1, readOnly: true}")
@@ -34,7 +35,7 @@ func TestReadOnlyTakesEffectAtOnce(t *testing.T) {
 // Removed refuses service in words, keeps everything, and is undone at once;
 // it outlives a restart.
 func TestRemovedRefusesAndKeeps(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.push("gone/app", "1", []byte("kept"))
 	n.config("{managementState: Removed, replicas: 1}")
@@ -73,7 +74,7 @@ func TestRemovedRefusesAndKeeps(t *testing.T) {
 // While the object is Unmanaged, what it said before holds: across changes of
 // it and a restart.
 func TestUnmanagedGoesOnAsItWas(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.config("{managementState: Managed, replicas: 1, readOnly: true}")
 	n.config("{managementState: Unmanaged, replicas: 1}")
@@ -157,7 +158,7 @@ func (n *node) post(path string) *http.Response {
 // it takes; what waits is served, what is too much is refused, and probes are
 // outside.
 func TestABurstBeyondTheLimitsIsRefused(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const running, queued, more = 2, 3, 4
 	n := newNode(t)
 	n.config(fmt.Sprintf("{managementState: Managed, replicas: 1, requests: {write: {maxRunning: %d, maxInQueue: %d}}}",
@@ -211,7 +212,7 @@ func TestABurstBeyondTheLimitsIsRefused(t *testing.T) {
 
 // Who waits longer than allowed is refused, and new limits hold at once.
 func TestWaitingEnds(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.config("{managementState: Managed, replicas: 1, " +
 		"requests: {write: {maxRunning: 1, maxInQueue: 1, maxWaitInQueue: 20ms}}}")
@@ -231,7 +232,7 @@ func TestWaitingEnds(t *testing.T) {
 }
 
 func TestTheObjectsLogLevelBeatsTheMachines(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	var asked []string
 	var mu sync.Mutex
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data"), Verbosity: func(level *slog.Level) {
@@ -257,7 +258,7 @@ func TestTheObjectsLogLevelBeatsTheMachines(t *testing.T) {
 // An apply that is about an older version is refused; the same again changes
 // nothing; a dry run tells and does not do.
 func TestApply(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	got := n.want(http.StatusOK, http.MethodGet, configPath, "", nil)
 	if a := n.apply(got); a.Result != "unchanged" {
@@ -299,7 +300,7 @@ func TestApply(t *testing.T) {
 
 // Since when a condition is what it is moves when it changes, and only then.
 func TestTransitionTimes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	available, removed := n.condition("Available"), n.condition("Removed")
 	eventually(t, "a second passes", func() bool { return time.Since(available.Since) > 1100*time.Millisecond })
@@ -314,7 +315,7 @@ func TestTransitionTimes(t *testing.T) {
 
 // Routes that cannot be served say why, a Secret at a time.
 func TestRoutesThatAreNotServed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.config("{managementState: Managed, replicas: 1, " +
 		"routes: [{name: a, hostname: a.example.com, secretName: a}, {name: b}]}")
@@ -338,7 +339,7 @@ func TestRoutesThatAreNotServed(t *testing.T) {
 
 // Secrets come back in clear only to who asks for it.
 func TestSecretsAreHidden(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	const path = "/api/v1/namespaces/openshift-image-registry/secrets"
 	n.apply("apiVersion: v1\nkind: Secret\nmetadata: {name: mine}\nstringData: {password: tell-nobody}")
@@ -368,7 +369,7 @@ func TestSecretsAreHidden(t *testing.T) {
 
 // Of what there must be there is always one.
 func TestDeletedObjectsComeBackWithDefaults(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.config("{managementState: Removed, replicas: 1}")
 	n.want(http.StatusOK, http.MethodPost, api.Prefix+"/objects/delete", "application/json",

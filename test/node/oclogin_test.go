@@ -10,11 +10,12 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // The requests are those of oc login --username.
 func TestOCLogsInWithAPassword(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	_, text := n.ask(http.MethodGet, n.url+"/.well-known/oauth-authorization-server", "", nil)
 	var server struct {
@@ -93,7 +94,7 @@ func TestOCLogsInWithAPassword(t *testing.T) {
 
 // The requests are those of oc login --web, and of the browser that it opens.
 func TestOCLogsInWithABrowser(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	verifier := strings.Repeat("v", 43)
 	sum := sha256.Sum256([]byte(verifier))

@@ -26,7 +26,7 @@ import (
 // An issuer that the configuration names lets its users in: as bearer, as password,
 // and for a token of our own.
 func TestAnIssuersUsersComeIn(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -75,6 +75,7 @@ func TestAnIssuersUsersComeIn(t *testing.T) {
 // An issuer that takes connections and says nothing delays neither the start nor
 // anybody else.
 func TestAnIssuerThatIsAwayIsNotWaitedFor(t *testing.T) {
+	faketime.Parallel(t)
 	l, err := faketime.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

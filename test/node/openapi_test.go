@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/test/faketime"
 )
 
 type describedAPI struct {
@@ -49,7 +50,7 @@ func (n *node) describedAPI() (d describedAPI) {
 }
 
 func TestOperationsRequireTheInputThatIsDescribed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	// These need one of several fields, or something that a new registry lacks.
 	conditional := []string{
@@ -105,7 +106,7 @@ func (n *node) createEachKind() {
 }
 
 func TestExportsFitTheSchemaOfFiles(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.createEachKind()
 	var file jsonschema.Schema
@@ -133,7 +134,7 @@ func TestExportsFitTheSchemaOfFiles(t *testing.T) {
 }
 
 func TestResponsesFitTheOpenAPIDocument(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.createEachKind()
 	d := n.describedAPI()
@@ -165,7 +166,7 @@ func TestResponsesFitTheOpenAPIDocument(t *testing.T) {
 }
 
 func TestAMistypedKindOfATeamIsNoMatterOfPermissions(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	ann := newNode(t).teamUser("ann", "registry-admin", "shop")
 	for _, kind := range []string{"RetentionPolcy", "retentionpolicy"} {
 		doc := strings.Replace(keepOne("shop/builds", "shop/*"), resource.RetentionKind, kind, 1)

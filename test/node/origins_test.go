@@ -16,10 +16,11 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestAnImageOfAnotherRegistryIsFetchedThroughAndStays(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	config, content := []byte(`{"os":"linux"}`), layer(1, 3<<20)
 	d := far.putImage("org/app", "1", config, content)
@@ -79,7 +80,7 @@ func TestAnImageOfAnotherRegistryIsFetchedThroughAndStays(t *testing.T) {
 }
 
 func TestWhatAnotherRegistryDoesNotGiveIsSaid(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	content := layer(1, 100_000)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
@@ -133,7 +134,7 @@ func TestWhatAnotherRegistryDoesNotGiveIsSaid(t *testing.T) {
 // A registry may redirect to a service that only this machine can reach, and its manifest may say any size. Clients get
 // nothing of what comes from there without a length before it is found to be the blob.
 func TestARedirectWithoutALengthIsNotPassedOn(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	content := layer(1, 1<<20)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
@@ -164,7 +165,7 @@ func TestARedirectWithoutALengthIsNotPassedOn(t *testing.T) {
 
 // Proxies drop the length of an answer. The size of the blob is known from the manifest.
 func TestABlobWithoutALengthFlows(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	content := layer(1, 1<<20)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
@@ -214,7 +215,7 @@ func TestABlobWithoutALengthFlows(t *testing.T) {
 // Whoever knows a digest can name it in a registry of its own. That is no way to read it (I7).
 // A9.7: what spec.registrySources of image.config says of other registries.
 func TestRegistrySourcesHoldForOrigins(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	content := layer(1, 100_000)
 	d := far.putImage("org/app", "1", []byte("{}"), content)
@@ -226,7 +227,7 @@ func TestRegistrySourcesHoldForOrigins(t *testing.T) {
 	}
 	bring := func() error {
 		origin := meta.Origin{Name: l.host + "/org/app", Via: "team/app"}
-		return near.a.Parts().Cache.ImportFrom(t.Context(), "team/app", "live", d, origin)
+		return near.a.Parts().Cache.ImportFrom(faketime.Context(t.Context()), "team/app", "live", d, origin)
 	}
 	if err := bring(); err == nil || !strings.Contains(err.Error(), "TLS handshake") {
 		t.Errorf("plain HTTP that nobody allowed: %v", err)
@@ -245,7 +246,7 @@ func TestRegistrySourcesHoldForOrigins(t *testing.T) {
 }
 
 func TestANamedDigestIsNoPermission(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	secret := layer(1, 100_000)
 	near.push("team/secret", "1", secret)
@@ -277,7 +278,7 @@ func TestANamedDigestIsNoPermission(t *testing.T) {
 }
 
 func TestPlatformsOfAnIndexComeWhenTheyAreAskedFor(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	one, two := layer(1, 70_000), layer(2, 70_000)
 	amd := far.pushImage("org/app", "amd64", layeredImage([]byte("{1}"), one))
@@ -308,7 +309,7 @@ func TestPlatformsOfAnIndexComeWhenTheyAreAskedFor(t *testing.T) {
 }
 
 func TestWhatIsFetchedGoesToTheBucket(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	near := start(t, appliance.Config{Data: t.TempDir(), Storage: config.Storage{

@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // Whichever nodes clients ask, a blob of another registry comes once, and has its copies then.
 func TestThreeNodesFetchABlobOnce(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	content := layer(1, 8<<20)
 	d := far.putImage("org/app", "1", []byte("{}"), content)

@@ -94,7 +94,7 @@ const fromDocker = `{"kind": "DockerImage", "name": "any"}`
 // What a stream names is pulled here at once, also when nobody has followed it yet: from the
 // stream that gave it, and from where the cluster mirrors it, be that this registry.
 func TestWhatAStreamNamesIsPulledAtOnce(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	c := &streamsAPI{objects: map[string]string{}}
 	near, far := c.besides(t), start(t, appliance.Config{Data: t.TempDir()})
 	l, ours := newProxy(t, far), strings.TrimPrefix(near.url, "http://")
@@ -163,7 +163,7 @@ func TestWhatAStreamNamesIsPulledAtOnce(t *testing.T) {
 		l.to.ServeHTTP(w, r)
 	})
 	l.answer.Store(&pushing)
-	if err := near.a.Parts().Cache.ImportTag(t.Context(), "shop/moved", "1"); err != nil {
+	if err := near.a.Parts().Cache.ImportTag(faketime.Context(t.Context()), "shop/moved", "1"); err != nil {
 		t.Error(err)
 	}
 	if _, body := near.do(http.MethodGet, "/v2/shop/moved/manifests/1", "", nil); digest.FromString(body) != pushed {
@@ -173,7 +173,7 @@ func TestWhatAStreamNamesIsPulledAtOnce(t *testing.T) {
 
 // Clients look for a manifest before they push it. Package cache tests how long they wait.
 func TestASilentClusterHoldsNoPushUp(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	c := &streamsAPI{objects: map[string]string{}, hangs: true}
 	near := c.besides(t)
 	asked := func() int {
@@ -188,7 +188,7 @@ func TestASilentClusterHoldsNoPushUp(t *testing.T) {
 		return asked() > 0
 	})
 	// Whoever follows streams has to come back, so that is no stream without the tag.
-	err := near.a.Parts().Cache.ImportTag(t.Context(), "broken/app", "1")
+	err := near.a.Parts().Cache.ImportTag(faketime.Context(t.Context()), "broken/app", "1")
 	if err == nil || errors.Is(err, meta.ErrNotFound) {
 		t.Errorf("import of what the cluster did not say: %v", err)
 	}

@@ -27,7 +27,7 @@ func (n *node) cacheOfOrigin(upstream http.Handler, spec string) string {
 
 // Only one node requests blobs, so the others do not see that the host of the blobs is down.
 func TestAllNodesAgreeOnTheFallback(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	old := ocitest.New(ocitest.Config(`{"author":"old"}`), ocitest.Noise("old", 1000))
 	next := ocitest.New(ocitest.Config(`{"author":"next"}`), ocitest.Noise("next", 1000))
 	config := "/v2/far/app/blobs/" + next.Blobs[0].Digest.String()
@@ -54,9 +54,7 @@ func TestAllNodesAgreeOnTheFallback(t *testing.T) {
 	}
 
 	origin.Add("app", "1", old)
-	for _, n := range nodes {
-		eventually(t, "the upstream is in force", func() bool { return strings.Contains(n.status(), `"far"`) })
-	}
+	settle(t)
 	for _, n := range nodes {
 		eventually(t, "the old image", func() bool { return serves(n, old) })
 		for _, b := range old.Blobs {
@@ -87,7 +85,7 @@ func TestAllNodesAgreeOnTheFallback(t *testing.T) {
 }
 
 func TestTheStatusShowsWhatEachMirrorSelects(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	origin := new(ocitest.Origin)
 	signature, tag := origin.Add("db", "17.0.0", ocitest.NewImage("17")).Signature("")
 	origin.Add("db", tag, signature)

@@ -10,11 +10,12 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // Each of these requests has a status below 300.
 func TestOnlyWhatWasDoneIsRecordedAsDone(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	audit := filepath.Join(t.TempDir(), "audit.log")
 	n := start(t, appliance.Config{Data: t.TempDir(), AuditLog: audit})
 	n.push("team/app", "v1", []byte("an image"))

@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // warningsOf sends a request that changes tags, and returns its warnings.
@@ -50,7 +51,7 @@ func (n *node) wantNoWarning(request any) {
 }
 
 func TestAChangeThatACacheWillUndoGetsAWarning(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, origin := newNode(t), new(ocitest.Origin)
 	host := n.cacheOfOrigin(origin, "freshFor: 0s")
 	good, broken := ocitest.NewImage("good"), ocitest.NewImage("broken")
@@ -93,7 +94,7 @@ func TestAChangeThatACacheWillUndoGetsAWarning(t *testing.T) {
 }
 
 func TestAChangeThatAScheduledImportWillUndoGetsAWarning(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, origin := newNode(t), new(ocitest.Origin)
 	host := n.cacheOfOrigin(origin, "")
 	origin.Add("app", "1", ocitest.NewImage("theirs"))

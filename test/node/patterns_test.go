@@ -16,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 var patternTags = []string{"1.2.14", "2.14.0", "PR-3", "pr-1", "pr-22", "release-pr-1", "v2.0"}
@@ -72,7 +73,7 @@ var patternPlaces = []patternPlace{
 }
 
 func TestEachCommandAndFormSelectsTheSameTags(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := newPatternWorld(t)
 
 	for _, c := range []struct{ pattern, want, inSearch string }{
@@ -141,7 +142,7 @@ func (w patternWorld) wantReady(pattern string, valid bool) {
 }
 
 func TestEachListSelectsTheRepositoriesOfRm(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w, ctx := newPatternWorld(t), t.Context()
 	w.pushImage("steam/app", "1", ocitest.NewImage("other"))
 

@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // previewedBytes is the size of a layer of a previewWorld.
@@ -70,8 +71,7 @@ func TestEachDryRunEqualsItsRun(t *testing.T) {
 		"import of one tag":      {previewedImport(":v1"), `team/app:v1 is immutable`},
 		"import without trust":   {afterPolicy(previewedImport(":build-1")), `(?i)signature`},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, name, func(t *testing.T) {
 			w := newPreviewWorld(t)
 			preview, run := describeOutcome(c.run(w, true)), describeOutcome(c.run(w, false))
 			if preview != run || !regexp.MustCompile(c.want).MatchString(run) {
@@ -168,7 +168,7 @@ func afterPolicy(run previewedCommand) previewedCommand {
 }
 
 func TestPagesAndCommandsPromiseTheSameBytes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := newPreviewWorld(t)
 	freed := w.retain(true).FreedBytes
 	if freed/previewedBytes != 2 {
@@ -185,7 +185,7 @@ func TestPagesAndCommandsPromiseTheSameBytes(t *testing.T) {
 }
 
 func TestDeletingARepositoryFreesNoBlobThatOnlyItsUpstreamHas(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, _ := startCache(t, "")
 	far.pushImage("far/app", "1", ocitest.NewImage("app", layer(1, previewedBytes)))
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/far/app/manifests/1", "", nil)

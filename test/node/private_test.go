@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/mirror/delta"
 	"skerry.dev/skerry/appliance/mirror/delta/deltatest"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/rounds"
 )
 
@@ -37,7 +38,7 @@ func startOpenCache(t *testing.T, pattern, spec string) (far, near *node, l *ups
 // TestAPrivateImageIsLikeAMissingOne asks everything three times: while the upstream lacks a private repository, when
 // it has it, and when the cache has it, too.
 func TestAPrivateImageIsLikeAMissingOne(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startOpenCache(t, "vault", "")
 	near.deleteUpstream("plant")
 	near.apply("apiVersion: skerry.dev/v1\nkind: Upstream\nmetadata: {name: vault}\n" +
@@ -81,7 +82,7 @@ func TestAPrivateImageIsLikeAMissingOne(t *testing.T) {
 }
 
 func TestAWithheldImageGetsAChallengeAndAnActivity(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	_, near, l := startOpenCache(t, "*", "")
 	const cached, missing = "plant/secret/app", "plant/secret/none"
 	own, other := near.robot("own", pullerOn+"plant"), near.robot("other")
@@ -124,7 +125,7 @@ func TestAWithheldImageGetsAChallengeAndAnActivity(t *testing.T) {
 }
 
 func TestTheFirstPrivateTagOfAPublicRepositoryIsWithheld(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, _ := startOpenCache(t, "plant", "")
 	near.wantAs(http.StatusOK, "", http.MethodGet, "/v2/plant/library/debian/manifests/1", nil)
 
@@ -142,7 +143,7 @@ func TestTheFirstPrivateTagOfAPublicRepositoryIsWithheld(t *testing.T) {
 
 // A delta would tell bytes of its base.
 func TestGuestsGetNoDeltaFromAPrivateLayer(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, _ := startOpenCache(t, "plant", "")
 	const repo = "plant/library/debian"
 	public, private := deltatest.Layer(2), deltatest.Layer(1)
@@ -171,7 +172,7 @@ func TestGuestsGetNoDeltaFromAPrivateLayer(t *testing.T) {
 // TestThreeNodesAgreeOnWhatIsPublic lets all nodes fetch different tags of a new repository at once. The upstream
 // denies some of the tags to anonymous clients.
 func TestThreeNodesAgreeOnWhatIsPublic(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far := start(t, appliance.Config{Data: t.TempDir()})
 	far.grant(meta.SubjectGroup, auth.GroupUnauthenticated, pullerOn+"org")
 	l := newProxy(t, far)
@@ -199,13 +200,7 @@ func TestThreeNodesAgreeOnWhatIsPublic(t *testing.T) {
 		"spec: {registrySources: {insecureRegistries: ['" + l.host + "']}}\n")
 	nodes[0].upstream(l, "freshFor: 1h")
 	nodes[0].grant(meta.SubjectGroup, auth.GroupUnauthenticated, pullerOn+"plant")
-
-	far.push("org/first", "1", []byte("first"))
-	for _, n := range nodes {
-		eventuallySlow(t, "the node has the cache", func() bool {
-			return n.doAs("", http.MethodGet, "/v2/plant/org/first/manifests/1", nil).status == http.StatusOK
-		})
-	}
+	settle(t)
 
 	for seed := range rounds.Of(4, 40) {
 		random, repo := rand.New(rand.NewPCG(uint64(seed), 0)), fmt.Sprint("org/app", seed)
@@ -242,7 +237,7 @@ func TestThreeNodesAgreeOnWhatIsPublic(t *testing.T) {
 
 // A plain name answers for a repository that the upstream lacks, but never for a private tag.
 func TestPlainNamesWorkBesideAnAccount(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	_, near, l := startOpenCache(t, "*", "plainNames: true")
 	near.push("team/app", "1", []byte("pushed"))
 	near.push("secret/app", "1", []byte("another image"))
@@ -254,7 +249,7 @@ func TestPlainNamesWorkBesideAnAccount(t *testing.T) {
 }
 
 func TestARoleForEverybodyMayPushIntoACache(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	_, near, _ := startOpenCache(t, "plant", "")
 	near.grant(meta.SubjectGroup, auth.GroupAuthenticated, "registry-editor on plant")
 	user, content := near.robot("user"), []byte("tool")

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // probe asks a probe and wants a status and lines.
@@ -43,7 +44,7 @@ func (n *node) wantReady(reads, writes float64) {
 
 // The answers are those of Kubernetes' API server, which people and tools know.
 func TestProbesOfAWellRegistry(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	for _, path := range []string{"/livez", "/healthz", "/readyz", "/readyz/writes", "/readyz/start"} {
 		got, answer := n.do(http.MethodGet, path, "", nil)
@@ -63,7 +64,7 @@ func TestProbesOfAWellRegistry(t *testing.T) {
 }
 
 func TestProbesOfAReadOnlyRegistry(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{ReadOnly: true})
 	n.probe(200, "/readyz", "ok")
 	n.probe(503, "/readyz/writes", "[+]ping ok\n", "[-]read-only failed: ", "[+]disk ok\n", "readyz/writes check failed\n")
@@ -134,7 +135,7 @@ func (n *node) waitUntilStopping() {
 // While running requests end, the address for scrapers says that this registry
 // takes no others.
 func TestProbesWhileStopping(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	finish := n.uploading("slow")
 	stopped := make(chan struct{})
@@ -155,7 +156,7 @@ func TestProbesWhileStopping(t *testing.T) {
 // A checkpoint that cannot be kept ends the process; a log that cannot be
 // applied meanwhile is named by the probe of writes, and by the metrics.
 func TestProbesOfALogThatStopped(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	n.fails = true
 	first, second := n.uploading("first"), n.uploading("second")

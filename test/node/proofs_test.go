@@ -11,6 +11,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // login returns the status of a login at /v2/.
@@ -30,7 +31,7 @@ func (n *node) login(name, password string) int {
 }
 
 func TestLoginsOutliveARestartBesideAClientThatFails(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := t.TempDir()
 	n := start(t, appliance.Config{Data: data})
 	if _, err := n.client().AddUser(t.Context(), "ci", api.UserRequest{Password: "a chosen one"}); err != nil {

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const (
@@ -30,7 +31,7 @@ func (n *node) suspended() bool {
 }
 
 func TestNothingIsPrunedByARuleThatNobodySet(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir() + "/data"}
 	n := start(t, cfg)
 	if !n.suspended() {
@@ -71,7 +72,7 @@ func TestNothingIsPrunedByARuleThatNobodySet(t *testing.T) {
 }
 
 func TestThePrunerRunsInAClusterOnlyByItsObject(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir() + "/data", Kubeconfig: kubeconfig(t, unreachableURL(t))})
 	n.noError(takeObject(t, n.a, strings.Replace(prunerBefore, `"suspend":false`, `"suspend":true`, 1)))
 	if s := n.pruning(); s.Active || !s.Unset {
@@ -94,7 +95,7 @@ func (n *node) pruning() api.PruningStatus {
 }
 
 func TestStatusSaysWhatThePrunerWillDelete(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir() + "/data"})
 	n.push("team/app", "v1", []byte("old"))
 	n.push("team/app", "v1", []byte("new"))

@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"bytes"
-	cryptotls "crypto/tls"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -13,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const pullsPath = "/apis/skerry.dev/v1/tags?repository=team/app"
@@ -30,7 +30,7 @@ func wantPulls(t *testing.T, answer []byte, want int64) {
 }
 
 func TestPullsAreKeptOverARestart(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir()}
 	n := start(t, cfg)
 	if err := countPulls(t, n.a); err != nil {
@@ -52,7 +52,7 @@ func TestPullsAreKeptOverARestart(t *testing.T) {
 }
 
 func TestCopiesAreNoPulls(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir()}
 	n := start(t, cfg)
 	if err := countPulls(t, n.a); err != nil {
@@ -70,7 +70,7 @@ func TestCopiesAreNoPulls(t *testing.T) {
 }
 
 func TestTheCheckOfACacheIsUseAndThatOfAnImportIsNot(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, proxy := startCache(t, "freshFor: 1ns")
 	if err := countPulls(t, far.a); err != nil {
 		t.Fatal(err)
@@ -94,15 +94,13 @@ func TestTheCheckOfACacheIsUseAndThatOfAnImportIsNot(t *testing.T) {
 }
 
 func TestPullsFromEachNodeCount(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	addresses := freeAddresses(t, 2)
 	c := startTwo(t, addresses, func(int, *appliance.Config) {})
 	if err := countPulls(t, c.nodes[0]); err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Transport: &http.Transport{
-		TLSClientConfig: &cryptotls.Config{InsecureSkipVerify: true}, //nolint:gosec // this is not about certificates
-	}}
+	client := unverified()
 	do := func(node, want int, method, path string, body []byte) []byte {
 		t.Helper()
 		req, err := http.NewRequestWithContext(t.Context(), method, "https://"+addresses[node]+path, bytes.NewReader(body))

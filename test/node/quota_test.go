@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const quotaPath = "/apis/skerry.dev/v1/resourcequotas/team"
 
 func TestAQuotaHoldsFromItsObjectToItsDeletion(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	n.push("team/app", "v1", []byte("first"))
 	size := len("first") + len(manifestOf([]byte("first")))
@@ -67,7 +68,7 @@ func TestAQuotaHoldsFromItsObjectToItsDeletion(t *testing.T) {
 }
 
 func TestALimitRangeHoldsFromItsObjectToItsDeletion(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	const path = "/api/v1/namespaces/team/limitranges/core"
 	for _, namespace := range []string{"other", "team"} { // they have the same name
@@ -94,6 +95,7 @@ func TestALimitRangeHoldsFromItsObjectToItsDeletion(t *testing.T) {
 
 // The leader puts quotas into force, whichever node has got them.
 func TestAQuotaHoldsInTheWholeCluster(t *testing.T) {
+	faketime.Parallel(t)
 	all, client, password := startThree(t, func(int, *appliance.Config) {})
 	at := func(i int) *node {
 		return &node{t: t, url: "https://" + all[i%3].Addr().String(), password: password, over: client}

@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // untilRefused calls ask until it is refused, which must not happen before a pull of some layers is complete.
@@ -32,7 +33,7 @@ func untilRefused(t *testing.T, ask func() reply) reply {
 }
 
 func TestAnAccountCannotSendMoreRequestsThanItsLimit(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), MetricsListen: "127.0.0.1:0"})
 	for i := range 24 { // more than a client may send at once
 		n.push(fmt.Sprint("team/r", i), "1", []byte("content"))
@@ -75,7 +76,7 @@ func TestAnAccountCannotSendMoreRequestsThanItsLimit(t *testing.T) {
 }
 
 func TestAnAddressWithoutALoginHasItsOwnLimit(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{
 		Data: t.TempDir(), TrustedProxies: []string{"127.0.0.1"}, Rates: config.Rates{Address: 1},
 	})

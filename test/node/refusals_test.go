@@ -8,10 +8,11 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestARefusalIsLoggedWithItsReason(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	var log logBuffer
 	output := config.Output{Audit: slog.New(slog.NewTextHandler(&log, nil))}
 	n := start(t, appliance.Config{Data: t.TempDir(), Output: output})

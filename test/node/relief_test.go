@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func uploadFiles(t *testing.T, data string) []string {
@@ -41,7 +42,7 @@ type zeros struct{}
 func (zeros) Read(p []byte) (int, error) { clear(p); return len(p), nil }
 
 func TestFreeingAtOnceKeepsRunningPushes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	layer, other := []byte("a layer whose manifest is still to come"), []byte("deleted")
 	n.push("a/b", "old", other)
@@ -63,7 +64,7 @@ func TestFreeingAtOnceKeepsRunningPushes(t *testing.T) {
 
 // Bytes of a client that hung up in the middle of a layer are freed, and so are the layers that it had finished.
 func TestFreeingAtOnceDropsWhatAClientLeft(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	if status, answer := n.putBlob("a/b", []byte("first layer")); status != http.StatusCreated {
 		t.Fatalf("push: %d: %s", status, answer)
@@ -112,7 +113,7 @@ func (n *node) beginUpload(repo string) string {
 
 // Each node frees its own copies, whichever node is asked.
 func TestFreeingAtOnceReachesAllNodes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	dirs := make([]string, 3)
 	nodes, client, password := startThree(t, func(node int, c *appliance.Config) { dirs[node] = c.Data })
 	n := &node{t: t, url: "https://" + nodes[1].Addr().String(), password: password, over: client}

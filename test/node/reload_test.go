@@ -14,12 +14,13 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A reload reaches what waits already: with the grace and the pause that it
 // brings, content that would have stayed for a day goes within moments.
 func TestAReloadReachesTheLoops(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	content := []byte("soon gone")
 	n.push("reload/first", "1", []byte("by now the loops wait"))
@@ -57,14 +58,14 @@ func TestAReloadReachesTheLoops(t *testing.T) {
 
 // Who cannot read its configuration again says so, and does not pretend.
 func TestAReloadNeedsSomethingToRead(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	n.want(http.StatusBadRequest, http.MethodPost, "/apis/skerry.dev/v1/reload", "application/json", nil)
 }
 
 // Nothing that has ended is alive.
 func TestAliveTellsAHang(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	if err := n.a.Alive(t.Context()); err != nil {
 		t.Errorf("a new registry: %v", err)

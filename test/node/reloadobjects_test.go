@@ -8,10 +8,11 @@ import (
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/record"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestAReloadIsUnfinishedWhileItWaitsForAnUnreachableNode(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	dir := t.TempDir()
 	writeObjects(t, dir, viewDoc("Namespace", "team", "title: first"))
 	a, _ := startJoinable(t, appliance.Config{ObjectsDir: dir})
@@ -37,7 +38,7 @@ func (n *node) wantFinishedReload() {
 }
 
 func TestAMissingJoinFileFailsNoReload(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), SiteJoinFile: t.TempDir() + "/later"})
 	n.wantFinishedReload()
 	awaitProblem(t, n.client(), problem.SiteJoinFails, "later")

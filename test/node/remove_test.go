@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A node can be stopped as soon as its removal is answered. If it still had a vote, the last other node would have no
 // majority.
 func TestARemovedNodeHasNoVote(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	one := startMember(t, "n1", 0, appliance.Config{VoteAfter: time.Millisecond, Election: quickVoters})
 	token, err := one.local.Invite(t.Context(), time.Now().Add(time.Minute))
 	if err != nil {

@@ -12,10 +12,11 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestASingleNodeRepairsItsMetadata(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 1)[0]
 	for tag, harm := range map[string]func(){
 		"flipped":      func() { f.flip("meta/*.db", "precious") },
@@ -41,7 +42,7 @@ func (f *corruptibleNode) delayRepairs() {
 }
 
 func TestARunningNodeRepairsItselfWithABackoff(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 1)[0]
 	f.corruptRunning()
 	f.reports(`"repair":{"last"`)
@@ -69,7 +70,7 @@ func TestARunningNodeRepairsItselfWithABackoff(t *testing.T) {
 }
 
 func TestANodeWithoutASourceStaysAliveAndUnavailable(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 1)[0]
 	f.stop()
 	restoreSpare := f.save("spare")
@@ -95,7 +96,7 @@ func TestANodeWithoutASourceStaysAliveAndUnavailable(t *testing.T) {
 
 // Such a copy would give an outdated registry that looks complete.
 func TestASpareCopyThatTheLogDoesNotReachIsRejected(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 1)[0]
 	f.stop()
 	vote := filepath.Join(f.cfg.Data, "raft", "vote")
@@ -121,7 +122,7 @@ func TestASpareCopyThatTheLogDoesNotReachIsRejected(t *testing.T) {
 }
 
 func TestNodesRepairTheirMetadataFromPeers(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	all := startCorruptible(t, 3)
 	a, b, c := all[0], all[1], all[2]
 
@@ -177,7 +178,7 @@ func TestNodesRepairTheirMetadataFromPeers(t *testing.T) {
 
 // A restored registry has the CA of its former cluster, but another history.
 func TestOnlyAMemberGetsASnapshot(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	stranger := start(t, appliance.Config{Data: t.TempDir(), TLS: config.TLSSelf})
 	f := startCorruptible(t, 1)[0]
 	f.stop()
@@ -193,7 +194,7 @@ func TestOnlyAMemberGetsASnapshot(t *testing.T) {
 }
 
 func TestACorruptLogIsReplacedByASnapshotOfTheLeader(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	f := startCorruptible(t, 3)[2]
 	for tag, database := range map[string]bool{"in-the-log": false, "in-both-files": true} {
 		f.stop()

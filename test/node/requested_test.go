@@ -43,7 +43,7 @@ func (n *node) noteOf(reason problem.Reason) string {
 }
 
 func TestOnlyNeedsAreRequests(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine := n.robot("machine", "system:image-puller on quay.io", "system:image-puller on docker.io",
 		"system:image-puller on library")
@@ -83,7 +83,7 @@ func TestOnlyNeedsAreRequests(t *testing.T) {
 }
 
 func TestARequestDoesNotReturnWhenItsImageIsDeletedForGood(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	const pull = "/v2/app/manifests/1?ns=quay.io"
 	n.want(404, "GET", pull, "", nil)
@@ -110,7 +110,7 @@ func TestADismissedRequestWithAWrongLoginReturns(t *testing.T) {
 }
 
 func TestOnlyAdministratorsSeeRequests(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine, owner := n.robot("machine", "system:image-puller on team"), n.robot("owner", "registry-admin on team")
 	n.awaitTokens()
@@ -134,7 +134,7 @@ func TestOnlyAdministratorsSeeRequests(t *testing.T) {
 }
 
 func TestACacheListsWhatItsUpstreamWasNotAskedFor(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "")
 	far.push("org/app", "1", []byte("app"))
 	near.want(404, "GET", "/v2/plant/org/app/manifests/typo", "", nil)
@@ -154,7 +154,7 @@ func TestACacheListsWhatItsUpstreamWasNotAskedFor(t *testing.T) {
 }
 
 func TestARequestForAPlainNameHasTheRemedy(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine := n.robot("machine", "system:image-puller on rancher")
 	n.push("rancher/pause", "3", []byte("pause"))
@@ -185,7 +185,7 @@ func TestARequestForAPlainNameHasTheRemedy(t *testing.T) {
 }
 
 func TestTheListOfRequestsSaysWhatOtherNodesMayHave(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := startCluster(t, freeAddresses(t, 3))
 	file := func() string {
 		r, err := s.local(0).Ready(t.Context(), api.ReadyRequest{Requested: true})
@@ -199,6 +199,7 @@ func TestTheListOfRequestsSaysWhatOtherNodesMayHave(t *testing.T) {
 		t.Errorf("the list seems complete:\n%s", text)
 	}
 
+	unsettled(t)
 	s.stops[2]()
 	if text := file(); !strings.Contains(text, "may be incomplete: a node is unreachable") {
 		t.Errorf("the list seems complete:\n%s", text)
@@ -206,7 +207,7 @@ func TestTheListOfRequestsSaysWhatOtherNodesMayHave(t *testing.T) {
 }
 
 func TestConcurrentDismissalsAllLast(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	const requests = 8
 	for i := range requests {

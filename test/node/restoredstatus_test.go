@@ -10,10 +10,11 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage/backup"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestARestoredBackupIsTheLastOneIfItIsComplete(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const month = 30 * 24 * time.Hour
 	n, dir := newNode(t), filepath.Join(t.TempDir(), "backups")
 	n.push("team/app", "1", []byte("layer"))

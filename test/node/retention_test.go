@@ -9,11 +9,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/rounds"
 )
 
@@ -24,7 +26,7 @@ func (n *node) tags(repo string) string {
 
 // Of 800 builds, the newest stay, and all releases.
 func TestRetentionKeepsTheNewestBuildsAndAllReleases(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	audit := filepath.Join(t.TempDir(), "audit.log")
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data"), AuditLog: audit})
 	const kept = 10
@@ -85,7 +87,7 @@ func TestRetentionKeepsTheNewestBuildsAndAllReleases(t *testing.T) {
 
 // Protected tags stay, and so does what a pod runs. A signature goes with its image only.
 func TestRetentionSparesWhatIsNeeded(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{
 		Data: filepath.Join(t.TempDir(), "data"), Kubeconfig: kubeconfig(t, fakeKubernetes(t, "team/app:runs")),
 	})
@@ -105,7 +107,7 @@ func TestRetentionSparesWhatIsNeeded(t *testing.T) {
 		if !strings.Contains(err.Error(), "nothing is pruned") {
 			t.Fatal(err)
 		}
-		time.Sleep(100 * time.Millisecond) //nolint:forbidigo // the cluster is looked at in real time
+		synctest.Sleep(100 * time.Millisecond)
 	}
 	want := []string{"team/app:newest", "team/app:protected", "team/app:runs", "team/signed:1"}
 	if got := retentionTags(r, false); err != nil || !slices.Equal(got, want) || r.Deleted != 1 {
@@ -118,7 +120,7 @@ func TestRetentionSparesWhatIsNeeded(t *testing.T) {
 
 // Images that are pulled stay. Before pulls were counted for the time of the rule, all stay.
 func TestRetentionKeepsWhatIsPulled(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const day = 24 * time.Hour
 	var passed atomic.Int64
 	cfg := appliance.Config{
@@ -149,22 +151,15 @@ func TestRetentionKeepsWhatIsPulled(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	pull()
-
-	// The node also writes the record soon after its start. If that replaces the one of the test, all images stay.
-	var r api.RetentionReport
-	eventually(t, "retention deletes an image", func() bool {
-		runUntil(31 * day)
-		r = n.retain(false)
-		return r.Deleted > 0
-	})
-	if !slices.Equal(retentionTags(r, true), []string{"team/app:unused"}) || r.Deleted != 1 {
+	runUntil(31 * day)
+	if r := n.retain(false); !slices.Equal(retentionTags(r, true), []string{"team/app:unused"}) || r.Deleted != 1 {
 		t.Errorf("%+v", r)
 	}
 }
 
 // A field that the registry does not know could keep images, so it is refused.
 func TestRetentionPoliciesAreChecked(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: filepath.Join(t.TempDir(), "data")})
 	for rule, want := range map[string]string{
 		`{repositories: ["*"], keep: {scannedWithin: 24h}}`:            "scannedWithin",

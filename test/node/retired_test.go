@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/cluster"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const keepOneTag = retentionHead + `  - {repositories: [team/app], tags: ["*"], keep: {mostRecentlyPushedCount: 1}}`
@@ -25,7 +26,7 @@ func (n *node) pushTwoReleases() (old string) {
 }
 
 func TestOnlyTheHEADOfAPusherTakesAnImageAwayFromRetention(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine, ci := n.robot("machine", "system:image-puller on team"), n.robot("ci", "system:image-pusher on team")
 	old := n.pushTwoReleases()
@@ -51,7 +52,7 @@ func TestOnlyTheHEADOfAPusherTakesAnImageAwayFromRetention(t *testing.T) {
 }
 
 func TestAFullQuotaAndTheDiskReportNameRetiredImages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	old := n.pushTwoReleases()
 	n.want(http.StatusOK, http.MethodGet, old, "", nil)
@@ -71,7 +72,7 @@ func TestAFullQuotaAndTheDiskReportNameRetiredImages(t *testing.T) {
 }
 
 func TestARetiredIndexKeepsItsPlatformsAndSignatures(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	platform := runnable("platform")
 	index := n.pushImage("team/app", "v0", ocitest.Index(platform))
@@ -91,7 +92,7 @@ func TestARetiredIndexKeepsItsPlatformsAndSignatures(t *testing.T) {
 }
 
 func TestPullsAndClaimsAtAnotherNodeCountAtOnce(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	c := startCluster(t, freeAddresses(t, 2))
 	old := c.public(0).pushTwoReleases()
 	_, err := c.local(0).ApplyObject(t.Context(), api.ApplyRequest{Document: keepOneTag})
@@ -112,7 +113,7 @@ func TestPullsAndClaimsAtAnotherNodeCountAtOnce(t *testing.T) {
 }
 
 func TestARecoveryRestartsTheCountingOfPulls(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	c := startCluster(t, freeAddresses(t, 2))
 	if _, err := c.local(0).Prune(t.Context(), api.PruneRequest{}); err != nil { // it begins the counting
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/tls/tlstest"
 )
 
@@ -34,12 +35,12 @@ func routeSecret(t *testing.T, name, host string) string {
 // shown is the first name of the certificate that a client gets who asks for host.
 func (n *node) shown(host string) string {
 	n.t.Helper()
-	conn, err := cryptotls.Dial("tcp", n.a.Addr().String(), &cryptotls.Config{
+	raw, err := faketime.Dial(n.t.Context(), "tcp", n.a.Addr().String())
+	n.noError(err)
+	conn := cryptotls.Client(raw, &cryptotls.Config{
 		ServerName: host, InsecureSkipVerify: true, //nolint:gosec // which one is shown is the question
 	})
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	n.noError(conn.Handshake())
 	defer func() { _ = conn.Close() }()
 	return strings.Join(conn.ConnectionState().PeerCertificates[0].DNSNames, " ")
 }
@@ -48,7 +49,7 @@ func (n *node) shown(host string) string {
 // there, also after a restart, until it is taken away; a route that cannot be
 // served does not keep the others from it.
 func TestRoutesAreServedWithTheirCertificates(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const host = "registry.example.com"
 	n := start(t, appliance.Config{
 		Data: filepath.Join(t.TempDir(), "data"), TLS: config.TLSSelf, Names: []string{"edge.example.com"},

@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance/storage/ruleruns"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func (n *node) wantProblem(reason problem.Reason, want bool) {
@@ -30,7 +31,7 @@ func (n *node) restore(image string) {
 }
 
 func TestAFailedPullNamesTheRule(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	const path = "/v2/team/app/manifests/"
 	miss := func(tag string) string { return n.want(http.StatusNotFound, http.MethodGet, path+tag, "", nil) }
@@ -75,7 +76,7 @@ func TestAFailedPullNamesTheRule(t *testing.T) {
 }
 
 func TestThePrunerDeletesSignaturesOnlyWithTheirImages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	old := n.pushImage("app", "latest", ocitest.NewIndex("old", layer(1, 5000)))
 	frozen := n.pushImage("app", "latest", ocitest.NewImage("frozen"))
@@ -108,7 +109,7 @@ func TestThePrunerDeletesSignaturesOnlyWithTheirImages(t *testing.T) {
 }
 
 func TestRetentionAsksForAConfirmationOnlyWhileItSparesATag(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.push("team/app", "1", []byte("1"))
 	n.push("other/app", "1", []byte("1"))

@@ -19,7 +19,7 @@ import (
 const sourcesHead = "apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n"
 
 func TestAStoredRuleThatCanMatchNothingStopsAllRetention(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	for _, tag := range []string{"v1", "build-1"} {
 		n.push("team/app", tag, []byte(rand.Text()))
@@ -56,7 +56,7 @@ func TestAStoredRuleThatCanMatchNothingStopsAllRetention(t *testing.T) {
 }
 
 func TestTheAPIRefusesRulesThatCanMatchNothing(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	status, _, answer := n.tryApply(sourcesHead+"spec: {registrySources: {blockedRegistries: [up.test/*]}}", false)
 	if status == http.StatusOK || !strings.Contains(answer, "can match no image") {
@@ -77,7 +77,7 @@ func TestTheAPIRefusesRulesThatCanMatchNothing(t *testing.T) {
 }
 
 func TestAMirrorAnswersForAllSpellingsOfARegistry(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.apply(sourcesHead + "spec: {externalRegistryHostnames: [Ours.test]}")
 	for _, repo := range []string{"up.test/a", "up.test-443/b", "up.test-05000/c", "ours.test/d"} {
@@ -96,7 +96,7 @@ func TestAMirrorAnswersForAllSpellingsOfARegistry(t *testing.T) {
 }
 
 func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	l := newProxy(t, far)
@@ -115,7 +115,7 @@ func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
 
 // Roles take team for a namespace. In a rule it is one repository, so the rule would not keep the releases.
 func TestARuleThatNamesANamespaceKeepsItsTags(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("team/app", "v1", []byte("release"))
 	n.push("team/app", "build", []byte("build"))
@@ -161,7 +161,7 @@ func TestRetentionThatANamespaceHadStoppedNeedsAConfirmation(t *testing.T) {
 }
 
 func TestTheStatusNamesATagRuleForANamespace(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.push("shop/web/app", "v1", []byte("release"))
 	for patterns, warns := range map[string]bool{

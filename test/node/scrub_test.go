@@ -21,7 +21,7 @@ import (
 
 // A check that runs beside a collection tells of no loss.
 func TestWhatIsCollectedDuringACheckIsNotMissed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := filepath.Join(t.TempDir(), "data")
 	n := start(t, appliance.Config{Data: data, Grace: time.Millisecond})
 	for _, content := range []string{"one", "two", "three"} {
@@ -95,7 +95,7 @@ func TestAScrubListsMissingBlobsByAgeAndDamagedOnesByDigest(t *testing.T) {
 
 // A pass takes half a month: a restart goes on where the process before stopped.
 func TestTheSlowScrubGoesOnAfterARestart(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := filepath.Join(t.TempDir(), "data")
 	n := start(t, appliance.Config{Data: data})
 	var blobs []digest.Digest

@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // browse sends a request with a session, and with a form if there is one.
@@ -59,7 +60,7 @@ func (n *node) ocToken(session *http.Cookie) string {
 }
 
 func TestSignOutAndOCLogoutLastOverARestart(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir()}
 	n := start(t, cfg)
 	ended, other := n.signIn("admin", n.password), n.signIn("admin", n.password)
@@ -86,7 +87,7 @@ func TestSignOutAndOCLogoutLastOverARestart(t *testing.T) {
 }
 
 func TestEnablingRevivesNoSessionOnAnyNode(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s, ctx := newAdminClients(t), t.Context()
 	ann := s.user(s.root, "ann", api.UserRequest{})
 	browser := func(node int) *http.Client {
@@ -123,7 +124,7 @@ func TestEnablingRevivesNoSessionOnAnyNode(t *testing.T) {
 }
 
 func TestWithoutALoginNobodyIsAuthenticated(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.want(http.StatusOK, http.MethodPost,
 		"/apis/skerry.dev/v1/grants?role=registry-viewer&kind=Group&subject=system:unauthenticated&on=open", "", nil)

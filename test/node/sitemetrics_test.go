@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // joinedSite starts a registry that is the site ship of n.
@@ -44,7 +45,7 @@ func (n *node) reaches(want float64, name string, labels ...string) {
 }
 
 func TestMetricsOfACentreAndItsSite(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	centre := startWithMetrics(t, appliance.Config{})
 	for name := range centre.scrape() {
 		if strings.HasPrefix(name, "skerry_site") || strings.HasPrefix(name, "skerry_centre") {

@@ -9,6 +9,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/tls"
 )
 
@@ -20,12 +21,12 @@ func startAt(t *testing.T, shown time.Time, cfg appliance.Config) *node {
 	n := start(t, withClock(cfg, func() time.Time { return time.Now().Add(ahead) }))
 	over, err := tls.ForeignTransport(nil, true)
 	n.noError(err)
-	n.url, n.over = "https://"+n.a.Addr().String(), &http.Client{Transport: over}
+	n.url, n.over = "https://"+n.a.Addr().String(), &http.Client{Transport: faketime.Transport(over)}
 	return n
 }
 
 func TestASiteWithoutAClockServesItsClientsAndFollowsItsCentre(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	centre := startAt(t, time.Now().AddDate(3, 0, 0), appliance.Config{TLSValidity: tls.ValidityMin})
 	site := startAt(t, time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), appliance.Config{})
 	status, err := site.client().Status(t.Context())

@@ -51,7 +51,7 @@ func holdLargeTransfers(t *testing.T, address, target string) (release func()) {
 }
 
 func TestPushesWorkWhileANewNodeCatchesUp(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	at := freeAddresses(t, 3)
 	s := startCluster(t, at[:1])
 	s.takesPush(0, "first")

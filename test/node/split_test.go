@@ -14,6 +14,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage/backup"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // restored returns a new data directory with a backup.
@@ -28,7 +29,7 @@ func restored(t *testing.T, archive []byte) string {
 }
 
 func TestOnlyTheRestoredOneOfTwoRegistriesIsReady(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	addresses := freeAddresses(t, 4)
 	s := startCluster(t, addresses[:3])
 	var archive bytes.Buffer
@@ -56,7 +57,7 @@ func TestOnlyTheRestoredOneOfTwoRegistriesIsReady(t *testing.T) {
 	further.Data, further.Node, further.Listen, further.Advertise = t.TempDir(), "n3", addresses[3], addresses[3]
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()
-	if a, err := appliance.Open(ctx, further, discardLogger()); err == nil {
+	if a, err := appliance.Open(ctx, forTest(further), discardLogger()); err == nil {
 		t.Fatal("a new node has joined one of two registries", a.Close())
 	}
 
@@ -78,7 +79,7 @@ func TestOnlyTheRestoredOneOfTwoRegistriesIsReady(t *testing.T) {
 
 // The restored registry has made more changes than the client has seen, so the version alone does not look wrong.
 func TestAWatchFromBeforeARestoreExpires(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const streams = "/apis/image.openshift.io/v1/imagestreams"
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("team/app", "1", []byte("one"))

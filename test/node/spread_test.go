@@ -9,11 +9,12 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A load balancer may send the next request of a script to any node. Accounts and roles hold there at once.
 func TestAccountsAndRolesHoldOnAllNodesAtOnce(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	nodes, client, password := startThree(t)
 	at := func(i int) string { return "https://" + nodes[i%3].Addr().String() }
 	admin := api.Client{HTTP: client, Base: at(0), User: "admin", Password: password}
@@ -62,7 +63,7 @@ func TestAccountsAndRolesHoldOnAllNodesAtOnce(t *testing.T) {
 
 // Each blob is on two of three nodes, so each node lacks the configurations of some images.
 func TestAllNodesListThePlatformsOfAllImages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	nodes, client, password := startThree(t)
 	at := func(i int) string { return "https://" + nodes[i].Addr().String() }
 	const images = 12

@@ -60,7 +60,7 @@ func TestAFullAuditQueueRefusesChangesAndShowsOnAllNodes(t *testing.T) {
 func TestTheStatusDoesNotCountANodeThatHasJustStopped(t *testing.T) {
 	faketime.Parallel(t)
 	s := startCluster(t, freeAddresses(t, 3))
-	eventually(t, "all nodes respond", func() bool { return len(s.reports(0).Cluster.Away) == 0 })
+	unsettled(t)
 	s.stops[2]()
 	if away := s.reports(0).Cluster.Away; !slices.Contains(away, "n2") {
 		t.Errorf("away: %v, want n2", away)
@@ -68,7 +68,7 @@ func TestTheStatusDoesNotCountANodeThatHasJustStopped(t *testing.T) {
 }
 
 func TestALayerThatAPullMissesShowsInTheStatus(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := startWithMetrics(t, appliance.Config{})
 	content := []byte("this file will be deleted")
 	n.push("team/app", "1", content)

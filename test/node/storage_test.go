@@ -11,11 +11,12 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/blobstore"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/refused"
 )
 
 func TestStorageThatCannotBeIsNamed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := config.Storage{Kind: "s3", Bucket: "b", Region: "eu-west-1"}
 	with := func(change func(*config.Storage)) config.Storage {
 		s := s3
@@ -53,7 +54,7 @@ func TestStorageThatCannotBeIsNamed(t *testing.T) {
 }
 
 func TestReachOfTheLocalDiskIsFine(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	if err := (config.Storage{}).Reach(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -67,7 +68,7 @@ func TestReachOfTheLocalDiskIsFine(t *testing.T) {
 }
 
 func TestDataThatDoesNotLastIsNamed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	dir, err := os.MkdirTemp("/dev/shm", "skerry-") //nolint:usetesting // it has to be in memory
 	if err != nil {
 		t.Fatal(err)

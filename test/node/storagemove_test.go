@@ -58,7 +58,7 @@ func (n *node) until(what string, is func(status string) bool) {
 // A Config that names a bucket has blobs go there without a restart, at the address
 // that clients know, and a restart finds them.
 func TestSpecStorageBringsABucketIntoUse(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	cfg := appliance.Config{Data: t.TempDir(), MetricsListen: "127.0.0.1:0"}
 	n := start(t, cfg)
@@ -86,8 +86,8 @@ func TestSpecStorageBringsABucketIntoUse(t *testing.T) {
 		strings.Contains(got, `"pvc":{}`) {
 		t.Errorf("status.storage is not what is in use: %s", got)
 	}
-	if resp, err := http.Get(n.metrics + "/readyz"); err != nil || resp.StatusCode != http.StatusOK {
-		t.Errorf("the address for scrapers: %v, %v", resp, err)
+	if status, answer := n.at("/readyz"); status != http.StatusOK {
+		t.Errorf("the address for scrapers: %d %s", status, answer)
 	}
 	n.push("team/app", "1", []byte("kept in the bucket"))
 	if len(s3.Blobs("images")) != 1 {
@@ -112,7 +112,7 @@ func startedAt(t *testing.T, status string) string {
 // Where there are blobs, spec.storage cannot leave them: in a bucket, on the disk,
 // before and after a restart, with and without the Secret that was used.
 func TestBlobsAreNotLeftBehind(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	cfg := appliance.Config{Data: t.TempDir()}
 	n := start(t, cfg)
@@ -162,7 +162,7 @@ func stopped(n *node) string {
 // A push that ends while the registry drains has its blob where the registry then is:
 // it does not go away from it.
 func TestAPushDuringTheDrainKeepsItsBlob(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), DrainTimeout: time.Minute, SettleTime: 3 * time.Second})
 	n.credentials("good")
@@ -210,7 +210,7 @@ func TestAPushDuringTheDrainKeepsItsBlob(t *testing.T) {
 
 // Clients that connect while the registry reopens wait, or are told to try again.
 func TestNobodyIsTurnedAwayByAReopening(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.credentials("good")
@@ -218,7 +218,7 @@ func TestNobodyIsTurnedAwayByAReopening(t *testing.T) {
 	asked := 0
 	go func() { // ends by stop
 		defer close(done)
-		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+		client := &http.Client{Transport: faketime.Transport(&http.Transport{DisableKeepAlives: true})}
 		for ; ; asked++ {
 			select {
 			case <-stop:
@@ -249,7 +249,7 @@ func TestNobodyIsTurnedAwayByAReopening(t *testing.T) {
 
 // A slow client has connected before the registry reopens, and sends its first request a moment later.
 func TestALateFirstRequestIsAnsweredBeforeAReopening(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.credentials("good")
@@ -290,7 +290,7 @@ func (n *node) startUpload() string {
 
 // Another endpoint may be the same bucket, or another one of that name.
 func TestAnotherBucketOfTheSameNameIsNotTaken(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3, impostor := openS3(t), openS3(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.credentials("good")
@@ -310,7 +310,7 @@ func TestAnotherBucketOfTheSameNameIsNotTaken(t *testing.T) {
 
 // A store that refuses at the start is told, manifests are served, and it recovers.
 func TestAClosedBucketDoesNotKeepTheRegistryFromStarting(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	cfg := appliance.Config{Data: t.TempDir()}
 	n := start(t, cfg)
@@ -335,7 +335,7 @@ func TestAClosedBucketDoesNotKeepTheRegistryFromStarting(t *testing.T) {
 // Blobs that the settings have put somewhere are found by a spec.storage that says the
 // same, and by none that does not: the registry starts all the same, and says why.
 func TestSpecStorageTakesOverFromTheSettings(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	settings := config.Storage{
 		Kind: "s3", Bucket: "images", Endpoint: s3.url, KeyID: "good", Key: "secret",
@@ -371,7 +371,7 @@ func TestSpecStorageTakesOverFromTheSettings(t *testing.T) {
 
 // What ruled before goes on while the object is Unmanaged.
 func TestUnmanagedStorageStays(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.credentials("good")

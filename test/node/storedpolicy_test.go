@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func forPushes(policy string) string {
@@ -45,7 +46,7 @@ func (n *node) wantSignature(repo, tag, text string) {
 }
 
 func TestStoredImagesThatFailAStricterPolicyAreNamedAndServed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, team, stolen := newNode(t), newSigner(t), newSigner(t)
 	image := n.pushImage("org/app", "1", ocitest.NewImage("app"))
 	stolen.sign(n, image.Digest, "localhost/org/app")
@@ -71,7 +72,7 @@ func TestStoredImagesThatFailAStricterPolicyAreNamedAndServed(t *testing.T) {
 }
 
 func TestCachedAndImportedImagesAreReviewedWithoutTheirOrigin(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "")
 	team := newSigner(t)
 	far.pushImage("org/app", "unsigned", ocitest.NewImage("unsigned"))
@@ -98,7 +99,7 @@ func TestCachedAndImportedImagesAreReviewedWithoutTheirOrigin(t *testing.T) {
 }
 
 func TestEachNodeShowsTheReviewOfTheNextLeader(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s, team := startCluster(t, freeAddresses(t, 3)), newSigner(t)
 	s.takesPush(0, "first")
 	image := s.public(0).pushImage("org/app", "1", ocitest.NewImage("app"))
@@ -108,6 +109,7 @@ func TestEachNodeShowsTheReviewOfTheNextLeader(t *testing.T) {
 	}
 
 	leader := slices.IndexFunc(s.cfgs, func(c appliance.Config) bool { return c.Node == s.reports(0).Cluster.Leader })
+	unsettled(t)
 	s.stops[leader]()
 	other := (leader + 1) % 3
 	s.takesPush(other, "second")

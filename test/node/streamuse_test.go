@@ -10,11 +10,12 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // The registry repeats each of its tags in an image stream. Only a tag that a person has made there is a use.
 func TestAnImageStreamThatRepeatsATagDoesNotKeepIt(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	tags := []string{"removed", "old", "runs", "promoted", "newest"}
 	of := func(tag string) digest.Digest { return digest.FromBytes(manifestOf([]byte(tag))) }
 	stream := func(name, spec string, tags ...string) string {

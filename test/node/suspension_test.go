@@ -18,6 +18,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // corruptBeforeAdoption changes the manifests of a stopped node, as if under a release without checksums.
@@ -88,7 +89,7 @@ func TestNodesThatDifferSuspendDeletionEverywhere(t *testing.T) {
 
 // The checksums of all nodes agree, so the divergence is the only reason.
 func TestADivergedNodeSuspendsDeletionEverywhere(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	all := startCorruptible(t, 3)
 	awaitAll := func(what string, want error) {
 		for _, f := range all {
@@ -116,7 +117,7 @@ func TestADivergedNodeSuspendsDeletionEverywhere(t *testing.T) {
 }
 
 func TestASuspensionKeepsTagsTrashAndOrphans(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), OrphanAge: time.Nanosecond})
 	fileOf := func(content string) string {
 		hex := digest.FromString(content).Encoded()

@@ -10,10 +10,11 @@ import (
 	"skerry.dev/skerry/appliance/airgap/bundle"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestALoadKeepsATagThatANewerBundleSetsMeanwhile(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.putImage("org/app", "1", []byte("{}"), layer(1, 10))
 	b := bundleOf(t, n, "org/app:1")

@@ -10,11 +10,13 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // Several administrators protect tags at the same time, through different nodes. No rule is lost.
 // A request waits only 10 seconds for its turn, so no other test runs beside this one.
 func TestRulesForTagsAreChangedOneAfterAnother(t *testing.T) {
+	faketime.Parallel(t)
 	nodes, client, password := startThree(t)
 	var all []meta.TagRule
 	var g errgroup.Group

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -18,12 +17,12 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
-	"skerry.dev/skerry/appliance/config/datadir"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/tls/tlstest"
 )
 
 func TestPlainHTTPIsForLoopback(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	for _, c := range []struct {
 		listen   string
 		anywhere bool
@@ -49,7 +48,7 @@ func TestPlainHTTPIsForLoopback(t *testing.T) {
 }
 
 func TestTLSOptionsThatDoNotGoTogetherAreRefused(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	for words, cfg := range map[string]appliance.Config{
 		"give both the certificate":  {TLS: config.TLSFiles, TLSCert: "c"},
 		"only for tls files":         {TLSCert: "c", TLSKey: "k"},
@@ -74,7 +73,7 @@ func certify(t *testing.T, cn string) (cert, key []byte) {
 }
 
 func TestCertificateFilesAreServedAndReloaded(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	dir := t.TempDir()
 	put := func(name string, b []byte) string {
 		path := filepath.Join(dir, name)
@@ -113,12 +112,13 @@ func TestCertificateFilesAreServedAndReloaded(t *testing.T) {
 	get := func(path string, trusted []byte, show ...cryptotls.Certificate) (int, string, error) {
 		pool := x509.NewCertPool()
 		pool.AppendCertsFromPEM(trusted)
-		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &cryptotls.Config{
+		over := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &cryptotls.Config{
 			RootCAs: pool,
 			GetClientCertificate: func(*cryptotls.CertificateRequestInfo) (*cryptotls.Certificate, error) {
 				return &append(show, cryptotls.Certificate{})[0], nil
 			},
-		}}}
+		}}
+		client := &http.Client{Transport: faketime.Transport(over)}
 		resp, err := client.Get(url + path)
 		if err != nil {
 			return 0, "", err
@@ -167,12 +167,7 @@ func TestCertificateFilesAreServedAndReloaded(t *testing.T) {
 // tlsStatus asks at the socket of a data directory.
 func tlsStatus(t *testing.T, data string) api.TLSStatus {
 	t.Helper()
-	client := &http.Client{Transport: &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return datadir.Dial(ctx, data)
-		},
-		DisableKeepAlives: true,
-	}}
+	client := socketClient(data).HTTP
 	resp, err := client.Get("http://skerry" + api.Prefix + "/status")
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // aged makes everything that is noted of conditions an hour older.
@@ -42,7 +43,7 @@ func (n *node) age(condition string) time.Duration { return time.Since(n.conditi
 // A restart is no transition: what was so before it and is so after it has been so
 // since then, also where the status at the start depends on what is read later.
 func TestTransitionTimesOutliveRestarts(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := t.TempDir()
 	file := filepath.Join(data, "conditions")
 	n := start(t, appliance.Config{Data: data})
@@ -73,7 +74,7 @@ func TestTransitionTimesOutliveRestarts(t *testing.T) {
 
 // The file is written when a condition changes, and only then.
 func TestConditionsAreNotedWhenTheyChange(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	file := filepath.Join(n.data, "conditions")
 	stat := func() os.FileInfo {

@@ -25,7 +25,7 @@ func installed(t *testing.T) *restartableCluster {
 }
 
 func TestAnUndecidedNodeLeavesNoTraceOutside(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	var requests atomic.Int64
 	vendor := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		requests.Add(1)
@@ -84,7 +84,7 @@ func TestAnUndecidedNodeLeavesNoTraceOutside(t *testing.T) {
 }
 
 func TestAnUnusedNodeThatIsItsOnlyPeerServes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := installed(t)
 	s.move([]string{s.cfgs[0].Listen})
 	s.takesPush(0, "one")

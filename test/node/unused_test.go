@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func (n *node) countsAsUnused() bool {
@@ -27,7 +28,7 @@ func (n *node) countsAsUnused() bool {
 }
 
 func TestLookingAtARegistryIsNoUse(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir(), ObjectsDir: t.TempDir()}
 	const object = "{apiVersion: imageregistry.operator.openshift.io/v1, kind: ImagePruner, metadata: {name: cluster}, " +
 		"spec: {keepTagRevisions: 7}}"
@@ -70,7 +71,7 @@ func TestWhatCountsAsAUse(t *testing.T) {
 			n.noError(errors.Join(os.Rename(log, elsewhere), os.Symlink(elsewhere, log)))
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		faketime.Run(t, name, func(t *testing.T) {
 			n := start(t, appliance.Config{Data: t.TempDir()})
 			use(n)
 			n.stop()
@@ -82,7 +83,7 @@ func TestWhatCountsAsAUse(t *testing.T) {
 }
 
 func TestAnUnusedRegistryIsSetAsideOnlyForAValidToken(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	addresses := freeAddresses(t, 2)
 	s := startCluster(t, addresses[:1])
 	joining := s.next(addresses[1])
@@ -109,7 +110,7 @@ func TestAnUnusedRegistryIsSetAsideOnlyForAValidToken(t *testing.T) {
 }
 
 func TestARegistryThatIsGivenUpAcknowledgesNothing(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	addresses := freeAddresses(t, 2)
 	older := startCluster(t, addresses[:1])
 	older.stopAll()
@@ -143,7 +144,7 @@ func TestARegistryThatIsGivenUpAcknowledgesNothing(t *testing.T) {
 }
 
 func TestTwoUsedRegistriesShowTheirImages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	addresses := freeAddresses(t, 2)
 	s, other := startCluster(t, addresses[:1]), startCluster(t, addresses[1:])
 	s.takesPush(0, "one")

@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // refreshable logs an account in for long, as docker login does, and returns an
@@ -59,7 +60,7 @@ func (n *node) strangers(upload string, bearers ...string) {
 // go on with it, end it or look at it. Who began it can, whatever proves who that
 // is, and after a restart.
 func TestUploadsBelongToWhoBeganThem(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := t.TempDir()
 	n := start(t, appliance.Config{Data: data})
 	password, err := n.client().AddUser(t.Context(), "ann", api.UserRequest{})
@@ -91,7 +92,7 @@ func TestUploadsBelongToWhoBeganThem(t *testing.T) {
 // Where everybody may push, the uploads of nobody in particular are anybody's who
 // says nothing, and nobody else's.
 func TestAnonymousUploadsBelongToAnonymous(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-pusher on team")
 	n.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-puller on team")

@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // startVendor starts a registry with the public image library/debian:1 and the private image secret/app:1, and
@@ -48,7 +49,7 @@ func (n *node) wantFetch(want bool, repo string) {
 }
 
 func TestALoginServesOnlyTheCacheThatItWasGivenTo(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	for _, order := range []string{"open staff", "staff open"} {
 		far, near, host := startVendor(t)
 		for name := range strings.FieldsSeq(order) {
@@ -68,7 +69,7 @@ func TestALoginServesOnlyTheCacheThatItWasGivenTo(t *testing.T) {
 }
 
 func TestALoginInTheSecretServesNoCacheOfAPair(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, host := startVendor(t)
 	near.createUpstream("open", host, "")
 	near.createUpstream("staff", host, "")
@@ -78,7 +79,7 @@ func TestALoginInTheSecretServesNoCacheOfAPair(t *testing.T) {
 }
 
 func TestTheFieldLoginWaitsForOlderNodes(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, host := startVendor(t)
 	old := meta.Node{Server: "old.disk", Name: "old", Role: meta.RoleWitness, Level: meta.BaseLevel}
 	_, err := near.a.Parts().Meta.PutNode(t.Context(), old, "")
@@ -123,7 +124,7 @@ func (n *node) wantImports(status int, login, repository string) {
 }
 
 func TestATeamImportsOnlyWhatACacheWouldServe(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, host := startVendor(t)
 	near.giveLogin(host, far.password)
 	near.apply(fmt.Sprintf("{apiVersion: config.openshift.io/v1, kind: Image, metadata: {name: cluster}, spec: {"+
@@ -148,7 +149,7 @@ func TestATeamImportsOnlyWhatACacheWouldServe(t *testing.T) {
 }
 
 func TestTheEntriesOfAStreamOutliveTheirUpstream(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, host := startVendor(t)
 	near.createUpstream("vendor", host, far.password)
 	near.want(http.StatusCreated, http.MethodPost, "/apis/image.openshift.io/v1/namespaces/team/imagestreams",
@@ -168,7 +169,7 @@ func TestTheEntriesOfAStreamOutliveTheirUpstream(t *testing.T) {
 }
 
 func TestTheContentOfAnOfflineCacheIsComplete(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	far.push("team/app", "1", []byte("cached"))
 	near.want(http.StatusOK, http.MethodGet, "/v2/plant/team/app/manifests/1", "", nil)

@@ -17,6 +17,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // The tables in waysin_test.go, waysout_test.go and waysdelete_test.go set each way of an image against each rule.
@@ -79,8 +80,7 @@ func checkWays(t *testing.T, ways []way, rules []wayRule, done func(*wayWorld) (
 			t.Errorf("%s has a cell for an unknown rule", way.name)
 		}
 		run := func(rule wayRule, stops bool) {
-			t.Run(way.name+"/"+rule.name, func(t *testing.T) {
-				t.Parallel()
+			faketime.Run(t, way.name+"/"+rule.name, func(t *testing.T) {
 				newWayWorld(t, way.repo, rule).check(way, rule, stops, done)
 			})
 		}

@@ -15,10 +15,11 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/wait"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestAWebhookGetsEveryChangeOfATagInOrder(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := newReceiver(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("team/app", "old", []byte("before"))
@@ -45,7 +46,7 @@ func TestAWebhookGetsEveryChangeOfATagInOrder(t *testing.T) {
 }
 
 func TestNoEventIsLostWhileTheReceiverIsDownAndTheNodeRestarts(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := newReceiver(t)
 	r.status.Store(http.StatusServiceUnavailable)
 	data := t.TempDir()
@@ -81,7 +82,7 @@ func TestNoEventIsLostWhileTheReceiverIsDownAndTheNodeRestarts(t *testing.T) {
 }
 
 func TestNoEventIsLostWhenAnotherNodeLeads(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := newReceiver(t)
 	r.status.Store(http.StatusBadGateway)
 	nodes, client, password := startThree(t, func(_ int, c *appliance.Config) {
@@ -108,7 +109,7 @@ func TestNoEventIsLostWhenAnotherNodeLeads(t *testing.T) {
 }
 
 func TestAWebhookGetsSignedNotificationsOfDistribution(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := newReceiver(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.apply("apiVersion: v1\nkind: Secret\nmetadata: {name: ci}\nstringData: {secret: s3cret}")
@@ -139,7 +140,7 @@ func TestAWebhookGetsSignedNotificationsOfDistribution(t *testing.T) {
 }
 
 func TestAWebhookGetsPullsFromEachNodeOnlyIfItAsks(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	asks, other := newReceiver(t), newReceiver(t)
 	nodes, client, password := startThree(t)
 	all := make([]*node, len(nodes))
@@ -176,7 +177,7 @@ func TestAWebhookGetsPullsFromEachNodeOnlyIfItAsks(t *testing.T) {
 }
 
 func TestAWebhookLearnsOfProblemsAndTheirEnd(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := newReceiver(t)
 	n := start(t, appliance.Config{Data: t.TempDir(), HealthTime: 100 * time.Millisecond})
 	n.applyWebhook(r, ", events: [Degraded]")
@@ -190,7 +191,7 @@ func TestAWebhookLearnsOfProblemsAndTheirEnd(t *testing.T) {
 }
 
 func TestAWebhookThatMayNotReachItsAddressSaysWhatToSet(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := newReceiver(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.apply("apiVersion: skerry.dev/v1\nkind: Webhook\nmetadata: {name: ci}\nspec: {url: '" + r.URL + "'}")
@@ -206,7 +207,7 @@ func TestAWebhookThatMayNotReachItsAddressSaysWhatToSet(t *testing.T) {
 }
 
 func TestDeadLettersAreShownAndSentAgain(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := newReceiver(t)
 	r.status.Store(http.StatusUnprocessableEntity)
 	n := start(t, appliance.Config{Data: t.TempDir()})

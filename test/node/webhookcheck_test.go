@@ -19,7 +19,7 @@ func webhookDoc(url, spec string) string {
 }
 
 func TestAWebhookIsCheckedWithoutARequest(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := faketime.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		t.Errorf("the endpoint got %s %s", r.Method, r.URL)
 	}))
@@ -54,14 +54,14 @@ func TestAWebhookIsCheckedWithoutARequest(t *testing.T) {
 }
 
 func TestAWebhookFromFilesIsChecked(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir(), ObjectsDir: filepath.Join(t.TempDir(), "objects")}
 	writeObjects(t, cfg.ObjectsDir, webhookDoc(newReceiver(t).URL, ", events: [Delete]"))
 	awaitProblem(t, start(t, cfg).client(), problem.WebhookFails, "set spec.addresses to Loopback")
 }
 
 func TestAWebhookTellsAChatTheProblemAndItsRemedy(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), startForHooks(t, t.TempDir())
 	n.applyWebhook(r, ", format: Slack, events: [Problem]")
 	for _, c := range []struct{ spec, start, want string }{

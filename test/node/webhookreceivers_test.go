@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"skerry.dev/skerry/appliance"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // shows waits until the Webhook ci has the text in its JSON.
@@ -34,7 +35,7 @@ func startForHooks(t *testing.T, data string) *node {
 
 // The headers and types are those that each program checks in its source code.
 func TestWellKnownProgramsGetWhatTheyCheck(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const structured, signed = "application/cloudevents+json; charset=utf-8", "the signature"
 	programs := []struct {
 		name, spec, kind string
@@ -84,7 +85,7 @@ func TestWellKnownProgramsGetWhatTheyCheck(t *testing.T) {
 }
 
 func TestAWebhookDoesNotShowTheHeadersOfItsSecret(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := newReceiver(t)
 	r.status.Store(http.StatusUnauthorized)
 	n := startForHooks(t, t.TempDir())
@@ -100,8 +101,7 @@ func TestAProgramThatAsksForAPauseGetsNoRequests(t *testing.T) {
 		http.StatusTooManyRequests: "it asks for a pause of 1h0m0s",
 		http.StatusGone:            "no more requests until you change spec.url or spec.sendAgain",
 	} {
-		t.Run(fmt.Sprint(status), func(t *testing.T) {
-			t.Parallel()
+		faketime.Run(t, fmt.Sprint(status), func(t *testing.T) {
 			r, data := newReceiver(t), t.TempDir()
 			r.status.Store(status)
 			r.later.Store(true)

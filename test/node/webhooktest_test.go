@@ -25,7 +25,7 @@ func (n *node) testWebhook() api.WebhookTest {
 }
 
 func TestTheTestOfAWebhookIsSignedAndHasNoImage(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), startForHooks(t, t.TempDir())
 	n.push("team/app", "v1", []byte("one"))
 	n.apply("apiVersion: v1\nkind: Secret\nmetadata: {name: key}\nstringData: {secret: s3cret, header.X-Key: k}")
@@ -58,7 +58,7 @@ func TestTheTestOfAWebhookIsSignedAndHasNoImage(t *testing.T) {
 }
 
 func TestTheTestOfAWebhookObeysTheRulesOfEvents(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const path = "/hooks/hunter2hunter2"
 	unreached, n := newReceiver(t), startForHooks(t, t.TempDir())
 	quoting := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -95,7 +95,7 @@ func TestTheTestOfAWebhookObeysTheRulesOfEvents(t *testing.T) {
 }
 
 func TestTheTestOfAWebhookChangesNoState(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), startForHooks(t, t.TempDir())
 	n.applyWebhook(r, ", events: [Push]")
 	r.status.Store(http.StatusGone)
@@ -125,7 +125,7 @@ func TestTheTestOfAWebhookChangesNoState(t *testing.T) {
 }
 
 func TestOnlyAdministratorsTestAWebhookAndAreRecorded(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), newNode(t)
 	n.applyWebhook(r, ", events: [Import]")
 	_, err := n.teamUser("ann", "registry-admin", "shop").TestWebhook(t.Context(), "ci")
@@ -152,7 +152,7 @@ func TestOnlyAdministratorsTestAWebhookAndAreRecorded(t *testing.T) {
 }
 
 func TestAnIsolatedRegistrySendsNoTest(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), start(t, appliance.Config{Data: t.TempDir(), Isolated: true})
 	n.applyWebhook(r, "")
 	_, err := n.client().TestWebhook(t.Context(), "ci")
@@ -162,7 +162,7 @@ func TestAnIsolatedRegistrySendsNoTest(t *testing.T) {
 }
 
 func TestTheLeaderSendsTheTestOfAWebhook(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := newReceiver(t)
 	nodes, client, password := startThree(t)
 	var senders []string

@@ -12,6 +12,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/config"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // during fails the test if is is true at any time for a while.
@@ -26,7 +27,7 @@ func during(t *testing.T, what string, is func() bool) {
 }
 
 func TestMaintenanceWaitsForItsWindow(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{
 		Data: filepath.Join(t.TempDir(), "data"), Grace: time.Millisecond, CollectEvery: 10 * time.Millisecond,
 		MaintenanceWindows: closedWindow(),

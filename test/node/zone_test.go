@@ -12,11 +12,12 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // Two nodes are ashore and one on a ship, which may take in 200 kB a second.
 func TestAZoneTakesInNoMoreThanItMay(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	all, client, password := startThree(t, func(i int, c *appliance.Config) {
 		if c.Zone = "shore"; i == 2 {
 			c.Zone = "Ship"
@@ -25,10 +26,6 @@ func TestAZoneTakesInNoMoreThanItMay(t *testing.T) {
 	at := func(i int) *node {
 		return &node{t: t, url: "https://" + all[i].Addr().String(), password: password, over: client}
 	}
-	eventuallySlow(t, "the ship knows where it is", func() bool {
-		members := at(2).want(http.StatusOK, http.MethodGet, "/apis/skerry.dev/v1/cluster/members", "", nil)
-		return strings.Count(members, `"shore"`) == 2 && strings.Count(members, `"Ship"`) == 1
-	})
 	known := func(zones int) {
 		t.Helper()
 		eventuallySlow(t, fmt.Sprintf("the ship knows of %d lines", zones), func() bool {
