@@ -44,7 +44,7 @@ type node struct {
 	name string
 }
 
-// newCluster starts a node in each zone, and waits until all vote. The first node founds the cluster, and the others
+// newCluster starts a node in each zone, and settles. The first node founds the cluster, and the others
 // join with a token.
 func newCluster(t testing.TB, zones ...string) *cluster {
 	t.Helper()
@@ -75,8 +75,18 @@ func startCluster(t testing.TB, disks bool, zones []string, args ...string) *clu
 	for _, zone := range zones {
 		c.add(zone, args...)
 	}
-	c.eventually("all nodes vote", c.allVote)
+	c.settleNodes()
 	return c
+}
+
+// settleNodes waits until all nodes are a settled cluster; see [skerry.Settled].
+func (c *cluster) settleNodes() {
+	c.t.Helper()
+	var all []*skerry.Server
+	for _, n := range c.nodes {
+		all = append(all, n.Server)
+	}
+	c.eventually("the cluster settles", func() error { return skerry.Settled(all...) })
 }
 
 // allVote returns an error unless every node is a voter.

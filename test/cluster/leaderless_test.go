@@ -139,7 +139,7 @@ func TestACacheAnswersWithoutALeader(t *testing.T) {
 		c.answer(5*time.Second, all, left...)
 		lost.Restart()
 		l.Is(nil)
-		c.eventually("all nodes vote", c.allVote)
+		c.settleNodes()
 	}
 }
 

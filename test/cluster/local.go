@@ -3,13 +3,11 @@
 package cluster
 
 import (
-	"encoding/json"
 	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
 
-	"skerry.dev/skerry/test/await"
 	"skerry.dev/skerry/test/skerry"
 )
 
@@ -42,18 +40,7 @@ func newLocalClusterOf(t testing.TB, binary string, nodes int, args ...string) *
 		s.Restart()
 		l.nodes = append(l.nodes, s)
 	}
-	await.Within(patience).Success(t, "all nodes vote", func() error {
-		var all []member
-		if err := json.Unmarshal([]byte(command(t, l.nodes[0], "cluster", "members", "-o", "json")), &all); err != nil {
-			return err
-		}
-		for _, m := range all {
-			if !m.Voter {
-				return fmt.Errorf("%s does not vote", m.Name)
-			}
-		}
-		return nil
-	})
+	skerry.Settle(l.nodes...)
 	return l
 }
 

@@ -113,5 +113,5 @@ func TestALostDiskIsReplaced(t *testing.T) {
 	c.nodes = c.nodes[:2]
 	next := c.join(3, "c", lost.host)
 	next.wantPull("team/web", "v0", img)
-	c.eventually("the new node votes", c.allVote)
+	c.settleNodes()
 }

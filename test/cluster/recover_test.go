@@ -97,7 +97,7 @@ func TestLostQuorumIsRecovered(t *testing.T) {
 	for i, old := range lost {
 		c.join(i+1, string(rune('a'+i)), old.host)
 	}
-	c.eventually("the new nodes vote", c.allVote)
+	c.settleNodes()
 	c.eventually("every blob has its copies", func() error { return c.copied(2, images) })
 	for _, n := range c.nodes {
 		for tag, img := range images {

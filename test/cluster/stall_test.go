@@ -46,7 +46,7 @@ func TestAStalledDiskHoldsUpNoOtherNode(t *testing.T) {
 		}
 		working.Wait()
 		answer()
-		c.eventually("all nodes vote", c.allVote)
+		c.settleNodes()
 		last := c.nodes[0].push("team/app", "last")
 		for _, n := range c.nodes {
 			c.eventually(n.name+" follows", func() error { return n.pulls("last", last) })

@@ -125,12 +125,11 @@ func newRegistry(t *testing.T, size int, random *rand.Rand) *registry {
 		r.addNode(t)
 	}
 	first := r.nodes[0]
-	first.Await("all nodes to vote", func() error {
-		if members := first.Must("cluster", "members", "-o", "json"); strings.Count(members, `"voter": true`) != size {
-			return errors.New(members)
-		}
-		return nil
-	})
+	var servers []*skerry.Server
+	for _, n := range r.nodes {
+		servers = append(servers, n.Server)
+	}
+	skerry.Settle(servers...)
 	a := &author{t: t, node: first, random: random, model: r.model}
 	a.release("v1")
 	for _, n := range r.nodes {

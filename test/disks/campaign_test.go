@@ -42,9 +42,7 @@ func startCluster(t *testing.T) (nodes []*skerry.Server, devices []*device) {
 		s.Restart()
 		nodes, devices = append(nodes, s), append(devices, d)
 	}
-	await.Within(time.Minute).Every(time.Second).Until(t, "all nodes vote", func() bool {
-		return strings.Count(output(nodes[0], "cluster", "members", "-o", "json"), `"voter": true`) == 3
-	})
+	skerry.Settle(nodes...)
 	return nodes, devices
 }
 

@@ -35,6 +35,16 @@ func start(t *testing.T, o skerry.Options) *registry {
 	return &registry{Server: skerry.Start(t, o), t: t}
 }
 
+// settleNodes waits until the nodes are a settled cluster; see [skerry.Settled].
+func settleNodes(nodes ...*registry) {
+	nodes[0].t.Helper()
+	var all []*skerry.Server
+	for _, n := range nodes {
+		all = append(all, n.Server)
+	}
+	skerry.Settle(all...)
+}
+
 // json runs a command, and decodes what it prints after its hints.
 func (r *registry) json(v any, args ...string) {
 	r.t.Helper()
