@@ -107,7 +107,7 @@ func founder(tb testing.TB, server string, change ...func(*tls.PeersConfig)) *no
 	if n.Peers, err = tls.OpenPeers(n.cfg); err != nil {
 		tb.Fatal(err)
 	}
-	at, err := n.Listen(t.Context(), "tcp", "127.0.0.1:0")
+	at, err := n.Listen(tb.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		tb.Fatal(err)
 	}

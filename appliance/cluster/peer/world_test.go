@@ -216,7 +216,7 @@ func (n *node) dial(ctx context.Context, protocol, address, server string) (net.
 
 func (n *node) start() {
 	n.tb.Helper()
-	at, err := n.peers.Listen(t.Context(), "tcp", "127.0.0.1:0")
+	at, err := n.peers.Listen(n.tb.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		n.tb.Fatal(err)
 	}
@@ -251,7 +251,7 @@ func (n *node) bare(server string, h http.Handler) peer.Node {
 	if err != nil {
 		n.tb.Fatal(err)
 	}
-	at, err := peers.Listen(t.Context(), "tcp", "127.0.0.1:0")
+	at, err := peers.Listen(n.tb.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		n.tb.Fatal(err)
 	}
