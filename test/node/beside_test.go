@@ -211,9 +211,9 @@ func (p *pipeline) checkRelease(tag string) {
 }
 
 func TestCleanupBesidePushesAndPullsKeepsEachRelease(t *testing.T) {
-	t.Parallel()
+	t.Parallel() // in fake time a job takes no time, so it would never span a push
 	for seed := range uint64(rounds.Of(1, 8)) {
-		faketime.Run(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := startBusyRegistry(t)
 			jobs := cleanupJobs(time.Millisecond)
 			jobs["collection"] = func(ctx context.Context, c *api.Client) error {
@@ -296,7 +296,7 @@ func (r *busyRegistry) checkShrunk(pipelines []*pipeline) {
 
 // Each job deletes many images, while clients of the other nodes pull those that are about to go.
 func TestAPullOnAnyNodeSparesAnImageFromARunningJob(t *testing.T) {
-	faketime.Parallel(t)
+	t.Parallel() // in fake time a job would end before the second pull
 	const idle = 3 * time.Second // so a pull just before the start of rm also counts
 	r := startBusyRegistry(t)
 	for name, prefix := range map[string]string{"retention": "build", "rm": "test", "pruner": "loose"} {

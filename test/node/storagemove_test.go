@@ -210,7 +210,7 @@ func TestAPushDuringTheDrainKeepsItsBlob(t *testing.T) {
 
 // Clients that connect while the registry reopens wait, or are told to try again.
 func TestNobodyIsTurnedAwayByAReopening(t *testing.T) {
-	faketime.Parallel(t)
+	t.Parallel() // the clients wait in the queue of a real socket
 	s3 := openS3(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.credentials("good")
@@ -218,7 +218,7 @@ func TestNobodyIsTurnedAwayByAReopening(t *testing.T) {
 	asked := 0
 	go func() { // ends by stop
 		defer close(done)
-		client := &http.Client{Transport: faketime.Transport(&http.Transport{DisableKeepAlives: true})}
+		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 		for ; ; asked++ {
 			select {
 			case <-stop:
