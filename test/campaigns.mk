@@ -2,19 +2,27 @@
 
 ##@ Long and special tests, outside make test-all
 
-# The packages of make test whose tests use real time.
+# The packages of make test whose tests use real time, or run whole nodes.
 STRESSED = ./kube ./tls ./appliance/mirror/delta/exchange ./appliance/storage/replicate ./appliance/cli ./test/node \
            ./test/sites ./test/crash ./test/conformance
 # The rounds of each package, and the number of busy processes beside them.
 REPEAT ?= 10
 LOAD   ?= $(shell echo $$((2 * $$(nproc))))
 
-stress: build tally ## the tests that use real time, repeated and shuffled beside CPU load (PKG, RUN, REPEAT, LOAD, SEED)
+# The sources with random pauses, and the program that is built from them. bin/skerry never has pauses.
+PAUSED = $(CURDIR)/bin/paused
+
+stress stress-round: override SKERRY_BINARY = $(PAUSED)/skerry
+
+stress: tally ## concurrent tests, repeated and shuffled, with random pauses and beside CPU load (PKG, RUN, REPEAT, LOAD, SEED)
+	@$(GO_ENV) $(GO) run ./test/pauses $(PAUSED)
+	@$(BUILD) -overlay $(PAUSED)/overlay.json -ldflags="-s -w $(STAMPS)" -o $(SKERRY_BINARY) .
 	@PKG='$(or $(PKG),$(STRESSED))' REPEAT=$(REPEAT) LOAD=$(LOAD) SEED=$(SEED) RUN='$(value RUN)' \
-	  test/stress env $(TAGGED),sites,crash,conformance
+	  test/stress env $(TAGGED),sites,crash,conformance -overlay $(PAUSED)/overlay.json
 
 # One round of test/stress, which sets the variables. Only the packages of make unit keep their files in memory.
 stress-round: export SKERRY_CONFIG = /dev/null
+stress-round: export PAUSE_SEED = $(ROUND_SEED)
 stress-round:
 	@$(TEST_ENV) $(if $(filter $(subst +, ,$(stages.test)),$(notdir $(ROUND_PKG))),env $(HEAP),$(IN_MEMORY)) \
 	  $(GO) tool -C $(ROUND_PKG) test2json -t -p $(ROUND_PKG) $(ROUND_TESTS) -test.v=test2json -test.paniconexit0 \
