@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -14,13 +13,14 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/config"
 	"skerry.dev/skerry/appliance/storage/backup"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s3 := openS3(t)
 	var reads atomic.Int64
-	counting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	counting := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/sha256/") {
 			reads.Add(1)
 		}
@@ -51,7 +51,7 @@ func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
 		}
 	}
 	bucket.Bucket = "restored"
-	r, err := d.Restore(t.Context(), 0, t.TempDir(), backup.Options{Storage: bucket}, discardLogger())
+	r, err := d.Restore(faketime.Context(t.Context()), 0, t.TempDir(), backup.Options{Storage: bucket}, discardLogger())
 	if err != nil || r.Blobs != 4 || len(s3.Blobs("restored")) != 4 {
 		t.Errorf("restored %+v: %v", r, err)
 	}
@@ -63,7 +63,7 @@ func TestASecondBackupReadsOnlyNewBlobs(t *testing.T) {
 }
 
 func TestScheduledBackupsShowInStatusAndMetrics(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	cfg := appliance.Config{Data: t.TempDir(), Backup: config.Backup{Dir: filepath.Join(t.TempDir(), "backups")}}
 	n := startWithMetrics(t, cfg)
 	gauge := func(name string) float64 {

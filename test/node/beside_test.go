@@ -20,6 +20,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/rounds"
 )
 
@@ -210,7 +211,7 @@ func (p *pipeline) checkRelease(tag string) {
 }
 
 func TestCleanupBesidePushesAndPullsKeepsEachRelease(t *testing.T) {
-	t.Parallel()
+	t.Parallel() // in fake time a job takes no time, so it would never span a push
 	for seed := range uint64(rounds.Of(1, 8)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := startBusyRegistry(t)
@@ -295,7 +296,7 @@ func (r *busyRegistry) checkShrunk(pipelines []*pipeline) {
 
 // Each job deletes many images, while clients of the other nodes pull those that are about to go.
 func TestAPullOnAnyNodeSparesAnImageFromARunningJob(t *testing.T) {
-	t.Parallel()
+	t.Parallel()                 // in fake time a job would end before the second pull
 	const idle = 3 * time.Second // so a pull just before the start of rm also counts
 	r := startBusyRegistry(t)
 	for name, prefix := range map[string]string{"retention": "build", "rm": "test", "pruner": "loose"} {
@@ -337,8 +338,9 @@ func (c warningCollector) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestAJobNamesTheNodesWhosePullsAreUnknown(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := startBusyRegistry(t)
+	unsettled(t)
 	r.stops[2]()
 
 	client := r.local(0)

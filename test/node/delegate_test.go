@@ -10,6 +10,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // account makes an account with roles, "role on pattern" each, and returns its client.
@@ -30,7 +31,7 @@ func request(role string, on ...string) api.TokenRequest {
 }
 
 func TestATokenNeverHasMoreThanItsOwner(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	ctx := t.Context()
 	for _, repo := range []string{"team/app", "team/web", "ops/base", "shared/app"} {
@@ -96,7 +97,7 @@ func TestATokenNeverHasMoreThanItsOwner(t *testing.T) {
 }
 
 func TestUsersChangeOnlyTheirOwnPasswords(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	ctx := t.Context()
 	ann, bob := n.account("ann", "registry-editor on team"), n.account("bob")
@@ -120,7 +121,7 @@ func TestUsersChangeOnlyTheirOwnPasswords(t *testing.T) {
 }
 
 func TestAnAdministratorOfANamespaceStaysInIt(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	ctx := t.Context()
 	n.push("a/app", "v1", []byte("a"))

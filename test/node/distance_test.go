@@ -3,7 +3,6 @@ package node_test
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -18,11 +17,12 @@ import (
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/test/await"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/line"
 )
 
 func TestAnImportOfARegistryOverlapsItsRequests(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const images = 16
 	base := ocitest.Noise("base", 100_000)
 	for limit, peak := range map[int]int{0: remote.RequestsMax, 4: 4} {
@@ -32,7 +32,7 @@ func TestAnImportOfARegistryOverlapsItsRequests(t *testing.T) {
 			image := ocitest.New(ocitest.Config(fmt.Sprintf(`{"n":%d}`, n)), base)
 			want = append(want, far.Add(fmt.Sprint("team/r", n/2), fmt.Sprint("v", n%2), image).Digest)
 		}
-		server := httptest.NewServer(far)
+		server := faketime.NewServer(far)
 		t.Cleanup(server.Close)
 		host := server.Listener.Addr().String()
 		near := start(t, appliance.Config{Data: t.TempDir()})
@@ -55,13 +55,13 @@ func TestAnImportOfARegistryOverlapsItsRequests(t *testing.T) {
 
 // The upstream admits one download, and the layer of the mirror never ends.
 func TestAMirrorGivesItsConnectionToAPull(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far := new(ocitest.Origin)
 	endless, wanted := ocitest.Noise("model", 500_000), ocitest.Config("{}")
 	far.Add("lab/model", "1", ocitest.New(endless))
 	far.Add("team/app", "1", ocitest.New(wanted))
 	var busy atomic.Bool
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.HasSuffix(r.URL.Path, endless.Digest.String()):
 			busy.Store(true)

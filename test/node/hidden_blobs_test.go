@@ -13,6 +13,7 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // tellingConfig is a configuration of which every reader shows something with the word "telltale".
@@ -44,7 +45,7 @@ func (n *node) readersShowing(namespace, tag string) (paths []string) {
 
 // I7: the readers ask as the administrator, so only the link of the repository can keep the configuration from them.
 func TestManifestsOpenNoBlobsOfOtherRepositories(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, n, l := startCache(t, "")
 	config := []byte(tellingConfig)
 	n.putImage("secret/index", "v1", config, []byte("layer"))
@@ -85,7 +86,7 @@ func TestManifestsOpenNoBlobsOfOtherRepositories(t *testing.T) {
 }
 
 func TestAConfigurationIsLimitedByItsRealSize(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	for tag, config := range map[string][]byte{
 		"large":   append([]byte(tellingConfig), bytes.Repeat([]byte(" "), 4<<20)...),
@@ -101,7 +102,7 @@ func TestAConfigurationIsLimitedByItsRealSize(t *testing.T) {
 }
 
 func TestAStoredManifestThatWouldBeRefusedStaysUsable(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	config := []byte(tellingConfig)
 	n.putBlob("team/index", config)

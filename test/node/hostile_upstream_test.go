@@ -10,10 +10,11 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestAnImportVisitsEachPartOnce(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	d := far.part("org/app", "an image")
 	for _, tag := range []string{"inner", "middle", "outer"} {
@@ -29,7 +30,7 @@ func TestAnImportVisitsEachPartOnce(t *testing.T) {
 }
 
 func TestAnImportRefusesABlobThatClaimsToBeEmpty(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "freshFor: 0s")
 	far.putBlob("org/app", []byte("x"))
 	lie := bytes.Replace(manifestOf([]byte("x")), []byte(`"size":1`), []byte(`"size":0`), 1)

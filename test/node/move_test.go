@@ -11,10 +11,11 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 func TestAMovedRepositoryKeepsItsAgesAndHeldImages(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, hook := newNode(t), newReceiver(t)
 	n.push("red/app", "9", []byte("nine"))
 	n.push("red/app", "10", []byte("ten"))
@@ -39,7 +40,7 @@ func TestAMovedRepositoryKeepsItsAgesAndHeldImages(t *testing.T) {
 }
 
 func TestAMoveSendsADeleteAndAPush(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, hook := newNode(t), newReceiver(t)
 	n.applyWebhook(hook, "")
 	n.push("a", "1", []byte("one"))
@@ -50,7 +51,7 @@ func TestAMoveSendsADeleteAndAPush(t *testing.T) {
 }
 
 func TestAMovePassesTheChecksOfADeletionAndOfAPush(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, signer := newNode(t), newSigner(t)
 	image := n.putImage("org/app", "1", []byte("{}"), layer(1, 100))
 	for _, repo := range []string{"team/app", "frozen/app", "fleet/app"} {

@@ -3,7 +3,6 @@ package node_test
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -11,12 +10,13 @@ import (
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 	"skerry.dev/skerry/test/line"
 )
 
 // cacheOfOrigin makes n a cache of an upstream, under the name far. It returns the host of the upstream.
 func (n *node) cacheOfOrigin(upstream http.Handler, spec string) string {
-	server := httptest.NewServer(upstream)
+	server := faketime.NewServer(upstream)
 	atEnd(n.t, server.Close)
 	host := strings.TrimPrefix(server.URL, "http://")
 	for object := range strings.SplitSeq(line.Cache(host, spec), "---\n") {
@@ -27,7 +27,7 @@ func (n *node) cacheOfOrigin(upstream http.Handler, spec string) string {
 
 // Only one node requests blobs, so the others do not see that the host of the blobs is down.
 func TestAllNodesAgreeOnTheFallback(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	old := ocitest.New(ocitest.Config(`{"author":"old"}`), ocitest.Noise("old", 1000))
 	next := ocitest.New(ocitest.Config(`{"author":"next"}`), ocitest.Noise("next", 1000))
 	config := "/v2/far/app/blobs/" + next.Blobs[0].Digest.String()
@@ -54,9 +54,7 @@ func TestAllNodesAgreeOnTheFallback(t *testing.T) {
 	}
 
 	origin.Add("app", "1", old)
-	for _, n := range nodes {
-		eventually(t, "the upstream is in force", func() bool { return strings.Contains(n.status(), `"far"`) })
-	}
+	settle(t)
 	for _, n := range nodes {
 		eventually(t, "the old image", func() bool { return serves(n, old) })
 		for _, b := range old.Blobs {
@@ -87,7 +85,7 @@ func TestAllNodesAgreeOnTheFallback(t *testing.T) {
 }
 
 func TestTheStatusShowsWhatEachMirrorSelects(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	origin := new(ocitest.Origin)
 	signature, tag := origin.Add("db", "17.0.0", ocitest.NewImage("17")).Signature("")
 	origin.Add("db", tag, signature)
@@ -129,7 +127,7 @@ func TestTheStatusShowsWhatEachMirrorSelects(t *testing.T) {
 }
 
 func TestAGuardedTagNamesItsMissingPlatformAndHowToDropIt(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n, origin := newNode(t), new(ocitest.Origin)
 	host := n.cacheOfOrigin(origin, "")
 	n.gate("repositories: [prod/*], failOn: high, pushes: true")

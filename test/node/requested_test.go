@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // wantRequested checks the names in the list of requested images, and returns its file.
@@ -42,7 +43,7 @@ func (n *node) noteOf(reason problem.Reason) string {
 }
 
 func TestOnlyNeedsAreRequests(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine := n.robot("machine", "system:image-puller on quay.io", "system:image-puller on docker.io",
 		"system:image-puller on library")
@@ -82,7 +83,7 @@ func TestOnlyNeedsAreRequests(t *testing.T) {
 }
 
 func TestARequestDoesNotReturnWhenItsImageIsDeletedForGood(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	const pull = "/v2/app/manifests/1?ns=quay.io"
 	n.want(404, "GET", pull, "", nil)
@@ -96,7 +97,7 @@ func TestARequestDoesNotReturnWhenItsImageIsDeletedForGood(t *testing.T) {
 }
 
 func TestADismissedRequestWithAWrongLoginReturns(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	for range 2 {
 		n.wantAs(404, "wrong", "HEAD", "/v2/app/manifests/1?ns=vendor.test", nil)
@@ -109,7 +110,7 @@ func TestADismissedRequestWithAWrongLoginReturns(t *testing.T) {
 }
 
 func TestOnlyAdministratorsSeeRequests(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine, owner := n.robot("machine", "system:image-puller on team"), n.robot("owner", "registry-admin on team")
 	n.awaitTokens()
@@ -133,7 +134,7 @@ func TestOnlyAdministratorsSeeRequests(t *testing.T) {
 }
 
 func TestACacheListsWhatItsUpstreamWasNotAskedFor(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near, l := startCache(t, "")
 	far.push("org/app", "1", []byte("app"))
 	near.want(404, "GET", "/v2/plant/org/app/manifests/typo", "", nil)
@@ -153,7 +154,7 @@ func TestACacheListsWhatItsUpstreamWasNotAskedFor(t *testing.T) {
 }
 
 func TestARequestForAPlainNameHasTheRemedy(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	machine := n.robot("machine", "system:image-puller on rancher")
 	n.push("rancher/pause", "3", []byte("pause"))
@@ -184,7 +185,7 @@ func TestARequestForAPlainNameHasTheRemedy(t *testing.T) {
 }
 
 func TestTheListOfRequestsSaysWhatOtherNodesMayHave(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	s := startCluster(t, freeAddresses(t, 3))
 	file := func() string {
 		r, err := s.local(0).Ready(t.Context(), api.ReadyRequest{Requested: true})
@@ -198,6 +199,7 @@ func TestTheListOfRequestsSaysWhatOtherNodesMayHave(t *testing.T) {
 		t.Errorf("the list seems complete:\n%s", text)
 	}
 
+	unsettled(t)
 	s.stops[2]()
 	if text := file(); !strings.Contains(text, "may be incomplete: a node is unreachable") {
 		t.Errorf("the list seems complete:\n%s", text)
@@ -205,7 +207,7 @@ func TestTheListOfRequestsSaysWhatOtherNodesMayHave(t *testing.T) {
 }
 
 func TestConcurrentDismissalsAllLast(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	const requests = 8
 	for i := range requests {

@@ -5,7 +5,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -14,12 +13,13 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 const sourcesHead = "apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\n"
 
 func TestAStoredRuleThatCanMatchNothingStopsAllRetention(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	for _, tag := range []string{"v1", "build-1"} {
 		n.push("team/app", tag, []byte(rand.Text()))
@@ -56,7 +56,7 @@ func TestAStoredRuleThatCanMatchNothingStopsAllRetention(t *testing.T) {
 }
 
 func TestTheAPIRefusesRulesThatCanMatchNothing(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	status, _, answer := n.tryApply(sourcesHead+"spec: {registrySources: {blockedRegistries: [up.test/*]}}", false)
 	if status == http.StatusOK || !strings.Contains(answer, "can match no image") {
@@ -77,7 +77,7 @@ func TestTheAPIRefusesRulesThatCanMatchNothing(t *testing.T) {
 }
 
 func TestAMirrorAnswersForAllSpellingsOfARegistry(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.apply(sourcesHead + "spec: {externalRegistryHostnames: [Ours.test]}")
 	for _, repo := range []string{"up.test/a", "up.test-443/b", "up.test-05000/c", "ours.test/d"} {
@@ -96,11 +96,11 @@ func TestAMirrorAnswersForAllSpellingsOfARegistry(t *testing.T) {
 }
 
 func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	far, near := start(t, appliance.Config{Data: t.TempDir()}), start(t, appliance.Config{Data: t.TempDir()})
 	far.putImage("org/app", "1", []byte("{}"), []byte("x"))
 	l := newProxy(t, far)
-	s := httptest.NewTLSServer(http.HandlerFunc(l.pass))
+	s := faketime.NewTLSServer(http.HandlerFunc(l.pass))
 	atEnd(t, s.Close)
 	l.host = strings.TrimPrefix(s.URL, "https://")
 	padded := strings.Replace(l.host, ":", ":0", 1)
@@ -115,7 +115,7 @@ func TestTheKeyOfACAMayHaveAnySpelling(t *testing.T) {
 
 // Roles take team for a namespace. In a rule it is one repository, so the rule would not keep the releases.
 func TestARuleThatNamesANamespaceKeepsItsTags(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := start(t, appliance.Config{Data: t.TempDir()})
 	n.push("team/app", "v1", []byte("release"))
 	n.push("team/app", "build", []byte("build"))
@@ -136,7 +136,7 @@ func TestARuleThatNamesANamespaceKeepsItsTags(t *testing.T) {
 }
 
 func TestRetentionThatANamespaceHadStoppedNeedsAConfirmation(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.push("team/app", "1", []byte("1"))
 	n.push("other/app", "1", []byte("1"))
@@ -155,7 +155,7 @@ func TestRetentionThatANamespaceHadStoppedNeedsAConfirmation(t *testing.T) {
 }
 
 func TestTheStatusNamesATagRuleForANamespace(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	n := newNode(t)
 	n.push("shop/web/app", "v1", []byte("release"))
 	for patterns, warns := range map[string]bool{

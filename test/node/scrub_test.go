@@ -16,11 +16,12 @@ import (
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/meta"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // A check that runs beside a collection tells of no loss.
 func TestWhatIsCollectedDuringACheckIsNotMissed(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := filepath.Join(t.TempDir(), "data")
 	n := start(t, appliance.Config{Data: data, Grace: time.Millisecond})
 	for _, content := range []string{"one", "two", "three"} {
@@ -54,7 +55,7 @@ func TestWhatIsCollectedDuringACheckIsNotMissed(t *testing.T) {
 
 // The order in which the disk has the files does not show in the report.
 func TestAScrubListsMissingBlobsByAgeAndDamagedOnesByDigest(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := filepath.Join(t.TempDir(), "data")
 	n := start(t, appliance.Config{Data: data})
 	var missing, damaged []digest.Digest
@@ -94,7 +95,7 @@ func TestAScrubListsMissingBlobsByAgeAndDamagedOnesByDigest(t *testing.T) {
 
 // A pass takes half a month: a restart goes on where the process before stopped.
 func TestTheSlowScrubGoesOnAfterARestart(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	data := filepath.Join(t.TempDir(), "data")
 	n := start(t, appliance.Config{Data: data})
 	var blobs []digest.Digest

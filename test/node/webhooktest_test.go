@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"skerry.dev/skerry/appliance"
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/test/faketime"
 )
 
 // testWebhook tests the Webhook ci.
@@ -25,7 +25,7 @@ func (n *node) testWebhook() api.WebhookTest {
 }
 
 func TestTheTestOfAWebhookIsSignedAndHasNoImage(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), startForHooks(t, t.TempDir())
 	n.push("team/app", "v1", []byte("one"))
 	n.apply("apiVersion: v1\nkind: Secret\nmetadata: {name: key}\nstringData: {secret: s3cret, header.X-Key: k}")
@@ -58,16 +58,16 @@ func TestTheTestOfAWebhookIsSignedAndHasNoImage(t *testing.T) {
 }
 
 func TestTheTestOfAWebhookObeysTheRulesOfEvents(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	const path = "/hooks/hunter2hunter2"
 	unreached, n := newReceiver(t), startForHooks(t, t.TempDir())
-	quoting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	quoting := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "no hook at "+r.URL.Path+strings.Repeat(".", 200)+"hunter2", http.StatusNotFound)
 	}))
 	t.Cleanup(quoting.Close)
-	redirecting := httptest.NewServer(http.RedirectHandler(unreached.URL, http.StatusTemporaryRedirect))
+	redirecting := faketime.NewServer(http.RedirectHandler(unreached.URL, http.StatusTemporaryRedirect))
 	t.Cleanup(redirecting.Close)
-	untrusted := httptest.NewTLSServer(unreached.Config.Handler)
+	untrusted := faketime.NewTLSServer(unreached.Config.Handler)
 	t.Cleanup(untrusted.Close)
 
 	const allowed = ", addresses: Loopback"
@@ -95,7 +95,7 @@ func TestTheTestOfAWebhookObeysTheRulesOfEvents(t *testing.T) {
 }
 
 func TestTheTestOfAWebhookChangesNoState(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), startForHooks(t, t.TempDir())
 	n.applyWebhook(r, ", events: [Push]")
 	r.status.Store(http.StatusGone)
@@ -125,7 +125,7 @@ func TestTheTestOfAWebhookChangesNoState(t *testing.T) {
 }
 
 func TestOnlyAdministratorsTestAWebhookAndAreRecorded(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), newNode(t)
 	n.applyWebhook(r, ", events: [Import]")
 	_, err := n.teamUser("ann", "registry-admin", "shop").TestWebhook(t.Context(), "ci")
@@ -152,7 +152,7 @@ func TestOnlyAdministratorsTestAWebhookAndAreRecorded(t *testing.T) {
 }
 
 func TestAnIsolatedRegistrySendsNoTest(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r, n := newReceiver(t), start(t, appliance.Config{Data: t.TempDir(), Isolated: true})
 	n.applyWebhook(r, "")
 	_, err := n.client().TestWebhook(t.Context(), "ci")
@@ -162,7 +162,7 @@ func TestAnIsolatedRegistrySendsNoTest(t *testing.T) {
 }
 
 func TestTheLeaderSendsTheTestOfAWebhook(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	r := newReceiver(t)
 	nodes, client, password := startThree(t)
 	var senders []string
