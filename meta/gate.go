@@ -95,6 +95,7 @@ func (s *Store) SetGate(ctx context.Context, patterns []string, source Resource)
 
 // keepsFailures reports whether a change of the gate uses setGate2. That command ends the time for a rollback, so it
 // waits until a failure is at stake. Beside an older node it is useless, because that node would use setGate.
+// The waiting serves only 1.11.0. Remove in 1.13.0.
 func (s *Store) keepsFailures(next Gate) (bool, error) {
 	if level, err := s.level(); err != nil || level >= Level {
 		return err == nil, err

@@ -159,7 +159,7 @@ func checkUnchanged(tx *txn, repo RepoName, packed []byte, tag Tag, version []by
 	return err
 }
 
-// deleteOrUndo is [Store.DeleteUnchanged] with the commands that the previous release knows.
+// deleteOrUndo is [Store.DeleteUnchanged] with the commands that 1.11.0 knows. Remove in 1.13.0.
 func (s *Store) deleteOrUndo(ctx context.Context, state ManifestState, packed []byte, actor string) error {
 	err := s.view(func(tx *txn) error { return checkUnchanged(tx, state.Repo, packed, state.Tag, state.version) })
 	if err != nil {

@@ -35,7 +35,7 @@ func addSums(entries []*hraft.Log) {
 	}
 }
 
-// hasSum reports whether an entry has a checksum. Versions before 1.2.0 add none.
+// hasSum reports whether an entry has a checksum. Entries of old logs have none.
 func hasSum(e *hraft.Log) bool { return len(e.Extensions) > 0 }
 
 // checkSum returns ErrDamaged if an entry has a wrong checksum.

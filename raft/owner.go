@@ -11,7 +11,7 @@ import (
 // keyOwner is the key in the voteFile for Config.NodeID.
 const keyOwner = "NodeID"
 
-// Owner returns the NodeID to which the log in dir belongs, or "" if that is unknown. Versions before 1.2.0 do not
+// Owner returns the NodeID to which the log in dir belongs, or "" if that is unknown. Old logs do not
 // record it. The record has a checksum.
 func Owner(dir string) string { return string(readVote(dir).get(keyOwner)) }
 

@@ -92,11 +92,6 @@ streams-model: ## random pushes, oc operations, new owners and outages with imag
 waiting-model: ## random mixes of bad lines, limits, bad objects, mirrors and other clients (SEED, SEEDS); make test-all runs 30 of these 1,000 seeds
 	$(HEAP) $(TEST) -run 'TestTheLawsHoldForMixedFaults$$' -timeout 0 ./test/lines -args -seed $(or $(SEED),1) -seeds $(or $(SEEDS),1000)
 
-sites-older: build ## centres and sites of releases 1.1.0 and 1.10.0 with this version, in both directions
-	@test/cluster/release 1.1.0 a6dced86727f74afd94b8ef5899d9453792e83a1 env $(BUILD)
-	@test/cluster/release 1.10.0 16edaadef1768fbc9987b0c38e060d672de70058 env $(BUILD)
-	$(TAGGED),sites,older -run Older -timeout 10m ./test/sites
-
 # OLDER names a ready program of the previous release, which is otherwise built.
 deletions: build ## this program and the previous release delete the same in 20 random registries (SEED, SEEDS, OLDER)
 	@$(if $(OLDER),,test/cluster/release older $$(cat test/cluster/upgraded-from) env $(BUILD))

@@ -120,7 +120,7 @@ upgrades: build ## clusters and sites with two versions; the older one is UPGRAD
 	@test/cluster/programs env $(BUILD)
 	$(TAGGED),cluster,upgrades $(AS_ROOT_WITH_PATH) -timeout 30m -parallel 4 -run "$(call tests_in,$(UPGRADE_FILES))" \
 	  ./test/cluster
-	$(TAGGED),sites,upgrades -timeout 10m -run Variants ./test/sites
+	$(TAGGED),sites,upgrades -timeout 10m -run TestUpgradeOf ./test/sites
 
 kube: build ## users, roles and objects of a real Kubernetes API server, and what happens without it
 	@$(APT) $(CLIENTS) rsync=rsync aws=awscli

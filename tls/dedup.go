@@ -3,7 +3,6 @@ package tls
 import (
 	"bufio"
 	"bytes"
-	"crypto/x509"
 	"encoding/binary"
 	"fmt"
 	"net"
@@ -26,13 +25,13 @@ const (
 	dedupJoined = 16<<10 - dedupHeader
 )
 
-// featureDedup is an organizational unit in the certificates of nodes that use the frames. Release 1.10.0 uses the
-// frames only if it finds this unit.
+// featureDedup is an organizational unit in the certificates of all nodes. A node of 1.11.0 uses the frames only if it
+// finds this unit. Remove in 1.13.0.
 const featureDedup = "raft-dedup"
 
-// withDedup returns c with frames if the protocol and the node with the given chain use them.
-func withDedup(c net.Conn, protocol string, chain []*x509.Certificate) net.Conn {
-	if protocol != ProtocolRaft || len(chain) == 0 || !slices.Contains(chain[0].Subject.OrganizationalUnit, featureDedup) {
+// withDedup returns c with frames if the protocol uses them.
+func withDedup(c net.Conn, protocol string) net.Conn {
+	if protocol != ProtocolRaft {
 		return c
 	}
 	return &dedupConn{Conn: c, in: bufio.NewReaderSize(c, dedupHeader+dedupMax)}

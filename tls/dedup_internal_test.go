@@ -2,8 +2,6 @@ package tls
 
 import (
 	"bytes"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -30,8 +28,7 @@ func (c *choppyConn) Read(b []byte) (int, error) {
 
 func newChoppy() (*choppyConn, net.Conn) {
 	raw := &choppyConn{random: rand.New(rand.NewPCG(1, 2))}
-	peer := &x509.Certificate{Subject: pkix.Name{OrganizationalUnit: []string{featureDedup}}}
-	return raw, withDedup(raw, ProtocolRaft, []*x509.Certificate{peer})
+	return raw, withDedup(raw, ProtocolRaft)
 }
 
 func readThroughTimeouts(c net.Conn) (all []byte, err error) {
@@ -83,12 +80,5 @@ func TestInvalidFrameIsAnError(t *testing.T) {
 		if _, err := readThroughTimeouts(c); !errors.Is(err, ErrProtocol) {
 			t.Errorf("frame %d: %v", kind, err)
 		}
-	}
-}
-
-func TestANodeWithoutTheFeatureGetsNoFrames(t *testing.T) {
-	raw, _ := newChoppy()
-	if withDedup(raw, ProtocolRaft, []*x509.Certificate{{}}) != net.Conn(raw) {
-		t.Error("frames for a certificate without the feature")
 	}
 }

@@ -60,7 +60,7 @@ func (p *Peers) Dial(ctx context.Context, protocol, address, server string) (net
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", address, err)
 	}
-	return withDedup(tracked, protocol, c.ConnectionState().PeerCertificates), nil
+	return withDedup(tracked, protocol), nil
 }
 
 // clientConfig returns the configuration for a handshake with a member. If server is empty, any member will do.

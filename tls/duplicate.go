@@ -35,7 +35,7 @@ const (
 // cause is a copied data directory.
 var ErrDuplicate = errors.New("another process runs with the same identity")
 
-// duplicatePrefix begins the reason that a duplicate receives on the wire, as in release 1.10.0.
+// duplicatePrefix begins the reason that a duplicate receives on the wire. Other nodes test it.
 const duplicatePrefix = "tls: "
 
 // A Duplicate is a refused process, because another process has the same identity.

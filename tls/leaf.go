@@ -90,7 +90,7 @@ func spanOf(c *x509.Certificate) time.Duration { return c.NotAfter.Sub(c.NotBefo
 // issuedAt returns when a leaf was issued.
 func issuedAt(c *x509.Certificate) time.Time {
 	at, err := time.Parse(issuedLayout, strings.Join(c.Subject.OrganizationalUnit, ""))
-	if err != nil { // up to version 1.3, a leaf ended after 90 days
+	if err != nil { // an old stored leaf ends after 90 days
 		return c.NotAfter.Add(-90 * day)
 	}
 	return at

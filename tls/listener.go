@@ -159,7 +159,7 @@ func (d *muxListener) receive(a *pendingConn) {
 		}
 		if chain := c.ConnectionState().PeerCertificates; len(chain) > 0 {
 			p.nodeIdentity, _ = identityOf(chain[0]) // the handshake or arrive verifies it
-			p.Conn = withDedup(p.Conn, a.protocol, chain)
+			p.Conn = withDedup(p.Conn, a.protocol)
 		}
 		d.peers.arrive(p)
 	}

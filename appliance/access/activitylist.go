@@ -56,9 +56,6 @@ func (l ActivityLister) Activities(r *http.Request, q api.ActivityQuery) (page a
 	if len(members) > 1 {
 		page.Notes = append(page.Notes, "Activities of other nodes can be up to a minute late.")
 	}
-	if slices.ContainsFunc(members, func(m api.Member) bool { return strings.HasPrefix(m.Version, "1.10.") }) {
-		page.Notes = append(page.Notes, "Changes through a node of release 1.10 have no old values.")
-	}
 	return page, nil
 }
 

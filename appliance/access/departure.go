@@ -32,7 +32,7 @@ func (d departedUser) hasPersonalName(token string) bool { return strings.HasPre
 // revokes reports whether a credential is revoked. Other tokens may be in use by CI, or travel to a site on a disk.
 func (d departedUser) revokes(c credential) bool {
 	switch c.kind {
-	case accessToken: // before 1.3, the personal tokens of local administrators had no owner
+	case accessToken: // old personal tokens of local administrators have no owner
 		return d.deleted && (c.owner == d.name || c.owner == "" && d.hasPersonalName(c.name) && d.isCreator(c.creator))
 	case joinToken:
 		return d.isCreator(c.creator) // even if it has expired, because the clock may be wrong (I13)

@@ -10,19 +10,32 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"skerry.dev/skerry/appliance/build"
+	"skerry.dev/skerry/appliance/plain/human"
 )
 
-// OldestRelease is the oldest release that works with this program: as the registry of a command, or as another node.
-// It is the release of [meta.BaseLevel].
+// OldestRelease is the oldest release that works with this program: as a command, as its registry, as another node,
+// or as a site. It is the release of [meta.BaseLevel].
 const OldestRelease = "1.11.0"
 
-// VersionPath is where a registry of any release shows its version, without a login. The local socket of 1.10.0 and
-// older lacks this path.
+// VersionPath is where a registry of any release shows its version, without a login. The local socket of a release
+// before [OldestRelease] lacks this path.
 const VersionPath = "/version"
 
 // IsTooOld reports whether a release is older than [OldestRelease]. It is false for "". It is also false if the own
 // version of this program is that low, because its packager then numbers the builds differently.
 func IsTooOld(release, own string) bool { return belowOldest(release) && !belowOldest(own) }
+
+// TooOld reports whether the site has reported a release before [OldestRelease].
+func (s SiteStatus) TooOld() bool { return IsTooOld(s.Version, build.Version()) }
+
+// OldSitesWarning returns the warning of a withdrawal or a block about sites that are too old.
+func OldSitesWarning(names []string) string {
+	const namesMax = 20
+	return "these sites run a release before " + OldestRelease + ", so they may keep the image: " +
+		human.List(names, namesMax) + "; upgrade them, and check there with skerry ls"
+}
 
 func belowOldest(release string) bool {
 	major, minor, known := parseRelease(release)

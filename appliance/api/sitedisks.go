@@ -27,7 +27,7 @@ type SiteDisksOperator interface {
 type Signed struct {
 	Text      []byte `json:"text"`      // the bytes of the file
 	Signature []byte `json:"signature"` // the bytes of the signature file
-	// Latest is a second signature of a state, by the current key of the centre, if Signature is by an earlier key.
+	// Latest is the signature by the current key of the centre, if an old disk has a Signature by an earlier key.
 	Latest []byte `json:"latest,omitempty"`
 	// Revisions accompany the report of a held site. They need no signature, because the report has their digests.
 	Revisions [][]byte `json:"revisions,omitempty"`

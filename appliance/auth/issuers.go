@@ -24,7 +24,7 @@ func (c OIDCConfig) checkNamed(at *url.URL) error {
 	if !issuerName().MatchString(c.Name) {
 		return fmt.Errorf("name %q: expected up to 32 lowercase letters, digits and hyphens, such as github", c.Name)
 	}
-	// Version 1.3 has accepted such a file for Buildkite.
+	// An existing file for Buildkite can be like this, and must still load.
 	if len(c.RequiredClaims) == 0 && ownerClaims(at) != nil && !strings.EqualFold(at.Hostname(), buildkiteHost) {
 		return fmt.Errorf("anybody can get a token from %s: set required-claims to accept only your organization", at.Host)
 	}

@@ -61,7 +61,7 @@ func (c *Cluster) wrongID(stored, owner string) error {
 		"and otherwise put back what was moved in the data directory", c.Dir.NodeIDFile(), stored, owner)
 }
 
-// checkID compares the ID with the metadata, for a log of a version before 1.2.0. With a wrong ID, the node would wait
+// checkID compares the ID with the metadata, for an old log that records no owner. With a wrong ID, the node would wait
 // for a leader for ever.
 func (c *Cluster) checkID() error {
 	if raft.Owner(c.logDir) != "" {

@@ -173,7 +173,7 @@ func (c *Cluster) applicant() (peer.Member, error) {
 	return peer.Member{
 		Server: n.Server, Name: n.Name, Zone: n.Zone, Address: n.Address, Role: string(n.Role),
 		Version: n.Version, Level: n.Level, Capacity: n.Capacity, Place: c.Settings.Storage.SharedLocation(),
-		Answers: true, Guessed: c.guessed, Key: key,
+		Guessed: c.guessed, Key: key,
 	}, err
 }
 

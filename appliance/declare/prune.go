@@ -17,7 +17,7 @@ import (
 
 // These are reasons to keep an object.
 const (
-	protectsImages = "without it, images may be deleted" // records of release 1.3 have this text
+	protectsImages = "without it, images may be deleted" // stored records have this text
 	keptAdmin      = "files never delete an administrator; first set admin: false and remove the role cluster-admin, " +
 		"or run skerry user delete"
 )

@@ -89,7 +89,7 @@ func (r *syncRun) namesAllMembers() bool {
 	return true
 }
 
-// activeRules returns the dropped rules that a sync of release 1.3 has kept. These still delete images.
+// activeRules returns the dropped rules that an old record of a sync has kept. These still delete images.
 func (last syncRecord) activeRules() (items []item) {
 	for _, object := range sortedKeys(last.LeftAlone) {
 		word, name, _ := strings.Cut(object, "/")

@@ -28,8 +28,7 @@ func (c centreKey) status(context.Context) (key api.Key, exists bool, err error)
 	}
 	key.Notes = s.Remains()
 	if len(s.Behind) > 0 {
-		key.Notes = append(key.Notes, "a site takes the new key with its next sync or disk; "+
-			"a site of version 1.2 or earlier does so after its upgrade")
+		key.Notes = append(key.Notes, "a site takes the new key with its next sync or disk")
 	}
 	return key, true, nil
 }

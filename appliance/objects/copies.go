@@ -169,7 +169,7 @@ func (o *Objects) copy(ctx context.Context, have referencedObject, found resourc
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(would.Changes, changesData) { // version 1.2 did not mark its copies
+		if slices.ContainsFunc(would.Changes, changesData) { // old copies have no mark
 			origin.Replaced = o.Now()
 		}
 	}

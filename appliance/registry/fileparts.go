@@ -44,8 +44,8 @@ func (h *frontHandler) checkPartTags(r *http.Request, p manifestPush) error {
 	return &DeniedError{Reason: fmt.Sprintf("%v; the directory is %s", fileset.ErrOnlyPart, directory)}
 }
 
-// findDirectory returns a split directory that has the manifest m as a part, or "". This finds the parts of version
-// 1.2.0, which have no mark. Only repositories that the caller may pull count.
+// findDirectory returns a split directory that has the manifest m as a part, or "". This finds old
+// parts, which have no mark. Only repositories that the caller may pull count.
 func (h *frontHandler) findDirectory(r *http.Request, m manifest.Skimmed, d digest.Digest) (string, error) {
 	file := firstFile(m)
 	if file == "" {

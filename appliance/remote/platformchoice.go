@@ -18,7 +18,7 @@ func platformOf(image *ocispec.Platform) Platform {
 // Names reports whether an entry of an index has the platform p. A p without a variant names all variants. An entry
 // without a platform, or with an unknown one as attestations have, is for all.
 //
-// Release 1.10.0 selects exactly these entries. Sites rely on that, so the rule must not change.
+// Old disks have exactly these entries. Sites rely on that, so the rule must not change.
 func (p Platform) Names(image *ocispec.Platform) bool {
 	if image == nil || image.OS == "unknown" {
 		return true

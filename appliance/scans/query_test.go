@@ -192,17 +192,16 @@ func TestUnknownUseAndStaleMetadataAreNotGood(t *testing.T) {
 
 func TestTheOldestMemberScansAfterTheNamedNodeHasLeft(t *testing.T) {
 	scanned(t, func(w *world) {
-		join := func(server, name, version string, role meta.NodeRole) {
+		join := func(server, name string, role meta.NodeRole) {
 			_, err := w.store.PutNode(w.Context(), meta.Node{
-				Server: server, Name: name, Address: server + ".test:5000", Role: role, Version: version,
+				Server: server, Name: name, Address: server + ".test:5000", Role: role,
 			}, "")
 			w.must(err)
 		}
-		join("old", "old", "1.2.0", meta.RoleFull)
-		join("named", "named", "1.2.0", meta.RoleFull)
-		join("witness", "witness", "1.3.0", meta.RoleWitness)
-		join("a", "a", "1.3.0", meta.RoleFull)
-		join("0", "0", "1.3.0", meta.RoleFull)
+		join("a", "a", meta.RoleFull)
+		join("named", "named", meta.RoleFull)
+		join("witness", "witness", meta.RoleWitness)
+		join("0", "0", meta.RoleFull)
 		w.spec.Store(&resource.ScannerSpec{Database: "db:2", Node: "named"})
 		w.service.ObjectsChanged()
 		w.settle()
@@ -214,7 +213,7 @@ func TestTheOldestMemberScansAfterTheNamedNodeHasLeft(t *testing.T) {
 		w.settle()
 		w.wantJobs("unpack, match, read bash, read spring, match")
 
-		join("new-disk", "named", "1.3.0", meta.RoleFull)
+		join("new-disk", "named", meta.RoleFull)
 		w.settle()
 		w.equal(w.files("*"), "[]")
 	})

@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -250,11 +249,8 @@ func (s *Service) place(named string) (node string, substitute bool) {
 		return s.Node, false
 	}
 	able := slices.DeleteFunc(members, func(n meta.Node) bool { return n.Role == meta.RoleWitness })
-	first := slices.IndexFunc(able, func(n meta.Node) bool {
-		return !strings.HasPrefix(n.Version, "1.2.") // that version scans only if it is named
-	})
-	if first < 0 || slices.ContainsFunc(able, func(n meta.Node) bool { return n.Name == named }) {
+	if len(able) == 0 || slices.ContainsFunc(able, func(n meta.Node) bool { return n.Name == named }) {
 		return named, false
 	}
-	return able[first].Name, true
+	return able[0].Name, true
 }

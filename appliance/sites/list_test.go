@@ -84,17 +84,15 @@ func TestARowShowsWhichListTheSiteHasChecked(t *testing.T) {
 	now, list := revision(t, revisions, "a"), digest.FromString("list")
 	for name, c := range map[string]struct {
 		want, got      digest.Digest
-		unlisted       bool
 		state, problem string
 	}{
-		"the present list":            {list, list, false, api.StateReady, ""},
-		"an earlier list":             {list, sites.EmptyList, false, api.StateWaiting, "latest changes"},
-		"an upgraded site":            {list, "", true, api.StateWaiting, "latest changes"},
-		"an old site":                 {list, "", false, api.StateReady, "upgrade this site"},
-		"an old site, nothing signed": {sites.EmptyList, "", false, api.StateReady, ""},
+		"the present list":        {list, list, api.StateReady, ""},
+		"an earlier list":         {list, sites.EmptyList, api.StateWaiting, "latest changes"},
+		"no list":                 {list, "", api.StateWaiting, "latest changes"},
+		"no list, nothing signed": {sites.EmptyList, "", api.StateReady, ""},
 	} {
 		wanted := &sites.Wanted{Rollouts: []sites.Rollout{{Revision: now, Attached: c.want}}}
-		r := &sites.Report{Unlisted: c.unlisted, Rollouts: []sites.RolloutReport{{Revision: now, Attached: c.got}}}
+		r := &sites.Report{Rollouts: []sites.RolloutReport{{Revision: now, Attached: c.got}}}
 		row := sites.NewJudge(revisions, nil).Row(wanted, "", r, time.Time{})
 		if row.State != c.state || !strings.Contains(row.Problem, c.problem) || c.problem == "" && row.Problem != "" {
 			t.Errorf("%s: %s (%s), want %s (%s)", name, row.State, row.Problem, c.state, c.problem)

@@ -19,7 +19,7 @@ func (i Image) Walk(ctx context.Context, from graph.Source, platforms []string) 
 }
 
 // WalkNamed is like [Image.Walk], but omits the lower variants that only [remote.Platform.Takes] selects. The result is
-// what a centre of release 1.10.0 writes to a disk, and what a site of that release stores.
+// all that an old disk or an image from such a disk has.
 func (i Image) WalkNamed(ctx context.Context, from graph.Source, platforms []string) (graph.Graph, error) {
 	return graph.Walk(ctx, i.Source(from), i.Digest, graph.Options{Platform: namedBy(platforms)})
 }

@@ -7,7 +7,7 @@ import "fmt"
 type TrustRequest struct {
 	Host  string `json:"host"`  // by which the site calls the centre, without a port
 	Nonce string `json:"nonce"` // random, so that an earlier answer does not count
-	// Key is the [KeyHash.ID] of the key that the site trusts. Release 1.2 sends none, and knows no handovers.
+	// Key is the [KeyHash.ID] of the key that the site trusts.
 	Key string `json:"key,omitempty"`
 }
 

@@ -19,7 +19,7 @@ import (
 const prunerJob = "image-pruner"
 
 // prunerRemedy restores the CronJob and the permission to change it. A sync with pruning deletes both if an
-// installation from before version 1.5 lacks the component.
+// installation lacks the component.
 const prunerRemedy = "apply packaging/openshift again, with the component packaging/openshift/override"
 
 // followPruner makes the CronJob follow the ImagePruner. It resumes the CronJob only if the ImagePruner is in force. A

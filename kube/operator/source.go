@@ -50,7 +50,7 @@ func (s Source) Find(ctx context.Context, q resource.Search) resource.Found {
 			}
 		case !apierrors.IsForbidden(err):
 			return resource.Found{Problem: failure(err)}
-		case !s.mayExist(ctx, p, q):
+		case !s.mayExist(ctx, p):
 			continue
 		case p == q.Last: // an object of a later place must not replace the copy
 			return resource.Found{Problem: s.forbidden(p.Namespace)}
@@ -89,14 +89,11 @@ func clusterPlaces(q resource.Search, home resource.Place) []resource.Place {
 }
 
 // mayExist reports whether a forbidden place can have an object. Reading from a missing namespace is forbidden, too.
-func (s Source) mayExist(ctx context.Context, p resource.Place, q resource.Search) bool {
+func (s Source) mayExist(ctx context.Context, p resource.Place) bool {
 	if p.Namespace == s.Home() {
 		return true
 	}
 	_, err := s.Cluster.Objects(namespaces().resource()).Get(ctx, p.Namespace, metav1.GetOptions{})
-	if apierrors.IsForbidden(err) { // the roles of version 1.2
-		return p == q.Last || s.Cluster.Serves(configGroup)
-	}
 	return !apierrors.IsNotFound(err)
 }
 

@@ -113,9 +113,6 @@ func (o *Owners) Verify(ctx context.Context, repo meta.RepoName) (exists bool, e
 		return false, err
 	}
 	uid, err := o.Cluster.NamespaceUID(ctx, repo.Namespace())
-	if errors.Is(err, kube.ErrNamespaces) && d.version == 0 { // the manifests of 1.2.0 must keep working
-		return true, nil
-	}
 	if err == nil && uid != "" && uid != d.Owner.UID {
 		d, err = o.update(ctx, repo.Namespace(), noOverride)
 	}

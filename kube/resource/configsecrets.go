@@ -65,7 +65,7 @@ func unhideConfig(o, stored *registryv1.Config) (err error) {
 	return err
 }
 
-// hidePassword returns a URL without its password. A space stands before [Hidden], so that release 1.10 rejects the
+// hidePassword returns a URL without its password. A space stands before [Hidden], so that a parser of URLs rejects the
 // result and does not store it as a new password.
 func hidePassword(address string) string {
 	at := strings.LastIndex(address, "@")

@@ -18,7 +18,7 @@ func checkProxies(o *registryv1.Config, p *problems, valid func(url string) bool
 	check("spec.proxy.https", o.Spec.Proxy.HTTPS)
 }
 
-// configMistakes reports the proxies that the pods would ignore. [Decode] accepts some of them, because release 1.4
+// configMistakes reports the proxies that the pods would ignore. [Decode] accepts some of them, because old releases
 // did, and the other settings of such an object must stay in force.
 func configMistakes(o *registryv1.Config, p *problems) {
 	checkProxies(o, p, func(url string) bool { return outbound.ProxyAddress(url) != "" })

@@ -102,8 +102,8 @@ func rejectNullValues(secret map[string]any, p *problems) {
 	}
 }
 
-// replaceNullValues makes the null values of a stored Secret empty, so that users can apply it again. Release 1.3 has
-// stored such values. It ignores other kinds.
+// replaceNullValues makes the null values of a stored Secret empty, so that users can apply it again. Old Secrets
+// can have such values. It ignores other kinds.
 func replaceNullValues(object any) {
 	o, is := object.(*corev1.Secret)
 	if !is {

@@ -39,7 +39,7 @@ type Facts struct {
 	route       string // the host of the route for loads
 	unread      error
 
-	// unchecked is why the endpoints or the policy are unknown. The manifests of 1.6.0 lack a permission for that.
+	// unchecked is why the endpoints or the policy are unknown. Unlike unread, it hides no other fact.
 	unchecked error
 }
 

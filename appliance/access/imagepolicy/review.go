@@ -25,7 +25,7 @@ const (
 	reviewName = "cluster"
 
 	reviewEvery  = 24 * time.Hour   // for all tags, because certificates expire and upstreams change
-	reviewValid  = 2 * reviewEvery  // a leader of release 1.10 does not renew the record
+	reviewValid  = 2 * reviewEvery  // an older record counts as no check
 	retryAfter   = 10 * time.Minute // for a repository with unknown verdicts
 	namesMax     = 100
 	workSlice    = 25 * time.Millisecond // with the pause, a review takes a quarter of one core

@@ -18,7 +18,7 @@ type Hello struct {
 	Origin  Origin `json:"origin,omitzero"`   // zero if the node has no cluster, or an older version
 	// History tells the registry from its clones, which have the same Origin.
 	History history.History `json:"history,omitzero"`
-	Images  *int64          `json:"images,omitempty"` // the number of manifests; nil before release 1.6.0
+	Images  *int64          `json:"images,omitempty"` // the number of manifests; nil if the node does not report it
 
 	// Unused is set by a single node whose registry was never used. Its Origin is [Origin.Postdated].
 	Unused bool `json:"unused,omitempty"`

@@ -34,7 +34,7 @@ var (
 // offline against a proof. Therefore package config refuses weak secrets.
 //
 // A Secret may have the marks of the editor that saved it, such as a byte order mark or UTF-16. A node proves and
-// accepts the secret both with and without these marks, as release 1.10.0 does.
+// accepts the secret both with and without these marks, because another node may have it in either form.
 type Secret string
 
 // These texts distinguish the two proofs, so that one cannot be used as the other.

@@ -70,3 +70,14 @@ func TestAStaleNodeDoesNotSayThatADigestIsAbsent(t *testing.T) {
 		t.Errorf("got %+v and %v, want a warning", found, err)
 	}
 }
+
+func TestABlockNamesOldSites(t *testing.T) {
+	w := newWorld(t)
+	w.push("a/app", ocitest.NewImage("bad"), "1")
+	w.AtSites = func(context.Context, []api.AffectedImage) ([]api.SiteCopy, error) {
+		return []api.SiteCopy{{Site: "mine", TooOld: true}, {Site: "mine", TooOld: true}, {Site: "ship"}}, nil
+	}
+	if got := w.block("a/app:1").Warnings; !slices.Contains(got, api.OldSitesWarning([]string{"mine"})) {
+		t.Errorf("the warnings are %q", got)
+	}
+}

@@ -35,6 +35,21 @@ func (o Operator) addUse(ctx context.Context, result *api.Blocked, repos []meta.
 		result.Affected = append(result.Affected, images...)
 	}
 	result.Sites, result.SitesError = o.siteCopies(ctx, result.Affected, slices.Concat(denied, copies))
+	result.Warnings = append(result.Warnings, oldSitesWarnings(result.Sites)...)
+}
+
+// oldSitesWarnings returns a warning if sites that are too old have some of the copies, which are sorted by site.
+func oldSitesWarnings(copies []api.SiteCopy) []string {
+	var names []string
+	for _, c := range copies {
+		if c.TooOld {
+			names = append(names, c.Site)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{api.OldSitesWarning(slices.Compact(names))}
 }
 
 // siteCopies returns the copies of images and manifests at the sites, or why they are unknown.

@@ -179,7 +179,7 @@ func (i *imageTransfer) storePart(ctx context.Context, n graph.Node, thorough bo
 	return i.store(ctx, n, cache.Wanted{Tag: tag})
 }
 
-// amend stores a manifest again if its record may lack a blob. Version 1.1 recorded neither foreign layers nor the
+// amend stores a manifest again if its record may lack a blob. Old records have neither foreign layers nor the
 // configuration of a BuildKit cache.
 func (i *imageTransfer) amend(ctx context.Context, n graph.Node, thorough bool) error {
 	unlinked := slices.ContainsFunc(n.Blobs, func(b ocispec.Descriptor) bool {

@@ -24,7 +24,7 @@ const PartMark = "dev.skerry.files.part"
 var ErrOnlyPart = errors.New("the manifest is only one part of a large directory, so files are missing; " +
 	"copy the original tag with all its manifests, for example with skopeo copy --all or skerry copy")
 
-// IsPart reports whether a manifest says that it is a part. Parts of version 1.2.0 do not.
+// IsPart reports whether a manifest says that it is a part. Old parts do not.
 func IsPart(m manifest.Skimmed) bool { return !m.IsIndex() && m.Annotations().Get(PartMark) == "true" }
 
 // HasName reports whether one of the tags would let the manifest d pass for a directory. Tags that are made from the

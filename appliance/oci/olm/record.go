@@ -32,15 +32,15 @@ type Record struct {
 	Catalog  bool // the image is a file-based catalog
 	Pinned   bool // the catalog was selected by its digest, so it needs no tag
 	Filtered bool // the catalog no longer matches the vendor's cache in its image
-	// OwnName is set if the file has asked for the catalog under the vendor's name. Before release 1.6, each catalog got
-	// that name, and no record had this field.
+	// OwnName is set if the file has asked for the catalog under the vendor's name. It is only written, because a
+	// registry of 1.11.0 tests it. Remove in 1.13.0.
 	OwnName bool
 	// RenamedFrom is the vendor's name, as REPOSITORY:TAG, if the file has asked for another name.
 	RenamedFrom string
 	// Registries lists the hosts that oc-mirror has removed from the name of the image, or from those of its operators.
 	Registries []string
 	// Omissions describes what the selection has left out of the vendor's catalog, in one line of JSON for each bundle.
-	// Release 1.7 and oc-mirror record none.
+	// Old records, and those for oc-mirror, have none.
 	Omissions []string
 	// Unrecorded is set by Add if a bundle has brought the catalog without Omissions.
 	Unrecorded bool
@@ -87,7 +87,6 @@ func (r *Record) Add(annotations map[string]string) {
 	r.Catalog = r.Catalog || annotations[catalogKey] == "true"
 	r.Pinned = r.Pinned || annotations[pinnedKey] == "true"
 	r.Filtered = r.Filtered || annotations[filteredKey] == "true"
-	r.OwnName = r.OwnName || annotations[ownNameKey] == "true"
 	r.RenamedFrom = cmp.Or(r.RenamedFrom, annotations[renamedKey])
 	r.Unrecorded = r.Unrecorded || annotations[omissionsKey] == ""
 	r.Omissions = slices.AppendSeq(r.Omissions, strings.Lines(annotations[omissionsKey]))

@@ -107,7 +107,7 @@ func (v VendorDirs) Supersede(f *File) bool {
 	switch {
 	case v.dirs[path.Join(project, "vendor")]:
 		return true
-	case len(f.Components) == 0: // also in the inventories of 1.5.0
+	case len(f.Components) == 0: // also in old inventories
 		return v.dirs[project]
 	}
 	return !slices.ContainsFunc(f.Components, func(locked string) bool { return !v.packages[locked] })

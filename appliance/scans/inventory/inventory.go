@@ -24,7 +24,7 @@ import (
 type Inventory struct {
 	Gap    *scan.Gap  // why the layer was not read to its end
 	Files  []File     // sorted by path
-	Mask   layer.Mask // the files of lower layers that are hidden; nil if 1.2 has stored the inventory
+	Mask   layer.Mask // the files of lower layers that are hidden; nil in an old inventory
 	Build  Build
 	Weight int // an upper estimate of its bytes in memory
 
@@ -33,7 +33,7 @@ type Inventory struct {
 	Installs map[uint64]string
 
 	// Removed has the paths that whiteouts, links and programs hide, with all below them; "" is the root. Only version
-	// 1.2 has stored it, instead of Mask.
+	// Old inventories have it instead of Mask.
 	Removed []string
 }
 

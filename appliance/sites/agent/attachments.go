@@ -21,9 +21,8 @@ import (
 // The pruner removes the others.
 const supersededMax = 1000
 
-// unlistedNote is the warning of a site whose state is from release 1.1.0.
-const unlistedNote = "the centre has sent no list of attachments, so signatures may be missing; " +
-	"upgrade the centre if it runs 1.1.0"
+// unlistedNote is the warning of a site whose stored state names no list.
+const unlistedNote = "the centre has sent no list of attachments, so signatures may be missing; upgrade the centre"
 
 // claimTags lets a rollout decide the tags of an image and of its attachments, unless an earlier rollout does.
 func (p *reconcilePass) claimTags(j *rolloutJob, i sites.Image) {

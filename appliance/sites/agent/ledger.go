@@ -37,7 +37,7 @@ type ledger struct {
 	// Former has the tags and images of rollouts that no longer select the site.
 	Former []sites.Image `json:"former,omitempty"`
 
-	// Epoch is the site's own epoch in which the centre has confirmed Wanted. Release 1.1.0 drops it.
+	// Epoch is the site's own epoch in which the centre has confirmed Wanted. Old ledgers lack it.
 	Epoch string `json:"epoch,omitempty"`
 	// Managed is true once the site has prepared for spec.managed; see [Agent.beginManaging].
 	Managed bool `json:"managed,omitempty"`

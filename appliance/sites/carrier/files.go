@@ -108,6 +108,7 @@ func WriteSigned(file string, s api.Signed) error {
 	if err := writeOptional(file+RevisionsSuffix, bytes.Join(s.Revisions, []byte("\n"))); err != nil {
 		return err
 	}
+	// Only a centre of 1.11.0 makes a second signature. Remove in 1.13.0, but keep reading it.
 	if err := writeOptional(file+latestSuffix, s.Latest); err != nil {
 		return err
 	}

@@ -40,8 +40,8 @@ func (c *Centre) allowRetry() {
 	}
 }
 
-// describeUpgrade describes the first change to a revision that an earlier release has selected, if the order of
-// imported tags may be its cause. It returns "" for other changes.
+// describeUpgrade describes the first change to a stored revision without ByBuildDate, if the order of imported tags
+// may be its cause. Such a change must wait for a user, because sites delete what leaves. It returns "" otherwise.
 func (r *rollout) describeUpgrade(s selectedImages, next []sites.Image) string {
 	if r.history.ByBuildDate || !s.byArrivals || r.history.present() == "" || contentOf(next) == r.content {
 		return ""

@@ -82,7 +82,7 @@ func namedCaches(spec resource.RolloutImages, caches, images []newest.Tag) []new
 const anyTag = "_any_"
 
 // chosenByPushOrder returns the images of the present revision that are among the last pushed tags, if only a cache is
-// no version. Releases before 1.8 then chose by the push time, and their sites must not lose a hotfix (I20).
+// no version. A stored revision may have chosen these by their push time, and sites must not lose a hotfix (I20).
 func (r *rollout) chosenByPushOrder(
 	spec resource.RolloutImages, repo meta.RepoName, tags, images []newest.Tag,
 ) (kept []newest.Tag) {

@@ -95,7 +95,7 @@ func (cs *copySearch) atSite(s *site, l login) (copies []api.SiteCopy) {
 		if reported || unconfirmed || mayKeep(report, ref) {
 			copies = append(copies, api.SiteCopy{
 				Site: s.name, State: row.State, Seen: row.Seen, Repository: ref.Repository, Digest: ref.Digest,
-				Reported: reported, Withdrawn: withdrawn,
+				Reported: reported, Withdrawn: withdrawn, TooOld: row.TooOld(),
 			})
 		}
 	}

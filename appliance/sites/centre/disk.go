@@ -26,6 +26,7 @@ func (c *Centre) Disk(ctx context.Context, q api.SiteDiskRequest) (d api.SiteDis
 	if t.stalled != nil && len(q.Sites) > 0 {
 		return d, fmt.Errorf("update the rollouts: %w", t.stalled)
 	}
+
 	d = api.SiteDisk{States: map[string]api.Signed{}, Revisions: map[digest.Digest][]byte{}, Held: t.held}
 	layers, states := omittableLayers{}, map[string]sites.State{}
 	for _, name := range q.Sites {
@@ -33,15 +34,10 @@ func (c *Centre) Disk(ctx context.Context, q api.SiteDiskRequest) (d api.SiteDis
 			return d, err
 		}
 	}
-	signer, err := c.newDiskSigner(&d, q.Sites) // only now, because the first state creates the key
-	if err != nil {
+	if err := c.signStates(&d, states); err != nil { // only now, because the first state creates the key
 		return d, err
 	}
-	for name, state := range states {
-		if d.States[name], err = signer.sign(state); err != nil {
-			return d, err
-		}
-	}
+
 	d.Without = layers.sorted()
 	d.Notes = slices.Compact(slices.Sorted(slices.Values(d.Notes)))
 	d.Lacking = slices.Compact(slices.Sorted(slices.Values(d.Lacking)))
@@ -135,23 +131,21 @@ func addSurprises(d *api.SiteDisk, site string, rollouts []*rollout) {
 	}
 }
 
-// onDisk names the manifests that the walk of the bundle may miss: attachments whose tags move before the disk is
-// written, and the entries that a site of release 1.1.0 demands.
+// onDisk returns an image for the disk of a site with these platforms. It names the attachments with tags, because
+// these tags can move before the disk is written.
 func (c *Centre) onDisk(ctx context.Context, i sites.Image, platforms []string) api.DiskImage {
 	on := i.OnDisk(nil)
 	g, err := i.Walk(ctx, graph.Stored{DB: c.Meta.DB, Repo: i.Repository}, platforms)
 	if err != nil { // the writer of the bundle reports it
 		return on
 	}
+
 	for _, n := range g.Nodes {
 		if len(n.Tags) > 0 {
 			on.With = append(on.With, n.Digest)
 		}
-		if entries := sites.Entries(n.Payload, platforms); len(entries) < len(sites.Entries(n.Payload, nil)) {
+		if sites.HasOtherPlatforms(n.Payload, platforms) {
 			on.Platforms = platforms
-			on.With = append(on.With, slices.DeleteFunc(entries, func(d digest.Digest) bool {
-				return slices.Contains(i.Without, d)
-			})...)
 		}
 	}
 	return on

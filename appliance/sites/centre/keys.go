@@ -22,8 +22,8 @@ const (
 
 // A keyRing has the signing keys of a centre (ADR 147).
 type keyRing struct {
-	// Keys has the current key last, and each key hands over to the next. The earlier ones still sign for sites of
-	// release 1.2, which know no handover. Keys is empty if the registry has never had a site.
+	// Keys has the current key last, and each key hands over to the next. Keys is empty if the registry has never
+	// had a site.
 	Keys    []signingKey    `json:"keys"`
 	Exposed []sites.KeyHash `json:"exposed,omitempty"` // the keys that a rotation after a compromise has dropped
 	Rotated time.Time       `json:"rotated,omitzero"`

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -206,58 +208,40 @@ func (w keyWorld) token(name string) sites.Token {
 	return token
 }
 
-// joinOlder joins and reports as a site of release 1.2 does.
-func (w keyWorld) joinOlder(token sites.Token) {
+// join joins with a token, and reports once.
+func (w keyWorld) join(token sites.Token) {
 	w.T.Helper()
 	secret := sites.NewSecret(token.Site)
-	joined, err := w.Centre.Join(w.T.Context(), token.Join(secret, nil))
+	_, err := w.Centre.Join(w.T.Context(), token.Join(secret, nil))
 	w.Must(err)
-	if sites.HashKey(joined.PublicKey) != token.KeyHash() {
-		w.T.Fatal("the centre has joined with another key than that of the token")
-	}
 	_, err = w.Centre.Sync(w.T.Context(), centre.Sync{Site: token.Site, Secret: secret})
 	w.Must(err)
 }
 
-func TestOlderSitesKeepTheKeyOfTheirToken(t *testing.T) {
+func TestASiteReadsAnOldDiskWithTwoSignatures(t *testing.T) {
 	sitestest.Run(t, func(world *sitestest.World) {
-		w, ctx := keyWorld{world}, world.T.Context()
-		first, fresh := w.token("first"), w.NewSite("fresh", nil)
-		fresh.Join(true)
+		w, s := keyWorld{world}, world.NewSite("mine", nil)
+		var first struct{ PrivateKey, PublicKey string }
+		w.token("other")
+		doc, err := w.Centre.Meta.Secret("centre")
+		w.Must(errors.Join(err, json.Unmarshal(doc, &first)))
 		w.rotate(w.Centre.NextKey())
-		second := w.token("second")
-		w.Must(w.contact(fresh, true))
-		w.rotate(w.Centre.NextKey())
-		for _, token := range []sites.Token{first, second} {
-			w.joinOlder(token)
-			q := sites.TrustRequest{Nonce: "n"}
-			trust, err := w.Centre.Trust(token.Site, q, []byte("CA"))
-			w.Must(err)
-			if sites.HashKey(trust.PublicKey) != token.KeyHash() ||
-				!bundle.SignedBy(trust.PublicKey, trust.Text(q), trust.Signature) {
-				w.T.Errorf("%s cannot verify the CA", token.Site)
-			}
-			d := carrier.Disk(w.Dir())
-			for _, names := range [][]string{{"fresh"}, {"fresh", token.Site}} { // the key on the disk changes
-				_, err = w.Centre.Write(d, names...)
-				w.Must(err)
-			}
-			got, err := d.State(token.Site)
-			w.Must(err)
-			if sites.HashKey(got.CentreKey) != token.KeyHash() ||
-				!bundle.SignedBy(got.CentreKey, got.State.Text, got.State.Signature) {
-				w.T.Errorf("%s cannot verify its disk", token.Site)
-			}
-			_, err = fresh.Read(d)
-			w.Must(err)
-			if again := w.token(token.Site); again.Key != token.Key {
-				w.T.Errorf("%s would refuse its new token", token.Site)
-			}
-		}
-		_, err := w.Centre.Disk(ctx, api.SiteDiskRequest{Sites: []string{"first", "second"}})
-		if !errors.Is(err, api.ErrConflict) {
-			w.T.Errorf("one disk for two keys: %v", err)
-		}
+		s.Join(true)
+
+		d := carrier.Disk(w.Dir())
+		_, err = w.Centre.Write(d, "mine")
+		w.Must(err)
+		file := filepath.Join(string(d), "sites", "mine.json")
+		state, err := carrier.ReadSigned(file)
+		w.Must(err)
+		state.Latest = state.Signature
+		state.Signature, err = bundle.SignText(first.PrivateKey, state.Text)
+		w.Must(err)
+		w.Must(carrier.WriteSigned(file, state))
+		w.Must(os.WriteFile(filepath.Join(string(d), "centre.pub"), []byte(first.PublicKey), 0o600))
+
+		_, err = s.Read(d)
+		w.Must(err)
 	})
 }
 
@@ -271,7 +255,7 @@ func TestAFreshKeyRevokesUnusedTokens(t *testing.T) {
 			!strings.Contains(remains[0], "revoked: late") {
 			w.T.Errorf("join: %v; it remains: %q", err, remains)
 		}
-		w.joinOlder(w.token("late"))
+		w.join(w.token("late"))
 		if remains := w.status().Remains(); remains != nil {
 			w.T.Errorf("after a new token, it remains: %q", remains)
 		}

@@ -78,6 +78,7 @@ func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteT
 		return t, fmt.Errorf("%w: the site %s has already joined; "+
 			"add --replace to revoke its credentials", api.ErrConflict, s.name)
 	}
+
 	_, epoch, err := c.begin(ctx)
 	if err != nil {
 		return t, err
@@ -86,10 +87,8 @@ func (c *Centre) Token(ctx context.Context, q api.SiteTokenRequest) (t api.SiteT
 	if err != nil {
 		return t, err
 	}
+
 	key := ring.current()
-	if reported, follows := c.followsHandovers(s); reported && !follows { // it would refuse a token with another key
-		key, _ = ring.signerFor(before)
-	}
 	token := sites.NewToken(s.name, c.Fingerprint(), []byte(key.PublicKey))
 	l := login{UID: s.uid, Disk: q.Disk, Scope: before.Scope, Key: key.hash().ID(), Once: token.Public(), Epoch: epoch}
 	l.Serial, l.Written, l.Actor = before.Serial, before.Written, q.Actor

@@ -63,7 +63,7 @@ func (c *Centre) lostFull() bool {
 // lacks returns the revisions of a report that the site must send to a restored centre.
 func (c *Centre) lacks(r *sites.Report) (all []digest.Digest) {
 	for _, got := range r.Rollouts {
-		if r.ChecksFiles && got.Revision != "" && !c.revisions.Has(got.Revision) && !c.lost.Has(got.Revision) {
+		if got.Revision != "" && !c.revisions.Has(got.Revision) && !c.lost.Has(got.Revision) {
 			all = append(all, got.Revision)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// imageStats has the numbers of an image in a revision. It does not decide what travels. It must count exactly as
-// release 1.1.0 does, depth first, because the numbers are part of the digest of the revision.
+// imageStats has the numbers of an image in a revision. It does not decide what travels. Its way of counting, depth
+// first, must not change, because the numbers are part of the digests of stored revisions.
 type imageStats struct {
 	db   *meta.DB
 	repo meta.RepoName

@@ -269,7 +269,8 @@ func (c *Centre) describe(selected sites.Image, known map[sites.Ref]sites.Image)
 	return i, err
 }
 
-// extras returns the manifests under cosign's tags for an image, and its first referrers, as release 1.1.0 does.
+// extras returns the manifests under cosign's tags for an image, and its first referrers. The result must not
+// change, because it is part of the digests of stored revisions.
 func (c *Centre) extras(of sites.Ref) (all []digest.Digest, err error) {
 	for _, name := range meta.AttachedTags(of.Digest)[1:] { // without the fallback tag
 		if _, err := meta.ParseTag(string(name)); err != nil {

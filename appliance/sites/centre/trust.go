@@ -1,7 +1,6 @@
 package centre
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -11,7 +10,7 @@ import (
 
 // Trust signs that the certificates in ca identify the centre. It returns [meta.ErrNotFound] if the registry has never
 // made a token for a site. Any node may call it.
-func (c *Centre) Trust(site string, q sites.TrustRequest, ca []byte) (t sites.Trust, err error) {
+func (c *Centre) Trust(q sites.TrustRequest, ca []byte) (t sites.Trust, err error) {
 	r, err := c.keyRing()
 	if err != nil {
 		return t, err
@@ -19,14 +18,8 @@ func (c *Centre) Trust(site string, q sites.TrustRequest, ca []byte) (t sites.Tr
 	if len(r.Keys) == 0 {
 		return t, fmt.Errorf("%w: this registry has no sites", meta.ErrNotFound)
 	}
+
 	key := r.current()
-	if q.Key == "" && len(r.Keys) > 1 { // the site knows no handovers
-		l, err := loginKind.Get(c.Meta.DB, "", site)
-		if err != nil && !meta.Absent(err) && !errors.Is(err, meta.ErrName) {
-			return t, err
-		}
-		key, _ = r.signerFor(l)
-	}
 	t = sites.Trust{CA: string(ca), PublicKey: key.PublicKey, Keys: r.chain(r.index(q.Key))}
 	t.Signature, err = key.sign(t.Text(q))
 	return t, err

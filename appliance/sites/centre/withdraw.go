@@ -23,6 +23,7 @@ func (c *Centre) Withdraw(ctx context.Context, q api.WithdrawRequest) (result ap
 	if err := c.requireLeader(ctx); err != nil {
 		return result, err
 	}
+
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	_ = c.resolveAllLocked(ctx) // a withdrawal must work even if this fails; describeEffect reports that
@@ -30,6 +31,7 @@ func (c *Centre) Withdraw(ctx context.Context, q api.WithdrawRequest) (result ap
 	if err != nil {
 		return result, err
 	}
+
 	list := slices.Clone(v.withdrawals)
 	if q.Lift {
 		list, result.Withdrawals, err = c.liftByAnyName(list, named)
@@ -45,7 +47,11 @@ func (c *Centre) Withdraw(ctx context.Context, q api.WithdrawRequest) (result ap
 		}
 		c.Log.InfoContext(ctx, "withdrawals changed", "image", result.Withdrawals[0].String(), "lifted", q.Lift)
 	}
+
 	c.describeEffect(ctx, v, &result)
+	if !q.Lift {
+		result.Warnings = append(result.Warnings, c.oldSitesWarnings()...)
+	}
 	return result, nil
 }
 

@@ -119,7 +119,7 @@ func (c *Centre) answer(r *http.Request, body []byte) ([]byte, error) {
 		if err := json.Unmarshal(body, &q); err != nil {
 			return nil, err
 		}
-		return encode(c.Trust(path.Base(path.Dir(r.URL.Path)), q, nil))
+		return encode(c.Trust(q, nil))
 	case api.SiteHeld:
 		return encode(struct{}{}, c.Held(ctx, centre.Held{Secret: secret, Revision: body}))
 	default:

@@ -48,7 +48,7 @@ func (d *Dir) checkOneHistory(snapshots []Point) error {
 }
 
 // checkIsolation keeps a test copy out of the directory of its original. Unlike a clone, it is known to be the copy.
-// A snapshot without a history does not count, because it may be from this registry, isolated under 1.4.0.
+// A snapshot without a history does not count, because it may be an old one from an isolated copy of this registry.
 func (s *snapshotWriter) checkIsolation() error {
 	ofOriginal := func(p Point) bool { return p.Error == "" && p.info.History.Known() && !p.info.Isolated }
 	if s.head.Isolated && slices.ContainsFunc(s.before, ofOriginal) {

@@ -10,7 +10,7 @@ import (
 	"skerry.dev/skerry/blobstore"
 )
 
-// Loads of releases up to 1.10.0 made hard links to the user's files. A write to such a file damages the blob (I1), so
+// Blobs from old loads can be hard links to the user's files. A write to such a file damages the blob (I1), so
 // the scrub gives these blobs files of their own.
 
 // linkedBlobs counts the blobs that have a second hard link after a scrub.

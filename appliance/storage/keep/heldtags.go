@@ -23,7 +23,7 @@ type HeldTag struct {
 	Tag     meta.Tag      `json:"-"`
 	Present digest.Digest `json:"present"`
 	Next    digest.Digest `json:"next"`
-	// Since is when the tag was first held at Present. Version 1.5.0 omits it. A step of the clock moves it (I13).
+	// Since is when the tag was first held at Present. Old records lack it. A step of the clock moves it (I13).
 	Since time.Time `json:"creationTimestamp,omitzero"`
 }
 

@@ -8,7 +8,7 @@
 //	    200                               the whole layer
 //
 // The parameter old has a short list of up to four layers, the best first. A long list of five to seven layers may
-// follow, which replaces the short one. Senders before version 1.8 read only the short list.
+// follow, which replaces the short one.
 //
 // A delta is only a shorter way: after any failure, the whole layer comes. Deltas are unfinished uploads on the disk of
 // a node, so the metadata does not know them, and a full disk purges them. See ADR 91.

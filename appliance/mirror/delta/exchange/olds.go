@@ -42,20 +42,20 @@ func (i *image) index(d digest.Digest) int {
 }
 
 // baseCandidates returns the layers of the repository from which a delta of the wanted layer is probably small, the
-// best first. They include recent, the best layers of the newest images.
-func (r *Receiver) baseCandidates(ctx context.Context, w Wanted) (olds, recent []meta.Blob) {
+// best first. They include the best layers of the newest images.
+func (r *Receiver) baseCandidates(ctx context.Context, w Wanted) []meta.Blob {
 	newest, older := r.cfg.images(w.Repo)
 	next := firstWith(w.Layer.Digest, slices.Values(newest))
 	if next == nil {
 		next = firstWith(w.Layer.Digest, older)
 	}
 	if next == nil {
-		return nil, nil
+		return nil
 	}
 
 	similar := slices.Concat(r.nearestInSize(w, next, slices.Values(newest)), r.nearestInSize(w, next, older))
 	if len(similar) == 0 {
-		return nil, nil
+		return nil
 	}
 	slices.SortStableFunc(similar, func(a, b *image) int { return cmp.Compare(a.distance, b.distance) })
 
@@ -63,10 +63,10 @@ func (r *Receiver) baseCandidates(ctx context.Context, w Wanted) (olds, recent [
 	defer cancel()
 	r.describe(ctx, w.Repo, next)
 
-	recent = r.recentLayers(ctx, w, next, newest)
-	olds = withSimilar(recent, r.candidates(ctx, w, next, similar))
+	recent := r.recentLayers(ctx, w, next, newest)
+	olds := withSimilar(recent, r.candidates(ctx, w, next, similar))
 	sortByVersion(olds, w.Layer.Digest, newest)
-	return olds, recent
+	return olds
 }
 
 // recentLayers returns the best old layers of the first imagesMax images: by version, then by size, then the newest.

@@ -110,7 +110,7 @@ func (r *Receiver) Plan(ctx context.Context, w Wanted) replicate.Delta {
 	if _, is := r.distrustedUntil(w.Sender); is {
 		return nil
 	}
-	olds, recent := r.baseCandidates(ctx, w)
+	olds := r.baseCandidates(ctx, w)
 	if len(olds) == 0 {
 		return nil
 	}
@@ -119,9 +119,8 @@ func (r *Receiver) Plan(ctx context.Context, w Wanted) replicate.Delta {
 		return nil
 	}
 
-	if len(olds) > oldsMax { // a sender that reads only the short list must get all recent layers
-		short := distinct(slices.Concat(recent, olds))[:oldsMax]
-		olds = slices.Concat(short, olds)
+	if len(olds) > oldsMax { // a sender expects the short list before the long one
+		olds = slices.Concat(olds[:oldsMax], olds)
 	}
 	d := &download{r: r, w: w, olds: olds, request: remote.DeltaRequest{Format: delta.Format, Layer: w.Layer.Digest}}
 	for _, old := range olds {

@@ -68,9 +68,9 @@ func TestThePredecessorIsFoundAmongOtherComponents(t *testing.T) {
 				if got := slices.Index(tried, digest.FromString(c.layer)); got != c.place {
 					t.Errorf("the predecessor has place %d, want %d", got, c.place)
 				}
-				for i, d := range named[:4] {
-					if d != digest.FromString(fmt.Sprint(c.others-1-i, c.suffix)) || !slices.Contains(tried, d) {
-						t.Errorf("recent layer %d is not in the short list, or is not tried", i)
+				for i := range 4 {
+					if !slices.Contains(tried, digest.FromString(fmt.Sprint(c.others-1-i, c.suffix))) {
+						t.Errorf("recent layer %d is not tried", i)
 					}
 				}
 			})
