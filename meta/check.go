@@ -15,6 +15,7 @@ type Problem struct {
 	Invariant string // the broken rule, as FORMAT.md names it: "I2", "digest", "tag", …
 	Where     string // the place, such as a record of the database, a blob or a file
 	What      string // what is wrong, for people
+	Unheld    bool   `json:"-"` // the record of a blob is intact, but no node has the blob
 }
 
 // Check runs [DB.Verify]. It then walks every invariant, at one instant, and yields what
@@ -158,7 +159,12 @@ func (c *checker) parts() []bucketCheck {
 }
 
 func (c *checker) problem(invariant string, b bucketName, key []byte, format string, args ...any) {
-	p := Problem{invariant, fmt.Sprintf("%s %s", b, readable(b, key)), fmt.Sprintf(format, args...)}
+	c.report(Problem{Invariant: invariant, What: fmt.Sprintf(format, args...)}, b, key)
+}
+
+// report yields a problem of a record.
+func (c *checker) report(p Problem, b bucketName, key []byte) {
+	p.Where = fmt.Sprintf("%s %s", b, readable(b, key))
 	if c.err == nil && !c.yield(p, nil) {
 		c.err = errStopped
 	}
@@ -349,7 +355,8 @@ func (c *checker) checkBlob(k, v []byte) {
 	}
 	// A node that dies during a push takes the only replica of its layers with it. No image lacks them.
 	if needs, err := c.needs(); err != nil || needs.of(i) != Unneeded {
-		c.problem("I1", bucketBlobs, k, "%s is held by no node", unpackDigest(rec.packed))
+		what := fmt.Sprintf("%s is held by no node", unpackDigest(rec.packed))
+		c.report(Problem{Invariant: "I1", What: what, Unheld: true}, bucketBlobs, k)
 	}
 }
 

@@ -29,7 +29,8 @@ func (db *DB) checkSums(ctx context.Context, yield func(Problem, error) bool) er
 		return err
 	}
 	differs := func(where string, have, want any) error {
-		if !yield(Problem{"sums", where, fmt.Sprintf("%+v are kept, counted %+v", have, want)}, nil) {
+		what := fmt.Sprintf("%+v are kept, counted %+v", have, want)
+		if !yield(Problem{Invariant: "sums", Where: where, What: what}, nil) {
 			return errStopped
 		}
 		return nil

@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"time"
+
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 // Each server must run as one process at a time, because two processes would vote twice. On one machine, the lock of
@@ -198,10 +199,10 @@ func (p *Peers) Duplicates() []Duplicate {
 
 // refusedFor returns the error for a refusal with the given reason.
 func refusedFor(reason string) error {
-	if rest, twin := strings.CutPrefix(strings.TrimPrefix(reason, duplicatePrefix), ErrDuplicate.Error()); twin {
+	if _, rest, twin := problem.CauseDuplicateNode.Cut(reason); twin {
 		return fmt.Errorf("%w: %w%s", ErrRefused, ErrDuplicate, rest)
 	}
-	if reason == errClosing.Error() || reason == errNobody.Error() {
+	if problem.CauseNodeBusy.In(reason) {
 		return fmt.Errorf("%w: %w: it said %q", ErrRefused, ErrBusy, reason)
 	}
 	return fmt.Errorf("%w: it said %q", ErrRefused, reason)

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
@@ -29,7 +30,8 @@ var (
 	ErrConflict = errors.New("conflict")
 
 	errBadRequest      = errors.New("bad request")
-	errNoSuchOperation = errors.New("the registry does not support " + unknownOperationSuffix)
+	errNoSuchOperation = problem.CauseUnknownOperation.Mark(
+		errors.New("the registry does not support this operation; use the skerry program of its version"))
 	// errSplitName is not a 404, which commands would report as a missing token or user.
 	errSplitName = fmt.Errorf("%w: the slash in the name must arrive as %%2F, but a proxy seems to decode it; "+
 		"let the proxy pass the path unchanged, or run the command on a node", ErrInvalid)
@@ -72,7 +74,7 @@ func (h *handler) failure(err error) *Failure {
 	f := failure(err)
 	if f.Code == http.StatusServiceUnavailable && h.Changeable != nil && !errors.Is(err, blobstore.ErrDisk) {
 		if why := h.Changeable(); why != nil {
-			f.Message = why.Error()
+			f.Message, f.Cause, f.Remedy = why.Error(), "", problem.Remedy{}
 		}
 	}
 	return f
@@ -121,8 +123,9 @@ func failure(err error) *Failure {
 			message = strings.TrimSpace(rest)
 		}
 	}
+	remedy, _ := errors.AsType[problem.Remedy](err)
 	return &Failure{
 		Kind: "Status", APIVersion: "v1", Status: "Failure",
-		Message: message, Reason: reason, Code: code,
+		Message: message, Reason: reason, Code: code, Cause: problem.CauseOf(err), Remedy: remedy,
 	}
 }

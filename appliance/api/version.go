@@ -3,21 +3,17 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/lazy"
 )
 
-// A command can meet a registry of another release, as in CI or during a rolling upgrade. Released registries have no
-// code for "too old", so this file recognizes their messages.
-const (
-	unknownFieldPrefix     = "bad request: json: unknown field "
-	unknownOperationSuffix = "this operation; use the skerry program of its version"
-	unknownKindMessage     = "the server could not find the requested resource"
-)
+// unknownKindMessage is the standard response of Kubernetes to an unknown kind of object.
+const unknownKindMessage = "the server could not find the requested resource"
 
 // versionTimeout limits the requests for the version of a registry.
 const versionTimeout = 10 * time.Second
@@ -26,20 +22,30 @@ const versionTimeout = 10 * time.Second
 var releaseNumber = lazy.Regexp(`^\d+\.\d+\.\d+`)
 
 // Unsupported reports whether the registry does not know the operation, or a field of the request.
-func (f *Failure) Unsupported() bool { return f.unsupported }
+func (f *Failure) Unsupported() bool {
+	return f.Cause == problem.CauseUnknownField || f.Cause == problem.CauseUnknownOperation
+}
 
-// explainVersion adds both versions to a failure that a difference between them can cause.
+// HasCause reports whether err is a [*Failure] with the cause.
+func HasCause(err error, cause problem.Cause) bool {
+	f, failed := errors.AsType[*Failure](err)
+	return failed && f.Cause == cause
+}
+
+// explainVersion adds the cause that an older registry omits, and both versions if they can explain the failure.
 func (c *Client) explainVersion(ctx context.Context, f *Failure) *Failure {
+	if f.Cause == "" {
+		f.Cause = problem.CauseIn(f.Message)
+	}
 	if c.Version == "" {
 		return f
 	}
-	field, unknownField := strings.CutPrefix(f.Message, unknownFieldPrefix)
+
 	switch {
-	case unknownField:
-		f.unsupported = true
+	case f.Cause == problem.CauseUnknownField:
+		_, field, _ := f.Cause.Cut(f.Message)
 		f.Message = c.UnsupportedError(ctx, "the option "+field).Error()
-	case strings.HasSuffix(f.Message, unknownOperationSuffix):
-		f.unsupported = true
+	case f.Cause == problem.CauseUnknownOperation:
 		f.Message = c.UnsupportedError(ctx, "this operation").Error()
 	case f.Code == http.StatusBadRequest, f.Message == unknownKindMessage: // a later release may accept the request
 		own := releaseNumber().FindString(c.Version)

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cli/cmdutil"
 	"skerry.dev/skerry/appliance/declare"
 	"skerry.dev/skerry/appliance/plain"
@@ -112,7 +113,7 @@ func sendSync(c *cli.Context, q api.SyncRequest, docs []resource.Part) (_ []api.
 		return nil, err
 	}
 	all, err := client.Sync(c.Context, q)
-	if needsAdmin(err) {
+	if api.HasCause(err, problem.CauseAdminsOnly) {
 		err = withTeamCommands(err, docs)
 	}
 	return all, err

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/cluster/peer"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
@@ -110,7 +111,7 @@ func refusalOf(err error) (c unreachableCause, ok bool) {
 	case errors.Is(err, tls.ErrProtocol), errors.Is(err, peer.ErrUnknownCall), errors.Is(err, peer.ErrAnswer):
 		c.text = "another program responds there, or a version of Skerry that does not work with this one"
 		c.remedy = "Run the same version on all nodes. If NODE is behind a proxy, set peer-listen and advertise on it"
-	case strings.Contains(err.Error(), ErrNotMember.Error()):
+	case problem.CauseNodeRemoved.In(err.Error()):
 		c.text = "this node was removed from the cluster"
 		c.remedy = "Give this node a new data directory and join again"
 	case errors.Is(err, tls.ErrRefused), errors.As(err, &remote):

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strings"
 	"sync"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/tls"
 )
 
@@ -165,7 +165,7 @@ func (c *Cluster) dialPeer(ctx context.Context, protocol, address, server string
 		default: // duplicateLoop is about to return already
 		}
 	}
-	if errors.Is(err, tls.ErrRefused) && strings.Contains(err.Error(), ErrNotMember.Error()) {
+	if errors.Is(err, tls.ErrRefused) && problem.CauseNodeRemoved.In(err.Error()) {
 		c.noteRemoval(ctx, server)
 	}
 	return conn, err

@@ -1,54 +1,59 @@
 package console
 
 import (
+	"cmp"
 	"errors"
-	"strings"
+	"net/url"
+	"slices"
 
-	"skerry.dev/skerry/appliance/lazy"
+	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
-// clauseText matches the text of a clause, which ends at a semicolon, a full stop or the end of its line.
-const clauseText = `(?:[^;.\n]|\.[^\s;])*`
-
-// commandClause matches a later clause of a message that names a skerry command or a flag.
-var commandClause = lazy.Regexp(`[;.] ` + clauseText + `(?:\bskerry [a-z]|\B--[a-z])` + clauseText)
-
-// commandWithPage matches a command whose work the console can do.
-var commandWithPage = lazy.Regexp(`\bskerry (?:copy|deleted|disk|gc|get|import|ls|prune|role|show|token|upstream|` +
-	`user|webhook|cluster members|rollout (?:history|list|show)|site list|tag history)\b`)
-
-// withoutCommand returns a message of the control API for the reader of a form. If the console can do what the message
-// advises, the result says how, or omits the advice. Other commands stay, because they are the only remedy.
-func withoutCommand(message string) string {
-	message = strings.NewReplacer(
-		"an administrator can save the certificate as ca.crt and run: ",
-		"add it as an upstream or open its Connection, and fill in CA certificate; ",
-		"change it with skerry upstream edit, or add --replace", "change it, or enter another Name",
-		"run skerry upstream create NAME --registry ", "enter a Name for ",
-		"run skerry upstream create with that HOST:PORT", "enter that HOST:PORT as the Address",
-		"run skerry upstream create ", "enter the Address ",
-		"select tags with --tags 'v1.*'", "select tags in the field Tags",
-		"in installation-pull-secrets, or", "under Connection of its upstream, or",
-		"not look like a TLS handshake", "not look like a TLS handshake; if it uses plain HTTP, allow that for its upstream",
-		"add it with --platform", "add it to Platforms",
-		"copy the image with skerry cp or oc tag", "use Copy on the page of the image",
-		", for example with skopeo copy --format oci", " to the OCI format",
-		"run skerry rollout edit ", "change the rollout ",
-		"run skerry rollout resume --restored", "run skerry rollout resume --restored", // no page does that
-		"run skerry rollout resume ", "resume the rollout ",
-		"run skerry rollout undo ", "choose Undo for the rollout ",
-		"run skerry rollout unpin ", "unpin the rollout ",
-		"or run skerry import", "or import it",
-		"--force gives up", "skerry cluster remove can give up",
-	).Replace(message)
-
-	return commandClause().ReplaceAllStringFunc(message, func(clause string) string {
-		if strings.Contains(clause, "skerry ") && !commandWithPage().MatchString(clause) {
-			return clause
-		}
-		return ""
-	})
+// remedyWords describes a remedy for the reader of a form. The action of a newer node keeps its text.
+func remedyWords(r problem.Remedy) string {
+	words := map[problem.Action]string{
+		problem.AddPlatform:      "add it to Platforms",
+		problem.AllowPlainHTTP:   r.Text + "; if it uses plain HTTP, allow that for its upstream",
+		problem.ConvertImage:     " to the OCI format",
+		problem.CopyImage:        "use Copy on the page of the image",
+		problem.CreateUpstream:   "enter the Address " + r.Object,
+		problem.EditRollout:      "change the rollout " + r.Object,
+		problem.EditUpstream:     "change it, or enter another Name",
+		problem.ForceRemoval:     "skerry cluster remove can give up",
+		problem.ImportImage:      "or import it",
+		problem.NameUpstream:     "enter a Name for '" + r.Object + "'",
+		problem.ResumeRollout:    "resume the rollout " + r.Object,
+		problem.SelectTags:       "select tags in the field Tags",
+		problem.StoreCredentials: "under Connection of its upstream, or",
+		problem.TrustCA:          "add it as an upstream or open its Connection, and fill in CA certificate; ",
+		problem.UndoRollout:      "choose Undo for the rollout " + r.Object,
+		problem.UnpinRollout:     "unpin the rollout " + r.Object,
+		problem.UseConnector:     "enter that HOST:PORT as the Address",
+	}
+	return cmp.Or(words[r.Action], r.Text)
 }
 
-// inFormWords is [inWords] with [withoutCommand].
-func inFormWords(err error) string { return inWords(errors.New(withoutCommand(err.Error()))) }
+// remedyLink returns the page on which the user can apply the remedy of a failure, or nil.
+func remedyLink(err error) *breadcrumb {
+	failed, is := errors.AsType[*api.Failure](err)
+	if !is || failed.Remedy.Action != problem.EditUpstream {
+		return nil
+	}
+	name := failed.Remedy.Object
+	return &breadcrumb{"Change the upstream " + name, "/console/upstreams/connect?name=" + url.QueryEscape(name)}
+}
+
+// withoutCommand returns a note or a stored message of the control API for the reader of a form.
+func withoutCommand(message string) string {
+	return problem.ForConsole(message, problem.RemediesIn(message), remedyWords)
+}
+
+// inFormWords is [inWords] with the console's words for the remedies of err.
+func inFormWords(err error) string {
+	remedies := problem.RemediesIn(err.Error())
+	if failed, is := errors.AsType[*api.Failure](err); is && failed.Remedy.Text != "" {
+		remedies = slices.Insert(remedies, 0, failed.Remedy)
+	}
+	return inWords(errors.New(problem.ForConsole(err.Error(), remedies, remedyWords)))
+}

@@ -12,6 +12,7 @@ import (
 	yamlv3 "go.yaml.in/yaml/v3"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -286,7 +287,7 @@ func (pr *pageRequest) applyObject(k objectKind) error {
 	q := api.ApplyRequest{Document: doc, DryRun: form.Get("do") != "apply"}
 	refused := func(err error) error {
 		if m, is := reasonOf(err); is {
-			return again(explainConflict(m))
+			return again(explainConflict(m, err))
 		}
 		return err
 	}
@@ -320,12 +321,11 @@ func (pr *pageRequest) applyObject(k objectKind) error {
 }
 
 // explainConflict puts the cause before the control API's error about an outdated resourceVersion.
-func explainConflict(m formError) formError {
+func explainConflict(m formError, err error) formError {
 	switch {
-	case m.code != http.StatusConflict:
-	case strings.Contains(m.Error, "has resourceVersion 0 now"):
+	case api.HasCause(err, problem.CauseObjectDeleted):
 		m.Error = "The object was deleted since you opened this form, so your change was not saved."
-	case strings.Contains(m.Error, "has resourceVersion"):
+	case api.HasCause(err, problem.CauseObjectChanged):
 		m.Error = "The object has changed since you opened this form, so your change was not saved. " +
 			"Open the form again, and repeat your change.\n" + m.Error
 	}

@@ -3,6 +3,8 @@ package console
 import (
 	"fmt"
 	"strings"
+
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 // webhookNotes returns the notes for the row of a webhook.
@@ -50,7 +52,7 @@ func withWebhookFields(messages ...string) (all []string) {
 		"run skerry webhook list", "open the list again",
 	)
 	for _, text := range messages {
-		if cause, _, is := strings.Cut(text, "run skerry secret create"); is {
+		if cause, _, is := problem.CauseNoSecret.Cut(text); is {
 			text = cause + "enter a Signing secret, or empty the field Secret object"
 		}
 		all = append(all, labels.Replace(text))

@@ -10,11 +10,13 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/outbound"
 )
 
 // ErrOurs is returned if the repository belongs to this registry, which cannot be its own upstream.
-var ErrOurs = errors.New("this is the registry itself; copy the image with skerry cp or oc tag")
+var ErrOurs = fmt.Errorf("this is the registry itself; %w",
+	problem.CopyImage.For("", "copy the image with skerry cp or oc tag"))
 
 // ErrBlocked is returned if image.config blocks the registry.
 var ErrBlocked = errors.New("registry is blocked by spec.registrySources of image.config")

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/auth"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/kube/resource"
@@ -40,7 +41,7 @@ func (m member) checkReads(namespace string) error {
 
 // errAdminsOnly returns the refusal for all other kinds of objects.
 func (m member) errAdminsOnly() error {
-	return fmt.Errorf("%w: %s may not administer this registry", api.ErrForbidden, m.who)
+	return problem.CauseAdminsOnly.Mark(fmt.Errorf("%w: %s may not administer this registry", api.ErrForbidden, m.who))
 }
 
 // view returns the namespaces whose rules the member may read. If there are none, it returns [api.ErrForbidden],

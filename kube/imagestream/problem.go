@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/kube"
 	"skerry.dev/skerry/meta"
 )
@@ -67,23 +68,22 @@ func attemptsFor(err error) int {
 
 // scopeOf returns the name of the namespace or the stream that a problem concerns. If the cluster accepts one message
 // that was set aside, it probably accepts all others of that scope.
-func scopeOf(repo meta.RepoName, problem string) string {
-	if failing(problem) || strings.HasPrefix(problem, errTooLarge.Error()) ||
-		strings.HasPrefix(problem, errLocked.Error()) {
+func scopeOf(repo meta.RepoName, text string) string {
+	if failing(text) || problem.CauseStreamTooLarge.In(text) || problem.CauseStreamLocked.In(text) {
 		return string(repo)
 	}
 	return nameOf(repo).Namespace
 }
 
 // failing reports whether a message was set aside with [errFailing].
-func failing(problem string) bool { return strings.HasPrefix(problem, errFailing.Error()) }
+func failing(text string) bool { return problem.CauseStreamFailing.In(text) }
 
 // reasonOf returns the label for a problem in [Metrics].
-func reasonOf(problem string) string {
+func reasonOf(text string) string {
 	switch {
-	case strings.HasPrefix(problem, errNoNamespace.Error()):
+	case problem.CauseNoNamespace.In(text):
 		return reasonNamespace
-	case strings.HasPrefix(problem, errImpossible.Error()):
+	case problem.CauseStreamImpossible.In(text):
 		return reasonImpossible
 	}
 	return reasonOther

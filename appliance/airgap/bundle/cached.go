@@ -4,8 +4,8 @@ import (
 	"errors"
 	"net/http"
 	"path"
-	"strings"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/remote"
 )
 
@@ -22,7 +22,7 @@ func (t OrCached) RoundTrip(r *http.Request) (*http.Response, error) {
 	directory, name := path.Split(r.URL.Path)
 	kind := path.Base(directory)
 	if err != nil || first.StatusCode != http.StatusServiceUnavailable || kind != "manifests" && kind != "referrers" ||
-		!strings.Contains(first.Header.Get("Warning"), "upstream") { // the 503 has another cause
+		!problem.CauseUpstreamAway.In(first.Header.Get("Warning")) { // the 503 has another cause
 		return first, err
 	}
 	again := r.Clone(r.Context())

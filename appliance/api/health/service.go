@@ -2,7 +2,6 @@ package health
 
 import (
 	"slices"
-	"strings"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/problem"
@@ -76,14 +75,13 @@ func requestsCanFail(s api.Status) bool {
 	return s.Storage.Error != "" || hasProblem(s, problem.ServiceMisdirected)
 }
 
-// FirstScan ends the message of a node whose first scan is running. Only this text tells it from a read error, which
-// has the same reason. Release 1.10.0 sends the same text.
+// FirstScan ends the message of a node whose first scan is running. Release 1.11.0 searches for this text.
 const FirstScan = "is still verifying its metadata after the start. Deletion waits for the result."
 
 // lacksContent reports whether this node cannot provide some blobs, manifests or tags.
 func lacksContent(s api.Status) bool {
 	corrupt := slices.ContainsFunc(s.Integrity, func(p api.IntegrityProblem) bool {
-		return p.Reason != string(problem.DeletionSuspended) && !strings.HasSuffix(p.Message, FirstScan)
+		return p.Reason != string(problem.DeletionSuspended) && !p.Verifying()
 	})
 	return len(s.Quarantined)+len(s.Missing)+len(s.Lacking)+len(s.Disk.Unreadable) > 0 || corrupt ||
 		s.Behind || s.Disk.LacksBlobs || s.Cluster != nil && s.Cluster.Lost+s.Cluster.Cut > 0

@@ -33,6 +33,8 @@ type Problem struct {
 	Node   string `json:"node,omitempty"`   // the node with the problem, if it is not the responding one
 	Manual string `json:"manual,omitempty"` // the page and the section with the remedy
 
+	// Cause tells apart problems with the same reason.
+	Cause Cause `json:"-"`
 	// Line is its line in the condition Degraded, or "" if it does not degrade the registry.
 	Line string `json:"-"`
 	// Affected names all things that the problem lists or counts, so that a chat learns of further ones. A name must not

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
-	"skerry.dev/skerry/appliance/api/health"
 	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/meta"
 )
@@ -29,7 +28,7 @@ func (m *Manager) faultOf(ctx context.Context, member api.Member) string {
 		}
 	}
 	for _, p := range seen.Integrity { // their messages name the node
-		if p.Reason != string(problem.DeletionSuspended) && !strings.HasSuffix(p.Message, health.FirstScan) {
+		if p.Reason != string(problem.DeletionSuspended) && !api.IntegrityProblem(p).Verifying() {
 			faults = append(faults, p.Message)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -25,7 +24,7 @@ const (
 	applyWaitMax = 2 * time.Second
 	applyWaitMin = 50 * time.Millisecond
 
-	// checkFailed begins the problem of a failed check.
+	// checkFailed begins the problem of a failed check. It is stored, and must not change.
 	checkFailed = "cannot connect to the endpoint: "
 )
 
@@ -52,7 +51,7 @@ func settingsDigest(hook resource.Webhook) digest.Digest {
 
 // isFailedCheck reports whether a problem comes from a check. Such a problem causes no event.
 func isFailedCheck(p problem.Problem) bool {
-	return p.Reason == problem.WebhookFails && strings.HasPrefix(p.Text, checkFailed)
+	return p.Reason == problem.WebhookFails && problem.CauseCheckFailed.In(p.Text)
 }
 
 // Warning returns why a webhook that a user has just applied may get no events, or "". It connects to the endpoint only

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
@@ -39,7 +40,8 @@ func parsePattern(q api.ImportRequest) (p pattern, err error) {
 		return p, fmt.Errorf("pattern %q must start with one registry, for example harbor.example/team/*", source)
 	}
 	if strings.ContainsAny(p.glob, ":@") || q.Tag != "" {
-		return p, errors.New("a pattern selects repositories, so it takes no tag; select tags with --tags 'v1.*'")
+		return p, fmt.Errorf("a pattern selects repositories, so it takes no tag; %w",
+			problem.SelectTags.For("", "select tags with --tags 'v1.*'"))
 	}
 	if _, err := remote.Parse(p.host + "/" + p.sample()); err != nil {
 		return p, fmt.Errorf("pattern %q matches no valid repository name; use only a-z, 0-9 and . _ - / *", source)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/kube/resource"
@@ -140,8 +141,8 @@ func setLogin(host, user, password string) edit {
 func create(t Target, replace bool, switches object) edit {
 	return edit{resource.UpstreamKind, t.Name, func(o object) error {
 		if len(o) > 0 && !replace {
-			return fmt.Errorf("%w: upstream/%s already exists; change it with skerry upstream edit, or add --replace",
-				api.ErrConflict, t.Name)
+			return fmt.Errorf("%w: upstream/%s already exists; %w", api.ErrConflict, t.Name,
+				problem.EditUpstream.For(t.Name, "change it with skerry upstream edit, or add --replace"))
 		}
 		clear(o)
 		o.part("spec")["registry"] = t.Registry

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/naming"
 	"skerry.dev/skerry/appliance/remote"
 )
@@ -39,20 +40,22 @@ func ParseTarget(name, registry string) (Target, error) {
 	}
 	host, path, _ := strings.Cut(strings.TrimRight(address, "/"), "/")
 	t.Registry = host
+
+	useHost := problem.CreateUpstream.For(host, "run skerry upstream create "+host)
 	switch {
 	case host == "":
 		return t, errors.New("the address of the upstream has no host")
 	case nexusRepository(path) != "":
 		return t, fmt.Errorf("upstream %q: Nexus does not serve images to clients at /repository/%s. If that repository "+
 			"has a connector port or a subdomain, run skerry upstream create with that HOST:PORT. With path-based routing, "+
-			"run skerry upstream create %s, and begin image names with %[2]s/", address, nexusRepository(path), host)
+			"%w, and begin image names with %[2]s/", address, nexusRepository(path), useHost)
 	case path != "" && path != "v2":
-		return t, fmt.Errorf("upstream %q: an upstream is an entire registry; run skerry upstream create %s", address, host)
+		return t, fmt.Errorf("upstream %q: an upstream is an entire registry; %w", address, useHost)
 	case registry != "":
 		return t, nil
 	case naming.IsIPv6(host):
-		return t, fmt.Errorf("upstream %q: an IPv6 address cannot start the name of a repository; "+
-			"run skerry upstream create NAME --registry '%s'", name, host)
+		return t, fmt.Errorf("upstream %q: an IPv6 address cannot start the name of a repository; %w", name,
+			problem.NameUpstream.For(host, "run skerry upstream create NAME --registry '"+host+"'"))
 	}
 	t.Name = remote.Place(host)
 	return t, nil

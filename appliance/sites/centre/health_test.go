@@ -56,7 +56,7 @@ var conditions = []condition{
 		wait.For(ctx, 30*time.Second)
 		return nil
 	}, problem.Warning, "unknown", false},
-	{"starting", having(problem.MetadataUnverified.New("Node a " + health.FirstScan)), problem.OK, "", false},
+	{"starting", having(firstScan()), problem.OK, "", false},
 	{"two", having(problem.DiskSlow.New("x"), problem.NodesAway.New("x")), problem.Warning, "slow. (and 1 more)", false},
 	{"centre", func(_ context.Context, s *api.Status) error {
 		s.Sites = &api.SitesSummary{Unhealthy: []string{"boat"}, OwnProblems: true}
@@ -252,4 +252,10 @@ func TestALeaderThatStopsDoesNotFailItsSite(t *testing.T) {
 			w.T.Errorf("the site is %s, with the health %+v", row.State, row.Health)
 		}
 	})
+}
+
+func firstScan() problem.Problem {
+	p := problem.MetadataUnverified.New("Node a " + health.FirstScan)
+	p.Cause = problem.CauseFirstScan
+	return p
 }

@@ -73,7 +73,7 @@ type fork struct {
 
 // forkIn returns the fork that a backup has found.
 func (k *Keeper) forkIn(n api.BackupNote) fork {
-	if !strings.HasPrefix(n.Warning, forkPrefix) {
+	if !problem.CauseBackupForked.In(n.Warning) {
 		return fork{}
 	}
 	past, _ := k.node.past() // after an error, any claim ends the warning until the next backup
