@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"time"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/sockets"
 )
 
@@ -200,10 +200,10 @@ func (p *Peers) Duplicates() []Duplicate {
 
 // refusedFor returns the error for a refusal with the given reason.
 func refusedFor(reason string) error {
-	if rest, twin := strings.CutPrefix(strings.TrimPrefix(reason, duplicatePrefix), ErrDuplicate.Error()); twin {
+	if _, rest, twin := problem.CauseDuplicateNode.Cut(reason); twin {
 		return fmt.Errorf("%w: %w%s", ErrRefused, ErrDuplicate, rest)
 	}
-	if reason == errClosing.Error() || reason == errNobody.Error() {
+	if problem.CauseNodeBusy.In(reason) {
 		return fmt.Errorf("%w: %w: it said %q", ErrRefused, ErrBusy, reason)
 	}
 	return fmt.Errorf("%w: it said %q", ErrRefused, reason)
