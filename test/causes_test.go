@@ -32,7 +32,7 @@ var maySearch = map[string][]string{
 	},
 	"the pattern is a name, a path, a code or a stored mark, and no sentence": {
 		"api/imagesearch.go:ParseImageSearch", "api/outcome/warnings.go:Unfinished", "api/outcome/warnings.go:isUnfinished",
-		"auth/why.go:Loaded", "cli/mirror.go:mirrorNote", "config/datadir/pinneddir.go:Named",
+		"cli/mirror.go:mirrorNote", "config/datadir/pinneddir.go:Named",
 		"config/datadir/pinneddir.go:NamedError", "config/foreign/foreign.go:row", "console/upstreams.go:mirrorsOf",
 		"declare/directory.go:leftSince", "kube/resource/schemaprobe.go:rejects", "registry/withheld.go:servedFor",
 		"storage/backup/file.go:SaveArchive",
@@ -45,10 +45,6 @@ var maySearch = map[string][]string{
 	"the writer is in the same process, and uses the same constant": {
 		"airgap/imageset/join.go:excuseOverrides", "cluster/cause.go:causeOf", "images/edit/copy.go:setTag",
 		"images/edit/source.go:refresh",
-	},
-	"the text has no cause yet; do not add to this list": {
-		"airgap/bundle/loadgate.go:forbidsTag", "images/newest/keep.go:IsReason", "remote/stale.go:StaleAbsence",
-		"sites/carrier/load.go:load",
 	},
 }
 
@@ -155,8 +151,11 @@ func TestFrozenSentencesStay(t *testing.T) {
 	}{
 		{"appliance/access/authorize.go", `"administer this registry"`, ""},
 		{"appliance/access/authorize.go", `%s may not %s"`, ""},
-		{"appliance/admission/emptyindex.go", "the repository has none of the images of this index", ""},
-		{"appliance/admission/mover.go", "another client has changed the tag while the image was scanned; ", ""},
+		{"appliance/admission/emptyindex.go", "the repository has none of the images of this index", problem.CauseEmptyIndex},
+		{
+			"appliance/admission/mover.go",
+			"another client has changed the tag while the image was scanned; ", problem.CauseTagOvertaken,
+		},
 		{"appliance/api/errors.go", `"bad request"`, ""},
 		{"appliance/api/errors.go", "this operation; use the skerry program of its version", problem.CauseUnknownOperation},
 		{
@@ -176,6 +175,7 @@ func TestFrozenSentencesStay(t *testing.T) {
 		{"appliance/images/webhook/references.go", "run skerry secret create", problem.CauseNoSecret},
 		{"appliance/objects/apply.go", "has resourceVersion %d now", ""},
 		{"appliance/registry/origins.go", "its upstream is offline", problem.CauseUpstreamAway},
+		{"appliance/registry/origins.go", "its upstream was not asked", problem.CauseUpstreamUnasked},
 		{"appliance/status/integrity.go", `"Node " + p.Settings.Node + " "`, ""},
 		{"appliance/storage/backup/fork.go", "A copy of this registry has used ", problem.CauseBackupForked},
 		{"appliance/teams/member.go", "may not administer this registry", problem.CauseAdminsOnly},

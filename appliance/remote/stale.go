@@ -4,6 +4,8 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 // ErrStale is returned together with a result that the registry has marked as stale. Such a list may be incomplete.
@@ -30,9 +32,9 @@ func staleError(r Repository, h http.Header) error {
 	return &Error{From: r.Name, Err: ErrStale}
 }
 
-// StaleAbsence reports whether a response is a 404 that the registry could not confirm. A warning about the upstream
-// does not count: a cache of Skerry 1.1 also sends it if the upstream itself has responded with 404.
+// StaleAbsence reports whether a response is a 404 that the registry could not confirm. The warning that a cache has
+// not asked its upstream does not count.
 func StaleAbsence(status int, h http.Header) bool {
 	warning := staleWarning(h)
-	return status == http.StatusNotFound && warning != "" && !strings.Contains(warning, "its upstream")
+	return status == http.StatusNotFound && warning != "" && !problem.CauseUpstreamUnasked.In(warning)
 }

@@ -229,6 +229,8 @@ func (j *loadJob) linkBaseBlobs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	j.report.LacksBlobs = len(missing) > 0
 	for _, d := range missing {
 		j.markDependentsDamaged(d, j.whyMissing(d))
 	}

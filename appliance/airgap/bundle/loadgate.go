@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"skerry.dev/skerry/appliance/admission"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/wait"
 )
 
@@ -33,8 +33,7 @@ func (e *RefusedError) byGate() bool {
 
 // forbidsTag reports whether a registry may accept a rejected manifest without its tags.
 func (t Target) forbidsTag(e *RefusedError) bool {
-	overtaken := e.Words == admission.ErrOvertaken.Error()
-	emptyIndex := strings.Contains(e.Words, admission.ErrEmptyIndex.Error())
+	overtaken, emptyIndex := problem.CauseTagOvertaken.In(e.Words), problem.CauseEmptyIndex.In(e.Words)
 	return e.Status == http.StatusForbidden || e.byGate() || overtaken || emptyIndex || t.rejects(e)
 }
 

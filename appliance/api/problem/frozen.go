@@ -25,6 +25,7 @@ var (
 	CauseBackupForked     = newCause("BackupForked", `^A copy of this registry has used `)
 	CauseCheckFailed      = newCause("CheckFailed", `^cannot connect to the endpoint: `)
 	CauseDuplicateNode    = newCause("DuplicateNode", `^(tls: )?another process runs with the same identity`)
+	CauseEmptyIndex       = newCause("EmptyIndex", `the repository has none of the images of this index`)
 	CauseMayFail          = newCause("MayFail", `^warning: `)
 	CauseNodeBusy         = newCause("NodeBusy", `^this node (is closing$|does not serve this protocol yet)`)
 	CauseNodeRemoved      = newCause("NodeRemoved", `removed from the cluster: give it a new data directory`)
@@ -34,8 +35,10 @@ var (
 	CauseStreamImpossible = newCause("StreamImpossible", `^no image stream can have it`)
 	CauseStreamLocked     = newCause("StreamLocked", `^the image stream has another owner`)
 	CauseStreamTooLarge   = newCause("StreamTooLarge", `^the image stream or the image is too large`)
+	CauseTagOvertaken     = newCause("TagOvertaken", `^another client has changed the tag while the image was scanned`)
 	CauseUnchecked        = newCause("Unchecked", `^(not checked|left out): `)
-	CauseUpstreamAway     = newCause("UpstreamAway", `upstream`) // in the header Warning of a 503
+	CauseUpstreamAway     = newCause("UpstreamAway", `upstream`)        // in the header Warning of a 503
+	CauseUpstreamUnasked  = newCause("UpstreamUnasked", `its upstream`) // in the header Warning of a 404
 )
 
 //nolint:gochecknoglobals // only the declarations in this file write them

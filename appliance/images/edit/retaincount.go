@@ -13,9 +13,18 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
+// keptTags has the reason for each tag that a count or a mirror keeps.
+type keptTags map[meta.Tag]keptReason
+
+// A keptReason says why a tag stays.
+type keptReason struct {
+	text      string
+	estimated bool // see [api.RetainedTag].Estimated
+}
+
 // amongNewest returns the tags of one repository that a count keeps, each with the reason. Each class of images has its
 // own places. It sorts tags, the last written first.
-func (n *retentionRun) amongNewest(ctx context.Context, tags []candidate, count int) (map[meta.Tag]string, error) {
+func (n *retentionRun) amongNewest(ctx context.Context, tags []candidate, count int) (keptTags, error) {
 	reasons, err := n.newestOf(ctx, tags, count)
 	if err != nil || !slices.ContainsFunc(tags, candidate.isDenied) {
 		return reasons, err
@@ -29,7 +38,8 @@ func (n *retentionRun) amongNewest(ctx context.Context, tags []candidate, count 
 			return nil, err
 		}
 		for tag, reason := range kept {
-			reasons[tag] = cmp.Or(reasons[tag], reason+", counting only "+words+" images")
+			reason.text += ", counting only " + words + " images"
+			reasons[tag] = cmp.Or(reasons[tag], reason)
 		}
 	}
 	return reasons, nil
@@ -37,11 +47,12 @@ func (n *retentionRun) amongNewest(ctx context.Context, tags []candidate, count 
 
 // newestOf is amongNewest without classes. It keeps the last written tags, the last pushed tags, and the newest of the
 // arrived tags (ADR 162).
-func (n *retentionRun) newestOf(ctx context.Context, tags []candidate, count int) (map[meta.Tag]string, error) {
+func (n *retentionRun) newestOf(ctx context.Context, tags []candidate, count int) (keptTags, error) {
 	if count == 0 || !slices.ContainsFunc(tags, candidate.arrived) {
 		return lastWritten(tags, count, fmt.Sprintf("among the newest %d", count)), nil
 	}
 	reasons := lastWritten(tags, count, fmt.Sprintf("among the last %d that were imported or pushed", count))
+
 	var pushed []candidate
 	var arrived []newest.Tag
 	for _, c := range tags {
@@ -49,29 +60,30 @@ func (n *retentionRun) newestOf(ctx context.Context, tags []candidate, count int
 		case !c.arrived():
 			pushed = append(pushed, c)
 		case c.isSignature():
-			reasons[c.Tag] = "an imported signature whose image may be in another repository"
+			reasons[c.Tag] = keptReason{text: "an imported signature whose image may be in another repository"}
 		default:
 			arrived = append(arrived, newest.Tag{Name: c.Tag, Digest: c.Digest, Written: c.push.Time, Actor: c.push.Actor})
 		}
 	}
 	maps.Copy(reasons, lastWritten(pushed, count, fmt.Sprintf("among the last %d pushes", count)))
+
 	kept, err := n.dates.Keep(ctx, tags[0].Repository, arrived, count)
 	for tag, reason := range kept {
-		if reason != newest.Unordered || reasons[tag] == "" { // no warning about a tag that stays anyway
-			reasons[tag] = reason
+		if reason != newest.Unordered || reasons[tag].text == "" { // no warning about a tag that stays anyway
+			reasons[tag] = keptReason{text: reason, estimated: true}
 		}
 	}
 	return reasons, err
 }
 
 // lastWritten sorts tags, the last written first, and gives the first count of them the reason.
-func lastWritten(tags []candidate, count int, reason string) map[meta.Tag]string {
-	reasons := map[meta.Tag]string{}
+func lastWritten(tags []candidate, count int, reason string) keptTags {
+	reasons := keptTags{}
 	for _, t := range firstBy(tags, count, func(p meta.LastPush) time.Time { return p.Perhaps }) {
-		reasons[t] = "its image was pushed again, so it may be " + reason
+		reasons[t] = keptReason{text: "its image was pushed again, so it may be " + reason}
 	}
 	for _, t := range firstBy(tags, count, func(p meta.LastPush) time.Time { return p.Time }) {
-		reasons[t] = reason
+		reasons[t] = keptReason{text: reason}
 	}
 	return reasons
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -15,10 +14,6 @@ import (
 
 // Unordered is the reason for keeping a tag that cannot be compared with others.
 const Unordered = "imported without a number or a distinct build date, so its age is unknown"
-
-// IsReason reports whether a reason comes from [Dates.Keep]. Such a reason is an estimate, so a known use of the image
-// is the better one.
-func IsReason(reason string) bool { return strings.HasPrefix(reason, "imported") }
 
 // Keep returns the arrived tags for which fewer than n others are clearly newer, each with the reason.
 //

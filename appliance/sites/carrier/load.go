@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/opencontainers/go-digest"
@@ -69,7 +68,7 @@ func (d Disk) load(
 		return r, fmt.Errorf("%s; make room, and read the disk again", full)
 	case len(r.Damaged) == 0:
 		return r, nil
-	case b.Based() && strings.Contains(r.Damaged[0].Why, " is missing"):
+	case b.Based() && r.LacksBlobs:
 		return r, fmt.Errorf("the disk leaves out a layer that this site has lost, and the next disk brings it: %s: %s",
 			r.Damaged[0].Name, r.Damaged[0].Why)
 	}
