@@ -40,7 +40,7 @@ func TestDeleteLooseLooksAgain(t *testing.T) {
 	index := manifest("a", "index", []meta.Tag{"v1"})
 	index.Manifests = []digest.Digest{child.Digest}
 	w.push(index)
-	all, err := w.HeldManifests("a", false)
+	all, err := w.StoredManifests("a", false)
 	w.must(err)
 	tagged.Tags = []meta.Tag{"new"}
 	w.push(tagged)
@@ -55,9 +55,9 @@ func TestDeleteLooseLooksAgain(t *testing.T) {
 	if !slices.Equal(deleted, []digest.Digest{child.Digest}) {
 		t.Errorf("deleted %v, want %s", deleted, child.Digest)
 	}
-	all, err = w.HeldManifests("a", true)
+	all, err = w.StoredManifests("a", true)
 	w.must(err)
-	at := slices.IndexFunc(all, func(m meta.HeldManifest) bool { return m.Digest == index.Digest })
+	at := slices.IndexFunc(all, func(m meta.StoredManifest) bool { return m.Digest == index.Digest })
 	if at < 0 || !all[at].Deleted || !slices.Equal(all[at].Tags, index.Tags) ||
 		!slices.Equal(all[at].Children, index.Manifests) {
 		t.Errorf("the deleted index is listed as %+v", all)

@@ -24,13 +24,13 @@ type ImageUse struct {
 	Attached bool
 }
 
-// Wanted says which facts of an [ImageUse] are read. Those that are not wanted are zero.
-type Wanted struct{ Bytes, Pulls, Attached bool }
+// UseFacts says which facts of an [ImageUse] are read. Those that are not wanted are zero.
+type UseFacts struct{ Bytes, Pulls, Attached bool }
 
 // EachTag calls f for the tags that follow last, sorted as in [DB.Tags], until f returns false. f must not take long.
 // If bytes are wanted, EachTag reads all manifests of the repository first. It returns [ErrRepositoryUnknown] if there
 // is no such repository.
-func (db *DB) EachTag(repo RepoName, last string, want Wanted, f func(ImageUse) bool) error {
+func (db *DB) EachTag(repo RepoName, last string, want UseFacts, f func(ImageUse) bool) error {
 	facts, err := db.imageFacts(repo, want, pullDigest)
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func tagUse(tag, v []byte, facts []imageDetails, pulls *forwardCursor, parts par
 }
 
 // addImage adds the wanted facts about image i, which has the tag.
-func (u *ImageUse) addImage(tx *txn, r repoID, i id, want Wanted) error {
+func (u *ImageUse) addImage(tx *txn, r repoID, i id, want UseFacts) error {
 	if want.Attached && u.Tag.AttachedTo() != "" {
 		packed, _ := appendDigest(nil, u.Tag.AttachedTo()) // AttachedTo has checked the digest
 		other, _, found := findManifest(tx, r, packed)
@@ -98,7 +98,7 @@ func (u *ImageUse) addImage(tx *txn, r repoID, i id, want Wanted) error {
 
 // EachUntagged calls f for the images of a repository that have no tag and that no other image there needs.
 func (db *DB) EachUntagged(repo RepoName, f func(ImageUse)) error {
-	facts, err := db.imageFacts(repo, Wanted{Bytes: true, Pulls: true}, pullManifest)
+	facts, err := db.imageFacts(repo, UseFacts{Bytes: true, Pulls: true}, pullManifest)
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (d imageDetails) compare(i id) int { return cmp.Compare(d.id, i) }
 
 // imageFacts returns facts of the manifests of a repository, by id, with their pulls of one kind. If bytes are not
 // wanted, it reads and returns only the manifests that were pulled.
-func (db *DB) imageFacts(repo RepoName, want Wanted, kind byte) (all []imageDetails, err error) {
+func (db *DB) imageFacts(repo RepoName, want UseFacts, kind byte) (all []imageDetails, err error) {
 	switch {
 	case want.Bytes:
 		err = db.withIDs(func(s *usageSums) error {
@@ -182,7 +182,7 @@ func pulledImages(tx *txn, repo RepoName, kind byte) (all []imageDetails, err er
 }
 
 // imageDetails returns the bytes of all manifests of a repository, and their pulls of one kind if they are wanted.
-func (s *usageSums) imageDetails(tx *txn, repo RepoName, want Wanted, kind byte) (all []imageDetails, err error) {
+func (s *usageSums) imageDetails(tx *txn, repo RepoName, want UseFacts, kind byte) (all []imageDetails, err error) {
 	r, err := findRepo(tx, repo)
 	if err != nil {
 		return nil, err

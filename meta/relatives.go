@@ -9,7 +9,7 @@ import "github.com/opencontainers/go-digest"
 //
 // Relatives returns [ErrNotFound] if there is no such manifest, and [ErrRepositoryUnknown] if there is no such
 // repository.
-func (db *DB) Relatives(repo RepoName, d digest.Digest) (all []HeldManifest, err error) {
+func (db *DB) Relatives(repo RepoName, d digest.Digest) (all []StoredManifest, err error) {
 	packed, err := appendDigest(nil, d)
 	if err != nil {
 		return nil, err
@@ -20,11 +20,11 @@ func (db *DB) Relatives(repo RepoName, d digest.Digest) (all []HeldManifest, err
 			return err
 		}
 		i, _ := findID(tx, kindManifest, packed) // 0 if it is unknown
-		first, err := heldOrDeleted(tx, r, i)
+		first, err := storedOrDeleted(tx, r, i)
 		if err != nil {
 			return err
 		}
-		f := manifestSet{tx: tx, r: r, all: []HeldManifest{first}, seen: map[id]bool{i: true}}
+		f := manifestSet{tx: tx, r: r, all: []StoredManifest{first}, seen: map[id]bool{i: true}}
 		for at := 0; at < len(f.all) && f.err == nil; at++ { // f.all grows in the loop
 			f.addChildren(f.all[at])
 		}
@@ -37,10 +37,10 @@ func (db *DB) Relatives(repo RepoName, d digest.Digest) (all []HeldManifest, err
 	return all, err
 }
 
-// heldOrDeleted returns manifest i, also if it is deleted, or [ErrNotFound].
-func heldOrDeleted(tx *txn, r repoID, i id) (HeldManifest, error) {
+// storedOrDeleted returns manifest i, also if it is deleted, or [ErrNotFound].
+func storedOrDeleted(tx *txn, r repoID, i id) (StoredManifest, error) {
 	if v := getManifest(tx, r, i); v != nil {
-		return heldWithTags(tx, r, i, v)
+		return storedWithTags(tx, r, i, v)
 	}
 	return deletedManifest(tx, r, i)
 }
@@ -49,13 +49,13 @@ func heldOrDeleted(tx *txn, r repoID, i id) (HeldManifest, error) {
 type manifestSet struct {
 	tx   *txn
 	r    repoID
-	all  []HeldManifest
+	all  []StoredManifest
 	seen map[id]bool
 	err  error // the first one
 }
 
 // addChildren adds the manifests that belong to m.
-func (s *manifestSet) addChildren(m HeldManifest) {
+func (s *manifestSet) addChildren(m StoredManifest) {
 	for _, child := range m.Children {
 		s.addDigest(child)
 	}
@@ -68,7 +68,7 @@ func (s *manifestSet) addChildren(m HeldManifest) {
 }
 
 // addParents adds the manifests to which m belongs.
-func (s *manifestSet) addParents(m HeldManifest) {
+func (s *manifestSet) addParents(m StoredManifest) {
 	for k := range under(bucket(s.tx, bucketChildren), s.key(m.Digest)) {
 		parent, _ := parseID(k)
 		s.add(parent)
@@ -97,7 +97,7 @@ func (s *manifestSet) add(i id) {
 	if v == nil || s.seen[i] || s.err != nil {
 		return
 	}
-	var m HeldManifest
-	m, s.err = heldWithTags(s.tx, s.r, i, v)
+	var m StoredManifest
+	m, s.err = storedWithTags(s.tx, s.r, i, v)
 	s.all, s.seen[i] = append(s.all, m), true
 }

@@ -41,7 +41,7 @@ func (w *world) facts() string {
 	w.must(err)
 	facts := fmt.Sprint(repos, spaces, disk)
 	for _, r := range repos {
-		w.must(w.EachTag(meta.RepoName(r.Name), "", meta.Wanted{Bytes: true}, func(u meta.ImageUse) bool {
+		w.must(w.EachTag(meta.RepoName(r.Name), "", meta.UseFacts{Bytes: true}, func(u meta.ImageUse) bool {
 			facts += fmt.Sprint(u.Tag, u.Bytes)
 			return true
 		}))

@@ -199,7 +199,7 @@ func (s *Store) deleteManifestOrUndo(ctx context.Context, state ManifestState, p
 		return err
 	}
 
-	var deleted HeldManifest
+	var deleted StoredManifest
 	var indexes []digest.Digest
 	err := s.view(func(tx *txn) error {
 		r, err := findRepo(tx, state.Repo)

@@ -105,18 +105,18 @@ func TestTagsAndImagesWithoutOneHaveSizesAndPulls(t *testing.T) {
 		got += fmt.Sprintf("%s %d %d, ", u.Tag, u.Bytes, u.Pulls.Count)
 		return true
 	}
-	w.must(w.EachTag("a", "", meta.Wanted{Bytes: true, Pulls: true}, note))
+	w.must(w.EachTag("a", "", meta.UseFacts{Bytes: true, Pulls: true}, note))
 	w.must(w.EachUntagged("a", func(u meta.ImageUse) { note(u) }))
 	if want := "list 30 1, v1 20 0, v2 30 2,  10 1, "; got != want {
 		t.Errorf("images %q, want %q", got, want)
 	}
 	got = ""
-	w.must(w.EachTag("a", "", meta.Wanted{Pulls: true}, note))
+	w.must(w.EachTag("a", "", meta.UseFacts{Pulls: true}, note))
 	if want := "list 0 1, v1 0 0, v2 0 2, "; got != want {
 		t.Errorf("without sizes %q, want %q", got, want)
 	}
 	got = ""
-	w.must(w.EachTag("a", "list", meta.Wanted{}, func(u meta.ImageUse) bool { note(u); return false }))
+	w.must(w.EachTag("a", "list", meta.UseFacts{}, func(u meta.ImageUse) bool { note(u); return false }))
 	if want := "v1 0 0, "; got != want {
 		t.Errorf("the next one is %q, want %q", got, want)
 	}

@@ -195,13 +195,13 @@ func (m *Mover) discard(ctx context.Context, q Move) {
 		return
 	}
 	relatives, err := m.store.Relatives(q.Repo, q.Digest)
-	attached := func(other meta.HeldManifest) bool {
+	attached := func(other meta.StoredManifest) bool {
 		return other.Subject == q.Digest ||
 			slices.ContainsFunc(other.Tags, func(t meta.Tag) bool { return t.AttachedTo() == q.Digest })
 	}
 	if err == nil && !slices.ContainsFunc(relatives, attached) {
-		pushedOnce := meta.HeldManifest{Digest: q.Digest, Put: stored.Pushed}
-		_, _ = m.store.DeleteLoose(ctx, q.Repo, []meta.HeldManifest{pushedOnce}, q.Actor)
+		pushedOnce := meta.StoredManifest{Digest: q.Digest, Put: stored.Pushed}
+		_, _ = m.store.DeleteLoose(ctx, q.Repo, []meta.StoredManifest{pushedOnce}, q.Actor)
 	}
 }
 

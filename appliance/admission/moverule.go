@@ -16,7 +16,7 @@ import (
 )
 
 // mayMove is the rule for all gated tags: a machine that can pull a tag must be able to pull it after the move. served
-// has the platforms that the tag serves now. It returns a [*HeldError], a [*MissingPlatformError] or nil.
+// has the platforms that the tag serves now. It returns a [*TagWaitsError], a [*MissingPlatformError] or nil.
 func (c *Checker) mayMove(repo meta.RepoName, tag meta.TagInfo, served, next imageParts) error {
 	if len(served) == 0 {
 		return nil
@@ -27,7 +27,7 @@ func (c *Checker) mayMove(repo meta.RepoName, tag meta.TagInfo, served, next ima
 		for _, part := range served {
 			digests = append(digests, part.Digest)
 		}
-		return &HeldError{c, repo, worst, digests}
+		return &TagWaitsError{c, repo, worst, digests}
 	}
 
 	missing := next.missingOf(served)
@@ -41,7 +41,7 @@ func (c *Checker) mayMove(repo meta.RepoName, tag meta.TagInfo, served, next ima
 	return err
 }
 
-// CheckFollow returns a [*HeldError] if a tag must not follow its origin yet (ADR 198).
+// CheckFollow returns a [*TagWaitsError] if a tag must not follow its origin yet (ADR 198).
 //
 // The scanning node judges only stored manifests. So fetch must store the next image with the platforms that replace
 // the served ones. Other platforms do not count: a denied one has no clients to lose, and one that the origin lacks

@@ -25,8 +25,8 @@ func (c *Checker) GuardsTags(repo meta.RepoName) (bool, error) {
 	return spec.Gate != nil && spec.Gate.Pushes, err
 }
 
-// CheckMove returns a [*HeldError] or a [*MissingPlatformError] if the gate keeps a tag from a stored image. It is for
-// moves that nobody waits for. The others use a [Mover].
+// CheckMove returns a [*TagWaitsError] or a [*MissingPlatformError] if the gate keeps a tag from a stored image. It is
+// for moves that nobody waits for. The others use a [Mover].
 func (c *Checker) CheckMove(repo meta.RepoName, tag meta.Tag, d digest.Digest) error {
 	if guards, err := c.GuardsTags(repo); err != nil || !guards {
 		return err

@@ -98,8 +98,8 @@ func (c *Checker) CheckCopy(from, to meta.RepoName, d digest.Digest) error {
 	return v.Err()
 }
 
-// A HeldError means that a tag keeps its image, because its next image is not admitted.
-type HeldError struct {
+// A TagWaitsError means that a tag keeps its image, because its next image is not admitted.
+type TagWaitsError struct {
 	checker *Checker
 	repo    meta.RepoName
 	next    Verdict
@@ -107,24 +107,24 @@ type HeldError struct {
 }
 
 // Error implements error.
-func (e *HeldError) Error() string {
+func (e *TagWaitsError) Error() string {
 	return "the tag keeps its previous image, because " + e.next.Describe()
 }
 
 // Unwrap returns the [*DeniedError] of the next image.
-func (e *HeldError) Unwrap() error { return e.next.Err() }
+func (e *TagWaitsError) Unwrap() error { return e.next.Err() }
 
 // Outdated reports whether a verdict has changed since, so that another attempt may have another result.
-func (e *HeldError) Outdated() bool {
+func (e *TagWaitsError) Outdated() bool {
 	if now, err := e.checker.Manifest(e.repo, e.next.Digest); err != nil || now != e.next {
 		return true
 	}
 	return slices.ContainsFunc(e.served, func(d digest.Digest) bool { return e.checker.CheckBlock(d) != nil })
 }
 
-// Outdated reports whether err is an outdated [*HeldError], or is about a block that has ended.
+// Outdated reports whether err is an outdated [*TagWaitsError], or is about a block that has ended.
 func (c *Checker) Outdated(err error) bool {
-	if held, is := errors.AsType[*HeldError](err); is {
+	if held, is := errors.AsType[*TagWaitsError](err); is {
 		return held.Outdated()
 	}
 	denied, is := errors.AsType[*DeniedError](err)

@@ -55,7 +55,7 @@ func (o operator) Catalogs(ctx context.Context) (api.CatalogSetup, error) {
 
 // add adds the catalogs and the records of one repository.
 func (s *catalogSearch) add(ctx context.Context, repo meta.RepoName) error {
-	images, err := s.Meta.HeldManifests(repo, false)
+	images, err := s.Meta.StoredManifests(repo, false)
 	if err != nil && !meta.Absent(err) {
 		return err
 	}
@@ -120,7 +120,7 @@ func (i *Integration) record(repo meta.RepoName, image digest.Digest) (r olm.Rec
 
 // catalogsOf returns a catalog for each name of an image, or nil for an image that is not a catalog.
 func (i *Integration) catalogsOf(
-	ctx context.Context, repo meta.RepoName, image meta.HeldManifest, record olm.Record,
+	ctx context.Context, repo meta.RepoName, image meta.StoredManifest, record olm.Record,
 ) (all []api.Catalog, err error) {
 	c := api.Catalog{Repository: repo, Digest: image.Digest, FileBased: true, Filtered: record.Filtered}
 	if !record.Catalog {
@@ -144,7 +144,7 @@ func (i *Integration) catalogsOf(
 // catalogLabels returns the labels of a tagged image that is named like a catalog. This finds the catalogs that other
 // tools have pushed.
 func (i *Integration) catalogLabels(
-	ctx context.Context, repo meta.RepoName, image meta.HeldManifest,
+	ctx context.Context, repo meta.RepoName, image meta.StoredManifest,
 ) (labels map[string]string, err error) {
 	if !slices.ContainsFunc(image.Tags, func(t meta.Tag) bool { return olm.HasUsualName(string(repo), string(t)) }) {
 		return nil, nil

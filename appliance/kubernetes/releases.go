@@ -73,7 +73,7 @@ func (o operator) Releases(ctx context.Context) ([]api.Release, error) {
 // releaseCandidates returns the images of a repository whose names are usual for releases, sorted. An image without a
 // tag counts if it was loaded by its digest into a repository for release images.
 func (i *Integration) releaseCandidates(repo meta.RepoName) (all []api.Release, err error) {
-	images, err := i.Meta.HeldManifests(repo, false)
+	images, err := i.Meta.StoredManifests(repo, false)
 	if err != nil && !meta.Absent(err) {
 		return nil, err
 	}

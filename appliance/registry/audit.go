@@ -112,7 +112,7 @@ func addTags(w http.ResponseWriter, tags []meta.Tag) {
 
 // auditPart records the deletion of a manifest that went along with the one that r names. It does nothing if w is not
 // an auditWriter.
-func (h *frontHandler) auditPart(w http.ResponseWriter, r *http.Request, repo meta.RepoName, part meta.HeldManifest) {
+func (h *frontHandler) auditPart(w http.ResponseWriter, r *http.Request, repo meta.RepoName, part meta.StoredManifest) {
 	if seen, ok := w.(*auditWriter); ok {
 		own := &auditWriter{ResponseWriter: w, status: http.StatusAccepted, caller: seen.caller}
 		addTags(own, part.Tags)

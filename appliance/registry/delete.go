@@ -93,7 +93,7 @@ func (h *frontHandler) deleteImage(w http.ResponseWriter, r *http.Request, repo 
 	parts := deletion.Run{Meta: h.meta, Actor: repo.actor, Done: func(did deletion.Result) {
 		if did.Gone {
 			h.metrics.manifestDeleted.Inc()
-			h.auditPart(w, r, repo.name, did.HeldManifest)
+			h.auditPart(w, r, repo.name, did.StoredManifest)
 		}
 	}}
 	// The client cannot ask for the parts again, because the image is gone. So they go even if the client does.

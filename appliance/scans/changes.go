@@ -89,7 +89,7 @@ func (r *scanRound) beginSurvey() (next survey, repos []meta.RepoName, err error
 
 // finished reports whether the results of a repository can change only with its manifests, or with a new match.
 func (r *scanRound) finished(repo meta.RepoName, t manifestTree) bool {
-	return !slices.ContainsFunc(t.all, func(m meta.HeldManifest) bool {
+	return !slices.ContainsFunc(t.all, func(m meta.StoredManifest) bool {
 		entry, _ := r.resultSet.lookUp(image{repo, m.Digest})
 		return len(m.Children) == 0 && (entry == nil || entry.Variant != 0)
 	})

@@ -249,7 +249,7 @@ func TestOldDatabasesAreDeletedOnlyByTheRule(t *testing.T) {
 		stored := func(want int) {
 			t.Helper()
 			w.settle()
-			all, err := w.store.HeldManifests("db", false)
+			all, err := w.store.StoredManifests("db", false)
 			w.must(err)
 			w.equal(len(all), want)
 		}
@@ -289,7 +289,7 @@ func TestANodeThatWasBehindDeletesDatabasesOnlyByTheCurrentRule(t *testing.T) {
 				w.restart()
 				w.configure(resource.ScannerSpec{DeleteOldDatabases: true})
 				w.settle()
-				all, err := w.store.HeldManifests("db", false)
+				all, err := w.store.StoredManifests("db", false)
 				w.must(err)
 				w.equal(len(all), c.stored)
 			})

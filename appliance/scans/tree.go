@@ -25,16 +25,16 @@ func (s *Service) repositories() (all []meta.RepoName, err error) {
 
 // A manifestTree has the manifests of a repository.
 type manifestTree struct {
-	all    []meta.HeldManifest
-	listed map[digest.Digest]*meta.HeldManifest // by an index; nil if the repository lacks the manifest
+	all    []meta.StoredManifest
+	listed map[digest.Digest]*meta.StoredManifest // by an index; nil if the repository lacks the manifest
 }
 
 // treeOf reads a repository. One that was deleted meanwhile is empty.
 func (s *Service) treeOf(repo meta.RepoName) (t manifestTree, err error) {
-	if t.all, err = s.Meta.HeldManifests(repo, false); err != nil && !meta.Absent(err) {
+	if t.all, err = s.Meta.StoredManifests(repo, false); err != nil && !meta.Absent(err) {
 		return t, fmt.Errorf("list the images of %s: %w", repo, err)
 	}
-	t.listed = map[digest.Digest]*meta.HeldManifest{}
+	t.listed = map[digest.Digest]*meta.StoredManifest{}
 	for _, m := range t.all {
 		for _, d := range m.Children {
 			t.listed[d] = nil

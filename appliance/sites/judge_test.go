@@ -36,7 +36,8 @@ func TestASiteIsReadyOnlyWithAllOfTheLatestState(t *testing.T) {
 	revisions := sites.NewRevisions(metatest.Open(t), "Revision")
 	before, now := revision(t, revisions, "a", "b"), revision(t, revisions, "b", "c", "withdrawn")
 	judge := sites.NewJudge(revisions, []api.Withdrawal{{Repository: "app", Digest: digest.FromString("withdrawn")}})
-	wanted, state := &sites.Wanted{Rollouts: []sites.Rollout{{Name: "shop", Revision: now}}}, digest.FromString("state")
+	wanted := &sites.DesiredState{Rollouts: []sites.Rollout{{Name: "shop", Revision: now}}}
+	state := digest.FromString("state")
 	for name, c := range map[string]struct {
 		change func(*sites.Report)
 		state  string

@@ -91,7 +91,7 @@ func TestARowShowsWhichListTheSiteHasChecked(t *testing.T) {
 		"no list":                 {list, "", api.StateWaiting, "latest changes"},
 		"no list, nothing signed": {sites.EmptyList, "", api.StateReady, ""},
 	} {
-		wanted := &sites.Wanted{Rollouts: []sites.Rollout{{Revision: now, Attached: c.want}}}
+		wanted := &sites.DesiredState{Rollouts: []sites.Rollout{{Revision: now, Attached: c.want}}}
 		r := &sites.Report{Rollouts: []sites.RolloutReport{{Revision: now, Attached: c.got}}}
 		row := sites.NewJudge(revisions, nil).Row(wanted, "", r, time.Time{})
 		if row.State != c.state || !strings.Contains(row.Problem, c.problem) || c.problem == "" && row.Problem != "" {

@@ -58,8 +58,8 @@ type Source struct {
 	All  bool   // the user wants the list of tags
 }
 
-// A HeldError of [Upstreams.Import] means that the tag keeps its image until the new one is admitted.
-type HeldError interface {
+// A TagWaitsError of [Upstreams.Import] means that the tag keeps its image until the new one is admitted.
+type TagWaitsError interface {
 	error
 	// Outdated reports whether the import should be repeated now. That changes only with the metadata.
 	Outdated() bool
@@ -89,7 +89,7 @@ type tagImport struct {
 	// obsolete. It is nil if a client asks for the import, because then the import itself changes the tag.
 	generation *int64
 	status     *imagev1.ImageImportStatus
-	held       HeldError // nil unless the import has failed with it
+	held       TagWaitsError // nil unless the import has failed with it
 }
 
 // createImport reads images from other registries. If the client wants to import them, it stores them in the stream.
@@ -250,7 +250,7 @@ func (a *API) fetch(
 		}
 	}
 	if err != nil {
-		w.held, _ = errors.AsType[HeldError](err)
+		w.held, _ = errors.AsType[TagWaitsError](err)
 		status.Status = statusOf(err)
 		if w.policy.Insecure {
 			status.Status.Message += "; importPolicy.insecure has no effect here: insecure registries are those in " +

@@ -35,11 +35,11 @@ type specReconciler struct {
 	busy map[meta.RepoName]bool                 // whose images are imported now
 	done chan meta.RepoName
 	// behind has the streams with a tag that the gate keeps from the tag that it tracks.
-	behind map[meta.RepoName][]HeldError
+	behind map[meta.RepoName][]TagWaitsError
 
 	mu   sync.Mutex               // guards had and held
 	had  map[string]importDigests // the results of imports, by tag and source
-	held map[streamTag]HeldError
+	held map[streamTag]TagWaitsError
 }
 
 type streamTag struct {
@@ -55,7 +55,7 @@ func (a *API) reconcileSpecs(ctx context.Context) error {
 	k := &specReconciler{
 		API: a, due: map[meta.RepoName]map[string]time.Time{}, busy: map[meta.RepoName]bool{},
 		done: make(chan meta.RepoName, importsMax), had: map[string]importDigests{},
-		held: map[streamTag]HeldError{}, behind: map[meta.RepoName][]HeldError{},
+		held: map[streamTag]TagWaitsError{}, behind: map[meta.RepoName][]TagWaitsError{},
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(importsMax)
@@ -73,7 +73,7 @@ func (a *API) reconcileSpecs(ctx context.Context) error {
 			continue
 		}
 		for repo, held := range k.behind {
-			if slices.ContainsFunc(held, HeldError.Outdated) {
+			if slices.ContainsFunc(held, TagWaitsError.Outdated) {
 				repos = append(repos, repo)
 			}
 		}
@@ -176,7 +176,7 @@ func (r *specReconciler) track(ctx context.Context, s *imagev1.ImageStream, t im
 	if r.MayTag != nil {
 		err = r.MayTag(ctx, repo, repo, tag, d)
 	}
-	if held, is := errors.AsType[HeldError](err); is {
+	if held, is := errors.AsType[TagWaitsError](err); is {
 		r.behind[repo] = append(r.behind[repo], held)
 	}
 	if err == nil {

@@ -221,7 +221,7 @@ func (w images) Delete(ctx context.Context, name string) error {
 	if tag == "locked" {
 		return fmt.Errorf("%w: the tag is protected", meta.ErrConflict)
 	}
-	held, err := w.HeldManifests(meta.RepoName(repo), false)
+	held, err := w.StoredManifests(meta.RepoName(repo), false)
 	for _, m := range held {
 		if err == nil && (!one || slices.Equal(m.Tags, []meta.Tag{meta.Tag(tag)})) {
 			err = w.DeleteManifest(ctx, meta.RepoName(repo), m.Digest, "alice")

@@ -47,7 +47,7 @@ func TestAPromotionWaitsUntilItsImageIsAdmitted(t *testing.T) {
 	w.promote("shop/app", two, "prod/app", "v")
 	w.show(-1)
 	w.until("the tag is unresolved", func() bool { return w.unresolved() == 1 })
-	if _, err := w.HeldManifests("prod/app", false); !meta.Absent(err) {
+	if _, err := w.StoredManifests("prod/app", false); !meta.Absent(err) {
 		t.Errorf("a denied image was copied: %v", err)
 	}
 	w.gate.closed.Store(false)

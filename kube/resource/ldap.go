@@ -107,8 +107,8 @@ func (LDAPSpec) SwaggerDoc() map[string]string {
 		"domains": `the domains that select this directory in DOMAIN\name, besides those that it reports. If set, it ` +
 			"gets no passwords for other domains.",
 		"checkEvery": "how often the accounts are compared with the directory; 10m by default",
-		"keepLogins": "how long a node accepts a remembered login while the directory does not respond; 30 days by default, " +
-			"and at most. 0s means never.",
+		"keepLogins": "how long a node accepts a remembered login while the directory does not respond; 30 days by " +
+			"default, and at most. 0s means never.",
 	}
 }
 

@@ -64,7 +64,7 @@ func TestAnAliasWaitsForThePassOfItsSource(t *testing.T) {
 	w.want(http.StatusAccepted, http.MethodDelete, "/v2/team/app/manifests/latest", "", nil)
 	w.pushImage("team/app", "latest", w.bad)
 	eventually(t, "the alias is held", func() bool {
-		held, _ := keep.HeldTags(w.a.Parts().Meta.DB)
+		held, _ := keep.WaitingTags(w.a.Parts().Meta.DB)
 		return len(held) == 1
 	})
 	w.awaitServed(w.good)

@@ -20,7 +20,7 @@ func TestAMovedRepositoryKeepsItsAgesAndHeldImages(t *testing.T) {
 	n.push("red/app", "9", []byte("nine"))
 	n.push("red/app", "10", []byte("ten"))
 	held := n.part("red/app", "pinned")
-	n.noError(n.client().HoldImages(t.Context(), "red/app", []digest.Digest{held, digest.FromString("unknown")}))
+	n.noError(n.client().PinImages(t.Context(), "red/app", []digest.Digest{held, digest.FromString("unknown")}))
 	n.apply(retentionHead + `  - {repositories: ["blue/*"], keep: {mostRecentlyPushedCount: 1}}`)
 	n.account("ann", "registry-editor on red")
 	n.applyWebhook(hook, ", events: [Delete]")

@@ -22,7 +22,8 @@ func TestALoadKeepsATagThatANewerBundleSetsMeanwhile(t *testing.T) {
 	to := bundle.Target{HTTP: &http.Client{Transport: networkTransport{n}}, Base: n.url}
 	to.History = func(context.Context, string, string) ([]meta.TagEvent, error) {
 		if overtaken {
-			return []meta.TagEvent{{Actor: "admin: " + meta.Provenance{Way: meta.WayBundle, Made: time.Now().Add(time.Hour)}.WayText()}}, nil
+			later := meta.Provenance{Way: meta.WayBundle, Made: time.Now().Add(time.Hour)}
+			return []meta.TagEvent{{Actor: "admin: " + later.WayText()}}, nil
 		}
 		overtaken = true
 		n.putImage("org/app", "1", []byte("{}"), layer(3, 10)) //nolint:contextcheck // it uses the test's

@@ -99,7 +99,7 @@ func (s *shop) sync(ctx context.Context) error {
 		if err := post(ctx, s.client, s.url+api.SitePath(s.name, api.SiteSync), asSite, s.report, &state); err != nil {
 			return err
 		}
-		if err := s.centre.Accept(state.Order); err != nil || state.Wanted == nil {
+		if err := s.centre.Accept(state.Order); err != nil || state.DesiredState == nil {
 			return err
 		}
 		s.report.State, s.report.Rollouts = state.State, nil

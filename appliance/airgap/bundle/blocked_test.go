@@ -20,8 +20,8 @@ func TestABlockedTagOfAPatternIsLeftOut(t *testing.T) {
 	s.push("team/app", "v1", 1, nil, 10)
 	s.push("team/app", "v2", 2, nil, 10)
 	c := s.creator()
-	c.Named = func(context.Context) (bundle.Wanted, error) {
-		return bundle.Wanted{
+	c.Named = func(context.Context) (bundle.ImageList, error) {
+		return bundle.ImageList{
 			Images: []string{"team/app:v*"}, Blocked: func(image string) bool { return image == "team/app:v2" },
 		}, nil
 	}

@@ -31,7 +31,9 @@ type referenceKey struct {
 func (r reference) key() referenceKey { return referenceKey{r.text, r.digest, r.listed} }
 
 // collectRepositories returns the repositories of the bundle, and sets the parts of the state that come from the list.
-func (s *state) collectRepositories(ctx context.Context, from Registries, named Wanted) (_ []*repoContent, err error) {
+func (s *state) collectRepositories(
+	ctx context.Context, from Registries, named ImageList,
+) (_ []*repoContent, err error) {
 	v := requestCollector{from: from, request: s.Request, known: map[referenceKey]*repoContent{}}
 	if err := v.expandPatterns(ctx, &named); err != nil {
 		return nil, err
@@ -78,7 +80,7 @@ func (s *state) collectRepositories(ctx context.Context, from Registries, named 
 }
 
 // read collects the images of the list and of the request.
-func (c *requestCollector) read(ctx context.Context, named Wanted) error {
+func (c *requestCollector) read(ctx context.Context, named ImageList) error {
 	wanted, made, err := named.references()
 	if err != nil {
 		return err

@@ -30,8 +30,8 @@ func createWithGuess(t *testing.T, line http.RoundTripper, guess bundle.Guess, m
 		c := bundle.Creator{
 			From:  bundle.Registries{Client: client, Mirrors: m},
 			Noted: func(all []string) { notes = all },
-			Named: func(context.Context) (bundle.Wanted, error) {
-				return bundle.Wanted{Images: []string{"r.test/a:1"}, Guesses: []bundle.Guess{guess}}, nil
+			Named: func(context.Context) (bundle.ImageList, error) {
+				return bundle.ImageList{Images: []string{"r.test/a:1"}, Guesses: []bundle.Guess{guess}}, nil
 			},
 		}
 		q := request()

@@ -76,7 +76,7 @@ func (s overlaySource) Referrers(ctx context.Context, d digest.Digest) ([]ocispe
 }
 
 // references returns the references to all images of the list.
-func (w Wanted) references() (all []reference, m madeImages, err error) {
+func (w ImageList) references() (all []reference, m madeImages, err error) {
 	m = madeImages{map[digest.Digest][]byte{}, map[digest.Digest][]digest.Digest{}}
 	for _, image := range w.Images {
 		r, err := w.reference(image)

@@ -36,8 +36,8 @@ func TestMadeImagesSurviveAnInterruption(t *testing.T) {
 		return bundle.Made{Image: name, Manifests: [][]byte{text}, Blobs: [][]byte{[]byte(layer)}, Remark: layer}
 	}
 	absent := ocispec.Descriptor{MediaType: base.MediaType, Digest: digest.FromString("absent"), Size: 1}
-	c.Named = func(context.Context) (bundle.Wanted, error) {
-		return bundle.Wanted{Images: []string{"app:1"}, Made: []bundle.Made{
+	c.Named = func(context.Context) (bundle.ImageList, error) {
+		return bundle.ImageList{Images: []string{"app:1"}, Made: []bundle.Made{
 			made("app:2", "on top", nil), made("", "attached", &base.Descriptor), made("", "orphan", &absent),
 		}}, nil
 	}

@@ -11,14 +11,14 @@ import (
 	"skerry.dev/skerry/appliance/oci/olm"
 )
 
-// A Catalog is an operator catalog in [Wanted].
+// A Catalog is an operator catalog in [ImageList].
 type Catalog struct {
 	Operators []Operator
 	// Without changes the catalog in w so that it does not offer the operators with the given names. It is nil if the
 	// catalog must remain unchanged.
-	Without func(ctx context.Context, w *Wanted, incomplete map[string]bool) error
+	Without func(ctx context.Context, w *ImageList, incomplete map[string]bool) error
 	// Finish adds the record and the advice to w, once the offered operators are known.
-	Finish func(w *Wanted)
+	Finish func(w *ImageList)
 }
 
 // An Operator is one version of a package. OLM can install it as soon as its bundle image is present, so that image
@@ -26,7 +26,7 @@ type Catalog struct {
 type Operator struct {
 	Name     string   // for messages; unique in its catalog
 	Bundle   string   // the bundle image
-	Images   []string // including Bundle; those that are not in [Wanted.Images] do not count
+	Images   []string // including Bundle; those that are not in [ImageList.Images] do not count
 	Optional bool     // only an update path needs it
 }
 
@@ -37,7 +37,7 @@ func (o Operator) Incomplete(why string) string {
 }
 
 // ReportIncomplete records that an operator lacks an image.
-func (w *Wanted) ReportIncomplete(o Operator, why string) {
+func (w *ImageList) ReportIncomplete(o Operator, why string) {
 	if o.Optional {
 		w.Warnings = append(w.Warnings, fmt.Sprintf("%s is left out of the update path, because %s", o.Name, why))
 	} else {
@@ -46,7 +46,7 @@ func (w *Wanted) ReportIncomplete(o Operator, why string) {
 }
 
 // bundleImages returns the bundle images of all operators. They have only manifests, and usually claim to be for amd64.
-func (w Wanted) bundleImages() map[string]bool {
+func (w ImageList) bundleImages() map[string]bool {
 	all := map[string]bool{}
 	for _, c := range w.Catalogs {
 		for _, o := range c.Operators {
@@ -84,7 +84,9 @@ func (o Operator) plan(listed map[string]*repoContent) (p plannedOperator, absen
 
 // withhold removes the incomplete operators from their catalogs, and their bundle images from the list. It returns the
 // other operators.
-func (w *Wanted) withhold(ctx context.Context, listed map[string]*repoContent) (complete []plannedOperator, err error) {
+func (w *ImageList) withhold(
+	ctx context.Context, listed map[string]*repoContent,
+) (complete []plannedOperator, err error) {
 	withheld := map[string]bool{}
 	for _, c := range w.Catalogs {
 		incomplete := map[string]bool{}

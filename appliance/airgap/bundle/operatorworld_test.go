@@ -101,10 +101,10 @@ func (g *gap) carry(fields string) (result trip) {
 
 	c, f, dir := g.vendor.creator(), g.file(fields), g.t.TempDir()
 	c.Have, f.Far, f.Catalogs = have, have.Catalogs, c.From
-	c.Named = func(ctx context.Context) (bundle.Wanted, error) {
+	c.Named = func(ctx context.Context) (bundle.ImageList, error) {
 		s, err := f.Images(ctx, c.From.Files)
 		g.far.must(err)
-		return s.Wanted, nil
+		return s.ImageList, nil
 	}
 	c.Advised = func(a bundle.Advice) {
 		result.exceeded = strings.Join(a.Exceeded, "\n")

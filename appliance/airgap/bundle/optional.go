@@ -7,9 +7,9 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// AddOptional is like [Wanted.Add] for an image that the file does not ask for. If the image is missing, the bundle
+// AddOptional is like [ImageList.Add] for an image that the file does not ask for. If the image is missing, the bundle
 // gets a warning, and counts as complete. Add overrides AddOptional, in either order.
-func (w *Wanted) AddOptional(image string, platforms []Platform) {
+func (w *ImageList) AddOptional(image string, platforms []Platform) {
 	if _, known := w.Platforms[image]; known && !w.optional[image] {
 		return
 	}
@@ -22,7 +22,7 @@ func (w *Wanted) AddOptional(image string, platforms []Platform) {
 }
 
 // excuseOptional turns the failures of optional images into warnings.
-func (w *Wanted) excuseOptional(listed map[string]*repoContent) {
+func (w *ImageList) excuseOptional(listed map[string]*repoContent) {
 	for _, image := range slices.Sorted(maps.Keys(w.optional)) {
 		if content := listed[image]; content != nil {
 			w.Warnings = append(w.Warnings, content.lacking...)

@@ -168,7 +168,7 @@ func (claim tagClaim) choosePin(current digest.Digest, unknown error) digest.Dig
 
 // holdPins keeps the pinned images from the pruner, including those that the registry already had.
 func (j *loadJob) holdPins(ctx context.Context) error {
-	if j.Hold == nil {
+	if j.Pin == nil {
 		return nil
 	}
 	for _, r := range j.from.Repositories() {
@@ -179,7 +179,7 @@ func (j *loadJob) holdPins(ctx context.Context) error {
 				pinned, tagged = append(pinned, m.Digest), tagged || len(m.Tags) > 0
 			}
 		}
-		switch err := j.Hold(ctx, j.Into(r.Name), pinned); {
+		switch err := j.Pin(ctx, j.Into(r.Name), pinned); {
 		case err == nil:
 		case !errors.Is(err, errors.ErrUnsupported):
 			return fmt.Errorf("keep the pinned images of %s from the pruner: %w", j.Into(r.Name), err)

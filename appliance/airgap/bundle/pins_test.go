@@ -53,7 +53,7 @@ func TestEachLoadHoldsItsPins(t *testing.T) {
 	near.must(err)
 	for notes, result := range []error{nil, errors.ErrUnsupported} {
 		var held []digest.Digest
-		loader := bundle.Loader{To: far.target(), Hold: func(_ context.Context, _ string, images []digest.Digest) error {
+		loader := bundle.Loader{To: far.target(), Pin: func(_ context.Context, _ string, images []digest.Digest) error {
 			held = images
 			return result
 		}}

@@ -56,7 +56,7 @@ func TestImagesOfAFileHaveTheirOwnPlatforms(t *testing.T) {
 	multi(near, "team/a", "1")
 	multi(near, "team/b", "1")
 	c := near.creator()
-	c.Named = func(context.Context) (w bundle.Wanted, _ error) {
+	c.Named = func(context.Context) (w bundle.ImageList, _ error) {
 		w.Add("team/a:1", []bundle.Platform{{OS: "linux", Architecture: "arm64"}})
 		w.Add("team/b:1", nil)
 		return w, nil
@@ -82,8 +82,8 @@ func TestAListMeansDockerHubForWhatIsNotHere(t *testing.T) {
 	near.push("team/a", "1", 1, nil, 100)
 	near.push("library/nginx", "1", 2, nil, 100)
 	c := near.creator()
-	c.Named = func(context.Context) (bundle.Wanted, error) {
-		return bundle.Wanted{Images: []string{"team/a:1", "nginx:1"}, Hub: true}, nil
+	c.Named = func(context.Context) (bundle.ImageList, error) {
+		return bundle.ImageList{Images: []string{"team/a:1", "nginx:1"}, Hub: true}, nil
 	}
 	q := request()
 	q.File = "a file"

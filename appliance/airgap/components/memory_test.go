@@ -312,7 +312,7 @@ func (r *randomRegistry) change() {
 	case 5:
 		_ = r.DeleteTag(ctx, repo, tag, "ann")
 	case 6:
-		all, _ := r.HeldManifests(repo, false)
+		all, _ := r.StoredManifests(repo, false)
 		for _, m := range all {
 			_ = r.DeleteManifest(ctx, repo, m.Digest, "ann")
 		}

@@ -347,8 +347,8 @@ func TestAPlatformThatTheSourceLacksIsReported(t *testing.T) {
 	_, children := r.push(twoPackages())
 	delete(r.content, children[0].Digest.String())
 	s := r.resolve(entryOf(packageA("") + ", platforms: [{architecture: arm64}]"))
-	creator := bundle.Creator{From: r.from, Named: func(context.Context) (bundle.Wanted, error) {
-		return bundle.Wanted{Made: s.Made}, nil
+	creator := bundle.Creator{From: r.from, Named: func(context.Context) (bundle.ImageList, error) {
+		return bundle.ImageList{Made: s.Made}, nil
 	}}
 	x, err := creator.Create(t.Context(), t.TempDir(), bundle.Request{File: "x", PartSize: bundle.PartSizeDefault})
 	if err == nil || !strings.Contains(err.Error(), "linux/amd64") || len(x.Repositories) != 1 {

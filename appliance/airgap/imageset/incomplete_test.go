@@ -29,8 +29,8 @@ func (r *catalogs) image(tag string) (m, layer ocispec.Descriptor) {
 // create writes a bundle, and replaces the catalog in the registry with the one in the bundle.
 func (r *catalogs) create(dir, entry string, more ...string) (names []string, lacking string) {
 	r.t.Helper()
-	creator := bundle.Creator{From: r.from, Named: func(context.Context) (bundle.Wanted, error) {
-		return r.resolve(entryOf(entry), more...).Wanted, nil //nolint:contextcheck // it uses the test's context
+	creator := bundle.Creator{From: r.from, Named: func(context.Context) (bundle.ImageList, error) {
+		return r.resolve(entryOf(entry), more...).ImageList, nil //nolint:contextcheck // it uses the test's context
 	}}
 	x, err := creator.Create(r.t.Context(), dir, bundle.Request{File: "x", PartSize: bundle.PartSizeDefault})
 	left := new(bundle.LackingError)

@@ -92,7 +92,7 @@ type catalogSelection struct {
 	told      []string // the notes before any image was found missing
 
 	entries    []operator
-	names      []string     // of the catalog in [bundle.Wanted.Records]
+	names      []string     // of the catalog in [bundle.ImageList.Records]
 	far        []olm.Offers // of the catalog's predecessors behind the air gap
 	paths      []updatePath
 	required   map[string]bool // the operators that the file itself selects, as describe names them
@@ -221,7 +221,7 @@ func (c *catalogSelection) selectOperators(s *Set, r catalogRequest) error {
 }
 
 // finish is [bundle.Catalog.Finish].
-func (c *catalogSelection) finish(w *bundle.Wanted) {
+func (c *catalogSelection) finish(w *bundle.ImageList) {
 	offered := olm.Catalog{}
 	if c.from == nil {
 		for name, p := range c.packages {
@@ -264,9 +264,9 @@ func (c *catalogSelection) deselect(operators map[string]bool) {
 
 // without is [bundle.Catalog.Without]. It reports the effects on other versions as lacking, unless only
 // added versions are incomplete.
-func (c *catalogSelection) without(ctx context.Context, w *bundle.Wanted, incomplete map[string]bool) error {
+func (c *catalogSelection) without(ctx context.Context, w *bundle.ImageList, incomplete map[string]bool) error {
 	c.deselect(incomplete)
-	s := &Set{Wanted: *w}
+	s := &Set{ImageList: *w}
 	s.Notes = nil
 	if err := c.filter(ctx, s); err != nil {
 		return fmt.Errorf("mirror.operators: %s: %w", c.image, err)
@@ -274,7 +274,7 @@ func (c *catalogSelection) without(ctx context.Context, w *bundle.Wanted, incomp
 
 	notes := slices.DeleteFunc(s.Notes, func(note string) bool { return slices.Contains(c.told, note) })
 	s.Notes = w.Notes
-	*w = s.Wanted
+	*w = s.ImageList
 
 	for name := range incomplete {
 		if c.required[name] {

@@ -27,7 +27,7 @@ func TestAReleaseIsIncompleteWithoutTheSignaturesOfItsPolicy(t *testing.T) {
 	o.must(err)
 	_, err = bundle.Creator{
 		From:  bundle.Registries{Client: client, Insecure: []string{o.Host}},
-		Named: func(context.Context) (bundle.Wanted, error) { return set.Wanted, nil },
+		Named: func(context.Context) (bundle.ImageList, error) { return set.ImageList, nil },
 	}.Create(t.Context(), t.TempDir(), bundle.Request{File: "file", PartSize: 1 << 20})
 	lacking := new(bundle.LackingError)
 	if !errors.As(err, &lacking) || len(lacking.Images) != 2 {

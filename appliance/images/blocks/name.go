@@ -133,7 +133,7 @@ func (o Operator) resolveShortDigest(name imageName) (digest.Digest, error) {
 func (o Operator) digestsLike(name imageName, repos []meta.RepoName, withDeleted bool) ([]digest.Digest, error) {
 	var matches []digest.Digest
 	for _, repo := range repos {
-		held, err := o.Meta.HeldManifests(repo, withDeleted)
+		held, err := o.Meta.StoredManifests(repo, withDeleted)
 		if err != nil && !meta.Absent(err) {
 			return nil, err
 		}

@@ -160,7 +160,7 @@ func (u imageUsers) describe(
 	_, _, err = u.db.StatManifest(repo, d)
 	image.Absent = meta.Absent(err)
 	if image.Absent {
-		var deleted meta.HeldManifest
+		var deleted meta.StoredManifest
 		deleted, err = u.db.DeletedManifest(repo, d)
 		image.Tags = deleted.Tags
 	} else if err == nil {

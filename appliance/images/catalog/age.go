@@ -9,7 +9,7 @@ import (
 
 // An ageFilter applies the fields Before and Idle of a filter to tags and images.
 type ageFilter struct {
-	want   meta.Wanted // what passes needs
+	want   meta.UseFacts // what passes needs
 	passes func(meta.ImageUse) bool
 }
 
@@ -23,7 +23,7 @@ func newAgeFilter(ctx context.Context, db *meta.DB, v api.Viewer, repo meta.Repo
 		elsewhere, err = attachedElsewhere(ctx, db, v, repo)
 	}
 	return ageFilter{
-		want: meta.Wanted{Pulls: !f.Idle.IsZero(), Attached: byAge},
+		want: meta.UseFacts{Pulls: !f.Idle.IsZero(), Attached: byAge},
 		passes: func(u meta.ImageUse) bool {
 			old := f.Before.IsZero() || u.Pushed.Before(f.Before)
 			attached := u.Attached || elsewhere[u.Tag]

@@ -50,7 +50,7 @@ type subjects map[digest.Digest]bool
 func absentSubjects(db *meta.DB, repo meta.RepoName) (subjects, error) {
 	const prefix = "sha" // of all attached tags
 	absent := subjects{}
-	err := db.EachTag(repo, prefix, meta.Wanted{Attached: true}, func(u meta.ImageUse) bool {
+	err := db.EachTag(repo, prefix, meta.UseFacts{Attached: true}, func(u meta.ImageUse) bool {
 		if d := u.Tag.AttachedTo(); d != "" && !u.Attached {
 			absent[d] = true
 		}

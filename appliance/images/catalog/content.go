@@ -31,7 +31,7 @@ func (c *Catalog) Contents(ctx context.Context, v api.Viewer, repo meta.RepoName
 	}
 	var tags []meta.Tag
 	seen := 0
-	err = c.Meta.EachTag(repo, "", meta.Wanted{}, func(u meta.ImageUse) bool {
+	err = c.Meta.EachTag(repo, "", meta.UseFacts{}, func(u meta.ImageUse) bool {
 		if !isAttached(u.Tag) {
 			tags = append(tags, u.Tag)
 		}

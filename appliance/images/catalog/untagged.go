@@ -27,7 +27,7 @@ func (c *Catalog) expand(ctx context.Context, repo meta.RepoName, short string) 
 		return "", err
 	}
 	defer done()
-	all, err := c.Meta.HeldManifests(repo, false)
+	all, err := c.Meta.StoredManifests(repo, false)
 	if err != nil {
 		return "", err
 	}

@@ -11,7 +11,7 @@ import (
 // limitToExpected reduces a choice to the tags that have their expected images, and to the images that have no other
 // tags. It adds a refusal to the report for the rest.
 func limitToExpected(
-	named deletion.Choice, repo meta.RepoName, held []meta.HeldManifest, expect api.Expected, report *api.ImagesReport,
+	named deletion.Choice, repo meta.RepoName, held []meta.StoredManifest, expect api.Expected, report *api.ImagesReport,
 ) deletion.Choice {
 	if expect == nil {
 		return named

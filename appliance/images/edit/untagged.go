@@ -57,7 +57,7 @@ func (e *Editor) planUntagged(ctx context.Context, repo meta.RepoName, images []
 	if err != nil {
 		return nil, err
 	}
-	held, err := e.Meta.HeldManifests(repo, false)
+	held, err := e.Meta.StoredManifests(repo, false)
 	if err != nil {
 		return nil, err
 	}

@@ -212,7 +212,7 @@ func TestAnImageOfARolloutNeedsNoUpstream(t *testing.T) {
 	inWorld(t, resource.Upstream{}, func(w *world) {
 		d := w.far.put("a", "a")
 		centre := meta.Origin{Name: "centre.test/" + app, Via: app}
-		w.must(w.cache.ImportWanted(w.t.Context(), cache.Wanted{Repo: app, Digest: d, Actor: "rollout"}, centre))
+		w.must(w.cache.ImportManifest(w.t.Context(), cache.ManifestImport{Repo: app, Digest: d, Actor: "rollout"}, centre))
 		w.restartInOutage()
 		w.wantTags("stale 404", meta.AttachedTags(d)...)
 	})

@@ -34,7 +34,7 @@ func (c *Cache) delta(
 	if err := c.Links.later(hostOf(c.firstSource(ctx, rb.Origin)), urgency); err != nil {
 		return nil, err
 	}
-	return c.Deltas.Plan(ctx, exchange.Wanted{
+	return c.Deltas.Plan(ctx, exchange.LayerRequest{
 		Repo: rb.Repo, Layer: rb.Blob, Sender: from, Near: c.near,
 		Ask: func(ctx context.Context, q remote.DeltaRequest, urgency int) (a remote.DeltaAnswer, err error) {
 			ctx = job.Counted(ctx) // with only one attempt, one 502 would cost the whole layer

@@ -121,9 +121,9 @@ func TestABlockedImageIsNotFetched(t *testing.T) {
 		if err := w.cache.Manifest(w.request(), app, "", bad.Digest); !admission.Denied(err) {
 			w.t.Errorf("by digest: %v", err)
 		}
-		renamed := cache.Wanted{Repo: app, Digest: digest.SHA512.FromBytes(bad.Payload)}
+		renamed := cache.ManifestImport{Repo: app, Digest: digest.SHA512.FromBytes(bad.Payload)}
 		renamed.Read.Payload = bad.Payload
-		if err := w.cache.ImportWanted(w.t.Context(), renamed, origin()); !admission.Denied(err) {
+		if err := w.cache.ImportManifest(w.t.Context(), renamed, origin()); !admission.Denied(err) {
 			w.t.Errorf("with another algorithm: %v", err)
 		}
 		found := imagestream.Found{Digest: bad.Digest}

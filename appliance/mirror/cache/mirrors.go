@@ -196,7 +196,7 @@ func (c *Cache) localRepository(r remote.Repository) meta.RepoName {
 }
 
 // copyLocalAs is like copyLocal, but calls mayCopy first.
-func (c *Cache) copyLocalAs(ctx context.Context, w Wanted, r remote.Repository, from meta.RepoName) error {
+func (c *Cache) copyLocalAs(ctx context.Context, w ManifestImport, r remote.Repository, from meta.RepoName) error {
 	if err := c.mayCopy(ctx, w.Repo, r, from); err != nil {
 		return err
 	}

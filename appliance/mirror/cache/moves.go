@@ -13,7 +13,7 @@ import (
 )
 
 // importForUser imports a manifest with its tag. If the gate guards the tag, it waits for the scan as a push does.
-func (c *Cache) importForUser(ctx context.Context, w Wanted, origins []meta.Origin) error {
+func (c *Cache) importForUser(ctx context.Context, w ManifestImport, origins []meta.Origin) error {
 	return admission.NewMover(c.Meta, c.admission, c.Scanner).Move(ctx, admission.Move{
 		Repo: w.Repo, Tags: []meta.Tag{w.Tag}, Digest: w.Digest, Payload: w.Read.Payload, Actor: w.by(),
 		Limit: admission.WaitMax, Confirm: c.ReadIndex,
@@ -27,7 +27,7 @@ func (c *Cache) importForUser(ctx context.Context, w Wanted, origins []meta.Orig
 }
 
 // storeForScan imports a manifest without its tag, unless it is here.
-func (c *Cache) storeForScan(ctx context.Context, w Wanted, origins []meta.Origin) error {
+func (c *Cache) storeForScan(ctx context.Context, w ManifestImport, origins []meta.Origin) error {
 	if _, _, err := c.Meta.StatManifest(w.Repo, w.Digest); !meta.Absent(err) {
 		return err
 	}
@@ -54,7 +54,7 @@ func (c *Cache) MayFollow(ctx context.Context, from, to meta.RepoName, tag meta.
 	if err != nil {
 		return err
 	}
-	if err := keep.NextImage(ctx, c.Meta, to, tag, keep.HeldTag{Present: now.Digest, Next: d}); err != nil {
+	if err := keep.NextImage(ctx, c.Meta, to, tag, keep.WaitingTag{Present: now.Digest, Next: d}); err != nil {
 		return err
 	}
 	if _, _, err := c.Meta.StatManifest(to, d); !meta.Absent(err) {

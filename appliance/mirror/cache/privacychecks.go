@@ -36,7 +36,7 @@ func (c *Cache) separateFromServed(ctx context.Context, repo meta.RepoName, imag
 	if found, err := c.privacies.get(repo); err != nil || found.closed() && !found.hasServedMark() {
 		return err
 	}
-	held, err := c.heldManifests(repo)
+	held, err := c.storedManifests(repo)
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (c *Cache) servedManifests(repo meta.RepoName) (served []digest.Digest, err
 	if found, err := c.privacies.get(repo); err != nil || found.closed() {
 		return nil, err
 	}
-	held, err := c.heldManifests(repo)
+	held, err := c.storedManifests(repo)
 	if err != nil {
 		return nil, err
 	}

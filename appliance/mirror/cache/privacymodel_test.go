@@ -420,9 +420,9 @@ func (m *privacyModel) hides(d digest.Digest) bool {
 func (m *privacyModel) rest() {
 	m.tell("rest")
 	m.settle()
-	held, _ := m.meta.HeldManifests(app, true) // none in a missing repository
+	held, _ := m.meta.StoredManifests(app, true) // none in a missing repository
 
-	hasHidden := slices.ContainsFunc(held, func(h meta.HeldManifest) bool { return m.hides(h.Digest) })
+	hasHidden := slices.ContainsFunc(held, func(h meta.StoredManifest) bool { return m.hides(h.Digest) })
 	if withholds := m.cache.Withholds(app); withholds != hasHidden && len(held) > 0 {
 		m.failf("5: the repository is hidden: %t, but has a withheld manifest: %t", withholds, hasHidden)
 	}

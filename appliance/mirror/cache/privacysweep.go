@@ -131,7 +131,7 @@ func (s *privacySweep) findDue() error {
 // needless without a change.
 func (s *privacySweep) sweep(ctx context.Context, repo meta.RepoName) (waits bool, err error) {
 	lists := s.privacies.lists(repo) // first, so that the manifests are at least as new
-	held, err := s.heldManifests(repo)
+	held, err := s.storedManifests(repo)
 	if err != nil {
 		return true, err
 	}
@@ -159,14 +159,14 @@ func (s *privacySweep) sweep(ctx context.Context, repo meta.RepoName) (waits boo
 	}
 
 	// The collection is no change of images.
-	hasDeleted := slices.ContainsFunc(held, func(m meta.HeldManifest) bool { return m.Deleted })
+	hasDeleted := slices.ContainsFunc(held, func(m meta.StoredManifest) bool { return m.Deleted })
 	isEmpty := len(held) == 0 && s.hasFetched(repo)
 	return len(needless) > 0 || hasDeleted || isEmpty, err
 }
 
 // needlessLists returns the lists of marks that have no effect on a held manifest.
 func (s *privacySweep) needlessLists(
-	repo meta.RepoName, lists map[string]markList, held []meta.HeldManifest,
+	repo meta.RepoName, lists map[string]markList, held []meta.StoredManifest,
 ) (needless []recordVersion, err error) {
 	found, err := s.privacies.get(repo)
 	if err != nil {

@@ -19,7 +19,7 @@ const (
 	everybody
 )
 
-func (c *Cache) readersOfManifest(ctx context.Context, of cachedRepo, m meta.HeldManifest) (readership, error) {
+func (c *Cache) readersOfManifest(ctx context.Context, of cachedRepo, m meta.StoredManifest) (readership, error) {
 	if err := c.confirmInTurn(ctx, of, m); !remote.Rejected(err) {
 		return everybody, err
 	}

@@ -70,7 +70,7 @@ func (c *Cache) follow(
 	if err != nil {
 		return fmt.Errorf("%w: %w", errStreamUnread, err)
 	}
-	w := Wanted{Repo: repo, Tag: tag, Digest: found.Digest, Named: found.Tag}
+	w := ManifestImport{Repo: repo, Tag: tag, Digest: found.Digest, Named: found.Tag}
 	if waiting, _ := c.Meta.MessagesOf(repo, found.Tag); tag == "" && len(waiting) > 0 {
 		w.Named = "" // the tag has a newer change here, so a pull by digest must not move it
 	}
@@ -82,7 +82,7 @@ func (c *Cache) follow(
 
 // recheck updates the tag if the stream changed while its image was imported. The follower of image streams may have
 // seen that change too early, when the tag did not exist here.
-func (c *Cache) recheck(ctx context.Context, within time.Duration, w Wanted) error {
+func (c *Cache) recheck(ctx context.Context, within time.Duration, w ManifestImport) error {
 	now, err := c.Kubernetes.Names(ctx, within, w.Repo, w.Tag)
 	if err != nil || now == w.Digest {
 		return nil //nolint:nilerr // the import was right a moment ago
@@ -108,7 +108,7 @@ func (c *Cache) recheck(ctx context.Context, within time.Duration, w Wanted) err
 }
 
 // importFound imports what a stream names: from a repository here if possible, else from its sources.
-func (c *Cache) importFound(ctx context.Context, w Wanted, found imagestream.Found) error {
+func (c *Cache) importFound(ctx context.Context, w ManifestImport, found imagestream.Found) error {
 	origins := originsOf(w.Repo, found.Sources)
 	promoted := found.Giver != "" && found.Giver != w.Repo
 	imported := slices.ContainsFunc(origins, func(at meta.Origin) bool { return !c.Objects.Ours(at.Registry()) })
@@ -123,7 +123,7 @@ func (c *Cache) importFound(ctx context.Context, w Wanted, found imagestream.Fou
 		}
 	}
 	w.Again = c.pruned(w.Repo, w.Digest)
-	return c.ImportWanted(ctx, w, origins...)
+	return c.ImportManifest(ctx, w, origins...)
 }
 
 // pruned reports whether a manifest was deleted only because nothing seemed to need it. Such a manifest may come back,

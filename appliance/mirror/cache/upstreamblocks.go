@@ -46,7 +46,7 @@ func (c *Cache) NoteTag(ctx context.Context, at meta.Origin, tag meta.Tag, next 
 		return
 	}
 	if next.Digest == now.Digest && c.Leadership.HasLeader() {
-		_ = keep.EndHold(ctx, c.Meta, repo, tag) // the next lookup tries again
+		_ = keep.ForgetNextImage(ctx, c.Meta, repo, tag) // the next lookup tries again
 		c.adoptCopy(ctx, repo, tag, now.Digest)
 	}
 	if blocked || next.MayDeny && next.Digest != now.Digest {
@@ -129,7 +129,7 @@ func (c *Cache) upstreamBlockProblems() []problem.Problem {
 }
 
 func (c *Cache) heldTagProblems() []problem.Problem {
-	held, err := keep.HeldTags(c.Meta.DB)
+	held, err := keep.WaitingTags(c.Meta.DB)
 	if err != nil {
 		return []problem.Problem{problem.CachedTagsHeld.New("Their list cannot be read: " + err.Error())}
 	}

@@ -13,7 +13,7 @@ import (
 // describeDenial returns the line of a report for an image that a block or the gate keeps from its tag.
 func describeDenial(image string, err error) string {
 	denied, is := errors.AsType[*admission.DeniedError](err)
-	if is && !errors.As(err, new(*admission.HeldError)) && !errors.As(err, new(*admission.RejectedError)) {
+	if is && !errors.As(err, new(*admission.TagWaitsError)) && !errors.As(err, new(*admission.RejectedError)) {
 		return image + ": " + denied.Describe()
 	}
 	return fmt.Sprintf("%s: %v", image, err)

@@ -40,7 +40,7 @@ type transfer struct {
 	byRollout func(string) bool  // see [CentreRequest]; nil unless the image is for a rollout
 	legacy    bool
 	limited   bool // the quotas apply, as to a push
-	follows   bool // see [cache.Wanted]
+	follows   bool // see [cache.ManifestImport]
 	repeated  bool // the import is scheduled, or has a list of tags, so local tags stay; see [cache.Cache.KeepsTag]
 	setsLocal bool // see [transfer.overridesUpstream]
 	pinned    bool // the user has named the digest

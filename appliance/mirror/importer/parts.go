@@ -162,7 +162,7 @@ func (i *imageTransfer) storeNode(ctx context.Context, as meta.Tag, n graph.Node
 	case i.tagPointsTo(as, n.Digest), i.awaitsPass(n.Digest):
 		return i.amend(ctx, n, thorough)
 	}
-	return i.store(ctx, n, cache.Wanted{Later: as})
+	return i.store(ctx, n, cache.ManifestImport{Later: as})
 }
 
 // storePart stores an entry or an attachment. An existing attachment tag moves only after the new blobs have arrived.
@@ -175,9 +175,9 @@ func (i *imageTransfer) storePart(ctx context.Context, n graph.Node, thorough bo
 		tag = meta.Tag(n.Tags[0])
 	}
 	if i.hasTag(tag) {
-		return i.store(ctx, n, cache.Wanted{Later: tag})
+		return i.store(ctx, n, cache.ManifestImport{Later: tag})
 	}
-	return i.store(ctx, n, cache.Wanted{Tag: tag})
+	return i.store(ctx, n, cache.ManifestImport{Tag: tag})
 }
 
 // amend stores a manifest again if its record may lack a blob. Old records have neither foreign layers nor the
@@ -188,19 +188,19 @@ func (i *imageTransfer) amend(ctx context.Context, n graph.Node, thorough bool) 
 		return meta.Absent(err)
 	})
 	if unlinked || thorough && len(n.Optional) > 0 {
-		return i.store(ctx, n, cache.Wanted{Amend: true})
+		return i.store(ctx, n, cache.ManifestImport{Amend: true})
 	}
 	return nil
 }
 
 // store imports a manifest without its blobs. w has only the options that differ between the calls.
-func (i *imageTransfer) store(ctx context.Context, n graph.Node, w cache.Wanted) error {
+func (i *imageTransfer) store(ctx context.Context, n graph.Node, w cache.ManifestImport) error {
 	w.Repo, w.Digest = i.repo, n.Digest
 	w.Actor, w.Limited = i.actor, i.limited
 	w.Named, w.Again = w.Tag, true
 	w.SparesLocal = i.repeated && w.Was == nil
 	w.Read = meta.Manifest{Digest: n.Digest, MediaType: n.MediaType, Payload: n.Payload}
-	return i.Cache.ImportWanted(ctx, w, i.at)
+	return i.Cache.ImportManifest(ctx, w, i.at)
 }
 
 // tagAttachments sets the attachment tags of a graph. A tag that is rejected here becomes a gap.
@@ -230,7 +230,7 @@ func (i *imageTransfer) setTag(ctx context.Context, tag meta.Tag, n graph.Node) 
 		return nil
 	}
 	isRoot := tag == i.as
-	w := cache.Wanted{Tag: tag, Follows: i.follows && isRoot, Local: i.setsLocal && isRoot}
+	w := cache.ManifestImport{Tag: tag, Follows: i.follows && isRoot, Local: i.setsLocal && isRoot}
 	if isRoot && i.limits.keepTags {
 		w.Was = &i.was
 	}

@@ -38,8 +38,8 @@ func SplitYAML(r *bufio.Reader, each func(text []byte) error) error {
 	}
 }
 
-// SplitJSON is [SplitYAML] for a stream of JSON values. After a syntax error, the rest of the stream is one document, so
-// that the caller's parser reports the error.
+// SplitJSON is [SplitYAML] for a stream of JSON values. After a syntax error, the rest of the stream is one document,
+// so that the caller's parser reports the error.
 func SplitJSON(r *bufio.Reader, each func(text []byte) error) error {
 	limited := &io.LimitedReader{R: r}
 	for in := jsontext.NewDecoder(limited, plain.Lenient()); ; {

@@ -73,7 +73,7 @@ func (w *world) index(name string, parts ...string) {
 // plan decides about the deletion of tags.
 func (w *world) plan(used meta.InUse, tags ...meta.Tag) *deletion.Plan {
 	w.t.Helper()
-	held, err := w.store.HeldManifests(repo, false)
+	held, err := w.store.StoredManifests(repo, false)
 	w.must(err)
 	rules, err := w.store.TagRules()
 	w.must(err)
@@ -195,7 +195,7 @@ func TestAnIndexIsRefusedBeforeItsPushIfItsPartsDoNotFit(t *testing.T) {
 
 func TestADryRunRestoresNothing(t *testing.T) {
 	w := newWorld(t)
-	held, err := w.store.HeldManifests(repo, false)
+	held, err := w.store.StoredManifests(repo, false)
 	w.must(err)
 	p := deletion.NewPlan(repo, held, nil, nil)
 	p.Decide(deletion.Choice{Manifest: func(d digest.Digest) (bool, bool) { return d == of("sbom"), d == of("sbom") }})

@@ -16,14 +16,14 @@ import (
 // that are deleted are restored, too. It returns what it has restored, also after an error.
 func Restore(
 	ctx context.Context, store *meta.Store, repo meta.RepoName, images []digest.Digest, actor string,
-) ([]meta.HeldManifest, error) {
+) ([]meta.StoredManifest, error) {
 	return restore(ctx, store, repo, images, time.Time{}, actor)
 }
 
 // restore is [Restore] without the manifests that were deleted before since.
 func restore(
 	ctx context.Context, store *meta.Store, repo meta.RepoName, images []digest.Digest, since time.Time, actor string,
-) ([]meta.HeldManifest, error) {
+) ([]meta.StoredManifest, error) {
 	if len(images) == 0 {
 		return nil, nil
 	}
@@ -32,21 +32,21 @@ func restore(
 		return nil, err
 	}
 
-	tooOld := func(m meta.HeldManifest) bool { return m.DeletedAt.Before(since) }
+	tooOld := func(m meta.StoredManifest) bool { return m.DeletedAt.Before(since) }
 	return undeleteAll(ctx, store, repo, slices.DeleteFunc(family.Deleted(images...), tooOld), actor)
 }
 
 // A Family has the manifests of a repository, including the deleted ones, and knows which belong to an image.
 type Family struct {
-	byDigest map[digest.Digest]meta.HeldManifest
+	byDigest map[digest.Digest]meta.StoredManifest
 	about    map[digest.Digest][]digest.Digest // from an image to its signatures and other artifacts
 }
 
 // ReadFamily reads the manifests of a repository.
 func ReadFamily(db *meta.DB, repo meta.RepoName) (Family, error) {
-	held, err := db.HeldManifests(repo, true)
+	held, err := db.StoredManifests(repo, true)
 
-	f := Family{map[digest.Digest]meta.HeldManifest{}, map[digest.Digest][]digest.Digest{}}
+	f := Family{map[digest.Digest]meta.StoredManifest{}, map[digest.Digest][]digest.Digest{}}
 	for _, m := range held {
 		f.byDigest[m.Digest] = m
 		f.about[m.Subject] = append(f.about[m.Subject], m.Digest)
@@ -58,7 +58,7 @@ func ReadFamily(db *meta.DB, repo meta.RepoName) (Family, error) {
 }
 
 // Deleted returns the deleted manifests among some images and all that belongs to them.
-func (f Family) Deleted(images ...digest.Digest) (lost []meta.HeldManifest) {
+func (f Family) Deleted(images ...digest.Digest) (lost []meta.StoredManifest) {
 	done := map[digest.Digest]bool{}
 	for rest := slices.Clone(images); len(rest) > 0; rest = rest[1:] {
 		d := rest[0]
@@ -78,8 +78,8 @@ func (f Family) Deleted(images ...digest.Digest) (lost []meta.HeldManifest) {
 
 // undeleteAll returns the manifests that it has restored, also after an error. It skips those that are gone or back.
 func undeleteAll(
-	ctx context.Context, store *meta.Store, repo meta.RepoName, lost []meta.HeldManifest, actor string,
-) (restored []meta.HeldManifest, err error) {
+	ctx context.Context, store *meta.Store, repo meta.RepoName, lost []meta.StoredManifest, actor string,
+) (restored []meta.StoredManifest, err error) {
 	for some := range slices.Chunk(lost, AtOnce) {
 		var restoring errgroup.Group
 		back := make([]bool, len(some))
@@ -111,7 +111,7 @@ func undeleteAll(
 // deleted.
 func restoreDeleted(
 	ctx context.Context, store *meta.Store, repo meta.RepoName, manifests []digest.Digest, actor string,
-) ([]meta.HeldManifest, error) {
+) ([]meta.StoredManifest, error) {
 	var lost []digest.Digest
 	var since time.Time
 	for _, d := range manifests {

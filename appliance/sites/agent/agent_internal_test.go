@@ -107,7 +107,9 @@ func (w *world) want(images string, withdrawals ...api.Withdrawal) api.CentreSta
 	w.state.State, w.term.turns = d, []string{"base"}
 	base := w.rollout
 	base.Name, base.Revision, base.Attached = "base", d, sites.EmptyList
-	w.state.Wanted = &sites.Wanted{Site: "ship", Spec: w.spec, Rollouts: []sites.Rollout{base}, Withdrawals: withdrawals}
+	w.state.DesiredState = &sites.DesiredState{
+		Site: "ship", Spec: w.spec, Rollouts: []sites.Rollout{base}, Withdrawals: withdrawals,
+	}
 	return w.follow(sites.Documents{d: doc})
 }
 
@@ -150,7 +152,7 @@ func TestWhatPodsUseStays(t *testing.T) {
 	w.is(w.want("a=1 c=3", bad), "Ready", "it is not known", "a=1 b=2 c=3")
 	w.away = nil
 	w.is(w.want("a=1 c=3", bad), "Ready", "", "c=3")
-	if all, _ := w.Meta.HeldManifests("app", false); len(all) != 1 {
+	if all, _ := w.Meta.StoredManifests("app", false); len(all) != 1 {
 		t.Errorf("the site has %d images, want 1", len(all))
 	}
 }

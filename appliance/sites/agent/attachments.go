@@ -93,7 +93,7 @@ func (p *reconcilePass) reportGaps(j *rolloutJob, i sites.Image, s sites.Survey)
 		switch text := gap.Describe(i.String()); {
 		case errors.Is(gap.Err, plain.ErrLimit):
 			j.fail("%s", text)
-		case !gap.Attached && gap.Platform != nil && len(p.l.Wanted.Spec.Platforms) > 0:
+		case !gap.Attached && gap.Platform != nil && len(p.l.Desired.Spec.Platforms) > 0:
 			j.fail("%s; push it there, or change spec.platforms of the site", text)
 		default:
 			j.notes = append(j.notes, text)

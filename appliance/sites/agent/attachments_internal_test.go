@@ -24,7 +24,7 @@ func (w *world) wantSigned(attachments ...string) api.CentreStatus {
 	w.must(err)
 	revision := digest.FromBytes(doc)
 	w.state.Counter++
-	w.state.State, w.state.Wanted = revision, &sites.Wanted{Site: "ship"}
+	w.state.State, w.state.DesiredState = revision, &sites.DesiredState{Site: "ship"}
 	for n, text := range attachments {
 		a := api.Attachment{Digest: image(text).Digest, Tag: image(text).Tag}
 		list, docs, err := sites.List{i.Ref(): {Manifests: []api.Attachment{a}}}.Encode()

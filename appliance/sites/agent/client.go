@@ -150,7 +150,7 @@ func (a *Agent) sync(ctx context.Context, p *reconcilePass) (every time.Duration
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now, _ := a.login(loginSecret); now == nil || *now != *p.login || ctx.Err() != nil { // left, or joined again
-		return p.l.Wanted.Spec.Interval(), true
+		return p.l.Desired.Spec.Interval(), true
 	}
 	if state.State != "" {
 		taken := a.storeState(ctx, p.login.Site, state, docs)
@@ -180,7 +180,7 @@ func (a *Agent) sync(ctx context.Context, p *reconcilePass) (every time.Duration
 		a.Log.InfoContext(ctx, "the centre responds again")
 	}
 	l, _ := a.ledger() // after an error, the default applies
-	return l.Wanted.Spec.Interval(), err != nil
+	return l.Desired.Spec.Interval(), err != nil
 }
 
 // exchange sends a report, and returns the state with the documents that the site lacks. If a document does not come,
@@ -219,7 +219,7 @@ func (a *Agent) exchange(
 		}
 		return doc, err
 	}
-	for _, r := range cmp.Or(s.Wanted, &sites.Wanted{}).Rollouts {
+	for _, r := range cmp.Or(s.DesiredState, &sites.DesiredState{}).Rollouts {
 		if r.Revision.Validate() == nil && !a.revisions.Has(r.Revision) {
 			if docs[r.Revision], err = fetch(r.Revision); err != nil {
 				break

@@ -159,7 +159,7 @@ func (a *Agent) scheduleDownload(ctx context.Context, p *reconcilePass) {
 	d.cause = nil
 	go func() { // stop waits for it
 		defer close(done)
-		ok := a.download(ctx, j, images, p.l.Wanted.Spec.Platforms)
+		ok := a.download(ctx, j, images, p.l.Desired.Spec.Platforms)
 		d.mu.Lock()
 		d.names, d.failed = nil, !ok && ctx.Err() == nil
 		d.mu.Unlock()

@@ -24,7 +24,7 @@ func TestAProtectedOldTagDoesNotStopARollout(t *testing.T) {
 	w.is(w.want("stable=3 v3=3"), "Ready", "(and 1 more)", "stable=3 v1=1 v2=2 v3=3")
 	w.protectTags("none")
 	w.is(w.want("stable=3 v3=3"), "Ready", "", "stable=3 v3=3")
-	if all, _ := w.Meta.HeldManifests("app", false); len(all) != 1 {
+	if all, _ := w.Meta.StoredManifests("app", false); len(all) != 1 {
 		t.Errorf("the site has %d images, want 1", len(all))
 	}
 }

@@ -30,14 +30,14 @@ type ledger struct {
 	Centre  sites.Peer    `json:"centre"`
 	Contact time.Time     `json:"contact,omitzero"`
 	State   digest.Digest `json:"state,omitempty"`
-	// Wanted is the last state without its withdrawals. During a hold, it keeps the rest of the state before.
-	Wanted      sites.Wanted                `json:"wanted"`
+	// Desired is the last state without its withdrawals. During a hold, it keeps the rest of the state before.
+	Desired     sites.DesiredState          `json:"wanted"`
 	Withdrawals []withdrawal                `json:"withdrawals,omitempty"`
 	Progress    map[string]*rolloutProgress `json:"progress,omitempty"` // by keyOf
 	// Former has the tags and images of rollouts that no longer select the site.
 	Former []sites.Image `json:"former,omitempty"`
 
-	// Epoch is the site's own epoch in which the centre has confirmed Wanted. Old ledgers lack it.
+	// Epoch is the site's own epoch in which the centre has confirmed Desired. Old ledgers lack it.
 	Epoch string `json:"epoch,omitempty"`
 	// Managed is true once the site has prepared for spec.managed; see [Agent.beginManaging].
 	Managed bool `json:"managed,omitempty"`
@@ -94,7 +94,7 @@ type contentKey struct{ revision, list digest.Digest }
 // contents returns what the site applies, and what it must apply next.
 func (l *ledger) contents() map[contentKey]bool {
 	all := map[contentKey]bool{}
-	for _, r := range l.Wanted.Rollouts {
+	for _, r := range l.Desired.Rollouts {
 		all[contentKey{r.Revision, r.Attached}] = true
 	}
 	for _, p := range l.Progress {
@@ -105,7 +105,7 @@ func (l *ledger) contents() map[contentKey]bool {
 
 // unlisted reports whether the state has a revision without a list of attachments.
 func (l *ledger) unlisted() bool {
-	return slices.ContainsFunc(l.Wanted.Rollouts, func(r sites.Rollout) bool {
+	return slices.ContainsFunc(l.Desired.Rollouts, func(r sites.Rollout) bool {
 		return r.Revision != "" && r.Attached == ""
 	})
 }
@@ -168,7 +168,7 @@ func (a *Agent) storeState(ctx context.Context, name string, s sites.State, docs
 	switch {
 	case refused != nil:
 		refused = rejectedStateError{fmt.Errorf("the state of the centre is rejected, because %w", refused)}
-	case s.Wanted == nil:
+	case s.DesiredState == nil:
 	case s.Site != name:
 		refused = rejectedStateError{fmt.Errorf("the state is for the site %.100q, and this is %s", s.Site, name)}
 	case len(s.Needs) > 0:
@@ -198,9 +198,9 @@ func (a *Agent) storeState(ctx context.Context, name string, s sites.State, docs
 func (l *ledger) confirm(s sites.State, epoch string) bool {
 	fresh := s.Seen == epoch
 	if l.Epoch == "" {
-		fresh = s.Wanted != nil && (fresh || s.Seen == "")
+		fresh = s.DesiredState != nil && (fresh || s.Seen == "")
 	}
-	if !fresh || l.Wanted.Hold || l.Epoch == epoch {
+	if !fresh || l.Desired.Hold || l.Epoch == epoch {
 		return false
 	}
 	l.Epoch = epoch
@@ -211,8 +211,8 @@ func (l *ledger) confirm(s sites.State, epoch string) bool {
 func (a *Agent) setWanted(ctx context.Context, l *ledger, s sites.State, docs map[digest.Digest][]byte) error {
 	if s.Hold {
 		l.State = s.State
-		l.Wanted.Site = s.Site
-		l.Wanted.Hold = true
+		l.Desired.Site = s.Site
+		l.Desired.Hold = true
 		return nil
 	}
 	if _, err := s.Spec.LinkAt(a.Now()); err != nil {
@@ -240,8 +240,8 @@ func (a *Agent) setWanted(ctx context.Context, l *ledger, s sites.State, docs ma
 	if err := a.retire(l, keys); err != nil {
 		return err
 	}
-	l.State, l.Wanted = s.State, *s.Wanted
-	l.Wanted.Withdrawals = nil
+	l.State, l.Desired = s.State, *s.DesiredState
+	l.Desired.Withdrawals = nil
 	l.Managed = l.Managed && s.Spec.Managed
 	_ = a.beginManaging(ctx, l) // each pass tries again, and reports the error
 	return nil

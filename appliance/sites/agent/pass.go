@@ -100,7 +100,7 @@ func (a *Agent) newPass(ctx context.Context, lookOnly bool) (p *reconcilePass, e
 }
 
 func (p *reconcilePass) apply(ctx context.Context) error {
-	limits, err := p.l.Wanted.Spec.LinkAt(p.now)
+	limits, err := p.l.Desired.Spec.LinkAt(p.now)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (p *reconcilePass) plan() error {
 	p.deciders = map[sites.Name]*rolloutJob{}
 	p.spared = map[sites.Name]bool{}
 	p.attached = map[sites.Name]digest.Digest{}
-	for _, r := range p.l.Wanted.Rollouts {
+	for _, r := range p.l.Desired.Rollouts {
 		j, err := p.newJob(r)
 		if err != nil {
 			return fmt.Errorf("rollout %s: %w", r.Name, err)
@@ -179,7 +179,7 @@ func (p *reconcilePass) newJob(r sites.Rollout) (*rolloutJob, error) {
 		Name: r.Name, Revision: j.rolloutProgress.Revision, Attached: j.rolloutProgress.Attached,
 	}
 	windows, err := resource.SiteSpec{
-		Link: resource.WindowsAsLink(r.Windows), TimeZone: p.l.Wanted.Spec.TimeZone,
+		Link: resource.WindowsAsLink(r.Windows), TimeZone: p.l.Desired.Spec.TimeZone,
 	}.LinkAt(p.now)
 	j.opens = cache.LimitsOf(windows).Wait(p.now)
 	return j, err
@@ -208,7 +208,7 @@ func (a *Agent) leftovers(l *ledger, earlier, next []sites.Image) (all []sites.I
 }
 
 // stopped reports whether nothing may be fetched or changed for a rollout.
-func (p *reconcilePass) stopped(j *rolloutJob) bool { return p.frozen || p.l.Wanted.Hold || j.Paused }
+func (p *reconcilePass) stopped(j *rolloutJob) bool { return p.frozen || p.l.Desired.Hold || j.Paused }
 
 // applyRollout applies one rollout.
 func (p *reconcilePass) applyRollout(ctx context.Context, j *rolloutJob) (err error) {
@@ -299,7 +299,7 @@ func (p *reconcilePass) surveyImage(
 		return i, sites.Survey{}, err
 	}
 	// The survey is local. If an impatient caller could end it, the site would seem to have failed.
-	s, err := i.Survey(context.WithoutCancel(ctx), p.Meta.DB, p.Disk.Has, p.l.Wanted.Spec.Platforms)
+	s, err := i.Survey(context.WithoutCancel(ctx), p.Meta.DB, p.Disk.Has, p.l.Desired.Spec.Platforms)
 	return i, s, err
 }
 

@@ -259,7 +259,7 @@ func (p *reconcilePass) moveAndDrop(ctx context.Context, j *rolloutJob, moves, d
 // removeLeftovers removes the images that only earlier revisions of a rollout named. Their tags must have moved or
 // gone.
 func (p *reconcilePass) removeLeftovers(ctx context.Context, j *rolloutJob) (errs error) {
-	if p.l.Wanted.Hold || j.Paused {
+	if p.l.Desired.Hold || j.Paused {
 		return nil
 	}
 	before := len(j.Leftovers)

@@ -20,7 +20,7 @@ func (p *reconcilePass) finish(unwritable, failed error) {
 	r.Version = p.Version
 	r.Problem = p.term.refusal
 	r.Paused = p.l.paused(p.now)
-	r.Held = p.l.Wanted.Hold
+	r.Held = p.l.Desired.Hold
 	r.DiskFree, r.DiskTotal = p.Disk.Usage()
 	r.CanFetch = !r.Paused && unwritable == nil && !p.term.resting && p.link != nil && p.link.Wait(remote.ForMirror) == 0
 	if p.lacksOnlyDenied() { // otherwise the site would keep its turn, and other sites would wait forever
@@ -75,7 +75,7 @@ func (p *reconcilePass) readyIn(opens time.Duration) time.Duration {
 	if p.report.ToComeBytes == 0 {
 		return opens
 	}
-	limits, err := p.l.Wanted.Spec.LinkAt(p.now)
+	limits, err := p.l.Desired.Spec.LinkAt(p.now)
 	if err != nil || p.link == nil {
 		return 0
 	}
@@ -93,7 +93,7 @@ func (p *reconcilePass) status() api.CentreStatus {
 	}
 	s := api.CentreStatus{
 		Centre: p.login.URL, Error: p.term.failure, Rejected: p.term.rejected,
-		SiteStatus: sites.NewJudge(p.revisions, withdrawals).Row(&p.l.Wanted, p.l.State, &p.report, p.now),
+		SiteStatus: sites.NewJudge(p.revisions, withdrawals).Row(&p.l.Desired, p.l.State, &p.report, p.now),
 	}
 	s.Kept = p.kept
 	s.Name = p.login.Site

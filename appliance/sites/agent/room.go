@@ -121,7 +121,7 @@ func (a *Agent) spaceShortage(size int64) (full string) {
 		return ""
 	}
 	remedy := "to free the space of deleted images, run skerry gc --now at the site"
-	if l, err := a.ledger(); err == nil && !l.Wanted.Spec.Managed {
+	if l, err := a.ledger(); err == nil && !l.Desired.Spec.Managed {
 		remedy += ", or set its spec.managed at the centre"
 	}
 	return fmt.Sprintf("disk full: %s needed, %s free; %s",

@@ -177,7 +177,7 @@ func (d Disk) State(site string) (q api.CentreDiskRequest, err error) {
 	var s sites.State
 	_ = json.Unmarshal(signed.Text, &s) // the registry refuses a damaged state or list
 	document := sites.Reader(func(of digest.Digest) ([]byte, error) { return read(d.revision(of)) })
-	for _, r := range cmp.Or(s.Wanted, &sites.Wanted{}).Rollouts {
+	for _, r := range cmp.Or(s.DesiredState, &sites.DesiredState{}).Rollouts {
 		if r.Revision.Validate() != nil {
 			continue
 		}

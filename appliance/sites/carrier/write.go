@@ -55,7 +55,7 @@ func (d Disk) Write(ctx context.Context, c bundle.Creator, content api.SiteDisk)
 		return w, fmt.Errorf("%w; check that the disk is mounted, writable and not full", err)
 	}
 	if len(wanted.Images) > 0 {
-		c.Named = func(context.Context) (bundle.Wanted, error) { return wanted, nil }
+		c.Named = func(context.Context) (bundle.ImageList, error) { return wanted, nil }
 		q := bundle.Request{File: list.String(), PartSize: bundle.PartSizeDefault}
 		c.Have.Blobs = content.Without
 		if len(content.Without) > 0 {
@@ -93,7 +93,7 @@ func written(x bundle.Index, images []api.DiskImage) Written {
 }
 
 // wantedOf names each manifest once, and the entries of an index before the index.
-func wantedOf(images []api.DiskImage) (w bundle.Wanted, err error) {
+func wantedOf(images []api.DiskImage) (w bundle.ImageList, err error) {
 	for _, i := range images {
 		platforms := make([]bundle.Platform, len(i.Platforms))
 		for n, text := range i.Platforms {
@@ -116,7 +116,7 @@ func wantedOf(images []api.DiskImage) (w bundle.Wanted, err error) {
 
 // prepare marks the disk as incomplete, and writes all but the bundle. It removes the old bundle unless that is an
 // unfinished one of the same images. It returns the digest of their list.
-func (d Disk) prepare(content api.SiteDisk, wanted bundle.Wanted) (digest.Digest, error) {
+func (d Disk) prepare(content api.SiteDisk, wanted bundle.ImageList) (digest.Digest, error) {
 	var list []byte
 	for _, name := range wanted.Images {
 		list = fmt.Appendln(list, name, wanted.Platforms[name])

@@ -82,13 +82,13 @@ func TestALateSignatureChangesTheStateButNotTheRevision(t *testing.T) {
 	before := w.sync(sites.Report{})
 	w.sign(platform)
 	after := w.sync(sites.Report{State: before.State})
-	if after.Wanted == nil || after.Rollouts[0].Revision != before.Rollouts[0].Revision {
-		t.Fatalf("the state was %+v, and is %+v", before.Wanted, after.Wanted)
+	if after.DesiredState == nil || after.Rollouts[0].Revision != before.Rollouts[0].Revision {
+		t.Fatalf("the state was %+v, and is %+v", before.DesiredState, after.DesiredState)
 	}
-	if w.sync(sites.Report{State: after.State}).Wanted != nil {
+	if w.sync(sites.Report{State: after.State}).DesiredState != nil {
 		t.Error("the centre repeats a state that the site has")
 	}
-	if w.sync(sites.Report{State: after.State, Unlisted: true}).Wanted == nil {
+	if w.sync(sites.Report{State: after.State, Unlisted: true}).DesiredState == nil {
 		t.Error("an upgraded site does not get the full state")
 	}
 	list := after.Rollouts[0].Attached

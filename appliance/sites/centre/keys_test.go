@@ -273,7 +273,7 @@ func TestAStateOfAnImpostorDoesNotOutlastTheTrust(t *testing.T) {
 		epoch, err := w.Centre.Meta.Epoch()
 		w.Must(err)
 		text, err := json.Marshal(sites.State{
-			Epoch: epoch, Counter: 1 << 60, State: "forged", Wanted: &sites.Wanted{Site: "mine"},
+			Epoch: epoch, Counter: 1 << 60, State: "forged", DesiredState: &sites.DesiredState{Site: "mine"},
 		})
 		w.Must(err)
 		signature, err := bundle.SignText(stolen.PrivateKey, text)

@@ -28,7 +28,7 @@ const (
 // An inventory is the content of a registry at one time.
 type inventory struct {
 	tags      map[sites.Name]meta.LastPush
-	manifests map[sites.Ref]meta.HeldManifest
+	manifests map[sites.Ref]meta.StoredManifest
 	complete  map[sites.Ref]bool
 }
 
@@ -47,7 +47,7 @@ func (i inventory) owner(part sites.Ref) sites.Ref {
 }
 
 func (l *lifecycle) inventory(p *place) inventory {
-	i := inventory{map[sites.Name]meta.LastPush{}, map[sites.Ref]meta.HeldManifest{}, map[sites.Ref]bool{}}
+	i := inventory{map[sites.Name]meta.LastPush{}, map[sites.Ref]meta.StoredManifest{}, map[sites.Ref]bool{}}
 	for _, repo := range []meta.RepoName{ownRepo, cachedRepo} {
 		pushes, err := p.Meta.LastPushes(repo)
 		if meta.Absent(err) {
@@ -57,7 +57,7 @@ func (l *lifecycle) inventory(p *place) inventory {
 		for tag, push := range pushes {
 			i.tags[sites.Name{Repository: repo, Tag: tag}] = push
 		}
-		held, err := p.Meta.HeldManifests(repo, false)
+		held, err := p.Meta.StoredManifests(repo, false)
 		l.Must(err)
 		for _, m := range held {
 			ref := sites.Ref{Repository: repo, Digest: m.Digest}

@@ -16,15 +16,15 @@ import (
 // lostMax limits the revisions that sites can store at a restored centre.
 const lostMax = 256
 
-// Held is a revision that a site sends to its restored centre, with the credentials of the site.
-type Held struct {
+// A ReturnedRevision is one that a site sends to its restored centre, with the credentials of the site.
+type ReturnedRevision struct {
 	Secret   string
 	Revision []byte // if empty, only the credentials are checked
 }
 
-// Held stores a revision until the hold ends. It returns [api.ErrUnauthorized] for a wrong secret.
+// KeepReturned stores a revision until the hold ends. It returns [api.ErrUnauthorized] for a wrong secret.
 // Any node may call it.
-func (c *Centre) Held(ctx context.Context, q Held) error {
+func (c *Centre) KeepReturned(ctx context.Context, q ReturnedRevision) error {
 	if _, _, err := c.authenticate(q.Secret); err != nil || len(q.Revision) == 0 {
 		return err
 	}

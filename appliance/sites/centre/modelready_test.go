@@ -268,7 +268,8 @@ func (p promise) surplus(s serving) string {
 		case !s.has(r.ref()):
 		case withdraws(p.withdrawals, r.ref()):
 			return "it still has the withdrawn image " + r.String()
-		case s.Wanted.Spec.Managed && len(s.Withdrawals) == 0 && len(inRepository(wanted, r.repo)) > 0 && !s.wants(r.ref()):
+		case s.DesiredState.Spec.Managed && len(s.Withdrawals) == 0 &&
+			len(inRepository(wanted, r.repo)) > 0 && !s.wants(r.ref()):
 			return "it is managed, but still has " + r.String()
 		}
 	}

@@ -35,7 +35,7 @@ func copyOf[K comparable](m map[K]bool) map[K]bool { return maps.Collect(maps.Al
 
 func (o *owners) changedByUser(now sight, pushed []sites.Name) {
 	for _, name := range pushed {
-		o.localTags[name] = !now.Wanted.Spec.Managed
+		o.localTags[name] = !now.DesiredState.Spec.Managed
 	}
 	maps.DeleteFunc(o.localTags, func(name sites.Name, _ bool) bool { return now.tags[name] == "" })
 	for ref := range now.live {
@@ -59,7 +59,7 @@ func (o *owners) learn(now sight) {
 	o.before = now
 	maps.DeleteFunc(o.userDeleted, func(ref sites.Ref, _ bool) bool { return now.has(ref) })
 	for name := range o.localTags {
-		o.localTags[name] = o.localTags[name] || !now.Wanted.Spec.Managed
+		o.localTags[name] = o.localTags[name] || !now.DesiredState.Spec.Managed
 	}
 	for id, images := range now.images {
 		for _, i := range images {
@@ -69,10 +69,10 @@ func (o *owners) learn(now sight) {
 	}
 	for name, older := range o.localTags {
 		ref := sites.Ref{Repository: name.Repository, Digest: now.tags[name]}
-		named := slices.ContainsFunc(now.Wanted.Rollouts, func(r sites.Rollout) bool {
+		named := slices.ContainsFunc(now.DesiredState.Rollouts, func(r sites.Rollout) bool {
 			return o.named[naming{r.ID, ref, name.Tag}]
 		})
-		if now.Wanted.Spec.Managed && older && named {
+		if now.DesiredState.Spec.Managed && older && named {
 			delete(o.localTags, name)
 			delete(o.localImages, ref)
 		}
@@ -100,7 +100,7 @@ func (m *model) checkRemovals(s *modelSite, now sight) {
 	}
 	for ref, held := range o.before.deleted {
 		early := !now.has(ref) && !now.deleted[ref].Deleted && now.at.Sub(held.DeletedAt) < 24*time.Hour
-		if early && (!now.Wanted.Spec.Managed || o.userDeleted[ref]) {
+		if early && (!now.DesiredState.Spec.Managed || o.userDeleted[ref]) {
 			m.violate("%s has ended the grace period of %.13s", s.Name, ref)
 		}
 	}
@@ -157,11 +157,11 @@ func (o *owners) lacksRule(ref sites.Ref, now sight) string {
 	if withdraws(now.Withdrawals, ref) {
 		return ""
 	}
-	if now.Wanted.Hold {
+	if now.DesiredState.Hold {
 		return "the centre holds"
 	}
 	var replaced, named, paused, working bool
-	for _, r := range now.Wanted.Rollouts {
+	for _, r := range now.DesiredState.Rollouts {
 		replaced = replaced || !r.Paused && o.named[naming{r.ID, ref, ""}]
 		for _, i := range inRepository(now.images[r.ID], ref.Repository) {
 			named = true
@@ -174,7 +174,7 @@ func (o *owners) lacksRule(ref sites.Ref, now sight) string {
 		return "all images that replace it are withdrawn"
 	case replaced:
 		return ""
-	case !now.Wanted.Spec.Managed:
+	case !now.DesiredState.Spec.Managed:
 		return "no active rollout has had it, and the site is not managed"
 	case !named || paused:
 		return "no active rollout replaces it"

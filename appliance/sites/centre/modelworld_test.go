@@ -127,13 +127,13 @@ func (m *model) pass(d time.Duration) {
 // contents are the tags and manifests of a registry.
 type contents struct {
 	tags          map[sites.Name]digest.Digest
-	live, deleted map[sites.Ref]meta.HeldManifest
+	live, deleted map[sites.Ref]meta.StoredManifest
 }
 
 func contentsOf(r *sitestest.Registry) contents {
-	c := contents{map[sites.Name]digest.Digest{}, map[sites.Ref]meta.HeldManifest{}, map[sites.Ref]meta.HeldManifest{}}
+	c := contents{map[sites.Name]digest.Digest{}, map[sites.Ref]meta.StoredManifest{}, map[sites.Ref]meta.StoredManifest{}}
 	for _, repo := range repositories {
-		all, _ := r.Meta.HeldManifests(repo, true) // the repository may not exist
+		all, _ := r.Meta.StoredManifests(repo, true) // the repository may not exist
 		for _, held := range all {
 			ref := sites.Ref{Repository: repo, Digest: held.Digest}
 			if held.Deleted {
@@ -151,9 +151,9 @@ func contentsOf(r *sitestest.Registry) contents {
 
 // orders are what a site was told. They are the part of its ledger that it has not concluded itself.
 type orders struct {
-	Wanted      sites.Wanted
-	Withdrawals []api.Withdrawal
-	Paused      bool
+	DesiredState sites.DesiredState
+	Withdrawals  []api.Withdrawal
+	Paused       bool
 
 	images map[string][]sites.Image // by the ID of the rollout
 }
@@ -172,7 +172,7 @@ func (m *model) watch(s *modelSite) {
 	readOrders := func() orders {
 		o := orders{images: map[string][]sites.Image{}}
 		err := record.Kind[orders]("CentreLedger").Load(s.Meta.DB, "", "own", &o)
-		for _, r := range o.Wanted.Rollouts {
+		for _, r := range o.DesiredState.Rollouts {
 			if err == nil {
 				o.images[r.ID], err = revisions.Images(r.Revision, r.Attached)
 			}

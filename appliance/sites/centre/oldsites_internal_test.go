@@ -13,8 +13,8 @@ func TestAnOldSiteIsNamedAndGetsTheSameState(t *testing.T) {
 	for version, tooOld := range map[string]bool{"1.9.0": true, "1.10.0+gabc": true, api.OldestRelease: false} {
 		withRollout(t, `{"repository":"app"}`, func(w world) {
 			image := w.release("1 2")
-			usual := w.sync(sites.Report{}).Wanted
-			if got := w.sync(sites.Report{Version: version}).Wanted; !reflect.DeepEqual(got, usual) {
+			usual := w.sync(sites.Report{}).DesiredState
+			if got := w.sync(sites.Report{Version: version}).DesiredState; !reflect.DeepEqual(got, usual) {
 				w.t.Errorf("%s gets %+v, want %+v", version, got, usual)
 			}
 

@@ -145,7 +145,7 @@ func (c *Centre) repositories(spec resource.RolloutImages) (all []meta.RepoName,
 // with their images.
 func (c *Centre) tagged(repo meta.RepoName, fits func(string) bool) (all []newest.Tag, err error) {
 	var names []meta.Tag
-	err = c.Meta.EachTag(repo, "", meta.Wanted{}, func(u meta.ImageUse) bool {
+	err = c.Meta.EachTag(repo, "", meta.UseFacts{}, func(u meta.ImageUse) bool {
 		if u.Tag.AttachedTo() == "" && fits(string(u.Tag)) {
 			names = append(names, u.Tag)
 		}

@@ -113,7 +113,7 @@ func TestARolloutIsSentAsPausedUntilAWithdrawnImageIsReplaced(t *testing.T) {
 		w.must(withdrawalsKind.PutCompressed(w.t.Context(), w.Meta, "", withdrawalsName, list))
 		state, err := w.Sync(w.t.Context(), Sync{Site: "ship", Secret: shipSecret, Report: sites.Report{}})
 		if err != nil || !state.Rollouts[0].Paused {
-			w.t.Errorf("before the next look, a site gets %+v, %v", state.Wanted, err)
+			w.t.Errorf("before the next look, a site gets %+v, %v", state.DesiredState, err)
 		}
 		w.sends("1.0")
 

@@ -73,7 +73,7 @@ func (c *Centre) Sync(ctx context.Context, q Sync) (state sites.State, err error
 	}
 	listed := slices.ContainsFunc(rollouts, func(o *rollout) bool { return o.told.Attached != "" })
 	if r.State == state.State && !r.Upgraded && (!r.Unlisted || !listed) {
-		state.Wanted = nil
+		state.DesiredState = nil
 	}
 	return state, nil
 }
@@ -94,7 +94,7 @@ func (c *Centre) state(ctx context.Context, s *site) (state sites.State, rollout
 	if err != nil {
 		return state, nil, err
 	}
-	state.Wanted, state.State = v.wanted(s, id.Epoch != epoch)
+	state.DesiredState, state.State = v.wanted(s, id.Epoch != epoch)
 	if !state.Hold {
 		rollouts = v.of(s)
 	}

@@ -179,8 +179,8 @@ func (v *rolloutView) of(s *site) (all []*rollout) {
 }
 
 // wanted returns what a site must have, and the digest that identifies it.
-func (v *rolloutView) wanted(s *site, held bool) (*sites.Wanted, digest.Digest) {
-	w := &sites.Wanted{Site: s.name, Hold: held, Withdrawals: v.withdrawals}
+func (v *rolloutView) wanted(s *site, held bool) (*sites.DesiredState, digest.Digest) {
+	w := &sites.DesiredState{Site: s.name, Hold: held, Withdrawals: v.withdrawals}
 	parts := fmt.Appendf(nil, "%s %t %s", s.name, held, v.withdrawn)
 	if !held {
 		w.Spec = s.spec

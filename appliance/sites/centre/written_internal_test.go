@@ -14,7 +14,7 @@ func TestNothingIsKnownOfASiteAfterTenUnansweredStates(t *testing.T) {
 	c, s := New(Config{Meta: metatest.Open(t)}), &site{name: "mine", uid: "1"}
 	var last contact
 	for n := range writtenMax + 3 {
-		state := sites.State{State: digest.FromString(strconv.Itoa(n % 2)), Wanted: &sites.Wanted{}}
+		state := sites.State{State: digest.FromString(strconv.Itoa(n % 2)), DesiredState: &sites.DesiredState{}}
 		salted, added, err := c.recordWritten(t.Context(), s, state)
 		if err != nil || !added || salted == last.Report.State {
 			t.Fatalf("state %d is not new: %v", n, err)

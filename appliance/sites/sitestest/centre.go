@@ -121,7 +121,7 @@ func (c *Centre) answer(r *http.Request, body []byte) ([]byte, error) {
 		}
 		return encode(c.Trust(q, nil))
 	case api.SiteHeld:
-		return encode(struct{}{}, c.Held(ctx, centre.Held{Secret: secret, Revision: body}))
+		return encode(struct{}{}, c.KeepReturned(ctx, centre.ReturnedRevision{Secret: secret, Revision: body}))
 	default:
 		return c.Revision(secret, digest.Digest(last))
 	}

@@ -202,8 +202,8 @@ func (importerDeps) NoteAttachments(context.Context, meta.RepoName, graph.Graph)
 
 func (importerDeps) NoteTag(context.Context, meta.Origin, meta.Tag, remote.TagState, error) {}
 
-// ImportWanted implements [importer.Cache].
-func (id importerDeps) ImportWanted(ctx context.Context, w cache.Wanted, at ...meta.Origin) error {
+// ImportManifest implements [importer.Cache].
+func (id importerDeps) ImportManifest(ctx context.Context, w cache.ManifestImport, at ...meta.Origin) error {
 	m := manifest.Stored(w.Read.Payload)
 	refs := m.References()
 	i := meta.Import{

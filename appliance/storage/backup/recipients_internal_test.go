@@ -49,8 +49,8 @@ func (f *fleet) start(name string, setting ...string) {
 	})
 }
 
-// In the model, backups are encrypted while a node has a key. If the last such node goes, or loses the setting, they stay
-// encrypted until an operator sets none.
+// In the model, backups are encrypted while a node has a key. If the last such node goes, or loses the setting, they
+// stay encrypted until an operator sets none.
 func TestOnlyAnOperatorEndsTheEncryption(t *testing.T) {
 	t.Parallel()
 	const key = "age139em2rm2gn5wdn0a0dsth3qah4eunrms4kk86765kwjdfyjpvcxq3254r5"

@@ -91,11 +91,11 @@ func (g *Collector) pruneAttachmentsIn(
 func (g *Collector) planAttachments(
 	ctx context.Context, rules meta.Prune, repo meta.RepoName, previewed digestSet,
 ) (*deletion.Plan, error) {
-	all, err := g.Meta.HeldManifests(repo, true)
+	all, err := g.Meta.StoredManifests(repo, true)
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(m meta.HeldManifest) bool { return m.Deleted && !m.Loose })
+	all = slices.DeleteFunc(all, func(m meta.StoredManifest) bool { return m.Deleted && !m.Loose })
 	attachments, kept := attachmentsAmong(all), digestSet{}
 	for at, m := range all {
 		all[at].Deleted = m.Deleted || previewed[m.Digest]
@@ -118,7 +118,7 @@ func (g *Collector) planAttachments(
 }
 
 // attachmentsAmong returns the manifests with an attached tag, and the referrers that such manifests list.
-func attachmentsAmong(all []meta.HeldManifest) digestSet {
+func attachmentsAmong(all []meta.StoredManifest) digestSet {
 	attachments, listed := digestSet{}, digestSet{}
 	for _, m := range all {
 		if slices.ContainsFunc(m.Tags, func(t meta.Tag) bool { return t.About(m.Digest) != "" }) {

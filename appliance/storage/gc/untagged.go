@@ -66,7 +66,7 @@ func UntaggedPins(db *meta.DB, repo meta.RepoName) (pins []digest.Digest, err er
 	for _, r := range records {
 		pinned[digest.Digest(r.Name)] = len(r.Doc) == 0
 	}
-	manifests, err := db.HeldManifests(repo, false)
+	manifests, err := db.StoredManifests(repo, false)
 	if err != nil && !meta.Absent(err) {
 		return nil, err
 	}
@@ -127,7 +127,7 @@ func (g *Collector) untaggedIn(ctx context.Context, v api.Viewer, repo meta.Repo
 			return nil, err
 		}
 	}
-	manifests, err := g.Meta.HeldManifests(repo, false)
+	manifests, err := g.Meta.StoredManifests(repo, false)
 	if err != nil && !meta.Absent(err) {
 		return nil, err
 	}

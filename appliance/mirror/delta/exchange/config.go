@@ -45,7 +45,7 @@ type Config struct {
 // Meta is the metadata. [meta.DB] implements it.
 type Meta interface {
 	Blob(repo meta.RepoName, d digest.Digest) (meta.Blob, error)
-	HeldManifests(repo meta.RepoName, deleted bool) ([]meta.HeldManifest, error)
+	StoredManifests(repo meta.RepoName, deleted bool) ([]meta.StoredManifest, error)
 	Manifest(repo meta.RepoName, d digest.Digest) (meta.Manifest, error)
 }
 

@@ -61,7 +61,7 @@ func TestMain(m *testing.M) {
 type repository struct {
 	blobs     map[digest.Digest]meta.Blob
 	content   map[digest.Digest][]byte
-	manifests []meta.HeldManifest
+	manifests []meta.StoredManifest
 	opened    atomic.Int64
 	parsed    atomic.Int64 // manifests
 	described atomic.Int64 // configurations
@@ -81,7 +81,7 @@ func (r *repository) Blob(_ meta.RepoName, d digest.Digest) (meta.Blob, error) {
 	return meta.Blob{}, meta.ErrNotFound
 }
 
-func (r *repository) HeldManifests(meta.RepoName, bool) ([]meta.HeldManifest, error) {
+func (r *repository) StoredManifests(meta.RepoName, bool) ([]meta.StoredManifest, error) {
 	return slices.Clone(r.manifests), nil
 }
 
@@ -126,7 +126,7 @@ func (r *repository) image(arch string, layers ...string) {
 	m.SchemaVersion = 2
 	m.Config = ocispec.Descriptor{MediaType: ocispec.MediaTypeImageConfig, Digest: b.Digest, Size: b.Size}
 	text, _ = json.Marshal(m)
-	held := meta.HeldManifest{Digest: r.put(text).Digest, Put: time.Unix(int64(len(r.manifests)), 0)}
+	held := meta.StoredManifest{Digest: r.put(text).Digest, Put: time.Unix(int64(len(r.manifests)), 0)}
 	held.Tags = []meta.Tag{meta.Tag(tag)}
 	r.manifests = append(r.manifests, held)
 }
@@ -156,7 +156,7 @@ func (r *repository) config(uploads exchange.Uploads, diskBytes int64) exchange.
 func (r *repository) ask(t *testing.T, patience time.Duration) (all []remote.DeltaRequest) {
 	t.Helper()
 	receiver := exchange.NewReceiver(r.config(nil, 0))
-	d := receiver.Plan(t.Context(), exchange.Wanted{
+	d := receiver.Plan(t.Context(), exchange.LayerRequest{
 		Layer: r.named("claimed"),
 		Near:  func(_ context.Context, d digest.Digest) bool { return d != digest.FromString("far") },
 		Ask: func(_ context.Context, q remote.DeltaRequest, _ int) (remote.DeltaAnswer, error) {
@@ -276,7 +276,7 @@ func TestOnlyAnUrgentRebuildHasTheUsualPriority(t *testing.T) {
 		{remote.ForImage, time.Hour, "apply"},
 		{remote.ForImage, 0, "apply-awaited"},
 	} {
-		d := exchange.NewReceiver(r.config(store, 1<<40)).Plan(t.Context(), exchange.Wanted{
+		d := exchange.NewReceiver(r.config(store, 1<<40)).Plan(t.Context(), exchange.LayerRequest{
 			Layer: r.named("claimed"),
 			Near:  func(context.Context, digest.Digest) bool { return true },
 			Ask: func(context.Context, remote.DeltaRequest, int) (remote.DeltaAnswer, error) {
@@ -312,7 +312,7 @@ func TestASenderTriesTheNearestVersionFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRepository()
 		r.image("amd64", "a=near")
-		r.manifests = append(r.manifests, meta.HeldManifest{
+		r.manifests = append(r.manifests, meta.StoredManifest{
 			Tags: []meta.Tag{"3.12", "3.12.7"}, Children: []digest.Digest{r.manifests[0].Digest},
 		})
 		r.image("amd64:3.12.2", "a=far")

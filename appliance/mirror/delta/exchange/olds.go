@@ -43,7 +43,7 @@ func (i *image) index(d digest.Digest) int {
 
 // baseCandidates returns the layers of the repository from which a delta of the wanted layer is probably small, the
 // best first. They include the best layers of the newest images.
-func (r *Receiver) baseCandidates(ctx context.Context, w Wanted) []meta.Blob {
+func (r *Receiver) baseCandidates(ctx context.Context, w LayerRequest) []meta.Blob {
 	newest, older := r.cfg.images(w.Repo)
 	next := firstWith(w.Layer.Digest, slices.Values(newest))
 	if next == nil {
@@ -70,7 +70,7 @@ func (r *Receiver) baseCandidates(ctx context.Context, w Wanted) []meta.Blob {
 }
 
 // recentLayers returns the best old layers of the first imagesMax images: by version, then by size, then the newest.
-func (r *Receiver) recentLayers(ctx context.Context, w Wanted, next *image, images []*image) (olds []meta.Blob) {
+func (r *Receiver) recentLayers(ctx context.Context, w LayerRequest, next *image, images []*image) (olds []meta.Blob) {
 	usable := func(l ocispec.Descriptor) bool { return r.usable(w, l) }
 	seen := 0
 	for _, i := range images {
@@ -98,7 +98,7 @@ func (r *Receiver) recentLayers(ctx context.Context, w Wanted, next *image, imag
 }
 
 // oldLayers returns the counterparts of the wanted layer in an earlier image, as far as this node can use them.
-func (r *Receiver) oldLayers(ctx context.Context, w Wanted, next, earlier *image) (olds []meta.Blob) {
+func (r *Receiver) oldLayers(ctx context.Context, w LayerRequest, next, earlier *image) (olds []meta.Blob) {
 	if earlier.otherPlatform(next) {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (r *Receiver) oldLayers(ctx context.Context, w Wanted, next, earlier *image
 }
 
 // usable reports whether the repository holds a layer, and the layer is large enough to help.
-func (r *Receiver) usable(w Wanted, l ocispec.Descriptor) bool {
+func (r *Receiver) usable(w LayerRequest, l ocispec.Descriptor) bool {
 	b, held := r.cfg.held(w.Repo, l.Digest)
 	return held && b.Size >= oldMin
 }
@@ -119,8 +119,8 @@ func (r *Receiver) usable(w Wanted, l ocispec.Descriptor) bool {
 // images returns the images of a repository, the newest first. Those after manifestsMax manifests are read on demand.
 // The tags of an index count for its entries.
 func (c *Config) images(repo meta.RepoName) (newest []*image, older iter.Seq[*image]) {
-	all, _ := c.Meta.HeldManifests(repo, false) // an error costs only the delta
-	slices.SortStableFunc(all, func(a, b meta.HeldManifest) int { return b.Put.Compare(a.Put) })
+	all, _ := c.Meta.StoredManifests(repo, false) // an error costs only the delta
+	slices.SortStableFunc(all, func(a, b meta.StoredManifest) int { return b.Put.Compare(a.Put) })
 	inherited := map[digest.Digest][]meta.Tag{}
 	for _, index := range all {
 		for _, entry := range index.Children {
@@ -128,7 +128,7 @@ func (c *Config) images(repo meta.RepoName) (newest []*image, older iter.Seq[*im
 		}
 	}
 
-	all = slices.DeleteFunc(all, func(m meta.HeldManifest) bool { return len(m.Children) > 0 })
+	all = slices.DeleteFunc(all, func(m meta.StoredManifest) bool { return len(m.Children) > 0 })
 	all = slices.Clone(all[:min(len(all), searchedMax)]) // frees the others
 	for n := range all {
 		all[n].Tags = slices.Concat(all[n].Tags, inherited[all[n].Digest])
@@ -139,7 +139,7 @@ func (c *Config) images(repo meta.RepoName) (newest []*image, older iter.Seq[*im
 }
 
 // readImages yields those manifests that are images.
-func (c *Config) readImages(repo meta.RepoName, manifests []meta.HeldManifest) iter.Seq[*image] {
+func (c *Config) readImages(repo meta.RepoName, manifests []meta.StoredManifest) iter.Seq[*image] {
 	return func(yield func(*image) bool) {
 		for _, held := range manifests {
 			stored, err := c.Meta.Manifest(repo, held.Digest)

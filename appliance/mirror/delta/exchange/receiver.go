@@ -90,8 +90,8 @@ func (r *Receiver) expectMemory() error {
 	return r.cfg.Process.Machine.Check(child.ApplyMemory)
 }
 
-// Wanted is a layer that a repository claims, and the way to its upstream.
-type Wanted struct {
+// A LayerRequest names a layer that a repository claims, and the way to its upstream.
+type LayerRequest struct {
 	Repo   meta.RepoName
 	Layer  meta.Blob
 	Sender string // the host of the upstream
@@ -106,7 +106,7 @@ type Wanted struct {
 }
 
 // Plan returns the download of a layer as a delta, or nil if the whole layer must come.
-func (r *Receiver) Plan(ctx context.Context, w Wanted) replicate.Delta {
+func (r *Receiver) Plan(ctx context.Context, w LayerRequest) replicate.Delta {
 	if _, is := r.distrustedUntil(w.Sender); is {
 		return nil
 	}
@@ -130,7 +130,7 @@ func (r *Receiver) Plan(ctx context.Context, w Wanted) replicate.Delta {
 }
 
 // recordShortage reports a layer that comes in full for lack of memory. That is no fault of the delta or its sender.
-func (r *Receiver) recordShortage(ctx context.Context, w Wanted, err error) {
+func (r *Receiver) recordShortage(ctx context.Context, w LayerRequest, err error) {
 	r.shortage.record(err)
 	r.cfg.Log.WarnContext(ctx, "delta not used, so the whole layer is downloaded", "repo", w.Repo,
 		"digest", w.Layer.Digest, "from", w.Sender, "err", err)
@@ -139,7 +139,7 @@ func (r *Receiver) recordShortage(ctx context.Context, w Wanted, err error) {
 // A download implements [replicate.Delta]. It is not safe for concurrent use.
 type download struct {
 	r       *Receiver
-	w       Wanted
+	w       LayerRequest
 	olds    []meta.Blob
 	request remote.DeltaRequest
 	old     meta.Blob     // the one of olds that the sender has chosen

@@ -40,7 +40,7 @@ func newSmallSite(t *testing.T, store *blobstore.Store, old string) smallSite {
 
 // download returns a delta that has arrived, or nil if the whole layer must come.
 func (s smallSite) download() replicate.Delta {
-	d := s.Plan(s.t.Context(), exchange.Wanted{
+	d := s.Plan(s.t.Context(), exchange.LayerRequest{
 		Layer: s.named("claimed"), Sender: "centre",
 		Near: func(context.Context, digest.Digest) bool { return true },
 		Ask: func(context.Context, remote.DeltaRequest, int) (remote.DeltaAnswer, error) {

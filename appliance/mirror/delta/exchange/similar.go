@@ -30,7 +30,7 @@ func byLikeness(a, b candidate) int { return cmp.Or(b.traits-a.traits, a.gap-b.g
 func byDistance(a, b candidate) int { return cmp.Compare(a.distance, b.distance) }
 
 // nearestInSize returns up to manifestsMax images, by how near the size of a replaced layer is to the wanted size.
-func (r *Receiver) nearestInSize(w Wanted, next *image, images iter.Seq[*image]) (nearest []*image) {
+func (r *Receiver) nearestInSize(w LayerRequest, next *image, images iter.Seq[*image]) (nearest []*image) {
 	for i := range images {
 		i.distance = math.MaxInt64
 		for _, l := range i.Layers {
@@ -52,7 +52,7 @@ func (r *Receiver) nearestInSize(w Wanted, next *image, images iter.Seq[*image])
 }
 
 // candidates returns the layers of the images that may precede the wanted layer, the newest first.
-func (r *Receiver) candidates(ctx context.Context, w Wanted, next *image, images []*image) (all []candidate) {
+func (r *Receiver) candidates(ctx context.Context, w LayerRequest, next *image, images []*image) (all []candidate) {
 	reading, cancel := context.WithTimeout(ctx, describeMax)
 	defer cancel()
 

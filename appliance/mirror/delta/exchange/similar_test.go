@@ -110,14 +110,15 @@ func TestASenderTriesAtMostSevenLayers(t *testing.T) {
 }
 
 // crowded returns a repository with n earlier components, and the layer that it wants.
-func crowded(n int) (*repository, exchange.Wanted) {
+func crowded(n int) (*repository, exchange.LayerRequest) {
 	r := newRepository()
 	for i := range n {
 		r.image(fmt.Sprint("x part", i), "base=base+++", fmt.Sprint("a=", i))
 	}
 	r.image("x", "base=base+++", "a=claimed")
 	slices.Reverse(r.manifests)
-	return r, exchange.Wanted{Layer: r.named("claimed"), Near: func(context.Context, digest.Digest) bool { return true }}
+	near := func(context.Context, digest.Digest) bool { return true }
+	return r, exchange.LayerRequest{Layer: r.named("claimed"), Near: near}
 }
 
 func TestAPlanReadsALimitedPartOfTheRepository(t *testing.T) {

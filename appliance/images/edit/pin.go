@@ -13,8 +13,8 @@ import (
 	"skerry.dev/skerry/meta"
 )
 
-// holdsAtOnce is how many records share a write to the log.
-const holdsAtOnce = 16
+// pinsAtOnce is how many records share a write to the log.
+const pinsAtOnce = 16
 
 // Imports has the records of imported images. Package gc implements it.
 type Imports interface {
@@ -24,14 +24,14 @@ type Imports interface {
 	MoveImported(ctx context.Context, from, to meta.RepoName, move func() error) error
 }
 
-// HoldImages implements [api.EditOperator]. It needs no more than a push, because a tag would also keep the image.
-func (e *Editor) HoldImages(r *http.Request, q api.HoldRequest) error {
+// PinImages implements [api.EditOperator]. It needs no more than a push, because a tag would also keep the image.
+func (e *Editor) PinImages(r *http.Request, q api.HoldRequest) error {
 	repo, err := meta.ParseRepoName(q.Repository)
 	if err != nil {
 		return err
 	}
-	if len(q.Digests) > api.HoldMax {
-		return fmt.Errorf("%w: name at most %d images", api.ErrInvalid, api.HoldMax)
+	if len(q.Digests) > api.PinMax {
+		return fmt.Errorf("%w: name at most %d images", api.ErrInvalid, api.PinMax)
 	}
 	if _, err := e.allow(r, repo, registry.Pull, registry.Push); err != nil {
 		return err
@@ -39,10 +39,10 @@ func (e *Editor) HoldImages(r *http.Request, q api.HoldRequest) error {
 	if err := e.ready(r.Context(), false); err != nil {
 		return err
 	}
-	holding, ctx := errgroup.WithContext(r.Context())
-	holding.SetLimit(holdsAtOnce)
+	pinning, ctx := errgroup.WithContext(r.Context())
+	pinning.SetLimit(pinsAtOnce)
 	for _, d := range q.Digests {
-		holding.Go(func() error {
+		pinning.Go(func() error {
 			if _, _, err := e.Meta.StatManifest(repo, d); meta.Absent(err) {
 				return nil
 			} else if err != nil {
@@ -51,5 +51,5 @@ func (e *Editor) HoldImages(r *http.Request, q api.HoldRequest) error {
 			return meta.RepeatInterrupted(func() error { return e.Imports.KeepImported(ctx, repo, "", d) })
 		})
 	}
-	return holding.Wait()
+	return pinning.Wait()
 }

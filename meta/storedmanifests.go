@@ -9,8 +9,8 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// A HeldManifest is a manifest of a repository together with its relations to other manifests there.
-type HeldManifest struct {
+// A StoredManifest is a manifest of a repository together with its relations to other manifests there.
+type StoredManifest struct {
 	Digest    digest.Digest
 	MediaType string
 	Tags      []Tag           // of a deleted manifest, the tags that it had
@@ -23,9 +23,9 @@ type HeldManifest struct {
 	Loose     bool            // it was deleted because nothing needed it, by the pruner or by [Store.DeleteLoose]
 }
 
-// HeldManifests lists the manifests of a repository. If deleted is set, it also lists the deleted manifests that can
+// StoredManifests lists the manifests of a repository. If deleted is set, it also lists the deleted manifests that can
 // be undeleted. It returns [ErrRepositoryUnknown] if there is no such repository.
-func (db *DB) HeldManifests(repo RepoName, deleted bool) (all []HeldManifest, err error) {
+func (db *DB) StoredManifests(repo RepoName, deleted bool) (all []StoredManifest, err error) {
 	err = db.view(func(tx *txn) error {
 		r, err := findRepo(tx, repo)
 		if err != nil {
@@ -33,7 +33,7 @@ func (db *DB) HeldManifests(repo RepoName, deleted bool) (all []HeldManifest, er
 		}
 		for k, v := range under(bucket(tx, bucketManifests), keyRepo(r)) {
 			i, _ := parseID(k)
-			m, err := heldWithTags(tx, r, i, v)
+			m, err := storedWithTags(tx, r, i, v)
 			if err != nil {
 				return err
 			}
@@ -47,7 +47,7 @@ func (db *DB) HeldManifests(repo RepoName, deleted bool) (all []HeldManifest, er
 			if err := decode(v, &g); err != nil {
 				return err
 			}
-			m, err := g.held()
+			m, err := g.stored()
 			if err != nil {
 				return err
 			}
@@ -60,7 +60,7 @@ func (db *DB) HeldManifests(repo RepoName, deleted bool) (all []HeldManifest, er
 
 // TaggedParent returns an index that has a tag and lists manifest d. It returns [ErrNotFound] if there is none, and
 // [ErrRepositoryUnknown] if there is no such repository.
-func (db *DB) TaggedParent(repo RepoName, d digest.Digest) (m HeldManifest, err error) {
+func (db *DB) TaggedParent(repo RepoName, d digest.Digest) (m StoredManifest, err error) {
 	packed, err := appendDigest(nil, d)
 	if err != nil {
 		return m, err
@@ -73,7 +73,7 @@ func (db *DB) TaggedParent(repo RepoName, d digest.Digest) (m HeldManifest, err 
 		}
 		for k := range under(bucket(tx, bucketChildren), keySubject(r, packed)) {
 			if i, _ := parseID(k); len(tagsOn(tx, r, i)) > 0 {
-				m, err = heldWithTags(tx, r, i, getManifest(tx, r, i))
+				m, err = storedWithTags(tx, r, i, getManifest(tx, r, i))
 				return err
 			}
 		}
@@ -84,7 +84,7 @@ func (db *DB) TaggedParent(repo RepoName, d digest.Digest) (m HeldManifest, err 
 
 // DeletedManifest returns a deleted manifest that was not collected yet. It returns [ErrNotFound] if there is none,
 // and [ErrRepositoryUnknown] if there is no such repository.
-func (db *DB) DeletedManifest(repo RepoName, d digest.Digest) (m HeldManifest, err error) {
+func (db *DB) DeletedManifest(repo RepoName, d digest.Digest) (m StoredManifest, err error) {
 	packed, err := appendDigest(nil, d)
 	if err != nil {
 		return m, err
@@ -101,16 +101,16 @@ func (db *DB) DeletedManifest(repo RepoName, d digest.Digest) (m HeldManifest, e
 	return m, err
 }
 
-func deletedManifest(tx *txn, r repoID, i id) (HeldManifest, error) {
+func deletedManifest(tx *txn, r repoID, i id) (StoredManifest, error) {
 	g, found, err := getTombstone(tx, r, i)
 	if err != nil || !found {
-		return HeldManifest{}, cmp.Or(err, ErrNotFound)
+		return StoredManifest{}, cmp.Or(err, ErrNotFound)
 	}
-	return g.held()
+	return g.stored()
 }
 
-func (g tombstone) held() (HeldManifest, error) {
-	m, err := heldManifest(g.Manifest)
+func (g tombstone) stored() (StoredManifest, error) {
+	m, err := storedManifest(g.Manifest)
 	for _, t := range g.Tags {
 		m.Tags = append(m.Tags, Tag(t))
 	}
@@ -120,19 +120,19 @@ func (g tombstone) held() (HeldManifest, error) {
 	return m, err
 }
 
-// heldWithTags returns manifest i, whose record is v.
-func heldWithTags(tx *txn, r repoID, i id, v []byte) (HeldManifest, error) {
-	m, err := heldManifest(v)
+// storedWithTags returns manifest i, whose record is v.
+func storedWithTags(tx *txn, r repoID, i id, v []byte) (StoredManifest, error) {
+	m, err := storedManifest(v)
 	m.Tags = tagsOn(tx, r, i)
 	return m, err
 }
 
-func heldManifest(v []byte) (m HeldManifest, err error) {
+func storedManifest(v []byte) (m StoredManifest, err error) {
 	rec, err := unpackManifest(v)
 	if err != nil {
 		return m, err
 	}
-	m = HeldManifest{
+	m = StoredManifest{
 		Digest: unpackDigest(rec.packed), MediaType: rec.mediaType, Subject: unpackDigest(rec.subject),
 		Put: time.UnixMilli(rec.put), Actor: rec.actor,
 	}
@@ -165,7 +165,7 @@ func (db *DB) TagsOn(repo RepoName, d digest.Digest) (tags []Tag, err error) {
 // must list an index before its children, and a subject before its referrers. A manifest stays if it was pushed,
 // tagged or listed since m.Put was read. DeleteLoose returns those that it has deleted; they can be undeleted.
 func (s *Store) DeleteLoose(
-	ctx context.Context, repo RepoName, all []HeldManifest, actor string,
+	ctx context.Context, repo RepoName, all []StoredManifest, actor string,
 ) (deleted []digest.Digest, err error) {
 	for len(all) > 0 {
 		chunk := all[:min(len(all), batch)]

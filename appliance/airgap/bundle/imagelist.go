@@ -10,8 +10,8 @@ import (
 	"skerry.dev/skerry/appliance/trust"
 )
 
-// Wanted holds the images that a file lists.
-type Wanted struct {
+// ImageList holds the images that a file lists.
+type ImageList struct {
 	Advice
 
 	Images []string
@@ -45,7 +45,7 @@ type Wanted struct {
 	// Summary is for [Creator.Planned].
 	Summary json.RawMessage
 
-	optional map[string]bool // see [Wanted.AddOptional]
+	optional map[string]bool // see [ImageList.AddOptional]
 	wide     map[string]bool // the images that only a pattern for repositories has selected
 }
 
@@ -62,7 +62,7 @@ func NoImagesError(leftOut []string) error {
 }
 
 // Add adds an image for the given platforms, or for all platforms if the list is empty.
-func (w *Wanted) Add(image string, platforms []Platform) {
+func (w *ImageList) Add(image string, platforms []Platform) {
 	before, known := w.Platforms[image]
 	if w.Platforms == nil {
 		w.Platforms = map[string][]Platform{}
@@ -78,7 +78,7 @@ func (w *Wanted) Add(image string, platforms []Platform) {
 }
 
 // Record sets the record of an image.
-func (w *Wanted) Record(image string, r olm.Record) {
+func (w *ImageList) Record(image string, r olm.Record) {
 	if w.Records == nil {
 		w.Records = map[string]olm.Record{}
 	}
@@ -86,7 +86,7 @@ func (w *Wanted) Record(image string, r olm.Record) {
 }
 
 // Remark sets the remark of an image.
-func (w *Wanted) Remark(image, text string) {
+func (w *ImageList) Remark(image, text string) {
 	if w.Remarks == nil {
 		w.Remarks = map[string]string{}
 	}
@@ -94,7 +94,7 @@ func (w *Wanted) Remark(image, text string) {
 }
 
 // reference parses the name of a listed image, and adds the options of the list.
-func (w Wanted) reference(image string) (r reference, err error) {
+func (w ImageList) reference(image string) (r reference, err error) {
 	if r, err = parseReference(image); err != nil {
 		return r, err
 	}

@@ -13,60 +13,60 @@ import (
 	"skerry.dev/skerry/meta/record"
 )
 
-// heldKind has the tags that wait for the gate to admit their next images. The namespace is the repository, and the
-// name is the tag. A record counts until its tag changes.
-const heldKind record.Kind[HeldTag] = "HeldTag"
+// waitingTagKind has the tags that wait for the gate to admit their next images. The namespace is the repository, and
+// the name is the tag. A record counts until its tag changes.
+const waitingTagKind record.Kind[WaitingTag] = "HeldTag"
 
-// A HeldTag has the present and the next image of a tag.
-type HeldTag struct {
+// A WaitingTag has the present and the next image of a tag.
+type WaitingTag struct {
 	Repo    meta.RepoName `json:"-"`
 	Tag     meta.Tag      `json:"-"`
 	Present digest.Digest `json:"present"`
 	Next    digest.Digest `json:"next"`
-	// Since is when the tag was first held at Present. Old records lack it. A step of the clock moves it (I13).
+	// Since is when the tag began to wait at Present. Old records lack it. A step of the clock moves it (I13).
 	Since time.Time `json:"creationTimestamp,omitzero"`
 }
 
 // NextImage keeps the next image of a tag, which has no tag yet. Otherwise it would be downloaded and scanned again
 // after each run of the pruner. If the record is new, NextImage also deletes those that no longer count.
-func NextImage(ctx context.Context, store *meta.Store, repo meta.RepoName, tag meta.Tag, held HeldTag) error {
-	held.Since = store.Now().UTC()
-	was, err := heldKind.Get(store.DB, string(repo), string(tag))
-	if err == nil && was.Present == held.Present && !was.Since.IsZero() {
-		if was.Next == held.Next {
+func NextImage(ctx context.Context, store *meta.Store, repo meta.RepoName, tag meta.Tag, waiting WaitingTag) error {
+	waiting.Since = store.Now().UTC()
+	was, err := waitingTagKind.Get(store.DB, string(repo), string(tag))
+	if err == nil && was.Present == waiting.Present && !was.Since.IsZero() {
+		if was.Next == waiting.Next {
 			return nil
 		}
-		held.Since = was.Since
+		waiting.Since = was.Since
 	}
-	if err := heldKind.Put(ctx, store, string(repo), string(tag), held); err != nil {
+	if err := waitingTagKind.Put(ctx, store, string(repo), string(tag), waiting); err != nil {
 		return err
 	}
-	return heldKind.Sweep(ctx, store, func(repo, tag string) bool {
+	return waitingTagKind.Sweep(ctx, store, func(repo, tag string) bool {
 		next, err := nextImageOf(store.DB, repo, tag)
 		return next != "" || err != nil
 	})
 }
 
-// EndHold forgets the next image of a tag, because its origin is back at the present one.
-func EndHold(ctx context.Context, store *meta.Store, repo meta.RepoName, tag meta.Tag) error {
+// ForgetNextImage forgets the next image of a tag, because its origin is back at the present one.
+func ForgetNextImage(ctx context.Context, store *meta.Store, repo meta.RepoName, tag meta.Tag) error {
 	if next, err := nextImageOf(store.DB, string(repo), string(tag)); err != nil || next == "" {
 		return err
 	}
-	return heldKind.Delete(ctx, store, string(repo), string(tag))
+	return waitingTagKind.Delete(ctx, store, string(repo), string(tag))
 }
 
-// HeldTags returns the tags that wait for their next image.
-func HeldTags(db *meta.DB) (all []HeldTag, err error) {
-	records, err := heldKind.List(db)
+// WaitingTags returns the tags that wait for their next image.
+func WaitingTags(db *meta.DB) (all []WaitingTag, err error) {
+	records, err := waitingTagKind.List(db)
 	for _, r := range records {
-		held, decodeErr := heldKind.Decode(r)
+		waiting, decodeErr := waitingTagKind.Decode(r)
 		next, err := nextImageOf(db, r.Namespace, r.Name)
 		if err := cmp.Or(decodeErr, err); err != nil {
 			return nil, fmt.Errorf("read the next image of %s:%s: %w", r.Namespace, r.Name, err)
 		}
 		if next != "" {
-			held.Repo, held.Tag = meta.RepoName(r.Namespace), meta.Tag(r.Name)
-			all = append(all, held)
+			waiting.Repo, waiting.Tag = meta.RepoName(r.Namespace), meta.Tag(r.Name)
+			all = append(all, waiting)
 		}
 	}
 	return all, err
@@ -74,18 +74,18 @@ func HeldTags(db *meta.DB) (all []HeldTag, err error) {
 
 // nextImageOf returns the image for which a tag waits, or "".
 func nextImageOf(db *meta.DB, repo, tag string) (digest.Digest, error) {
-	var held HeldTag
-	if err := heldKind.Load(db, repo, tag, &held); err != nil {
+	var waiting WaitingTag
+	if err := waitingTagKind.Load(db, repo, tag, &waiting); err != nil {
 		return "", err
 	}
 	now, err := db.ResolveTag(meta.RepoName(repo), meta.Tag(tag))
 	if err != nil && !meta.Absent(err) {
 		return "", err
 	}
-	if now.Digest != held.Present {
+	if now.Digest != waiting.Present {
 		return "", nil
 	}
-	return held.Next, nil
+	return waiting.Next, nil
 }
 
 // nextImages returns the images for which tags wait, or nil.
@@ -99,7 +99,7 @@ func (m Mirrors) nextMirroredImages() (meta.InUse, error) {
 }
 
 func (m Mirrors) nextImagesIn(wanted func(meta.RepoName) bool) (meta.InUse, error) {
-	tags, err := HeldTags(m.Meta.DB)
+	tags, err := WaitingTags(m.Meta.DB)
 	if err != nil {
 		return nil, err
 	}
