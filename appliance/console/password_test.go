@@ -68,7 +68,7 @@ func TestUsersChangeTheirOwnPassword(t *testing.T) {
 }
 
 func TestWrongCurrentPasswordsCountAsFailedLogins(t *testing.T) {
-	t.Parallel()
+	faketime.Parallel(t)
 	w := newWorld(t)
 	b := w.browser().signIn("ann", w.account("ann", false))
 	for i := range 50 {
