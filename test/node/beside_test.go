@@ -297,6 +297,7 @@ func (r *busyRegistry) checkShrunk(pipelines []*pipeline) {
 // Each job deletes many images, while clients of the other nodes pull those that are about to go.
 func TestAPullOnAnyNodeSparesAnImageFromARunningJob(t *testing.T) {
 	t.Parallel() // in fake time a job would end before the second pull
+
 	const idle = 3 * time.Second // so a pull just before the start of rm also counts
 	r := startBusyRegistry(t)
 	for name, prefix := range map[string]string{"retention": "build", "rm": "test", "pruner": "loose"} {
