@@ -18,6 +18,7 @@ type Tokens struct {
 	text bytes.Buffer
 }
 
+//nolint:gochecknoglobals // a pool has no visible state
 var idleTokens = sync.Pool{New: func() any { return new(Tokens) }}
 
 // NewTokens returns a decoder at the beginning of text. The caller must call Release.

@@ -307,7 +307,8 @@ func (r *specReconciler) importTag(ctx context.Context, s *imagev1.ImageStream, 
 	if specChanged := t.Generation != nil && *t.Generation > reached; !specChanged {
 		w.transfer = tagmove.Repeated
 	}
-	if *w.status = r.fetch(ctx, repo, w, true, reconcilerActor); w.kept {
+	*w.status = r.fetch(ctx, repo, w, true, reconcilerActor)
+	if w.kept {
 		return nil
 	}
 

@@ -23,13 +23,24 @@ const ownerKey = "images/skerry.json"
 type endpoint struct {
 	atomic.Pointer[fakes3.Store]
 	url string
+
+	// marks gets the writes of marks instead, if it is set.
+	marks atomic.Pointer[fakes3.Store]
+}
+
+func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	store := e.Load()
+	if marks := e.marks.Load(); marks != nil && strings.Contains(r.URL.Path, "/marks/") {
+		store = marks
+	}
+	store.ServeHTTP(w, r)
 }
 
 func openEndpoint(t *testing.T) *endpoint {
 	t.Helper()
 	e := new(endpoint)
 	e.Store(fakes3.New())
-	srv := faketime.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { e.Load().ServeHTTP(w, r) }))
+	srv := faketime.NewServer(e)
 	atEnd(t, srv.Close)
 	e.url = srv.URL
 	return e

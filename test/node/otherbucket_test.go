@@ -40,6 +40,7 @@ func TestAnotherBucketIsNoLossAndStaysUnchanged(t *testing.T) {
 			p.pushes("first")
 			other := fakes3.New()
 			other.Add(objects)
+			e.marks.Store(e.Load()) // the node may have checked the owner for its next mark already
 			own := e.Swap(other)
 
 			if p.Push("team/app", "astray", []byte("astray")) == nil {
@@ -53,6 +54,7 @@ func TestAnotherBucketIsNoLossAndStaysUnchanged(t *testing.T) {
 			p.failsWith(message, "check")
 			p.failsWith(message, "backup", "create", filepath.Join(t.TempDir(), "backup.tar"))
 
+			e.marks.Store(nil)
 			p.Restart() // which purges old uploads
 			if status := p.shows(message); strings.Contains(status, missingBlobs) {
 				t.Errorf("blobs count as lost: %s", status)

@@ -93,7 +93,7 @@ func TestAChangeThatACacheWillUndoGetsAWarning(t *testing.T) {
 	n.wantTag(pin.Target, origin.Add("app", "stable", ocitest.NewImage("fixed")))
 }
 
-func TestAChangeThatAScheduledImportWillUndoGetsAWarning(t *testing.T) {
+func TestAMoveGetsNoWarningIfTheScheduledImportKeepsIt(t *testing.T) {
 	faketime.Parallel(t)
 	n, origin := newNode(t), new(ocitest.Origin)
 	host := n.cacheOfOrigin(origin, "")
@@ -109,5 +109,5 @@ func TestAChangeThatAScheduledImportWillUndoGetsAWarning(t *testing.T) {
 	n.pushImage("team/app", "own", ocitest.NewImage("own"))
 
 	n.wantNoWarning(api.CopyRequest{Source: "team/app:own", Target: "team/app:once"})
-	wantText(t, n.warningsOf(api.CopyRequest{Source: "team/app:own", Target: "team/app:follows"}), "skerry block")
+	n.wantNoWarning(api.CopyRequest{Source: "team/app:own", Target: "team/app:follows"})
 }

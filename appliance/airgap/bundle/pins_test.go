@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/opencontainers/go-digest"
@@ -64,15 +63,36 @@ func TestEachLoadHoldsItsPins(t *testing.T) {
 	}
 }
 
-func TestALoadWarnsIfAPinMovesATag(t *testing.T) {
-	near, far := newSite(t), newSite(t)
-	pin := "a:1@" + near.push("a", "1", 1, nil, 10).Digest.String()
-	near.push("a", "1", 2, nil, 10)
-	for step, name := range []string{pin, "a:1", pin, pin} {
-		report, err := bundle.Loader{To: far.target()}.Load(t.Context(), near.bundle(request(name)))
+func TestAPinMovesATagOnlyToTheImageOfTheSource(t *testing.T) {
+	near, far, other := newSite(t), newSite(t), &minimal{}
+	old, patched := near.push("a", "1", 1, nil, 10), near.push("a", "1", 2, nil, 10)
+	pin := func(i image) string { return "a:1@" + i.Digest.String() }
+	for step, c := range []struct {
+		entry string
+		want  image
+		kept  int
+	}{{pin(old), old, 0}, {pin(patched), patched, 0}, {pin(old), patched, 1}} {
+		b := near.bundle(request(c.entry))
+		report, err := bundle.Loader{To: far.target()}.Load(t.Context(), b)
 		far.must(err)
-		if warns := strings.Contains(strings.Join(report.Notes, ""), "skerry tag revert a:1"); warns != (step == 2) {
-			t.Errorf("step %d notes %q", step, report.Notes)
+		tag, err := far.meta.ResolveTag("a", "1")
+		if err != nil || tag.Digest != c.want.Digest || len(report.Kept) != c.kept {
+			t.Errorf("step %d: the tag has %s, and the report keeps %q: %v", step, tag.Digest, report.Kept, err)
 		}
+
+		_, err = other.load(t, bundle.Loader{}, b)
+		far.must(err)
+		other.holds(t, "a", "1", c.want)
 	}
+}
+
+func TestAnotherRegistryGetsAPinnedImageWhoseTagStays(t *testing.T) {
+	near, far := newSite(t), &minimal{}
+	old, patched := near.push("a", "1", 1, nil, 10), near.push("a", "1", 2, nil, 10)
+	for _, entry := range []string{"a:1", "a:1@" + old.Digest.String()} {
+		_, err := far.load(t, bundle.Loader{}, near.bundle(request(entry)))
+		near.must(err)
+	}
+	far.holds(t, "a", "1", patched)
+	far.holds(t, "a", "digest-sha256-"+old.Digest.Encoded(), old)
 }
