@@ -34,7 +34,7 @@ func TestBodiesAreLimited(t *testing.T) {
 	for body, want := range map[string]string{
 		strings.Repeat(" ", 1<<20+1):        "limit of 1 MiB",
 		strings.Repeat("[", 101):            "limit of 100 levels",
-		"[" + strings.Repeat("1,", 200_000): "limit of 200000",
+		"[" + strings.Repeat("1,", 200_001): "limit of 200000",
 	} {
 		if w := applyAs(nil, body); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), want) {
 			t.Errorf("%.20q: %d %s, want %s", body, w.Code, w.Body, want)

@@ -78,3 +78,22 @@ func TestAnUnconfirmedPolicyIsSuspendedOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAValueResumesAnUnconfirmedPolicy(t *testing.T) {
+	const rules = `"rules":[{"repositories":["app"],"keep":{"mostRecentlyPushedCount":1}}]`
+	for spec, suspended := range map[string]bool{
+		`{` + rules + `}`: true, `{"suspend":null,` + rules + `}`: true, `{"suspend":false,` + rules + `}`: false,
+	} {
+		n := newNode(t)
+		n.setTag("app", "import")
+		n.storeOldPolicy(`{"mostRecentlyPushedCount":1}`)
+		n.policyIsSuspended()
+
+		for range 2 {
+			n.apply(resource.RetentionKind, "old", spec)
+			if got := n.policyIsSuspended(); got != suspended {
+				t.Errorf("after %s, suspended: %t", spec, got)
+			}
+		}
+	}
+}

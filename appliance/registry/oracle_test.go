@@ -66,7 +66,6 @@ var differences = map[string]struct{ app, why string }{
 		"400 MANIFEST_INVALID",
 		"the spec leaves types open; App reads them all as Docker schema 2",
 	},
-	"manifest: sha512":    {"400 DIGEST_INVALID", "App computes sha256 only"},
 	"manifest: tags, get": {"404", "App ignores tag parameters"},
 	"referrers":           {"404", "App has no such route"},
 	"tags: bad n": {

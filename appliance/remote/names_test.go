@@ -109,7 +109,18 @@ func TestReferrersGoOnWhereThePageEnds(t *testing.T) {
 }
 
 func TestReferrersAreFoundUnderTheirTag(t *testing.T) {
-	u, c := newUpstream(t, false), newClient(t) // it has no referrers API
+	u, c := newUpstream(t, false), newClient(t)
+	referrersGet := func(answer func(w http.ResponseWriter)) {
+		u.answer(func(w http.ResponseWriter, r *http.Request) bool {
+			is := strings.Contains(r.URL.Path, "/referrers/")
+			if is {
+				answer(w)
+			}
+			return is
+		})
+	}
+
+	referrersGet(func(w http.ResponseWriter) { w.WriteHeader(http.StatusNotFound) })
 	subject, blob := u.push([]byte("content"))
 	if got, err := c.Referrers(t.Context(), u.repository(), subject); err != nil || len(got) != 0 {
 		t.Errorf("of nothing: %v (%v)", got, err)
@@ -129,13 +140,7 @@ func TestReferrersAreFoundUnderTheirTag(t *testing.T) {
 		"forbidden": func(w http.ResponseWriter) { w.WriteHeader(http.StatusForbidden) },
 		"a page":    func(w http.ResponseWriter) { _, _ = w.Write([]byte("<!DOCTYPE html>")) },
 	} {
-		u.answer(func(w http.ResponseWriter, r *http.Request) bool {
-			is := strings.Contains(r.URL.Path, "/referrers/")
-			if is {
-				answer(w)
-			}
-			return is
-		})
+		referrersGet(answer)
 		got, err := c.Referrers(t.Context(), u.repository(), subject)
 		if err != nil || len(got) != 1 || got[0].Digest != d {
 			t.Errorf("%s: got %v (%v)", name, got, err)

@@ -6,9 +6,7 @@ package sockets
 
 import (
 	"context"
-	"errors"
 	"net"
-	"os"
 )
 
 // A Network opens sockets. It must be safe for concurrent use.
@@ -60,21 +58,6 @@ type system struct{ *net.Resolver }
 // Listen implements [Network].
 func (system) Listen(ctx context.Context, network, address string) (net.Listener, error) {
 	return new(net.ListenConfig).Listen(ctx, network, address)
-}
-
-// Duplicate implements [Network].
-func (system) Duplicate(l net.Listener) (net.Listener, error) {
-	socket, ok := l.(interface{ File() (*os.File, error) })
-	if !ok {
-		return nil, errors.New("the listener has no file descriptor")
-	}
-	file, err := socket.File()
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close() // the new listener has its own descriptor
-
-	return net.FileListener(file)
 }
 
 // Dial implements [Network].

@@ -153,14 +153,23 @@ func progress(s *imagev1.ImageStream, tag string) (generation int64, failed bool
 	if h == nil {
 		return 0, false
 	}
-	for _, e := range h.Items {
-		generation = max(generation, e.Generation)
-	}
+
+	generation = imageGeneration(s, tag)
 	for _, c := range h.Conditions {
 		generation = max(generation, c.Generation)
 		failed = true
 	}
 	return generation, failed
+}
+
+// imageGeneration returns the last generation of the spec in which a tag has got an image.
+func imageGeneration(s *imagev1.ImageStream, tag string) (generation int64) {
+	if h := statusTag(s, tag); h != nil {
+		for _, e := range h.Items {
+			generation = max(generation, e.Generation)
+		}
+	}
+	return generation
 }
 
 // track moves a tag to the image of the tag that it tracks, if that has changed last.
@@ -304,7 +313,7 @@ func (r *specReconciler) importTag(ctx context.Context, s *imagev1.ImageStream, 
 		tag: t.Name, from: t.From.Name, policy: t.ImportPolicy, reference: t.ReferencePolicy, generation: t.Generation,
 		status: new(imagev1.ImageImportStatus),
 	}
-	if specChanged := t.Generation != nil && *t.Generation > reached; !specChanged {
+	if specChanged := t.Generation != nil && *t.Generation > imageGeneration(s, t.Name); !specChanged {
 		w.transfer = tagmove.Repeated
 	}
 	*w.status = r.fetch(ctx, repo, w, true, reconcilerActor)

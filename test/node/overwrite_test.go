@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
@@ -111,3 +112,27 @@ func TestAMoveGetsNoWarningIfTheScheduledImportKeepsIt(t *testing.T) {
 	n.wantNoWarning(api.CopyRequest{Source: "team/app:own", Target: "team/app:once"})
 	n.wantNoWarning(api.CopyRequest{Source: "team/app:own", Target: "team/app:follows"})
 }
+
+func TestAStreamReplacesAPushOnlyForAChangedSpec(t *testing.T) {
+	faketime.Parallel(t)
+	n, origin := newNode(t), new(ocitest.Origin)
+	host := n.cacheOfOrigin(origin, "")
+	n.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\nspec: {registrySources: " +
+		"{insecureRegistries: ['" + host + "']}, allowedRegistriesForImport: [{domainName: '" + host + "'}]}\n")
+	n.pushImage("team/app", "1", ocitest.NewImage("own"))
+	n.want(http.StatusOK, http.MethodPatch, "/apis/image.openshift.io/v1/namespaces/team/imagestreams/app",
+		"application/merge-patch+json", fmt.Appendf(nil, `{"spec":{"tags":[{"name":"1",
+		"from":{"kind":"DockerImage","name":"%s/app:1"},"importPolicy":{"scheduled":true}}]}}`, host))
+	time.Sleep(time.Minute) // the first import fails
+
+	theirs := origin.Add("app", "1", ocitest.NewImage("theirs"))
+	time.Sleep(scheduledImportsWithin)
+	n.wantTag("team/app:1", theirs)
+
+	patch := ocitest.NewImage("patch")
+	n.pushImage("team/app", "1", patch)
+	time.Sleep(scheduledImportsWithin)
+	n.wantTag("team/app:1", patch)
+}
+
+const scheduledImportsWithin = 20 * time.Minute

@@ -140,7 +140,8 @@ func (r Registries) currentImage(ctx context.Context, tag reference) (digest.Dig
 	if err != nil {
 		return "", err
 	}
-	d, err := r.Client.Current(ctx, at, tag.tag)
+
+	d, err := withRetries(ctx, r, func() (digest.Digest, error) { return r.Client.Current(ctx, at, tag.tag) })
 	if err != nil {
 		return "", err
 	}

@@ -151,7 +151,7 @@ func contentsOf(r *sitestest.Registry) contents {
 
 // orders are what a site was told. They are the part of its ledger that it has not concluded itself.
 type orders struct {
-	DesiredState sites.DesiredState
+	DesiredState sites.DesiredState `json:"wanted"`
 	Withdrawals  []api.Withdrawal
 	Paused       bool
 
