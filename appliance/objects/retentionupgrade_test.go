@@ -1,7 +1,6 @@
 package objects_test
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/opencontainers/go-digest"
@@ -26,7 +25,7 @@ func (n *node) storeOldPolicy(keep string) {
 	n.t.Helper()
 	stored, _ := n.Meta.Resource(resource.RetentionKind, "", "old") // absent at first
 	stored.Kind, stored.Name = resource.RetentionKind, "old"
-	stored.Doc = fmt.Appendf(nil, `{"spec":{"rules":[{"repositories":["app"],"keep":%s}]}}`, keep)
+	stored.Doc = []byte(object(resource.RetentionKind, "old", `{"rules":[{"repositories":["app"],"keep":`+keep+`}]}`))
 	_, err := n.Meta.PutResource(n.t.Context(), stored)
 	n.must(err)
 }

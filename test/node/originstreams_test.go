@@ -56,8 +56,6 @@ func (c *streamsAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = fmt.Fprintf(w, `{"status": {"allowed": %t}}`, strings.HasSuffix(r.URL.Path, "/selfsubjectaccessreviews"))
 	case strings.HasSuffix(r.URL.Path, "/secrets"):
 		_, _ = w.Write([]byte(`{"apiVersion": "image.openshift.io/v1", "kind": "SecretList", "items": []}`))
-	case r.URL.Path == "/api/v1/namespaces/kube-system": // so the node follows no stream
-		w.WriteHeader(http.StatusForbidden)
 	case path.Dir(r.URL.Path) == "/api/v1/namespaces":
 		_, _ = fmt.Fprintf(w, `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"uid": %q}}`, path.Base(r.URL.Path))
 	case strings.HasPrefix(r.URL.Path, "/api/v1/namespaces/"):
