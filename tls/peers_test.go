@@ -386,7 +386,7 @@ func dialUnserved(ctx context.Context, t *testing.T, from *node) (busy *node, di
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = busy.Close() })
-	at, err := busy.Listen(t.Context(), "tcp", "127.0.0.1:0")
+	at, err := busy.Listen(t.Context(), "tcp", "127.0.0.1:0") //nolint:contextcheck // it is the context of the test
 	if err != nil {
 		t.Fatal(err)
 	}

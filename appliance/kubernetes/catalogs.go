@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -44,6 +45,7 @@ func (o operator) Catalogs(ctx context.Context) (api.CatalogSetup, error) {
 		return cmp.Or(cmp.Compare(a.Repository, b.Repository), cmp.Compare(a.Image(), b.Image()))
 	})
 	for _, c := range s.catalogs {
+		c.RenamedTo = s.renamedTo(c)
 		if err := cmp.Or(s.locateOperators(ctx, &c), s.setExtractDir(ctx, &c.Catalog)); err != nil {
 			c.Problem = err.Error()
 		}
@@ -100,6 +102,22 @@ func (s *catalogSearch) setExtractDir(ctx context.Context, c *api.Catalog) error
 		c.ExtractDir = olm.ExtractDir(config)
 	}
 	return nil
+}
+
+// renamedTo returns the catalogs that a release before 1.6 would have loaded under the name of old. It returns none if
+// a later bundle has asked for that name.
+func (s *catalogSearch) renamedTo(old recordedCatalog) (images []string) {
+	isTarget := old.record.RenamedFrom != "" && !strings.HasSuffix(old.Image(), old.record.RenamedFrom)
+	if old.record.OwnName || isTarget {
+		return nil
+	}
+	for _, c := range s.catalogs {
+		prefix, fits := strings.CutSuffix("/"+old.Image(), "/"+c.record.RenamedFrom) // of bundle load --to
+		if fits && c.Image() != old.Image() && strings.HasPrefix("/"+c.Image(), prefix+"/") {
+			images = append(images, c.Image())
+		}
+	}
+	return images
 }
 
 // record merges the records that are attached to an image.

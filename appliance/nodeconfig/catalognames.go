@@ -11,11 +11,13 @@ import (
 // A namedCatalog is a catalog with the name of its objects. Subscriptions refer to that name (ADR 205).
 type namedCatalog struct{ name, image string }
 
-// namedCatalogs returns the catalogs that a cluster gets, and notes about their names. The oldest come first.
+// namedCatalogs returns the catalogs that a cluster gets, and notes about their names. The oldest come first, and those
+// that get no more updates come last.
 func (s Site) namedCatalogs() (all []namedCatalog, notes []string) {
 	successors := s.catalogSuccessors()
 	owners := map[string]string{} // the image of each name
 	names := map[string]string{}  // the name of each image
+	var outdated []namedCatalog
 	for _, image := range s.Catalogs {
 		c := namedCatalog{image: image}
 		if next := successors[image]; next != "" {
@@ -27,7 +29,6 @@ func (s Site) namedCatalogs() (all []namedCatalog, notes []string) {
 		if names[c.image] != "" {
 			continue
 		}
-
 		c.name = catalogName(image, false)
 		if owner := owners[c.name]; owner != "" {
 			c.name = catalogName(image, true)
@@ -36,9 +37,28 @@ func (s Site) namedCatalogs() (all []namedCatalog, notes []string) {
 				c.image, c.name, owner, names[owner]))
 		}
 		names[c.image], owners[c.name] = c.name, c.image
-		all = append(all, c)
+		if len(s.RenamedCatalogs[c.image]) > 0 {
+			outdated = append(outdated, c)
+		} else {
+			all = append(all, c)
+		}
 	}
-	return all, notes
+	for _, c := range outdated {
+		notes = append(notes, s.renamedNote(c, names))
+	}
+	return append(all, outdated...), notes
+}
+
+func (s Site) renamedNote(old namedCatalog, names map[string]string) string {
+	var sources []string
+	for _, image := range s.RenamedCatalogs[old.image] {
+		if names[image] != "" {
+			sources = append(sources, names[image])
+		}
+	}
+	return fmt.Sprintf("subscriptions to %s no longer get updates from a file with targetCatalog or targetTag: set their "+
+		"spec.source to %s. Unless another file still updates the old catalog, then delete its objects, and run: "+
+		"skerry rm %s", old.name, strings.Join(sources, " or "), old.image)
 }
 
 // catalogName returns the object name for an image. It has a hash only if it is taken, or invalid for a Service.

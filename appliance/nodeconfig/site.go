@@ -29,6 +29,8 @@ type Site struct {
 	FilteredCatalogs []string // the Catalogs that offer only a part of the vendor's
 	// ExtractDirs maps a catalog whose image has no program to the directory of its files.
 	ExtractDirs map[string]string
+	// RenamedCatalogs maps a catalog that bundles no longer update to the catalogs that they update instead.
+	RenamedCatalogs map[string][]string
 	// OperatorPrefixes maps a registry to the prefixes below which other tools have stored its operators.
 	OperatorPrefixes map[string][]string
 	Releases         []Release

@@ -3,11 +3,13 @@ package plain
 import (
 	"bytes"
 	"encoding/json/jsontext"
-	json "encoding/json/v2"
+	"encoding/json/v2"
 	"sync"
 )
 
 // Lenient lets a [jsontext.Decoder] accept what encoding/json accepts.
+//
+//nolint:gochecknoglobals // never written
 var Lenient = sync.OnceValue(func() jsontext.Options {
 	return json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 })

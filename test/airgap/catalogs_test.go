@@ -9,7 +9,7 @@ import (
 
 func TestEachTargetHasItsOwnCatalog(t *testing.T) {
 	s := newSite(t)
-	s.push(operatorHost+"/"+index, "v4.20", s.publishCatalog(0, "a")) // the name without a target
+	s.push(operatorHost+"/"+index, "v4.20", s.publishCatalog(0, "a")) // the name under release 1.5
 	s.publishCatalog(1, "a", "b", "c")
 	mirror := operators("targetCatalog: team/one, packages: [{name: a}]", "targetCatalog: team/one, packages: [{name: c}]",
 		"targetTag: two, packages: [{name: b}]", "targetCatalog: team/all, targetTag: v1, full: true")
@@ -25,6 +25,7 @@ func TestEachTargetHasItsOwnCatalog(t *testing.T) {
 	c.wantOffer("skerry-one-v4-20", "a", "c")
 	c.wantOffer("skerry-redhat-operator-index-two", "b")
 	c.wantOffer("skerry-all-v1", "a", "b", "c")
+	s.wantText(c.notes, "subscriptions to "+sourceName+" no longer get updates")
 
 	// oc-mirror pins a configuration in this way.
 	pinned := fmt.Sprintf("operators: [{catalog: '%s/%s@%s', targetTag: v4.20, packages: [{name: d}]}]",
@@ -33,6 +34,9 @@ func TestEachTargetHasItsOwnCatalog(t *testing.T) {
 		s.run("bundle", "load", s.create(mirror))
 		c = s.configure()
 		c.wantOffer(sourceName, name)
+		if strings.Contains(c.notes, "no longer get updates") {
+			t.Errorf("a file updates the catalog, but:\n%s", c.notes)
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"skerry.dev/skerry/appliance/api"
 	"skerry.dev/skerry/appliance/api/outcome"
 	"skerry.dev/skerry/appliance/oci/ocitest"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/test/faketime"
 )
 
@@ -123,15 +124,15 @@ func TestAStreamReplacesAPushOnlyForAChangedSpec(t *testing.T) {
 	n.want(http.StatusOK, http.MethodPatch, "/apis/image.openshift.io/v1/namespaces/team/imagestreams/app",
 		"application/merge-patch+json", fmt.Appendf(nil, `{"spec":{"tags":[{"name":"1",
 		"from":{"kind":"DockerImage","name":"%s/app:1"},"importPolicy":{"scheduled":true}}]}}`, host))
-	time.Sleep(time.Minute) // the first import fails
+	wait.For(faketime.Context(t.Context()), time.Minute) // the first import fails
 
 	theirs := origin.Add("app", "1", ocitest.NewImage("theirs"))
-	time.Sleep(scheduledImportsWithin)
+	wait.For(faketime.Context(t.Context()), scheduledImportsWithin)
 	n.wantTag("team/app:1", theirs)
 
 	patch := ocitest.NewImage("patch")
 	n.pushImage("team/app", "1", patch)
-	time.Sleep(scheduledImportsWithin)
+	wait.For(faketime.Context(t.Context()), scheduledImportsWithin)
 	n.wantTag("team/app:1", patch)
 }
 

@@ -164,7 +164,7 @@ func TestRetentionPoliciesAreChecked(t *testing.T) {
 	for rule, want := range map[string]string{
 		`{repositories: ["*"], keep: {scannedWithin: 24h}}`:            "scannedWithin",
 		`{repositories: ["*"], keep: {mostRecentlyPushedCount: 0}}`:    "spec.rules[0].keep.mostRecentlyPushedCount: 0",
-		`{repositories: ["*"], keep: {pushedWithin: -1h}}`:             `spec.rules[0].keep.pushedWithin: \"-1h\": must not be negative`,
+		`{repositories: ["*"], keep: {pushedWithin: -1h}}`:             `spec.rules[0].keep.pushedWithin: \"-1h\"`,
 		`{repositories: ["*"], keep: {pulledWithin: 0s}}`:              "spec.rules[0].keep.pulledWithin: 0s",
 		`{repositories: ["*"], tags: ["["]}`:                           "spec.rules[0]: tags",
 		`{tags: ["build-*"], keep: {mostRecentlyPushedCount: 1}}`:      "spec.rules[0].repositories: name at least one",

@@ -64,7 +64,7 @@ func copiesStayBlocked(r *registry) {
 	r.want(403, ann, "GET", path+"by-id", "", nil)
 }
 
-// renameCatalogs leaves the records of two catalogs with targets.
+// renameCatalogs leaves the records of two catalogs with targets. Only the first target replaces the vendor's name.
 func renameCatalogs(r *registry, admin string) {
 	r.t.Helper()
 	for repo, record := range map[string]olm.Record{
@@ -83,8 +83,8 @@ func renameCatalogs(r *registry, admin string) {
 func catalogsKeepTheirTargets(r *registry) {
 	r.t.Helper()
 	all := string(r.want(200, r.User+":"+r.Password, "GET", api.Prefix+"/catalogs", "", nil).body)
-	if !strings.Contains(all, `"operators.example/first"`) || !strings.Contains(all, `"operators.example/storage"`) {
-		r.t.Errorf("a catalog or its target is missing: %s", all)
+	if strings.Count(all, `"renamedTo"`) != 1 || !strings.Contains(all, `"operators.example/storage:v1"`) {
+		r.t.Errorf("only the first catalog must be replaced: %s", all)
 	}
 }
 

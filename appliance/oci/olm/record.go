@@ -32,8 +32,8 @@ type Record struct {
 	Catalog  bool // the image is a file-based catalog
 	Pinned   bool // the catalog was selected by its digest, so it needs no tag
 	Filtered bool // the catalog no longer matches the vendor's cache in its image
-	// OwnName is set if the file has asked for the catalog under the vendor's name. It is only written, because a
-	// registry of 1.11.0 tests it. Remove in 1.13.0.
+	// OwnName is set if the file has asked for the catalog under the vendor's name. Old records lack it, because each
+	// catalog got that name.
 	OwnName bool
 	// RenamedFrom is the vendor's name, as REPOSITORY:TAG, if the file has asked for another name.
 	RenamedFrom string
@@ -87,6 +87,7 @@ func (r *Record) Add(annotations map[string]string) {
 	r.Catalog = r.Catalog || annotations[catalogKey] == "true"
 	r.Pinned = r.Pinned || annotations[pinnedKey] == "true"
 	r.Filtered = r.Filtered || annotations[filteredKey] == "true"
+	r.OwnName = r.OwnName || annotations[ownNameKey] == "true"
 	r.RenamedFrom = cmp.Or(r.RenamedFrom, annotations[renamedKey])
 	r.Unrecorded = r.Unrecorded || annotations[omissionsKey] == ""
 	r.Omissions = slices.AppendSeq(r.Omissions, strings.Lines(annotations[omissionsKey]))

@@ -1,5 +1,3 @@
-//go:build unix
-
 package sockets
 
 import (
@@ -9,7 +7,7 @@ import (
 	"os"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"skerry.dev/skerry/appliance/unix"
 )
 
 // Duplicate implements [Network]. It avoids the method File of l, because [net.FileListener] makes such a file blocking
