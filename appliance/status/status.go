@@ -114,7 +114,7 @@ func (p *Parts) fromDisk(ctx context.Context) (api.Status, error) {
 			s.Unknown = append(s.Unknown, "cannot list the Secrets and ConfigMaps in use: "+text(err))
 		}
 	}
-	s.Problems = slices.Concat(s.Problems, ofConfig, p.routeProblems(s.TLS), p.slowProblems(ctx))
+	s.Problems = slices.Concat(s.Problems, ofConfig, p.routeProblems(s.TLS), p.slowProblems())
 	return s, nil
 }
 

@@ -173,7 +173,9 @@ func TestANewNodeWaitsOutsideAnOldRegistryThatHasAdmittedIt(t *testing.T) {
 		first := c.nodes[0]
 		token := first.command("cluster", "token", "create", "-q")
 		c.bin = present(t).path
-		n := c.prepare(2, c.net.host(2), "--peer-listen", ":5001", "--join", first.ip()+":5001", "--token", token)
+		host := c.net.host(2) // it has the same name as the first, and that name may resolve
+		n := c.prepare(2, host, "--peer-listen", ":5001", "--advertise", host.ip()+":5001",
+			"--join", first.ip()+":5001", "--token", token)
 		for range 2 { // the supervisor starts it again
 			if err := n.Launch(); err != nil {
 				t.Fatal(err)
