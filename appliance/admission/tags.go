@@ -26,7 +26,7 @@ func (c *Checker) GuardsTags(repo meta.RepoName) (bool, error) {
 }
 
 // CheckMove returns a [*TagWaitsError] or a [*MissingPlatformError] if the gate keeps a tag from a stored image. It is
-// for moves that nobody waits for. The others use a [Mover].
+// for moves in the background. If a client waits for the move, use a [Mover].
 func (c *Checker) CheckMove(repo meta.RepoName, tag meta.Tag, d digest.Digest) error {
 	if guards, err := c.GuardsTags(repo); err != nil || !guards {
 		return err

@@ -167,8 +167,8 @@ func (claim tagClaim) choosePin(current digest.Digest, unknown error) digest.Dig
 	return last.root.Digest
 }
 
-// holdPins keeps the pinned images from the pruner, including those that the registry already had.
-func (j *loadJob) holdPins(ctx context.Context) error {
+// protectPins keeps the pinned images from the pruner, including those that the registry already had.
+func (j *loadJob) protectPins(ctx context.Context) error {
 	if j.Pin == nil {
 		return nil
 	}
