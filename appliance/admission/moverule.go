@@ -10,6 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/oci/graph"
 	"skerry.dev/skerry/appliance/plain"
 	"skerry.dev/skerry/meta"
@@ -85,8 +86,8 @@ type MissingPlatformError struct {
 // Error implements error.
 func (e *MissingPlatformError) Error() string {
 	text := fmt.Sprintf("the tag keeps its previous image, because the new index lists a platform that the tag serves, "+
-		"and that has not arrived (%.200s); add it with --platform, or in a push, send all platforms before the index",
-		plain.Line(strings.Join(e.platforms, ", ")))
+		"and that has not arrived (%.200s); %s, or in a push, send all platforms before the index",
+		plain.Line(strings.Join(e.platforms, ", ")), problem.AddPlatform.For(""))
 	if e.remaining == "" {
 		return text
 	}

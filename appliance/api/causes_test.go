@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 
 	"skerry.dev/skerry/appliance/api"
@@ -44,15 +45,17 @@ func failureFor(t *testing.T, err error) *api.Failure {
 }
 
 func TestARewordedFailureKeepsItsCauseAndItsRemedy(t *testing.T) {
-	remedy := problem.EditUpstream.For("a", "edit a")
-	marked := problem.CauseOnlyCopy.Mark(fmt.Errorf("new words; %w", remedy))
+	remedies := []problem.Remedy{
+		{Action: problem.EditUpstream, Object: "a", Text: "edit a"}, {Action: problem.CopyImage, Text: "copy it"},
+	}
+	marked := problem.CauseOnlyCopy.Mark(fmt.Errorf("new words; %w, or %w", remedies[0], remedies[1]))
 
 	f := failureFor(t, fmt.Errorf("%w: %w", api.ErrConflict, marked))
-	if f.Code != http.StatusConflict || f.Message != "new words; edit a" {
+	if f.Code != http.StatusConflict || f.Message != "new words; edit a, or copy it" {
 		t.Errorf("%d %s", f.Code, f.Message)
 	}
-	if f.Cause != problem.CauseOnlyCopy || f.Remedy != remedy {
-		t.Errorf("cause %q, remedy %#v", f.Cause, f.Remedy)
+	if f.Cause != problem.CauseOnlyCopy || !slices.Equal(f.Remedies, remedies) {
+		t.Errorf("cause %q, remedies %#v", f.Cause, f.Remedies)
 	}
 }
 

@@ -74,7 +74,7 @@ func (h *handler) failure(err error) *Failure {
 	f := failure(err)
 	if f.Code == http.StatusServiceUnavailable && h.Changeable != nil && !errors.Is(err, blobstore.ErrDisk) {
 		if why := h.Changeable(); why != nil {
-			f.Message, f.Cause, f.Remedy = why.Error(), "", problem.Remedy{}
+			f.Message, f.Cause, f.Remedies = why.Error(), "", nil
 		}
 	}
 	return f
@@ -123,9 +123,9 @@ func failure(err error) *Failure {
 			message = strings.TrimSpace(rest)
 		}
 	}
-	remedy, _ := errors.AsType[problem.Remedy](err)
+
 	return &Failure{
 		Kind: "Status", APIVersion: "v1", Status: "Failure",
-		Message: message, Reason: reason, Code: code, Cause: problem.CauseOf(err), Remedy: remedy,
+		Message: message, Reason: reason, Code: code, Cause: problem.CauseOf(err), Remedies: problem.RemediesOf(err),
 	}
 }

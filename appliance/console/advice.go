@@ -37,11 +37,17 @@ func remedyWords(r problem.Remedy) string {
 // remedyLink returns the page on which the user can apply the remedy of a failure, or nil.
 func remedyLink(err error) *breadcrumb {
 	failed, is := errors.AsType[*api.Failure](err)
-	if !is || failed.Remedy.Action != problem.EditUpstream {
+	if !is {
 		return nil
 	}
-	name := failed.Remedy.Object
-	return &breadcrumb{"Change the upstream " + name, "/console/upstreams/connect?name=" + url.QueryEscape(name)}
+
+	for _, r := range failed.Remedies {
+		if r.Action == problem.EditUpstream {
+			path := "/console/upstreams/connect?name=" + url.QueryEscape(r.Object)
+			return &breadcrumb{"Change the upstream " + r.Object, path}
+		}
+	}
+	return nil
 }
 
 // withoutCommand returns a note or a stored message of the control API for the reader of a form.
@@ -52,8 +58,8 @@ func withoutCommand(message string) string {
 // inFormWords is [inWords] with the console's words for the remedies of err.
 func inFormWords(err error) string {
 	remedies := problem.RemediesIn(err.Error())
-	if failed, is := errors.AsType[*api.Failure](err); is && failed.Remedy.Text != "" {
-		remedies = slices.Insert(remedies, 0, failed.Remedy)
+	if failed, is := errors.AsType[*api.Failure](err); is {
+		remedies = slices.Concat(failed.Remedies, remedies)
 	}
 	return inWords(errors.New(problem.ForConsole(err.Error(), remedies, remedyWords)))
 }

@@ -3,6 +3,8 @@ package console
 import (
 	"cmp"
 	"testing"
+
+	"skerry.dev/skerry/appliance/api/problem"
 )
 
 func TestAMessageForAFormNamesACommandOnlyIfNoPageHelps(t *testing.T) {
@@ -22,6 +24,15 @@ func TestAMessageForAFormNamesACommandOnlyIfNoPageHelps(t *testing.T) {
 		message, want := c[0], cmp.Or(c[1], c[0])
 		if got := withoutCommand(message); got != want {
 			t.Errorf("%q becomes %q, want %q", message, got, want)
+		}
+	}
+}
+
+func TestEachRemedyInANoteGetsTheWordsOfTheConsole(t *testing.T) {
+	for _, action := range problem.Actions() {
+		remedy := action.For("shop")
+		if got := withoutCommand(remedy.Text); got == remedy.Text || got != remedyWords(remedy) {
+			t.Errorf("%s: %q becomes %q", action, remedy.Text, got)
 		}
 	}
 }

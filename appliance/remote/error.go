@@ -15,8 +15,7 @@ import (
 )
 
 // ErrOurs is returned if the repository belongs to this registry, which cannot be its own upstream.
-var ErrOurs = fmt.Errorf("this is the registry itself; %w",
-	problem.CopyImage.For("", "copy the image with skerry cp or oc tag"))
+var ErrOurs = fmt.Errorf("this is the registry itself; %w", problem.CopyImage.For(""))
 
 // ErrBlocked is returned if image.config blocks the registry.
 var ErrBlocked = errors.New("registry is blocked by spec.registrySources of image.config")
@@ -38,8 +37,8 @@ var ErrMirrored = errors.New("source must not be contacted (mirrorSourcePolicy: 
 var ErrUnsure = errors.New("another source has failed")
 
 // ErrSchema1 is returned for an image in a format that registries no longer accept.
-var ErrSchema1 = errors.New("image has the retired format Docker schema 1; convert the image, " +
-	"for example with skopeo copy --format oci")
+var ErrSchema1 = fmt.Errorf("image has the retired format Docker schema 1; convert the image%w",
+	problem.ConvertImage.For(""))
 
 // verdictHeader is the header in which Skerry sends [Error.Verdict].
 const verdictHeader = "Skerry-Verdict"

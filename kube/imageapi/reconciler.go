@@ -317,7 +317,7 @@ func (r *specReconciler) importTag(ctx context.Context, s *imagev1.ImageStream, 
 		w.transfer = tagmove.Repeated
 	}
 	*w.status = r.fetch(ctx, repo, w, true, reconcilerActor)
-	if w.kept {
+	if w.kept && !failed {
 		return nil
 	}
 

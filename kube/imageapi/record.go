@@ -59,6 +59,7 @@ func (i *tagImport) record(s *imagev1.ImageStream, now metav1.Time, mode imagev1
 	if i.generation != nil && (old == nil || old.Generation == nil || *old.Generation != *i.generation) {
 		return
 	}
+
 	if old != nil {
 		t = *old.DeepCopy()
 	}
@@ -75,13 +76,17 @@ func (i *tagImport) record(s *imagev1.ImageStream, now metav1.Time, mode imagev1
 		t.Generation = new(s.Generation)
 	}
 	setSpecTag(s, t)
+
 	h := imagev1.NamedTagEventList{Tag: i.tag}
 	if old := statusTag(s, i.tag); old != nil {
 		h = *old.DeepCopy()
 	}
-	if i.status.Image == nil {
+	switch {
+	case i.kept: // the source has responded, so an earlier failure is over
+		h.Conditions = nil
+	case i.status.Image == nil:
 		h.Conditions = failed(h.Conditions, i.status.Status, *t.Generation, now)
-	} else {
+	default:
 		h.Conditions = nil
 		if len(h.Items) > 0 && h.Items[0].Image == i.status.Image.Name {
 			h.Items[0].DockerImageReference = i.status.Image.DockerImageReference

@@ -40,6 +40,7 @@ func TestThreeNodesKeepTheirInvariantsForAMonth(t *testing.T) {
 					m.step(day)
 					m.checkInvariants()
 				}
+				m.addRelease()
 				days := 1 + m.random.IntN(offDaysMax)
 				m.switchOff(days)
 				day += days
@@ -56,6 +57,7 @@ type month struct {
 	nodes  [3]*appliance.Appliance
 	wires  *wires
 	events *receiver
+	jobs   monthJobs
 
 	pushes  int
 	tags    map[string][]string // the contents that each tag may have; "" means that the tag is absent
@@ -77,6 +79,9 @@ func newMonth(t *testing.T, seed uint64) *month {
 		cfg := m.next(at)
 		cfg.Network, cfg.Election = wiredNetwork{faketime.Network(), m.wires, i}, 2*time.Second
 		cfg.CollectFirst, cfg.RepairAfter = 10*time.Second, 10*time.Second
+		if i == 0 {
+			cfg.Backup = m.newBackupSetting()
+		}
 		m.cfgs = append(m.cfgs, cfg)
 		m.switchOn(i)
 		m.cfgs[i].Join, m.cfgs[i].Token = "", ""
@@ -85,6 +90,7 @@ func newMonth(t *testing.T, seed uint64) *month {
 	settle(t)
 
 	m.client(0).applyWebhook(m.events, ", events: [Push, TagMoved]")
+	m.configureJobs()
 	return m
 }
 
@@ -204,6 +210,7 @@ func (m *month) checkTag(at int, tag string) {
 
 // switchOff stops all nodes for some days, and starts them again.
 func (m *month) switchOff(days int) {
+	m.jobs.stopSite()
 	m.stopAll()
 	synctest.Sleep(time.Duration(days) * 24 * time.Hour)
 
@@ -213,6 +220,7 @@ func (m *month) switchOff(days int) {
 	}
 	starting.Wait()
 	settle(m.t)
+	m.switchOnSite()
 }
 
 // checkJobs checks that the background jobs have done their work, and then runs skerry check on each disk.
@@ -222,6 +230,7 @@ func (m *month) checkJobs() {
 		m.switchOff(2)
 	}
 	m.checkInvariants()
+	m.checkScheduledJobs()
 
 	if len(m.deleted) == 0 {
 		m.t.Error("the month has deleted no image")

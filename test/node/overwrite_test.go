@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -117,7 +118,14 @@ func TestAMoveGetsNoWarningIfTheScheduledImportKeepsIt(t *testing.T) {
 func TestAStreamReplacesAPushOnlyForAChangedSpec(t *testing.T) {
 	faketime.Parallel(t)
 	n, origin := newNode(t), new(ocitest.Origin)
-	host := n.cacheOfOrigin(origin, "")
+	var down atomic.Bool
+	host := n.cacheOfOrigin(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if down.Load() {
+			w.WriteHeader(http.StatusNotFound)
+			return
+		}
+		origin.ServeHTTP(w, r)
+	}), "")
 	n.apply("apiVersion: config.openshift.io/v1\nkind: Image\nmetadata: {name: cluster}\nspec: {registrySources: " +
 		"{insecureRegistries: ['" + host + "']}, allowedRegistriesForImport: [{domainName: '" + host + "'}]}\n")
 	n.pushImage("team/app", "1", ocitest.NewImage("own"))
@@ -134,6 +142,16 @@ func TestAStreamReplacesAPushOnlyForAChangedSpec(t *testing.T) {
 	n.pushImage("team/app", "1", patch)
 	wait.For(faketime.Context(t.Context()), scheduledImportsWithin)
 	n.wantTag("team/app:1", patch)
+
+	for _, fails := range []bool{true, false} {
+		down.Store(fails)
+		wait.For(faketime.Context(t.Context()), scheduledImportsWithin)
+		_, stream := n.do(http.MethodGet, "/apis/image.openshift.io/v1/namespaces/team/imagestreams/app", "", nil)
+		if strings.Contains(stream, "ImportSuccess") != fails {
+			t.Errorf("the import fails: %t, but the stream is %s", fails, stream)
+		}
+		n.wantTag("team/app:1", patch)
+	}
 }
 
 const scheduledImportsWithin = 20 * time.Minute

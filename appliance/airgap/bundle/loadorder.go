@@ -158,6 +158,7 @@ func (j *loadJob) addResult(p *loadStep) {
 	r.Manifests += p.result.Manifests
 	r.Tags += p.result.Tags
 	r.Kept = appendNew(r.Kept, p.result.Kept)
+	r.OldPins = appendNew(r.OldPins, p.result.OldPins)
 	r.Notes = appendNew(r.Notes, p.result.Notes)
 	r.Refused = append(r.Refused, p.result.Refused...)
 	r.Untagged = append(r.Untagged, p.result.Untagged...)

@@ -76,7 +76,7 @@ func TestAPinMovesATagOnlyToTheImageOfTheSource(t *testing.T) {
 		report, err := bundle.Loader{To: far.target()}.Load(t.Context(), b)
 		far.must(err)
 		tag, err := far.meta.ResolveTag("a", "1")
-		if err != nil || tag.Digest != c.want.Digest || len(report.Kept) != c.kept {
+		if err != nil || tag.Digest != c.want.Digest || len(report.Kept) != c.kept || len(report.OldPins) != c.kept {
 			t.Errorf("step %d: the tag has %s, and the report keeps %q: %v", step, tag.Digest, report.Kept, err)
 		}
 

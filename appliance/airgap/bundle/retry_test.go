@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -136,5 +137,23 @@ func TestABundleStaysUnfinishedWhileItsRegistryOrItsOnlyImageFails(t *testing.T)
 			t.Errorf("%s: %v", image, err)
 		}
 		near.must(flaky{near, func(*http.Request) int { return 0 }}.create(dir, image))
+	}
+}
+
+func TestOneFailureDoesNotLoseTheTagOfAPin(t *testing.T) {
+	near, dir, failed := newSite(t), t.TempDir(), false
+	pinned := near.push("a", "1", 1, nil, 100)
+	near.must(flaky{near, func(r *http.Request) int {
+		if strings.HasSuffix(r.URL.Path, "/manifests/1") && !failed {
+			failed = true
+			return http.StatusServiceUnavailable
+		}
+		return 0
+	}}.create(dir, "r.test/a:1@"+pinned.Digest.String()))
+
+	b, err := bundle.Open(dir, nil)
+	near.must(err)
+	if current := b.Index.Repositories[0].Manifests[0].Current; !failed || !slices.Equal(current, []string{"1"}) {
+		t.Errorf("the request has failed: %t; the current tags are %q", failed, current)
 	}
 }

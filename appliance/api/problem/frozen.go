@@ -7,9 +7,9 @@ import (
 	"skerry.dev/skerry/appliance/lazy"
 )
 
-// This file is the adapter for the sentences of release 1.11.0, which sends no causes and no remedies. It also reads
-// stored texts and lists of notes, because they have no field for either. No other code may search a message of
-// Skerry (ADR 308).
+// This file is the adapter for the sentences of release 1.11.0, which sends no causes. It also reads stored texts
+// and lists of notes, because they have no field for a cause. No other code may search a message of Skerry
+// (ADR 308).
 
 // These are the causes, each with the pattern of its frozen sentence.
 //
@@ -41,21 +41,12 @@ var (
 	CauseUpstreamUnasked  = newCause("UpstreamUnasked", `its upstream`) // in the header Warning of a 404
 )
 
-//nolint:gochecknoglobals // only the declarations in this file write them
-var (
-	causePatterns  = map[Cause]func() *regexp.Regexp{}
-	actionPatterns = map[Action]func() *regexp.Regexp{}
-	actions        []Action
-)
+//nolint:gochecknoglobals // only the declarations in this file write it
+var causePatterns = map[Cause]func() *regexp.Regexp{}
 
 func newCause(c Cause, pattern string) Cause {
 	causePatterns[c] = lazy.Regexp(pattern)
 	return c
-}
-
-func newAction(a Action, pattern string) Action {
-	actions, actionPatterns[a] = append(actions, a), lazy.Regexp(pattern)
-	return a
 }
 
 // Cut returns the text before and after the frozen sentence, like [strings.Cut]. c must be a cause of this file.
@@ -70,7 +61,7 @@ func (c Cause) Cut(text string) (before, after string, found bool) {
 // In reports whether a text has the frozen sentence of the cause. Use it only for a text that comes without a cause.
 func (c Cause) In(text string) bool { return causePatterns[c]().MatchString(text) }
 
-// CauseIn returns the cause of a failure of the control API that has only a message, or "".
+// CauseIn returns the cause of a failure of release 1.11.0, which has only a message, or "". Remove in 1.13.0.
 func CauseIn(message string) Cause {
 	for _, c := range []Cause{
 		CauseUnknownField, CauseUnknownOperation, CauseAdminsOnly, CauseObjectChanged, CauseObjectDeleted, CauseOnlyCopy,
@@ -90,47 +81,6 @@ func NodeIn(message string) string {
 	}
 	node, _, _ := strings.Cut(rest, " ")
 	return node
-}
-
-// These are the actions, each with the pattern of its frozen sentence. A group is the object. If two patterns match
-// the same words, the earlier one wins.
-//
-//nolint:gochecknoglobals // never written
-var (
-	TrustCA          = newAction("TrustCA", `an administrator can save the certificate as ca\.crt and run: `)
-	EditUpstream     = newAction("EditUpstream", `change it with skerry upstream edit, or add --replace`)
-	NameUpstream     = newAction("NameUpstream", `run skerry upstream create NAME --registry '([^']*)'`)
-	UseConnector     = newAction("UseConnector", `run skerry upstream create with that HOST:PORT`)
-	CreateUpstream   = newAction("CreateUpstream", `run skerry upstream create `+objectName)
-	SelectTags       = newAction("SelectTags", `select tags with --tags 'v1\.\*'`)
-	StoreCredentials = newAction("StoreCredentials", `in installation-pull-secrets, or`)
-	AllowPlainHTTP   = newAction("AllowPlainHTTP", `not look like a TLS handshake`)
-	AddPlatform      = newAction("AddPlatform", `add it with --platform`)
-	CopyImage        = newAction("CopyImage", `copy the image with skerry cp or oc tag`)
-	ConvertImage     = newAction("ConvertImage", `, for example with skopeo copy --format oci`)
-	EditRollout      = newAction("EditRollout", `run skerry rollout edit `+objectName)
-	ResumeRollout    = newAction("ResumeRollout", `run skerry rollout resume `+objectName)
-	UndoRollout      = newAction("UndoRollout", `run skerry rollout undo `+objectName)
-	UnpinRollout     = newAction("UnpinRollout", `run skerry rollout unpin `+objectName)
-	ImportImage      = newAction("ImportImage", `or run skerry import`)
-	ForceRemoval     = newAction("ForceRemoval", `--force gives up`)
-)
-
-// objectName matches the argument of a command, but no flag.
-const objectName = `(\w(?:[\w.:-]*\w)?)`
-
-// RemediesIn returns the remedies whose frozen sentences are in a text.
-func RemediesIn(text string) (all []Remedy) {
-	for _, action := range actions {
-		for _, match := range actionPatterns[action]().FindAllStringSubmatch(text, -1) {
-			remedy := Remedy{Action: action, Text: match[0]}
-			if len(match) > 1 {
-				remedy.Object = match[1]
-			}
-			all = append(all, remedy)
-		}
-	}
-	return all
 }
 
 // clauseText matches the text of a clause, which ends at a semicolon, a full stop or the end of its line.

@@ -41,7 +41,7 @@ func parsePattern(q api.ImportRequest) (p pattern, err error) {
 	}
 	if strings.ContainsAny(p.glob, ":@") || q.Tag != "" {
 		return p, fmt.Errorf("a pattern selects repositories, so it takes no tag; %w",
-			problem.SelectTags.For("", "select tags with --tags 'v1.*'"))
+			problem.SelectTags.For(""))
 	}
 	if _, err := remote.Parse(p.host + "/" + p.sample()); err != nil {
 		return p, fmt.Errorf("pattern %q matches no valid repository name; use only a-z, 0-9 and . _ - / *", source)
@@ -187,7 +187,7 @@ func (im *Importer) matching(
 			api.ErrInvalid, p.host)
 	case remote.Rejected(err):
 		return nil, fmt.Errorf("cannot list repositories: %w; store credentials that can read the catalog "+
-			"(in Harbor, an administrator's) in installation-pull-secrets, or import each repository by name", err)
+			"(in Harbor, an administrator's) %w import each repository by name", err, problem.StoreCredentials.For(""))
 	case err != nil:
 		return nil, fmt.Errorf("cannot list repositories: %w", err)
 	}

@@ -142,7 +142,7 @@ func create(t Target, replace bool, switches object) edit {
 	return edit{resource.UpstreamKind, t.Name, func(o object) error {
 		if len(o) > 0 && !replace {
 			return fmt.Errorf("%w: upstream/%s already exists; %w", api.ErrConflict, t.Name,
-				problem.EditUpstream.For(t.Name, "change it with skerry upstream edit, or add --replace"))
+				problem.EditUpstream.For(t.Name))
 		}
 		clear(o)
 		o.part("spec")["registry"] = t.Registry

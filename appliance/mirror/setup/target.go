@@ -41,21 +41,21 @@ func ParseTarget(name, registry string) (Target, error) {
 	host, path, _ := strings.Cut(strings.TrimRight(address, "/"), "/")
 	t.Registry = host
 
-	useHost := problem.CreateUpstream.For(host, "run skerry upstream create "+host)
+	useHost := problem.CreateUpstream.For(host)
 	switch {
 	case host == "":
 		return t, errors.New("the address of the upstream has no host")
 	case nexusRepository(path) != "":
 		return t, fmt.Errorf("upstream %q: Nexus does not serve images to clients at /repository/%s. If that repository "+
-			"has a connector port or a subdomain, run skerry upstream create with that HOST:PORT. With path-based routing, "+
-			"%w, and begin image names with %[2]s/", address, nexusRepository(path), useHost)
+			"has a connector port or a subdomain, %w. With path-based routing, %w, and begin image names with %[2]s/",
+			address, nexusRepository(path), problem.UseConnector.For(""), useHost)
 	case path != "" && path != "v2":
 		return t, fmt.Errorf("upstream %q: an upstream is an entire registry; %w", address, useHost)
 	case registry != "":
 		return t, nil
 	case naming.IsIPv6(host):
 		return t, fmt.Errorf("upstream %q: an IPv6 address cannot start the name of a repository; %w", name,
-			problem.NameUpstream.For(host, "run skerry upstream create NAME --registry '"+host+"'"))
+			problem.NameUpstream.For(host))
 	}
 	t.Name = remote.Place(host)
 	return t, nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/plain/human"
 	"skerry.dev/skerry/appliance/sites"
@@ -143,5 +144,6 @@ func (s selectedImages) describeCaches(rollout string) string {
 
 	names = human.First(names, namesMax)
 	return fmt.Sprintf("the rollout %s sends build caches, which can contain source code: %s; to leave them out, "+
-		"run skerry rollout edit %[1]s, and select the images with tags or newest", rollout, strings.Join(names, ", "))
+		"%s, and select the images with tags or newest", rollout, strings.Join(names, ", "),
+		problem.EditRollout.For(rollout))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/kube/resource"
 	"skerry.dev/skerry/meta"
@@ -135,7 +136,7 @@ func (c *Centre) unfetchable(r *rollout) stalledError {
 	for _, i := range r.banned.without(r.images) {
 		if c.isBlocked(i) {
 			return stalledError{api.StateDegraded, fmt.Sprintf("%s is blocked, so sites cannot fetch it; "+
-				"run skerry rollout resume %s to continue without it", i, r.Name)}
+				"%s to continue without it", i, problem.ResumeRollout.For(r.Name))}
 		}
 		if _, _, err := c.Meta.StatManifest(i.Repository, i.Digest); meta.Absent(err) {
 			return stalledError{api.StateDegraded, fmt.Sprintf("%s was deleted here, so sites cannot fetch it; "+
@@ -172,9 +173,9 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 	if loss := cmp.Or(upgrade, removal, s.describeDisplaced()); loss != "" && d != accepted {
 		h.Pending = d
 		if upgrade != "" { // no user has caused this, so the status must show it
-			h.Warning = upgrade + resumeAdvice + r.Name
+			h.Warning = upgrade + resumeAdvice(r.Name)
 		}
-		return stalledError{api.StateWaiting, loss + resumeAdvice + r.Name}
+		return stalledError{api.StateWaiting, loss + resumeAdvice(r.Name)}
 	}
 	if err := c.revisions.Put(ctx, doc); errors.Is(err, meta.ErrName) {
 		return degraded("the list of its %d images is too large; split the rollout", len(images))
@@ -200,8 +201,10 @@ func (c *Centre) advance(ctx context.Context, r *rollout, h *rolloutHistory, acc
 	return nil
 }
 
-// resumeAdvice stands between a change that a guard has stopped and the name of the rollout.
-const resumeAdvice = "; if that is right, run skerry rollout resume "
+// resumeAdvice returns the text that follows a change which a guard has stopped.
+func resumeAdvice(rollout string) string {
+	return "; if that is right, " + problem.ResumeRollout.For(rollout).Text
+}
 
 // describeLargeRemoval describes a change that removes so much from the sites that it may be a typo. It returns "" for
 // other changes.
@@ -264,7 +267,8 @@ func (c *Centre) describe(selected sites.Image, known map[sites.Ref]sites.Image)
 	}
 	usable, err := measure(c.Meta.DB, &i)
 	if err == nil && !usable {
-		err = stalledError{api.StateWaiting, fmt.Sprintf("%s is not completely here; push it again, or run skerry import", i)}
+		why := fmt.Sprintf("%s is not completely here; push it again, %s", i, problem.ImportImage.For(""))
+		err = stalledError{api.StateWaiting, why}
 	}
 	return i, err
 }

@@ -228,7 +228,7 @@ func (c *Centre) accept(ctx context.Context, before *rollout) (result api.Rollou
 		return result, err
 	}
 	if before.history.Pending != "" && r.history.present() == before.history.Pending {
-		result.Accepted = strings.TrimSuffix(before.history.Problem, resumeAdvice+r.Name)
+		result.Accepted = strings.TrimSuffix(before.history.Problem, resumeAdvice(r.Name))
 	}
 	result.Waits = r.history.Problem
 	held, err := c.held()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/images/newest"
 	"skerry.dev/skerry/appliance/names"
 	"skerry.dev/skerry/appliance/sites"
@@ -73,8 +74,8 @@ func (c *Centre) selection(ctx context.Context, r *rollout) (s selectedImages, e
 			return s, err
 		}
 		if part.isEmpty() {
-			return s, degraded("spec.images[%d] matches no tag of %s; push one, or run skerry rollout edit %s",
-				n, spec.Repository, r.Name)
+			return s, degraded("spec.images[%d] matches no tag of %s; push one, or %s",
+				n, spec.Repository, problem.EditRollout.For(r.Name))
 		}
 		s.add(part)
 	}

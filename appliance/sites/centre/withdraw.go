@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/appliance/remote"
 	"skerry.dev/skerry/appliance/sites"
 	"skerry.dev/skerry/kube/resource"
@@ -83,7 +84,7 @@ func (c *Centre) describeUnreplaced(r *rollout, w api.Withdrawal) string {
 	case r.pinned():
 		return "is pinned to this image, so its sites get no replacement; " + c.repinAdvice(r)
 	case r.Spec.Paused:
-		return "is paused, so its sites get no replacement; run skerry rollout resume " + r.Name
+		return "is paused, so its sites get no replacement; " + problem.ResumeRollout.For(r.Name).Text
 	case r.awaitsReplacement():
 		return "sends no replacement yet: " + r.history.Problem
 	case !slices.ContainsFunc(r.banned.without(r.images), inRepository):
@@ -102,9 +103,9 @@ func (c *Centre) repinAdvice(r *rollout) string {
 		_, err = c.pinnable(r, previous)
 	}
 	if err != nil {
-		return "promote or pin a revision without it, or run skerry rollout unpin " + r.Name
+		return "promote or pin a revision without it, or " + problem.UnpinRollout.For(r.Name).Text
 	}
-	return "run skerry rollout undo " + r.Name
+	return problem.UndoRollout.For(r.Name).Text
 }
 
 // parseImage returns the repository, and the tag or the digest, of an image as a user names it.
