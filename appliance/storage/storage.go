@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"skerry.dev/skerry/appliance/config/datadir"
 	"skerry.dev/skerry/appliance/objects"
 	"skerry.dev/skerry/appliance/storage/replicate"
+	"skerry.dev/skerry/appliance/wait"
 	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/blobstore/object"
 	"skerry.dev/skerry/blobstore/stall"
@@ -74,7 +74,7 @@ type Store struct {
 
 	Pending      pendingLinks                    // pushed blobs whose links may have failed
 	Pressure     atomic.Int64                    // the blobstore.Pressure of the disk, checked every second
-	removing     sync.RWMutex                    // read-locked to remove blobs, write-locked during a backup
+	removing     wait.RWMutex                    // read-locked to remove blobs, write-locked during a backup
 	backupBegan  atomic.Pointer[time.Time]       // nil unless a backup runs
 	missing      atomic.Pointer[[]digest.Digest] // blobs that the last scrub did not find; nil before it
 	missingFile  missingBlobsFile

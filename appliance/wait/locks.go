@@ -2,7 +2,10 @@ package wait
 
 import (
 	"context"
+	"math"
 	"sync"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // Locks has a lock for each key. A lock may be held during a request, because the wait for it ends with a context. The
@@ -63,6 +66,31 @@ func (m *Mutex) Unlock() { <-m.held }
 func (m *Mutex) slot() chan<- struct{} {
 	m.once.Do(func() { m.held = make(chan struct{}, 1) })
 	return m.held
+}
+
+// An RWMutex is to [sync.RWMutex] what [Mutex] is to [sync.Mutex]. Its readers never wait.
+type RWMutex struct {
+	once   sync.Once
+	places *semaphore.Weighted // a reader takes one, and the writer all
+}
+
+// Lock waits for the readers, and takes the lock for writing. Meanwhile, no new reader gets it.
+func (m *RWMutex) Lock() {
+	_ = m.semaphore().Acquire(context.Background(), math.MaxInt64) // this context never ends
+}
+
+// Unlock releases the lock of the writer.
+func (m *RWMutex) Unlock() { m.semaphore().Release(math.MaxInt64) }
+
+// TryRLock takes the lock for reading unless a writer has it or waits for it, and reports whether it did.
+func (m *RWMutex) TryRLock() bool { return m.semaphore().TryAcquire(1) }
+
+// RUnlock releases the lock of a reader.
+func (m *RWMutex) RUnlock() { m.semaphore().Release(1) }
+
+func (m *RWMutex) semaphore() *semaphore.Weighted {
+	m.once.Do(func() { m.places = semaphore.NewWeighted(math.MaxInt64) })
+	return m.places
 }
 
 // Closed waits until ch is closed. It returns the error of ctx if that has ended.

@@ -47,7 +47,9 @@ func (m *month) configureJobs() {
 
 	token, err := n.client().SiteToken(m.t.Context(), api.SiteTokenRequest{Site: "ship"})
 	n.noError(err)
-	m.jobs.site = appliance.Config{Data: m.t.TempDir(), SiteJoinFile: filepath.Join(m.t.TempDir(), "join")}
+	m.jobs.site = appliance.Config{
+		Data: m.t.TempDir(), Listen: "127.0.0.1:0", SiteJoinFile: filepath.Join(m.t.TempDir(), "join"),
+	}
 	n.noError(os.WriteFile(m.jobs.site.SiteJoinFile, []byte("https://"+m.cfgs[0].Listen+" "+token.Token), 0o600))
 	m.switchOnSite()
 }
