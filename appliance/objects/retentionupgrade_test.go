@@ -87,9 +87,13 @@ func TestOnlyAValueResumesAnUnconfirmedPolicy(t *testing.T) {
 		n.setTag("app", "import")
 		n.storeOldPolicy(`{"mostRecentlyPushedCount":1}`)
 		n.policyIsSuspended()
+		n.apply(resource.RetentionKind, "old", `{"suspend":true,`+rules+`}`)
 
 		for range 2 {
 			n.apply(resource.RetentionKind, "old", spec)
+			if problems, err := n.UnconfirmedProblems(); err != nil || (problems != nil) != suspended {
+				t.Errorf("after %s, the problems are %v: %v", spec, problems, err)
+			}
 			if got := n.policyIsSuspended(); got != suspended {
 				t.Errorf("after %s, suspended: %t", spec, got)
 			}

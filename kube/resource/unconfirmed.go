@@ -16,11 +16,14 @@ func (o *RetentionObject) SuspendUnconfirmed() {
 	metav1.SetMetaDataAnnotation(&o.ObjectMeta, unconfirmedNote, "true")
 }
 
-// keepUnconfirmed keeps an unconfirmed RetentionPolicy suspended, unless d is an edit, or has a value for spec.suspend.
-// So a script that applies an old file confirms nothing.
+// Unconfirmed reports whether the policy waits for a user to resume it.
+func (o *RetentionObject) Unconfirmed() bool { return o.Annotations[unconfirmedNote] != "" }
+
+// keepUnconfirmed keeps a RetentionPolicy unconfirmed, unless d has suspend: false, or is an edit that removes the
+// field. So a script that applies an old file confirms nothing.
 func (d Document) keepUnconfirmed(stored metav1.Object) error {
 	next, isPolicy := d.object.(*RetentionObject)
-	if !isPolicy || d.Version != "" || stored.GetAnnotations()[unconfirmedNote] == "" {
+	if !isPolicy || !stored.(*RetentionObject).Unconfirmed() {
 		return nil
 	}
 
@@ -33,7 +36,8 @@ func (d Document) keepUnconfirmed(stored metav1.Object) error {
 		return fmt.Errorf("read object: %w", err)
 	}
 
-	if written.Spec.Suspend == nil {
+	fileIsSilent := d.Version == "" && written.Spec.Suspend == nil
+	if next.Spec.Suspend || fileIsSilent {
 		next.SuspendUnconfirmed()
 	}
 	return nil

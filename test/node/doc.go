@@ -1,5 +1,6 @@
 // Package node tests whole nodes and clusters inside the test process, in fake time and on a network in memory. The
-// tests are one package, because each further package would link the server again. This is a complete test:
+// tests are one package, because each further package would link the server again. This is a complete test, in package
+// node_test:
 //
 //	func TestAnImageSurvivesARestart(t *testing.T) {
 //		faketime.Parallel(t)
@@ -9,8 +10,16 @@
 //		n.stop()
 //		n = start(t, appliance.Config{Data: n.data})
 //		n.want(http.StatusOK, http.MethodGet, "/v2/team/app/manifests/v1", "", nil)
-//		n.pull(content)
+//		n.pull(content) // a blob of team/app
 //	}
+//
+// A cluster numbers its nodes from 0. c.public(i) is a client like n, and c.local(i) is one of the control API:
+//
+//	c := startCluster(t, faketime.Addresses(3))
+//	c.stops[0]() // returns when the others have a leader
+//	c.public(1).push("team/app", "v1", []byte("one"))
+//	c.start(0)
+//	c.public(0).pull([]byte("one"))
 //
 // Package faketime has the servers, the clients and the subtests for fake time. A test that calls the product directly
 // with a context must pass faketime.Context, if the call dials. A test of real processes, sockets or disks calls

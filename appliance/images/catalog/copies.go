@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"skerry.dev/skerry/appliance/api"
+	"skerry.dev/skerry/appliance/api/problem"
 	"skerry.dev/skerry/meta"
 )
 
@@ -25,7 +26,8 @@ const holdersMax = 10
 // last scan has found, so there may be more. Only administrators may read it.
 func (c *Catalog) Lacking(_ context.Context, v api.Viewer) ([]Lacking, error) {
 	if !v.Admin {
-		return nil, fmt.Errorf("%w: only administrators see the nodes of the registry", api.ErrForbidden)
+		return nil, problem.CauseAdminsOnly.Mark(
+			fmt.Errorf("%w: only administrators see the nodes of the registry", api.ErrForbidden))
 	}
 	copies, err := c.Meta.Copies(c.FewCopies()...)
 	if err != nil {
