@@ -19,6 +19,7 @@ import (
 	"skerry.dev/skerry/appliance/oci/ocitest"
 	"skerry.dev/skerry/appliance/oci/payload"
 	"skerry.dev/skerry/appliance/storage/keep"
+	"skerry.dev/skerry/blobstore"
 	"skerry.dev/skerry/meta"
 	"skerry.dev/skerry/meta/metatest"
 	"skerry.dev/skerry/test/rounds"
@@ -395,5 +396,20 @@ func TestRememberedSearchesAgreeWithASearchFromNothing(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestAnOutageOfTheStorageStopsAJobForAnyImage(t *testing.T) {
+	for _, outage := range []error{blobstore.ErrUnavailable, blobstore.ErrRefused} {
+		r := newRegistry(t)
+		release := r.push(r.newImage(true), "app", "unusual", "ann")
+
+		r.beforeOpen = func() error { return outage }
+		if _, err := r.newJob()(t.Context()); !errors.Is(err, outage) {
+			t.Errorf("error %v, want %v", err, outage)
+		}
+
+		r.beforeOpen = nil
+		r.wantKept(release, true)
 	}
 }
