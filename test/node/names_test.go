@@ -279,6 +279,21 @@ func TestTheMirrorsPathNamesDockerHub(t *testing.T) {
 	n.wantAs(http.StatusUnauthorized, "", http.MethodGet, "/docker.io/v2/", nil)
 }
 
+// docker's classic store asks once for an anonymous token, and names the image without its registry.
+func TestAnAnonymousTokenPullsWhatIsPublicBelowTheMirrorsPath(t *testing.T) {
+	faketime.Parallel(t)
+	n := newNode(t)
+	n.grant(meta.SubjectGroup, "system:unauthenticated", "system:image-puller on docker.io/library/*")
+
+	for repo, want := range map[string]int{"library/debian": http.StatusOK, "acme/private": http.StatusUnauthorized} {
+		image := n.pushImage("docker.io/"+repo, "1", runnable(repo))
+		token := n.token("", "repository:"+repo+":pull")
+		for _, path := range []string{"/manifests/1", "/blobs/" + image.Blobs[0].Digest.String()} {
+			n.wantAs(want, token, http.MethodGet, "/docker.io/v2/"+repo+path, nil)
+		}
+	}
+}
+
 func TestThreeNodesAgreeOnNames(t *testing.T) {
 	faketime.Parallel(t)
 	c := startCluster(t, freeAddresses(t, 3))
